@@ -21,12 +21,16 @@ from typing import TYPE_CHECKING
 from IPython.core.error import UsageError
 from IPython.core.magic import Magics, line_cell_magic, magics_class
 
+from redislab.i18n import (
+    tr,
+    tr_noop,
+)
 from redislab.labs.core.cli_input import NoLabError, find_lab, run_command, run_session
 
 if TYPE_CHECKING:
     from IPython.core.interactiveshell import InteractiveShell
 
-USAGE = "%redis COMMAND [ARGUMENT ...], or %%redis [NODE] with a command on every line"
+USAGE = tr_noop("%redis COMMAND [ARGUMENT ...], or %%redis [NODE] with a command on every line")
 
 
 @magics_class
@@ -44,15 +48,15 @@ class RedisMagics(Magics):
         """
         try:
             lab = find_lab(self.shell.user_ns if self.shell else {})
-        except NoLabError as error:
-            raise UsageError(str(error)) from None
+        except NoLabError:
+            raise UsageError(tr("no lab is open; create one with: lab = SingleLab()")) from None
         if cell is not None:
             for answer in run_session(lab, line.strip(), cell):
                 sys.stdout.write(answer)
         elif line.strip():
             sys.stdout.write(f"{run_command(lab, line)}\n")
         else:
-            raise UsageError(USAGE)
+            raise UsageError(tr(USAGE))
 
 
 def complete_command(shell: InteractiveShell, event: object) -> list[str]:

@@ -27,13 +27,19 @@ from dataclasses import dataclass
 from types import CodeType
 from typing import Literal, ParamSpec
 
+from redislab.i18n import (
+    join_sentences,
+    tr,
+    tr_noop,
+)
+
 Arguments = ParamSpec("Arguments")
 Outcome = Literal["right", "wrong", "not answered"]
 
 _HEADINGS: dict[Outcome, str] = {
-    "right": "Correct.",
-    "wrong": "Not yet.",
-    "not answered": "Your turn.",
+    "right": tr_noop("Correct."),
+    "wrong": tr_noop("Not yet."),
+    "not answered": tr_noop("Your turn."),
 }
 # These work on light and dark pages, and in notebooks, which lack the site's stylesheet.
 _BORDER_COLORS: dict[Outcome, str] = {
@@ -41,8 +47,8 @@ _BORDER_COLORS: dict[Outcome, str] = {
     "wrong": "#d9534a",
     "not answered": "#8a949e",
 }
-_NOT_ANSWERED_MESSAGE = "Replace each ... with your answer, and run the cell to check it."
-_EMPTY_MESSAGE = "Put your answer between the quotes, and run the cell to check it."
+_NOT_ANSWERED_MESSAGE = tr_noop("Replace each ... with your answer, and run the cell to check it.")
+_EMPTY_MESSAGE = tr_noop("Put your answer between the quotes, and run the cell to check it.")
 _ERROR_LENGTH_MAX = 300
 
 
@@ -59,13 +65,13 @@ class Feedback:
     message: str
 
     def __repr__(self) -> str:
-        return f"{_HEADINGS[self.outcome]} {self.message}".strip()
+        return join_sentences([tr(_HEADINGS[self.outcome]), self.message]).strip()
 
     def _repr_html_(self) -> str:
         style = f"border-left: 4px solid {_BORDER_COLORS[self.outcome]}; padding: 0.3rem 0.7rem"
         return (
             f'<p class="lab-feedback" data-outcome="{self.outcome}" role="status" style="{style}">'
-            f"<b>{_HEADINGS[self.outcome]}</b> {html.escape(self.message)}</p>"
+            f"<b>{tr(_HEADINGS[self.outcome])}</b> {html.escape(self.message)}</p>"
         )
 
 
@@ -92,9 +98,9 @@ def exercise(checker: Callable[Arguments, str]) -> Callable[Arguments, Feedback]
     def check_answer(*args: Arguments.args, **kwargs: Arguments.kwargs) -> Feedback:
         answers = (*args, *kwargs.values())
         if any(isinstance(answer, str) and not answer.strip() for answer in answers):
-            return Feedback("not answered", _EMPTY_MESSAGE)
+            return Feedback("not answered", tr(_EMPTY_MESSAGE))
         if any(_is_blank(answer) for answer in answers):
-            return Feedback("not answered", _NOT_ANSWERED_MESSAGE)
+            return Feedback("not answered", tr(_NOT_ANSWERED_MESSAGE))
         try:
             return Feedback("right", checker(*args, **kwargs))
         except _WrongAnswerError as problem:
@@ -137,8 +143,13 @@ def _describe_error(error: Exception, answers: tuple[object, ...]) -> str:
     for frame, line in reversed(list(traceback.walk_tb(error.__traceback__))):
         if frame.f_code in functions:
             source = linecache.getline(frame.f_code.co_filename, line).strip()
-            place = f"line {line}: {source}" if source else f"line {line}"
-            return f"{frame.f_code.co_name}() raised {what} in {place}"
-    return (
-        f"Trying your answer raised {what}. Check that it has the form that the exercise asks for."
+            message = (
+                tr_noop("{function}() raised {error} in line {line}: {source}")
+                if source
+                else tr_noop("{function}() raised {error} in line {line}")
+            )
+            return tr(message, function=frame.f_code.co_name, error=what, line=line, source=source)
+    return tr(
+        "Trying your answer raised {error}. Check that it has the form that the exercise asks for.",
+        error=what,
     )

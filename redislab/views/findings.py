@@ -11,9 +11,11 @@ from __future__ import annotations
 import html
 from dataclasses import dataclass
 
+from redislab.i18n import (
+    tr,
+    tr_label,
+)
 from redislab.views.predictions import DEFAULT_MISMATCH_NOTE
-
-_CONFIRMED = "Confirmed by this run"
 
 
 @dataclass(frozen=True)
@@ -33,11 +35,16 @@ class Finding:
     def __str__(self) -> str:
         if self.holds:
             return f"✓ {self.claim}"
-        return f"This run didn't go as expected. Normally: {self.claim} {self.otherwise}"
+        return tr(
+            "This run didn't go as expected. Normally: {claim} {advice}",
+            claim=self.claim,
+            advice=tr_label(self.otherwise),
+        )
 
     def _repr_html_(self) -> str:
         if self.holds:
-            mark = f'<span role="img" aria-label="{_CONFIRMED}" title="{_CONFIRMED}">✓</span>'
+            title = html.escape(tr("Confirmed by this run"))
+            mark = f'<span role="img" aria-label="{title}" title="{title}">✓</span>'
             return f'<p class="lab-finding lab-confirmed">{mark} {html.escape(self.claim)}</p>'
         # Inline, because notebooks lack the site's stylesheet.
         style = "border-left: 4px solid #c98a1b; padding: 0.4rem 0.7rem"

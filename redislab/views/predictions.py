@@ -24,9 +24,16 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Literal, TypeAlias
 
+from redislab.i18n import (
+    join_sentences,
+    tr,
+    tr_label,
+    tr_noop,
+)
+from redislab.i18n.spacing import columns
 from redislab.labs.core.refusals import refusal
 from redislab.views.core.display import View
-from redislab.views.core.errors import describe
+from redislab.views.core.errors import describe, translated_refusal
 from redislab.views.core.fallback import fallback_for
 from redislab.views.core.recording import Json, Recorder, Recording
 from redislab.views.core.static_html import recording_html
@@ -34,8 +41,13 @@ from redislab.views.core.static_html import recording_html
 Answer: TypeAlias = str | float
 Outcome = Literal["right", "wrong", "not answered"]
 
-DEFAULT_MISMATCH_NOTE = "A single run can be off, especially on a busy machine, so try it again."
+DEFAULT_MISMATCH_NOTE = tr_noop(
+    "A single run can be off, especially on a busy machine, so try it again."
+)
 """The default explanation for a run that differs from the rule."""
+
+# What an input method types in place of ASCII characters; its period is also a decimal point.
+_ASCII_FORMS = {0xFEE0 + code: code for code in range(0x21, 0x7F)} | {0x3002: ord(".")}
 
 
 @dataclass(frozen=True)
@@ -55,12 +67,13 @@ class Question:
         if self.choices:
             if answer not in self.choices:
                 error = ValueError(f"{answer!r} is none of the choices {self.choices}")
-                raise refusal(error, "Pick one of the choices.")
+                raise refusal(error, tr("Pick one of the choices."))
             return answer
         try:
-            return float(answer)
+            return float(answer.translate(_ASCII_FORMS) if isinstance(answer, str) else answer)
         except ValueError:
-            raise refusal(ValueError(f"{answer!r} is not a number")) from None
+            message = tr_noop("{answer!r} is not a number")
+            raise translated_refusal(ValueError, message, answer=answer) from None
 
     def judge(self, guess: Answer | None, answer: Answer) -> Outcome:
         """Compare a guess with the answer; a guess of None means that the reader did not answer."""
@@ -108,17 +121,23 @@ class Verdict:
         if self.seen is None:
             return ""
         if self.agrees:
-            return "This run confirms it."
+            return tr("This run confirms it.")
         shown = self.question.show(self.seen)
-        return f"This run gave a different result: {shown}. {self.apart}"
+        return tr(
+            "This run gave a different result: {result}. {note}",
+            result=shown,
+            note=tr_label(self.apart),
+        )
 
     def __str__(self) -> str:
-        head = f"The answer is {self.question.show(self.answer)}."
+        head = tr("The answer is {answer}.", answer=self.question.show(self.answer))
         if self.guess is None:
-            return " ".join(filter(None, ["Not answered.", head, self.why, self.run]))
-        word = "right" if self.outcome == "right" else "not quite"
-        feedback = f"You said {self.question.show(self.guess)}: {word}."
-        return " ".join(filter(None, [feedback, head, self.why, self.run]))
+            feedback = tr("Not answered.")
+        elif self.outcome == "right":
+            feedback = tr("You said {guess}: right.", guess=self.question.show(self.guess))
+        else:
+            feedback = tr("You said {guess}: not quite.", guess=self.question.show(self.guess))
+        return join_sentences([feedback, head, self.why, self.run])
 
     @property
     def recording(self) -> Recording:
@@ -132,7 +151,7 @@ class Verdict:
             "run": self.run,
             "agrees": self.agrees,
         }
-        return Recording("check", "Check your prediction", meta=meta)
+        return Recording("check", tr("Check your prediction"), meta=meta)
 
     def _repr_mimebundle_(self, **_: Any) -> dict[str, str]:
         return {"text/plain": str(self), "text/html": recording_html(self.recording)}
@@ -152,7 +171,7 @@ class Prediction(View):
         super().__init__(
             Recorder(
                 "predict",
-                "Predict",
+                tr("Predict"),
                 now=lambda: 0.0,
                 sample=dict,
                 meta=_question_metadata(question, None),
@@ -162,10 +181,11 @@ class Prediction(View):
     def commit(self, guess: Answer) -> None:
         """Submit the answer; raise ValueError if it is invalid or the second one."""
         if self.guess is not None:
-            raise refusal(ValueError(f"already answered: {self.question.show(self.guess)}"))
+            message = tr_noop("already answered: {guess}")
+            raise translated_refusal(ValueError, message, guess=self.question.show(self.guess))
         accepted = self.question.accept(guess)
         if isinstance(accepted, float) and not math.isfinite(accepted):  # JSON cannot hold it
-            raise refusal(ValueError("the answer must be a finite number"))
+            raise translated_refusal(ValueError, tr_noop("the answer must be a finite number"))
         self.guess = accepted
         self.recorder.set_meta(guess=self.guess)
 
@@ -229,6 +249,8 @@ def check(
 
 def _singular(unit: str) -> str:
     """Return the singular of a unit: "byte" for "bytes". Short units, such as ms, are unchanged."""
+    if columns(unit) > len(unit):  # Chinese has no plural
+        return unit
     thing, space, rest = unit.partition(" ")
     return (thing[:-1] if thing.endswith("s") and len(thing) > 3 else thing) + space + rest
 

@@ -17,12 +17,15 @@ from dataclasses import replace
 from importlib import import_module
 from typing import Any
 
-from redislab.labs.core.refusals import refusal
+from redislab.i18n import (
+    tr,
+    tr_noop,
+)
 from redislab.labs.scenarios.actions import POLL_ACTIONS
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.core import script
 from redislab.views.core.display import View
-from redislab.views.core.errors import explain
+from redislab.views.core.errors import explain, translated_refusal
 from redislab.views.core.fault_view import SAMPLE_SECONDS
 from redislab.views.core.lab_view import SAMPLES_MAX
 from redislab.views.core.link_limits import LinkError
@@ -84,7 +87,8 @@ def resume_recording(recording: Recording | str | bytes, time: float | None = No
         recording = Recording.from_json(recording)
     scenario = recording.meta.get("scenario")
     if not scenario:
-        raise refusal(ValueError(f"this recording has no scenario to replay: {recording.title}"))
+        message = tr_noop("this recording has no scenario to replay: {title}")
+        raise translated_refusal(ValueError, message, title=recording.title)
     view = resume_scenario(recording.kind, str(scenario), time, recording)
     view.restore_controls(recording.meta)
     return view
@@ -103,8 +107,8 @@ def resume_link(text: str) -> View:
         view = resume_scenario(link.kind, json.dumps(link.run), time, _before_fork(link))
         view.restore_controls({"controls": link.controls})
     except Exception as error:  # most arguments are checked only by the methods that take them
-        reason = explain(error) or "A setting or an action does not fit its lab."
-        raise LinkError(f"The run can't be replayed. {reason}") from error
+        reason = explain(error) or tr("A setting or an action does not fit its lab.")
+        raise LinkError(tr("The run can't be replayed. {reason}", reason=reason)) from error
     return view
 
 
@@ -127,13 +131,15 @@ def resume_scenario(
         script_data = script.read(scenario)
         variant = str(script_data.get("view", kind))
         if variant not in SCRIPTED_VIEWS:
-            raise refusal(ValueError(f"a recording of the view {variant!r} cannot be resumed"))
+            message = tr_noop("a recording of the view {view!r} cannot be resumed")
+            raise translated_refusal(ValueError, message, view=variant)
         played: View = _view_class(*SCRIPTED_VIEWS[variant]).from_script(
             script_data, math.inf if time is None else time
         )
         return played
     if kind not in VIEWS:
-        raise refusal(ValueError(f"a recording of the kind {kind!r} cannot be resumed"))
+        message = tr_noop("a recording of the kind {kind!r} cannot be resumed")
+        raise translated_refusal(ValueError, message, kind=kind)
     run = Scenario.from_json(scenario)
     module, name = VIEWS[kind]
     if run.lab == "stack":

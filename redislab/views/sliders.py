@@ -24,6 +24,10 @@ from dataclasses import KW_ONLY, dataclass
 from itertools import product
 from typing import Any, Literal, TypeAlias, get_args
 
+from redislab.i18n import (
+    join_list,
+    tr,
+)
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.recording import Json, Recording
 from redislab.views.core.static_html import recording_html
@@ -221,7 +225,8 @@ class Figure:
 
     def __str__(self) -> str:
         rows = _rows(self.recording)
-        return "\n".join([self.recording.title, *(f"{setting}: {text}" for setting, text in rows)])
+        lines = (tr("{label}: {text}", label=setting, text=text) for setting, text in rows)
+        return "\n".join([self.recording.title, *lines])
 
     def _repr_mimebundle_(self, **_: Any) -> dict[str, str]:
         return {"text/plain": str(self), "text/html": recording_html(self.recording)}
@@ -289,11 +294,11 @@ def _rows(recording: Recording) -> list[tuple[str, str]]:
     meta: Any = recording.meta
     settings = [[f"{each['label']} {text}" for text in each["texts"]] for each in meta["sliders"]]
     return [
-        (", ".join(setting), outcome["sentence"])
+        (join_list(setting, conjunction=False), outcome["sentence"])
         for setting, outcome in zip(product(*settings), meta["outcomes"], strict=True)
     ]
 
 
 @fallback_for("slider")
 def _slider_fallback(recording: Recording) -> str:
-    return table_html(("setting", "outcome"), _rows(recording))
+    return table_html((tr("setting"), tr("outcome")), _rows(recording))

@@ -17,6 +17,7 @@ from functools import partial
 from pathlib import Path
 from random import Random
 
+from redislab.i18n import tr
 from redislab.views.core import fault_view, lab_view
 from redislab.views.core.channel import Channel
 from redislab.views.core.errors import UNEXPECTED_ERROR_MESSAGE, describe
@@ -59,6 +60,8 @@ COMMAND_INPUTS = [
     *("CONFIG SET requirepass x", "CLIENT PAUSE 9000", "CLIENT KILL SKIPME no", *TEXT_INPUTS),
 ]
 UNEXPECTED_JSON_VALUES = [None, True, -1, 0, 2.5, 60, "", "nobody", "client", [], [1], {}, {"x": 1}]
+FORKED = "Forked at {time:.2f} s. The controls now act on the fork."
+IMPORTED = "Imported a scenario of {time:.2f} s. The controls now act on it."
 SPEED_MAX = 10  # faster steps run the same code, and only take longer
 
 
@@ -105,7 +108,8 @@ class Monkey(logging.Handler):
         self.check(not self.logged, "\n".join(self.logged))
         for text in answers:
             self.check(
-                UNEXPECTED_ERROR_MESSAGE not in text and not PYTHON_WORDING_PATTERN.search(text),
+                tr(UNEXPECTED_ERROR_MESSAGE) not in text
+                and not PYTHON_WORDING_PATTERN.search(text),
                 f"the reader saw: {text}",
             )
         return answers
@@ -265,7 +269,7 @@ class Monkey(logging.Handler):
         moment = self.random.choice([first, last, self.random.uniform(first, last)])
         answers = self.send(type="fork", time=moment)
         if self.view.cell_thread_only:
-            self.check(answers[-1].startswith("Forked at"), f"no fork: {answers}")
+            self.check(answers[-1] == tr(FORKED, time=self.now), f"no fork: {answers}")
 
     def import_scenario(self):
         """Import the run so far, which must work, or a damaged copy of it."""
@@ -273,7 +277,7 @@ class Monkey(logging.Handler):
         if self.exported and self.random.random() < 0.25:
             answers = self.send(type="load", text=self.exported)
             if self.view.cell_thread_only:
-                self.check(answers[-1].startswith("Imported"), f"no import: {answers}")
+                self.check(answers[-1] == tr(IMPORTED, time=self.now), f"no import: {answers}")
         else:
             self.check(
                 self.send(type="load", text=self.corrupt_scenario(self.exported)), "no answer"

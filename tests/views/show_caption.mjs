@@ -34,6 +34,7 @@ const networkPicture = () => partly({
 
 /** @type {(name: string, suffix?: string) => Promise<any>} */
 const load = (name, suffix = "") => import(`data:text/javascript,${encodeURIComponent(readFileSync(new URL(name, STATIC), "utf8") + suffix)}`);
+await load("i18n.js");
 const { kit } = await load("redislab-view.js", "\nexport { kit };");
 kit.svg = () => anything;
 kit.html = (/** @type {string} */ _, /** @type {any} */ attributes) => (/rl-caption/.test(attributes?.class) ? captionElement : anything);

@@ -43,7 +43,8 @@ def core_script() -> str:
 def modules(kind: str) -> dict[str, str]:
     """Return the files that draw this kind of recording and those that they use, keyed by name.
 
-    In a language other than English, the scripts' translations are among them.
+    In a language other than English, the scripts' translations are among them. That file's name
+    has the language, because one JupyterLab page can show notebooks in several.
     """
     texts: dict[str, str] = {}
     pending = [f"kind-{kind}.js", SHELL_SCRIPT]
@@ -55,8 +56,14 @@ def modules(kind: str) -> dict[str, str]:
                 pending += json.loads(uses[1])
     if (language := current_language()) != ENGLISH:
         catalog = read_catalog(language, "javascript").to_plain()
-        texts["messages.json"] = json.dumps(catalog, ensure_ascii=False)
+        texts[f"messages.{language_tag()}.json"] = json.dumps(catalog, ensure_ascii=False)
     return texts
+
+
+def language_tag() -> str:
+    """Return the current language as HTML's `lang` attribute has it, such as "zh-CN"."""
+    language = current_language()
+    return read_catalog(language, "javascript").headers.get("Language", language).replace("_", "-")
 
 
 def packed_assets(kind: str) -> str:

@@ -24,7 +24,7 @@ Outgoing messages:
 | "controls" | "controls" | a front end sent "hello", or other controls are featured |
 | "cli" | "cli" | the prompt's transcript, nodes or suggestions changed |
 | "control" | "control", "label", "value", "options" | a control changed; has the changed fields |
-| "complaint" | "label", "text" | a control failed; empty when the error is cleared |
+| "complaint" | "label", "caption", "text" | a control failed; empty when the error is cleared |
 | "tell" | "text" | there is a message to show under the drawing |
 | "scenario" | "scenario", "code" | the reader exports the run so far |
 | "link" | "fragment" or "problem" | the reader copies a link (`links.py`) |

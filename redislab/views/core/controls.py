@@ -9,7 +9,8 @@ each change, and passes the reader's input to `Panel.handle_command`:
 {"type": "set", "control": "node", "value": "redis-2"}
 ```
 
-A control is identified by its initial label, which is unique within its view.
+A control is identified by its initial label, which is unique within its view. Labels stay English
+here, so that links and programs work in every language. Front ends receive their translations.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Literal, TypeAlias, TypeGuard
 
+from redislab.i18n import tr, tr_label
 from redislab.labs.core.refusals import refusal
 from redislab.views.core.recording import Json
 
@@ -36,7 +38,7 @@ class Control:
         kind: "button"; "choice" (a drop-down list), "slider" or "toggle" (all options side by side)
             to select one of several values; "check" for a checkbox; "text"; "number" for an
             integer; or "progress", which only Python sets.
-        label: The text on or beside the control.
+        label: The text on or beside the control, in English. Readers see its translation.
         do: Called when the reader presses the button or sets the field.
         hint: The tooltip.
         caption: The text that readers see instead of the label, which programs use as the name.
@@ -89,7 +91,7 @@ class Control:
     def label(self, label: str) -> None:
         if label != self._label:
             self._label = label
-            self._notify(label=label)
+            self._notify(label=tr_label(label))
 
     @property
     def value(self) -> Any:
@@ -108,6 +110,11 @@ class Control:
         return self._options
 
     @property
+    def shown_options(self) -> list[Option]:
+        """The options with their labels in the reader's language."""
+        return [(tr_label(label), value) for label, value in self._options]
+
+    @property
     def values(self) -> list[Any]:
         """The values to choose from."""
         return [value for _, value in self._options]
@@ -120,7 +127,7 @@ class Control:
         self._options = offered
         if self._value not in self.values:
             self._value = offered[0][1] if offered else None
-        self._notify(options=[list(each) for each in offered], value=self._value)
+        self._notify(options=[list(each) for each in self.shown_options], value=self._value)
 
     def accept(self, raw_value: object) -> Value:
         """Validate a value from the reader and return it, clamped or converted as needed.
@@ -139,9 +146,11 @@ class Control:
         elif self.kind == "number" and _is_integer(raw_value):
             clamped = raw_value if self.minimum is None else max(raw_value, self.minimum)
             return int(clamped if self.maximum is None else min(clamped, self.maximum))
-        reason = "takes a whole number" if self.kind == "number" else "does not offer that value"
         error = ValueError(f"{self.name} cannot be {raw_value!r:.60}")
-        raise refusal(error, f'The field "{self.name}" {reason}.')
+        field = tr_label(self.name)
+        if self.kind == "number":
+            raise refusal(error, tr('The field "{field}" takes a whole number.', field=field))
+        raise refusal(error, tr('The field "{field}" does not offer that value.', field=field))
 
     def resend(self) -> None:
         """Send the value again, because a reader's field shows one that was not accepted."""
@@ -149,13 +158,14 @@ class Control:
 
     def to_plain(self) -> dict[str, Json]:
         """Return the control as JSON data, omitting default values."""
-        plain: dict[str, Json] = {"name": self.name, "kind": self.kind, "label": self._label}
+        label = tr_label(self._label)
+        plain: dict[str, Json] = {"name": self.name, "kind": self.kind, "label": label}
         if self.kind != "button":
             plain["value"] = self._value
             if self.do is not None:  # other fields only hold a value for a button
                 plain["acts"] = True
         if self._options:
-            plain["options"] = [list(each) for each in self._options]
+            plain["options"] = [list(each) for each in self.shown_options]
         more = {"hint": self.hint, "least": self.minimum, "most": self.maximum, "width": self.width}
         more["caption"] = self.caption
         return plain | {name: each for name, each in more.items() if each not in {"", None}}
@@ -216,7 +226,8 @@ class Panel:
         """Register a listener for all future changes.
 
         A change is {"type": "control", "control": its name, ...} with the changed fields of
-        `to_plain`, or {"type": "complaint", "label": ..., "text": ...}.
+        `to_plain`, or {"type": "complaint", "label": ..., "text": ...}. A complaint's label
+        identifies its source, and "caption" has that label's translation, if there is one.
         """
         self._listeners.append(listener)
 
@@ -228,7 +239,7 @@ class Panel:
         """Show an error for a control, or clear the error if called without arguments."""
         if (label, text) != self.last_error:
             self.last_error = (label, text)
-            self._notify({"type": "complaint", "label": label, "text": text})
+            self._notify({"type": "complaint", **self._complaint()})
 
     def handle_command(self, command: Mapping[str, Any]) -> None:
         """Handle a button press or a field change from the reader.
@@ -258,11 +269,17 @@ class Panel:
 
     def to_plain(self) -> dict[str, Json]:
         """Return {"rows": [[control, ...], ...], "complaint": {"label": ..., "text": ...}}."""
-        label, text = self.last_error
         return {
             "rows": [[each.to_plain() for each in row] for row in self.rows],
-            "complaint": {"label": label, "text": text},
+            "complaint": self._complaint(),
         }
+
+    def _complaint(self) -> dict[str, Json]:
+        label, text = self.last_error
+        complaint: dict[str, Json] = {"label": label, "text": text}
+        if (caption := tr_label(label)) != label:
+            complaint["caption"] = caption
+        return complaint
 
     def _notify(self, change: dict[str, Json]) -> None:
         """Pass a change to all listeners."""

@@ -19,6 +19,10 @@ from itertools import count
 from typing import TYPE_CHECKING, Any
 
 from redislab.compat import HidesOldNames
+from redislab.i18n import (
+    tr,
+    trn,
+)
 from redislab.labs.core import registry
 from redislab.views.core.controls import Control, Panel
 from redislab.views.core.errors import describe
@@ -37,11 +41,6 @@ CLOCK_CONTROLS = ("play time", "speed")
 """The controls that the player stands in for."""
 # A counter for unique IPython display IDs.
 _display_numbers = count(1)
-_MISSING_WIDGETS_HTML = (
-    "<p>This is a replay without buttons: Python finds no <code>{missing}</code>. To get the"
-    " live view, run <code>%pip install anywidget ipywidgets</code> in a cell and restart the"
-    " kernel.</p>"
-)
 
 
 class View(metaclass=HidesOldNames):
@@ -289,10 +288,13 @@ class View(metaclass=HidesOldNames):
     def text(self) -> str:
         """Return a one-line summary for a terminal."""
         recording = self.recording
-        frames = "1 frame"
-        if len(recording.frames) != 1:
-            frames = f"{len(recording.frames)} frames over {round(recording.seconds, 3):g} s"
-        return f"{recording.title}: {frames}; a notebook shows it as a picture"
+        return trn(
+            "{title}: {count} frame; a notebook shows it as a picture",
+            "{title}: {count} frames over {seconds:g} s; a notebook shows it as a picture",
+            len(recording.frames),
+            title=recording.title,
+            seconds=round(recording.seconds, 3),
+        )
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__}: {self.text()}>"
@@ -307,9 +309,7 @@ class View(metaclass=HidesOldNames):
         try:
             live = self.widget._repr_mimebundle_()
         except ImportError as missing:
-            data["text/html"] += _MISSING_WIDGETS_HTML.format(
-                missing=escape(missing.name or str(missing))
-            )
+            data["text/html"] += _missing_widgets_html(missing.name or str(missing))
             return data
         return {**live, **data}
 
@@ -359,6 +359,16 @@ class View(metaclass=HidesOldNames):
         """Refresh the view and its displayed output after a notebook cell has run."""
         self.refresh()
         self.publish()
+
+
+def _missing_widgets_html(package: str) -> str:
+    advice = tr(
+        "This is a replay without buttons: Python finds no {package}. To get the live view, run"
+        " {command} in a cell and restart the kernel.",
+        package=f"<code>{escape(package)}</code>",
+        command="<code>%pip install anywidget ipywidgets</code>",
+    )
+    return f"<p>{advice}</p>"
 
 
 def _can_update(shell: Any) -> bool:

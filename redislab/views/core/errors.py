@@ -12,13 +12,21 @@ import logging
 import re
 from typing import Any
 
+from redislab.i18n import (
+    ENGLISH,
+    current_language,
+    tr,
+    tr_noop,
+)
+from redislab.i18n.spacing import columns
 from redislab.labs.core.refusals import reason_of, refusal
 from redislab.worlds.base import WorldError
 
-UNEXPECTED_ERROR_MESSAGE = (
+UNEXPECTED_ERROR_MESSAGE = tr_noop(
     "The lab ran into a bug of its own. Start it again, and please report what you did."
 )
 
+_WIDE_STOPS = ("\N{IDEOGRAPHIC FULL STOP}", "\uff1f", "\uff01")  # a period, "?" and "!"
 _log = logging.getLogger(__name__)
 # What redis-py puts before the reply to a command of a pipeline.
 _PIPELINE_PREFIX = re.compile(r"Command # \d+ \(.*?\) of pipeline caused error: ", re.DOTALL)
@@ -38,7 +46,7 @@ def describe(error: BaseException) -> str:
     text = explain(error)
     if text is None:
         _log.error("unexpected exception in a view", exc_info=error)
-    return text or UNEXPECTED_ERROR_MESSAGE
+    return text or tr(UNEXPECTED_ERROR_MESSAGE)
 
 
 def explain(error: BaseException) -> str | None:
@@ -54,11 +62,12 @@ def explain(error: BaseException) -> str | None:
     code = getattr(error, "status_code", None)  # redis-py moves it out of the message
     if isinstance(error, redis.ResponseError) or (isinstance(error, redis.RedisError) and code):
         reply = " ".join(_PIPELINE_PREFIX.sub("", str(error)).split())
-        return f"Redis replies: (error) {f'{code} ' if code else ''}{reply}"
+        printed = f"(error) {code} {reply}" if code else f"(error) {reply}"
+        return tr("Redis replies: {reply}", reply=printed)
     if isinstance(error, redis.TimeoutError):
-        return "The server did not answer in time. It may be paused or cut off."
+        return tr("The server did not answer in time. It may be paused or cut off.")
     if isinstance(error, redis.ConnectionError | ConnectionError):
-        return "The server cannot be reached. It may be down or cut off."
+        return tr("The server cannot be reached. It may be down or cut off.")
     return None
 
 
@@ -78,12 +87,25 @@ def without_class_name(failure: str) -> str:
 def require_open(lab: Any) -> None:
     """Raise a refusal if a lab is closed, as it is after the last cell of a lesson."""
     if lab.closed:
-        raise refusal(RuntimeError("the lab is closed; run its cell again"))
+        raise translated_refusal(RuntimeError, tr_noop("the lab is closed; run its cell again"))
+
+
+def translated_refusal(kind: type[Exception], message: str, /, **values: object) -> Exception:
+    """Return a refusal with an English message, whose reason is that message's translation.
+
+    Args:
+        kind: The exception's class.
+        message: A message marked with `tr_noop`.
+        values: The values of its placeholders.
+    """
+    return refusal(kind(message.format_map(values)), tr(message, **values))
 
 
 def _sentence(text: str) -> str:
     """Add a capital and a period. A first word such as `redis-6379` or `n4` keeps its spelling."""
     text = " ".join(text.split())
+    if current_language() != ENGLISH and columns(text) > len(text):  # a script without capitals
+        return text if text.endswith(_WIDE_STOPS) else text + _WIDE_STOPS[0]
     if re.match(r"[a-z]+[ ,]", text):
         text = text[0].upper() + text[1:]
     return text if text.endswith((".", "?", "!")) else f"{text}."

@@ -10,6 +10,11 @@ from abc import ABC, abstractmethod
 from collections.abc import Mapping
 from typing import Any, Self
 
+from redislab.i18n import (
+    tr,
+    tr_label,
+    tr_noop,
+)
 from redislab.labs.scenarios.cli_sessions import CliSessions
 from redislab.views.core.errors import require_open
 from redislab.views.core.prompt import owns_its_servers
@@ -24,8 +29,10 @@ BLOCKED_SECONDS_MAX = 10.0
 """How long a command such as WAIT or BLPOP may take, in lab time, before it is left waiting."""
 
 _SIMULATED_FIRST_PORT = 6379
-_TAKE_OVER_HINT = "The controls and the prompt repeat these runs on simulated servers."
-_RERUN_HINT = "These runs were repeated in a simulation, so they may differ from the recording."
+_TAKE_OVER_HINT = tr_noop("The controls and the prompt repeat these runs on simulated servers.")
+_RERUN_HINT = tr_noop(
+    "These runs were repeated in a simulation, so they may differ from the recording."
+)
 
 
 class ExperimentView(PromptView, ABC):
@@ -89,8 +96,8 @@ class ExperimentView(PromptView, ABC):
         if self.lab is None:
             return {}
         if live or self.lab.world == "sim":
-            return {**super()._abilities(live=live), "hint": self._hint}
-        return {"cli": self._simulated_prompt(), "hint": _TAKE_OVER_HINT}
+            return {**super()._abilities(live=live), "hint": tr_label(self._hint)}
+        return {"cli": self._simulated_prompt(), "hint": tr(_TAKE_OVER_HINT)}
 
     def _simulated_prompt(self) -> Json:
         """Return the prompt as it will be after a take-over, where ports and so names differ."""

@@ -10,6 +10,10 @@ import html
 from collections.abc import Callable, Iterable, Sequence
 from importlib import import_module
 
+from redislab.i18n import (
+    tr,
+    trc,
+)
 from redislab.views.core.recording import Json, Recording
 
 Fallback = Callable[[Recording], str]
@@ -73,20 +77,20 @@ def fallback_html(recording: Recording) -> str:
 def last_frame_table(recording: Recording) -> str:
     """Return an HTML table with one row per scalar of the last frame."""
     if not recording.frames:
-        return "<p>Nothing was recorded.</p>"
+        return f"<p>{tr('Nothing was recorded.')}</p>"
     last = recording.frames[-1]
     rows = [
         (name.replace("_", " "), cell_text(value))
         for name, value in last.state.items()
         if value is None or isinstance(value, bool | int | float | str)
     ]
-    return table_html(("at", f"{last.time:g} s"), rows)
+    return table_html((trc("heading before a time", "at"), f"{last.time:g} s"), rows)
 
 
 def cell_text(value: Json) -> str:
     """Format a scalar for display, with thousands separators, few decimals, and yes or no."""
     if isinstance(value, bool):
-        return "yes" if value else "no"
+        return tr("yes") if value else tr("no")
     if isinstance(value, int):
         return f"{value:,}"
     if isinstance(value, float):
@@ -150,4 +154,5 @@ def _events_table(recording: Recording) -> str:
         (f"{event.time:.3f}", event.node, event.kind, event.detail)
         for event in recording.events[-20:]
     ]
-    return table_html(("time (s)", "node", "event", "detail"), rows, numbers=(0,))
+    head = (tr("time (s)"), tr("node"), tr("event"), tr("detail"))
+    return table_html(head, rows, numbers=(0,))

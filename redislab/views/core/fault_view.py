@@ -11,8 +11,12 @@ from contextlib import suppress
 from threading import Event as Flag
 from typing import Any, Literal, cast
 
-from redislab.labs.core.refusals import refusal
+from redislab.i18n import (
+    tr,
+    tr_noop,
+)
 from redislab.views.core.controls import Control
+from redislab.views.core.errors import translated_refusal
 from redislab.views.core.prompt import owns_its_servers
 from redislab.views.core.prompt_view import PromptView
 from redislab.views.core.recording import Json, Recorder
@@ -30,11 +34,13 @@ def check_signal(lab: Any, node: str, action: Signal) -> None:
     """Raise a refusal if a signal would not change a node, so that its button gives an answer."""
     state = lab.backend.state(node)
     if state not in {"running", "paused"}:
-        raise refusal(ValueError(f"{node} is not running. Restart it first."))
+        raise translated_refusal(
+            ValueError, tr_noop("{node} is not running. Restart it first."), node=node
+        )
     if (action, state) == ("pause", "paused"):
-        raise refusal(ValueError(f"{node} is already frozen."))
+        raise translated_refusal(ValueError, tr_noop("{node} is already frozen."), node=node)
     if (action, state) == ("resume", "running"):
-        raise refusal(ValueError(f"{node} is not frozen."))
+        raise translated_refusal(ValueError, tr_noop("{node} is not frozen."), node=node)
 
 
 class FaultView(PromptView, TimedView):
@@ -90,10 +96,16 @@ class FaultView(PromptView, TimedView):
         """Return the buttons that advance time by one and by ten seconds."""
         return [
             self.button(
-                "run 1 s", lambda: self._run(1.0), "Jump one second ahead", caption="Skip 1 s"
+                tr_noop("run 1 s"),
+                lambda: self._run(1.0),
+                tr("Jump one second ahead"),
+                caption=tr("Skip 1 s"),
             ),
             self.button(
-                "run 10 s", lambda: self._run(10.0), "Jump ten seconds ahead", caption="Skip 10 s"
+                tr_noop("run 10 s"),
+                lambda: self._run(10.0),
+                tr("Jump ten seconds ahead"),
+                caption=tr("Skip 10 s"),
             ),
         ]
 
@@ -107,10 +119,20 @@ class FaultView(PromptView, TimedView):
             return self.button(name, act, hint, caption=caption)
 
         return [
-            button("kill -9", "kill", "Kill", "kill -9: the process dies at once"),
-            button("restart", "restart", "", "Start it again from its files"),
-            button("pause", "pause", "Freeze", "SIGSTOP: it hangs, but stays connected"),
-            button("resume", "resume", "Resume", "SIGCONT: it continues where it froze"),
+            button("kill -9", "kill", tr("Kill"), tr("kill -9: the process dies at once")),
+            button(tr_noop("restart"), "restart", "", tr("Start it again from its files")),
+            button(
+                tr_noop("pause"),
+                "pause",
+                tr("Freeze"),
+                tr("SIGSTOP: it hangs, but stays connected"),
+            ),
+            button(
+                tr_noop("resume"),
+                "resume",
+                tr("Resume"),
+                tr("SIGCONT: it continues where it froze"),
+            ),
         ]
 
     @property
@@ -139,12 +161,12 @@ class FaultView(PromptView, TimedView):
     def _act(self, target: str, action: str) -> None:
         """Perform an action from the menu of a node, or of a link given as "a - b"."""
         if action not in self._actions:
-            raise refusal(ValueError("This lab does not offer that action."))
+            raise translated_refusal(ValueError, tr_noop("This lab does not offer that action."))
         a, _, b = target.partition(" - ")
         if action in NODE_ACTIONS and target in self.watch.lab.nodes:
             self._check_and_act(target, action)
         elif action in NODE_ACTIONS or not self._has_link(a, b):
-            raise refusal(ValueError("The lab has no such node or link."))
+            raise translated_refusal(ValueError, tr_noop("The lab has no such node or link."))
         else:
             self._act_on_link(a, b, action)
 

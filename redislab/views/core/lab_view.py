@@ -15,10 +15,14 @@ from collections.abc import Callable, Mapping
 from threading import RLock, Thread
 from typing import Any, ClassVar, Self
 
+from redislab.i18n import (
+    tr,
+    tr_noop,
+)
 from redislab.labs.core.network import NetworkLab
-from redislab.labs.core.refusals import refusal
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.core.controls import Control
+from redislab.views.core.errors import translated_refusal
 from redislab.views.core.fault_view import SAMPLE_SECONDS, FaultView
 from redislab.views.core.prompt import Prompt
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
@@ -214,29 +218,35 @@ class LabView(FaultView):
         Raises:
             RuntimeError: The lab cannot be reopened.
         """
-        raise refusal(RuntimeError("the lab is closed; run its cell again"))
+        raise translated_refusal(RuntimeError, tr_noop("the lab is closed; run its cell again"))
 
     def node_row(self) -> list[Control]:
         """Return a node selector and the buttons that act on the selected node."""
-        return [Control("choice", "node", options=self._node_choices()), *self._node_buttons()]
+        return [
+            Control("choice", tr_noop("node"), options=self._node_choices()),
+            *self._node_buttons(),
+        ]
 
     def link_row(self) -> list[Control]:
         """Return a link selector and the buttons that act on links."""
         return [
-            Control("choice", "link", options=self._link_choices()),
+            Control("choice", tr_noop("link"), options=self._link_choices()),
             self.button(
-                "cut",
+                tr_noop("cut"),
                 lambda: self.watch.cut(*self.link),
-                "Block all traffic until you heal the link",
+                tr("Block all traffic until you heal the link"),
             ),
             self.button(
-                "drop",
+                tr_noop("drop"),
                 lambda: self.watch.drop(*self.link),
-                "Lose the data in flight and reset the connections; new ones work",
-                caption="Drop connections",
+                tr("Lose the data in flight and reset the connections; new ones work"),
+                caption=tr("Drop connections"),
             ),
             self.button(
-                "heal all", self._heal, "Undo every cut and delay", caption="Heal all links"
+                tr_noop("heal all"),
+                self._heal,
+                tr("Undo every cut and delay"),
+                caption=tr("Heal all links"),
             ),
         ]
 

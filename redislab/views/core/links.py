@@ -24,6 +24,10 @@ from dataclasses import dataclass, field
 from typing import Any, Self
 from urllib.parse import unquote
 
+from redislab.i18n import (
+    tr,
+    tr_noop,
+)
 from redislab.labs.scenarios.validation import read_json
 from redislab.views.core.link_limits import SECONDS_MAX, LinkError, check_run
 from redislab.views.core.recording import TIME_DIGITS, Json, Recording
@@ -37,10 +41,12 @@ _FRAGMENT = re.compile(r"v1-([0-9]{1,12}(?:\.[0-9]{1,12})?)-([A-Za-z0-9_-]+)")
 _KIND = re.compile(r"[a-z][a-z-]{0,39}")
 _PUNCTUATION = ".,;:!?)]>\"'"  # of the sentence that a link was copied from
 _LIST_ITEMS_MAX = 50
-_DAMAGED = "The link is damaged: it was changed after it was copied."
-_TRUNCATED = "The link is incomplete: its end is missing. Some programs cut long links short."
-_REAL_SERVERS = "It ran on real servers, and only a simulation can be repeated exactly."
-_OWN_CODE = "It uses your own code, data or servers, or it has too much traffic to record."
+_DAMAGED = tr_noop("The link is damaged: it was changed after it was copied.")
+_TRUNCATED = tr_noop(
+    "The link is incomplete: its end is missing. Some programs cut long links short."
+)
+_REAL_SERVERS = tr_noop("It ran on real servers, and only a simulation can be repeated exactly.")
+_OWN_CODE = tr_noop("It uses your own code, data or servers, or it has too much traffic to record.")
 
 
 @dataclass(frozen=True)
@@ -67,7 +73,7 @@ class Link:
     def __post_init__(self) -> None:
         check_run(self.run, self.time)
         if type(self.begins) not in {int, float} or not 0 <= self.begins <= SECONDS_MAX:
-            raise LinkError(_DAMAGED)
+            raise LinkError(tr(_DAMAGED))
 
     @classmethod
     def of(cls, recording: Recording, time: float | None = None) -> Self:
@@ -78,9 +84,9 @@ class Link:
         """
         scenario, controls = recording.meta.get("scenario"), recording.meta.get("controls")
         if isinstance(controls, Mapping) and controls.get("real_time"):
-            raise LinkError(_REAL_SERVERS)
+            raise LinkError(tr(_REAL_SERVERS))
         if not scenario:
-            raise LinkError(_OWN_CODE)
+            raise LinkError(tr(_OWN_CODE))
         run = _read_object(str(scenario))
         times = [frame.time for frame in recording.frames] or [0.0]
         if time is None:
@@ -101,19 +107,24 @@ class Link:
         fragment = fragment.rstrip(_PUNCTUATION)
         version = _VERSION.match(fragment)
         if version is None:
-            raise LinkError("This is not a link to a run, or its beginning is damaged.")
+            raise LinkError(tr("This is not a link to a run, or its beginning is damaged."))
         if int(version[1]) != LINK_FORMAT_VERSION:
             raise LinkError(
-                f"The link has format {int(version[1])}, and this edition of the book reads only"
-                f" format {LINK_FORMAT_VERSION}. Open it in the edition that made it."
+                tr(
+                    "The link has format {found}, and this edition of the book reads only"
+                    " format {supported}. Open it in the edition that made it.",
+                    found=int(version[1]),
+                    supported=LINK_FORMAT_VERSION,
+                )
             )
         parts = _FRAGMENT.fullmatch(fragment)
         if parts is None:
-            raise LinkError(_TRUNCATED if re.fullmatch(r"v1-[0-9.]*-?", fragment) else _DAMAGED)
+            is_truncated = re.fullmatch(r"v1-[0-9.]*-?", fragment)
+            raise LinkError(tr(_TRUNCATED if is_truncated else _DAMAGED))
         content = _read_object(_inflate(parts[2]))
         kind, run = content.get("kind"), content.get("run")
         if not (isinstance(kind, str) and _KIND.fullmatch(kind) and isinstance(run, dict)):
-            raise LinkError(_DAMAGED)
+            raise LinkError(tr(_DAMAGED))
         controls = _stored_controls(content.get("controls", {}))
         return cls(kind, run, float(parts[1]), controls, content.get("begins", 0.0))
 
@@ -136,20 +147,25 @@ def link_offer(recording: Recording, time: float | None = None) -> dict[str, Jso
     try:
         return {"fragment": Link.of(recording, time).fragment()}
     except LinkError as error:
-        return {"problem": f"This run can't be linked. {error}"}
+        return {"problem": tr("This run can't be linked. {reason}", reason=error)}
 
 
 def _check_length(fragment: str) -> None:
     if len(fragment) > LINK_CHARACTERS_MAX:
         raise LinkError(
-            f"The link is too long: it has {len(fragment):,} characters, and the limit is"
-            f" {LINK_CHARACTERS_MAX:,}."
+            tr(
+                "The link is too long: it has {length:,} characters, and the limit is {limit:,}.",
+                length=len(fragment),
+                limit=LINK_CHARACTERS_MAX,
+            )
         )
 
 
 def _check_inflated(plain: bytes) -> None:
     if len(plain) > INFLATED_BYTES_MAX:
-        raise LinkError(f"The run is too large: the limit is {INFLATED_BYTES_MAX:,} bytes.")
+        raise LinkError(
+            tr("The run is too large: the limit is {limit:,} bytes.", limit=INFLATED_BYTES_MAX)
+        )
 
 
 def _deflate(plain: bytes) -> str:
@@ -164,10 +180,10 @@ def _inflate(packed: str) -> bytes:
     try:
         plain = inflater.decompress(base64.urlsafe_b64decode(packed + "=="), INFLATED_BYTES_MAX + 1)
     except zlib.error:
-        raise LinkError(_DAMAGED) from None
+        raise LinkError(tr(_DAMAGED)) from None
     _check_inflated(plain)
     if not inflater.eof:
-        raise LinkError(_TRUNCATED)
+        raise LinkError(tr(_TRUNCATED))
     return plain
 
 
@@ -175,20 +191,20 @@ def _read_object(text: str | bytes) -> dict[str, Any]:
     try:
         content = read_json(text)
     except ValueError as error:
-        raise LinkError(f"The run is invalid: {error}.") from None
+        raise LinkError(tr("The run is invalid: {problem}.", problem=error)) from None
     if not isinstance(content, dict):
-        raise LinkError("The run is invalid: it is not a JSON object.")
+        raise LinkError(tr("The run is invalid: it is not a JSON object."))
     return content
 
 
 def _stored_controls(controls: Any) -> dict[str, Any]:
     """Return the part of a recording's controls that a link keeps; raise LinkError if malformed."""
     if not isinstance(controls, Mapping) or not isinstance(controls.get("cli", {}), Mapping):
-        raise LinkError(_DAMAGED)
+        raise LinkError(tr(_DAMAGED))
     kept = {name: _texts(controls.get(name, [])) for name in ("featured", "selected")}
     suggestions = [_texts(each) for each in _items(controls.get("cli", {}).get("suggestions", []))]
     if any(len(each) != len(("node", "line")) for each in suggestions):
-        raise LinkError(_DAMAGED)
+        raise LinkError(tr(_DAMAGED))
     stored = {
         **kept,
         "guided": controls.get("guided") is True,
@@ -199,12 +215,12 @@ def _stored_controls(controls: Any) -> dict[str, Any]:
 
 def _items(value: object) -> list[Any]:
     if not isinstance(value, list | tuple) or len(value) > _LIST_ITEMS_MAX:
-        raise LinkError(_DAMAGED)
+        raise LinkError(tr(_DAMAGED))
     return list(value)
 
 
 def _texts(value: object) -> list[str]:
     items = [each for each in _items(value) if each is not None]  # a selector without options
     if not all(isinstance(each, str) for each in items):
-        raise LinkError(_DAMAGED)
+        raise LinkError(tr(_DAMAGED))
     return items

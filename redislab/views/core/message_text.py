@@ -10,6 +10,10 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Literal, NamedTuple
 
+from redislab.i18n import (
+    tr,
+    tr_noop,
+)
 from redislab.wire import bus
 from redislab.wire.replies import Reply, ReplyParser
 from redislab.wire.requests import ProtocolError, RequestParser
@@ -31,8 +35,8 @@ _HEARTBEATS = frozenset({"PING", "INFO", "REPLCONF", "ROLE"})
 _BUS_TYPES: dict[int, tuple[Category, str]] = {
     bus.MessageType.MEET: ("control", "MEET"),
     bus.MessageType.FAIL: ("fail", "FAIL"),
-    bus.MessageType.AUTH_REQUEST: ("vote", "Vote for me"),
-    bus.MessageType.AUTH_ACK: ("vote", "Vote"),
+    bus.MessageType.AUTH_REQUEST: ("vote", tr_noop("Vote for me")),
+    bus.MessageType.AUTH_ACK: ("vote", tr_noop("Vote")),
     bus.MessageType.UPDATE: ("control", "UPDATE"),
     bus.MessageType.MFSTART: ("control", "MFSTART"),
 }
@@ -44,7 +48,8 @@ class Decoded(NamedTuple):
     Attributes:
         category: The category, which determines the message's shape and color.
         text: The content, as redis-cli would show it.
-        label: A few words to draw beside a decisive message; "" for routine traffic.
+        label: A few words to draw beside a decisive message; "" for routine traffic. It also
+            identifies the message, so it stays English until `Traffic.record` translates it.
     """
 
     category: Category
@@ -80,7 +85,7 @@ def decode_reply(data: bytes, request: Decoded, names: Mapping[str, str]) -> Dec
     except ValueError:
         replies = []
     if not replies:
-        return Decoded("ping" if request.category == "ping" else "ok", "(a long reply)")
+        return Decoded("ping" if request.category == "ping" else "ok", tr("(a long reply)"))
     errors = [each for each in replies if each.is_error]
     if errors:
         text = _text(errors[0].text or b"")
@@ -102,13 +107,13 @@ def decode_bus(data: bytes, names: Mapping[str, str]) -> Decoded | None:
     except (bus.BusError, bus.InvalidMessageError, ValueError):
         return None
     category, label = _BUS_TYPES.get(kind, ("gossip", ""))
-    words = [kind.name, message.about, f"(epoch {message.header.current_epoch})"]
+    words = [kind.name, message.about, tr("(epoch {epoch})", epoch=message.header.current_epoch)]
     suspects = [each.name for each in message.gossip if each.flags & bus.Flag.PFAIL]
     if suspects and not label:
         category, label = "fail", "PFAIL"
-        words += ["suspects", *sorted(suspects)]
+        words.append(tr("suspects {nodes}", nodes=" ".join(sorted(suspects))))
     elif message.gossip:
-        words += ["gossip about", *(each.name for each in message.gossip)]
+        words.append(tr("gossip about {nodes}", nodes=" ".join(x.name for x in message.gossip)))
     return Decoded(category, _line(words, names), label)
 
 
@@ -123,15 +128,15 @@ def _decode_command(words: Sequence[str], names: Mapping[str, str]) -> Decoded |
         return Decoded("gossip", _line(["PUBLISH", *words[1:]], names))
     if name == "SENTINEL" and arguments[:1] == ["IS-MASTER-DOWN-BY-ADDR"]:
         if words[-1] == "*":
-            return Decoded("fail", text, "Master down?")
-        return Decoded("vote", text, "Vote for me")
+            return Decoded("fail", text, tr_noop("Master down?"))
+        return Decoded("vote", text, tr_noop("Vote for me"))
     if name in {"SLAVEOF", "REPLICAOF"}:
         target = " ".join(arguments)
         return Decoded("control", text, f"REPLICAOF {names.get(target, target)}")
     if name in {"PSYNC", "SYNC"}:
         return Decoded("control", text, name)
     if name == "RESTORE-ASKING":  # what MIGRATE sends; its payload is binary
-        return Decoded("replication", _line([*words[:2], "(the value)"], names), "MIGRATE")
+        return Decoded("replication", _line([*words[:2], tr("(the value)")], names), "MIGRATE")
     return Decoded("request", text)
 
 
@@ -143,13 +148,22 @@ def _decode_opinion(
     if answer is None:
         return None
     down, leader, epoch = answer
-    opinion = "the master is down" if down == "1" else "the master is not down"
+    opinion = tr("the master is down") if down == "1" else tr("the master is not down")
     if leader == "*":
-        label = "Yes" if down == "1" else "No"
-        return Decoded("fail", f"{down} * {epoch} ({opinion})", label)
+        label = tr_noop("Yes") if down == "1" else tr_noop("No")
+        return Decoded(
+            "fail", tr("{reply} ({opinion})", reply=f"{down} * {epoch}", opinion=opinion), label
+        )
     leader = _line([leader], names)
-    text = f"{down} {leader} {epoch} ({opinion}; my vote in epoch {epoch} goes to {leader})"
-    return Decoded("vote", text, "Vote: yes" if request.text.endswith(leader) else "Vote: no")
+    text = tr(
+        "{reply} ({opinion}; my vote in epoch {epoch} goes to {leader})",
+        reply=f"{down} {leader} {epoch}",
+        opinion=opinion,
+        epoch=epoch,
+        leader=leader,
+    )
+    label = tr_noop("Vote: yes") if request.text.endswith(leader) else tr_noop("Vote: no")
+    return Decoded("vote", text, label)
 
 
 def _words(reply: Reply) -> list[str]:

@@ -6,15 +6,22 @@ A view creates a `Prompt`, includes `to_plain` in its abilities as "cli", and pa
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from redislab.i18n import (
+    ENGLISH,
+    current_language,
+    tr,
+    tr_noop,
+)
 from redislab.labs.core.cli_line import CliError, find_node, parse_line
 from redislab.labs.core.network import NetworkLab
-from redislab.labs.core.refusals import refusal
 from redislab.labs.scenarios.cli_sessions import INTERRUPT, CliEntry, CliSessions, command_words
 from redislab.views.core.controls import well_formed
+from redislab.views.core.errors import translated_refusal
 from redislab.views.core.recording import Json
 
 if TYPE_CHECKING:
@@ -33,6 +40,8 @@ _READ_SUBCOMMANDS = {
     "CLUSTER": {"INFO", "NODES", "SLOTS", "SHARDS", "MYID", "KEYSLOT", "COUNTKEYSINSLOT"},
     "SENTINEL": {"MASTER", "MASTERS", "REPLICAS", "SENTINELS", "GET-MASTER-ADDR-BY-NAME"},
 }
+_ESCAPED_BYTES = re.compile(r"(?:\\x[89a-f][0-9a-f])+")
+_NOTE_CHARACTERS_MAX = 20
 
 
 def owns_its_servers(lab: Any) -> bool:
@@ -52,6 +61,29 @@ def send_command(lab: Any, node: str, line: str) -> CliEntry:
     entry = sessions.send(node, line)
     sessions.wait(node, REPLY_WAIT_SECONDS)
     return entry
+
+
+def _escape_note(entry: CliEntry) -> dict[str, Json]:
+    """Return a note that spells out the text behind a reply's escapes, if it has any.
+
+    Only readers of a translation get it, since they see their own words this way.
+    """
+    if current_language() == ENGLISH or not (runs := _ESCAPED_BYTES.findall(entry.reply or "")):
+        return {}
+    if entry.is_streaming or command_words(entry.line)[0] == "MONITOR":  # the server escapes these
+        return {}
+    try:
+        text = " ".join(bytes.fromhex(run.replace("\\x", "")).decode() for run in runs)
+    except UnicodeDecodeError:  # binary data
+        return {}
+    if not text.isprintable():
+        return {}
+    note = tr(
+        "redis-cli shows text that isn't ASCII as escaped bytes; here it is “{text}”. To see"
+        " the text itself, put --raw before the command.",
+        text=text if len(text) <= _NOTE_CHARACTERS_MAX else f"{text[:_NOTE_CHARACTERS_MAX]}…",
+    )
+    return {"note": note}
 
 
 def _addressed_node(lab: Any, node: str, line: str) -> str:
@@ -102,10 +134,12 @@ class Prompt:
         """
         lab, line = self._lab(), well_formed(line).strip()
         if node not in self._nodes():
-            raise refusal(ValueError("The lab has no such node."))
+            raise translated_refusal(ValueError, tr_noop("The lab has no such node."))
         if not only_reads(line) and not owns_its_servers(lab):
-            reason = "On attached servers, this prompt only inspects: try INFO, ROLE or GET."
-            raise refusal(ValueError(reason))
+            raise translated_refusal(
+                ValueError,
+                tr_noop("On attached servers, this prompt only inspects: try INFO, ROLE or GET."),
+            )
         (send or partial(send_command, lab))(_addressed_node(lab, node, line), line)
         self.publish()
 
@@ -147,6 +181,7 @@ class Prompt:
                     "failed": entry.failed,
                     "streaming": entry.is_streaming,
                     "tail": entry.ends_with_latest,
+                    **_escape_note(entry),
                 }
                 for entry in list(self._transcript())
             ]

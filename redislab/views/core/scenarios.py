@@ -15,6 +15,10 @@ from collections.abc import Callable, Mapping
 from typing import Any, Generic, TypeVar
 from weakref import WeakSet
 
+from redislab.i18n import (
+    tr,
+    tr_noop,
+)
 from redislab.labs.core import registry
 from redislab.labs.core.refusals import refusal
 from redislab.labs.scenarios.actions import Action
@@ -22,7 +26,7 @@ from redislab.labs.scenarios.options import IgnoredOptionWarning
 from redislab.labs.scenarios.recorded import RecordedLab
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.server.configuration.file import ConfigError
-from redislab.views.core.errors import describe
+from redislab.views.core.errors import describe, translated_refusal
 from redislab.views.core.fault_view import SAMPLE_SECONDS
 from redislab.views.core.lab_view import SAMPLES_MAX, LabView, LabWatch
 from redislab.views.core.recording import Json, Recorder, Recording
@@ -32,7 +36,7 @@ from redislab.worlds.base import WorldError
 AnyLab = TypeVar("AnyLab", bound=RecordedLab)
 
 IMPORT_SECONDS_MAX = 24 * 3600  # no control answers while an imported scenario is played
-_UNSAVABLE_RUN_MESSAGE = "This run is too large or too unusual to be saved or repeated."
+_UNSAVABLE_RUN_MESSAGE = tr_noop("This run is too large or too unusual to be saved or repeated.")
 # Validation errors quote the file's values as Python spells them.
 _JSON_LITERALS = {"None": "null", "True": "true", "False": "false"}
 _PYTHON_LITERAL = re.compile(rf"\b({'|'.join(_JSON_LITERALS)})\b")
@@ -181,10 +185,12 @@ class ScenarioView(LabView, Generic[AnyLab]):
         try:
             before = self.lab.scenario()
         except ValueError as error:
-            refusal(error, _UNSAVABLE_RUN_MESSAGE)
+            refusal(error, tr(_UNSAVABLE_RUN_MESSAGE))
             raise
         self._replay_in_new_lab(before, before.seconds if time is None else time, self.recording)
-        self.show_message(f"Forked at {self.lab.now:.2f} s. The controls now act on the fork.")
+        self.show_message(
+            tr("Forked at {time:.2f} s. The controls now act on the fork.", time=self.lab.now)
+        )
         return self.lab
 
     def load(self, scenario: Scenario | str | bytes) -> AnyLab:
@@ -200,7 +206,10 @@ class ScenarioView(LabView, Generic[AnyLab]):
         self._require_sim_world()
         self._replay_in_new_lab(self.lab._read_scenario(scenario), None)
         self.show_message(
-            f"Imported a scenario of {self.lab.now:.2f} s. The controls now act on it."
+            tr(
+                "Imported a scenario of {time:.2f} s. The controls now act on it.",
+                time=self.lab.now,
+            )
         )
         return self.lab
 
@@ -213,19 +222,21 @@ class ScenarioView(LabView, Generic[AnyLab]):
         if self.lab.world != "sim" or self._closed.is_set():
             super().reopen()
         self.fork()
-        self.show_message("The lab was closed. This is a new one with the same past.")
+        self.show_message(tr("The lab was closed. This is a new one with the same past."))
 
     def _abilities(self, *, live: bool) -> dict[str, Json]:
         return super()._abilities(live=live) | {"forks": live and self.lab.world == "sim"}
 
     def _require_sim_world(self) -> None:
         if self._closed.is_set():
-            raise refusal(RuntimeError("this view is closed: run its cell again"))
+            raise translated_refusal(
+                RuntimeError, tr_noop("this view is closed: run its cell again")
+            )
         if self.lab.world != "sim":
             error = WorldError(
                 f"a run in the world {self.lab.world!r} cannot be repeated: use 'sim'"
             )
-            raise refusal(error, "A run in real time cannot be repeated.")
+            raise refusal(error, tr("A run in real time cannot be repeated."))
 
     def _replay_in_new_lab(
         self, scenario: Scenario, until: float | None, seen: Recording | None = None
@@ -246,14 +257,14 @@ class ScenarioView(LabView, Generic[AnyLab]):
         """Handle fork, export and import commands; pass other messages to the base class."""
         kind = message.get("type")
         if kind == "fork":
-            self._run_tool_action("Fork from here", lambda: self.fork(float(message["time"])))
+            self._run_tool_action(tr("Fork from here"), lambda: self.fork(float(message["time"])))
         elif kind == "scenario":
             run = self.watch.export_scenario()
             self.send({"type": "scenario", **run})
             if not run:
-                self.show_message(_UNSAVABLE_RUN_MESSAGE)
+                self.show_message(tr(_UNSAVABLE_RUN_MESSAGE))
         elif kind == "load":
-            self._run_tool_action("Import scenario", lambda: self._import(str(message["text"])))
+            self._run_tool_action(tr("Import scenario"), lambda: self._import(str(message["text"])))
         else:
             super().receive(message)
 
@@ -262,7 +273,7 @@ class ScenarioView(LabView, Generic[AnyLab]):
         try:
             action()
         except Exception as error:
-            self.show_message(f"{label}: {describe(error)}")
+            self.show_message(tr("{label}: {text}", label=label, text=describe(error)))
 
     def _import(self, text: str) -> None:
         """Load a reader's file, which may contain anything."""
@@ -272,16 +283,23 @@ class ScenarioView(LabView, Generic[AnyLab]):
                 warnings.simplefilter("ignore", IgnoredOptionWarning)  # a view has no stderr
                 scenario = self.lab._read_scenario(text)
         except ValueError as error:
-            raise refusal(error, f"The file cannot be used: {_problem_with_file(error)}") from None
+            reason = tr("The file cannot be used: {problem}", problem=_problem_with_file(error))
+            raise refusal(error, reason) from None
         if scenario.seconds > IMPORT_SECONDS_MAX:
-            raise refusal(ValueError("This scenario is longer than a day, too long to play here."))
+            raise translated_refusal(
+                ValueError, tr_noop("This scenario is longer than a day, too long to play here.")
+            )
         try:
             self.load(scenario)
         except Exception as error:  # options of actions are checked only by the lab's own methods
-            reason = "a setting or an action does not fit its lab"
+            reason = tr_noop(
+                "This scenario cannot be played: a setting or an action does not fit its lab"
+            )
             if isinstance(error, ConfigError):
-                reason = f"Redis rejects its configuration: {error}"
-            raise refusal(ValueError(f"This scenario cannot be played: {reason}")) from error
+                reason = tr_noop(
+                    "This scenario cannot be played: Redis rejects its configuration: {problem}"
+                )
+            raise translated_refusal(ValueError, reason, problem=error) from error
 
 
 def _problem_with_file(error: ValueError) -> str:
@@ -289,6 +307,6 @@ def _problem_with_file(error: ValueError) -> str:
     cause: BaseException | None = error
     while cause is not None:
         if isinstance(cause, TypeError):  # whose message is Python's own
-            return "a setting has a value of the wrong type"
+            return tr("a setting has a value of the wrong type")
         cause = cause.__context__
     return _PYTHON_LITERAL.sub(lambda found: _JSON_LITERALS[found[0]], str(error))

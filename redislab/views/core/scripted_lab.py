@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from typing import ClassVar
 
+from redislab.i18n import (
+    tr_label,
+)
 from redislab.labs.scenarios.cli_sessions import CliEntry
 from redislab.views.core.lab_view import LabView, LabWatch
 from redislab.views.core.prompt import send_command
@@ -50,14 +53,15 @@ class ScriptedLabView(LabView):
     """A view of a `ScriptedLabWatch`.
 
     Attributes:
-        hint: The line under the controls that says what a click on the picture does.
+        hint: The line under the controls that says what a click on the picture does, marked
+            with `tr_noop`.
     """
 
     watch: ScriptedLabWatch
     hint: ClassVar[str]
 
     def _abilities(self, *, live: bool) -> dict[str, Json]:
-        return {**super()._abilities(live=live), "hint": self.hint}
+        return {**super()._abilities(live=live), "hint": tr_label(self.hint)}
 
     def _enter(self, node: str, line: str) -> None:
         self._prompt.enter(node, line, self.watch.cli)

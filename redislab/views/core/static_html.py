@@ -21,7 +21,8 @@ import json
 from collections.abc import MutableMapping
 from typing import Any
 
-from redislab.views.core.assets import packed_assets
+from redislab.i18n import ENGLISH, current_language, tr
+from redislab.views.core.assets import language_tag, packed_assets
 from redislab.views.core.fallback import fallback_html
 from redislab.views.core.links import link_offer
 from redislab.views.core.recording import Recording
@@ -70,8 +71,9 @@ def recording_html(recording: Recording, *, inline: bool = True) -> str:
     data = recording.to_json().replace("<", "\\u003c")  # no "</script>" inside the script
     packed = f"{_PACKED_ASSETS_TAG}{packed_assets(recording.kind)}</script>" if inline else ""
     label = html.escape(_aria_label(recording))
+    attributes = _language_attribute() + _link_attribute(recording)
     return (
-        f'<div class="redislab-view" role="group" aria-label="{label}"{_link_attribute(recording)}>'
+        f'<div class="redislab-view" role="group" aria-label="{label}"{attributes}>'
         f"{fallback_html(recording)}"
         f'<script type="application/json">{data}</script></div>'
         f'{packed}<script type="module">{_BOOTSTRAP_JS % {"path": STATIC_PATH}}</script>'
@@ -81,7 +83,7 @@ def recording_html(recording: Recording, *, inline: bool = True) -> str:
 def page_html(recording: Recording) -> str:
     """Return a complete, self-contained HTML page with one replay."""
     return (
-        '<!doctype html><html lang="en"><head><meta charset="utf-8">'
+        f'<!doctype html><html lang="{language_tag()}"><head><meta charset="utf-8">'
         '<meta name="viewport" content="width=device-width, initial-scale=1">'
         f"<title>{html.escape(recording.title)}</title>"
         "<style>:root{color-scheme:light dark}body{max-width:60rem;margin:1rem auto;padding:0 1rem;"
@@ -114,6 +116,11 @@ def _without_packed(text: str) -> str:
     return head + "".join(part.partition("</script>")[2] for part in rest)
 
 
+def _language_attribute() -> str:
+    """Return the attribute by which a fragment that isn't English finds its translations."""
+    return "" if current_language() == ENGLISH else f' lang="{language_tag()}"'
+
+
 def _link_attribute(recording: Recording) -> str:
     """Return the attribute from which `static/copy-link.js` takes a resumable recording's link."""
     if not recording.meta.get("scenario"):
@@ -124,4 +131,6 @@ def _link_attribute(recording: Recording) -> str:
 def _aria_label(recording: Recording) -> str:
     """Return a view's screen reader label: its title, and its question if it has one."""
     question = recording.meta.get("question")
-    return f"{recording.title}: {question}" if isinstance(question, str) else recording.title
+    if not isinstance(question, str):
+        return recording.title
+    return tr("{label}: {text}", label=recording.title, text=question)

@@ -7,11 +7,19 @@ from collections.abc import Iterable
 from dataclasses import asdict, dataclass, is_dataclass
 from typing import Any
 
+from redislab.i18n import (
+    join_list,
+    tr,
+    trc,
+)
+from redislab.i18n.spacing import WIDE, columns
 from redislab.views.core.fallback import cell_text, table_html
 
-# A formatted number with an optional unit, such as "1,200", "412%" or "1.5 s".
+# A formatted number with an optional unit, such as "1,200", "412%" or "1.5 s". A Chinese unit has
+# one or two characters.
 _QUANTITY_PATTERN = re.compile(
     r"[-+~<>$]? ?\d[\d,]*(\.\d+)? ?(%|x|\u00d7|[mµun]?s|min|h|[kKMGT]i?B|B|bytes?|[kMG]bit)?(/s)?"
+    rf"(?:[{WIDE}]{{1,2}})?"
 )
 # Cells that stand for a missing value, and so fit into any column.
 _PLACEHOLDERS = frozenset({"", "-", "\N{EN DASH}", "\N{EM DASH}"})
@@ -26,6 +34,11 @@ def _is_number_column(cells: Iterable[Any]) -> bool:
         else isinstance(cell, int | float) and not isinstance(cell, bool)
         for cell in values
     )
+
+
+def _padded(cell: str, width: int, *, is_right_aligned: bool) -> str:
+    padding = " " * (width - columns(cell))
+    return padding + cell if is_right_aligned else cell + padding
 
 
 @dataclass(frozen=True)
@@ -70,13 +83,14 @@ class Table:
 
     def __str__(self) -> str:
         if not self.rows:
-            return f"{self.caption or ', '.join(self.head)}: none"
+            subject = self.caption or join_list(self.head, conjunction=False)
+            return tr("{label}: {text}", label=subject, text=trc("empty table", "none"))
         lines = [self.head, *self.texts]
-        widths = [max(len(line[at]) for line in lines) for at in range(len(self.head))]
+        widths = [max(columns(line[at]) for line in lines) for at in range(len(self.head))]
         right = set(self.number_columns)
         texts = [
             "  ".join(
-                cell.rjust(width) if at in right else cell.ljust(width)
+                _padded(cell, width, is_right_aligned=at in right)
                 for at, (cell, width) in enumerate(zip(line, widths, strict=True))
             ).rstrip()
             for line in lines
@@ -93,7 +107,7 @@ class Table:
             else ""
         )
         if not self.rows:
-            return f"{caption}<p>none</p>"
+            return f"{caption}<p>{trc('empty table', 'none')}</p>"
         return caption + table_html(self.head, self.texts, numbers=self.number_columns)
 
     def _repr_pretty_(self, printer: Any, _cycle: bool) -> None:

@@ -11,13 +11,17 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import Any
 
-from redislab.labs.core.refusals import refusal
+from redislab.i18n import (
+    tr,
+    tr_noop,
+)
 from redislab.views.core.controls import Control
 from redislab.views.core.display import View
+from redislab.views.core.errors import translated_refusal
 from redislab.views.core.recording import Recorder
 
 SPEEDS = (0.1, 0.25, 0.5, 1.0, 2.0, 5.0, 10.0, 30.0, 60.0)  # lab seconds per real second
-PLAY_BUTTON_LABEL = "play time"
+PLAY_BUTTON_LABEL = tr_noop("play time")
 TICK_SECONDS = 0.1  # real time between two steps; duplicated in redislab-view.js
 
 
@@ -56,9 +60,12 @@ class TimedView(View, ABC):
         speeds = [(f"{speed:g}\N{MULTIPLICATION SIGN}", speed) for speed in SPEEDS]
         return [
             Control(
-                "button", PLAY_BUTTON_LABEL, self._play_or_pause, hint="let time run while you look"
+                "button",
+                PLAY_BUTTON_LABEL,
+                self._play_or_pause,
+                hint=tr("let time run while you look"),
             ),
-            Control("choice", "speed", options=speeds, value=1.0, width="170px"),
+            Control("choice", tr_noop("speed"), options=speeds, value=1.0, width="170px"),
         ]
 
     def play(self, speed: float | None = None) -> None:
@@ -72,8 +79,8 @@ class TimedView(View, ABC):
             RuntimeError: The lab is closed or runs in real time.
         """
         if not self._steps_time or self.is_over:
-            error = RuntimeError("this view cannot let time run: its lab is closed or in real time")
-            raise refusal(error)
+            reason = tr_noop("this view cannot let time run: its lab is closed or in real time")
+            raise translated_refusal(RuntimeError, reason)
         if speed is not None and speed not in SPEEDS:
             raise ValueError(
                 f"the speed must be one of {', '.join(f'{each:g}' for each in SPEEDS)}"
@@ -97,7 +104,7 @@ class TimedView(View, ABC):
         self._turn = turn
         if PLAY_BUTTON_LABEL in self.panel:
             self.panel[PLAY_BUTTON_LABEL].label = (
-                PLAY_BUTTON_LABEL if turn is None else "pause time"
+                PLAY_BUTTON_LABEL if turn is None else tr_noop("pause time")
             )
         self.send(self.greeting())
 

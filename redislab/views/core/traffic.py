@@ -28,6 +28,10 @@ import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
+from redislab.i18n import (
+    tr,
+    tr_label,
+)
 from redislab.views.core.message_text import (
     BUS_SIGNATURE,
     Category,
@@ -144,7 +148,7 @@ class Traffic:
             elif segment.source != OBSERVER:
                 self._read_segment(segment)
         pages: dict[str, Json] = {
-            f"traffic{number}": [list(row) for page in self._pages[number:][:1] for row in page]
+            f"traffic{number}": [_shown(row) for page in self._pages[number:][:1] for row in page]
             for number in sorted(self._changed)
         }
         self._changed.clear()
@@ -229,7 +233,7 @@ class Traffic:
             return
         decoded = decode_request(segment.data, self.names)
         if segment.data.startswith(b"$"):
-            decoded = Decoded("request", "the whole data set, as an RDB file", "RDB")
+            decoded = Decoded("request", tr("the whole data set, as an RDB file"), "RDB")
         if decoded is not None and decoded.category == "request":
             self._kept_at[route] = segment.sent
             self._keep(segment, connection, decoded._replace(category="replication"), cause)
@@ -314,6 +318,11 @@ class Traffic:
                 rows = rows[len(rows) // 4 + 1 :]
         self._changed.update(range(len(self._pages)))
         self._pages = [rows, []]
+
+
+def _shown(row: Row) -> list[Json]:
+    """Return a row as JSON data, with its label in the reader's language."""
+    return list(row._replace(label=tr_label(row.label)) if row.label else row)
 
 
 def _size(row: Row) -> int:

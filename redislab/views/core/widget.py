@@ -15,6 +15,7 @@ import anywidget
 import ipywidgets
 import traitlets
 
+from redislab.i18n import tr, tr_label
 from redislab.views.core.assets import STYLESHEET, asset, core_script, modules
 from redislab.views.core.channel import Channel
 from redislab.views.core.controls import Control, Panel
@@ -111,7 +112,7 @@ class _Field:
 
 
 def _make_field(control: Control, on_command: Callable[[Command], object]) -> _Field:
-    kwargs: dict[str, Any] = {"description": control.label}
+    kwargs: dict[str, Any] = {"description": tr_label(control.label)}
     if control.hint:
         kwargs["tooltip"] = control.hint
     if control.kind != "button":
@@ -162,9 +163,8 @@ _WIDGET_FACTORIES: dict[str, Callable[..., Any]] = {
 
 def _options(control: Control) -> list[Any]:
     """Return the options for ipywidgets, as bare values if each is its own label."""
-    if all(label == str(value) for label, value in control.options):
-        return control.values
-    return list(control.options)
+    options = control.shown_options
+    return control.values if all(label == str(value) for label, value in options) else options
 
 
 def _row(items: Sequence[Any]) -> Any:
@@ -176,4 +176,6 @@ def _error_html(label: str, message: str) -> str:
     """Return an error as HTML that a screen reader announces."""
     if not message:
         return ""
-    return f'<span role="alert"><b>{html.escape(label)}</b>: {html.escape(message)}</span>'
+    source = f"<b>{html.escape(tr_label(label))}</b>"
+    line = tr("{label}: {text}", label=source, text=html.escape(message))
+    return f'<span role="alert">{line}</span>'

@@ -12,13 +12,17 @@ from functools import cached_property
 from itertools import chain
 from typing import Any
 
+from redislab.i18n import (
+    join_sentences,
+    tr,
+    tr_noop,
+)
 from redislab.labs.core.lost_writes import LostWrite, MasterTerm, describe_losses
-from redislab.labs.core.refusals import refusal
 from redislab.labs.core.writer import NumberedWriter, Write
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.core.controls import Control
 from redislab.views.core.deletions import blame_deletion, typed_deletions
-from redislab.views.core.errors import without_class_name
+from redislab.views.core.errors import translated_refusal, without_class_name
 from redislab.views.core.prompt import owns_its_servers
 from redislab.views.core.recording import TIME_DIGITS, Json, Recording
 from redislab.views.core.scenarios import AnyLab, ScenarioView, ScenarioWatch
@@ -33,8 +37,10 @@ MERGED_PERIODS = 100  # the older spans are merged into this many periods
 SAME_MOMENT_SECONDS = 0.01  # a client that starts this soon after a frame belongs to that frame
 _ERROR_REPLIES = ("ResponseError", "OutOfMemoryError", "NoPermissionError", "AuthenticationError")
 _REMEDIES = {
-    "OOM": " That lasts until maxmemory is raised or memory is freed.",
-    "NOREPLICAS": " That lasts while fewer replicas keep up than min-replicas-to-write demands.",
+    "OOM": tr_noop("That lasts until maxmemory is raised or memory is freed."),
+    "NOREPLICAS": tr_noop(
+        "That lasts while fewer replicas keep up than min-replicas-to-write demands."
+    ),
 }
 _REFUSED_ADDRESS = re.compile(r"Error 111 connecting to (\S+):(\d+)")
 
@@ -158,7 +164,8 @@ def write_refusal(error: str) -> str:
         return ""
     reply = without_class_name(error).rstrip(".")
     remedy = _REMEDIES.get(reply.partition(" ")[0], "")
-    return f"The client's writes are refused with “{reply}”.{remedy}"
+    refused = tr("The client's writes are refused with “{reply}”.", reply=reply)
+    return join_sentences([refused, tr(remedy)])
 
 
 class LostWrites:
@@ -324,9 +331,11 @@ class WriterView(ScenarioView[AnyLab]):
         """Return the buttons that start a client and find lost writes (tooltip: `find_hint`)."""
         return [
             self.button(
-                "start a client", self._start_writer, f"It writes {WRITE_RATE:g} times a second"
+                tr_noop("start a client"),
+                self._start_writer,
+                tr("It writes {rate:g} times a second", rate=WRITE_RATE),
             ),
-            self.button("find lost writes", self._find_lost, find_hint),
+            self.button(tr_noop("find lost writes"), self._find_lost, find_hint),
         ]
 
     # The buttons do not bind the watch's methods directly, because a fork replaces the watch.
@@ -336,5 +345,7 @@ class WriterView(ScenarioView[AnyLab]):
     def _find_lost(self) -> None:
         lab: Any = self.watch.lab
         if not lab.writers:
-            raise refusal(ValueError("No client has written yet. Start a client first."))
+            raise translated_refusal(
+                ValueError, tr_noop("No client has written yet. Start a client first.")
+            )
         self.watch.find_lost()

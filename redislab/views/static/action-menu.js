@@ -2,26 +2,6 @@
 
 const MARGIN = 6; // px between the menu and its anchor, or the edge of the view
 
-/** The actions of `views/core/lab_view.py`, as [action, label, hint, the states in which it applies]. */
-const NODE_ACTIONS = [
-  // The first four belong to the manual failover and the partition exercise.
-  ["promote", "Promote", "REPLICAOF NO ONE", "running"],
-  ["point", "Point the client here", "Change the address in its configuration", "running"],
-  ["follow", "Follow the new master", "REPLICAOF host port", "running"],
-  ["move", "Move to the other side", "Before you cut the network", "running paused down"],
-  ["kill", "Kill", "kill -9: the process dies at once", "running paused"],
-  ["pause", "Freeze", "SIGSTOP: it hangs, but stays connected", "running"],
-  ["resume", "Resume", "SIGCONT: it continues where it froze", "paused"],
-  ["restart", "Restart", "Start it again from its files", "running down"],
-  ["cli", "Open redis-cli", "Type commands to this node", "running paused"],
-  ["log", "Show the log", "What this node has written to its log file", "running paused down"],
-];
-const LINK_ACTIONS = [
-  ["cut", "Cut", "Block all traffic until you heal the link", "up slow"],
-  ["delay", "Delay", "Add 200 ms in each direction", "up"],
-  ["heal", "Heal", "Restore this link", "cut slow"],
-];
-
 /**
  * Return the state of a node or a link in a frame, or undefined if the frame does not say.
  * @param {string} target
@@ -43,7 +23,27 @@ function stateIn(target, frameState) {
 }
 
 /** @param {any} kit */
-export default function create({ html }) {
+export default function create({ html, tr, trc }) {
+  /** The actions of `views/core/lab_view.py`, as [action, label, hint, the states in which it applies]. */
+  const nodeActions = () => [
+    // The first four belong to the manual failover and the partition exercise.
+    ["promote", tr("Promote"), "REPLICAOF NO ONE", "running"],
+    ["point", tr("Point the client here"), tr("Change the address in its configuration"), "running"],
+    ["follow", tr("Follow the new master"), "REPLICAOF host port", "running"],
+    ["move", tr("Move to the other side"), tr("Before you cut the network"), "running paused down"],
+    ["kill", tr("Kill"), tr("kill -9: the process dies at once"), "running paused"],
+    ["pause", tr("Freeze"), tr("SIGSTOP: it hangs, but stays connected"), "running"],
+    ["resume", tr("Resume"), tr("SIGCONT: it continues where it froze"), "paused"],
+    ["restart", tr("Restart"), tr("Start it again from its files"), "running down"],
+    ["cli", tr("Open redis-cli"), tr("Type commands to this node"), "running paused"],
+    ["log", tr("Show the log"), tr("What this node has written to its log file"), "running paused down"],
+  ];
+  const linkActions = () => [
+    ["cut", trc("action", "Cut"), tr("Block all traffic until you heal the link"), "up slow"],
+    ["delay", trc("action", "Delay"), tr("Add 200 ms in each direction"), "up"],
+    ["heal", tr("Heal"), tr("Restore this link"), "cut slow"],
+  ];
+
   /**
    * @param {HTMLElement} view the element that the menu is positioned in
    * @param {(target: string, action: string) => void} choose
@@ -111,7 +111,7 @@ export default function create({ html }) {
       const isLink = target.includes(" - ");
       const inFrame = stateIn(target, frameState);
       const current = state === "up" && inFrame === "slow" ? inFrame : state ?? inFrame;
-      const items = (isLink ? LINK_ACTIONS : NODE_ACTIONS)
+      const items = (isLink ? linkActions() : nodeActions())
         .filter(([action, , , states]) => isOffered(action) && (!current || states.split(" ").includes(current)))
         .map(([action, label, hint]) => html("button", {
           type: "button", role: "menuitem", tabindex: "-1", "data-action": action,

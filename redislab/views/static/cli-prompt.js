@@ -13,7 +13,7 @@ const IME_KEY_CODE = 229; // Safari ends a composition before it reports the key
 
 /** @param {any} kit */
 export default function create(kit) {
-  const { html } = kit;
+  const { html, tr, trc, columns } = kit;
 
   /** @param {(command: object) => void} send */
   function cliPrompt(send) {
@@ -28,22 +28,22 @@ export default function create(kit) {
     /** @type {Record<string, string>} What is drawn, as JSON, to redraw only what has changed. */
     const drawn = {};
 
-    const node = html("select", { "aria-label": "Node for redis-cli", onchange: fitSelector });
+    const node = html("select", { "aria-label": tr("Node for redis-cli"), onchange: fitSelector });
     const input = html("input", {
-      type: "text", "aria-label": "redis-cli command", placeholder: "Command",
+      type: "text", "aria-label": tr("redis-cli command"), placeholder: tr("Command"),
       autocomplete: "off", autocapitalize: "off", autocorrect: "off", spellcheck: "false", enterkeyhint: "send",
       "data-lm-suppress-shortcuts": true, onkeydown: onKey, oninput: () => choices.replaceChildren(),
     });
     const transcript = kit.cliTranscript(enter);
     const choices = html("div", { class: "rl-cli-choices rl-quiet", role: "status" });
-    const logButton = html("button", { type: "button", "aria-label": "Log of this node", onclick: () => showLog(node.value) }, "Log");
-    const suggestions = html("div", { class: "rl-suggestions", role: "group", "aria-label": "Commands to try", hidden: true });
-    const form = html("form", { onsubmit: submit }, node, input, html("button", { type: "submit", "aria-label": "Send the command" }, "↵"), logButton);
+    const logButton = html("button", { type: "button", "aria-label": tr("Log of this node"), onclick: () => showLog(node.value) }, tr("Log"));
+    const suggestions = html("div", { class: "rl-suggestions", role: "group", "aria-label": tr("Commands to try"), hidden: true });
+    const form = html("form", { onsubmit: submit }, node, input, html("button", { type: "submit", "aria-label": tr("Send the command") }, "↵"), logButton);
     const terminal = html("div", { class: "rl-terminal", onkeydown: interruptOnCtrlC }, transcript.element, form, choices);
     const element = html("div", { class: "rl-cli", hidden: true }, terminal, suggestions);
 
     function fitSelector() {
-      node.style.setProperty("--rl-letters", node.selectedOptions[0]?.text.length ?? 0);
+      node.style.setProperty("--rl-letters", columns(node.selectedOptions[0]?.text ?? ""));
       logButton.hidden = !hasLog(node.value);
     }
 
@@ -103,7 +103,7 @@ export default function create(kit) {
 
     /** @param {KeyboardEvent} event */
     function interruptOnCtrlC(event) {
-      if (!event.ctrlKey || event.shiftKey || event.altKey || event.key.toLowerCase() !== "c") return;
+      if (event.isComposing || !event.ctrlKey || event.shiftKey || event.altKey || event.key.toLowerCase() !== "c") return;
       const isCopying = input.selectionStart !== input.selectionEnd || Boolean(String(getSelection()));
       if (isCopying || !transcript.interrupt(node.value)) return;
       event.preventDefault();
@@ -160,7 +160,7 @@ export default function create(kit) {
       const commands = earlier?.[1] ?? current.suggestions;
       if (hasChanged("suggestions", commands)) {
         suggestions.hidden = !commands.length;
-        suggestions.replaceChildren(html("span", { class: "rl-quiet" }, "Try"), ...commands.map(([name, line]) =>
+        suggestions.replaceChildren(html("span", { class: "rl-quiet" }, trc("before suggested commands", "Try")), ...commands.map(([name, line]) =>
           html("button", { type: "button", onclick: () => focus(name, line) }, html("span", { class: "rl-quiet" }, `${name}> `), line)));
       }
       commands.forEach(([name, line], index) => suggestions.children[index + 1].classList.toggle(

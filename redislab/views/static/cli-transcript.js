@@ -9,6 +9,7 @@
  * @property {boolean} failed
  * @property {boolean} [streaming] it is still printing
  * @property {boolean} [tail] the end of the reply matters most
+ * @property {string} [note] explains the reply
  */
 
 const INTERRUPT = "^C"; // as in `labs/scenarios/cli_sessions.py`
@@ -28,7 +29,7 @@ function listed(entries) {
 }
 
 /** @param {any} kit */
-export default function create({ html }) {
+export default function create({ html, tr }) {
   /** @param {Entry} entry */
   const drawLine = ({ prompt, line }) => html("div", {}, html("span", { class: "rl-quiet" }, `${prompt} `), html("b", {}, line));
 
@@ -39,8 +40,8 @@ export default function create({ html }) {
     /** @type {HTMLElement | null} */
     let latest = null; // the entry that changed last
 
-    const log = html("div", { class: "rl-transcript", role: "log", tabindex: "0", "aria-label": "redis-cli transcript", hidden: true });
-    const expand = html("button", { type: "button", class: "rl-cli-expand", hidden: true, onclick: toggleExpanded }, "Expand");
+    const log = html("div", { class: "rl-transcript", role: "log", tabindex: "0", "aria-label": tr("redis-cli transcript"), hidden: true });
+    const expand = html("button", { type: "button", class: "rl-cli-expand", hidden: true, onclick: toggleExpanded }, tr("Expand"));
     const streams = html("div", {});
     const element = html("div", { class: "rl-cli-output" }, log, expand, streams);
 
@@ -56,7 +57,7 @@ export default function create({ html }) {
     }
 
     function toggleExpanded() {
-      expand.textContent = element.classList.toggle("rl-expanded") ? "Collapse" : "Expand";
+      expand.textContent = element.classList.toggle("rl-expanded") ? tr("Collapse") : tr("Expand");
       showLatest();
     }
 
@@ -65,15 +66,20 @@ export default function create({ html }) {
 
     /** @param {Entry} entry */
     const stopButton = (entry) => html("button", {
-      type: "button", class: "rl-cli-stop", "aria-label": `Ctrl-C: stop ${entry.line}`, onclick: () => stop(entry),
+      type: "button", class: "rl-cli-stop", "aria-label": tr("Ctrl-C: stop {command}", { command: entry.line }), onclick: () => stop(entry),
     }, "Ctrl-C");
+
+    /** @param {Entry} entry */
+    function drawWaiting(entry) {
+      const [before, after] = tr("Waiting for a reply. {button} or another command to this node interrupts it.").split("{button}");
+      return html("div", { class: "rl-quiet" }, before, stopButton(entry), after);
+    }
 
     /** @param {Entry} entry */
     const drawEntry = (entry) => html(
       "div", {}, drawLine(entry),
-      entry.reply === null
-        ? html("div", { class: "rl-quiet" }, "Waiting for a reply. ", stopButton(entry), " or another command to this node interrupts it.")
-        : html("div", { class: entry.failed ? "rl-cli-error" : "rl-cli-reply" }, entry.reply),
+      entry.reply === null ? drawWaiting(entry) : html("div", { class: entry.failed ? "rl-cli-error" : "rl-cli-reply" }, entry.reply),
+      entry.note ? html("div", { class: "rl-quiet rl-cli-note" }, entry.note) : null,
     );
 
     /** @param {Entry} entry */
@@ -81,7 +87,7 @@ export default function create({ html }) {
       "div", { class: "rl-cli-stream" },
       html("div", { class: "rl-cli-heading" }, drawLine(entry), stopButton(entry)),
       // Not a live region, or a screen reader would never stop reading MONITOR.
-      html("div", { class: "rl-transcript rl-cli-reply", role: "group", tabindex: "0", "aria-label": `Output of ${entry.line}` }),
+      html("div", { class: "rl-transcript rl-cli-reply", role: "group", tabindex: "0", "aria-label": tr("Output of {command}", { command: entry.line }) }),
     );
 
     /**

@@ -17,18 +17,19 @@
  * @typedef {(control: Control, set: (value: any) => void) => Drawn} Field
  */
 
-/**
- * Return a control's text in sentence case. Names such as "redis-1" keep their spelling.
- * @param {{label: string, caption?: string}} control
- */
-const captionOf = ({ label, caption }) =>
-  caption ?? label.replace(/^[a-z](?=[a-z]*(?: |$))/, (letter) => letter.toUpperCase());
-
 /** @param {Control} control */
 const selectedIndex = ({ options = [], value }) => options.findIndex((option) => option[1] === value);
 
 /** @param {any} kit */
-export default function create({ html }) {
+export default function create({ html, columns }) {
+  /**
+   * Return a control's text in sentence case. Names such as "redis-1" keep their spelling, and so does
+   * a Latin word at the start of a Chinese label.
+   * @param {{label: string, caption?: string}} control
+   */
+  const captionOf = ({ label, caption }) =>
+    caption ?? (columns(label) > label.length ? label : label.replace(/^[a-z](?=[a-z]*(?: |$))/, (letter) => letter.toUpperCase()));
+
   /** @type {Field} */
   function choice(control, set) {
     const element = html("select", { onchange: () => set(control.options?.[element.selectedIndex][1]) });

@@ -33,7 +33,7 @@ function rememberedSite(address) {
 }
 
 /** @param {any} kit */
-export default function create({ html, copy }) {
+export default function create({ html, copy, tr, trc }) {
   /**
    * @param {HTMLElement} view
    * @param {any} player
@@ -45,10 +45,10 @@ export default function create({ html, copy }) {
     const site = html("input", { type: "url", required: true, placeholder: "http://localhost:8000/" });
     const siteForm = html(
       "form", { onsubmit: (/** @type {Event} */ event) => { event.preventDefault(); request(); } },
-      html("label", {}, "Address of the book's website", site), html("button", { type: "submit" }, "Copy"),
+      html("label", {}, tr("Address of the book's website"), site), html("button", { type: "submit" }, tr("Copy")),
     );
     const field = html("input", { type: "text", readonly: true, onfocus: () => field.select() });
-    const shownLink = html("label", {}, "Link", field);
+    const shownLink = html("label", {}, trc("web address", "Link"), field);
     const fields = html("div", { class: "rl-link" }); // holds those two only once they are needed
     let isWaiting = false; // Python answers all drawings of a view
 
@@ -58,7 +58,7 @@ export default function create({ html, copy }) {
       if (!player.playing) player.snapToFrame();
       if (send) {
         isWaiting = true;
-        say("Making the link …");
+        say(tr("Making the link …"));
         send({ type: "link", time: player.following && player.index === player.last ? null : time });
         return;
       }
@@ -85,22 +85,22 @@ export default function create({ html, copy }) {
       }
       const base = root();
       if (!base) {
-        say("A link opens on the book's website. Enter its address, starting with http:// or https://.");
+        say(tr("A link opens on the book's website. Enter its address, starting with http:// or https://."));
         site.focus();
         return;
       }
       field.value = `${base}${RUN_PAGE}#${fragment}`;
       if (await copy(field.value)) {
-        say("Copied a link to this moment.");
+        say(tr("Copied a link to this moment."));
         return;
       }
-      say("This browser does not let the page copy, so copy the link from here.");
+      say(tr("This browser does not let the page copy, so copy the link from here."));
       fields.append(shownLink);
       field.focus();
     }
 
     return {
-      button: html("button", { type: "button", class: "rl-copy-link", title: "Copy a link that opens this run at this moment", onclick: request }, "Copy link"),
+      button: html("button", { type: "button", class: "rl-copy-link", title: tr("Copy a link that opens this run at this moment"), onclick: request }, tr("Copy link")),
       fields,
       /** @param {Offer} offer */
       receive(offer) {

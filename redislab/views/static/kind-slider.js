@@ -18,12 +18,12 @@ function spread(count) {
 }
 
 /** @param {any} kit */
-export default function create({ html, markPicture }) {
+export default function create({ html, markPicture, tr, columns }) {
   /** @type {(slider: Slider, oninput: () => void) => {element: HTMLElement, at(): number, refresh(): void}} */
   function control({ label, texts, start }, oninput) {
     const input = html("input", { type: "range", min: 0, max: texts.length - 1, value: start, "aria-label": label, autocomplete: "off", oninput });
     const value = html("b", { "aria-hidden": "true" });
-    value.style.minWidth = `${Math.max(...texts.map((text) => text.length))}ch`;
+    value.style.minWidth = `${Math.max(...texts.map((text) => columns(text)))}ch`;
     return {
       element: html("label", { class: "rl-setting" }, html("span", {}, label), value, input),
       at: () => Number(input.value),
@@ -65,7 +65,8 @@ export default function create({ html, markPicture }) {
         // Paper has no slider, so it lists other values of the first one.
         const others = spread(sliders[0].texts.length).filter((at) => at !== position[0]);
         printed.replaceChildren(...others.flatMap((at) => [
-          html("dt", {}, `${sliders[0].label}: ${sliders[0].texts[at]}`), html("dd", {}, outcomeAt([at, ...position.slice(1)]).sentence),
+          html("dt", {}, tr("{label}: {text}", { label: sliders[0].label, text: sliders[0].texts[at] })),
+          html("dd", {}, outcomeAt([at, ...position.slice(1)]).sentence),
         ]));
       }
 

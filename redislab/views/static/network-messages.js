@@ -43,24 +43,19 @@ const HELD = new Set(["vote", "fail", "control"]);
 const circle = (/** @type {number} */ r) => `M${-r},0a${r},${r} 0 1 0 ${2 * r},0a${r},${r} 0 1 0 ${-2 * r},0`;
 const CROSS = "M-6,-3.5l2.5,-2.5l3.5,3.5l3.5,-3.5l2.5,2.5l-3.5,3.5l3.5,3.5l-2.5,2.5l-3.5,-3.5l-3.5,3.5l-2.5,-2.5l3.5,-3.5z";
 
-/** @type {Record<string, {name: string, tone: string, shape: string}>} */
+/** @type {Record<string, {tone: string, shape: string}>} */
 const CATEGORIES = {
-  request: { name: "request", tone: "blue", shape: circle(5.5) },
-  ok: { name: "reply", tone: "teal", shape: "M-6.5,0.5l2.4,-2.4l2.3,2.3l6,-6l2.4,2.4l-8.4,8.4z" },
-  error: { name: "failure", tone: "red", shape: CROSS },
-  redirect: { name: "redirect", tone: "amber", shape: "M-6,-6h6l6,6l-6,6h-6l6,-6z" },
-  replication: { name: "replication", tone: "teal", shape: "M-4.5,-4.5h9v9h-9z" },
-  ack: { name: "acknowledgment", tone: "violet", shape: circle(3.6) },
-  ping: { name: "ping", tone: "muted", shape: circle(2.8) },
-  gossip: { name: "gossip", tone: "violet", shape: "M0,-4l4,4l-4,4l-4,-4z" },
-  fail: { name: "suspicion", tone: "amber", shape: "M0,-7l7,12h-14z" },
-  vote: { name: "vote", tone: "violet", shape: "M0,-8l2.4,5l5.4,0.7l-4,3.8l1,5.4l-4.8,-2.6l-4.8,2.6l1,-5.4l-4,-3.8l5.4,-0.7z" },
-  control: { name: "command", tone: "ink", shape: "M-3.5,-6h7l3.5,6l-3.5,6h-7l-3.5,-6z" },
-};
-/** @type {Record<string, string>} */
-const FATES = {
-  lost: "Dropped at the cut. TCP retries for as long as the connection lasts, so it may arrive after the link heals.",
-  refused: "The connection was refused: nothing is listening there.",
+  request: { tone: "blue", shape: circle(5.5) },
+  ok: { tone: "teal", shape: "M-6.5,0.5l2.4,-2.4l2.3,2.3l6,-6l2.4,2.4l-8.4,8.4z" },
+  error: { tone: "red", shape: CROSS },
+  redirect: { tone: "amber", shape: "M-6,-6h6l6,6l-6,6h-6l6,-6z" },
+  replication: { tone: "teal", shape: "M-4.5,-4.5h9v9h-9z" },
+  ack: { tone: "violet", shape: circle(3.6) },
+  ping: { tone: "muted", shape: circle(2.8) },
+  gossip: { tone: "violet", shape: "M0,-4l4,4l-4,4l-4,-4z" },
+  fail: { tone: "amber", shape: "M0,-7l7,12h-14z" },
+  vote: { tone: "violet", shape: "M0,-8l2.4,5l5.4,0.7l-4,3.8l1,5.4l-4.8,-2.6l-4.8,2.6l1,-5.4l-4,-3.8l5.4,-0.7z" },
+  control: { tone: "ink", shape: "M-3.5,-6h7l3.5,6l-3.5,6h-7l-3.5,-6z" },
 };
 
 /** @param {Message[]} messages */
@@ -113,11 +108,6 @@ function readTraffic(meta) {
   };
 }
 
-/** @type {(message: Message) => {heading: string, text: string, note: string}} */
-const describeMessage = ({ source, target, category, text, fate, time }) => ({
-  heading: `${source} → ${target} · ${CATEGORIES[category].name} · ${time.toFixed(2)} s`, text, note: FATES[fate] ?? "",
-});
-
 /**
  * Return how far along its route a message is drawn, and whether it has failed by now.
  *
@@ -133,12 +123,38 @@ function positionOf({ message: { fate }, progress }, isStill, cutAt) {
 }
 
 /** @param {import("./network.js").Kit} kit */
-export default function create({ svg, html }) {
+export default function create({ svg, html, tr, trc, columns }) {
+  /** @type {() => Record<string, string>} */
+  const categoryNames = () => ({
+    request: trc("kind of message", "request"),
+    ok: trc("kind of message", "reply"),
+    error: trc("kind of message", "failure"),
+    redirect: trc("kind of message", "redirect"),
+    replication: trc("kind of message", "replication"),
+    ack: trc("kind of message", "acknowledgment"),
+    ping: trc("kind of message", "ping"),
+    gossip: trc("kind of message", "gossip"),
+    fail: trc("kind of message", "suspicion"),
+    vote: trc("kind of message", "vote"),
+    control: trc("kind of message", "command"),
+  });
+
+  /** @param {string} fate */
+  function explainFate(fate) {
+    if (fate === "lost") return tr("Dropped at the cut. TCP retries for as long as the connection lasts, so it may arrive after the link heals.");
+    return fate === "refused" ? tr("The connection was refused: nothing is listening there.") : "";
+  }
+
+  /** @type {(message: Message) => {heading: string, text: string, note: string}} */
+  const describeMessage = ({ source, target, category, text, fate, time }) => ({
+    heading: `${source} → ${target} · ${categoryNames()[category]} · ${time.toFixed(2)} s`, text, note: explainFate(fate),
+  });
+
   /** @param {string[]} categories */
   const legendItems = (categories) => categories.map((category) => {
-    const { name, tone, shape } = CATEGORIES[category];
+    const { tone, shape } = CATEGORIES[category];
     const icon = svg("svg", { viewBox: "-8 -8 16 16", width: 14, height: 14, "aria-hidden": "true" }, svg("path", { d: shape }));
-    return html("span", { "data-tone": tone }, icon, name);
+    return html("span", { "data-tone": tone }, icon, categoryNames()[category]);
   });
 
   /** @param {(message: Message, element: Element) => void} onSelect */
@@ -213,7 +229,7 @@ export default function create({ svg, html }) {
         const direction = isPointing ? arrowPath(route, Math.max(share - reach, 0), share + reach) : "";
         mark.arrow.setAttribute("d", message.label ? arrowPath(route, 0, end) : direction);
         if (!message.label) continue;
-        const half = message.label.length * 3.8 + 2;
+        const half = columns(message.label) * 3.8 + 2;
         const isSagging = route(0.5).y > Math.max(route(0).y, route(1).y) + 8; // a node may be above it
         const box = { x: Math.min(Math.max(x, half), width - half), y: y + (isSagging ? 20 : -11), half };
         const isCovered = labels.some((other) => Math.abs(other.x - box.x) < other.half + half && Math.abs(other.y - box.y) < 14);

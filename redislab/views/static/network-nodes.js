@@ -90,7 +90,9 @@ function changeDetector() {
 }
 
 /** @param {import("./network.js").Kit} kit */
-export default function create({ svg, setText, fit }) {
+export default function create({ svg, setText, fit, tr, trNoop, columns }) {
+  const LINK_STATES = { up: trNoop("Link {link}: up"), down: trNoop("Link {link}: down"), cut: trNoop("Link {link}: cut") };
+
   /**
    * Return a group that acts as a button if there is something to do with it.
    *
@@ -161,18 +163,19 @@ export default function create({ svg, setText, fit }) {
         status.dataset.tone = timer ? "amber" : node.tone ?? "muted";
         setText(title, fit(node.title ?? name, room, LETTER_WIDTH + 0.7));
         // Where there is little room, whole clauses are dropped first.
-        setText(status, fit(words.length * LETTER_WIDTH > room ? words.split(" · ").at(-1) ?? "" : words, room, LETTER_WIDTH));
+        setText(status, fit(columns(words) * LETTER_WIDTH > room ? words.split(" · ").at(-1) ?? "" : words, room, LETTER_WIDTH));
         const [x, top] = LABEL_OFFSETS[label];
         [title, status].forEach((text, line) => {
           text.setAttribute("x", String(x));
           text.setAttribute("y", String(top + line * LINE_HEIGHT));
           text.setAttribute("text-anchor", x ? "start" : "middle");
           // Measuring the text would force a layout whenever a count changes.
-          const width = (text.textContent ?? "").length * (line ? LETTER_WIDTH : LETTER_WIDTH + 0.7);
+          const width = columns(text.textContent ?? "") * (line ? LETTER_WIDTH : LETTER_WIDTH + 0.7);
           const box = { x: x || -width / 2, y: top + line * LINE_HEIGHT - ASCENT, width };
           for (const [key, value] of Object.entries(box)) backings[line].setAttribute(key, String(value));
         });
-        setText(tooltip, [`${node.title ?? name}: ${words}`, node.detail].filter(Boolean).join(". ")); // also its accessible name
+        const summary = tr("{label}: {text}", { label: node.title ?? name, text: words });
+        setText(tooltip, node.detail ? tr("{summary}. {detail}", { summary, detail: node.detail }) : summary); // also its accessible name
       },
     };
   }
@@ -194,7 +197,7 @@ export default function create({ svg, setText, fit }) {
       update({ kind, state, tone = "muted", note: words = "" }) {
         if (!hasChanged([kind, state, tone, words])) return;
         Object.assign(element.dataset, { kind, state, tone: state === "cut" ? "red" : tone, pickState: state === "cut" ? "cut" : "up" });
-        element.setAttribute("aria-label", `Link ${name}: ${state} ${words}`.trim());
+        element.setAttribute("aria-label", `${tr(LINK_STATES[state], { link: name })} ${words}`.trim());
         setText(note, words);
       },
       /** @param {import("./network-messages.js").Route} route */

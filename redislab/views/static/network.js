@@ -87,7 +87,7 @@ function covers(mark, link) {
 
 /** @param {NetworkKit} kit */
 export default function create(kit) {
-  const { svg, html, setText, routeBetween } = kit;
+  const { svg, html, setText, routeBetween, tr } = kit;
 
   /**
    * Keep one element for each name: create the missing ones, and remove the rest.
@@ -161,7 +161,7 @@ export default function create(kit) {
         setText(text, words.text);
         setText(note, words.note);
         linkButtons.replaceChildren(...linkMenus.map(({ name, open }) =>
-          html("div", {}, html("button", { type: "button", onclick: open }, `Link ${name.replace(" - ", " ↔ ")}…`))));
+          html("div", {}, html("button", { type: "button", onclick: open }, tr("Link {link}…", { link: name.replace(" - ", " ↔ ") })))));
         const frame = /** @type {Element} */ (element.parentElement).getBoundingClientRect();
         if (frame.width < CARD_FLOATS_WIDTH) {
           Object.assign(element.style, { left: "0", top: "100%" });
@@ -202,9 +202,10 @@ export default function create(kit) {
         },
       })));
     });
-    const canvas = svg("svg", { role: "group", "aria-label": pick ? "Nodes, links and messages. Arrow keys move between nodes and links." : "Nodes, links and messages" }, sideLayer, linkLayer, messages.behind, nodeLayer, messages.element);
+    const description = pick ? tr("Nodes, links and messages. Arrow keys move between nodes and links.") : tr("Nodes, links and messages");
+    const canvas = svg("svg", { role: "group", "aria-label": description }, sideLayer, linkLayer, messages.behind, nodeLayer, messages.element);
     const legend = html("div", { class: "rl-net-legend" });
-    const slowMotion = html("span", { class: "rl-net-slow", hidden: true }, "slow motion");
+    const slowMotion = html("span", { class: "rl-net-slow", hidden: true }, tr("slow motion"));
     const frame = html("div", { class: "rl-net" }, canvas, slowMotion, card.element);
     stage.append(caption, frame, legend);
     frame.addEventListener("keydown", (event) => event.key === "Escape" && card.close());

@@ -12,7 +12,7 @@ const ICONS = {
   forward: "M5 3v10l7-5zM11.5 3H13v10h-1.5z",
 };
 
-export default function create({ svg, html, format, speeds }) {
+export default function create({ svg, html, format, speeds, tr, trc }) {
   const icon = (name) =>
     svg("svg", { viewBox: "0 0 16 16", "aria-hidden": "true" }, svg("path", { d: ICONS[name] }));
 
@@ -23,12 +23,12 @@ export default function create({ svg, html, format, speeds }) {
   const shownTime = (player, time) => Math.max(time - (player.recording.meta.origin ?? 0), 0);
 
   function playerBar(player) {
-    const back = button("Step back (left arrow)", "back", () => player.step(-1));
-    const play = button("Play (space)", "play", () => player.toggle());
+    const back = button(tr("Step back (left arrow)"), "back", () => player.step(-1));
+    const play = button(tr("Play (space)"), "play", () => player.toggle());
     play.classList.add("rl-play");
-    const forward = button("Step forward (right arrow)", "forward", () => player.step(1));
+    const forward = button(tr("Step forward (right arrow)"), "forward", () => player.step(1));
     const slider = html("input", {
-      type: "range", min: 0, step: "any", "aria-label": "Time", class: "rl-slider",
+      type: "range", min: 0, step: "any", "aria-label": tr("Time"), class: "rl-slider",
       oninput: () => {
         const wanted = Number(slider.value); // pausing redraws the bar, and with it the slider
         player.pause();
@@ -39,11 +39,11 @@ export default function create({ svg, html, format, speeds }) {
     const clock = html("span", { class: "rl-clock" });
     const speed = html(
       "select",
-      { "aria-label": "Speed", onchange: () => { player.setSpeed(Number(speed.value)); } },
+      { "aria-label": tr("Speed"), onchange: () => { player.setSpeed(Number(speed.value)); } },
       speeds.map((value) => html("option", { value }, `${value}×`)),
     );
     const bar = html(
-      "div", { class: "rl-player", role: "group", "aria-label": "Player" },
+      "div", { class: "rl-player", role: "group", "aria-label": tr("Player") },
       html("div", { class: "rl-buttons" }, back, play, forward),
       html("div", { class: "rl-track" }, slider, marks), clock,
       html("label", { class: "rl-speed" }, speed),
@@ -62,21 +62,23 @@ export default function create({ svg, html, format, speeds }) {
     }
 
     function show() {
-      const name = player.playing ? "Pause (space)" : "Play (space)";
+      const name = player.playing ? tr("Pause (space)") : tr("Play (space)");
       if (play.getAttribute("aria-label") !== name) {
         play.setAttribute("aria-label", name);
         play.title = name;
         play.replaceChildren(icon(player.playing ? "pause" : "play"));
       }
       slider.value = player.following ? player.seconds : player.clock;
-      const place = `${player.index + 1} of ${player.last + 1}`;
+      const place = { number: player.index + 1, total: player.last + 1 };
       const total = shownTime(player, player.zero + player.seconds);
       // A fixed number of decimals keeps the digits from jumping while time runs.
       const text = (seconds) => (player.zero + player.seconds >= 2 || player.simulation ? `${seconds.toFixed(1)} s` : format.seconds(seconds));
       const isPresent = player.following && (player.simulation || player.realTime);
-      const time = `${text(shownTime(player, player.now))} ${isPresent ? `· ${player.playing ? "live" : "paused"}` : `/ ${text(total)}`}`;
-      clock.textContent = player.steps ? `step ${place}` : time;
-      slider.setAttribute("aria-valuetext", player.steps ? `step ${place}` : `${time}, frame ${place}`);
+      const state = player.playing ? trc("player", "live") : trc("player", "paused");
+      const time = `${text(shownTime(player, player.now))} ${isPresent ? `· ${state}` : `/ ${text(total)}`}`;
+      const step = player.steps && tr("step {number} of {total}", place);
+      clock.textContent = step || time;
+      slider.setAttribute("aria-valuetext", step || tr("{time}, frame {number} of {total}", { time, ...place }));
       back.disabled = player.index <= 0;
       forward.disabled = player.index >= player.last;
     }
@@ -114,7 +116,7 @@ export default function create({ svg, html, format, speeds }) {
   // ---- the list of events ----------------------------------------------------------------------
 
   function eventList(player) {
-    const list = html("ol", { class: "rl-event-list", tabindex: "0", "aria-label": "Events so far" });
+    const list = html("ol", { class: "rl-event-list", tabindex: "0", "aria-label": tr("Events so far") });
     const box = html("div", { class: "rl-events" }, list);
     let shown = "";
 
@@ -126,12 +128,12 @@ export default function create({ svg, html, format, speeds }) {
       const key = `${events.length}/${past.length}`;
       if (key === shown) return;
       shown = key;
-      if (!past.length) list.replaceChildren(html("li", { class: "rl-quiet" }, "No events yet"));
+      if (!past.length) list.replaceChildren(html("li", { class: "rl-quiet" }, tr("No events yet")));
       else {
         list.replaceChildren(...past.reverse().map((event) => html(
           "li", {},
           html("button", {
-            type: "button", title: "Go to this moment",
+            type: "button", title: tr("Go to this moment"),
             onclick: () => { player.pause(); player.seekTime(event.time - player.zero); },
           }, format.seconds(shownTime(player, event.time))),
           html("b", {}, event.kind),

@@ -38,9 +38,7 @@
 
 // In a notebook, the text of i18n.js precedes this file's.
 if (!globalThis.redislabTranslator) await import(new URL("i18n.js", import.meta.url).href);
-
-let messages; // a notebook's catalog; a page of the website has a global one
-const i18n = globalThis.redislabTranslator(() => messages ?? globalThis.redislabMessages);
+const i18n = globalThis.redislabI18n; // in the language of the page; see `kitFor`
 
 const SVG = "http://www.w3.org/2000/svg";
 const TICK_MS = 100; // TICK_SECONDS in timed.py
@@ -144,11 +142,22 @@ const kit = { svg, html, setText, format, ticks, path, fit, ...i18n };
 
 const packed = new Map(); // name -> text, filled by a page that has no files (see `use`)
 const loaded = new Map(); // name -> promise of a module
+const catalogs = new Map(); // language -> translations, from the same files
 
 /** Serve these files from memory: what stands in a notebook brings them along as text. */
 export function use(files) {
   for (const [name, text] of Object.entries(files)) packed.set(name, text);
-  if (files["messages.json"]) messages = JSON.parse(files["messages.json"]);
+  const found = Object.keys(files).filter(languageOf);
+  for (const name of found) catalogs.set(languageOf(name), JSON.parse(files[name]));
+}
+
+/** Return the language of a file of translations, or undefined for any other file. */
+const languageOf = (name) => /^messages\.(.+)\.json$/.exec(name)?.[1];
+
+// A page of the website has one language, but JupyterLab can show notebooks in several on one page.
+function kitFor(language) {
+  const catalog = catalogs.get(language);
+  return catalog ? { ...kit, ...globalThis.redislabTranslator(() => catalog) } : kit;
 }
 
 function importText(text) {
@@ -156,15 +165,15 @@ function importText(text) {
   return import(url).finally(() => URL.revokeObjectURL(url));
 }
 
-async function create(name) {
+async function create(name, ownKit) {
   if (!/^[a-z][a-z-]*\.js$/.test(name)) throw new Error(`no such kind of view: ${name}`);
   if (!loaded.has(name)) {
     const source = packed.get(name);
     loaded.set(name, source ? importText(source) : import(new URL(name, import.meta.url).href));
   }
   const { default: factory, uses = [] } = await loaded.get(name);
-  const helpers = await Promise.all(uses.map((used) => (used.endsWith(".css") ? style(used) : create(used))));
-  return factory(Object.assign({ ...kit }, ...helpers));
+  const helpers = await Promise.all(uses.map((used) => (used.endsWith(".css") ? style(used) : create(used, ownKit))));
+  return factory(Object.assign({ ...ownKit }, ...helpers));
 }
 
 /** Add a stylesheet to the page, once; by default the one that all views share. Resolves when it applies. */
@@ -234,7 +243,9 @@ function watchClicks(stage) {
  * or with `opensRewound: true` at the same frame as its recording.
  */
 export async function mount(element, recording, context = {}) {
-  const [kind, { Player }, { Shell }] = await Promise.all([`kind-${recording.kind}.js`, "player.js", "shell.js"].map(create));
+  const ownKit = kitFor(element.lang);
+  const names = [`kind-${recording.kind}.js`, "player.js", "shell.js"];
+  const [kind, { Player }, { Shell }] = await Promise.all(names.map((name) => create(name, ownKit)));
   const live = Boolean(context.live);
   const stage = html("div", { class: "rl-stage" });
   const title = html("p", { class: "rl-title" }, recording.title);
@@ -372,7 +383,10 @@ export function grow(recording, { frames, events, meta, lists = {} }) {
  * Returns the view, and the function that disconnects it.
  */
 export async function connect({ model, el }) {
-  use(model.get("modules"));
+  const files = model.get("modules");
+  use(files);
+  const language = Object.keys(files).map(languageOf).find(Boolean);
+  if (language) el.lang = language;
   const recording = JSON.parse(model.get("recording"));
   const view = await mount(el, recording, {
     live: model.get("live"),

@@ -39,16 +39,16 @@ const LINE_HEIGHT = 16;
 const AXIS_WIDTH = 56;
 
 /** @param {Kit} kit */
-export default function create({ svg, html, ticks }) {
+export default function create({ svg, html, ticks, tr, columns }) {
   /** @type {(x: number, y: number, text: string, tone?: string, anchor?: string) => SVGElement} */
   const note = (x, y, text, tone = "muted", anchor = "start") => svg("text", { x, y, "data-tone": tone, "text-anchor": anchor }, text);
 
   /** @type {(chart: Chart) => {parts: SVGElement[], bottom: number}} The title and the legend, which wraps. */
   function heading({ box, title, series }) {
     const parts = [svg("text", { x: box.x, y: box.y + 12, class: "rl-chart-title" }, title)];
-    let [x, y] = [box.x + title.length * LETTER_WIDTH + 26, box.y + 12];
+    let [x, y] = [box.x + columns(title) * LETTER_WIDTH + 26, box.y + 12];
     for (const { name, tone, isDashed } of series.filter((each) => each.name)) {
-      const size = 18 + name.length * LETTER_WIDTH;
+      const size = 18 + columns(name) * LETTER_WIDTH;
       if (x + size > box.x + box.width) [x, y] = [box.x, y + LINE_HEIGHT];
       parts.push(svg("path", { class: "rl-chart-line", d: `M${x},${y - 4}h14`, "data-tone": tone, "stroke-dasharray": isDashed ? "4 3" : null }), note(x + 18, y, name, tone));
       x += size + 14;
@@ -77,7 +77,7 @@ export default function create({ svg, html, ticks }) {
     }
     let labelsEnd = -Infinity;
     for (const { time, label, tone } of marks.filter((mark) => mark.time <= now)) {
-      const [x, size] = [xOf(time), label.length * LETTER_WIDTH];
+      const [x, size] = [xOf(time), columns(label) * LETTER_WIDTH];
       parts.push(svg("path", { class: "rl-chart-mark", d: `M${x},${ceiling - 2}V${floor}`, "data-tone": tone }, svg("title", {}, label)));
       const from = Math.min(x - size / 2, right - size);
       if (from < labelsEnd) continue;
@@ -103,7 +103,7 @@ export default function create({ svg, html, ticks }) {
   /** @param {HTMLElement} stage */
   function chartCanvas(stage) {
     const element = svg("svg", { class: "rl-chart", role: "img" });
-    const empty = html("p", { class: "rl-quiet" }, "Nothing recorded yet.");
+    const empty = html("p", { class: "rl-quiet" }, tr("Nothing recorded yet."));
     stage.append(empty);
     /** @type {unknown[]} */
     let drawn = [];

@@ -4,7 +4,7 @@
 // A recording has the run in `meta.scenario` (JSON) and `meta.code` (Python). A live lab sends both in a
 // message of the type "scenario".
 
-export default function create({ html }) {
+export default function create({ html, tr }) {
   function download(name, text) {
     const url = URL.createObjectURL(new Blob([text], { type: "application/json" }));
     const link = html("a", { href: url, download: name });
@@ -39,7 +39,7 @@ export default function create({ html }) {
     const meta = () => player.recording.meta;
 
     function fork() {
-      say("Replaying the run up to here …");
+      say(tr("Replaying the run up to here …"));
       send({ type: "fork", time: player.now });
       player.follow();
     }
@@ -54,29 +54,29 @@ export default function create({ html }) {
     }
     const save = () => withRun(({ scenario }) => {
       download("scenario.json", scenario);
-      say("Saved as scenario.json.");
+      say(tr("Saved as scenario.json."));
     });
     const copyCode = () => withRun(async ({ code }) => {
       const lines = code.split("\n").length - 1;
-      say(await copy(code) ? `Copied ${lines} lines of Python.` : "This browser does not let the page copy.");
+      say(await copy(code) ? tr("Copied {lines} lines of Python.", { lines }) : tr("This browser does not let the page copy."));
     });
     // File inputs look different in every browser, so a button opens a hidden one.
     const file = html("input", {
-      type: "file", accept: ".json,application/json", hidden: true, tabindex: "-1", "aria-label": "Scenario to import",
+      type: "file", accept: ".json,application/json", hidden: true, tabindex: "-1", "aria-label": tr("Scenario to import"),
       onchange: async () => {
         const [chosen] = file.files;
         if (!chosen) return;
-        say("Playing the scenario …");
+        say(tr("Playing the scenario …"));
         send({ type: "load", text: await chosen.text() });
         player.follow();
         file.value = ""; // so that the same file can be chosen again
       },
     });
-    const forkButton = button("Fork from here", "Continue from this moment in a new lab with the same history", fork);
-    const exportButton = button("Export scenario", "Save the seed and the actions of this run as JSON", save);
-    const importButton = button("Import scenario", "Replay an exported run", () => file.click());
-    const copyButton = button("Copy as code", "Copy a Python program that repeats this run", copyCode);
-    const bar = html("div", { class: "rl-tools", role: "group", "aria-label": "Scenario" }, exportButton, copyButton);
+    const forkButton = button(tr("Fork from here"), tr("Continue from this moment in a new lab with the same history"), fork);
+    const exportButton = button(tr("Export scenario"), tr("Save the seed and the actions of this run as JSON"), save);
+    const importButton = button(tr("Import scenario"), tr("Replay an exported run"), () => file.click());
+    const copyButton = button(tr("Copy as code"), tr("Copy a Python program that repeats this run"), copyCode);
+    const bar = html("div", { class: "rl-tools", role: "group", "aria-label": tr("Scenario") }, exportButton, copyButton);
     return {
       bar,
       allowForks(allowed) {

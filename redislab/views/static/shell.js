@@ -15,6 +15,7 @@ const SKIP_CONTROL = /^run \d+ s$/; // these pass time themselves, so they leave
 /**
  * @typedef {import("./controls.js").Control} Control
  * @typedef {{type: string, [field: string]: any}} Message
+ * @typedef {{label: string, caption?: string, text: string}} Complaint `caption` is the label's translation
  *
  * @typedef {object} Panel what `View.describe_controls` returns
  * @property {Control[][]} rows
@@ -24,7 +25,7 @@ const SKIP_CONTROL = /^run \d+ s$/; // these pass time themselves, so they leave
  * @property {string} [hint] replaces the default hint under the controls
  * @property {boolean} [forks]
  * @property {boolean} [real_time]
- * @property {{label: string, text: string}} [complaint]
+ * @property {Complaint} [complaint]
  *
  * @typedef {object} Host what a page adds to the shell
  * @property {(commands: Message[]) => void} [takeOver] starts a recording's lab, and performs the commands
@@ -35,7 +36,7 @@ const SKIP_CONTROL = /^run \d+ s$/; // these pass time themselves, so they leave
 
 /** @param {any} kit */
 export default function create(kit) {
-  const { html, drawControl, captionOf } = kit;
+  const { html, drawControl, captionOf, tr } = kit;
 
   /** The line under the controls: an error, or else a message, or else a hint. */
   function statusLine() {
@@ -54,6 +55,12 @@ export default function create(kit) {
         hint.textContent = problem || texts.message ? "" : texts.hint;
       },
     };
+  }
+
+  /** @param {string[]} actions */
+  function defaultHint(actions) {
+    if (!actions.length) return "";
+    return actions.includes("cut") ? tr("Click a node or a link to break it.") : tr("Click a node to break it.");
   }
 
   class Shell {
@@ -90,11 +97,11 @@ export default function create(kit) {
       this.more = html("div", { class: "rl-more", hidden: true }, this.others, this.tools?.bar, this.events?.box);
       this.moreButton = html("button", {
         type: "button", class: "rl-more-button", "aria-expanded": "false", onclick: () => this.toggleMore(),
-      }, "More");
+      }, tr("More"));
       this.row = html("div", { class: "rl-actions" }, this.featured, this.moreButton);
       this.footer = html("div", { class: "rl-footer" }, this.status.element, this.link.button);
       this.element = html(
-        "div", { class: "rl-controls", role: "group", "aria-label": "Lab controls" },
+        "div", { class: "rl-controls", role: "group", "aria-label": tr("Lab controls") },
         this.row, this.footer, this.link.fields, this.more,
       );
       if (this.bar) {
@@ -174,7 +181,7 @@ export default function create(kit) {
       if (panel.cli && !this.prompt.element.parentNode) this.element.append(this.prompt.element);
       this.prompt.update(panel.cli);
       this.tools?.allowForks(Boolean(panel.forks));
-      this.status.set({ hint: panel.hint ?? (panel.actions?.length ? `Click a node${panel.actions.includes("cut") ? " or a link" : ""} to break it.` : "") });
+      this.status.set({ hint: panel.hint ?? defaultHint(panel.actions ?? []) });
       if (panel.complaint) this.complain(panel.complaint);
       this.update();
     }
@@ -238,10 +245,10 @@ export default function create(kit) {
       }
     }
 
-    /** @param {{label: string, text: string}} complaint */
-    complain({ label, text }) {
-      const source = captionOf(this.controls.get(label)?.control ?? { label });
-      this.status.set({ complaint: text && label !== PLAY_CONTROL ? `${source}: ${text}` : text });
+    /** @param {Complaint} complaint */
+    complain({ label, caption, text }) {
+      const source = captionOf(this.controls.get(label)?.control ?? { label, caption });
+      this.status.set({ complaint: text && label !== PLAY_CONTROL ? tr("{label}: {text}", { label: source, text }) : text });
     }
 
     /** The lab is gone for good, so only its recording can still be played. */

@@ -48,7 +48,7 @@ function scalesOf(marks) {
 }
 
 /** @param {any} kit */
-export default function create({ html, svg, ticks, path, format }) {
+export default function create({ html, svg, ticks, path, format, tr, joinList, columns }) {
   /** @type {(marks: Mark[], scales: ReturnType<typeof scalesOf>, titles: {x: string, y: string}, width: number) => Element} */
   function chart(marks, { left, right, top }, titles, width) {
     const floor = CHART_HEIGHT - MARGIN.bottom;
@@ -64,7 +64,8 @@ export default function create({ html, svg, ticks, path, format }) {
     const xTicks = [];
     for (let at = Math.ceil(left / step); at * step <= right + step / 1000; at += 1) xTicks.push(at * step);
     const curves = ofKind(marks, "curve");
-    const words = `Chart of ${titles.y} by ${titles.x}: ${curves.map(({ label }) => label).join(", ")}`;
+    const names = joinList(curves.map(({ label }) => label), { conjunction: false });
+    const words = tr("Chart of {y} by {x}: {curves}", { y: titles.y, x: titles.x, curves: names });
     return svg(
       "svg", { viewBox: `0 0 ${width} ${CHART_HEIGHT}`, width, height: CHART_HEIGHT, role: "img", "aria-label": words },
       ticks(top, 4).flatMap((/** @type {number} */ y) => [across(y, "rl-axis"), text(MARGIN.left - 6, toY(y) + 4, "end", number(y))]),
@@ -98,7 +99,7 @@ export default function create({ html, svg, ticks, path, format }) {
   /** @type {(length: number, unit: string) => Element} The values at both ends of the tracks above it. */
   function scaleRow(length, unit) {
     const end = `${length.toLocaleString("en-US", { maximumSignificantDigits: 2 })}${unit.startsWith("%") ? "" : " "}${unit}`.trim();
-    const ends = html("div", { role: "img", "aria-label": `Scale from 0 to ${end}` }, html("span", {}, "0"), html("span", {}, end));
+    const ends = html("div", { role: "img", "aria-label": tr("Scale from 0 to {end}", { end }) }, html("span", {}, "0"), html("span", {}, end));
     return html("div", { class: "rl-mark rl-scale" }, ends);
   }
 
@@ -111,7 +112,7 @@ export default function create({ html, svg, ticks, path, format }) {
     const element = html("div", { class: "rl-picture" });
     const rowsOf = (/** @type {Mark[]} */ marks) => marks.filter((mark) => isOnTrack(mark) || mark.kind === "boxes");
     for (const field of /** @type {const} */ (["label", "text"])) { // the columns keep their widths during a drag
-      element.style.setProperty(`--rl-${field}-letters`, largest([0, ...rowsOf(outcomes.flat()).map((mark) => mark[field].length)]));
+      element.style.setProperty(`--rl-${field}-letters`, largest([0, ...rowsOf(outcomes.flat()).map((mark) => columns(mark[field]))]));
     }
     let width = 0;
 

@@ -48,9 +48,10 @@ const TONES = { acknowledged: "teal", failed: "amber", lost: "red" };
  * @param {Mark[]} marks in time order
  * @param {(time: number) => number} xOf
  * @param {number} width
+ * @param {(text: string) => number} [columns] a text's width, in Latin letters
  */
-export function placeLabels(marks, xOf, width) {
-  const [rightward, leftward] = [true, false].map((toRight) => staircase(marks, xOf, width, toRight));
+export function placeLabels(marks, xOf, width, columns = (text) => text.length) {
+  const [rightward, leftward] = [true, false].map((toRight) => staircase(marks, xOf, width, toRight, columns));
   const stacked = leftward.length > rightward.length ? leftward : rightward;
   // A tall stack would be an empty band until the replay reaches its events.
   return (stacked.some(({ lane }) => lane > 1) && singleRow(stacked, width)) || stacked;
@@ -98,8 +99,9 @@ function singleRow(labels, width) {
  * @param {(time: number) => number} xOf
  * @param {number} width
  * @param {boolean} toRight
+ * @param {(text: string) => number} columns
  */
-function staircase(marks, xOf, width, toRight) {
+function staircase(marks, xOf, width, toRight, columns) {
   /** @type {Label[]} */
   const placed = [];
   /** @type {(label: Label, stem: Label) => boolean} */
@@ -109,7 +111,7 @@ function staircase(marks, xOf, width, toRight) {
   const labeled = marks.filter(({ label }) => label);
   for (const mark of toRight ? labeled.toReversed() : labeled) {
     const x = xOf(mark.time);
-    const size = (mark.label ?? "").length * LETTER_WIDTH;
+    const size = columns(mark.label ?? "") * LETTER_WIDTH;
     const options = (toRight ? [x + 4, x - 4 - size] : [x - 4 - size, x + 4])
       .filter((from) => from >= 0 && from + size <= width)
       .flatMap((from) => Array.from({ length: LANES_MAX }, (_, lane) => ({ mark, x, from, to: from + size, lane })));
@@ -120,7 +122,18 @@ function staircase(marks, xOf, width, toRight) {
 }
 
 /** @param {import("./network.js").Kit} kit */
-export default function create({ svg, html, ticks, fit, format: { exact } }) {
+export default function create({ svg, html, ticks, fit, format: { exact }, tr, trNoop, joinList, columns }) {
+  /** @type {string[]} The details of a span that are our own words. Any other is an error reply from Redis. */
+  const OWN_DETAILS = [
+    trNoop("split brain"), trNoop("asynchronous replication"), trNoop("power failure"), trNoop("process crash"), trNoop("moved slot"),
+    trNoop("stale claim"), trNoop("deleted"), trNoop("unexplained"), trNoop("timed out"), trNoop("connection lost"),
+  ];
+  const COUNTS = { acknowledged: trNoop("{count} acknowledged"), failed: trNoop("{count} refused"), lost: trNoop("{count} lost") };
+
+  /** @param {Span} span */
+  const describeSpan = ({ outcome, count, node, detail }) =>
+    [tr(COUNTS[outcome], { count }), node, OWN_DETAILS.includes(detail) ? tr(detail) : detail].filter(Boolean).join(" · ");
+
   /** @param {HTMLElement} stage */
   function writesTimeline(stage) {
     const canvas = svg("svg", { class: "rl-strip", role: "img" });
@@ -138,7 +151,7 @@ export default function create({ svg, html, ticks, fit, format: { exact } }) {
       const left = run.chart?.left ?? (writers.length > 1 ? 60 : 4);
       const seconds = run.end - run.start || 1;
       const xOf = (/** @type {number} */ time) => left + Math.min(Math.max((time - run.start) / seconds, 0), 1) * (width - left - 4);
-      const labels = placeLabels(run.marks, xOf, width);
+      const labels = placeLabels(run.marks, xOf, width, columns);
       const dotsY = Math.max(0, ...labels.map(({ lane }) => lane + 1)) * LANE_HEIGHT + 6;
       const stripsY = run.marks.length ? dotsY + 6 : 2;
       const axisY = stripsY + writers.length * STRIP_PITCH + (run.chart?.height ?? 0);
@@ -161,9 +174,7 @@ export default function create({ svg, html, ticks, fit, format: { exact } }) {
       const dots = run.marks.map(({ time, tone, title }) =>
         from(svg("circle", { cx: xOf(time), cy: dotsY, r: 3, "data-tone": tone }, svg("title", {}, title)), time));
       const strips = run.spans.map((span) => {
-        const outcome = span.outcome === "failed" ? "refused" : span.outcome;
-        const title = [`${span.count} ${outcome}`, span.node, span.detail].filter(Boolean).join(" · ");
-        const bar = svg("rect", { x: xOf(span.since), y: stripsY + writers.indexOf(span.writer) * STRIP_PITCH, height: 12 }, svg("title", {}, title));
+        const bar = svg("rect", { x: xOf(span.since), y: stripsY + writers.indexOf(span.writer) * STRIP_PITCH, height: 12 }, svg("title", {}, describeSpan(span)));
         parts.push((now) => {
           // Each write stands for the time until the next one, so that a steady stream has no gaps.
           const until = span.until + (span.until - span.since) / Math.max(span.count - 1, 1);
@@ -190,7 +201,8 @@ export default function create({ svg, html, ticks, fit, format: { exact } }) {
       canvas.replaceChildren(...[...labeled, ...dots, ...rows, ...strips, ...chart, ...axis, cursor].filter((part) => part !== null));
       const height = axisY + 19;
       for (const [name, value] of Object.entries({ viewBox: `0 0 ${width} ${height}`, width, height })) canvas.setAttribute(name, String(value));
-      canvas.setAttribute("aria-label", ["Timeline", ...labels.map(({ mark }) => `${mark.label} at ${mark.time.toFixed(1)} s`)].join(", "));
+      const events = labels.map(({ mark }) => tr("{event} at {time} s", { event: mark.label, time: mark.time.toFixed(1) }));
+      canvas.setAttribute("aria-label", joinList([tr("Timeline"), ...events], { conjunction: false }));
       return parts;
     }
 
@@ -210,7 +222,11 @@ export default function create({ svg, html, ticks, fit, format: { exact } }) {
       show(now, { acknowledged, refused, lost }) {
         updaters ??= build();
         for (const update of updaters) update(now);
-        const texts = [`${exact(acknowledged)} writes acknowledged`, `${exact(refused)} refused`, lost === null ? "lost: not checked yet" : `${exact(lost)} lost`];
+        const texts = [
+          tr("{count} writes acknowledged", { count: exact(acknowledged) }),
+          tr(COUNTS.failed, { count: exact(refused) }),
+          lost === null ? tr("lost: not checked yet") : tr(COUNTS.lost, { count: exact(lost) }),
+        ];
         totals.forEach((total, index) => {
           total.hidden = acknowledged + refused === 0 && !run.spans.length;
           if (total.textContent !== texts[index]) total.textContent = texts[index];

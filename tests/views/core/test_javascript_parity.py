@@ -4,17 +4,15 @@ import json
 import shutil
 import subprocess
 from itertools import product
-from pathlib import Path
 
 import pytest
 
-import redislab
+from redislab.views.core.assets import I18N_SCRIPT, asset
 from redislab.views.core.channel import Channel
 from redislab.views.core.display import View
 from redislab.views.core.recording import Recorder
 from redislab.views.lessons.partition import Rules, Side, expected_answers
 
-STATIC_FOLDER = Path(redislab.__file__).parent / "views" / "static"
 SERVERS, SENTINELS = ["redis-1", "redis-2", "redis-3"], ["sentinel-1", "sentinel-2", "sentinel-3"]
 HOSTS = [*SERVERS, *SENTINELS, "client-1"]
 
@@ -35,7 +33,7 @@ const say = (answer) => console.log(JSON.stringify(answer));
 
 def run(kind, script, data, file=None):
     """Run a script against a kind's JavaScript module; it reads `data` and replies with `say`."""
-    source = (STATIC_FOLDER / (file or f"kind-{kind}.js")).read_text(encoding="utf-8")
+    source = asset(I18N_SCRIPT) + asset(file or f"kind-{kind}.js")
     done = subprocess.run(
         ["node", "--input-type=module", "--eval", JS_PRELUDE + script],
         input=json.dumps({"source": source, "data": data}),

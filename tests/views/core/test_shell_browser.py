@@ -7,7 +7,7 @@ import pytest
 
 from redislab import ClusterLab, ReplicationLab, SingleLab, Work
 from redislab.views import ApplicationView, BenchmarkDashboard, GossipView, RingView
-from redislab.views.core.assets import CORE_SCRIPT, STYLESHEET, asset, modules
+from redislab.views.core.assets import STYLESHEET, asset, core_script, modules
 from redislab.views.core.channel import Channel
 from redislab.views.core.links import Link
 from redislab.views.core.static_html import page_html
@@ -61,7 +61,7 @@ class Page:
         recording = view.recording
         files = {STYLESHEET: asset(STYLESHEET), **modules(recording.kind)}
         browser.execute_async_script(
-            MOUNT_SCRIPT, asset(CORE_SCRIPT), files, recording.to_json(), live, view.opens_rewound
+            MOUNT_SCRIPT, core_script(), files, recording.to_json(), live, view.opens_rewound
         )
         self.wait("document.querySelector('.rl-primary')")
 
