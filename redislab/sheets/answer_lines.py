@@ -13,6 +13,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
+from redislab.i18n import (
+    tr,
+)
 from redislab.sheets.forms import Choice, FormError, Name, Number
 from redislab.sheets.sheet import Sheet
 from redislab.sheets.submission import Submission
@@ -37,7 +40,9 @@ def repair(work: Submission, sheet: Sheet) -> tuple[Submission, dict[str, str]]:
             return line
         code = _as_python(line, name, sheet)
         if code != line and "globals()" not in code:
-            notes[name] = f"The line `{line.strip()}` was read as an answer, not as Python."
+            notes[name] = tr(
+                "The line {line} was read as an answer, not as Python.", line=f"`{line.strip()}`"
+            )
         return code
 
     rewrite = partial(_ASSIGNMENT.sub, repaired)

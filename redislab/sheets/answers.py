@@ -19,6 +19,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from redislab.i18n import (
+    join_sentences,
+    tr,
+)
 from redislab.sheets.forms import Form, FormError
 from redislab.sheets.sandbox import Function, UnsupportedValue, Value
 
@@ -65,7 +69,7 @@ def render_answer(form: Form, answer: Any) -> str:
     if isinstance(answer, Function):
         return answer.code
     if isinstance(answer, UnsupportedValue):
-        return f"an object of type {answer.kind}"
+        return tr("an object of type {kind}", kind=answer.kind)
     try:
         return form.show(form.read(answer))[:2000]
     except (TypeError, ValueError):
@@ -96,13 +100,14 @@ def choose_answer(name: str, form: Form, values: Sequence[Value], code_cells: in
     later = ran[next(at for at, each in enumerate(ran) if each is chosen) + 1 :]
     attempts = [each for each in later if is_attempt(each) and not is_answer(form, each)]
     unread = attempts[-1] if attempts else None
-    graded = f"The last answer before that, {_excerpt(chosen)}, was graded."
+    graded = tr("The last answer before that, {answer}, was graded.", answer=_excerpt(chosen))
     if last.is_starter or last.answer is None:
-        note = f"The variable {name} is reset, perhaps by a copied cell. {graded}"
-        return ChosenAnswer(chosen, note, unread=unread)
+        note = tr("The variable {name} is reset, perhaps by a copied cell.", name=name)
+        return ChosenAnswer(chosen, join_sentences([note, graded]), unread=unread)
     if last is not chosen:
         rival = last if is_answer(form, last) else None
-        return ChosenAnswer(chosen, f"The variable {name} is later reused. {graded}", rival, unread)
+        note = tr("The variable {name} is later reused.", name=name)
+        return ChosenAnswer(chosen, join_sentences([note, graded]), rival, unread)
     # Steps within one cell are a calculation, not several answers.
     earlier = {each.cell: each for each in deliberate if each.cell != chosen.cell}.values()
     others = [
@@ -111,10 +116,13 @@ def choose_answer(name: str, form: Form, values: Sequence[Value], code_cells: in
         if render_answer(form, each.answer) != render_answer(form, chosen.answer)
     ]
     if others:
-        note = f"Several cells give different answers. The last, {_excerpt(chosen)}, was graded."
+        note = tr(
+            "Several cells give different answers. The last, {answer}, was graded.",
+            answer=_excerpt(chosen),
+        )
         return ChosenAnswer(chosen, note, others[0])
     if earlier:
-        return ChosenAnswer(chosen, "Several cells give the same answer. It was graded once.")
+        return ChosenAnswer(chosen, tr("Several cells give the same answer. It was graded once."))
     return ChosenAnswer(chosen)
 
 
@@ -123,16 +131,19 @@ def _choose_recovered(form: Form, recovered: Sequence[Value], code_cells: int) -
     # Code cells come first, and are better evidence than notes in Markdown.
     in_code = [each for each in recovered if each.cell < code_cells]
     by_cell = list({each.cell: each for each in in_code or recovered}.values())
-    where = "a cell that has an error" if in_code else "a Markdown or raw cell"
     if len({render_answer(form, each.answer) for each in by_cell}) > 1:
-        note = "Cells that do not run give different answers, so none of them was graded."
+        note = tr("Cells that do not run give different answers, so none of them was graded.")
         return ChosenAnswer(None, note, by_cell[-1])
-    return ChosenAnswer(by_cell[-1], f"The answer is in {where}. It was graded anyway.")
+    if in_code:
+        note = tr("The answer is in a cell that has an error. It was graded anyway.")
+    else:
+        note = tr("The answer is in a Markdown or raw cell. It was graded anyway.")
+    return ChosenAnswer(by_cell[-1], note)
 
 
 def _excerpt(value: Value) -> str:
     """Return a short quotation of an answer, for a note."""
     if isinstance(value.answer, Function):
-        return "the function shown in the feedback"
+        return tr("the function shown in the feedback")
     text = " ".join(str(value.answer).split())
     return f'"{text}"' if len(text) <= 40 else f'"{text[:37]}..."'

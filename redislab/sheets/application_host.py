@@ -26,13 +26,18 @@ from redislab.caching.guard import Failure
 from redislab.caching.requests import Request
 from redislab.caching.tracing import CURRENT_TRACE, take_step
 from redislab.caching.workload import Arrival, Workload
+from redislab.i18n import (
+    tr,
+)
 from redislab.labs.single import SingleLab
 from redislab.sheets.function_host import run_program
 from redislab.sheets.messages import (
-    ENDLESS_LOOP_MESSAGE,
+    PERIODS,
     GraderError,
     LimitExceededError,
+    as_sentence,
     describe_error,
+    describe_function_failure,
 )
 from redislab.sheets.questions import Verdict
 from redislab.wire.replies import INTEGER, Reply, ReplyParser
@@ -84,8 +89,8 @@ def run_trial(
         try:
             run_program(factory, host.exchange, servers, sleep=lab.run_for, is_application=True)
         except RuntimeError as failure:
-            return Verdict(0.0, f"Your function failed: {str(failure).rstrip('.')}.")
-    return host.verdict or Verdict(0.0, "Your function ended before the last request.")
+            return Verdict(0.0, describe_function_failure(failure))
+    return host.verdict or Verdict(0.0, tr("Your function ended before the last request."))
 
 
 class ApplicationHost:
@@ -140,7 +145,7 @@ class ApplicationHost:
             failure = replace(failure, problem=f"raised {name}", detail=detail)
         function, line = call.place or (request.kind, None)
         text = str(replace(failure, function=function, line=line, source=""))
-        return f"{text.rstrip('.')}."
+        return as_sentence(text.rstrip(PERIODS))
 
     def exchange(self, messages: list[Any], until: float | None) -> list[Any] | None:
         """Carry out the other side's messages, and run the lab until there are events for it.
@@ -160,8 +165,11 @@ class ApplicationHost:
             self.lab.run(self._accept(messages))
         if self._commands > COMMANDS_MAX:
             raise LimitExceededError(
-                f"{ENDLESS_LOOP_MESSAGE} after {COMMANDS_MAX:,} commands;"
-                " a loop that waits needs an `await asyncio.sleep(...)`"
+                tr(
+                    "it seems to be in an endless loop, and was stopped after {commands:,}"
+                    " commands; a loop that waits needs an `await asyncio.sleep(...)`",
+                    commands=COMMANDS_MAX,
+                )
             )
         while self.verdict is None:
             self._continue_trial()
@@ -268,7 +276,8 @@ class ApplicationHost:
             elif own is not None and (own.kind, own.key, own.value) == ("update", key, value):
                 self._post("row", number, await self.database.write(key, value), "")
             else:
-                self._post("row", number, None, "only `update` may write, and only its own value")
+                rule = tr("only `update` may write, and only its own value")
+                self._post("row", number, None, rule)
         except DatabaseBusyError as refusal:
             self._post("row", number, None, str(refusal))
 

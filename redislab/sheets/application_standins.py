@@ -26,6 +26,9 @@ import redis
 from redislab import redis_adapter
 from redislab.caching.database import DatabaseBusyError
 from redislab.caching.guard import check_coroutine_function
+from redislab.i18n import (
+    tr,
+)
 from redislab.sheets.messages import LimitExceededError, describe_error
 from redislab.sheets.server_state import with_own_state
 from redislab.worlds.common import stock_async_client
@@ -81,7 +84,13 @@ def serve(run: Run, factory: Callable[[], Any], exchange: Exchange, servers: int
                 loop.run_due()
                 if run.stopped:
                     if application.spinning_at:
-                        run.stopped += " in {}(), line {}".format(*application.spinning_at)
+                        function, line = application.spinning_at
+                        run.stopped = tr(
+                            "{problem} in {function}(), line {line}",
+                            problem=run.stopped,
+                            function=function,
+                            line=line,
+                        )
                     raise LimitExceededError(run.stopped)
     finally:
         random.setstate(outer_state)
@@ -91,7 +100,12 @@ def _functions_of(factory: Callable[[], Any]) -> dict[str, Function]:
     """Call the student's answer, and return its two functions by name."""
     pair = with_own_state(factory)()
     if not isinstance(pair, tuple | list) or len(pair) != 2:
-        raise TypeError(f"it must end with `return get, update`, but returned {reprlib.repr(pair)}")
+        raise TypeError(
+            tr(
+                "it must end with `return get, update`, but returned {value}",
+                value=reprlib.repr(pair),
+            )
+        )
     check_coroutine_function(pair[0], "get", ("cache", "db", "key"))
     check_coroutine_function(pair[1], "update", ("cache", "db", "key", "value"))
     return {"get": pair[0], "update": pair[1]}
@@ -222,7 +236,9 @@ class Database:
 
 def _as_text(argument: object) -> str:
     if not isinstance(argument, str):
-        raise TypeError(f"the database needs a string, not {reprlib.repr(argument)}")
+        raise TypeError(
+            tr("the database needs a string, not {value}", value=reprlib.repr(argument))
+        )
     return argument
 
 
@@ -305,7 +321,7 @@ class _Application:
             self._loop.send("return", number, value and value[:1000])
         elif inspect.iscoroutine(value):
             value.close()
-            self._loop.send("nonsense", number, "a coroutine (is an `await` missing?)")
+            self._loop.send("nonsense", number, tr("a coroutine (is an `await` missing?)"))
         else:
             self._loop.send("nonsense", number, reprlib.repr(value))
 

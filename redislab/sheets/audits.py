@@ -15,6 +15,10 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
+from redislab.i18n import (
+    join_sentences,
+    tr,
+)
 from redislab.labs.proxy.ring_lab import RingLab
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.sheets import cache_trials
@@ -36,13 +40,20 @@ _MESSAGES_LOST = 6  # the requests and replies of three commands
 
 def _eviction_policy(_: Numbers, answer: str) -> str:
     policy = settings_of(directives(answer))["maxmemory-policy"]
-    return "" if policy == "allkeys-lru" else f"{policy} doesn't evict by the time since a read."
+    return (
+        ""
+        if policy == "allkeys-lru"
+        else tr("{policy} doesn't evict by the time since a read.", policy=policy)
+    )
 
 
 def _slow_failover(numbers: Numbers, program: Callable[..., object]) -> str:
     verdict = survivor_trial(numbers, program, down_after_ms=_SLOW_DETECTION_MS)
-    setup = f"The Sentinels took {_SLOW_DETECTION_MS / 1000:g} s to notice the failure."
-    return "" if verdict.share == 1 else f"{setup} {verdict.words}"
+    setup = tr(
+        "The Sentinels took {seconds:g} s to notice the failure.",
+        seconds=_SLOW_DETECTION_MS / 1000,
+    )
+    return "" if verdict.share == 1 else join_sentences([setup, verdict.words])
 
 
 def _promotion(_: Numbers, answer: str) -> str:
@@ -50,12 +61,15 @@ def _promotion(_: Numbers, answer: str) -> str:
     pointed = [servers for action, *servers in steps if action == "point"]
     if pointed and ("promote", *pointed[-1]) in steps:
         return ""
-    return "The steps don't give the client a server that they have promoted, so it can't write."
+    return tr(
+        "The steps don't give the client a server that they have promoted, so it can't write."
+    )
 
 
 def _moved_slots(numbers: Numbers, program: Callable[..., object]) -> str:
     verdict = route_keys(numbers, program, after_failovers=True)
-    return "" if verdict.share == 1 else f"Replicas had replaced the masters. {verdict.words}"
+    setup = tr("Replicas had replaced the masters.")
+    return "" if verdict.share == 1 else join_sentences([setup, verdict.words])
 
 
 def _lasting_ejection(numbers: Numbers, answer: str) -> str:
@@ -73,7 +87,10 @@ def _lasting_ejection(numbers: Numbers, answer: str) -> str:
             except redis.RedisError:
                 errors += 1
             lab.run_for(0.1)
-    problem = f"{errors} of 10 writes failed, because the proxy soon tried the hung server again."
+    problem = tr(
+        "{errors} of 10 writes failed, because the proxy soon tried the hung server again.",
+        errors=errors,
+    )
     return problem if errors > 1 else ""
 
 
@@ -98,8 +115,18 @@ def _each_message_lost(numbers: Numbers, program: Callable[..., object]) -> str:
             lab.run_for(_MESSAGES_LOST * _DELAY_SECONDS)
             recorded = members_of(observer, "paid")
             if failure or sorted(recorded) != sorted(expected):
-                outcome = f"3 payments left {len(recorded)} in the record. {failure}".strip()
-                return f"When a {'request' if lost % 2 else 'reply'} was lost, {outcome}"
+                outcome = (
+                    tr(
+                        "When a request was lost, 3 payments left {count} in the record.",
+                        count=len(recorded),
+                    )
+                    if lost % 2
+                    else tr(
+                        "When a reply was lost, 3 payments left {count} in the record.",
+                        count=len(recorded),
+                    )
+                )
+                return join_sentences([outcome, failure])
             observer.flushall()
     return ""
 
@@ -107,7 +134,7 @@ def _each_message_lost(numbers: Numbers, program: Callable[..., object]) -> str:
 def _fsync_during_saves(_: Numbers, answer: str) -> str:
     if settings_of(directives(answer))["no-appendfsync-on-rewrite"] == "no":
         return ""
-    return "With no-appendfsync-on-rewrite, a power failure during a save can lose orders."
+    return tr("With no-appendfsync-on-rewrite, a power failure during a save can lose orders.")
 
 
 AUDITS: dict[tuple[str, str], Callable[[Numbers, Any], str]] = {

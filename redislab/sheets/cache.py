@@ -5,6 +5,11 @@ from __future__ import annotations
 import math
 
 from redislab.caching.eviction.policies import belady_hits, fifo_hits, lru_hits
+from redislab.i18n import (
+    join_list,
+    tr,
+    trc,
+)
 from redislab.sheets import cache_trials
 from redislab.sheets.forms import Number, Strategy
 from redislab.sheets.questions import Mistake, Numbers, Question, Solution
@@ -26,12 +31,16 @@ def _solve_burst(numbers: Numbers) -> Solution:
     rate, seconds = numbers["rate"] * numbers["percent"] / 100, numbers["query_ms"] / 1000
     return Solution(
         round(1 + rate * seconds),
-        f"The key gets {rate:,.0f} reads a second. The first one after the expiry misses, and so"
-        f" does every read in the {seconds:g} s that its query takes. The TTL only decides how"
-        " often that happens.",
+        tr(
+            "The key gets {rate:,.0f} reads a second. The first one after the expiry "
+            "misses, and so does every read in the {seconds:g} s that its query takes. "
+            "The TTL only decides how often that happens.",
+            rate=rate,
+            seconds=seconds,
+        ),
         (
-            Mistake(round(numbers["rate"] * seconds), "Only the reads of this one key miss."),
-            Mistake(1, "Nothing tells the other readers that a query is already running."),
+            Mistake(round(numbers["rate"] * seconds), tr("Only the reads of this one key miss.")),
+            Mistake(1, tr("Nothing tells the other readers that a query is already running.")),
         ),
     )
 
@@ -62,11 +71,15 @@ def _solve_bloom(numbers: Numbers) -> Solution:
     size = numbers["rows"] * bits_per_row / 8
     return Solution(
         round(size),
-        f"The filter may let {error_rate:.2%} of those reads through, which takes"
-        f" {bits_per_row:.1f} bits for each row. A byte holds eight bits.",
+        tr(
+            "The filter may let {error_rate:.2%} of those reads through, which takes "
+            "{bits_per_row:.1f} bits for each row. A byte holds eight bits.",
+            error_rate=error_rate,
+            bits_per_row=bits_per_row,
+        ),
         (
-            Mistake(round(8 * size), "That is the number of bits, and a byte holds eight."),
-            Mistake(round(size / math.log(10)), "The formula uses the natural logarithm."),
+            Mistake(round(8 * size), tr("That is the number of bits, and a byte holds eight.")),
+            Mistake(round(size / math.log(10)), tr("The formula uses the natural logarithm.")),
         ),
     )
 
@@ -99,12 +112,16 @@ def _solve_hits(numbers: Numbers) -> Solution:
     places = [str(end) for end in range(1, len(totals)) if totals[end] > totals[end - 1]]
     return Solution(
         totals[-1],
-        f"A read hits if fewer than {size} other keys were read since the last read of its key."
-        f" Counted from 1, the hits are: {', '.join(places) or 'none'}.",
+        tr(
+            "A read hits if fewer than {size} other keys were read since the last read of its key."
+            " Counted from 1, the hits are: {places}.",
+            size=size,
+            places=join_list(places, conjunction=False) or trc("list of hits", "none"),
+        ),
         (
-            Mistake(fifo_hits(trace, size), "That is FIFO. Under LRU, a hit renews its key."),
-            Mistake(belady_hits(trace, size), "That is the optimum, which knows the future."),
-            Mistake(len(trace) - totals[-1], "That is the number of misses."),
+            Mistake(fifo_hits(trace, size), tr("That is FIFO. Under LRU, a hit renews its key.")),
+            Mistake(belady_hits(trace, size), tr("That is the optimum, which knows the future.")),
+            Mistake(len(trace) - totals[-1], tr("That is the number of misses.")),
         ),
     )
 
@@ -139,11 +156,19 @@ def _solve_overlap(numbers: Numbers) -> Solution:
     finished = numbers["work_ms"] + numbers["pause_ms"]
     return Solution(
         finished - acquired,
-        f"The lock expires at {ttl} ms, and B's next attempt is at {acquired} ms. A doesn't notice,"
-        f" and works until {finished} ms. The token only keeps A from deleting B's lock.",
+        tr(
+            "The lock expires at {ttl} ms, and B's next attempt is at {acquired} ms. A "
+            "doesn't notice, and works until {finished} ms. The token only keeps A "
+            "from deleting B's lock.",
+            ttl=ttl,
+            acquired=acquired,
+            finished=finished,
+        ),
         (
-            Mistake(finished - ttl, "B gets the lock at its next attempt, not when it expires."),
-            Mistake(0, "The token makes the release safe, but it doesn't stop A from working."),
+            Mistake(
+                finished - ttl, tr("B gets the lock at its next attempt, not when it expires.")
+            ),
+            Mistake(0, tr("The token makes the release safe, but it doesn't stop A from working.")),
         ),
     )
 
@@ -235,9 +260,11 @@ races_question = Question(
     numbers=lambda draw: {**_generate_trial_params(draw), "stall_ms": draw.whole(1200, 2000, 10)},
     solve=lambda _: Solution(
         _RACES_SOLUTION + _UPDATE,
-        "A reader may fill the cache only if no update has finished since before its query, and"
-        " the check and the SET must be atomic. A lease with a unique token does that, and so does"
-        " a version number with Lua or WATCH.",
+        tr(
+            "A reader may fill the cache only if no update has finished since before "
+            "its query, and the check and the SET must be atomic. A lease with a "
+            "unique token does that, and so does a version number with Lua or WATCH."
+        ),
     ),
     trial=cache_trials.races_trial,
     learning=True,
@@ -255,9 +282,11 @@ stampede_question = Question(
     },
     solve=lambda _: Solution(
         _STAMPEDE_SOLUTION + _UPDATE,
-        "One reader of each key runs the query while the others wait, behind a lock in Redis or a"
-        " task that they share. A reader that gets the lock looks in the cache again, and releases"
-        " the lock even if its query fails.",
+        tr(
+            "One reader of each key runs the query while the others wait, behind a "
+            "lock in Redis or a task that they share. A reader that gets the lock "
+            "looks in the cache again, and releases the lock even if its query fails."
+        ),
     ),
     trial=cache_trials.stampede_trial,
     learning=True,
@@ -277,8 +306,13 @@ missing_question = Question(
     numbers=_generate_missing_params,
     solve=lambda numbers: Solution(
         _MISSING_SOLUTION.format(**numbers) + _UPDATE,
-        "Cache the absence too, as an entry that no real value can be mistaken for. Its TTL must be"
-        f" from {numbers['quiet_s']} to {numbers['visible_s']} seconds, and an update deletes it.",
+        tr(
+            "Cache the absence too, as an entry that no real value can be mistaken "
+            "for. Its TTL must be from {quiet_s} to {visible_s} seconds, and an update "
+            "deletes it.",
+            quiet_s=numbers["quiet_s"],
+            visible_s=numbers["visible_s"],
+        ),
     ),
     trial=cache_trials.missing_trial,
     learning=True,

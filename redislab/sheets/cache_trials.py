@@ -14,9 +14,16 @@ from itertools import count, product
 from typing import Any
 
 from redislab.caching.guard import Failure
-from redislab.caching.interleaving import interleave
+from redislab.caching.interleaving import Interleaving, interleave
 from redislab.caching.requests import Request
+from redislab.caching.wording import WRONG_VALUE, actor_label
 from redislab.caching.workload import Arrival
+from redislab.i18n import (
+    join_sentences,
+    tr,
+    tr_noop,
+    trc,
+)
 from redislab.sheets.application_host import ApplicationHost, Batch, Script, run_trial
 from redislab.sheets.questions import Numbers, Verdict
 
@@ -85,9 +92,8 @@ class _Shop:
                 return self.host.describe(request, request.failure)
         for request in requests:
             if request.stale is not None:
-                found = interleave(request.stale, [r for r in requests if r.key == request.key])
-                steps = (f"({n}) {c.actor}: {c.text}" for n, c in enumerate(found.calls, 1))
-                return f"{found.summary} The steps were: {'; '.join(steps)}."
+                related = [each for each in requests if each.key == request.key]
+                return _describe_race(interleave(request.stale, related))
         return ""
 
     def wrong_read(self, reads: Sequence[Request]) -> str:
@@ -96,10 +102,30 @@ class _Shop:
             return problem
         for read in reads:
             if read.value != (current := self.host.database.peek(read.key)):
-                detail = f"got {read.value!r}, but {read.key} is {current!r}"
-                failure = Failure("get", "returned a wrong value", detail=detail)
+                detail = tr(
+                    "got {value}, but {key} is {current!r}",
+                    value=repr(read.value),
+                    key=read.key,
+                    current=current,
+                )
+                failure = Failure("get", WRONG_VALUE, detail=detail)
                 return self.host.describe(read, failure)
         return ""
+
+
+def _describe_race(race: Interleaving) -> str:
+    """Describe a stale read, and the steps that led to it."""
+    steps = (
+        tr(
+            "({number}) {actor}: {step}",
+            number=number,
+            actor=actor_label(call.actor),
+            step=call.text,
+        )
+        for number, call in enumerate(race.calls, 1)
+    )
+    listed = trc("separator of steps", "; ").join(steps)
+    return join_sentences([race.summary, tr("The steps were: {steps}.", steps=listed)])
 
 
 Requirements = Callable[[_Shop], Script[list[_Result]]]
@@ -108,20 +134,23 @@ _Sender = Callable[[float, str, tuple[float, ...]], Arrival]  # from a time, a k
 
 def races_trial(numbers: Numbers, factory: Callable[..., Any]) -> Verdict:
     """Stall readers and writers before each of their steps, and look for stale reads."""
-    success = "No read was stale, wherever the readers and writers stalled."
+    success = tr("No read was stale, wherever the readers and writers stalled.")
     trial = partial(_trial, numbers, _races, success)
     return run_trial(factory, trial, seed=numbers["_seed"], servers=_RACE_SERVERS)
 
 
 def stampede_trial(numbers: Numbers, factory: Callable[..., Any]) -> Verdict:
     """Send many reads for a row that is not cached, and count the queries."""
-    success = f"{numbers['readers']} readers shared their query, also after one had failed."
+    success = tr(
+        "{readers} readers shared their query, also after one had failed.",
+        readers=numbers["readers"],
+    )
     return run_trial(factory, partial(_trial, numbers, _stampede, success), seed=numbers["_seed"])
 
 
 def missing_trial(numbers: Numbers, factory: Callable[..., Any]) -> Verdict:
     """Read rows that don't exist, and then create them."""
-    success = "Each missing row cost one query, and new rows appeared in time."
+    success = tr("Each missing row cost one query, and new rows appeared in time.")
     return run_trial(factory, partial(_trial, numbers, _missing, success), seed=numbers["_seed"])
 
 
@@ -170,7 +199,11 @@ def _many_rows(shop: _Shop) -> Script[str]:
     shop.host.database.latency = latency = shop.numbers["query_ms"] / 1000
     reads = yield Batch([Arrival(0, "get", key) for key in keys], _STAMPEDE_TIMEOUT_SECONDS)
     slowest = max(each.latency for each in reads)
-    waited = f"Among reads of {len(keys)} different rows, one waited {slowest:.1f} s for others."
+    waited = tr(
+        "Among reads of {rows} different rows, one waited {seconds:.1f} s for others.",
+        rows=len(keys),
+        seconds=slowest,
+    )
     return shop.wrong_read(reads) or (waited if slowest > 2 * latency + _MARGIN_SECONDS else "")
 
 
@@ -180,7 +213,11 @@ def _popular_missing_row(shop: _Shop) -> Script[str]:
     shop.host.store({key: shop.new_price()})
     reads = yield Batch([Arrival(visible * n / 8, "get", key) for n in range(1, 9)])
     late = shop.wrong_read(reads[-1:])
-    return late and f"For a row that was read often, {visible} s after it was added, {late}"
+    return late and tr(
+        "For a row that was read often, {seconds} s after it was added, {problem}",
+        seconds=visible,
+        problem=late,
+    )
 
 
 def _trial(
@@ -188,9 +225,15 @@ def _trial(
 ) -> Script[Verdict]:
     shop = _Shop(host, numbers)
     if problem := (yield from _basics(shop)):
-        return Verdict(0.0, f"This is not a working cache yet, even without concurrency: {problem}")
+        return Verdict(
+            0.0,
+            tr(
+                "This is not a working cache yet, even without concurrency: {problem}",
+                problem=problem,
+            ),
+        )
     results = yield from requirements(shop)
-    problems = " ".join(each.problem for each in results if each.problem)
+    problems = join_sentences(each.problem for each in results)
     if not problems:
         return Verdict.right(success)
     met = [each for each in results if not each.problem]
@@ -213,8 +256,10 @@ def _basics(shop: _Shop) -> Script[str]:
     if problem := (yield from read_all(_CACHED_SECONDS - 1)):
         return problem
     if shop.queries(key) > before:
-        return (
-            f"get() queried {key} again after {_CACHED_SECONDS - 1:g} s, although it was unchanged."
+        return tr(
+            "get() queried {key} again after {seconds:g} s, although it was unchanged.",
+            key=key,
+            seconds=_CACHED_SECONDS - 1,
         )
 
     updates = yield Batch([shop.write(0, key)])
@@ -226,13 +271,19 @@ def _basics(shop: _Shop) -> Script[str]:
     if problem := (yield from read_all(0)):
         return problem
     if shop.queries(key) > before:
-        return f"{_CACHED_SECONDS:g} s after an update, get() still didn't cache {key}."
+        return tr(
+            "{seconds:g} s after an update, get() still didn't cache {key}.",
+            seconds=_CACHED_SECONDS,
+            key=key,
+        )
 
     shop.host.flush()
     if problem := (yield from read_all(0)):
         return problem
     if shop.queries(key) == before:
-        return f"get() needed no query after FLUSHALL, so it doesn't keep {key} in Redis."
+        return tr(
+            "get() needed no query after FLUSHALL, so it doesn't keep {key} in Redis.", key=key
+        )
     return ""
 
 
@@ -246,13 +297,13 @@ def _races(shop: _Shop) -> Script[list[_Result]]:
     def read(at: float, key: str, pauses: tuple[float, ...] = ()) -> Arrival:
         return Arrival(at, "get", key, pauses=pauses)
 
-    def run(plans: list[Callable[[str], list[Arrival]]], title: str) -> Script[str]:
+    def run(plans: list[Callable[[str], list[Arrival]]], message: str) -> Script[str]:
         keys = shop.new_rows(len(plans))
         arrivals = [each for plan, key in zip(plans, keys, strict=True) for each in plan(key)]
         requests = yield Batch(arrivals, _RACE_TIMEOUT_SECONDS)
         requests += yield Batch([read(0, key) for key in keys], _RACE_TIMEOUT_SECONDS)
         problem = shop.problem_in(requests)
-        return problem and f"{title}: {problem}"
+        return problem and tr(message, problem=problem)
 
     def slow_reader(stall: tuple[float, ...], key: str) -> list[Arrival]:
         return [read(0, key, stall), shop.write(0.3, key)]
@@ -278,10 +329,12 @@ def _races(shop: _Shop) -> Script[list[_Result]]:
         return [partial(plan, *each) for each in product([(seconds,), *own[first]], own[second])]
 
     reader, writer = stalls(shop.read_steps), stalls(shop.update_steps)
-    one_reader = yield from run([partial(slow_reader, s) for s in reader], "A reader stalled")
+    one_reader = yield from run(
+        [partial(slow_reader, s) for s in reader], tr_noop("A reader stalled: {problem}")
+    )
     one_writer = yield from run(
         [partial(plan, stall) for plan in (slow_writer, two_writers) for stall in [*writer, ()]],
-        "A writer stalled",
+        tr_noop("A writer stalled: {problem}"),
     )
     several = yield from run(
         [
@@ -290,7 +343,7 @@ def _races(shop: _Shop) -> Script[list[_Result]]:
             *pairs(read, shop.write),
             *pairs(shop.write, shop.write),
         ],
-        "Two requests stalled",
+        tr_noop("Two requests stalled: {problem}"),
     )
     return [_Result(one_reader), _Result(one_writer, is_new=False), _Result(several)]
 
@@ -306,7 +359,12 @@ def _stampede(shop: _Shop) -> Script[list[_Result]]:
         before = shop.queries(key)
         reads = yield Batch([Arrival(at, "get", key) for at in times], _STAMPEDE_TIMEOUT_SECONDS)
         queries = shop.queries(key) - before
-        excess = f"{readers} reads of {key} sent {queries} queries."
+        excess = tr(
+            "{reads} reads of {key} sent {queries} queries.",
+            reads=readers,
+            key=key,
+            queries=queries,
+        )
         return shop.wrong_read(reads) or (excess if queries > _STAMPEDE_QUERIES_MAX else "")
 
     shared = yield from crowd(hot)
@@ -315,17 +373,20 @@ def _stampede(shop: _Shop) -> Script[list[_Result]]:
     slowest = max(each.latency for each in reads)
     apart = shop.wrong_read(reads)
     if not apart and slowest > 2 * latency + _MARGIN_SECONDS:
-        apart = f"one took {slowest:.1f} s, so they seem to wait for each other."
+        apart = tr(
+            "one took {seconds:.1f} s, so they seem to wait for each other.", seconds=slowest
+        )
 
     shop.host.lab.run(shop.host.database.restart(_MARGIN_SECONDS))
     yield Batch([Arrival(0, "get", unlucky)])
     shop.host.lab.run(shop.host.database.restart())
     recovered = yield from crowd(unlucky)
-    return [
-        _Result(shared and f"In the stampede, {shared}"),
-        _Result(apart and f"With reads of {len(others)} different rows, {apart}", is_new=False),
-        _Result(recovered and f"In a stampede after a failed query, {recovered}"),
-    ]
+    shared = shared and tr("In the stampede, {problem}", problem=shared)
+    apart = apart and tr(
+        "With reads of {rows} different rows, {problem}", rows=len(others), problem=apart
+    )
+    recovered = recovered and tr("In a stampede after a failed query, {problem}", problem=recovered)
+    return [_Result(shared), _Result(apart, is_new=False), _Result(recovered)]
 
 
 def _missing(shop: _Shop) -> Script[list[_Result]]:
@@ -336,7 +397,12 @@ def _missing(shop: _Shop) -> Script[list[_Result]]:
     reads = yield Batch([Arrival(at, "get", absent) for at in times])
     repeated = shop.wrong_read(reads)
     if not repeated and (queries := shop.queries(absent)) > 1:
-        repeated = f"{len(reads)} reads within {quiet} s sent {queries} queries."
+        repeated = tr(
+            "{reads} reads within {seconds} s sent {queries} queries.",
+            reads=len(reads),
+            seconds=quiet,
+            queries=queries,
+        )
 
     yield Batch([Arrival(0, "get", imported)])
     shop.host.store({imported: shop.new_price()})
@@ -349,9 +415,10 @@ def _missing(shop: _Shop) -> Script[list[_Result]]:
 
     shop.host.store({empty: ""})
     confused = shop.wrong_read((yield Batch([Arrival(at, "get", empty) for at in (0, 0.5)])))
-    return [
-        _Result(repeated and f"For a row that doesn't exist, {repeated}"),
-        _Result(late and f"{visible} s after another program added a row, {late}", is_new=False),
-        _Result(hidden and f"After update() created a row: {hidden}", is_new=False),
-        _Result(confused and f"For a row that holds an empty string, {confused}", is_new=False),
-    ]
+    repeated = repeated and tr("For a row that doesn't exist, {problem}", problem=repeated)
+    late = late and tr(
+        "{seconds} s after another program added a row, {problem}", seconds=visible, problem=late
+    )
+    hidden = hidden and tr("After update() created a row: {problem}", problem=hidden)
+    confused = confused and tr("For a row that holds an empty string, {problem}", problem=confused)
+    return [_Result(repeated), *(_Result(each, is_new=False) for each in (late, hidden, confused))]

@@ -24,6 +24,10 @@ from pathlib import Path
 from types import FunctionType
 from typing import Any
 
+from redislab.i18n import (
+    set_language,
+    tr,
+)
 from redislab.sheets import sheet as sheets
 from redislab.sheets.cellcode import (
     Statement,
@@ -36,11 +40,11 @@ from redislab.sheets.cellcode import (
 from redislab.sheets.forms import TEXT_MAX
 from redislab.sheets.interpreter import Interpreter, Unavailable, UnavailableError
 from redislab.sheets.messages import (
-    ENDLESS_LOOP_MESSAGE,
     ChannelError,
     JsonChannel,
     LimitExceededError,
     Message,
+    describe_cpu_limit,
     describe_error,
 )
 
@@ -98,6 +102,7 @@ def main() -> None:
     """Serve the grader's requests until it closes the connection."""
     wire = _take_over_stdio()
     job = wire.receive()
+    set_language(job["language"])
     _set_resource_limits(job["memory_bytes"], job["cpu_seconds"])
     _install_audit_hook([Path(each) for each in job["private"]])
     gc.set_threshold(20_000)  # imports and labs create many objects that stay
@@ -163,16 +168,18 @@ def _install_audit_hook(private: list[Path]) -> None:
 
     def audit_hook(event: str, arguments: tuple[Any, ...]) -> None:
         if event in _BLOCKED_EVENTS:
-            raise _RefusedError(f"{event} is not allowed while a sheet is graded")
+            raise _RefusedError(tr("{event} is not allowed while a sheet is graded", event=event))
         if event == "open" and arguments[0] is not None:
             path, mode, flags = arguments
             writes = bool((flags or 0) & (os.O_WRONLY | os.O_RDWR | os.O_CREAT))
             writes |= isinstance(mode, str) and any(letter in mode for letter in "wax+")
             own = isinstance(path, int) or is_in(path, [here]) or path == os.devnull
             if is_in(path, forbidden) or (writes and not own):
-                raise _RefusedError(f"a notebook may not open {path} while it is graded")
+                raise _RefusedError(
+                    tr("a notebook may not open {path} while it is graded", path=path)
+                )
         elif event in _FILE_CHANGE_EVENTS and not is_in(arguments[0], [here]):
-            raise _RefusedError(f"{event} is not allowed while a sheet is graded")
+            raise _RefusedError(tr("{event} is not allowed while a sheet is graded", event=event))
 
     sys.addaudithook(audit_hook)
 
@@ -183,6 +190,7 @@ class _Notebook:
     def __init__(self, wire: JsonChannel, job: Message) -> None:
         self._wire = wire
         self._seconds = job["cell_seconds"]
+        self._language: str = job["language"]
         self._questions: list[str] = job["names"]
         self._skip = {tuple(each) for each in job["skip"]}
         self._starters = {
@@ -243,7 +251,7 @@ class _Notebook:
             return waited
 
         if request["call"] not in self._functions:
-            return "it was not defined when the notebook was run a second time"
+            return tr("it was not defined when the notebook was run a second time")
         function, before = self._functions[request["call"]]
         names = self._python.names
         # Check only on the first call, because a function may change its own globals.
@@ -295,6 +303,7 @@ class _Notebook:
             self._python.run(statement.node)
         except BaseException as raised:  # SystemExit, too
             failure = raised
+        set_language(self._language)  # the grader chooses that of its messages, not the notebook
         if isinstance(failure, LimitExceededError):
             self._wire.send(stopped=str(failure))
         names, bound = self._python.names, assigned_names(statement.node)
@@ -409,9 +418,7 @@ def _time_limit(
     idle_limit = _BLOCKED_SECONDS_MAX if waited_for_grader else seconds * IDLE_FACTOR
 
     def raise_cpu_limit(*_: Any) -> None:
-        raise LimitExceededError(
-            f"{ENDLESS_LOOP_MESSAGE} after more than {seconds:g} seconds of computing"
-        )
+        raise LimitExceededError(describe_cpu_limit(seconds))
 
     def check_idle_time(*_: Any) -> None:
         nonlocal idle, before
@@ -422,7 +429,11 @@ def _time_limit(
         before = now
         if idle > idle_limit:
             raise LimitExceededError(
-                f"{ENDLESS_LOOP_MESSAGE} after waiting for {idle_limit:g} seconds"
+                tr(
+                    "it seems to be in an endless loop, and was stopped after waiting for"
+                    " {seconds:g} seconds",
+                    seconds=idle_limit,
+                )
             )
 
     signal.signal(signal.SIGVTALRM, raise_cpu_limit)

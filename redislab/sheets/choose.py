@@ -10,6 +10,11 @@ import re
 from typing import Any
 
 from redislab.choosing import Choice, choose
+from redislab.i18n import (
+    tr,
+    tr_label,
+    tr_noop,
+)
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.sheets.forms import Choice as Letter
 from redislab.sheets.forms import Name, Number
@@ -24,10 +29,15 @@ _MODE_SYNONYMS = {
     "single": r"stand-?alone|single[ -](?:node|instance)|one server"
     r"|[单單](?:机|機|节点|实例|台?服务器)",
     "replicas": r"replica|replication|(?:master|primary)[ /-](?:replica|slave)s?"
-    r"|主[从從](?:复制)?|副本",
+    r"|主[从從](?:复制|同步)?|从节点|副本",
     "sentinel": r"sentinels|哨兵",
     "cluster": r"集群|叢集",
     "proxy": r"twemproxy|nutcracker|代理",
+}
+
+_MODE_NAMES = {
+    **dict.fromkeys(("single", "single server"), "Single server"),
+    **{mode: mode.capitalize() for mode in ("replicas", "sentinel", "cluster", "proxy")},
 }
 
 
@@ -36,8 +46,15 @@ class _Mode(Name):
 
     def read(self, answer: Any) -> str:
         """Return the planner's name for the mode, in lowercase."""
-        name = re.sub(r"^(?:an? |the )?(?:redis ?)?| ?(?:mode|模式)$", "", super().read(answer))
+        name = re.sub(
+            r"^(?:an? |the )?(?:redis ?)?| ?(?:mode|模式|架构)$", "", super().read(answer)
+        )
         return next((m for m, each in _MODE_SYNONYMS.items() if re.fullmatch(each, name)), name)
+
+    def show(self, answer: Any) -> str:
+        """Format a mode as the planner calls it in the current language, or else as it is."""
+        name = _MODE_NAMES.get(str(answer).casefold(), "")
+        return str(answer) if tr_label(name) == name else tr_label(name)
 
 
 def _generate_requirements_params(draw: Draw) -> Numbers:
@@ -69,7 +86,11 @@ def _solve_cheapest_mode(numbers: Numbers) -> Solution:
     best = min((plans[mode] for mode in plans.fits), key=lambda plan: plan["cost"])
     return Solution(
         answer=best.name,
-        why=f"{best.name} is the cheapest mode that fits, at {best['cost']:,.0f} a month.",
+        why=tr(
+            "{mode} is the cheapest mode that fits, at {cost:,.0f} a month.",
+            mode=best.label,
+            cost=best["cost"],
+        ),
     )
 
 
@@ -82,17 +103,17 @@ def _judge_cheapest_mode(numbers: Numbers, answer: str) -> Verdict:
     plans = _plans_for(numbers)
     (plan,) = (each for each in plans.plans if answer in {each.mode, each.name.casefold()})
     if not plan.fits:
-        return Verdict(0.0, plan.ruled_out)
+        return Verdict(0.0, plan.reason)
     if plan["cost"] > min(plans[mode]["cost"] for mode in plans.fits):
-        return Verdict(0.5, "That fits, but another mode that fits costs less.")
-    return Verdict.right(f"It fits, for {plan['cost']:,.0f} a month.")
+        return Verdict(0.5, tr("That fits, but another mode that fits costs less."))
+    return Verdict.right(tr("It fits, for {cost:,.0f} a month.", cost=plan["cost"]))
 
 
 cheapest_mode_question = Question(
     name="cheapest",
     points=3,
     minutes=5,
-    form=_Mode("a mode"),
+    form=_Mode(tr_noop("a mode")),
     numbers=_generate_cheapest_mode_params,
     solve=_solve_cheapest_mode,
     trial=_judge_cheapest_mode,
@@ -112,11 +133,11 @@ def _solve_backup_loss(numbers: Numbers) -> Solution:
     lost = choose(writes=writes, reads=numbers["reads"])["single"]["lost"]
     return Solution(
         answer=lost,
-        why="Everything since the last backup is gone with the machine: an hour of writes.",
+        why=tr("Everything since the last backup is gone with the machine: an hour of writes."),
         mistakes=(
-            Mistake(writes * 60, "That is a minute of writes."),
-            Mistake((writes + numbers["reads"]) * 3600, "A read changes nothing."),
-            Mistake(writes * 0.2, "That is what a replica would lack. There is none."),
+            Mistake(writes * 60, tr("That is a minute of writes.")),
+            Mistake((writes + numbers["reads"]) * 3600, tr("A read changes nothing.")),
+            Mistake(writes * 0.2, tr("That is what a replica would lack. There is none.")),
         ),
     )
 
@@ -147,11 +168,18 @@ def _solve_replica_count(numbers: Numbers) -> Solution:
     rate, reads, writes = (numbers[name] for name in ("server_rate", "reads", "writes"))
     return Solution(
         answer=plan["replicas"],
-        why=f"57% of {rate:,} are {0.57 * rate:,.0f} requests a second. Each replica also takes "
-        f"all {writes:,} writes, and has the rest for reads.",
+        why=tr(
+            "57% of {rate:,} are {usable:,.0f} requests a second. Each replica also "
+            "takes all {writes:,} writes, and has the rest for reads.",
+            rate=rate,
+            usable=0.57 * rate,
+            writes=writes,
+        ),
         mistakes=(
-            Mistake(-(-reads // (rate - writes)), "Plan for 57% of the limit, not for all of it."),
-            Mistake(-(-reads // (0.57 * rate)), "Each replica also takes every write."),
+            Mistake(
+                -(-reads // (rate - writes)), tr("Plan for 57% of the limit, not for all of it.")
+            ),
+            Mistake(-(-reads // (0.57 * rate)), tr("Each replica also takes every write.")),
         ),
     )
 
@@ -249,8 +277,11 @@ def _solve_smallest_server(numbers: Numbers) -> Solution:
     size = next(size for size in range(1, 513) if fits(numbers, size))
     return Solution(
         answer=size,
-        why="Every server holds all the data, plus key overhead, room for a save, and a reserve of "
-        f"a quarter: {size} GB.",
+        why=tr(
+            "Every server holds all the data, plus key overhead, room for a save, and "
+            "a reserve of a quarter: {size} GB.",
+            size=size,
+        ),
     )
 
 
@@ -288,11 +319,15 @@ def _solve_max_lag(numbers: Numbers) -> Solution:
     plan = choose(writes=writes, lost_writes=lost, budget=1_000_000)["sentinel"]
     return Solution(
         answer=plan["max_lag_s"],
-        why=f"{lost:,} writes are {lost / writes:.1f} s. A master that is cut off accepts writes "
-        "for the allowed lag and up to two more seconds.",
+        why=tr(
+            "{lost:,} writes are {seconds:.1f} s. A master that is cut off accepts "
+            "writes for the allowed lag and up to two more seconds.",
+            lost=lost,
+            seconds=lost / writes,
+        ),
         mistakes=(
-            Mistake(lost // writes, "The master notices up to two seconds later."),
-            Mistake(10, "That is the default, and it would lose too many writes."),
+            Mistake(lost // writes, tr("The master notices up to two seconds later.")),
+            Mistake(10, tr("That is the default, and it would lose too many writes.")),
         ),
     )
 

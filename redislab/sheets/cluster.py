@@ -9,6 +9,12 @@ from typing import Any
 import redis
 
 from redislab.cluster.slots import key_slot
+from redislab.i18n import (
+    join_list,
+    tr,
+    tr_noop,
+    trc,
+)
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.single import SingleLab
 from redislab.server.configuration.file import StartupExit
@@ -55,8 +61,11 @@ def _solve_key_routing(numbers: Numbers) -> Solution:
 
     return Solution(
         answer=port_of(slot),
-        why=f"Only the hash tag, the part in braces, is hashed: its CRC16 modulo 16,384 is {slot}.",
-        mistakes=(Mistake(port_of(whole), "Which part of the key is hashed?"),),
+        why=tr(
+            "Only the hash tag, the part in braces, is hashed: its CRC16 modulo 16,384 is {slot}.",
+            slot=slot,
+        ),
+        mistakes=(Mistake(port_of(whole), tr("Which part of the key is hashed?")),),
     )
 
 
@@ -79,8 +88,10 @@ def _generate_hash_tags_params(draw: Draw) -> Numbers:
 def _solve_hash_tags(_: Numbers) -> Solution:
     return Solution(
         answer="basket:{N}\naddress:{N}\norders:{N}\n",
-        why="Keys with the same hash tag share a slot. The tag is the customer's number, so the "
-        "customers are spread over the cluster.",
+        why=tr(
+            "Keys with the same hash tag share a slot. The tag is the customer's "
+            "number, so the customers are spread over the cluster."
+        ),
     )
 
 
@@ -88,10 +99,10 @@ def _judge_hash_tags(numbers: Numbers, answer: str) -> Verdict:
     names = answer.split()
     for word in ("basket", "address", "orders"):
         if sum(word in name for name in names) != 1 or len(names) != 3:
-            words = f"Give three names, exactly one of them with the word {word}."
+            words = tr("Give three names, exactly one of them with the word {word}.", word=word)
             return Verdict(0.0, words, is_understood=False)
     if any("N" not in name for name in names):
-        return Verdict(0.0, "A name without N is the same for all customers.")
+        return Verdict(0.0, tr("A name without N is the same for all customers."))
     slots = set()
     with SingleLab(config={"cluster-enabled": "yes"}) as lab:
         client: Any = lab.client()
@@ -102,18 +113,31 @@ def _judge_hash_tags(numbers: Numbers, answer: str) -> Verdict:
             try:
                 client.mset(dict.fromkeys(own, "x"))
             except redis.ResponseError as refusal:
-                return Verdict(0.0, f"The server refused MSET {' '.join(own)}: {refusal}")
+                return Verdict(
+                    0.0,
+                    tr(
+                        "The server refused MSET {keys}: {refusal}",
+                        keys=" ".join(own),
+                        refusal=refusal,
+                    ),
+                )
             slots.add(int(client.execute_command("CLUSTER", "KEYSLOT", own[0])))
     if len(slots) < numbers["customers"] / 2:
-        return Verdict(0.5, "It works, but all customers are on one server.")
-    return Verdict.right(f"The keys of {numbers['customers']} customers have {len(slots)} slots.")
+        return Verdict(0.5, tr("It works, but all customers are on one server."))
+    return Verdict.right(
+        tr(
+            "The keys of {customers} customers have {slots} slots.",
+            customers=numbers["customers"],
+            slots=len(slots),
+        )
+    )
 
 
 hash_tags_question = Question(
     name="together",
     points=3,
     minutes=6,
-    form=Text("three names"),
+    form=Text(tr_noop("three names")),
     numbers=_generate_hash_tags_params,
     solve=_solve_hash_tags,
     trial=_judge_hash_tags,
@@ -124,9 +148,11 @@ hash_tags_question = Question(
 
 # The multiple-choice options of `node_failures_question`.
 _OUTCOMES = {
-    "served": "The cluster fails over, and every key is available again.",
-    "gap": "The dead nodes are marked as failed, but no node is left to serve some slots.",
-    "no majority": "Too few masters are left to mark a node as failed or to elect a replica.",
+    "served": tr_noop("The cluster fails over, and every key is available again."),
+    "gap": tr_noop("The dead nodes are marked as failed, but no node is left to serve some slots."),
+    "no majority": tr_noop(
+        "Too few masters are left to mark a node as failed or to elect a replica."
+    ),
 }
 
 
@@ -152,6 +178,20 @@ def _generate_node_failures_params(draw: Draw) -> Numbers:
     }
 
 
+def _node_failures_phrases(numbers: Numbers) -> dict[str, str]:
+    masters = numbers["masters"]
+    pairs = (
+        trc(
+            "sheet",
+            "{replica} follows {master}",
+            replica=f"redis-{n + masters}",
+            master=f"redis-{n}",
+        )
+        for n in range(1, masters + 1)
+    )
+    return {"pairs": join_list(pairs, conjunction=False)}
+
+
 def _solve_node_failures(numbers: Numbers) -> Solution:
     masters, dead = numbers["masters"], numbers["dead"]
     left = masters - sum(int(name.partition("-")[2]) <= masters for name in dead)
@@ -172,13 +212,22 @@ def _solve_node_failures(numbers: Numbers) -> Solution:
     return Solution(
         answer=answer,
         seen="served" if now.ok else "gap" if marked else "no majority",
-        why=f"{left} of {masters} masters are left, and a majority is {masters // 2 + 1}. Only a "
-        "majority can mark a master as failed and elect its replica. A slot is unavailable if its "
-        "master and its replica are both dead.",
+        why=tr(
+            "{left} of {masters} masters are left, and a majority is {majority}. Only "
+            "a majority can mark a master as failed and elect its replica. A slot is "
+            "unavailable if its master and its replica are both dead.",
+            left=left,
+            masters=masters,
+            majority=masters // 2 + 1,
+        ),
         mistakes=(
-            Mistake("served", "Count the surviving masters. Does each dead master have a replica?"),
-            Mistake("gap", "Are the surviving masters still a majority?"),
-            Mistake("no majority", "More than half of the masters survive, which is a majority."),
+            Mistake(
+                "served", tr("Count the surviving masters. Does each dead master have a replica?")
+            ),
+            Mistake("gap", tr("Are the surviving masters still a majority?")),
+            Mistake(
+                "no majority", tr("More than half of the masters survive, which is a majority.")
+            ),
         ),
     )
 
@@ -190,6 +239,7 @@ node_failures_question = Question(
     form=Choice(_OUTCOMES),
     numbers=_generate_node_failures_params,
     solve=_solve_node_failures,
+    phrases=_node_failures_phrases,
 )
 
 # -- 4: writes to a master in the minority ---------------------------------------------------------
@@ -223,15 +273,21 @@ def _solve_minority_writes(numbers: Numbers) -> Solution:
     return Solution(
         answer=round(1.25 * timeout * rate),
         seen=written,
-        why=f"A master that reaches no majority stops after one to one and a half times "
-        f"cluster-node-timeout, {timeout:g} s. At {rate} writes a second, the lab counted "
-        f"{written} writes. All of them are lost when it follows the new master.",
+        why=tr(
+            "A master that reaches no majority stops after one to one and a half times "
+            "cluster-node-timeout, {timeout:g} s. At {rate} writes a second, the lab "
+            "counted {written} writes. All of them are lost when it follows the new "
+            "master.",
+            timeout=timeout,
+            rate=rate,
+            written=written,
+        ),
         mistakes=(
             Mistake(
-                numbers["cut"] * rate, "The master stops accepting writes before the cut ends."
+                numbers["cut"] * rate, tr("The master stops accepting writes before the cut ends.")
             ),
-            Mistake(0, "It takes the master some time to notice that it is alone."),
-            Mistake(timeout, "Those are seconds. The question asks for writes."),
+            Mistake(0, tr("It takes the master some time to notice that it is alone.")),
+            Mistake(timeout, tr("Those are seconds. The question asks for writes.")),
         ),
     )
 
@@ -266,8 +322,10 @@ def router(send, port, command):
         port = int(reply.split(":")[-1])
         reply = send(port, command)
 """,
-        why="MOVED names the slot and the address of the node that serves it. Send the same "
-        "command there.",
+        why=tr(
+            "MOVED names the slot and the address of the node that serves it. Send the "
+            "same command there."
+        ),
     )
 
 
@@ -330,7 +388,7 @@ cluster-node-timeout {round(numbers["patience"] * 1000)}
 cluster-require-full-coverage no
 maxmemory {numbers["kilobytes"]}kb
 """,
-        why="By default a cluster refuses all requests as soon as one slot has no server.",
+        why=tr("By default a cluster refuses all requests as soon as one slot has no server."),
     )
 
 
@@ -376,7 +434,7 @@ partial_coverage_question = Question(
     name="partial",
     points=3,
     minutes=7,
-    form=Text("a redis.conf"),
+    form=Text(tr_noop("a redis.conf")),
     numbers=_generate_partial_coverage_params,
     solve=_solve_partial_coverage,
     trial=_judge_partial_coverage,

@@ -19,6 +19,14 @@ from collections.abc import Callable
 import redis
 
 from redislab.experiments.manual_failover import OperatorStep
+from redislab.i18n import (
+    ENGLISH,
+    current_language,
+    join_sentences,
+    tr,
+    tr_noop,
+)
+from redislab.labs.core.refusals import reason_of
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.sheets.forms import Text
 from redislab.sheets.programs import as_port
@@ -50,7 +58,7 @@ class Drill(ManualFailoverView):
         """The steps of the first run, as text to submit."""
         incident = next(iter(self.watch.incidents), None)
         if incident is None or incident.fault is None:
-            return "Nothing has happened yet: press 'let the master die'."
+            return tr("Nothing has happened yet: press 'let the master die'.")
         return "".join(_format_step(step, incident.fault) for step in incident.steps)
 
 
@@ -117,8 +125,8 @@ def replay(
     steps, skipped = read_steps(answer)
     verdict = _replay_steps(watch, allowed, steps, wrong_replica)
     if skipped and verdict.share < 1:
-        words = f"{verdict.words} The line {skipped[0][:40]!r} is not a step."
-        return Verdict(verdict.share, words, is_understood=False)
+        remark = tr("The line {line!r} is not a step.", line=skipped[0][:40])
+        return Verdict(verdict.share, join_sentences([verdict.words, remark]), is_understood=False)
     return verdict
 
 
@@ -141,7 +149,10 @@ def _replay_steps(
 ) -> Verdict:
     with watch.lab:
         if not 0 < len(steps) <= _STEPS_MAX:
-            words = f"Expected 1 to {_STEPS_MAX} steps, one per line: 9.0 promote redis-6380"
+            words = tr(
+                "Expected 1 to {steps_max} steps, one per line: 9.0 promote redis-6380",
+                steps_max=_STEPS_MAX,
+            )
             return Verdict(0.0, words, is_understood=False)
         fault = watch.begin().fault or 0.0
         offsets = offsets_of(watch)
@@ -158,29 +169,46 @@ def _replay_steps(
                 watch.think(min(120.0, max(MIN_STEP_SECONDS, due - watch.lab.now)))
                 actions[action](*names)
             except KeyError:
-                words = f"Unknown step or server: {action} {' '.join(names)}".rstrip()
+                words = tr(
+                    "Unknown step or server: {action} {names}", action=action, names=" ".join(names)
+                ).rstrip()
                 return Verdict(0.0, words, is_understood=False)
             except (RuntimeError, TypeError, ValueError, redis.RedisError) as refusal:
-                words = f"{action} {' '.join(names)} did not work: {refusal}"
+                # An exception's message is always in English, unlike its reason.
+                reason = refusal if current_language() == ENGLISH else reason_of(refusal) or refusal
+                words = tr(
+                    "{action} {names} did not work: {reason}",
+                    action=action,
+                    names=" ".join(names),
+                    reason=reason,
+                )
                 is_malformed = isinstance(refusal, TypeError | ValueError)
                 return Verdict(0.0, words, is_understood=not is_malformed)
         watch.think(1.5)
         try:
             run = watch.finish()
         except redis.RedisError:
-            return Verdict(0.0, "In the end, the client still has the address of the dead server.")
+            return Verdict(
+                0.0, tr("In the end, the client still has the address of the dead server.")
+            )
         masters = {each.name: each.master for each in watch.lab.snapshot().followers}
     if run.heir == run.master or run.acknowledged == 0:
-        return Verdict(0.0, "In the end, the client could not write.")
-    summary = (
-        f"Clients could not write for {run.downtime:.1f} s, and {len(run.lost)} writes were lost."
+        return Verdict(0.0, tr("In the end, the client could not write."))
+    summary = tr(
+        "Clients could not write for {downtime:.1f} s, and {lost} writes were lost.",
+        downtime=run.downtime,
+        lost=len(run.lost),
     )
     if offsets.get(run.heir, 0) < max(offsets.values()):
-        return Verdict(wrong_replica, f"{summary} Another replica had more of the data.")
+        return Verdict(
+            wrong_replica, join_sentences([summary, tr("Another replica had more of the data.")])
+        )
     if run.downtime > allowed:
-        return Verdict(0.5, f"{summary} That took too long.")
+        return Verdict(0.5, join_sentences([summary, tr("That took too long.")]))
     if any(masters.get(name) != run.heir for name in offsets if name != run.heir):
-        return Verdict(0.75, f"{summary} Not every replica follows the new master.")
+        return Verdict(
+            0.75, join_sentences([summary, tr("Not every replica follows the new master.")])
+        )
     return Verdict.right(summary)
 
 
@@ -188,7 +216,7 @@ failover_drill_question = Question(
     name="drill",
     points=4,
     minutes=8,
-    form=Text("the steps"),
+    form=Text(tr_noop("the steps")),
     numbers=_generate_drill_params,
     solve=_solve_drill,
     trial=_judge_drill,

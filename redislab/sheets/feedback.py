@@ -5,6 +5,10 @@ from __future__ import annotations
 import html
 import re
 
+from redislab.i18n import (
+    tr,
+    use_language,
+)
 from redislab.sheets.catalog import find_sheet
 from redislab.sheets.notebooks import headings
 from redislab.sheets.records import Grade, Mark
@@ -34,22 +38,29 @@ ul { padding-left: 1.25rem }
 
 
 def page(grade: Grade) -> str:
-    """Render the feedback for a student as a self-contained HTML page."""
+    """Render a student's feedback as a self-contained HTML page, in their sheet's language."""
+    with use_language(grade.language):
+        return _page(grade)
+
+
+def _page(grade: Grade) -> str:
     sheet = find_sheet(grade.sheet)
-    titles = headings(sheet, grade.edition)
+    titles = headings(sheet, grade.edition, language=grade.language)
     student = html.escape(grade.student.name or grade.student.id)
-    title = f"{sheet.label}: {sheet.title}"
+    title = f"<title>{sheet.heading}, {student}</title>"
+    total = f"<b>{_score(grade.points, grade.possible)}</b>"
     parts = [
-        f'<!doctype html><html lang="en"><meta charset="utf-8"><title>{title}, {student}</title>',
+        f'<!doctype html><html lang="{grade.language}"><meta charset="utf-8">{title}',
         '<meta name="viewport" content="width=device-width, initial-scale=1">',
-        f"<style>{_STYLE}</style><main><h1>{title}</h1>",
-        f"<p>{student}: <b>{grade.points:g} of {grade.possible} points</b></p>",
+        f"<style>{_STYLE}</style><main><h1>{sheet.heading}</h1>",
+        "<p>" + tr("{student}: {score}", student=student, score=total) + "</p>",
     ]
-    if not grade.marks:
+    if not grade.marks:  # so there is no sheet that could have named another language
         parts.append("<p>We received nothing that could be graded.</p>")
-    if grade.notes:
-        notes = "".join(f"<li>{html.escape(note)}</li>" for note in grade.notes)
-        parts.append(f"<section><h2>Notes on your notebook</h2><ul>{notes}</ul></section>")
+    if grade.notes_for_student:
+        heading = tr("Notes on your notebook")
+        notes = "".join(f"<li>{html.escape(note)}</li>" for note in grade.notes_for_student)
+        parts.append(f"<section><h2>{heading}</h2><ul>{notes}</ul></section>")
     for number, mark in enumerate(grade.marks, 1):
         # The numbers in the headings are those of the newest edition.
         heading = re.sub(r"^\d+\. ", "", titles.get(mark.question, mark.question))
@@ -62,24 +73,26 @@ def _question_section(mark: Mark, title: str) -> str:
     kind = "full" if mark.points >= mark.possible else "some" if mark.points else "none"
     lines = [
         f"<section><header><h2>{html.escape(title)}</h2>",
-        f'<b class="{kind}">{mark.points:g} of {mark.possible} points</b></header>',
+        f'<b class="{kind}">{_score(mark.points, mark.possible)}</b></header>',
         _paragraph(mark.words),
     ]
     if mark.answer:
-        lines.append(f"<h3>Your answer</h3>{_preformatted_block(mark.answer)}")
+        lines.append(_block(tr("Your answer"), mark.answer))
     if kind != "full" and mark.right:
-        lines.append(
-            f"<h3>A correct solution</h3>{_preformatted_block(mark.right)}{_paragraph(mark.why)}"
-        )
+        lines.append(_block(tr("A correct solution"), mark.right) + _paragraph(mark.why))
     return "\n".join([*lines, "</section>"])
+
+
+def _score(points: float, possible: int) -> str:
+    return tr("{points:g} of {possible} points", points=points, possible=possible)
 
 
 def _paragraph(text: str) -> str:
     return "<p>" + re.sub(r"`([^`]+)`", r"<code>\1</code>", html.escape(text)) + "</p>"
 
 
-def _preformatted_block(text: str) -> str:
+def _block(title: str, text: str) -> str:
     text = text.strip("\n").rstrip()
     # Wrapping would hide the indentation of code, so it scrolls, also from the keyboard.
     attributes = ' class="lines" tabindex="0"' if "\n" in text else ""
-    return f"<pre{attributes}>{html.escape(text)}</pre>"
+    return f"<h3>{title}</h3><pre{attributes}>{html.escape(text)}</pre>"

@@ -14,6 +14,7 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 from redislab.cluster.slots import key_slot
+from redislab.i18n import tr, tr_noop
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.replication.writer import FixedWriter
@@ -31,10 +32,10 @@ from redislab.worlds.base import CLIENT, WorldError
 
 # The multiple-choice options of `error_diagnosis_question`: the fix for each cause.
 _REMEDY_CHOICES = {
-    "memory": "Raise the memory limit, or set an eviction policy.",
-    "role": "Look up the current master, and send the write there.",
-    "guard": "Bring a replica back online, or require fewer replicas for writes.",
-    "slots": "Use a cluster-aware client, which keeps a slot map.",
+    "memory": tr_noop("Raise the memory limit, or set an eviction policy."),
+    "role": tr_noop("Look up the current master, and send the write there."),
+    "guard": tr_noop("Bring a replica back online, or require fewer replicas for writes."),
+    "slots": tr_noop("Use a cluster-aware client, which keeps a slot map."),
 }
 
 
@@ -68,9 +69,9 @@ def _solve_error_diagnosis(numbers: Numbers) -> Solution:
     cause = numbers["_cause"]
     return Solution(
         answer=cause,
-        why="The first word of an error is a code that names the cause.",
+        why=tr("The first word of an error is a code that names the cause."),
         mistakes=tuple(
-            Mistake(each, "Read the first word of the error: it names the cause.")
+            Mistake(each, tr("Read the first word of the error: it names the cause."))
             for each in _REMEDY_CHOICES
             if each != cause
         ),
@@ -114,15 +115,20 @@ def _solve_replication_lag(numbers: Numbers) -> Solution:
         lost = len(writer.missing(replica))
     return Solution(
         answer=lost,
-        why=f"The replica missed {before:g} seconds of acknowledged writes, at {rate} per second. "
-        "The length of the failover doesn't matter, because no write is acknowledged during it.",
+        why=tr(
+            "The replica missed {before:g} seconds of acknowledged writes, at {rate} "
+            "per second. The length of the failover doesn't matter, because no write "
+            "is acknowledged during it.",
+            before=before,
+            rate=rate,
+        ),
         mistakes=(
-            Mistake(downtime * rate, "Writes during the outage fail, so none is acknowledged."),
+            Mistake(downtime * rate, tr("Writes during the outage fail, so none is acknowledged.")),
             Mistake(
                 (before + downtime) * rate,
-                "Writes after the crash fail, so they are never acknowledged.",
+                tr("Writes after the crash fail, so they are never acknowledged."),
             ),
-            Mistake(0, "The master acknowledges a write before the replica has it."),
+            Mistake(0, tr("The master acknowledges a write before the replica has it.")),
         ),
     )
 
@@ -164,12 +170,16 @@ def _solve_unreachable_keys(numbers: Numbers) -> Solution:
     )
     return Solution(
         answer=found,
-        why=f"Keys are spread evenly over the masters, so {dead}/{masters} are unavailable.",
+        why=tr(
+            "Keys are spread evenly over the masters, so {dead}/{masters} are unavailable.",
+            dead=dead,
+            masters=masters,
+        ),
         mistakes=(
-            Mistake(keys - found, "That's the number of keys that can still be read."),
+            Mistake(keys - found, tr("That's the number of keys that can still be read.")),
             Mistake(
                 keys,
-                "With cluster-require-full-coverage no, the other masters keep serving.",
+                tr("With cluster-require-full-coverage no, the other masters keep serving."),
             ),
         ),
     )
@@ -208,8 +218,11 @@ def payments(client, numbers):
             except redis.RedisError:
                 time.sleep(0.5)
 """,
-        why="After a timeout, the client can't know whether the write was applied. So a write that "
-        "is retried must be idempotent, such as adding to a set or a hash.",
+        why=tr(
+            "After a timeout, the client can't know whether the write was applied. So "
+            "a write that is retried must be idempotent, such as adding to a set or a "
+            "hash."
+        ),
     )
 
 
@@ -280,8 +293,11 @@ requirepass {numbers["password"]}
 appendonly yes
 appendfsync always
 """,
-        why="With appendfsync everysec, a power failure can lose the last second of writes. Only "
-        "appendfsync always flushes each write to disk before the server acknowledges it.",
+        why=tr(
+            "With appendfsync everysec, a power failure can lose the last second of "
+            "writes. Only appendfsync always flushes each write to disk before the "
+            "server acknowledges it."
+        ),
     )
 
 
@@ -323,7 +339,7 @@ durable_config_question = Question(
     name="durable",
     points=3,
     minutes=6,
-    form=Text("a redis.conf"),
+    form=Text(tr_noop("a redis.conf")),
     numbers=_generate_durable_config_params,
     solve=_solve_durable_config,
     trial=_judge_durable_config,

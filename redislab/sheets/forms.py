@@ -16,12 +16,20 @@ from decimal import Decimal
 from numbers import Real
 from typing import Any
 
-from redislab.sheets.quantities import Bound, parse_quantity
+from redislab.i18n import (
+    tr,
+    trc,
+)
+from redislab.i18n.spacing import WIDE
+from redislab.sheets.quantities import Bound, parse_quantity, unit_name
+from redislab.sheets.translation import translations_of
 from redislab.sheets.typed_text import bare_answer, half_width
 from redislab.sheets.wordings import EARLIER_WORDINGS
 
 TEXT_MAX = 100_000
 """The maximum length of a text answer, in characters."""
+
+_AFTER_LETTER = rf"(?:\W+|(?=[{WIDE}]))"  # Chinese needs no space before an option's text
 
 
 class FormError(ValueError):
@@ -48,6 +56,10 @@ class Form(ABC):
         """Format an answer for display."""
         return str(answer)
 
+    def _mismatch(self, found: str) -> FormError:
+        """Return the error for an answer that is something else, which `found` describes."""
+        return FormError(tr("expected {form}, not {found}", form=self.expected, found=found))
+
 
 @dataclass(frozen=True)
 class Number(Form):
@@ -72,7 +84,9 @@ class Number(Form):
     @property
     def expected(self) -> str:
         """A description of the expected answer, for messages."""
-        return f"a {'whole ' if self._is_exact else ''}number ({self.unit})"
+        if self._is_exact:
+            return tr("a whole number ({unit})", unit=unit_name(self.unit))
+        return tr("a number ({unit})", unit=unit_name(self.unit))
 
     @property
     def _is_exact(self) -> bool:
@@ -84,7 +98,7 @@ class Number(Form):
             answer = answer.decode("utf-8", "replace")
         if isinstance(answer, str):
             if len(answer) > 200:
-                raise FormError(f"expected {self.expected}, not {len(answer):,} characters")
+                raise self._mismatch(tr("{count:,} characters", count=len(answer)))
             try:
                 answer = parse_quantity(answer, self.unit, whole=self.whole, bound=self.bound)
             except ValueError as problem:
@@ -93,20 +107,24 @@ class Number(Form):
             if len(answer) == 2 and all(type(each) is int for each in answer):
                 whole, part = answer
                 raise FormError(
-                    f"Python reads {whole},{part} as two numbers: write {whole}.{part}, or leave"
-                    " out the comma"
+                    tr(
+                        "Python reads {whole},{part} as two numbers: write {whole}.{part}, or leave"
+                        " out the comma",
+                        whole=whole,
+                        part=part,
+                    )
                 )
-            raise FormError(f"expected one number, not a list of {len(answer)}")
+            raise FormError(tr("expected one number, not a list of {count}", count=len(answer)))
         if isinstance(answer, bool) or not isinstance(answer, Real | Decimal):
-            raise FormError(f"expected {self.expected}, not {_describe_type(answer)}")
+            raise self._mismatch(_describe_type(answer))
         try:
             number = float(answer)
         except (OverflowError, ValueError):
-            raise FormError("this number is too large") from None
+            raise FormError(tr("this number is too large")) from None
         if not math.isfinite(number):
-            raise FormError(f"{number} is not a finite number")
+            raise FormError(tr("{number} is not a finite number", number=number))
         if self._is_exact and not number.is_integer():
-            raise FormError(f"expected a whole number, not {number:g}")
+            raise FormError(tr("expected a whole number, not {number:g}", number=number))
         return number
 
     def matches(self, answer: float, truth: float) -> bool:
@@ -118,9 +136,9 @@ class Number(Form):
         """Format the number with its unit."""
         number = float(answer)
         if self.unit == "port":
-            return f"port {number:g}"
+            return f"{unit_name(self.unit)} {number:g}"
         digits = f"{number:,.0f}" if abs(number) >= 1000 else f"{number:,.4g}"
-        return f"{digits} {self.unit}"
+        return f"{digits} {unit_name(self.unit)}"
 
 
 @dataclass(frozen=True)
@@ -128,7 +146,8 @@ class Choice(Form):
     """A multiple-choice answer, given by its letter.
 
     Attributes:
-        options: The statements, keyed by the names that the question's code uses.
+        options: The statements, keyed by the names that the question's code uses. They are in
+            English, and translated when they are shown.
     """
 
     options: dict[str, str]
@@ -142,23 +161,27 @@ class Choice(Form):
     def expected(self) -> str:
         """A description of the expected answer, for messages."""
         first, *_, last = self.letters
-        return f'a letter from "{first}" to "{last}"'
+        return tr('a letter from "{first}" to "{last}"', first=first, last=last)
 
     @property
     def listed(self) -> str:
         """The options as a list in Markdown."""
-        return "\n".join(f"- **{a}** {self.options[name]}" for a, name in self.letters.items())
+        return "\n".join(f"- **{a}** {tr(self.options[name])}" for a, name in self.letters.items())
 
     def read(self, answer: Any) -> str:
         """Return the name of the chosen option."""
         if not isinstance(answer, str):
-            raise FormError(f"expected {self.expected}, not {_describe_type(answer)}")
+            raise self._mismatch(_describe_type(answer))
         word = re.sub(r"^我?[选選][择擇项項]? *:?|[选選]?[项項]\.?$", "", bare_answer(answer))
         word = word.strip("()[].:*'\"` ").casefold()
         for letter, name in self.letters.items():
-            wordings = (self.options[name], *EARLIER_WORDINGS.get(self.options[name], ()))
+            wordings = [self.options[name], *EARLIER_WORDINGS.get(self.options[name], ())]
+            if not word.isascii():
+                wordings += translations_of(self.options[name])
             statements = [half_width(each).strip(".").casefold() for each in wordings]
-            labeled = re.fullmatch(rf"(?:(?:option|answer):? +)?{letter}(?:\W+(.*))?", word)
+            labeled = re.fullmatch(
+                rf"(?:(?:option|answer):? +)?{letter}(?:{_AFTER_LETTER}(.*))?", word
+            )
             if re.fullmatch(r"[a-h]\W+[a-h]", word):
                 break  # two letters, even if a statement begins with the second
             is_labeled = labeled and any(
@@ -166,13 +189,13 @@ class Choice(Form):
             )
             if is_labeled or word in {name.casefold(), *statements}:
                 return name
-        raise FormError(f"expected {self.expected}, not {answer[:40]!r}")
+        raise self._mismatch(repr(answer[:40]))
 
     def show(self, answer: Any) -> str:
         """Format an option as its letter and statement."""
         for letter, name in self.letters.items():
             if name == answer:
-                return f"{letter}: {self.options[name]}"
+                return tr("{letter}: {option}", letter=letter, option=tr(self.options[name]))
         return str(answer)
 
 
@@ -194,7 +217,7 @@ class Text(Form):
     @property
     def expected(self) -> str:
         """A description of the expected answer, for messages."""
-        return f"the text of {self.what}"
+        return tr("the text of {what}", what=tr(self.what))
 
     def read(self, answer: Any) -> str:
         """Return the text, dedented and with Unix line endings."""
@@ -203,12 +226,18 @@ class Text(Form):
         if isinstance(answer, list | tuple) and all(isinstance(each, str) for each in answer):
             answer = "\n".join(answer)
         if not isinstance(answer, str):
-            raise FormError(f"expected {self.expected}, not {_describe_type(answer)}")
+            raise self._mismatch(_describe_type(answer))
         if len(answer) > TEXT_MAX:
-            raise FormError(f"{len(answer):,} characters are too many for {self.what}")
+            raise FormError(
+                tr(
+                    "{count:,} characters are too many for {what}",
+                    count=len(answer),
+                    what=tr(self.what),
+                )
+            )
         text = textwrap.dedent(answer.replace("\r\n", "\n").replace("\u00a0", " ")).strip("\n")
         if not any(line and not line.startswith("#") for line in map(str.strip, text.split("\n"))):
-            raise FormError("it has only comments and empty lines")
+            raise FormError(tr("it has only comments and empty lines"))
         return text + "\n"
 
 
@@ -225,12 +254,12 @@ class Name(Form):
     @property
     def expected(self) -> str:
         """A description of the expected answer, for messages."""
-        return f"the name of {self.what}"
+        return tr("the name of {what}", what=tr(self.what))
 
     def read(self, answer: Any) -> str:
         """Return the name in lowercase."""
         if not isinstance(answer, str) or not answer.strip():
-            raise FormError(f"expected {self.expected}, not {_describe_type(answer)}")
+            raise self._mismatch(_describe_type(answer))
         return " ".join(bare_answer(answer).casefold().split()).strip(".*'\"` ")
 
 
@@ -241,7 +270,7 @@ class Data(Form):
     @property
     def expected(self) -> str:
         """A description of the expected answer, for messages."""
-        return "bytes"
+        return trc("type of an answer", "bytes")
 
     def read(self, answer: Any) -> bytes:
         """Return the bytes. Text is encoded as UTF-8."""
@@ -250,9 +279,11 @@ class Data(Form):
         if isinstance(answer, bytearray):
             answer = bytes(answer)
         if not isinstance(answer, bytes):
-            raise FormError(f"expected bytes, not {_describe_type(answer)}")
+            raise self._mismatch(_describe_type(answer))
         if not 0 < len(answer) <= TEXT_MAX:
-            raise FormError(f"expected 1 to {TEXT_MAX:,} bytes, not {len(answer):,}")
+            raise FormError(
+                tr("expected 1 to {most:,} bytes, not {count:,}", most=TEXT_MAX, count=len(answer))
+            )
         return answer
 
     def show(self, answer: Any) -> str:
@@ -273,18 +304,22 @@ class Program(Form):
     @property
     def expected(self) -> str:
         """A description of the expected answer, for messages."""
-        return f"a function of ({self.arguments})"
+        return tr("a function of ({parameters})", parameters=self.arguments)
 
     def read(self, answer: Any) -> Callable[..., Any]:
         """Return the answer if it is callable."""
         if not callable(answer):
-            raise FormError(f"expected {self.expected}, not {_describe_type(answer)}")
+            raise self._mismatch(_describe_type(answer))
         function: Callable[..., Any] = answer
         return function
 
     def show(self, answer: Any) -> str:
         """Return the source code of a solution, or the name of a function."""
-        return answer if isinstance(answer, str) else getattr(answer, "__name__", "a function")
+        return (
+            answer
+            if isinstance(answer, str)
+            else getattr(answer, "__name__", _describe_type(answer))
+        )
 
 
 @dataclass(frozen=True)
@@ -296,12 +331,17 @@ class Strategy(Program):
     @property
     def expected(self) -> str:
         """A description of the expected answer, for messages."""
-        return "a function that returns your get and update"
+        return tr("a function that returns your get and update")
 
 
 def _describe_type(answer: Any) -> str:
     """Describe the type of an answer, for error messages."""
     if callable(answer):
-        return "a function"
-    kinds = {str: "text", dict: "a dictionary", list: "a list", bool: "True or False"}
-    return kinds.get(type(answer), f"a {type(answer).__name__}")
+        return trc("type of an answer", "a function")
+    kinds = {
+        str: trc("type of an answer", "text"),
+        dict: trc("type of an answer", "a dictionary"),
+        list: trc("type of an answer", "a list"),
+        bool: trc("type of an answer", "True or False"),
+    }
+    return kinds.get(type(answer), trc("type of an answer", "a {kind}", kind=type(answer).__name__))

@@ -20,8 +20,10 @@ import redis
 from redis.backoff import NoBackoff
 
 from redislab import redis_adapter
+from redislab.i18n import (
+    tr,
+)
 from redislab.sheets.messages import (
-    ENDLESS_LOOP_MESSAGE,
     ChannelError,
     GraderError,
     JsonChannel,
@@ -108,7 +110,7 @@ def run_program(
         host.close()
     if host.failure is not None:
         raise GraderError(describe_error(host.failure)) from host.failure
-    if problem is not None and problem.startswith(host.stopped):  # it may add the line
+    if problem is not None and host.stopped in problem:  # it may add the line
         raise RuntimeError(problem)
     if host.stopped:
         raise RuntimeError(host.stopped)
@@ -146,11 +148,15 @@ class Host:
         """Carry out a request, and return the reply."""
         self._requests += 1
         if self._requests > REQUESTS_MAX:
-            self.stopped = self.stopped or f"{ENDLESS_LOOP_MESSAGE} after thousands of requests"
+            self.stopped = self.stopped or tr(
+                "it seems to be in an endless loop, and was stopped after thousands of requests"
+            )
         reply = {} if self.stopped else self._reply(request)
         if self._now() >= self._deadline and not self.stopped:
-            self.stopped = (
-                f"{ENDLESS_LOOP_MESSAGE} after {SECONDS_MAX / 60:g} minutes on the lab's clock"
+            self.stopped = tr(
+                "it seems to be in an endless loop, and was stopped after {minutes:g} minutes on"
+                " the lab's clock",
+                minutes=SECONDS_MAX / 60,
             )
         return {"stopped": self.stopped} if self.stopped else {**reply, "now": self._now()}
 

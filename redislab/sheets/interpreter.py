@@ -18,6 +18,12 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any, NoReturn
 
+from redislab.i18n import (
+    tr,
+    trc,
+)
+from redislab.sheets.messages import describe_missing
+
 
 class UnavailableError(Exception):
     """A result depends on something that the grader does not have."""
@@ -35,7 +41,7 @@ class Unavailable:
 
     def fail(self, *_: Any) -> NoReturn:
         """Raise UnavailableError."""
-        raise UnavailableError(f"it needs {self._what}, which the grader does not have")
+        raise UnavailableError(describe_missing(self._what))
 
     def __getattr__(self, name: str) -> Any:
         if name == "__all__":
@@ -98,7 +104,7 @@ class Interpreter:
         self.names = vars(module)
         self.names["__builtins__"] = vars(builtins) | {
             "__import__": self._import,
-            "display": Unavailable("a display"),
+            "display": Unavailable(trc("missing feature", "a display")),
             "get_ipython": lambda: self,
         }
 
@@ -116,7 +122,7 @@ class Interpreter:
 
     def system(self, command: str) -> Unavailable:
         """Skip a shell command."""
-        return Unavailable("the output of a shell command")
+        return Unavailable(tr("the output of a shell command"))
 
     getoutput = system
 
@@ -126,7 +132,7 @@ class Interpreter:
             from redislab.labs.core.cli_input import find_lab, run_command
 
             run_command(find_lab(self.names), self._expanded(line))
-        return Unavailable(f"the result of %{name}")
+        return Unavailable(tr("the result of %{magic}", magic=name))
 
     def run_cell_magic(self, name: str, line: str, body: str) -> None:
         """Run `%%redis` and `%%writefile`, whose effects an answer can use, and skip the others."""
@@ -157,14 +163,14 @@ class Interpreter:
         except ModuleNotFoundError as missing:
             if package in self._optional:
                 raise
-            return Unavailable(f"the package {missing.name or name}")
+            return Unavailable(tr("the package {name}", name=missing.name or name))
 
 
 class _IPython(Unavailable):
     """A stub for the IPython package that provides only `get_ipython`."""
 
     def __init__(self, interpreter: Interpreter) -> None:
-        super().__init__("the package IPython")
+        super().__init__(tr("the package {name}", name="IPython"))
         self.get_ipython = lambda: interpreter
 
 

@@ -15,6 +15,9 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from redislab.i18n import (
+    tr_noop,
+)
 from redislab.sheets.archives import File, collect
 from redislab.sheets.catalog import find_sheet
 from redislab.sheets.classlist import Student
@@ -442,8 +445,10 @@ class _Matcher:
                 text = f"conflict: {name} {problem}"
                 self._flag(student, upload, text, "always")
                 notes.append(
-                    "This sheet was not made for this student. It was graded with the student's"
-                    " own numbers."
+                    tr_noop(
+                        "This sheet was not made for this student. It was graded with the student's"
+                        " own numbers."
+                    )
                 )
             if len(own or uploads) > VERSIONS_MAX:
                 reason = f"{student.id} handed in more than {VERSIONS_MAX} versions of this sheet"

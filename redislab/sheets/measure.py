@@ -4,6 +4,10 @@ from __future__ import annotations
 
 import redis
 
+from redislab.i18n import (
+    tr,
+    tr_noop,
+)
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.single import SingleLab
 from redislab.server.configuration.file import StartupExit
@@ -26,8 +30,10 @@ def _generate_resp_request_params(draw: Draw) -> Numbers:
 def _solve_resp_request(numbers: Numbers) -> Solution:
     return Solution(
         answer=encoded((b"SET", numbers["key"].encode(), numbers["city"].encode())),
-        why="A request is an array of strings: *3 for three of them, then each after its length. "
-        "Every line ends with CRLF.",
+        why=tr(
+            "A request is an array of strings: *3 for three of them, then each after "
+            "its length. Every line ends with CRLF."
+        ),
     )
 
 
@@ -36,16 +42,23 @@ def _judge_resp_request(numbers: Numbers, answer: bytes) -> Verdict:
         reply = lab.exchange(answer, wait_s=0.2)
         stored = lab.client().get(numbers["key"])
         if stored == numbers["city"].encode():
-            return Verdict.right(f"The server replied {reply!r}, and the key is there.")
+            return Verdict.right(
+                tr("The server replied {reply!r}, and the key is there.", reply=reply)
+            )
     if reply.startswith(b"-"):
-        return Verdict(0.0, f"The server replied: {reply[1:200].decode(errors='replace').strip()}")
+        return Verdict(
+            0.0,
+            tr("The server replied: {error}", error=reply[1:200].decode(errors="replace").strip()),
+        )
     if b"\r\n" not in answer and b"\n" in answer:
-        return Verdict(0.0, "Every line ends with CRLF, \\r\\n, and not with \\n alone.")
+        return Verdict(0.0, tr("Every line ends with CRLF, \\r\\n, and not with \\n alone."))
     if not reply:
         return Verdict(
-            0.0, "The server waits for more bytes. Is a length too large, or CRLF missing?"
+            0.0, tr("The server waits for more bytes. Is a length too large, or CRLF missing?")
         )
-    return Verdict(0.0, f"The server replied {reply[:60]!r}, but the key has another value.")
+    return Verdict(
+        0.0, tr("The server replied {reply!r}, but the key has another value.", reply=reply[:60])
+    )
 
 
 resp_request_question = Question(
@@ -85,15 +98,22 @@ def _solve_input_bytes(numbers: Numbers) -> Solution:
         size = input_bytes() - before - 2 * info_bytes
     return Solution(
         answer=size * count,
-        why=f"A request has {size} bytes: {key + value} of key and value, and {size - key - value} "
-        "for the array, the lengths, SET, and the line ends.",
+        why=tr(
+            "A request has {size} bytes: {payload} of key and value, and {overhead} for the "
+            "array, the lengths, SET, and the line ends.",
+            size=size,
+            payload=key + value,
+            overhead=size - key - value,
+        ),
         mistakes=(
             Mistake(
                 (key + value) * count,
-                "Those are keys and values alone. The request also has the word SET, lengths, and "
-                "line ends.",
+                tr(
+                    "Those are keys and values alone. The request also has the word SET, "
+                    "lengths, and line ends."
+                ),
             ),
-            Mistake(size, "That is one request."),
+            Mistake(size, tr("That is one request.")),
         ),
     )
 
@@ -139,16 +159,21 @@ def _solve_memory_usage(numbers: Numbers) -> Solution:
     bytes_per_key = (begun - empty) / numbers["first"]
     return Solution(
         answer=round(full / 1000),
-        why=f"A key takes {bytes_per_key:.0f} bytes, overhead included. Add that for every key to "
-        "what the empty server uses.",
+        why=tr(
+            "A key takes {bytes_per_key:.0f} bytes, overhead included. Add that for "
+            "every key to what the empty server uses.",
+            bytes_per_key=bytes_per_key,
+        ),
         mistakes=(
             Mistake(
                 begun * numbers["more"] / numbers["first"] / 1000,
-                "The server uses memory without any key. That part does not grow with the keys.",
+                tr(
+                    "The server uses memory without any key. That part does not grow with the keys."
+                ),
             ),
             Mistake(
                 (empty + numbers["more"] * numbers["value_bytes"]) / 1000,
-                "A key takes more than its value. Take the difference of the two measurements.",
+                tr("A key takes more than its value. Take the difference of the two measurements."),
             ),
         ),
         shown={"empty": empty, "begun": begun},
@@ -184,14 +209,16 @@ def _solve_client_count(numbers: Numbers) -> Solution:
     rate, latency = round(found.throughput, 1), round(found.mean_ms, 4)
     return Solution(
         answer=count,
-        why="Requests in flight = throughput times latency (Little's law), and each "
-        "client has one in flight.",
+        why=tr(
+            "Requests in flight = throughput times latency (Little's law), and each "
+            "client has one in flight."
+        ),
         mistakes=(
             Mistake(
                 count * 1000,
-                "The latency is in milliseconds, but the throughput is per second.",
+                tr("The latency is in milliseconds, but the throughput is per second."),
             ),
-            Mistake(rate / 1000, "That leaves out how long a request takes."),
+            Mistake(rate / 1000, tr("That leaves out how long a request takes.")),
         ),
         shown={"rate": rate, "latency": latency},
     )
@@ -236,14 +263,20 @@ def _solve_pipeline_time(numbers: Numbers) -> Solution:
     total = numbers["commands"]
     return Solution(
         answer=took,
-        why=f"{total} commands in batches of {batch} are {trips} round trips of {2 * delay:g} ms.",
+        why=tr(
+            "{total} commands in batches of {batch} are {trips} round trips of {round_trip:g} ms.",
+            total=total,
+            batch=batch,
+            trips=trips,
+            round_trip=2 * delay,
+        ),
         mistakes=(
-            Mistake(took / 2, "A round trip takes twice the one-way delay."),
+            Mistake(took / 2, tr("A round trip takes twice the one-way delay.")),
             Mistake(
                 total * 2 * delay / 1000,
-                "That is without a pipeline. A batch takes one round trip.",
+                tr("That is without a pipeline. A batch takes one round trip."),
             ),
-            Mistake(2 * delay / 1000, "That is one batch."),
+            Mistake(2 * delay / 1000, tr("That is one batch.")),
         ),
     )
 
@@ -275,8 +308,11 @@ requirepass {numbers["password"]}
 maxmemory {numbers["megabytes"]}mb
 maxmemory-policy allkeys-lru
 """,
-        why="Without maxmemory-policy the server keeps all keys and refuses writes when the memory "
-        "is full. With a policy for volatile keys only those with an expiry can go.",
+        why=tr(
+            "Without maxmemory-policy the server keeps all keys and refuses writes "
+            "when the memory is full. With a policy for volatile keys only those with "
+            "an expiry can go."
+        ),
     )
 
 
@@ -319,7 +355,7 @@ cache_config_question = Question(
     name="cache",
     points=4,
     minutes=9,
-    form=Text("a redis.conf"),
+    form=Text(tr_noop("a redis.conf")),
     numbers=_generate_cache_config_params,
     solve=_solve_cache_config,
     trial=_judge_cache_config,

@@ -78,7 +78,9 @@ class JsonChannel:
 
 def _reject_value(value: Any) -> Any:
     """Raise TypeError for a value that cannot be sent to the lab."""
-    raise TypeError(f"the lab takes numbers, text, bytes and lists, not {type(value).__name__}")
+    raise TypeError(
+        tr("the lab takes numbers, text, bytes and lists, not {kind}", kind=type(value).__name__)
+    )
 
 
 def pack(value: Any, describe: Callable[[Any], Message] = _reject_value) -> Any:
@@ -124,6 +126,11 @@ def describe_cpu_limit(seconds: float) -> str:
         " of computing",
         seconds=seconds,
     )
+
+
+def describe_missing(feature: str) -> str:
+    """Say that a cell depends on something that only Jupyter has, in either process."""
+    return tr("it needs {feature}, which the grader does not have", feature=feature)
 
 
 def describe_function_failure(failure: BaseException) -> str:

@@ -13,10 +13,16 @@ import csv
 import io
 import re
 import unicodedata
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 
+from redislab.i18n import (
+    tr,
+    tr_noop,
+    use_language,
+)
 from redislab.sheets.archives import File, PathParts
 from redislab.sheets.catalog import find_sheet
 from redislab.sheets.classlist import Student
@@ -30,6 +36,13 @@ DEFAULT_FILE = "overrides.csv"
 COLUMNS = ("student", "sheet", "question", "points", "file", "reason")
 # The value of the `student` column that excludes a file from grading.
 NO_STUDENT = "nobody"
+
+_FILE_NOTE = tr_noop("The instructor assigned a file to this student: {reason}")
+_TOTAL_NOTE = tr_noop("The instructor set the total to {points:g} (was {before:g}): {reason}")
+_QUESTION_NOTE = tr_noop(
+    "The instructor set the points for question {number} to {points:g} (was {before:g}): {reason}"
+)
+_QUESTION_WORDS = tr_noop("The instructor set the points to {points:g} (was {before:g}): {reason}")
 
 
 class OverridesError(ValueError):
@@ -138,7 +151,8 @@ class Overrides:
 
     def apply(self, grade: Grade, questions: Sequence[Question]) -> Grade:
         """Return the grade with its overrides. `questions` serve if no notebook was graded."""
-        notes, total = [], None
+        notes: list[Callable[[], str]] = []
+        total = None
         marks = list(grade.marks)
         for row in self.rows:
             if (normalize_id(row.student), row.sheet) != (
@@ -147,19 +161,24 @@ class Overrides:
             ):
                 continue
             if row.points is None:
-                notes.append(f"The instructor assigned a file to this student: {row.reason}")
-            elif row.question:
+                notes.append(partial(tr, _FILE_NOTE, reason=row.reason))
+                continue
+            change = partial(tr, points=row.points, reason=row.reason)
+            if row.question:
                 marks = marks or [Mark(q.name, 0, q.points, words="Not graded.") for q in questions]
                 at = _question_index(row.question, [mark.question for mark in marks])
-                change = f"to {row.points:g} (was {marks[at].points:g}): {row.reason}"
-                notes.append(f"The instructor set the points for question {at + 1} {change}")
-                words = f"The instructor set the points {change}"
+                notes.append(
+                    partial(change, _QUESTION_NOTE, number=at + 1, before=marks[at].points)
+                )
+                with use_language(grade.language):
+                    words = change(_QUESTION_WORDS, before=marks[at].points)
                 marks[at] = replace(marks[at], points=row.points, words=words, overridden=True)
             else:
                 total = row.points
-                change = f"to {total:g} (was {grade.points:g}): {row.reason}"
-                notes.append(f"The instructor set the total {change}")
-        grade = replace(grade, marks=tuple(marks), notes=(*notes, *grade.notes), override=total)
+                notes.append(partial(change, _TOTAL_NOTE, before=grade.points))
+        for note in reversed(notes):
+            grade = grade.with_note(note)
+        grade = replace(grade, marks=tuple(marks), override=total)
         return replace(grade, held=grade.held and not grade.is_decided)
 
     def _reject(self, problems: Iterable[tuple[int, str]]) -> None:

@@ -9,9 +9,14 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
+from redislab.i18n import (
+    join_sentences,
+    tr,
+)
 from redislab.labs.core.lab import Lab
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.sheets.function_host import FAILURE_SECONDS, run_program
+from redislab.sheets.messages import describe_function_failure
 from redislab.sheets.questions import Numbers, Verdict
 from redislab.worlds.base import OBSERVER
 
@@ -27,7 +32,7 @@ def failure_of(program: Callable[..., object], *arguments: Any, lab: Lab) -> str
     try:
         run_program(program, *arguments, sleep=lab.run_for)
     except RuntimeError as failure:
-        return f"Your function failed: {str(failure).rstrip('.')}."
+        return describe_function_failure(failure)
     return ""
 
 
@@ -68,7 +73,7 @@ def survivor_trial(
 
         failure = failure_of(program, orders(), ask_sentinel, connect, lab=lab)
         if not killed:
-            return Verdict(0.0, failure or "Your function did not go through the orders.")
+            return Verdict(0.0, failure or tr("Your function did not go through the orders."))
         lab.wait_until(lambda now: now.master is not None and now.master.up, timeout=60, every=0.5)
         values: Any = lab.client(lab.master, at=OBSERVER).mget(keys)
     return _survivor_verdict(values, dies_at, failure, asked_again=asked_again)
@@ -81,13 +86,18 @@ def _survivor_verdict(
     count, paid = len(values), values.count(b"paid")
     if paid == count:
         if failure:
-            return Verdict(0.75, f"All {count} orders were stored. {failure}")
-        return Verdict.right(f"The master died, and the new one has all {count} orders.")
+            stored = tr("All {count} orders were stored.", count=count)
+            return Verdict(0.75, join_sentences([stored, failure]))
+        return Verdict.right(
+            tr("The master died, and the new one has all {count} orders.", count=count)
+        )
     if None not in values:
-        return Verdict(0.25, 'Every order has a key, but its value must be "paid".')
-    outcome = f"The new master has {paid} of {count} orders. {failure}".strip()
+        return Verdict(0.25, tr('Every order has a key, but its value must be "paid".'))
     if b"paid" in values[dies_at:]:
-        return Verdict(0.5, f"{outcome} Retry each order until it is stored.")
-    if asked_again and b"paid" in values:
-        return Verdict(0.25, f"{outcome} The failover takes several seconds, so keep trying.")
-    return Verdict(0.0, f"{outcome} After an error, ask the Sentinels for the master again.")
+        share, advice = 0.5, tr("Retry each order until it is stored.")
+    elif asked_again and b"paid" in values:
+        share, advice = 0.25, tr("The failover takes several seconds, so keep trying.")
+    else:
+        share, advice = 0.0, tr("After an error, ask the Sentinels for the master again.")
+    outcome = tr("The new master has {paid} of {count} orders.", paid=paid, count=count)
+    return Verdict(share, join_sentences([outcome, failure, advice]))

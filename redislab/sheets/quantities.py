@@ -8,6 +8,10 @@ from __future__ import annotations
 import re
 from typing import Literal
 
+from redislab.i18n import (
+    tr,
+    trc,
+)
 from redislab.sheets.number_words import spelled_number
 from redislab.sheets.typed_text import bare_answer
 
@@ -46,7 +50,7 @@ _COUNTED = frozenset(
     client command connection entry entrie hit invoice item key node order page payment port query
     querie read replica req request server time user write acknowledged cache database lost
     次 个 個 条 條 台 笔 号 端口 键 写 写入 写操作 查询 请求 命中 副本 从库 节点 从节点
-    客户端 连接 订单
+    客户端 连接 订单 主节点 服务器 读 读取 命令 页 页面 记录 缓存 数据库
     """.split()  # noqa: SIM905
 )
 _RATE = re.compile(r"(?:/|\bper |\ba |每) ?(?:s|sec|second|秒)$|^[qrt]ps$", re.IGNORECASE)
@@ -59,7 +63,7 @@ _WORD = re.compile(rf"{'|'.join(_CHINESE_WORDS)}|[a-zA-Zμ]+|[^\s.()]")
 
 _FILLER = re.compile(
     r"^(?:(?:about|around|roughly|approx(?:imately)?|circa|ca)\.?|[~≈]=?"
-    r"|(?:[一总]?共|需?要|约等于|大?[约約]|大概)[为是有]?)\s*|左右\.?$",
+    r"|(?:[一总]?共|需?要|约等于|大?[约約]|大概|差不多)[为是有]?)\s*|(?:左右|之?[前后])\.?$",
     re.IGNORECASE,
 )
 _BOUNDS = {
@@ -79,7 +83,7 @@ _REMARK = re.compile(r"(?<=[\w.]) *\([^()]*\d *(?:[*/+\u00d7] *\d|%)[^()]*\)$")
 # A name or a calculation before the result, but not "hits=13, misses=" or "13 (n=".
 _TERMS = r"(?:[^=<>!,;()]|,(?=\d{3})|\((?:[^=()]|\([^=()]*\))*\))*"
 _DERIVATION = re.compile(rf"^{_TERMS}=(?:(?=[^=]*[-+*/\u00d7÷]){_TERMS}=)*\s*")
-_PORT_PREFIX = re.compile(r"^(?:(?:port|端口号?)\s*:?|redis-|[\w.]*:)\s*", re.IGNORECASE)
+_PORT_PREFIX = re.compile(r"^(?:(?:port|端口号?[为是]?)\s*:?|redis-|[\w.]*:)\s*", re.IGNORECASE)
 
 
 def parse_quantity(text: str, unit: str, *, whole: bool, bound: Bound = "") -> float:
@@ -98,16 +102,16 @@ def parse_quantity(text: str, unit: str, *, whole: bool, bound: Bound = "") -> f
     if bound:
         plain = re.sub(_BOUNDS[bound], "", plain, flags=re.IGNORECASE).strip()
     if _SECOND_THOUGHT.search(plain):
-        raise ValueError(f"{text[:40]!r} is not a number")
+        raise ValueError(tr("{text!r} is not a number", text=text[:40]))
     if unit.endswith(" a second"):
-        plain = plain.removeprefix("每秒")
+        plain = re.sub(r"^(大?[约約])? *每秒钟? *", "", plain)
     plain = _FILLER.sub("", _DERIVATION.sub("", _REMARK.sub("", plain)))
     if spelled := spelled_number(plain):
         number, words = spelled
         return number * _factor(words, unit)
     found = _QUANTITY.fullmatch(_PORT_PREFIX.sub("", plain) if unit == "port" else plain)
     if found is None:
-        raise ValueError(f"{text[:40]!r} is not a number")
+        raise ValueError(tr("{text!r} is not a number", text=text[:40]))
     factor = _factor(found["words"], unit)
     # The sheets use a comma as the thousands separator. Only in large units could 1,250 mean 1.25.
     has_thousands = factor == 1 and (whole or unit not in {"s", "GB"})
@@ -115,7 +119,24 @@ def parse_quantity(text: str, unit: str, *, whole: bool, bound: Bound = "") -> f
     try:
         return float(digits + (found["exponent"] or "")) * factor
     except ValueError:
-        raise ValueError(f"{text[:40]!r} is not a number") from None
+        raise ValueError(tr("{text!r} is not a number", text=text[:40])) from None
+
+
+def unit_name(unit: str) -> str:
+    """Return the word for a unit in the current language, which `parse_quantity` can read."""
+    return {
+        "s": trc("unit of an answer", "s"),
+        "ms": trc("unit of an answer", "ms"),
+        "bytes": trc("unit of an answer", "bytes"),
+        "port": trc("unit of an answer", "port"),
+        "clients": trc("unit of an answer", "clients"),
+        "hits": trc("unit of an answer", "hits"),
+        "keys": trc("unit of an answer", "keys"),
+        "queries": trc("unit of an answer", "queries"),
+        "replicas": trc("unit of an answer", "replicas"),
+        "writes": trc("unit of an answer", "writes"),
+        "requests a second": trc("unit of an answer", "requests a second"),
+    }.get(unit, unit)
 
 
 def words_in(text: str) -> list[str]:
@@ -126,13 +147,20 @@ def words_in(text: str) -> list[str]:
 def _with_decimal_point(written: str, *, has_thousands: bool) -> str:
     """Normalize a number's text: drop thousands separators, and use a decimal point."""
     if re.search(r" (?!\d{3}(?!\d))|\d{4},? ", written):
-        raise ValueError(f"{written[:40]!r} is not one number")
+        raise ValueError(tr("{text!r} is not one number", text=written[:40]))
     digits = re.sub(r"[_' ]", "", written)
     # Chinese also groups digits by four.
     ambiguous = r"[1-9]\d{0,3},\d{4}" if has_thousands else r"[1-9]\d{0,2},\d{3}"
     if re.fullmatch(rf"[-+]?{ambiguous}", digits):
         point, none = digits.replace(",", "."), digits.replace(",", "")
-        raise ValueError(f"{digits} can be read in two ways: write {point} or {none}")
+        raise ValueError(
+            tr(
+                "{digits} can be read in two ways: write {fraction} or {whole}",
+                digits=digits,
+                fraction=point,
+                whole=none,
+            )
+        )
     if re.fullmatch(r"[-+]?[1-9]\d{0,2}(,\d{3})+(\.\d+)?", digits):
         return digits.replace(",", "")
     if re.fullmatch(r"[-+]?[1-9]\d{0,2}((\.\d{3}){2,}|(\.\d{3})+,\d+)", digits):
@@ -161,7 +189,13 @@ def _factor(words: str, unit: str) -> float:
             return factor * _REDIS_SIZES[name]
         case [name] if _singular(name) in sizes:
             return factor * sizes[_singular(name)] / sizes[target]
-    raise ValueError(f"the answer must be in {unit}, not in {words.strip('. ')[:20]}")
+    raise ValueError(
+        tr(
+            "the answer must be in {unit}, not in {other}",
+            unit=unit_name(unit),
+            other=words.strip(". ")[:20],
+        )
+    )
 
 
 def _singular(word: str) -> str:

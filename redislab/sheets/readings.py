@@ -11,6 +11,9 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Any
 
+from redislab.i18n import (
+    tr,
+)
 from redislab.sheets.forms import FormError, Number
 from redislab.sheets.quantities import words_in
 from redislab.sheets.typed_text import half_width
@@ -44,11 +47,11 @@ def other_readings(
     texts = [half_width(answer)] if isinstance(answer, str) else [value for value, _ in lines]
     for text in texts:
         if dotted := _THOUSANDS_DOT.search(text):
-            reason = f"the dot in {dotted[0]} separates thousands"
+            reason = tr("the dot in {number} separates thousands", number=dotted[0])
             add(_THOUSANDS_DOT.sub(r"\1\2", text), reason)
     for _, comment in lines:
         if comment and comment not in handed_out:
-            reason = f"the comment {comment[:40]!r} gives its unit"
+            reason = tr("the comment {comment!r} gives its unit", comment=comment[:40])
             for word in words_in(comment):
                 add(f"{number!r} {word}", reason)
             for power in range(-9, 10):  # for units that we don't know, such as "Mio."

@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from collections.abc import Callable
+from dataclasses import dataclass, field, replace
 from typing import Literal
 
+from redislab.i18n import (
+    ENGLISH,
+    use_language,
+)
 from redislab.sheets.classlist import Student
 from redislab.sheets.submission import Submission
 
@@ -49,6 +54,8 @@ class Grade:
         held: Whether the grade stays out of the gradebook until the instructor has reviewed it.
         override: A total set by the instructor, which replaces the sum of the marks.
         edition: The edition that was graded; None means the newest.
+        language: The language of the marks and the feedback page. Notes and remarks are in English.
+        translated_notes: The notes in that language, unless it is English.
     """
 
     student: Student
@@ -61,6 +68,8 @@ class Grade:
     held: bool = False
     override: float | None = None
     edition: int | None = None
+    language: str = ENGLISH
+    translated_notes: tuple[str, ...] = ()
 
     @property
     def points(self) -> float:
@@ -74,6 +83,21 @@ class Grade:
         """Whether the instructor has set the total, or the points of every question."""
         return self.override is not None or {mark.overridden for mark in self.marks} == {True}
 
+    @property
+    def notes_for_student(self) -> tuple[str, ...]:
+        """The notes in the language of the feedback page."""
+        return self.notes if self.language == ENGLISH else self.translated_notes
+
+    def with_note(self, write: Callable[[], str], *, first: bool = True) -> Grade:
+        """Return the grade with another note, which `write` returns in the current language."""
+
+        def added(notes: tuple[str, ...], language: str) -> tuple[str, ...]:
+            with use_language(language):
+                return (write(), *notes) if first else (*notes, write())
+
+        translated = () if self.language == ENGLISH else added(self.translated_notes, self.language)
+        return replace(self, notes=added(self.notes, ENGLISH), translated_notes=translated)
+
 
 @dataclass(frozen=True)
 class Task:
@@ -83,7 +107,7 @@ class Task:
         work: The submitted notebook.
         student: The student who gets the points.
         seed: The seed of that student's numbers.
-        notes: Notes for the student's feedback page.
+        notes: Notes for the student's feedback page, in English; the grader translates them.
         name: The name of the file inside the download.
         assigned: Whether the instructor assigned the file to the student.
     """

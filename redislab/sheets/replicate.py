@@ -5,6 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from redislab.experiments.replica_outage import outage
+from redislab.i18n import (
+    tr,
+)
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.single import SingleLab
 from redislab.sheets.forms import Choice, Number, Program
@@ -53,23 +56,34 @@ def _solve_resync_kind(numbers: Numbers) -> Solution:
         found = outage(lab, seconds, rate, value_bytes=8000)
     return Solution(
         answer=found.verdict,
-        why=f"An outage shorter than repl-timeout, {numbers['timeout']} s, goes unnoticed. After a "
-        f"longer one the replica lacks {seconds:g} s times {rate:,} bytes, or "
-        f"{seconds * rate:,.0f}, and the backlog holds {backlog:,}.",
+        why=tr(
+            "An outage shorter than repl-timeout, {timeout} s, goes unnoticed. After a "
+            "longer one the replica lacks {seconds:g} s times {rate:,} bytes, or "
+            "{missed:,.0f}, and the backlog holds {backlog:,}.",
+            timeout=numbers["timeout"],
+            seconds=seconds,
+            rate=rate,
+            missed=seconds * rate,
+            backlog=backlog,
+        ),
         mistakes=(
             Mistake(
                 "not noticed",
-                "The link was silent for longer than repl-timeout, so both ends closed it.",
+                tr("The link was silent for longer than repl-timeout, so both ends closed it."),
             ),
             Mistake(
                 "partial",
-                "Compare the outage with repl-timeout first. If it is longer, compare the bytes "
-                "that were written meanwhile with the backlog.",
+                tr(
+                    "Compare the outage with repl-timeout first. If it is longer, compare the "
+                    "bytes that were written meanwhile with the backlog."
+                ),
             ),
             Mistake(
                 "full",
-                "A full copy is needed only if the backlog no longer has the next byte that the "
-                "replica wants.",
+                tr(
+                    "A full copy is needed only if the backlog no longer has the next byte "
+                    "that the replica wants."
+                ),
             ),
         ),
     )
@@ -99,8 +113,11 @@ def _solve_backlog_size(numbers: Numbers) -> Solution:
     missed = numbers["seconds"] * numbers["rate"]
     return Solution(
         answer=round(1.5 * missed),
-        why=f"The replica misses {missed:,.0f} bytes, and some more until it is connected again. "
-        "The backlog must hold them all.",
+        why=tr(
+            "The replica misses {missed:,.0f} bytes, and some more until it is "
+            "connected again. The backlog must hold them all.",
+            missed=missed,
+        ),
     )
 
 
@@ -181,11 +198,18 @@ def _solve_best_replica(numbers: Numbers) -> Solution:
     worst = min(keys, key=keys.__getitem__)
     return Solution(
         answer=best,
-        why=f"The replica with the highest offset has the most data: {keys[best]} of {order} "
-        "orders. The link status only says whether a replica has noticed the failure.",
+        why=tr(
+            "The replica with the highest offset has the most data: {kept} of {orders} "
+            "orders. The link status only says whether a replica has noticed the "
+            "failure.",
+            kept=keys[best],
+            orders=order,
+        ),
         mistakes=(
-            Mistake(worst, "This replica has the smallest offset, so it lacks the most orders."),
-            Mistake(6379, "The master is dead."),
+            Mistake(
+                worst, tr("This replica has the smallest offset, so it lacks the most orders.")
+            ),
+            Mistake(6379, tr("The master is dead.")),
         ),
         shown={"told": "\n".join(lines), "orders": order},
     )
@@ -225,22 +249,29 @@ def _solve_wait_latency(numbers: Numbers) -> Solution:
     slowest = sorted(delays)[num_replicas - 1]
     return Solution(
         answer=round(took, 1),
-        why=f"WAIT {num_replicas} returns when that many "
-        f"replicas have confirmed. The last of them is "
-        f"{slowest:g} ms away, and its confirmation takes as long again.",
+        why=tr(
+            "WAIT {num_replicas} returns when that many replicas have confirmed. The "
+            "last of them is {slowest:g} ms away, and its confirmation takes as long "
+            "again.",
+            num_replicas=num_replicas,
+            slowest=slowest,
+        ),
         mistakes=(
-            Mistake(slowest, "That is the one-way delay. The confirmation must come back too."),
+            Mistake(slowest, tr("That is the one-way delay. The confirmation must come back too.")),
             *(
                 Mistake(
                     2 * delay,
-                    f"Sort the replicas by delay. WAIT returns after number {num_replicas}.",
+                    tr(
+                        "Sort the replicas by delay. WAIT returns after number {num_replicas}.",
+                        num_replicas=num_replicas,
+                    ),
                 )
                 for delay in delays
                 if delay != slowest
             ),
             Mistake(
                 2 * sum(sorted(delays)[:num_replicas]),
-                "The replicas confirm in parallel, so their delays don't add up.",
+                tr("The replicas confirm in parallel, so their delays don't add up."),
             ),
         ),
     )
@@ -286,8 +317,8 @@ def _solve_aof_truncation(numbers: Numbers) -> Solution:
     at = log.lower().index(b"*1\r\n$8\r\nflushall")
     return Solution(
         answer=at,
-        why="All requests up to the one before FLUSHALL must stay, and nothing after them.",
-        mistakes=(Mistake(len(log), "That is the whole file, and FLUSHALL is in it."),),
+        why=tr("All requests up to the one before FLUSHALL must stay, and nothing after them."),
+        mistakes=(Mistake(len(log), tr("That is the whole file, and FLUSHALL is in it.")),),
         shown={"log": log, "length": len(log)},
     )
 
@@ -295,7 +326,7 @@ def _solve_aof_truncation(numbers: Numbers) -> Solution:
 def _judge_aof_truncation(numbers: Numbers, answer: float) -> Verdict:
     files = _files_after_flushall(numbers)
     if not 0 <= answer <= len(files[_AOF_PATH]):
-        return Verdict(0.0, f"The file has {len(files[_AOF_PATH]):,} bytes.")
+        return Verdict(0.0, tr("The file has {size:,} bytes.", size=len(files[_AOF_PATH])))
     with SingleLab(config={"appendonly": "yes"}) as lab:
         lab.kill()
         lab.put_files(files | {_AOF_PATH: files[_AOF_PATH][: int(answer)]})
@@ -305,12 +336,26 @@ def _judge_aof_truncation(numbers: Numbers, answer: float) -> Verdict:
         restored = len(list(client.scan_iter("invoice:*", count=1000)))
     expected = numbers["invoices"]
     if restored == expected:
-        return Verdict.right(f"A server that loaded these bytes had all {expected} invoices.")
+        return Verdict.right(
+            tr("A server that loaded these bytes had all {expected} invoices.", expected=expected)
+        )
     if restored == 0:
-        is_flushed = b"flushall\r\n" in files[_AOF_PATH][: int(answer)].lower()
-        cause = "FLUSHALL is in them" if is_flushed else "they end before the first one"
-        return Verdict(0.0, f"A server that loaded these bytes had no invoice: {cause}.")
-    return Verdict(0.5, f"A server that loaded these bytes had {restored} of {expected} invoices.")
+        if b"flushall\r\n" in files[_AOF_PATH][: int(answer)].lower():
+            return Verdict(
+                0.0, tr("A server that loaded these bytes had no invoice: FLUSHALL is in them.")
+            )
+        return Verdict(
+            0.0,
+            tr("A server that loaded these bytes had no invoice: they end before the first one."),
+        )
+    return Verdict(
+        0.5,
+        tr(
+            "A server that loaded these bytes had {restored} of {expected} invoices.",
+            restored=restored,
+            expected=expected,
+        ),
+    )
 
 
 aof_truncation_question = Question(
@@ -340,8 +385,11 @@ def _solve_read_your_writes(numbers: Numbers) -> Solution:
         '    master.rpush("basket", item)\n'
         "    master.wait(1, 1000)\n"
         '    show(replica.lrange("basket", 0, -1))\n',
-        why=f"The replica has the write {numbers['way']:g} ms later. Wait for it with WAIT, or "
-        "read from the master when the data must be current.",
+        why=tr(
+            "The replica has the write {way:g} ms later. Wait for it with WAIT, or "
+            "read from the master when the data must be current.",
+            way=numbers["way"],
+        ),
     )
 
 

@@ -5,7 +5,13 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from functools import partial
 
+from redislab.i18n import (
+    join_list,
+    tr,
+    tr_noop,
+)
 from redislab.sheets.catalog import find_sheet
 from redislab.sheets.classlist import Student
 from redislab.sheets.grading import NEEDS_REVIEW
@@ -15,6 +21,7 @@ from redislab.sheets.seeds import normalize_id
 
 VERSION_RULE_NOTE = "All versions of a sheet are graded, and the one with the most points counts."
 NOTHING_SUBMITTED = "nothing was handed in"
+_PROVISIONAL_NOTE = tr_noop("This grade is provisional until the instructor has reviewed it.")
 
 
 def finalize_grades(
@@ -53,8 +60,7 @@ def finalize_grades(
                 grade = overrides.apply(grade, questions)
             grade = _hold_if_review_needed(grade, own)
             if grade.held and grade.marks:
-                note = "This grade is provisional until the instructor has reviewed it."
-                grade = replace(grade, notes=(*grade.notes, note))
+                grade = grade.with_note(partial(tr, _PROVISIONAL_NOTE), first=False)
             final.append(grade)
     return final
 
@@ -63,16 +69,26 @@ def _best_version(versions: list[tuple[Task, Grade]]) -> Grade:
     """Pick the version with the highest score, breaking ties by file name."""
     ranked = sorted(versions, key=lambda each: (-each[1].points / each[1].possible, each[0].name))
     task, best = ranked[0]
-    if len(ranked) == 1:
-        return replace(best, file=task.name)
-    # The name of an assigned file may be another student's.
-    shown = ", ".join(
-        f"{'an assigned file' if task.assigned else _short_name(task, versions)}"
-        f" ({grade.points:g} of {grade.possible})"
+    best = replace(best, file=task.name)
+    return best if len(ranked) == 1 else best.with_note(partial(_versions_note, ranked))
+
+
+def _versions_note(ranked: list[tuple[Task, Grade]]) -> str:
+    shown = (
+        tr(
+            "{file} ({points:g} of {possible})",
+            # The name of an assigned file may be another student's.
+            file=tr("an assigned file") if task.assigned else _short_name(task, ranked),
+            points=grade.points,
+            possible=grade.possible,
+        )
         for task, grade in ranked
     )
-    note = f"{len(ranked)} versions were graded, and the best one counts: {shown}"
-    return replace(best, file=task.name, notes=(note, *best.notes))
+    return tr(
+        "{count} versions were graded, and the best one counts: {versions}",
+        count=len(ranked),
+        versions=join_list(shown, conjunction=False),
+    )
 
 
 def _short_name(task: Task, versions: list[tuple[Task, Grade]]) -> str:

@@ -20,13 +20,18 @@ from pathlib import Path
 from typing import Any, BinaryIO, cast
 
 import redislab
+from redislab.i18n import (
+    current_language,
+    tr,
+)
 from redislab.sheets.function_host import RemoteFunction
 from redislab.sheets.messages import (
-    ENDLESS_LOOP_MESSAGE,
     ChannelError,
     GraderError,
     JsonChannel,
     Message,
+    describe_cpu_limit,
+    describe_missing,
 )
 from redislab.sheets.submission import Submission
 
@@ -163,12 +168,12 @@ class Sandbox:
             except _PROTOCOL_ERRORS:
                 problem = self._exit_reason()
                 if self._at is None:
-                    raise GraderError("Python did not start") from None
+                    raise GraderError(tr("Python did not start")) from None
                 self._skip[self._at] = problem
             else:
                 self.problems |= {cell: problem for (cell, _), problem in self._skip.items()}
                 return
-        raise GraderError(f"the notebook ended its process {ATTEMPTS_MAX} times")
+        raise GraderError(tr("the notebook ended its process {count} times", count=ATTEMPTS_MAX))
 
     def recover(self, missing: Sequence[str]) -> None:
         """Look for the answers to some questions in Markdown cells and after failed statements."""
@@ -290,8 +295,7 @@ class Sandbox:
             else:
                 cell, values = cells[message["cell"]], self.values[message["name"]]
                 if "unavailable" in message:
-                    missing = str(message["unavailable"])[:100]
-                    text = f"it needs {missing}, which the grader does not have"
+                    text = describe_missing(str(message["unavailable"])[:100])
                     self.problems[cell] = CellFailure(text, is_environment_error=True)
                     continue
                 flags = bool(message["starter"]), bool(message["leftover"]), recovering
@@ -317,21 +321,23 @@ class Sandbox:
         by_signal = {-each: each.name for each in signal.Signals}.get(code or 0)
         if self._timed_out:
             return CellFailure(
-                f"it made no progress for {limits.seconds:g} seconds", is_environment_error=True
+                tr("it made no progress for {seconds:g} seconds", seconds=limits.seconds),
+                is_environment_error=True,
             )
         if by_signal == "SIGPROF":
-            return CellFailure(
-                f"{ENDLESS_LOOP_MESSAGE} after more than "
-                f"{limits.cell_seconds:g} seconds of computing"
-            )
+            return CellFailure(describe_cpu_limit(limits.cell_seconds))
         if by_signal == "SIGXCPU":
-            text = f"the notebook used up its {limits.cpu_seconds:g} seconds of computing here"
+            text = tr(
+                "the notebook used up its {seconds:g} seconds of computing here",
+                seconds=limits.cpu_seconds,
+            )
             return CellFailure(text, is_environment_error=True)
         if by_signal:
             return CellFailure(
-                f"the process ended here with {by_signal}", is_environment_error=True
+                tr("the process ended here with {signal}", signal=by_signal),
+                is_environment_error=True,
             )
-        return CellFailure("the process ended here")
+        return CellFailure(tr("the process ended here"))
 
 
 @contextmanager
@@ -353,6 +359,7 @@ def running(
         "cells": work.cells,
         # Most prose cannot be an answer, and may hold large images.
         "prose": [text[:100_000] for text in work.prose if any(name in text for name in starters)],
+        "language": current_language(),
         "names": list(starters),
         "starters": dict(starters),
         "private": [str(each.resolve()) for each in private],

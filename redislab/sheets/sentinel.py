@@ -14,6 +14,10 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
+from redislab.i18n import (
+    tr,
+    tr_noop,
+)
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.server.configuration.file import StartupExit
@@ -62,19 +66,26 @@ def _solve_downtime_from_log(numbers: Numbers) -> Solution:
     dead = switched - killed
     return Solution(
         answer=round(dead, 2),
-        why=f"A Sentinel logs +sdown when the master has been silent for {down_after:g} s, so the "
-        f"master died about that long before the line +sdown. Add the time from +sdown to "
-        "+switch-master.",
+        why=tr(
+            "A Sentinel logs +sdown when the master has been silent for {down_after:g} "
+            "s, so the master died about that long before the line +sdown. Add the "
+            "time from +sdown to +switch-master.",
+            down_after=down_after,
+        ),
         mistakes=(
             Mistake(
                 switched - suspected,
-                "That is the time since +sdown. The master had been silent for "
-                "down-after-milliseconds before the Sentinel logged it.",
+                tr(
+                    "That is the time since +sdown. The master had been silent for "
+                    "down-after-milliseconds before the Sentinel logged it."
+                ),
             ),
             Mistake(
                 down_after,
-                "That is only how long the Sentinel waited. The vote and the promotion take time, "
-                "too.",
+                tr(
+                    "That is only how long the Sentinel waited. The vote and the promotion "
+                    "take time, too."
+                ),
             ),
         ),
         shown={"log": "\n".join(lines), "suspected": suspected, "switched": switched},
@@ -95,10 +106,10 @@ downtime_from_log_question = Question(
 # -- 2: predict the outcome of a partition ---------------------------------------------------------
 
 _PARTITION_OUTCOMES = {
-    "promoted": "They elect a leader, which promotes a replica.",
-    "no replica": "They elect a leader, but the leader has no replica to promote.",
-    "no leader": "They agree that the master is down, but can't elect a leader.",
-    "no quorum": "They can't even agree that the master is down.",
+    "promoted": tr_noop("They elect a leader, which promotes a replica."),
+    "no replica": tr_noop("They elect a leader, but the leader has no replica to promote."),
+    "no leader": tr_noop("They agree that the master is down, but can't elect a leader."),
+    "no quorum": tr_noop("They can't even agree that the master is down."),
 }
 
 
@@ -161,25 +172,33 @@ def _solve_partition_outcome(numbers: Numbers) -> Solution:
     return Solution(
         answer=expected,
         also=(observed,),  # after a split vote, the run ends before a leader is elected
-        why=f"Side B has {on_side_b} of {numbers['sentinels']} "
-        f"Sentinels. Agreeing that the master is "
-        f"down takes {numbers['quorum']}, the quorum. Electing a leader takes "
-        f"{max(majority, numbers['quorum'])}: a majority of all Sentinels, and at least the "
-        "quorum.",
+        why=tr(
+            "Side B has {on_side_b} of {sentinels} Sentinels. Agreeing that the master "
+            "is down takes {quorum}, the quorum. Electing a leader takes {majority}: a "
+            "majority of all Sentinels, and at least the quorum.",
+            on_side_b=on_side_b,
+            sentinels=numbers["sentinels"],
+            quorum=numbers["quorum"],
+            majority=max(majority, numbers["quorum"]),
+        ),
         mistakes=(
             Mistake(
                 "promoted",
-                "Count the Sentinels on side B against the quorum and against the majority of all "
-                "Sentinels, including the unreachable ones. Then look for a replica.",
+                tr(
+                    "Count the Sentinels on side B against the quorum and against the majority "
+                    "of all Sentinels, including the unreachable ones. Then look for a replica."
+                ),
             ),
             Mistake(
                 "no leader",
-                "The quorum decides who can agree that the master is down. The majority of all "
-                "Sentinels decides who can elect a leader. Compare side B with both.",
+                tr(
+                    "The quorum decides who can agree that the master is down. The majority of "
+                    "all Sentinels decides who can elect a leader. Compare side B with both."
+                ),
             ),
             Mistake(
                 "no quorum",
-                "Agreeing that the master is down takes only the quorum, not a majority.",
+                tr("Agreeing that the master is down takes only the quorum, not a majority."),
             ),
         ),
     )
@@ -221,16 +240,24 @@ def _solve_acknowledged_writes(numbers: Numbers) -> Solution:
     return Solution(
         answer=len(after),
         also=((lag + 1) * rate,),
-        why=f"The master accepts writes until its replicas have been silent for {lag} s, and it "
-        f"checks once a second. That is {lag} to {lag + 2} s at {rate} writes a second.",
+        why=tr(
+            "The master accepts writes until its replicas have been silent for {lag} "
+            "s, and it checks once a second. That is {lag} to {longest} s at {rate} "
+            "writes a second.",
+            lag=lag,
+            longest=lag + 2,
+            rate=rate,
+        ),
         mistakes=(
             Mistake(
                 round(rate * cut),
-                "That is the whole time of the cut. The master stops accepting writes when its "
-                "replicas have been silent for min-replicas-max-lag.",
+                tr(
+                    "That is the whole time of the cut. The master stops accepting writes when "
+                    "its replicas have been silent for min-replicas-max-lag."
+                ),
             ),
-            Mistake(0, "The master does not know at once that its replicas are gone."),
-            Mistake(lag, "Those are seconds. The question asks for writes."),
+            Mistake(0, tr("The master does not know at once that its replicas are gone.")),
+            Mistake(lag, tr("Those are seconds. The question asks for writes.")),
         ),
     )
 
@@ -345,8 +372,11 @@ def survivor(orders, ask_sentinel, connect):
                 time.sleep(0.5)
                 client = connect(ask_sentinel())
 """,
-        why="After an error the program must ask again who the master is, and store the same order "
-        "again. The failover takes several seconds, so it must keep trying.",
+        why=tr(
+            "After an error the program must ask again who the master is, and store "
+            "the same order again. The failover takes several seconds, so it must keep "
+            "trying."
+        ),
     )
 
 
@@ -433,8 +463,10 @@ sentinel monitor {service} 127.0.0.1 6379 2
 sentinel auth-pass {service} {numbers["password"]}
 sentinel down-after-milliseconds {service} {down_after}
 """,
-        why="The monitor line comes first and names the master. Without auth-pass the Sentinels "
-        "cannot discover the replicas, so they have none to promote.",
+        why=tr(
+            "The monitor line comes first and names the master. Without auth-pass the "
+            "Sentinels cannot discover the replicas, so they have none to promote."
+        ),
     )
 
 
@@ -497,7 +529,7 @@ sentinel_conf_question = Question(
     name="watcher",
     points=4,
     minutes=10,
-    form=Text("a sentinel.conf"),
+    form=Text(tr_noop("a sentinel.conf")),
     numbers=_generate_sentinel_conf_params,
     solve=_solve_sentinel_conf,
     trial=_judge_sentinel_conf,

@@ -7,6 +7,10 @@ from typing import Any
 import redis
 import yaml
 
+from redislab.i18n import (
+    tr,
+    tr_noop,
+)
 from redislab.labs.proxy.ring_lab import RingLab
 from redislab.ring import Modulo, Ring
 from redislab.ring.proxy.conf import ConfError, read_conf
@@ -40,14 +44,20 @@ def _solve_modulo_remapping(numbers: Numbers) -> Solution:
     moved = before.moved(before.add("cache-new"), keys).moved
     return Solution(
         answer=moved,
-        why=f"A key stays only if its hash is the same modulo {servers} and modulo "
-        f"{servers + 1}. That is one key in {servers + 1}.",
+        why=tr(
+            "A key stays only if its hash is the same modulo {servers} and modulo "
+            "{more}. That is one key in {more}.",
+            servers=servers,
+            more=servers + 1,
+        ),
         mistakes=(
             Mistake(
                 len(keys) / (servers + 1),
-                "That many keys stay. The question asks how many move.",
+                tr("That many keys stay. The question asks how many move."),
             ),
-            Mistake(len(keys), "Not all of them: some hashes give the same remainder both times."),
+            Mistake(
+                len(keys), tr("Not all of them: some hashes give the same remainder both times.")
+            ),
         ),
     )
 
@@ -70,14 +80,21 @@ def _solve_ring_remapping(numbers: Numbers) -> Solution:
     return Solution(
         answer=moved,
         also=(len(keys) / (servers + 1),),
-        why=f"Keys move to the new server only, and it gets its share: one key in {servers + 1}.",
+        why=tr(
+            "Keys move to the new server only, and it gets its share: one key in {servers}.",
+            servers=servers + 1,
+        ),
         mistakes=(
             Mistake(
                 len(keys) * servers / (servers + 1),
-                "That is the figure for modulo. On a ring, no key moves between the old servers.",
+                tr(
+                    "That is the figure for modulo. On a ring, no key moves between the old"
+                    " servers."
+                ),
             ),
             Mistake(
-                len(keys) / 2, "A new server has many points, and takes a little from every server."
+                len(keys) / 2,
+                tr("A new server has many points, and takes a little from every server."),
             ),
         ),
     )
@@ -120,9 +137,15 @@ def _solve_key_owner(numbers: Numbers) -> Solution:
         answer=answer,
         # The sheet shows three digits, so a key just past a point seems to be on it.
         also=tuple(name for name, at in numbers["_places"].items() if at == round(place, 3)),
-        why=f"A key belongs to the next point clockwise. After {place:.3f} that is {answer}; after "
-        "the last point the ring wraps around.",
-        mistakes=(Mistake(before, "That is the previous point. A key belongs to the next one."),),
+        why=tr(
+            "A key belongs to the next point clockwise. After {place:.3f} that is "
+            "{answer}; after the last point the ring wraps around.",
+            place=place,
+            answer=answer,
+        ),
+        mistakes=(
+            Mistake(before, tr("That is the previous point. A key belongs to the next one.")),
+        ),
         shown={"place": f"{place:.3f}"},
     )
 
@@ -131,7 +154,7 @@ key_owner_question = Question(
     name="owner",
     points=2,
     minutes=3,
-    form=Name("a server"),
+    form=Name(tr_noop("a server")),
     numbers=_generate_ring_params,
     solve=_solve_key_owner,
     names=lambda numbers: sorted(numbers["_places"]),
@@ -146,12 +169,23 @@ def _solve_inherited_load(numbers: Numbers) -> Solution:
     successor = max(left, key=lambda name: after.shares()[name] - shares[name])
     return Solution(
         answer=round(rate * after.shares()[successor]),
-        why=f"{successor} is the next point after {numbers['dead']} and inherits all of its part, "
-        "on top of its own. With one point per server, no other server takes any of it.",
+        why=tr(
+            "{successor} is the next point after {dead} and inherits all of its part, "
+            "on top of its own. With one point per server, no other server takes any "
+            "of it.",
+            successor=successor,
+            dead=numbers["dead"],
+        ),
         mistakes=(
-            Mistake(rate * shares[successor], f"That is what {successor} had before."),
-            Mistake(rate * shares[numbers["dead"]], f"That is only what {successor} inherits."),
-            Mistake(rate / 4, "The servers' shares of the ring are not equal."),
+            Mistake(
+                rate * shares[successor],
+                tr("That is what {successor} had before.", successor=successor),
+            ),
+            Mistake(
+                rate * shares[numbers["dead"]],
+                tr("That is only what {successor} inherits.", successor=successor),
+            ),
+            Mistake(rate / 4, tr("The servers' shares of the ring are not equal.")),
         ),
     )
 
@@ -199,15 +233,21 @@ def _solve_ejection_time(numbers: Numbers) -> Solution:
         took = (lab.now - start) * 1000
     return Solution(
         answer=round(took),
-        why=f"Each request waits for {timeout} ms, and the proxy ejects the server after "
-        f"{limit} failures.",
+        why=tr(
+            "Each request waits for {timeout} ms, and the proxy ejects the server "
+            "after {limit} failures.",
+            timeout=timeout,
+            limit=limit,
+        ),
         mistakes=(
-            Mistake(timeout, "The proxy ejects a server only after server_failure_limit failures."),
+            Mistake(
+                timeout, tr("The proxy ejects a server only after server_failure_limit failures.")
+            ),
             Mistake(
                 numbers["retry"],
-                "That is how long an ejected server stays out of the pool.",
+                tr("That is how long an ejected server stays out of the pool."),
             ),
-            Mistake((limit - 1) * timeout, "The last failure also takes a full timeout."),
+            Mistake((limit - 1) * timeout, tr("The last failure also takes a full timeout.")),
         ),
     )
 
@@ -253,8 +293,11 @@ def _solve_pool_config(numbers: Numbers) -> Solution:
     - 127.0.0.1:6380:1 second
     - 127.0.0.1:6381:1 third
 """,
-        why="Without hash_tag the whole key is hashed, braces and all. Without timeout a server "
-        "that hangs never fails, and without auto_eject_hosts its keys never move.",
+        why=tr(
+            "Without hash_tag the whole key is hashed, braces and all. Without timeout "
+            "a server that hangs never fails, and without auto_eject_hosts its keys "
+            "never move."
+        ),
     )
 
 
@@ -333,7 +376,7 @@ pool_config_question = Question(
     name="pool",
     points=4,
     minutes=10,
-    form=Text("a nutcracker.yml"),
+    form=Text(tr_noop("a nutcracker.yml")),
     numbers=_generate_pool_config_params,
     solve=_solve_pool_config,
     trial=_judge_pool_config,

@@ -22,6 +22,9 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 from redislab.caching.references import ReaderCode
+from redislab.i18n import (
+    tr,
+)
 from redislab.sheets.messages import (
     ENDLESS_LOOP_MESSAGE,
     LimitExceededError,
@@ -128,7 +131,9 @@ class _Run:
     def request(self, action: str, *arguments: Any) -> Any:
         """Make a request, and return its result or raise its error."""
         if self.finished:
-            raise RuntimeError("this belongs to an earlier call of your function, which has ended")
+            raise RuntimeError(
+                tr("this belongs to an earlier call of your function, which has ended")
+            )
         if not self.stopped:
             request = {"do": action, "with": pack(arguments), "closed": self.closed}
             self.closed, self._in_request = [], True
@@ -164,12 +169,15 @@ class _Run:
         elif event == "opcode" and frame.f_code.co_code.startswith(
             _SELF_JUMP_BYTECODE, frame.f_lasti
         ):
-            self.stopped = ENDLESS_LOOP_MESSAGE
+            self.stopped = tr(ENDLESS_LOOP_MESSAGE)
             raise LimitExceededError(self.stopped)
         if event == "line":
             self._lines += 1
             if self._lines > LINES_MAX and not self.stopped:
-                self.stopped = f"{ENDLESS_LOOP_MESSAGE} after {LINES_MAX:,} steps"
+                self.stopped = tr(
+                    "it seems to be in an endless loop, and was stopped after {steps:,} steps",
+                    steps=LINES_MAX,
+                )
             if self.stopped:
                 raise LimitExceededError(self.stopped)
         return self.trace

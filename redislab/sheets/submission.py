@@ -14,6 +14,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from redislab.i18n import (
+    ENGLISH,
+)
 from redislab.sheets.notebooks import question_of, text_of
 
 EXTENSIONS = (".ipynb", ".py", ".txt", ".json")
@@ -41,6 +44,8 @@ class Submission:
         prose: The text of each Markdown and raw cell, which may hold an answer by mistake.
         answer_cells: For each code cell, the question named in its metadata, or "".
         sections: The number of the question whose heading it follows, and the text, of each cell.
+        language: The language that the notebook names.
+        fingerprints: The checksums of the cells that a translated sheet was handed out with.
     """
 
     path: Path
@@ -52,6 +57,8 @@ class Submission:
     prose: tuple[str, ...] = ()
     answer_cells: tuple[str, ...] = ()
     sections: tuple[tuple[int, str], ...] = ()
+    language: str = ENGLISH
+    fingerprints: frozenset[str] = frozenset()
 
 
 def files_in(folder: Path) -> Iterator[Path]:
@@ -98,6 +105,8 @@ def read(path: Path) -> Submission:
         prose=tuple(filter(None, prose)),
         answer_cells=tuple(map(_question, code)),
         sections=tuple(_sections(notebook)) if notebook else (),
+        language=str(header.get("language", ENGLISH)),
+        fingerprints=frozenset(str(header.get("fingerprints", "")).split()),
     )
 
 
@@ -176,22 +185,23 @@ def _sections(notebook: dict[str, Any]) -> Iterator[tuple[int, str]]:
 
 
 def _metadata(notebook: Any) -> dict[str, Any]:
-    """Return the sheet, edition, student and seed from the metadata, if present."""
+    """Return what the metadata say about the sheet and its student, if present."""
     metadata = notebook.get("metadata", {}) if isinstance(notebook, dict) else {}
     section = metadata.get("redislab", {}) if isinstance(metadata, dict) else {}
     if not isinstance(section, dict):
         return {}
-    names = ("sheet", "edition", "student", "seed")
+    names = ("sheet", "edition", "student", "seed", "language", "fingerprints")
     return {name: section[name] for name in names if name in section}
 
 
 def _header_from_code(cells: list[str]) -> dict[str, str]:
-    """Extract the sheet, edition, student and seed from the code; editors may drop metadata."""
+    """Extract what the code says about the sheet and its student; editors may drop metadata."""
     code = "\n".join(cells)
     found = {}
     for name, pattern in (
         ("sheet", r"""\bSheet\(\s*["']([^"']+)["']"""),
         ("edition", r"\bedition\s*=\s*(\d+)"),
+        ("language", r"""\bSheet\([^()]*\blanguage\s*=\s*["']([\w-]+)["']"""),
         ("student", r"""^\s*student\s*=\s*["']([^"'\n]*)["']"""),
         ("seed", r"""^\s*seed\s*=\s*["']([^"'\n]*)["']"""),
     ):

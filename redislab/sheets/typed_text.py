@@ -5,6 +5,10 @@ from __future__ import annotations
 import re
 import unicodedata
 
+from redislab.i18n import (
+    tr,
+)
+
 _PUNCTUATION = str.maketrans(
     {
         **dict.fromkeys("\u201c\u201d\u201e\u300c\u300d\u300e\u300f", '"'),
@@ -39,7 +43,12 @@ def full_width_character(text: str) -> str:
     for each in text:
         if not each.isascii() and (meant := half_width(each)).isascii():
             name = unicodedata.name(each, "unnamed").lower()
-            return f"the character U+{ord(each):04X} ({name}) in place of {meant!r}"
+            return tr(
+                "the character U+{code:04X} ({name}) in place of {meant!r}",
+                code=ord(each),
+                name=name,
+                meant=meant,
+            )
     return ""
 
 
@@ -48,5 +57,10 @@ def unusual_character(text: str) -> str:
     for number, line in enumerate(text.split("\n"), 1):
         if found := re.search(r"[^\x00-\x7f]", re.sub(r"(?:^|[ \t])#.*", "", line)):
             name = unicodedata.name(found[0], "unnamed").lower()
-            return f"line {number} has the character U+{ord(found[0]):04X} ({name})"
+            return tr(
+                "line {line} has the character U+{code:04X} ({name})",
+                line=number,
+                code=ord(found[0]),
+                name=name,
+            )
     return ""

@@ -1,7 +1,8 @@
 """Earlier wordings of multiple-choice options.
 
 A student may answer by copying an option's text instead of its letter. A sheet that was handed out
-before an option was reworded still shows the old text, so that text has to keep counting.
+before an option was reworded still shows the old text, so that text has to keep counting. The
+same holds for an earlier translation, which is listed under the English text too.
 """
 
 EARLIER_WORDINGS: dict[str, tuple[str, ...]] = {

@@ -5,6 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 
 from redislab.choosing import choose
+from redislab.i18n import (
+    tr,
+    tr_noop,
+)
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.sheets import choose as first
 from redislab.sheets.choose import backup_loss_question, max_lag_question, replica_count_question
@@ -57,9 +61,9 @@ cheapest_mode_question = replace(
 
 # The multiple-choice options of `machine_failure_question`.
 _OUTCOMES = {
-    "promoted": "The remaining Sentinels promote the replica.",
-    "no leader": "The Sentinels agree that the master is down, but can't elect a leader.",
-    "no quorum": "The Sentinels can't even agree that the master is down.",
+    "promoted": tr_noop("The remaining Sentinels promote the replica."),
+    "no leader": tr_noop("The Sentinels agree that the master is down, but can't elect a leader."),
+    "no quorum": tr_noop("The Sentinels can't even agree that the master is down."),
 }
 
 
@@ -100,12 +104,19 @@ def _solve_machine_failure(numbers: Numbers) -> Solution:
         lab.run_for(numbers["down_after_ms"] / 1000 + 4)
         events = {event.kind for event in lab.log_events()}
     unfinished = "no leader" if "+odown" in events else "no quorum"
-    hint = "Compare the remaining Sentinels with the quorum, and then with a majority of all."
+    hint = tr("Compare the remaining Sentinels with the quorum, and then with a majority of all.")
     return Solution(
         answer=_failover_outcome(sentinels, quorum, dead),
         seen="promoted" if "+promoted-slave" in events else unfinished,
-        why=f"{sentinels - dead} of {sentinels} Sentinels are left. It takes {quorum} to agree "
-        f"that the master is down, and a majority of all, {sentinels // 2 + 1}, to elect a leader.",
+        why=tr(
+            "{left} of {sentinels} Sentinels are left. It takes {quorum} to "
+            "agree that the master is down, and a majority of all, {majority}, to "
+            "elect a leader.",
+            left=sentinels - dead,
+            sentinels=sentinels,
+            quorum=quorum,
+            majority=sentinels // 2 + 1,
+        ),
         mistakes=tuple(Mistake(outcome, hint) for outcome in _OUTCOMES),
     )
 
@@ -126,14 +137,14 @@ def _generate_smallest_server_params(draw: Draw) -> Numbers:
 
 def _judge_smallest_server(numbers: Numbers, answer: float) -> Verdict:
     if not 1 <= answer <= 10_000:
-        return Verdict(0.0, "Give the answer in GB.")
+        return Verdict(0.0, tr("Give the answer in GB."))
     if not first.fits(numbers, answer):
-        return Verdict(0.0, "That is too little: keys, saves and the system need memory too.")
+        return Verdict(0.0, tr("That is too little: keys, saves and the system need memory too."))
     if first.fits(numbers, answer / 1.3):
-        return Verdict(0.0, "That fits, but it is over 30% more than necessary.")
+        return Verdict(0.0, tr("That fits, but it is over 30% more than necessary."))
     if first.fits(numbers, answer / 1.15):
-        return Verdict(0.5, "That fits, but it is over 15% more than necessary.")
-    return Verdict.right("It fits, with at most 15% to spare.")
+        return Verdict(0.5, tr("That fits, but it is over 15% more than necessary."))
+    return Verdict.right(tr("It fits, with at most 15% to spare."))
 
 
 smallest_server_question = replace(

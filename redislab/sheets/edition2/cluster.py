@@ -8,13 +8,17 @@ from dataclasses import replace
 from typing import Any
 
 from redislab.cluster.slots import key_slot
+from redislab.i18n import (
+    join_sentences,
+    tr,
+)
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.sheets import cluster as first
 from redislab.sheets.cluster import node_failures_question
 from redislab.sheets.configs import directives
 from redislab.sheets.edition2 import scoring
 from redislab.sheets.edition2.scoring import Requirement
-from redislab.sheets.messages import ENDLESS_LOOP_MESSAGE, LimitExceededError
+from redislab.sheets.messages import LimitExceededError
 from redislab.sheets.programs import as_port, failure_of
 from redislab.sheets.questions import Numbers, Solution, Verdict
 from redislab.sheets.seeds import Draw
@@ -56,7 +60,7 @@ def _solve_hash_tags(numbers: Numbers) -> Solution:
 def _judge_hash_tags(numbers: Numbers, answer: str) -> Verdict:
     names = [name for line in answer.splitlines() for name in line.partition("#")[0].split()]
     if any(numbers["shop"] not in name for name in names):
-        words = f"Every name must contain {numbers['shop']}."
+        words = tr("Every name must contain {shop}.", shop=numbers["shop"])
         return Verdict(0.0, words, is_understood=len(names) == 3)
     assert first.hash_tags_question.trial is not None, "it writes the keys to a server"
     return first.hash_tags_question.trial(numbers, "\n".join(names))
@@ -102,7 +106,12 @@ def route_keys(
         def send(port: object, command: object) -> str:
             requests[-1] += 1
             if requests[-1] > 20:
-                raise LimitExceededError(f"{ENDLESS_LOOP_MESSAGE} after 20 requests for one key")
+                raise LimitExceededError(
+                    tr(
+                        "it seems to be in an endless loop, and was stopped after 20 requests"
+                        " for one key"
+                    )
+                )
             if as_port(port) not in nodes:
                 return f"Could not connect to Redis at 127.0.0.1:{port}: Connection refused"
             return lab.cli(str(command), nodes[as_port(port)])
@@ -116,13 +125,23 @@ def route_keys(
         ]
     if missing:
         redirected = any(owners[key] != seed_port and key not in missing for key in keys)
-        outcome = f"{len(keys) - len(missing)} of {len(keys)} keys were stored. {failure}"
-        return Verdict(0.25 if redirected else 0.0, outcome.strip())
+        outcome = tr(
+            "{stored} of {keys} keys were stored.", stored=len(keys) - len(missing), keys=len(keys)
+        )
+        return Verdict(0.25 if redirected else 0.0, join_sentences([outcome, failure]))
     if failure:
-        return Verdict(0.5, f"All keys were stored. {failure}")
+        return Verdict(0.5, join_sentences([tr("All keys were stored."), failure]))
     if max(requests) > 2:
-        return Verdict(0.5, f"All keys were stored, but one of them took {max(requests)} requests.")
-    return Verdict.right(f"It took {sum(requests)} requests for {len(keys)} keys.")
+        return Verdict(
+            0.5,
+            tr(
+                "All keys were stored, but one of them took {requests} requests.",
+                requests=max(requests),
+            ),
+        )
+    return Verdict.right(
+        tr("It took {requests} requests for {keys} keys.", requests=sum(requests), keys=len(keys))
+    )
 
 
 moved_redirect_question = replace(first.moved_redirect_question, trial=route_keys)
@@ -136,16 +155,20 @@ def _judge_partial_coverage(numbers: Numbers, answer: str) -> Verdict:
     coverage = _coverage_requirement(settings["cluster-require-full-coverage"])
     timeout, expected = int(settings["cluster-node-timeout"]), round(numbers["patience"] * 1000)
     requirements = [
-        Requirement(settings["cluster-enabled"] == "yes", "Cluster mode is not enabled."),
+        Requirement(settings["cluster-enabled"] == "yes", tr("Cluster mode is not enabled.")),
         Requirement(
             timeout == expected,
-            f"A node counts as failed after {timeout} ms; it must be {expected} ms.",
+            tr(
+                "A node counts as failed after {timeout} ms; it must be {expected} ms.",
+                timeout=timeout,
+                expected=expected,
+            ),
             is_personal=True,
         ),
         scoring.memory_requirement(settings, numbers["kilobytes"], "kB"),
         coverage,
     ]
-    return scoring.score(requirements, "One node died, and the others kept serving their keys.")
+    return scoring.score(requirements, tr("One node died, and the others kept serving their keys."))
 
 
 def _coverage_requirement(setting: str) -> Requirement:
@@ -156,7 +179,9 @@ def _coverage_requirement(setting: str) -> Requirement:
         lab.kill(next(each for each in lab.masters if each != alive))
         lab.run_for(4.0)
         reply = lab.cli("SET page x", alive).strip()
-    return Requirement(reply == "OK", f"After one node died, another one replied: {reply}.")
+    return Requirement(
+        reply == "OK", tr("After one node died, another one replied: {reply}.", reply=reply)
+    )
 
 
 partial_coverage_question = replace(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from redislab.i18n import tr
 from redislab.labs.core.lab import NodeRef
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.sheets import drill as first
@@ -49,8 +50,11 @@ def _solve_drill(numbers: Numbers) -> Solution:
     table = "\n".join(f"{name}  slave_repl_offset:{offset}" for name, offset in offsets.items())
     return Solution(
         answer=f"5 look\n9 promote {best}\n10 point {best}\n{follow}",
-        why=f"{best} has the highest offset, so it has the most data. Point the client at it "
-        "before you repair anything else, because the client is waiting.",
+        why=tr(
+            "{best} has the highest offset, so it has the most data. Point the client "
+            "at it before you repair anything else, because the client is waiting.",
+            best=best,
+        ),
         shown={"offsets": table},
     )
 

@@ -9,6 +9,11 @@ from typing import Any
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
+from redislab.i18n import (
+    join_sentences,
+    tr,
+    tr_noop,
+)
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.single import SingleLab
 from redislab.sheets import final as first
@@ -53,14 +58,16 @@ def _judge_idempotent_retry(numbers: Numbers, program: Callable[..., object]) ->
         recorded = members_of(lab.client(server, at=OBSERVER, decode_responses=True), "paid")
     found = set(recorded) & set(expected)
     if len(recorded) > len(set(recorded)):
-        return Verdict(0.0, "A payment was recorded twice.")
-    outcome = f"{len(found)} of {len(expected)} payments were recorded. {failure}".strip()
+        return Verdict(0.0, tr("A payment was recorded twice."))
+    outcome = tr(
+        "{found} of {expected} payments were recorded.", found=len(found), expected=len(expected)
+    )
     if len(found) < len(expected) or failure:
         survived = not failure and any(number in found for number in expected[numbers["_silent"] :])
-        return Verdict(0.5 if survived else 0.0, outcome)
+        return Verdict(0.5 if survived else 0.0, join_sentences([outcome, failure]))
     if len(recorded) > len(expected):
-        return Verdict(0.5, 'All payments were recorded, but "paid" has other entries too.')
-    return Verdict.right("Every payment was recorded exactly once.")
+        return Verdict(0.5, tr('All payments were recorded, but "paid" has other entries too.'))
+    return Verdict.right(tr("Every payment was recorded exactly once."))
 
 
 def _lose_messages(lab: ReplicationLab, *, reply_to: str, request_after: str) -> None:
@@ -90,6 +97,9 @@ idempotent_retry_question = replace(first.idempotent_retry_question, trial=_judg
 
 # -- 6: write redis.conf ---------------------------------------------------------------------------
 
+_CRASH_LOSS = tr_noop("After a crash of the process, {lost} of {written} orders were lost.")
+_POWER_LOSS = tr_noop("After a power failure, {lost} of {written} orders were lost.")
+
 
 def _generate_durable_config_params(draw: Draw) -> Numbers:
     return {**first.durable_config_question.numbers(draw), "megabytes": draw.whole(100, 900)}
@@ -106,18 +116,22 @@ def _judge_durable_config(numbers: Numbers, answer: str) -> Verdict:
     requirements = [
         scoring.password_requirement(config, numbers["password"]),
         _limit_requirement(scoring.settings_of(config), numbers["megabytes"]),
-        _durability_requirement(unlimited, "a crash of the process", SingleLab.kill),
+        _durability_requirement(unlimited, _CRASH_LOSS, SingleLab.kill),
         # With the log turned on, so that this requirement does not depend on the previous one.
-        _durability_requirement(unlimited | {"appendonly": "yes"}, "a power failure", _cut_power),
+        _durability_requirement(unlimited | {"appendonly": "yes"}, _POWER_LOSS, _cut_power),
     ]
-    return scoring.score(requirements, "Every acknowledged order survived both kinds of failure.")
+    return scoring.score(
+        requirements, tr("Every acknowledged order survived both kinds of failure.")
+    )
 
 
 def _limit_requirement(settings: dict[str, str], megabytes: int) -> Requirement:
     """Test that `maxmemory` is as required, and that no `allkeys` policy evicts orders."""
     policy = settings["maxmemory-policy"]
     if policy.startswith("allkeys"):
-        return Requirement(False, f"When memory is full, {policy} evicts acknowledged orders.")
+        return Requirement(
+            False, tr("When memory is full, {policy} evicts acknowledged orders.", policy=policy)
+        )
     return scoring.memory_requirement(settings, megabytes, "MB")
 
 
@@ -126,7 +140,7 @@ def _cut_power(lab: SingleLab) -> None:
 
 
 def _durability_requirement(
-    config: dict[str, Any], failure: str, fail: Callable[[SingleLab], Any]
+    config: dict[str, Any], message: str, fail: Callable[[SingleLab], Any]
 ) -> Requirement:
     """Store orders and fail three times, so that not every failure follows a periodic fsync."""
     written = 0
@@ -141,7 +155,7 @@ def _durability_requirement(
             lab.restart()
             lab.run_for(0.5)
             if lost := written - client.dbsize():
-                return Requirement(False, f"After {failure}, {lost} of {written} orders were lost.")
+                return Requirement(False, tr(message, lost=lost, written=written))
     return Requirement(True, "")
 
 

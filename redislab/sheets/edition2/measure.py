@@ -7,6 +7,7 @@ from typing import Any
 
 import redis
 
+from redislab.i18n import tr
 from redislab.labs.single import SingleLab
 from redislab.sheets import measure as first
 from redislab.sheets.configs import directives
@@ -46,7 +47,7 @@ def _judge_cache_config(numbers: Numbers, answer: str) -> Verdict:
         scoring.memory_requirement(scoring.settings_of(config), numbers["megabytes"], "MB"),
         _eviction_requirement(scoring.without_auth(config) | {"maxmemory": "2mb"}),
     ]
-    return scoring.score(requirements, "The server evicted the least recently read pages.")
+    return scoring.score(requirements, tr("The server evicted the least recently read pages."))
 
 
 def _eviction_requirement(config: dict[str, Any]) -> Requirement:
@@ -62,11 +63,13 @@ def _eviction_requirement(config: dict[str, Any]) -> Requirement:
                 client.mget(recent)
                 lab.run_for(0.25)  # the LRU clock counts whole seconds
         except redis.OutOfMemoryError:
-            return Requirement(False, "When its memory is full, the server refuses new pages.")
+            return Requirement(False, tr("When its memory is full, the server refuses new pages."))
         if client.exists(*recent) < len(recent):
-            return Requirement(False, "The server evicts pages that are read all the time.")
+            return Requirement(False, tr("The server evicts pages that are read all the time."))
         kept_old = client.exists(*former) > len(former) / 2
-    return Requirement(not kept_old, "The server keeps pages that nobody has read for a long time.")
+    return Requirement(
+        not kept_old, tr("The server keeps pages that nobody has read for a long time.")
+    )
 
 
 cache_config_question = replace(

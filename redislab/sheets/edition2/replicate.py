@@ -7,6 +7,10 @@ from dataclasses import replace
 from typing import Any
 
 from redislab.experiments.replica_outage import outage
+from redislab.i18n import (
+    tr,
+    tr_noop,
+)
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.sheets import replicate as first
 from redislab.sheets.forms import Choice
@@ -30,9 +34,13 @@ __all__ = [
 
 # The multiple-choice options of `resync_kind_question`.
 _OUTCOMES = {
-    "not noticed": "The delayed writes on the same connection, because neither server timed out.",
-    "partial": "A partial resync: the replica reconnects and gets only the bytes it missed.",
-    "full": "A full resync: the replica reconnects and gets a copy of the whole dataset.",
+    "not noticed": tr_noop(
+        "The delayed writes on the same connection, because neither server timed out."
+    ),
+    "partial": tr_noop(
+        "A partial resync: the replica reconnects and gets only the bytes it missed."
+    ),
+    "full": tr_noop("A full resync: the replica reconnects and gets a copy of the whole dataset."),
 }
 resync_kind_question = replace(first.resync_kind_question, form=Choice(_OUTCOMES))
 
@@ -47,18 +55,31 @@ def _judge_backlog_size(numbers: Numbers, answer: float) -> Verdict:
     seconds, rate = numbers["seconds"], numbers["rate"]
     written = seconds * rate
     if answer < 16 * 1024:
-        return Verdict(0.0, "A backlog has at least 16 kB. Give the answer in bytes.")
-    excess = f"That is {answer / written:.2f} times the bytes written during the outage"
+        return Verdict(0.0, tr("A backlog has at least 16 kB. Give the answer in bytes."))
     if answer > 3 * written:
-        return Verdict(0.0, f"{excess}, far more than needed.")
+        words = tr(
+            "That is {factor:.2f} times the bytes written during the outage, far more than needed.",
+            factor=answer / written,
+        )
+        return Verdict(0.0, words)
     if answer > 2 * written + 1:
-        return Verdict(0.5, f"{excess}. It works, but twice is the limit.")
+        words = tr(
+            "That is {factor:.2f} times the bytes written during the outage. It works, but twice"
+            " is the limit.",
+            factor=answer / written,
+        )
+        return Verdict(0.5, words)
     config = {"repl-timeout": 5, "repl-ping-replica-period": 1, "repl-backlog-size": round(answer)}
     with ReplicationLab(replicas=1, seed=numbers["_seed"], config=config) as lab:
         found = outage(lab, seconds, rate, value_bytes=rate // 10, keys=10)
     if found.verdict == "partial":
-        return Verdict.right(f"The replica got a partial resync of {found.sent:,} bytes.")
-    return Verdict(0.0, f"The replica missed {found.missed:,} bytes, and needed a full resync.")
+        return Verdict.right(
+            tr("The replica got a partial resync of {sent:,} bytes.", sent=found.sent)
+        )
+    return Verdict(
+        0.0,
+        tr("The replica missed {missed:,} bytes, and needed a full resync.", missed=found.missed),
+    )
 
 
 backlog_size_question = replace(
@@ -118,15 +139,25 @@ def _judge_read_your_writes(numbers: Numbers, program: Callable[..., object]) ->
                 return Verdict(0.0, failure)
             slowest = max(slowest, lab.now - began)
             if not pages:
-                return Verdict(0.0, "Your function did not call show().")
+                return Verdict(0.0, tr("Your function did not call show()."))
             if observer.lrange("basket", 0, -1) != items[:count]:
-                return Verdict(0.0, 'Add each item once to the end of the list "basket".')
+                return Verdict(0.0, tr('Add each item once to the end of the list "basket".'))
             if _as_items(pages[-1]) != items[:count]:
                 shown = f"{pages[-1]!r:.80}"
-                return Verdict(0.0, f"The basket had {count} items, but the page showed {shown}.")
+                return Verdict(
+                    0.0,
+                    tr(
+                        "The basket had {count} items, but the page showed {shown}.",
+                        count=count,
+                        shown=shown,
+                    ),
+                )
     if slowest > 1.01:  # a sleep of one second, and the requests around it
-        return Verdict(0.5, f"The page was complete, but the customer waited {slowest:.1f} s.")
-    return Verdict.right("Every page showed the whole basket.")
+        return Verdict(
+            0.5,
+            tr("The page was complete, but the customer waited {slowest:.1f} s.", slowest=slowest),
+        )
+    return Verdict.right(tr("Every page showed the whole basket."))
 
 
 def _as_items(page: object) -> list[object]:

@@ -9,6 +9,11 @@ from typing import Any
 
 import redis
 
+from redislab.i18n import (
+    join_sentences,
+    tr,
+    tr_label,
+)
 from redislab.labs.single import SingleLab
 from redislab.ring.proxy.conf import ConfError
 from redislab.server.configuration.file import StartupExit
@@ -45,11 +50,12 @@ def score(requirements: Sequence[Requirement], success: str) -> Verdict:
 
     A file with none of the student's own values earns nothing, since it could be anyone's.
     """
-    problems = " ".join(each.problem for each in requirements if not each.is_met)
+    problems = join_sentences(each.problem for each in requirements if not each.is_met)
     if not problems:
         return Verdict.right(success)
     if not any(each.is_met and each.is_personal for each in requirements):
-        return Verdict(0.0, f"{problems} A file needs one of your own values to earn points.")
+        rule = tr("A file needs one of your own values to earn points.")
+        return Verdict(0.0, join_sentences([problems, rule]))
     return Verdict(sum(each.is_met for each in requirements) / len(requirements), problems)
 
 
@@ -65,16 +71,23 @@ def tolerate_bad_line(program: str, trial: Trial) -> Trial:
         try:
             return trial(numbers, answer)
         except _START_ERRORS as error:
-            refusal = f"{program} does not start with this file: {summarize_error(error)}"
+            refusal = tr(
+                "{program} does not start with this file: {error}",
+                program=tr_label(program),
+                error=summarize_error(error),
+            )
         lines = answer.splitlines()
         directives = [at for at, line in enumerate(lines) if line.strip()[:1] not in {"", "#"}]
         for at in reversed(directives[:_LINES_MAX]):
             with suppress(*_START_ERRORS):
                 rest = trial(numbers, "\n".join(lines[:at] + lines[at + 1 :]) + "\n")
-                words = f"{refusal} It was graded without the line {lines[at].strip()[:80]!r}."
+                omitted = tr(
+                    "It was graded without the line {line!r}.", line=lines[at].strip()[:80]
+                )
+                words = join_sentences([refusal, omitted])
                 if rest.share == 1:
                     return Verdict(_CREDIT_WITH_BAD_LINE, words)
-                return Verdict(rest.share, f"{words} {rest.words}")
+                return Verdict(rest.share, join_sentences([words, rest.words]))
         return Verdict(0.0, refusal)
 
     return judge
@@ -101,8 +114,8 @@ def password_requirement(config: Mapping[str, Any], password: str) -> Requiremen
     with SingleLab(config=config) as lab:
         replies = lab.exchange(f"PING\r\nAUTH {password}\r\n".encode()).splitlines()
     if not replies or not replies[0].startswith(b"-NOAUTH"):
-        return Requirement(False, "The server does not require a password.", is_personal=True)
-    problem = f"The server does not accept the password {password}."
+        return Requirement(False, tr("The server does not require a password."), is_personal=True)
+    problem = tr("The server does not accept the password {password}.", password=password)
     return Requirement(replies[1:] == [b"+OK"], problem, is_personal=True)
 
 
@@ -110,6 +123,12 @@ def memory_requirement(settings: Mapping[str, str], amount: int, unit: str) -> R
     """Test `maxmemory`. Both 1,000 and 1,024 count as a kilobyte."""
     power = {"kB": 1, "MB": 2}[unit]
     limit = int(settings["maxmemory"])
-    found = f"The memory limit is {limit:,} bytes" if limit else "There is no memory limit"
+    size = f"{amount:,} {unit}"
+    if limit:
+        problem = tr(
+            "The memory limit is {limit:,} bytes; it must be {size}.", limit=limit, size=size
+        )
+    else:
+        problem = tr("There is no memory limit; it must be {size}.", size=size)
     is_met = limit in {amount * 1000**power, amount * 1024**power}
-    return Requirement(is_met, f"{found}; it must be {amount:,} {unit}.", is_personal=True)
+    return Requirement(is_met, problem, is_personal=True)

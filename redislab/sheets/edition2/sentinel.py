@@ -5,6 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
+from redislab.i18n import (
+    tr,
+)
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.sheets import sentinel as first
@@ -74,16 +77,24 @@ def _solve_down_after(numbers: Numbers) -> Solution:
     low, high = numbers["pause"], numbers["allowed"] - _FAILOVER_SECONDS
     return Solution(
         answer=round(500 * (low + high)),
-        why=f"The timeout must be longer than the stall, {low:g} s. It must also leave "
-        f"{_FAILOVER_SECONDS} s for the failover, so it can be at most {high:.3f} s.",
+        why=tr(
+            "The timeout must be longer than the stall, {low:g} s. It must also leave "
+            "{failover_seconds} s for the failover, so it can be at most {high:.3f} s.",
+            low=low,
+            failover_seconds=_FAILOVER_SECONDS,
+            high=high,
+        ),
     )
 
 
 def _judge_down_after(numbers: Numbers, answer: float) -> Verdict:
     stall, allowed = numbers["pause"], numbers["allowed"]
     if answer < 100:
-        return Verdict(0.0, "The directive takes milliseconds, not seconds.")
-    too_late = Verdict(0.0, f"After the master died, writes failed for more than {allowed:g} s.")
+        return Verdict(0.0, tr("The directive takes milliseconds, not seconds."))
+    too_late = Verdict(
+        0.0,
+        tr("After the master died, writes failed for more than {allowed:g} s.", allowed=allowed),
+    )
     if answer > 1000 * allowed:
         return too_late
     with SentinelLab(seed=numbers["_seed"], down_after_ms=round(answer), replicas=1) as lab:
@@ -92,7 +103,10 @@ def _judge_down_after(numbers: Numbers, answer: float) -> Verdict:
         lab.resume("redis-1")
         lab.run_for(_QUIET_SECONDS)
         if any(event.kind == "+switch-master" for event in lab.log_events()):
-            return Verdict(0.0, f"The Sentinels replaced a master that stalled for {stall:g} s.")
+            return Verdict(
+                0.0,
+                tr("The Sentinels replaced a master that stalled for {stall:g} s.", stall=stall),
+            )
         writer = lab.writer(rate=10)
         lab.run_for(0.5)
         killed = lab.now
@@ -102,10 +116,12 @@ def _judge_down_after(numbers: Numbers, answer: float) -> Verdict:
         waits = [write.ended - killed for write in writer.acknowledged if write.ended]
         waits = [each for each in waits if each > 0.1]  # not the reply that was in flight
     if waits:
-        return Verdict.right(f"Writes succeeded again {waits[0]:.1f} s after the death.")
+        return Verdict.right(
+            tr("Writes succeeded again {seconds:.1f} s after the death.", seconds=waits[0])
+        )
     # A split vote takes longer than the text promises, and no setting could have prevented it.
     if 1000 * stall < answer <= 1000 * (allowed - _FAILOVER_SECONDS):
-        return Verdict.right("That is longer than the stall, and leaves time for a failover.")
+        return Verdict.right(tr("That is longer than the stall, and leaves time for a failover."))
     return too_late
 
 
@@ -134,28 +150,39 @@ def _judge_sentinel_conf(numbers: Numbers, answer: str) -> Verdict:
         masters = client.sentinel_masters()
     masters = {name: each for name, each in masters.items() if each["port"] == 6379}
     if not masters:
-        return Verdict(0.0, "Sentinel does not monitor the master at 127.0.0.1, port 6379.")
+        return Verdict(0.0, tr("Sentinel does not monitor the master at 127.0.0.1, port 6379."))
     master = masters.get(service) or next(iter(masters.values()))
     timeout, quorum = master["down-after-milliseconds"], master["quorum"]
     requirements = [
         Requirement(
             service in masters and quorum == 2,
-            f"Sentinel monitors {master['name']} with a quorum of {quorum}; it must be {service}"
-            " with a quorum of 2.",
+            tr(
+                "Sentinel monitors {name} with a quorum of {quorum}; it must be {service} "
+                "with a quorum of 2.",
+                name=master["name"],
+                quorum=quorum,
+                service=service,
+            ),
             is_personal=True,
         ),
         Requirement(
             master["num-slaves"] == 1,
-            "Sentinel cannot log in to the master, so it finds no replica to promote.",
+            tr("Sentinel cannot log in to the master, so it finds no replica to promote."),
             is_personal=True,
         ),
         Requirement(
             timeout == timeout_ms,
-            f"The master counts as down after {timeout} ms; it must be {timeout_ms} ms.",
+            tr(
+                "The master counts as down after {timeout} ms; it must be {timeout_ms} ms.",
+                timeout=timeout,
+                timeout_ms=timeout_ms,
+            ),
             is_personal=True,
         ),
     ]
-    return scoring.score(requirements, "Sentinel logged in to the master and found its replica.")
+    return scoring.score(
+        requirements, tr("Sentinel logged in to the master and found its replica.")
+    )
 
 
 sentinel_conf_question = replace(

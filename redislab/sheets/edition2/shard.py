@@ -8,6 +8,10 @@ from typing import Any
 
 import redis
 
+from redislab.i18n import (
+    tr,
+    tr_noop,
+)
 from redislab.labs.proxy.ring_lab import RingLab
 from redislab.ring import Ring
 from redislab.sheets import shard as first
@@ -82,26 +86,37 @@ def _judge_pool_config(numbers: Numbers, answer: str) -> Verdict:
         try:
             servers_by_user = keys_by_user(lab, client)
         except redis.RedisError as error:
-            return Verdict(0.0, f"A write through the proxy failed: {error}")
+            return Verdict(0.0, tr("A write through the proxy failed: {error}", error=error))
         waited_ms, recovered = _hang_a_server(lab, client)
     requirements = [
-        Requirement(name == service, f"The pool is not named {service}.", is_personal=True),
+        Requirement(
+            name == service,
+            tr("The pool is not named {service}.", service=service),
+            is_personal=True,
+        ),
         Requirement(
             speaks_redis and len(set().union(*servers_by_user.values())) == 3,
-            "Not all three servers got keys." if speaks_redis else "The pool lacks redis: true.",
+            tr("Not all three servers got keys.")
+            if speaks_redis
+            else tr("The pool lacks redis: true."),
         ),
         Requirement(
             all(len(servers) == 1 for servers in servers_by_user.values()),
-            "The keys of one user ended up on different servers.",
+            tr("The keys of one user ended up on different servers."),
         ),
         Requirement(
             abs(waited_ms - timeout) <= 5,
-            f"When a server hung, the client waited {waited_ms:,.0f} ms instead of {timeout} ms.",
+            tr(
+                "When a server hung, the client waited {waited_ms:,.0f} ms instead of "
+                "{timeout} ms.",
+                waited_ms=waited_ms,
+                timeout=timeout,
+            ),
             is_personal=True,
         ),
-        Requirement(recovered, "After the first error, no other server took over the keys."),
+        Requirement(recovered, tr("After the first error, no other server took over the keys.")),
     ]
-    return scoring.score(requirements, "One server hung, and another one took over its keys.")
+    return scoring.score(requirements, tr("One server hung, and another one took over its keys."))
 
 
 def _hang_a_server(lab: RingLab, client: Any) -> tuple[float, bool]:
@@ -120,5 +135,6 @@ def _hang_a_server(lab: RingLab, client: Any) -> tuple[float, bool]:
 
 
 pool_config_question = replace(
-    first.pool_config_question, trial=scoring.tolerate_bad_line("The proxy", _judge_pool_config)
+    first.pool_config_question,
+    trial=scoring.tolerate_bad_line(tr_noop("The proxy"), _judge_pool_config),
 )
