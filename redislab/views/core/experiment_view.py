@@ -12,7 +12,6 @@ from typing import Any, Self
 
 from redislab.i18n import (
     tr,
-    tr_label,
     tr_noop,
 )
 from redislab.labs.scenarios.cli_sessions import CliSessions
@@ -96,7 +95,7 @@ class ExperimentView(PromptView, ABC):
         if self.lab is None:
             return {}
         if live or self.lab.world == "sim":
-            return {**super()._abilities(live=live), "hint": tr_label(self._hint)}
+            return {**super()._abilities(live=live), "hint": tr(self._hint)}
         return {"cli": self._simulated_prompt(), "hint": tr(_TAKE_OVER_HINT)}
 
     def _simulated_prompt(self) -> Json:

@@ -90,7 +90,7 @@ def last_frame_table(recording: Recording) -> str:
 def cell_text(value: Json) -> str:
     """Format a scalar for display, with thousands separators, few decimals, and yes or no."""
     if isinstance(value, bool):
-        return tr("yes") if value else tr("no")
+        return trc("table cell", "yes") if value else trc("table cell", "no")
     if isinstance(value, int):
         return f"{value:,}"
     if isinstance(value, float):

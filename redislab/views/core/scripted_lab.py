@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from redislab.i18n import (
-    tr_label,
-)
+from redislab.i18n import tr
 from redislab.labs.scenarios.cli_sessions import CliEntry
 from redislab.views.core.lab_view import LabView, LabWatch
 from redislab.views.core.prompt import send_command
@@ -61,7 +59,7 @@ class ScriptedLabView(LabView):
     hint: ClassVar[str]
 
     def _abilities(self, *, live: bool) -> dict[str, Json]:
-        return {**super()._abilities(live=live), "hint": tr_label(self.hint)}
+        return {**super()._abilities(live=live), "hint": tr(self.hint)}
 
     def _enter(self, node: str, line: str) -> None:
         self._prompt.enter(node, line, self.watch.cli)

@@ -2,6 +2,7 @@
 
 import pytest
 
+from redislab.i18n import use_language
 from tests.views.core import test_shell_browser
 from tests.views.core.test_shell_browser import ENTER, MASTER, UP
 
@@ -85,3 +86,13 @@ def test_the_log_is_one_click_away_at_the_prompt_and_in_the_menu(page):
     page.wait("document.querySelectorAll('.rl-cli-reply').length === 2")
     for text, node in zip(page.texts(".rl-cli-reply"), (MASTER, "redis-6380"), strict=True):
         assert text.splitlines()[0] == page.view.lab.log(node).splitlines()[0]
+
+
+def test_a_chinese_widget_is_translated_and_explains_escaped_text(open_view):
+    with use_language("zh"):
+        page = open_view()
+        page.find(".rl-cli input").click()
+        page.type("ECHO 张伟", ENTER)
+        page.wait("document.querySelector('.rl-cli-note')?.innerText.includes('张伟')")
+    assert page.texts(".rl-more-button") == ["更多"]
+    assert page.find("[data-control=restart]").get_property("textContent") == "重启"
