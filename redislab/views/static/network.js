@@ -33,7 +33,6 @@ export const uses = ["network-layout.js", "network-nodes.js", "network-messages.
  *
  * @typedef {object} Format
  * @property {(value: number) => string} exact a whole number with all its digits: "16,384"
- * @property {(count: number, noun: string, plural?: string) => string} counted "1 key", "2,000 keys"
  * @property {(value: number) => string} count three significant digits: "16.4 k"
  * @property {(value: number) => string} bytes
  * @property {(value: number) => string} seconds

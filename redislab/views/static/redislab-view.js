@@ -83,7 +83,6 @@ const exact = (value) => Math.round(value).toLocaleString("en-US");
 
 const format = {
   exact,
-  counted: (count, noun, plural = `${noun}s`) => `${exact(count)} ${count === 1 ? noun : plural}`,
   count: (value) =>
     value >= 1e6 ? `${significant(value / 1e6)} M`
       : value >= 1e4 ? `${significant(value / 1e3)} k`
