@@ -20,6 +20,8 @@ endif
 # Which servers `make servers` tests; all by default.
 SERVERS ?=
 TESTS ?= tests
+# The languages to build, in this order, or `all`. English is always among them.
+EDITIONS ?= en
 # How many notebooks run at a time. Half of them wait for servers, browsers and
 # clocks, so it pays to run more of them than there are cores.
 JOBS  ?= 4
@@ -45,7 +47,7 @@ PYTHON ?= $(shell for newest in 14 99; do \
 INSTALL := $(PY) -m book.tools.install
 # Runs a command with the machine's Node.js, or with one that it installs into .venv.
 WITH_NODE := $(PY) -m book.tools.node
-QUICK_SITE := $(PY) -m book.tools.build --jobs $(JOBS) --quick $(if $(WORLD),--world $(WORLD))
+QUICK_SITE := $(PY) -m book.tools.build --jobs $(JOBS) --quick --editions all $(if $(WORLD),--world $(WORLD))
 # A worker that dies fails the run, instead of being replaced. The tests of a file share its servers.
 PYTEST = -m pytest -q --max-worker-restart 0 $(if $(TIMES),--times _build/times-$@.tsv)
 BY_FILE := --dist loadfile
@@ -60,18 +62,20 @@ help: ## list these commands
 	@echo "  Settings: PORT=8000 (a free one if it is taken)  WORLD=sim|live|redis (for the notebooks)"
 	@echo "            PYTHON=python3.12  TESTS=tests/wire  JOBS=4  TEST_JOBS=6  TIMES=1"
 	@echo "            SERVER=pip (a real server without installing Redis; or a path to one)"
+	@echo "            EDITIONS=zh (the Chinese edition, for book, site and lab)"
 
 book: venv ## run the notebooks, build the website, serve it and print its address
-	@exec $(PY) -m book.tools.build --jobs $(JOBS) $(if $(WORLD),--world $(WORLD)) --serve --port $(PORT)
+	@exec $(PY) -m book.tools.build --jobs $(JOBS) --editions $(EDITIONS) $(if $(WORLD),--world $(WORLD)) --serve --port $(PORT)
 
 site: venv ## run the notebooks and build the website into _build/html
-	@$(PY) -m book.tools.build --jobs $(JOBS) $(if $(WORLD),--world $(WORLD))
+	@$(PY) -m book.tools.build --jobs $(JOBS) --editions $(EDITIONS) $(if $(WORLD),--world $(WORLD))
 
 serve: venv ## serve the website that was built last
 	@exec $(PY) -m book.tools.serve --port $(PORT)
 
 lab: venv ## open JupyterLab, at the first lesson
-	@exec $(WITH_NODE) $(BIN)/jupyter lab --LabApp.default_url=/lab/tree/notebooks/01-measure/first-server.ipynb
+	@folder=$$($(PY) -m book.tools.editions $(firstword $(EDITIONS))) && \
+	exec $(WITH_NODE) $(BIN)/jupyter lab --LabApp.default_url=/lab/tree/$$folder/01-measure/first-server.ipynb
 
 test: lint ## run the linters and the unit tests, which need no other program (5 minutes)
 ifeq ($(TESTS),tests)
@@ -135,7 +139,7 @@ format: venv-test ## format the code with ruff
 	@$(BIN)/ruff format --quiet .
 
 notebooks: venv-test ## run every notebook in full in every world, and build the website from that
-	@$(PY) -m book.tools.build --jobs $(JOBS) --every-world
+	@$(PY) -m book.tools.build --jobs $(JOBS) --editions all --every-world
 
 bench: venv-test ## benchmark redislab against the real programs
 	@$(PY) -m benchmarks

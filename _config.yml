@@ -82,6 +82,7 @@ sphinx:
         image_light: _static/logo.svg
         image_dark: _static/logo.svg
         alt_text: ""
+      article_header_end: [language-switch.html, article-header-buttons.html]
       max_navbar_depth: 1  # or every page copies the headings of all others, only to drop them
       navbar_persistent: []
       search_bar_text: "Search the book"

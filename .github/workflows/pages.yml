@@ -20,7 +20,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: apt-get update && apt-get install --yes --no-install-recommends redis-server redis-sentinel nutcracker
-      - run: make site
+      - run: make site EDITIONS=all
       - uses: actions/upload-pages-artifact@v5
         with:
           path: _build/html

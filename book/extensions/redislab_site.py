@@ -8,13 +8,15 @@ from typing import Any
 
 from docutils import nodes
 from docutils.utils.math.latex2mathml import tex2mathml
+from edition_pages import set_up_edition
 from icon_subset import subset_built_script
 from lesson_layout import arrange
 from sphinx.application import Sphinx
 
 
 def setup(app: Sphinx) -> dict[str, bool]:
-    """Register the lesson layout, the icon subset and the MathML renderer with Sphinx."""
+    """Register the editions, the lesson layout, the icon subset and the MathML renderer with Sphinx."""
+    set_up_edition(app)
     app.connect("doctree-read", arrange)
     app.connect("build-finished", subset_built_script)
     # Paths in _config.yml would be relative to a conf.py, which this project does not have.

@@ -33,8 +33,26 @@
   };
   const TIER = 1000; // more than any score of Sphinx's own
 
-  /** @param {string} text */
-  const normalize = (text) => ` ${text.toLowerCase().split(/[^a-z0-9]+/).join(" ").trim()} `;
+  /** @type {{topics?: Record<string, string[]>, synonyms?: Record<string, string[]>}} From `search.yml` in a translation. */
+  const { topics: translatedTopics = {}, synonyms = {} } = /** @type {any} */ (window).redislabEdition?.search ?? {};
+  for (const [page, topics] of Object.entries(translatedTopics)) TOPICS[page] = [...(TOPICS[page] ?? []), ...topics];
+
+  /**
+   * Surround each word with spaces. Chinese has no word boundaries, so there each character counts as a word.
+   * @param {string} text
+   */
+  const normalize = (text) => ` ${(text.toLowerCase().match(/\p{Script=Han}|(?:(?!\p{Script=Han})[\p{L}\p{N}])+/gu) ?? []).join(" ")} `;
+
+  const bookTerms = new Map(Object.entries(synonyms).flatMap(([term, others]) => [term, ...others].map((name) => [name, term])));
+  const anyName = new RegExp([...bookTerms.keys()].sort((a, b) => b.length - a.length).join("|"), "g");
+
+  /**
+   * Replace the other names of a thing with the one that the book uses.
+   * @param {string} query
+   */
+  const inBookTerms = (query) => query.normalize("NFKC").toLowerCase()
+    .replace(/(?<=\p{Script=Han})\s+(?=[a-z])|(?<=[a-z])\s+(?=\p{Script=Han})/gu, "")
+    .replace(anyName, (name) => bookTerms.get(name) ?? name);
 
   /**
    * Return the length of the longest topic of a page that the query contains, or 0.
@@ -51,11 +69,11 @@
   function score([page, , , , sphinxScore]) {
     if (page.startsWith("book/api")) return sphinxScore - TIER;
     const query = new URLSearchParams(location.search).get("q") ?? "";
-    const tier = page.startsWith("notebooks/") ? 1 + topicMatch(page, query) : 0;
+    const tier = page.startsWith("notebooks/") ? 1 + topicMatch(page, inBookTerms(query)) : 0;
     return sphinxScore + tier * TIER;
   }
 
-  Object.assign(window, { redislabTopics: TOPICS }); // a test searches for each of them
+  Object.assign(window, { redislabTopics: TOPICS, redislabInBookTerms: inBookTerms }); // for a test, and for search_language.py
   document.addEventListener("DOMContentLoaded", () => {
     const scorer = /** @type {any} */ (window).Scorer;
     if (scorer) scorer.score = score;

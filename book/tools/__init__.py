@@ -11,6 +11,9 @@ and a table to Markdown pages. `pages.py` keeps Sphinx running between lessons, 
 second instead of ten. `credits.py` generates the credits page and collects the license texts, and
 `manifest.py` lists the files that a reader needs offline.
 
+`editions.py` generates a translated edition's pages and notebooks, `edition_settings.py` its
+settings, and `translation/` maintains the catalogs.
+
 `public.py` finds the public API, `reference.py` generates its pages with the help of
 `docstrings.py`, and `command_reference.py` generates the page for the command line.
 

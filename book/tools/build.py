@@ -1,14 +1,17 @@
 """Build the website: run the lessons that have changed, and generate their pages.
 
     python -m book.tools.build [--world live] [--every-world] [--quick] [--jobs 4] [--serve]
+                               [--editions en zh]
+
+The editions are built in the order given. English is always among them, because the others link to
+it and share its runtime.
 
 With `--serve`, the website appears in stages: the welcome page, then the text of the other pages
 and the browser labs, and then the lessons' outputs. The server runs until Ctrl-C.
 
-The website is built even if a notebook fails, an output
-cannot work on a static page, or Jupyter Book warns of a broken link. In that case the page shows
-what failed, the build lists the problems at the end, and the exit code is 1. The same applies if
-the labs cannot be built.
+The website is built even if a notebook fails, an output cannot work on a static page, or Jupyter
+Book warns of a broken link. In that case the page shows what failed, the build lists the problems
+at the end, and the exit code is 1. The same applies if the labs cannot be built.
 """
 
 import argparse
@@ -23,6 +26,7 @@ from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 
+from book.tools.editions import Edition, chosen_editions, write_project
 from book.tools.execute import Run
 from book.tools.lessons import WORLDS, Lesson, LessonError, available_worlds, lessons
 from book.tools.node import NodeError, prepare_lessons, program_folders, provide
@@ -32,6 +36,7 @@ from book.tools.schedule import Job
 from book.tools.serve import BuildProgress, address, open_server
 from book.tools.site import Site
 from book.tools.terminal import Terminal, format_duration
+from redislab.i18n import ENGLISH
 
 NO_LABS_MESSAGE = (
     "The labs could not be built. Recordings play, but no lab or cell runs on the website."
@@ -48,6 +53,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
         "--quick",
         action="store_true",
         help="for tests: shorten the lessons' measurements and run them in parallel",
+    )
+    parser.add_argument(
+        "--editions", nargs="*", default=[], metavar="LANGUAGE", help='such as zh, or "all"'
     )
     parser.add_argument("--jobs", type=int, default=4, help="notebooks to run in parallel")
     parser.add_argument("--serve", action="store_true", help="serve the website, until Ctrl-C")
@@ -81,33 +89,39 @@ def _build(options: argparse.Namespace, terminal: Terminal) -> int:
     """Run the lessons and build the website as the options specify; return the exit code."""
     started = time.monotonic()
     root = options.root.resolve()
-    all_lessons = lessons(root)
-    worlds = {lesson.name: _shown_world(lesson, options.world) for lesson in all_lessons}
-    targets = [(lesson, worlds[lesson.name]) for lesson in all_lessons]
-    if options.every_world:
-        others = [(lesson, other) for lesson in all_lessons for other in available_worlds(lesson)]
-        targets += [pair for pair in others if pair not in targets]
-    site = Site(root, all_lessons, worlds)
-    served_site = ServedSite(site, worlds, options.port, terminal) if options.serve else None
+    editions = chosen_editions(root, options.editions)
+    sites = [_site(edition, editions, options.world) for edition in editions]
+    english = next(site for site in sites if site.edition.language == ENGLISH)
+    served_site = ServedSite(sites[0], options.port, terminal) if options.serve else None
     if served_site:
         served_site.show_welcome_page()
     node_problem = _provide_node(root, terminal)
-    labs = served_site.start_labs() if served_site else None
-    if not node_problem:
-        prepare_lessons(root, terminal.write_line)
-    runner = LessonRunner(root, options.jobs, terminal, quick=options.quick, preview=served_site)
-    runs = runner.run(targets)
-    # If no reader is waiting, the labs use the core that Sphinx leaves idle.
-    labs = labs or _in_background(site.add_labs)
-    terminal.set_status("Building the pages")
-    problems = site.update(runner.runs)
-    site.close()
+    labs = served_site.start_labs(english) if served_site else None
+    problems: list[str] = []
+    for site in sites:
+        if len(sites) > 1:
+            terminal.write_line(f"Edition: {site.edition.name}")
+        if not node_problem:
+            prepare_lessons(site.edition.folder, terminal.write_line)
+        preview = served_site if site is sites[0] else None
+        runner = LessonRunner(
+            site.edition.folder, options.jobs, terminal, quick=options.quick, preview=preview
+        )
+        runs = runner.run(_targets(site, every_world=options.every_world and site is english))
+        # If no reader is waiting, the labs use the core that Sphinx leaves idle.
+        labs = labs or _in_background(english.add_labs)
+        terminal.set_status("Building the pages")
+        problems += [run.error for run in runs if run.error] + site.update(runner.runs)
+        site.close()
+    assert labs is not None
     terminal.set_status("Building the browser labs")
     labs_problem = labs.result()
-    problems = [run.error for run in runs if run.error] + problems
+    for site in sites:
+        if site is not english:
+            site.write_licenses_and_manifest()  # it lists the labs' files too
     took = format_duration(time.monotonic() - started)
     state = "was built without labs" if labs_problem else "is complete"
-    terminal.write_line(f"The website {state} after {took}: {site.html}")
+    terminal.write_line(f"The website {state} after {took}: {english.html}")
     if problems:
         terminal.write_line("\nThe build had problems:\n")
         print("\n\n".join(problems), file=sys.stderr, flush=True)
@@ -120,6 +134,24 @@ def _build(options: argparse.Namespace, terminal: Terminal) -> int:
     if served_site:
         _wait_for_interrupt(terminal)
     return 1 if problems or labs_problem else 0
+
+
+def _site(edition: Edition, published: Sequence[Edition], world: str | None) -> Site:
+    """Return an edition's site, after generating its sources if it is a translation."""
+    if edition.language != ENGLISH:
+        write_project(edition)
+    all_lessons = lessons(edition.folder)
+    worlds = {lesson.name: _shown_world(lesson, world) for lesson in all_lessons}
+    return Site(edition.root, all_lessons, worlds, edition, published)
+
+
+def _targets(site: Site, *, every_world: bool) -> list[tuple[Lesson, str]]:
+    """Return the lessons to run, each with a world. Those that the pages show come first."""
+    targets = [(lesson, site.worlds[lesson.name]) for lesson in site.lessons]
+    if every_world:
+        others = [(lesson, other) for lesson in site.lessons for other in available_worlds(lesson)]
+        targets += [pair for pair in others if pair not in targets]
+    return targets
 
 
 def _wait_for_interrupt(terminal: Terminal) -> None:
@@ -153,12 +185,10 @@ def _in_background(work: Callable[[], str]) -> Future[str]:
 class ServedSite:
     """The website while it is served during the build; the lesson runner's `Preview`."""
 
-    def __init__(
-        self, site: Site, worlds: Mapping[str, str], port: int, terminal: Terminal
-    ) -> None:
+    def __init__(self, site: Site, port: int, terminal: Terminal) -> None:
         self.address = ""
         self._site = site
-        self._worlds = worlds
+        self._worlds = worlds = site.worlds
         self._port = port
         self._terminal = terminal
         self._building = BuildProgress(pages_ready=False, labs_ready=False)
@@ -178,12 +208,12 @@ class ServedSite:
             self._site.publish_welcome_page()
             self._serve()
 
-    def start_labs(self) -> Future[str]:
+    def start_labs(self, english: Site) -> Future[str]:
         """Build the browser labs in the background. The result is an error message, or ""."""
 
         def add_labs() -> str:
             try:
-                return self._site.add_labs()
+                return english.add_labs()
             finally:
                 self._building.labs_ready = True
 
@@ -199,9 +229,10 @@ class ServedSite:
     def _serve(self) -> None:
         """Start the server and print its address, unless that has been done."""
         if not self.address:
-            server = open_server(self._site.html, self._port, self._building)
+            edition = self._site.edition
+            server = open_server(edition.root / "_build" / "html", self._port, self._building)
             threading.Thread(target=server.serve_forever, daemon=True).start()
-            self.address = address(server)
+            self.address = address(server) + edition.path
             self._terminal.write_line(f"\nThe book is at {self.address}\n")
 
     def report_progress(

@@ -11,21 +11,28 @@ import sys
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
+from book.tools.editions import Edition
 from book.tools.node import installed_files, program_folders
 from redislab.worlds.base import ProgramMissingError
 from redislab.worlds.programs import real_proxy, server_here
 
-_GENERATED_FOLDERS = {"__pycache__", "node_modules"}
+_SKIPPED_FOLDERS = {"__pycache__", "node_modules", "locale"}
 
 
-def run_inputs(root: Path) -> dict[str, str]:
-    """Return a fingerprint of each input, by a name that can follow the words "changes to"."""
+def run_inputs(folder: Path) -> dict[str, str]:
+    """Return a fingerprint of each input, by a name that can follow the words "changes to".
+
+    `folder` is the project's, or that of a translated edition.
+    """
+    edition = Edition.in_folder(folder)
+    root = edition.root
     package = root / "redislab"
     # Pages load the views' scripts from the site, not from a run.
     scripts = package / "views" / "static"
     sources = [path for path in _files(package) if not path.is_relative_to(scripts)]
+    sources.append(package / "locale" / edition.language / "python.po")
     data = [path for path in _files(root / "notebooks") if path.suffix != ".ipynb"]
-    data += [path for folder in program_folders(root) for path in installed_files(folder)]
+    data += [path for each in program_folders(folder) for path in installed_files(each)]
     server = server_here()
     return {
         "the package": _digest_files(root, sources),
@@ -51,9 +58,9 @@ def python_environment() -> str:
 
 
 def _files(folder: Path) -> Iterator[Path]:
-    """Yield the files under a folder, except generated and hidden ones."""
+    """Yield the files under a folder, except generated and hidden ones, and catalogs."""
     for parent, folders, names in os.walk(folder):
-        folders[:] = [name for name in folders if name not in _GENERATED_FOLDERS and name[0] != "."]
+        folders[:] = [name for name in folders if name not in _SKIPPED_FOLDERS and name[0] != "."]
         yield from (Path(parent, name) for name in names if name[0] != ".")
 
 

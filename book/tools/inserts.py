@@ -30,13 +30,15 @@ import redislab
 from book.tools.incidents import incident_list
 from book.tools.lessons import Lesson, LessonError
 from book.tools.playground import playground_form
+from redislab.i18n import current_language, tr, trc
+from redislab.i18n.messages import read_catalog
 from redislab.views.core.recording import Recording
 from redislab.views.core.static_html import STATIC_PATH, recording_html
 from redislab.views.lessons.failover_demo import record_failover, record_partition
 
 _INSERT_DIRECTIVE = re.compile(r"(?m)^<!-- insert: (\S+) -->$")
-# Captures X from a lesson's line "About N minutes, plus exercises. You need X."
-_PREREQUISITES = re.compile(r"(?m)^\*About \d+ minutes, plus exercises\. You need (.+?)\.(?=\s|\*)")
+# Captures the second sentence of a lesson's first line in italics, in any language.
+_PREREQUISITES = re.compile(r"(?m)^\*[^*]+?(?:\. |\u3002)(.+?)(?:\.(?=\s|\*)|\u3002)")
 _MARKDOWN_LINK = re.compile(r"\[([^\]]*)\]\([^)]*\)")
 # The pages and the labs are built in parallel, and both need the first page's recording.
 _RECORDING_LOCK = threading.Lock()
@@ -110,9 +112,10 @@ def _cached(folder: Path, name: str, record: Callable[[], Recording]) -> Recordi
 
 
 def _package_digest() -> str:
-    """Return a digest of the package's sources and the Python, redis-py and fakeredis versions."""
+    """Return a digest of the package's sources, its messages, and its libraries' versions."""
     source = Path(redislab.__file__).parent
     digest = hashlib.sha256(sys.version.encode())
+    digest.update(repr(read_catalog(current_language(), "python").messages).encode())
     for name in ("redis", "fakeredis"):
         digest.update(metadata.version(name).encode())
     for path in sorted(source.rglob("*.py")):
@@ -121,7 +124,7 @@ def _package_digest() -> str:
 
 
 def _lessons_table(lessons: Sequence[Lesson], _folder: Path) -> str:
-    rows = ["| lesson | minutes | you need |", "| --- | --: | --- |"]
+    rows = [tr("| lesson | minutes | you need |"), "| --- | --: | --- |"]
     for lesson in lessons:
         minutes = "" if lesson.minutes is None else str(lesson.minutes)
         rows.append(f"| [{lesson.title}](/{lesson.name}) | {minutes} | {_prerequisites(lesson)} |")
@@ -134,7 +137,7 @@ def _prerequisites(lesson: Lesson) -> str:
     for cell in notebook.cells:
         found = _PREREQUISITES.search(_MARKDOWN_LINK.sub(r"\1", cell.source))
         if cell.cell_type == "markdown" and found:
-            return found[1]
+            return found[1].removeprefix(trc("before prerequisites", "You need")).strip()
     return ""
 
 

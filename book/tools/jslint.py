@@ -81,7 +81,7 @@ def checked_files(root: Path) -> list[str]:
         folders[:] = [
             name
             for name in folders
-            if name not in {"_build", "node_modules"}
+            if name not in {"_build", "node_modules", "translations"}
             and not name.startswith(".")
             and not Path(top, name, "pyvenv.cfg").exists()
         ]

@@ -196,5 +196,5 @@ def _title(notebook: Any, name: str) -> str:
         if cell.cell_type == "markdown":
             for line in cell.source.splitlines():
                 if line.startswith("# "):
-                    return str(line[2:].strip())
+                    return str(line[2:].partition("<!--")[0].strip())  # a translation's anchor
     raise LessonError(f"{name}.ipynb: no title (a '# ...' line in a Markdown cell)")

@@ -10,41 +10,9 @@ from typing import Any
 
 from nbformat.v4 import new_markdown_cell, new_output
 
+from redislab.i18n import tr
+
 ERROR_ANCHOR = "lab-failed"
-
-FAILED_NOTICE = """\
-:::{{admonition}} This lesson did not finish on this machine
-:class: error
-<a href="#{anchor}">One of its cells</a> failed with `{error}`. The outputs before that cell are
-valid. The cells after it did not run.
-
-To run the lesson again, start `make book` again (without make: `python -m book.tools.build`). It
-runs only what failed or has changed. To find the cause, open the lesson with `make lab` and run its
-cells one by one.
-:::
-"""
-
-NOT_RUN_NOTICE = """\
-:::{admonition} This lesson has not run on this machine yet
-:class: note lab-waiting
-You can read its text and its code. To see the cells' output, run `make book`
-(without make: `python -m book.tools.build`).
-:::
-"""
-"""The notice for a lesson that has not run.
-
-While the build serves the site, `building.js` adds progress and loads the finished lesson.
-"""
-
-PLACEHOLDER_PAGE = """\
-# {title}
-
-:::{{admonition}} This page has not been built yet
-:class: note lab-waiting lab-placeholder
-To build it, run `make book` (without make: `python -m book.tools.build`).
-:::
-"""
-"""What stands in for a page while only the welcome page is built. `building.js` replaces it."""
 
 _ANSI_COLORS = re.compile(r"\x1b\[[0-9;]*m")
 
@@ -63,13 +31,31 @@ def add_failure_notice(notebook: Any) -> None:
             # A collapsed cell would hide its error.
             tags = cell.metadata.get("tags", [])
             cell.metadata["tags"] = [tag for tag in tags if not tag.startswith("hide-")]
-            _add_notice(notebook, FAILED_NOTICE.format(error=errors[0].ename, anchor=ERROR_ANCHOR))
+            _add_notice(notebook, _failure_notice(errors[0].ename))
             return
 
 
 def add_not_run_notice(notebook: Any) -> None:
-    """Add a notice below the notebook's title that it has not run yet."""
-    _add_notice(notebook, NOT_RUN_NOTICE)
+    """Add a notice below the notebook's title that it has not run yet.
+
+    While the build serves the site, `building.js` adds progress and loads the finished lesson.
+    """
+    title = tr("This lesson has not run on this machine yet")
+    text = tr(
+        "You can read its text and its code. To see the cells' output, run `make book`"
+        " (without make: `python -m book.tools.build`)."
+    )
+    _add_notice(notebook, _admonition(title, "note lab-waiting", text))
+
+
+def placeholder_page(title: str) -> str:
+    """Return what stands in for a page while only the welcome page is built.
+
+    `building.js` replaces it.
+    """
+    heading = tr("This page has not been built yet")
+    text = tr("To build it, run `make book` (without make: `python -m book.tools.build`).")
+    return f"# {title}\n\n" + _admonition(heading, "note lab-waiting lab-placeholder", text)
 
 
 def error_output(name: str, message: str, trace: str = "", anchor: str = "") -> Any:
@@ -77,16 +63,35 @@ def error_output(name: str, message: str, trace: str = "", anchor: str = "") -> 
 
     `anchor` is the HTML id that links on the page can point to.
     """
-    details = (
-        f"<details><summary>Where it happened</summary><pre>{html.escape(trace)}</pre></details>"
-    )
+    summary, label = tr("Where it happened"), tr("The error of this cell")
+    details = f"<details><summary>{summary}</summary><pre>{html.escape(trace)}</pre></details>"
     anchored = f' id="{anchor}"' if anchor else ""
     page = (
-        f'<div class="lab-error"{anchored} role="group" aria-label="The error of this cell">'
+        f'<div class="lab-error"{anchored} role="group" aria-label="{label}">'
         f"<p><strong>{html.escape(name)}</strong></p><pre>{html.escape(message)}</pre>"
         f"{details if trace else ''}</div>"
     )
     return new_output("display_data", data={"text/html": page})  # type: ignore[no-untyped-call]
+
+
+def _failure_notice(error: str) -> str:
+    cause = tr(
+        '<a href="#{anchor}">One of its cells</a> failed with `{error}`. The outputs before that'
+        " cell are valid. The cells after it did not run.",
+        anchor=ERROR_ANCHOR,
+        error=error,
+    )
+    advice = tr(
+        "To run the lesson again, start `make book` again (without make: `python -m"
+        " book.tools.build`). It runs only what failed or has changed. To find the cause, open the"
+        " lesson with `make lab` and run its cells one by one."
+    )
+    title = tr("This lesson did not finish on this machine")
+    return _admonition(title, "error", f"{cause}\n\n{advice}")
+
+
+def _admonition(title: str, classes: str, text: str) -> str:
+    return f":::{{admonition}} {title}\n:class: {classes}\n{text}\n:::\n"
 
 
 def _error_box(error: Any) -> Any:

@@ -7,6 +7,9 @@ changed, which is how Sphinx knows which pages to rebuild.
 
 A first build of all pages takes too long to wait for. So the welcome page can be published ahead of
 them, from a throwaway project in which every other page is a placeholder with the right title.
+
+Each edition (`editions.py`) is a `Site`. A translated one has those folders in a `_build` of its
+own, and is published in a subfolder of the English one, whose runtime it shares.
 """
 
 import hashlib
@@ -29,16 +32,19 @@ from book.tools import alive, command_reference, manifest, reference
 from book.tools.credits import CREDITS_PAGE as CREDITS
 from book.tools.credits import CREDITS_TITLE, credits_page, license_files
 from book.tools.credits import FOLDER as LICENSES
+from book.tools.edition_settings import settings_files
+from book.tools.editions import Edition
 from book.tools.execute import Run, executed_path
 from book.tools.inputs import python_environment
 from book.tools.inserts import expand_inserts
 from book.tools.lessons import Lesson, pages
-from book.tools.notices import PLACEHOLDER_PAGE, add_not_run_notice, error_output
+from book.tools.notices import add_not_run_notice, error_output, placeholder_page
 from book.tools.outputs import OutputError, make_static, with_outputs
 from book.tools.pages import SphinxProcess
 from book.tools.questions import add_rewordings
 from book.tools.redirects import redirect_pages
 from book.tools.status import STATUS_TITLE, status_page
+from redislab.i18n import ENGLISH, tr, use_language
 from redislab.views.core.static_html import STATIC_PATH
 
 STATUS_PAGE = "book/status"
@@ -54,39 +60,57 @@ _GENERATED_TITLES = {
 
 INDEX_PAGE = """\
 <!doctype html>
-<html lang="en">
+<html lang="{language}">
 <head>
 <meta charset="utf-8">
-<title>The Redis Lab</title>
+<title>{title}</title>
 <link rel="icon" href="{icon}" type="image/svg+xml">
 <meta http-equiv="refresh" content="0; url={page}">
 </head>
-<body><p><a href="{page}">The Redis Lab</a></p></body>
+<body><p><a href="{page}">{title}</a></p></body>
 </html>
 """
 """A folder's index page. Jupyter Book's own has no icon, so browsers request a missing one."""
 
 
-class Site:
-    """The website, built from the available runs. `worlds` maps each lesson to the world shown."""
+# Held while writing to the served folder, since pages and labs are built in parallel.
+_PUBLISHING = threading.Lock()
 
-    def __init__(self, root: Path, lessons: Sequence[Lesson], worlds: Mapping[str, str]) -> None:
-        self.html = root / "_build" / "html"
+
+class Site:
+    """One edition of the website, built from the available runs.
+
+    Args:
+        worlds: The world that is shown for each lesson.
+        edition: The edition; English by default.
+        published: All editions that the website has, which its pages link to.
+    """
+
+    def __init__(
+        self,
+        root: Path,
+        lessons: Sequence[Lesson],
+        worlds: Mapping[str, str],
+        edition: Edition | None = None,
+        published: Sequence[Edition] = (),
+    ) -> None:
+        self.edition = edition or Edition(root)
+        self._published = published or [self.edition]
+        self.html = root / "_build" / "html" / self.edition.path
         self._root = root
-        self._lessons = lessons
-        self._worlds = worlds
-        self._source = root / "_build" / "source"
-        self._pages = root / "_build" / "pages"
-        self._doctrees = root / "_build" / "doctrees"
-        self._state_file = root / "_build" / "site.txt"
-        self._log = root / "_build" / "jupyter-book.log"
+        self.lessons = lessons
+        self.worlds = worlds
+        self._build = self.edition.folder / "_build"
+        self._source = self._build / "source"
+        self._pages = self._build / "pages"
+        self._doctrees = self._build / "doctrees"
+        self._state_file = self._build / "site.txt"
+        self._log = self._build / "jupyter-book.log"
         self._sphinx: SphinxProcess | None = None
         self._warnings: list[str] = []
         # Cache of each lesson's page, with the run and the modification time it was built from.
         self._page_cache: dict[str, tuple[object, tuple[str, list[str]]]] = {}
         self._markdown_cache: dict[str, tuple[str, str]] = {}
-        # Held while writing to the served folder, since pages and labs are built in parallel.
-        self._publishing = threading.Lock()
 
     def needs_full_build(self) -> bool:
         """Return whether no page of an earlier build can be reused."""
@@ -97,7 +121,10 @@ class Site:
         self._state_file.unlink(missing_ok=True)
         self._log.parent.mkdir(exist_ok=True)
         names = pages(self._root)
-        with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
+        with (
+            tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder,
+            use_language(self.edition.language),
+        ):
             source, built = Path(folder, "source"), Path(folder, "pages")
             _sync_folder(source, self._assets() | dict(map(self._placeholder, names)))
             sphinx = SphinxProcess(source, built, Path(folder, "doctrees"), self._log)
@@ -111,7 +138,7 @@ class Site:
                 if text:
                     welcome.write_text(text, encoding="utf-8")
                     sphinx.make()
-            with self._publishing:
+            with _PUBLISHING:
                 self._publish(built)
 
     def close(self) -> None:
@@ -124,7 +151,8 @@ class Site:
 
         A lesson that has not run gets a notice. Raises PagesError if Sphinx fails.
         """
-        problems = self._assemble(runs)
+        with use_language(self.edition.language):
+            problems = self._assemble(runs)
         config_digest, source_digest = self._config_digest(), self._source_digest()
         saved_digests = self._saved_digests()
         if saved_digests == [config_digest, source_digest] and (self.html / "index.html").exists():
@@ -137,14 +165,17 @@ class Site:
         # Save the state only after a clean build, since Sphinx warns only when it rebuilds a page.
         self._state_file.unlink(missing_ok=True)
         self._warnings += self._sphinx.make()
-        with self._publishing:
+        with _PUBLISHING:
             self._publish(self._pages)
         if not self._warnings:
             self._state_file.write_text(f"{config_digest} {source_digest}", encoding="utf-8")
         return problems + list(dict.fromkeys(self._warnings))
 
     def add_labs(self) -> str:
-        """Build and publish the browser runtime for labs. Return an error message, or ""."""
+        """Build and publish the runtime for labs, which only the English edition has.
+
+        Return an error message, or "".
+        """
         if not (self._root / "book" / "alive").exists():
             return ""
         files, error = {alive.INDEX_FILE: b"{}"}, ""
@@ -156,17 +187,23 @@ class Site:
             # Write the index last, so that the files it lists already exist.
             names = sorted(_files(runtime), key=lambda name: name == alive.INDEX_FILE)
             files = {name: (runtime / name).read_bytes() for name in names}
-        with self._publishing:
+        with _PUBLISHING:
             _sync_folder(self.html / alive.FOLDER, files)
-            self._write_licenses_and_manifest()
+            self.write_licenses_and_manifest()
         return error
+
+    def write_licenses_and_manifest(self) -> None:
+        """Write the files that depend on both pages and labs: licenses, then the manifest."""
+        texts = license_files(self._root) if CREDITS in pages(self._root) else {}
+        _sync_folder(
+            self.html / LICENSES, {PurePosixPath(path).name: texts[path] for path in texts}
+        )
+        _write_atomically(self.html / MANIFEST_FILE, manifest.manifest(self.html))
 
     def _assets(self) -> dict[str, bytes]:
         """Return the sources that are not pages: settings, scripts, images and downloads."""
         root = self._root
-        files: dict[str, bytes] = {}
-        for name in ("_config.yml", "_toc.yml"):
-            files[name] = (root / name).read_bytes()
+        files = settings_files(self.edition, self._published)
         # Jupyter Book adds every script under _static to every page, which is right only for
         # book/static. Scripts that pages load on demand go under _extra.
         files["_extra/assets/plotly.min.js"] = _plotly_js().read_bytes()
@@ -184,6 +221,8 @@ class Site:
         rules = "redislab/choosing/rules.toml"  # lesson 6.1 links to it, which makes it a download
         if (root / rules).exists():
             files[rules] = (root / rules).read_bytes()
+        if self.edition.language != ENGLISH:
+            return files
         # A service worker controls only its own folder, so it has to be at the site's root.
         offline = root / "book" / "alive" / "offline.js"
         if offline.exists():
@@ -196,24 +235,24 @@ class Site:
         """Write the sources for Jupyter Book; return a message for each unsupported output."""
         root, problems = self._root, []
         files = self._assets()
-        lessons = {lesson.name: lesson for lesson in self._lessons}
+        lessons = {lesson.name: lesson for lesson in self.lessons}
         for page in pages(root):
             if page in lessons:
                 text, lesson_problems = self._cached_lesson_page(
-                    lessons[page], runs.get((page, self._worlds[page]))
+                    lessons[page], runs.get((page, self.worlds[page]))
                 )
                 files[f"{page}.ipynb"] = text.encode()
                 problems += lesson_problems
             elif page != STATUS_PAGE:
                 files[f"{page}.md"] = self._markdown_page(page).encode()
-        status = status_page(self._lessons, list(runs.values()))
+        status = status_page(self.lessons, list(runs.values()))
         files[f"{STATUS_PAGE}.md"] = status.encode()
         _sync_folder(self._source, files)
         return problems
 
     def _markdown_page(self, page: str) -> str:
         """Return the text of a page that depends on no run, generating it only once."""
-        file = self._root / f"{page}.md"
+        file = self.edition.folder / f"{page}.md"
         source = file.read_text(encoding="utf-8") if file.exists() else ""
         cached = self._markdown_cache.get(page)
         if cached is None or cached[0] != source:
@@ -224,21 +263,21 @@ class Site:
             elif page == command_reference.PAGE:
                 text = command_reference.command_page()
             else:
-                text = expand_inserts(source, page, self._lessons, self._root / "_build")
+                text = expand_inserts(source, page, self.lessons, self._build)
             cached = self._markdown_cache[page] = (source, text)
         return cached[1]
 
     def _placeholder(self, page: str) -> tuple[str, bytes]:
         """Return the file name and the content of a page's placeholder."""
-        for lesson in self._lessons:
+        for lesson in self.lessons:
             if lesson.name == page:
-                cell = new_markdown_cell(PLACEHOLDER_PAGE.format(title=lesson.title))  # type: ignore[no-untyped-call]
+                cell = new_markdown_cell(placeholder_page(lesson.title))  # type: ignore[no-untyped-call]
                 return f"{page}.ipynb", json.dumps(new_notebook(cells=[cell])).encode()  # type: ignore[no-untyped-call]
         title = _GENERATED_TITLES.get(page)
         if title is None:
-            text = (self._root / f"{page}.md").read_text(encoding="utf-8")
+            text = (self.edition.folder / f"{page}.md").read_text(encoding="utf-8")
             title = next(iter(re.findall(r"(?m)^# (.+)$", text)), page)
-        return f"{page}.md", PLACEHOLDER_PAGE.format(title=title).encode()
+        return f"{page}.md", placeholder_page(title).encode()
 
     def _cached_lesson_page(self, lesson: Lesson, run: Run | None) -> tuple[str, list[str]]:
         """Return the notebook for a lesson's page, and a message for each unsupported output."""
@@ -247,14 +286,14 @@ class Site:
         if cached is None or cached[0] != cache_key:
             cached = self._page_cache[lesson.name] = (
                 cache_key,
-                _lesson_page(self._root, lesson, run),
+                _lesson_page(self.edition.folder, lesson, run),
             )
         return cached[1]
 
     def _publish(self, folder: Path) -> None:
         """Copy changed files to the served folder, each atomically, and delete obsolete ones."""
         # Without .nojekyll, GitHub Pages leaves out every folder whose name starts with "_".
-        extras = {".nojekyll": b"", **_index_pages(self._root)}
+        extras = {".nojekyll": b"", **_index_pages(self.edition)}
         built = [name for name in _files(folder) if name not in extras]
         for name in built:
             page, target = folder / name, self.html / name
@@ -273,20 +312,13 @@ class Site:
         for name, content in extras.items():
             _write_atomically(self.html / name, content)
         labs = self.html / alive.FOLDER
-        if not (labs / alive.INDEX_FILE).exists():
+        if self.edition.language == ENGLISH and not (labs / alive.INDEX_FILE).exists():
             _sync_folder(labs, {alive.INDEX_FILE: b"{}"})  # an empty index until the labs are built
+        others = [each.path for each in self._published if each.path]
         for name in set(_files(self.html)) - {*built, *extras, MANIFEST_FILE}:
-            if not name.startswith((f"{alive.FOLDER}/", f"{LICENSES}/")):
+            if not name.startswith((f"{alive.FOLDER}/", f"{LICENSES}/", *others)):
                 (self.html / name).unlink()
-        self._write_licenses_and_manifest()
-
-    def _write_licenses_and_manifest(self) -> None:
-        """Write the files that depend on both pages and labs: licenses, then the manifest."""
-        texts = license_files(self._root) if CREDITS in pages(self._root) else {}
-        _sync_folder(
-            self.html / LICENSES, {PurePosixPath(path).name: texts[path] for path in texts}
-        )
-        _write_atomically(self.html / MANIFEST_FILE, manifest.manifest(self.html))
+        self.write_licenses_and_manifest()
 
     def _saved_digests(self) -> list[str]:
         """Return the digests of the settings and the sources of the last clean build, if any."""
@@ -297,9 +329,8 @@ class Site:
     def _config_digest(self) -> str:
         """Return a digest of the inputs that affect all pages and force a full rebuild."""
         root, digest = self._root, hashlib.sha256()
+        digest.update(b"".join(settings_files(self.edition, self._published).values()))
         for path in (
-            root / "_config.yml",
-            root / "_toc.yml",
             *sorted((root / "book" / "extensions").glob("*.py")),
             *sorted((root / "book" / "extensions").glob("templates/*")),
             *sorted((root / "book" / "static").iterdir()),
@@ -337,14 +368,17 @@ def _lesson_page(root: Path, lesson: Lesson, run: Run | None) -> tuple[str, list
     return nbformat.writes(notebook), problems  # type: ignore[no-untyped-call]
 
 
-def _index_pages(root: Path) -> dict[str, bytes]:
+def _index_pages(edition: Edition) -> dict[str, bytes]:
     """Return an index.html for each folder of pages, which redirects to its first page."""
     found: dict[str, bytes] = {}
-    for page in pages(root):
+    with use_language(edition.language):
+        texts = {"title": tr("The Redis Lab"), "language": edition.html_language}
+    for page in pages(edition.root):
         for folder in PurePosixPath(page).parents:
             targets = {"page": f"{page}.html", "icon": "_static/favicon.svg"}
             links = {key: posixpath.relpath(path, folder) for key, path in targets.items()}
-            found.setdefault(str(folder / "index.html"), INDEX_PAGE.format(**links).encode())
+            index = INDEX_PAGE.format(**links, **texts)
+            found.setdefault(str(folder / "index.html"), index.encode())
     return found
 
 

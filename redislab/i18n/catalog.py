@@ -20,7 +20,7 @@ _ESCAPES = {"n": "\n", "t": "\t", "r": "\r"}
 
 
 class CatalogError(ValueError):
-    """A catalog is malformed; the message names the line."""
+    """A catalog is malformed; the message says where."""
 
 
 @dataclass(frozen=True)
@@ -103,4 +103,7 @@ def _plural_table(header: str) -> list[int]:
         return []
     from gettext import c2py
 
-    return list(map(c2py(expression), range(2 * PLURAL_PERIOD)))
+    try:
+        return list(map(c2py(expression), range(2 * PLURAL_PERIOD)))
+    except ValueError as problem:
+        raise CatalogError(f"the Plural-Forms header is invalid: {problem}") from None

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import re
+import threading
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from functools import cache
@@ -19,6 +20,7 @@ UNTRANSLATED_MARK = "[EN] "
 """The prefix of a text that appears in English because it has no current translation."""
 
 _language = ENGLISH
+_override = threading.local()  # the build makes pages and labs for different languages in parallel
 _catalogs: dict[str, Catalog] = {}
 
 
@@ -33,27 +35,24 @@ def set_language(language: str) -> None:
     Raises:
         ValueError: There is no translation into this language.
     """
-    global _language  # noqa: PLW0603 - a notebook or a page has one reader
-    code = language_code(language)
-    if code != ENGLISH and code not in _catalogs:
-        _catalogs[code] = read_catalog(code, "python")
-    _language = code
+    global _language
+    _language, _override.language = _load(language), ""
 
 
 def current_language() -> str:
     """Return the code of the language that text is shown in."""
-    return _language
+    return getattr(_override, "language", "") or _language
 
 
 @contextmanager
 def use_language(language: str) -> Iterator[None]:
-    """Set the language for the duration of a `with` block."""
-    before = _language
-    set_language(language)
+    """Set this thread's language for the duration of a `with` block."""
+    before = getattr(_override, "language", "")
+    _override.language = _load(language)
     try:
         yield
     finally:
-        set_language(before)
+        _override.language = before
 
 
 def languages() -> list[str]:
@@ -107,13 +106,15 @@ def tr_noop(text: str) -> str:
 
 def tr_label(name: str) -> str:
     """Translate a name that may be a reader's own. One without a translation gets no mark."""
-    return name if _language == ENGLISH else _catalogs[_language].get(name) or name
+    catalog = _catalogs.get(current_language())
+    return name if catalog is None else catalog.get(name) or name
 
 
 def join_sentences(sentences: Iterable[str]) -> str:
     """Join the sentences that aren't empty, with a space unless the script uses none."""
     parts = [each for each in sentences if each]
-    return " ".join(parts) if _language == ENGLISH else resolve_spaces(SOFT_SPACE.join(parts))
+    is_english = current_language() == ENGLISH
+    return " ".join(parts) if is_english else resolve_spaces(SOFT_SPACE.join(parts))
 
 
 def join_list(items: Iterable[str], *, conjunction: bool = True) -> str:
@@ -127,6 +128,14 @@ def join_list(items: Iterable[str], *, conjunction: bool = True) -> str:
     return trc("list", "{others} and {last}", others=separator.join(others), last=last)
 
 
+def _load(language: str) -> str:
+    """Read a language's catalog if necessary, and return its code."""
+    code = language_code(language)
+    if code != ENGLISH and code not in _catalogs:
+        _catalogs[code] = read_catalog(code, "python")
+    return code
+
+
 def _translate(
     key: str,
     english: str,
@@ -134,8 +143,9 @@ def _translate(
     context: str = "",
     count: float | None = None,
 ) -> str:
-    if _language != ENGLISH and key:
-        template = _catalogs[_language].get(key, context, count)
+    catalog = _catalogs.get(current_language())
+    if catalog is not None and key:
+        template = catalog.get(key, context, count)
         if template is None:
             english = UNTRANSLATED_MARK + english
         elif not values:

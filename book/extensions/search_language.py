@@ -1,0 +1,30 @@
+"""Search Chinese text by pairs of characters.
+
+Sphinx splits Chinese pages into words with a dictionary, but the browser doesn't split a query in
+the same way, so most terms aren't found. Overlapping pairs need no dictionary on either side.
+"""
+
+import re
+
+from sphinx.search.en import SearchEnglish
+
+_HAN = "\u3400-\u9fff"
+
+
+class SearchChinese(SearchEnglish):
+    """Index each Chinese character and each pair of them, and English words as usual."""
+
+    lang = "zh"
+    language_name = "Chinese"
+    js_splitter_code = f"""
+function splitQuery(query) {{
+  const words = window.redislabInBookTerms(query).match(/[{_HAN}]+|[a-z0-9_]+/g) ?? [];
+  const pairs = (word) => [...word.slice(1)].map((last, at) => word[at] + last);
+  return words.flatMap((word) => (/^\\w|^.$/.test(word) ? word : pairs(word)));
+}}
+"""
+
+    def split(self, input: str) -> list[str]:  # noqa: A002 the base class's name
+        """Return the terms of a text."""
+        pairs = re.findall(f"(?=([{_HAN}]{{2}}))", input)
+        return [*pairs, *re.findall(f"[{_HAN}]|[A-Za-z0-9_]+", input)]

@@ -1,0 +1,186 @@
+"""The book's editions: English, and one for each language that has catalogs.
+
+    python -m book.tools.editions zh
+
+writes an edition's notebooks to `translations/zh`, for JupyterLab, and prints their folder. It
+never replaces a file that you have changed; delete one to get it afresh.
+
+The build generates the same files into `_build/editions/zh`. It then runs those notebooks and
+builds their pages as it does the English ones.
+"""
+
+import argparse
+import hashlib
+import json
+import sys
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from babel import Locale
+
+from book.tools.lessons import LessonError, pages
+from book.tools.node import prepare_lessons
+from book.tools.translation.catalogs import read
+from book.tools.translation.sources import page_catalog
+from redislab.i18n import ENGLISH
+from redislab.i18n.catalog import CatalogError
+from redislab.i18n.markdown import Translate, translate_markdown
+from redislab.i18n.messages import language_code, languages, read_catalog
+from redislab.i18n.notebook import lookup, translate_notebook
+
+_PROJECTS = ("_build", "editions")
+_COPIED_FILES = ("_config.yml", "_toc.yml", "book/released-questions.json")
+_GENERATED_FOLDERS = {"__pycache__", "node_modules", ".ipynb_checkpoints"}
+
+
+@dataclass(frozen=True)
+class Edition:
+    """The book in one language. `root` is the project's folder."""
+
+    root: Path
+    language: str = ENGLISH
+
+    @classmethod
+    def in_folder(cls, folder: Path) -> "Edition":
+        """Return the edition that has this `folder`."""
+        is_translation = folder.parts[-3:-1] == _PROJECTS
+        return cls(folder.parents[2], folder.name) if is_translation else cls(folder)
+
+    @property
+    def folder(self) -> Path:
+        """The folder with the edition's pages and notebooks, and with its own `_build`."""
+        is_english = self.language == ENGLISH
+        return self.root if is_english else self.root.joinpath(*_PROJECTS, self.language)
+
+    @property
+    def path(self) -> str:
+        """The edition's folder on the website, such as "zh/"."""
+        return "" if self.language == ENGLISH else f"{self.language}/"
+
+    @property
+    def locale(self) -> str:
+        """The name that gettext and Sphinx use, such as zh_CN."""
+        return read_catalog(self.language, "python").headers.get("Language", self.language)
+
+    @property
+    def html_language(self) -> str:
+        """The value of a page's `lang` attribute."""
+        return self.locale.replace("_", "-")
+
+    @property
+    def name(self) -> str:
+        """The language's name for itself."""
+        return Locale.parse(self.locale.partition("_")[0]).get_language_name() or self.language
+
+    def has_translation(self, page: str) -> bool:
+        """Return whether a page is translated, rather than copied."""
+        return page_catalog(self.root, self.language, page).exists()
+
+
+def chosen_editions(root: Path, names: Sequence[str]) -> list[Edition]:
+    """Return the editions with these languages, or "all", and English. Raises LessonError."""
+    try:
+        codes = languages() if "all" in names else [language_code(name) for name in names]
+    except ValueError as problem:
+        raise LessonError(f"Cannot build that edition: {problem}.") from None
+    return [Edition(root, code) for code in dict.fromkeys([*codes, ENGLISH])]
+
+
+def write_project(edition: Edition) -> None:
+    """Generate a translated edition's folder. Files that haven't changed keep their times."""
+    files = translated_files(edition)
+    files |= {
+        name: (edition.root / name).read_bytes()
+        for name in _COPIED_FILES
+        if (edition.root / name).exists()
+    }
+    for name, content in files.items():
+        path = edition.folder / name
+        if not path.exists() or path.read_bytes() != content:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(content)
+
+
+def write_for_reader(edition: Edition, folder: Path) -> list[str]:
+    """Write an edition's files into a reader's folder. Return the edited ones that were kept."""
+    record = folder / ".written.json"
+    written = json.loads(record.read_text(encoding="utf-8")) if record.exists() else {}
+    kept = []
+    for name, content in translated_files(edition).items():
+        path, digest = folder / name, hashlib.sha256(content).hexdigest()
+        if not path.exists() or hashlib.sha256(path.read_bytes()).hexdigest() == written.get(name):
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(content)
+            written[name] = digest
+        elif digest != written.get(name):
+            kept.append(name)
+    record.write_text(json.dumps(written, indent=1), encoding="utf-8")
+    return kept
+
+
+def translated_files(edition: Edition) -> dict[str, bytes]:
+    """Return an edition's pages and notebooks, and the files that its lessons read, by path."""
+    root, files = edition.root, {}
+    for file in sorted(root.glob("notebooks/[0-9]*/**/*")):
+        name = file.relative_to(root)
+        if file.is_file() and file.suffix != ".ipynb" and not _GENERATED_FOLDERS & {*name.parts}:
+            files[name.as_posix()] = file.read_bytes()
+    for page in pages(root):
+        try:
+            translate = lookup(read(page_catalog(root, edition.language, page)))
+        except CatalogError as problem:
+            raise LessonError(str(problem)) from None
+        if (file := root / f"{page}.ipynb").exists():
+            english = json.loads(file.read_text(encoding="utf-8"))
+            notebook = _translated_lesson(english, translate, edition.language)
+            files[f"{page}.ipynb"] = json.dumps(notebook, ensure_ascii=False, indent=1).encode()
+        elif (file := root / f"{page}.md").exists():
+            text = file.read_text(encoding="utf-8")
+            if edition.has_translation(page):
+                text = translate_markdown(text, translate, anchors=True)
+            files[f"{page}.md"] = text.encode()
+    return files
+
+
+def _translated_lesson(english: Any, translate: Translate, language: str) -> dict[str, Any]:
+    notebook = translate_notebook(english, translate, anchors=True)
+    for cell, original in zip(notebook["cells"], english["cells"], strict=True):
+        if "parameters" in cell["metadata"].get("tags", []):
+            cell["source"] += f'\n\nfrom redislab import set_language\nset_language("{language}")'
+        source = "".join(original["source"])
+        if cell["cell_type"] == "code" and cell["source"] != source:
+            # A page stores a reader's edit under this, so that both editions find it.
+            cell["metadata"].setdefault("redislab", {})["english_source"] = source
+    return notebook
+
+
+def main(arguments: Sequence[str] | None = None) -> int:
+    """Write an edition's notebooks, print their folder, and return the exit code."""
+    parser = argparse.ArgumentParser(
+        prog="python -m book.tools.editions",
+        description=__doc__,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
+    parser.add_argument("language", help=f"one of {', '.join(languages())}")
+    parser.add_argument("--root", type=Path, default=Path.cwd(), help="the project's folder")
+    options = parser.parse_args(arguments)
+    folder = Path()
+    try:
+        edition = chosen_editions(options.root, [options.language])[0]
+        if edition.language != ENGLISH:
+            folder = Path("translations", edition.language)
+            for name in write_for_reader(edition, options.root / folder):
+                print(
+                    f"Keeping your {folder / name}, although there is a newer one.", file=sys.stderr
+                )
+            prepare_lessons(options.root / folder, lambda text: print(text, file=sys.stderr))
+    except LessonError as problem:
+        parser.exit(2, f"{problem}\n")
+    print((folder / "notebooks").as_posix())
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
