@@ -31,9 +31,9 @@ from redislab.i18n import (
     tr_noop,
 )
 from redislab.i18n.spacing import columns
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.views.core.display import View
-from redislab.views.core.errors import describe, translated_refusal
+from redislab.views.core.errors import describe
 from redislab.views.core.fallback import fallback_for
 from redislab.views.core.recording import Json, Recorder, Recording
 from redislab.views.core.static_html import recording_html

@@ -21,11 +21,12 @@ from redislab.i18n import (
     tr,
     tr_noop,
 )
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.actions import POLL_ACTIONS
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.core import script
 from redislab.views.core.display import View
-from redislab.views.core.errors import explain, translated_refusal
+from redislab.views.core.errors import explain
 from redislab.views.core.fault_view import SAMPLE_SECONDS
 from redislab.views.core.lab_view import SAMPLES_MAX
 from redislab.views.core.link_limits import LinkError

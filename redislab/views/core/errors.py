@@ -19,7 +19,7 @@ from redislab.i18n import (
     tr_noop,
 )
 from redislab.i18n.spacing import columns
-from redislab.labs.core.refusals import reason_of, refusal
+from redislab.labs.core.refusals import reason_of, translated_refusal
 from redislab.worlds.base import WorldError
 
 UNEXPECTED_ERROR_MESSAGE = tr_noop(
@@ -88,17 +88,6 @@ def require_open(lab: Any) -> None:
     """Raise a refusal if a lab is closed, as it is after the last cell of a lesson."""
     if lab.closed:
         raise translated_refusal(RuntimeError, tr_noop("the lab is closed; run its cell again"))
-
-
-def translated_refusal(kind: type[Exception], message: str, /, **values: object) -> Exception:
-    """Return a refusal with an English message, whose reason is that message's translation.
-
-    Args:
-        kind: The exception's class.
-        message: A message marked with `tr_noop`.
-        values: The values of its placeholders.
-    """
-    return refusal(kind(message.format_map(values)), tr(message, **values))
 
 
 def _sentence(text: str) -> str:

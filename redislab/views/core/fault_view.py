@@ -15,8 +15,8 @@ from redislab.i18n import (
     tr,
     tr_noop,
 )
+from redislab.labs.core.refusals import translated_refusal
 from redislab.views.core.controls import Control
-from redislab.views.core.errors import translated_refusal
 from redislab.views.core.prompt import owns_its_servers
 from redislab.views.core.prompt_view import PromptView
 from redislab.views.core.recording import Json, Recorder

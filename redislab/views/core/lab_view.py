@@ -20,9 +20,9 @@ from redislab.i18n import (
     tr_noop,
 )
 from redislab.labs.core.network import NetworkLab
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.core.controls import Control
-from redislab.views.core.errors import translated_refusal
 from redislab.views.core.fault_view import SAMPLE_SECONDS, FaultView
 from redislab.views.core.prompt import Prompt
 from redislab.views.core.recording import Frame, Json, Recorder, Recording

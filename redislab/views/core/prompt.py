@@ -19,9 +19,9 @@ from redislab.i18n import (
 )
 from redislab.labs.core.cli_line import CliError, find_node, parse_line
 from redislab.labs.core.network import NetworkLab
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.cli_sessions import INTERRUPT, CliEntry, CliSessions, command_words
 from redislab.views.core.controls import well_formed
-from redislab.views.core.errors import translated_refusal
 from redislab.views.core.recording import Json
 
 if TYPE_CHECKING:

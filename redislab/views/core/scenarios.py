@@ -20,13 +20,13 @@ from redislab.i18n import (
     tr_noop,
 )
 from redislab.labs.core import registry
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.labs.scenarios.actions import Action
 from redislab.labs.scenarios.options import IgnoredOptionWarning
 from redislab.labs.scenarios.recorded import RecordedLab
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.server.configuration.file import ConfigError
-from redislab.views.core.errors import describe, translated_refusal
+from redislab.views.core.errors import describe
 from redislab.views.core.fault_view import SAMPLE_SECONDS
 from redislab.views.core.lab_view import SAMPLES_MAX, LabView, LabWatch
 from redislab.views.core.recording import Json, Recorder, Recording

@@ -15,9 +15,9 @@ from redislab.i18n import (
     tr,
     tr_noop,
 )
+from redislab.labs.core.refusals import translated_refusal
 from redislab.views.core.controls import Control
 from redislab.views.core.display import View
-from redislab.views.core.errors import translated_refusal
 from redislab.views.core.recording import Recorder
 
 SPEEDS = (0.1, 0.25, 0.5, 1.0, 2.0, 5.0, 10.0, 30.0, 60.0)  # lab seconds per real second

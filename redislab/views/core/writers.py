@@ -18,11 +18,12 @@ from redislab.i18n import (
     tr_noop,
 )
 from redislab.labs.core.lost_writes import LostWrite, MasterTerm, describe_losses
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.core.writer import NumberedWriter, Write
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.core.controls import Control
 from redislab.views.core.deletions import blame_deletion, typed_deletions
-from redislab.views.core.errors import translated_refusal, without_class_name
+from redislab.views.core.errors import without_class_name
 from redislab.views.core.prompt import owns_its_servers
 from redislab.views.core.recording import TIME_DIGITS, Json, Recording
 from redislab.views.core.scenarios import AnyLab, ScenarioView, ScenarioWatch

@@ -7,10 +7,11 @@ import pytest
 from redislab import SingleLab
 from redislab.i18n import messages, use_language
 from redislab.i18n.catalog import Catalog
+from redislab.labs.core.refusals import translated_refusal
 from redislab.views import Table, page_html, predict
 from redislab.views.core.assets import modules
 from redislab.views.core.controls import Control, Panel
-from redislab.views.core.errors import describe, translated_refusal
+from redislab.views.core.errors import describe
 from redislab.views.core.widget import panel_widgets
 
 TRANSLATIONS = {
