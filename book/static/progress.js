@@ -4,15 +4,16 @@
 // until the page is left.
 //
 // There is one entry a page. Its key has the site's own path, for there may be other books on the
-// same server.
+// same server. All editions share the entries, so nothing in one depends on the language.
 
 {
+  const { tr, trc, joinSentences } = window.redislabI18n;
   const root = new URL(document.documentElement.dataset.content_root ?? "./", location.href);
-  const PREFIX = `redislab:${root.pathname}:`;
+  const PREFIX = `redislab:${new URL(window.redislabEdition.root, root).pathname}:`;
   const here = nameOf(location.href);
   const empty = () => ({ answers: {}, shown: [], uncovered: [], code: {}, read: false, at: 0 });
 
-  // A page's way from the site's root, without ending; "" for other sites.
+  // A page's way from its edition's root, without ending; "" for other sites.
   function nameOf(address) {
     const url = address.split(/[?#]/)[0];
     return url.startsWith(root.href) ? decodeURI(url.slice(root.href.length)).replace(/\.html$/, "") : "";
@@ -60,30 +61,51 @@
 
   // ---- predictions ---------------------------------------------------------------------------
 
-  // A page calls this for each question that was worded differently in a release (book/tools/questions.py).
-  window.redislabReword = ({ before, now, choices }) => {
-    const stored = page.answers[before];
-    const answer = Object.hasOwn(choices, stored) ? choices[stored] : stored;
-    const answered = window.redislabAnswers.has(now) && now !== before;
-    if (stored !== undefined && !answered) window.redislabAnswers.set(now, answer);
-    for (const questions of [window.redislabShown, window.redislabUncovered]) {
-      if (questions.has(before)) questions.add(now);
-    }
-  };
-
-  // The views look here when they are drawn, so an answered question is answered from the start.
+  // The views know a question and a choice by their texts. They look here when they are drawn, so an answered
+  // question is answered from the start.
   window.redislabAnswers = new Map(Object.entries(page.answers));
   window.redislabShown = new Set(page.shown);
   window.redislabUncovered = new Set(page.uncovered);
 
+  // A lesson's question is stored under the name of its variable, and a choice as its position. The page introduces
+  // each one (book/tools/questions.py). A question that the reader has written is stored under its text.
+  const introduced = new Map();
+  window.redislabQuestion = (about) => {
+    const { name, question, released } = about;
+    introduced.set(question, about);
+    const answer = storedAnswer(question);
+    if (answer !== undefined) window.redislabAnswers.set(question, answer);
+    const keys = [name, ...released.map((wording) => wording.question)];
+    for (const questions of [window.redislabShown, window.redislabUncovered]) {
+      if (keys.some((key) => questions.has(key))) questions.add(question);
+    }
+  };
+
+  // The stored answer to a question, in the words of this page.
+  function storedAnswer(question) {
+    const { answers } = page;
+    if (!introduced.has(question)) return answers[question];
+    const { name, choices, released } = introduced.get(question);
+    if (Object.hasOwn(answers, name)) return choices.length ? choices[answers[name]] : answers[name];
+    for (const wording of released) { // earlier releases stored the English texts
+      const answer = answers[wording.question];
+      const position = wording.choices.length === choices.length ? wording.choices.indexOf(answer) : -1;
+      if (position >= 0) return choices[position];
+      if (!choices.length && typeof answer === "number") return answer;
+    }
+    return answers[question];
+  }
+
+  const storageKey = (question) => introduced.get(question)?.name ?? question;
   const add = (list, one) => { if (!list.includes(one)) list.push(one); };
   document.addEventListener("redislab:answer", ({ detail }) => {
     const guess = window.redislabAnswers.get(detail);
-    if (page.answers[detail] === guess) return; // it was taken from here
-    save(({ answers }) => { answers[detail] = guess; });
+    if (storedAnswer(detail) === guess) return; // it was taken from here
+    const choices = introduced.get(detail)?.choices ?? [];
+    save(({ answers }) => { answers[storageKey(detail)] = choices.length ? choices.indexOf(guess) : guess; });
   });
   for (const [event, list] of [["redislab:shown", "shown"], ["redislab:uncovered", "uncovered"]]) {
-    document.addEventListener(event, ({ detail }) => save((entry) => add(entry[list], detail)));
+    document.addEventListener(event, ({ detail }) => save((entry) => add(entry[list], storageKey(detail))));
   }
 
   // Cells that the reader has changed: their code by where they stand (cells.js).
@@ -113,15 +135,17 @@
   const lessonLinks = () => [...document.querySelectorAll(".bd-links a.internal")]
     .map((link) => ({ link, name: nameOf(link.href) })).filter(({ name }) => isLesson(name));
 
-  const MARKS = { read: "✓", begun: "◐" };
+  const MARKS = { read: ["✓", trc("lesson", "read")], begun: ["◐", trc("lesson", "begun")] };
 
   function mark(link, state) {
     link.querySelector(".lab-mark")?.remove();
     if (!state) return;
     const box = document.createElement("span");
     box.className = `lab-mark lab-mark-${state}`;
-    box.title = state;
-    box.innerHTML = `<span aria-hidden="true">${MARKS[state]}</span><span class="visually-hidden">, ${state}</span>`;
+    const [sign, words] = MARKS[state];
+    box.title = words;
+    box.innerHTML = `<span aria-hidden="true">${sign}</span><span class="visually-hidden"></span>`;
+    box.lastChild.textContent = `, ${words}`;
     link.append(box);
   }
 
@@ -138,11 +162,11 @@
 
   const startLessonOver = () => forget([PREFIX + here]);
   const startBookOver = () => {
-    if (window.confirm("Remove your answers and marks from all lessons?")) forget();
+    if (window.confirm(tr("Remove your answers and marks from all lessons?"))) forget();
   };
 
-  const where = () => (keeps ? "Your answers are saved in this browser only."
-    : "This browser blocks site storage, so your answers will be lost when you leave.");
+  const where = () => (keeps ? tr("Your answers are saved in this browser only.")
+    : tr("This browser blocks site storage, so your answers will be lost when you leave."));
 
   // The lesson to go on with: the last one that was worked on, or the next one that is not read.
   function goOn(lessons) {
@@ -156,24 +180,24 @@
     const begun = lessons.filter(({ about }) => about.at);
     summary.hidden = !begun.length;
     const read = lessons.filter(({ about }) => about.read).length;
-    summary.querySelector("p").textContent = `${read} of ${lessons.length} lessons read. ${where()}`;
+    summary.querySelector("p").textContent = joinSentences([tr("{read} of {total} lessons read.", { read, total: lessons.length }), where()]);
 
     const end = document.querySelector(".lab-end");
     if (end && !end.childElementCount && page.at) {
       const words = document.createElement("p");
       words.textContent = where();
-      end.append(words, button("Start this lesson over", startLessonOver));
+      end.append(words, button(tr("Start this lesson over"), startLessonOver));
     }
     const start = document.querySelector(".lab-start a");
     const next = goOn(lessons);
     if (start && next) {
       start.href = next.link.href;
-      start.textContent = `Continue with “${next.link.firstChild.textContent.trim()}”`;
+      start.textContent = tr("Continue with “{lesson}”", { lesson: next.link.firstChild.textContent.trim() });
     }
   }
 
   document.addEventListener("DOMContentLoaded", () => {
-    summary.append(document.createElement("p"), button("Start the book over", startBookOver));
+    summary.append(document.createElement("p"), button(tr("Start the book over"), startBookOver));
     document.querySelector(".bd-links")?.after(summary);
     noticeTheEnd();
     showProgress();

@@ -1,10 +1,12 @@
-"""Keep a reader's stored answers when a lesson rewords its predictions.
+"""Let a reader's answers to predictions outlast a change of wording or of language.
 
-A browser stores each answer under the text of its question, and a choice as its text.
-`book/released-questions.json` has those texts as they were released, by lesson and by the name of
-the prediction's variable. Where a lesson words them differently now, its page gets a call that lets
-`progress.js` move the stored answer. Choices correspond by position, so a prediction that asks
-something else needs a new variable name.
+The views know a question by its text. So a page introduces each of its predictions to
+`progress.js`, which stores the answer under the name of the prediction's variable, and a choice as
+its position. A prediction that asks something else therefore needs a new variable name.
+
+Earlier releases stored the English texts instead. `book/released-questions.json` has those, by
+lesson and by variable, so that every edition can find such an answer. Where they changed between
+releases, the earlier ones are under "earlier".
 """
 
 import json
@@ -12,8 +14,6 @@ import re
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
-
-import nbformat
 
 from book.tools.outputs import cell_recordings
 
@@ -23,7 +23,7 @@ _PREDICTION_NAME = re.compile(r"(?m)^(\w+) = predict\(")
 
 
 def add_rewordings(root: Path, name: str, notebook: Any) -> None:
-    """Add a script to the output of each reworded prediction of an executed lesson, in place."""
+    """Add a script to the output of each prediction of an executed lesson, in place."""
     path = root / RELEASED_QUESTIONS
     released = json.loads(path.read_text(encoding="utf-8")).get(name, {}) if path.exists() else {}
     for cell in notebook.cells:
@@ -31,17 +31,14 @@ def add_rewordings(root: Path, name: str, notebook: Any) -> None:
             continue
         questions = [each["meta"] for each in cell_recordings(cell) if each["kind"] == "predict"]
         for variable, now in zip(_PREDICTION_NAME.findall(cell.source), questions, strict=False):
-            change = rewording(released[variable], now) if variable in released else None
-            if change is not None:
-                text = json.dumps(change).replace("<", "\\u003c")
-                data = {"text/html": f"<script>window.redislabReword?.({text})</script>"}
-                cell.outputs.append(nbformat.v4.new_output("display_data", data))  # type: ignore[no-untyped-call]
+            latest = released.get(variable)
+            wordings = [latest, *latest.get("earlier", [])] if latest else []
+            about = {"name": variable, **_wording(now), "released": list(map(_wording, wordings))}
+            text = json.dumps(about, ensure_ascii=False).replace("<", "\\u003c")
+            # An output of its own would be an empty box with a margin.
+            data = next(each.data for each in cell.outputs if "text/html" in each.get("data", {}))
+            data["text/html"] += f"<script>window.redislabQuestion?.({text})</script>"
 
 
-def rewording(before: Mapping[str, Any], now: Mapping[str, Any]) -> dict[str, Any] | None:
-    """Return how a question and its choices were reworded, or None if they are unchanged."""
-    if (before["question"], before["choices"]) == (now["question"], now["choices"]):
-        return None
-    same_count = len(before["choices"]) == len(now["choices"])
-    choices = dict(zip(before["choices"], now["choices"], strict=True)) if same_count else {}
-    return {"before": before["question"], "now": now["question"], "choices": choices}
+def _wording(question: Mapping[str, Any]) -> dict[str, Any]:
+    return {"question": question["question"], "choices": question["choices"]}

@@ -23,6 +23,8 @@ PAGE_TEMPLATE = """<!doctype html>
 <title>{title}</title>
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <link rel="icon" href="data:,"><link rel="stylesheet" href="{root}_static/book.css">
+<script src="{root}_static/edition.js"></script>
+<script src="{root}_static/redislab/i18n.js"></script>
 <script src="{root}_static/book.js"></script><script src="{root}_static/progress.js"></script>
 </head><body><nav class="bd-links">
 <a class="internal" href="{root}book/welcome.html">Welcome</a>
@@ -70,12 +72,43 @@ def lesson():
     return "".join(parts) + '<p style="height: 3000px">More words.</p>'
 
 
+def copy_scripts(folder, edition):
+    static = shutil.copytree(ROOT / "book" / "static", folder / "_static")
+    shutil.copytree(ROOT / "redislab" / "views" / "static", static / "redislab")
+    script = f"window.redislabEdition = {json.dumps(edition)};"
+    (static / "edition.js").write_text(script, encoding="utf-8")
+
+
+def publish_lesson(reader, project, page, predictions):
+    """Write a page as the build does, from predictions by the names of their variables."""
+    cells = [
+        nbformat.v4.new_code_cell(
+            f"{name} = predict(question)",
+            outputs=[nbformat.v4.new_output("display_data", {"text/html": prediction.html})],
+        )
+        for name, prediction in predictions.items()
+    ]
+    add_rewordings(project, "notebooks/one", nbformat.v4.new_notebook(cells=cells))
+    content = "".join(cell.outputs[0].data["text/html"] for cell in cells)
+    for prediction in predictions.values():
+        verdict = check(prediction, next(iter(prediction.question.choices), 14))
+        content += recording_html(verdict.recording, inline=False)
+    file = project / "courses" / "redis" / f"{page}.html"
+    file.parent.mkdir(exist_ok=True)
+    file.write_text(PAGE_TEMPLATE.format(root="../", title=page, content=content), encoding="utf-8")
+    reader.browser.execute_cdp_cmd("Network.clearBrowserCache", {})  # it may hold the old page
+
+
+def locked_answers(reader):
+    fields = "document.querySelectorAll('.rl-locked :is(input:checked, input[type=text])')"
+    return reader.run(f"return [...{fields}].map((field) => field.value)")
+
+
 @pytest.fixture
 def reader(tmp_path, chromium):
     """Return a reader of a small book in a subfolder of a file server."""
     book = tmp_path / "courses" / "redis"
-    shutil.copytree(ROOT / "book" / "static", book / "_static")
-    shutil.copytree(ROOT / "redislab" / "views" / "static", book / "_static" / "redislab")
+    copy_scripts(book, {"language": "en", "root": "./"})
     pages = {
         "book/welcome": recording_html(FAILOVER_RECORDING, inline=False) + START_LINK_HTML,
         "notebooks/one": lesson(),
@@ -104,7 +137,7 @@ def visit(reader, page):
 def answer_both_questions(reader):
     reader.run(
         "const [color, size] = document.querySelectorAll('.rl-kind-predict .rl-stage form');"
-        "color.querySelector('input[value=blue]').checked = true; color.requestSubmit();"
+        "color.querySelectorAll('input')[1].checked = true; color.requestSubmit();"
         "size.querySelector('input').value = 14; size.requestSubmit()"
     )
 
@@ -132,18 +165,58 @@ def test_a_stored_answer_follows_its_question_when_the_lesson_rewords_it(reader,
     (tmp_path / "book").mkdir()
     (tmp_path / RELEASED_QUESTIONS).write_text(json.dumps({"notebooks/one": released}))
     reworded = predict("What color is </script>?", ["It's red", "It's blue"])
-    output = nbformat.v4.new_output("display_data", {"text/html": reworded.html})
-    cell = nbformat.v4.new_code_cell("color = predict(question)", outputs=[output])
-    add_rewordings(tmp_path, "notebooks/one", nbformat.v4.new_notebook(cells=[cell]))
-    content = "".join(each.data["text/html"] for each in cell.outputs)
-    content += recording_html(check(reworded, "It's red").recording, inline=False)
-    page = PAGE_TEMPLATE.format(root="../", title="one", content=content)
-    (tmp_path / "courses" / "redis" / "notebooks" / "one.html").write_text(page, encoding="utf-8")
-    reader.browser.execute_cdp_cmd("Network.clearBrowserCache", {})  # it holds the old page
+    publish_lesson(reader, tmp_path, "notebooks/one", {"color": reworded})
 
     visit(reader, "notebooks/one")
     reader.wait("return document.querySelector('.rl-verdict').textContent.includes(\"It's blue\")")
     assert reader.run("return document.querySelector('input:checked').value") == "It's blue"
+
+
+def test_an_answer_is_found_under_an_earlier_wording_of_its_choices(reader, tmp_path):
+    visit(reader, "notebooks/one")
+    answer_both_questions(reader)
+    earlier = {"question": "Which color?", "choices": ["red", "blue"]}
+    latest = {"question": "Which color?", "choices": ["crimson", "navy"]}
+    released = {"color": latest | {"earlier": [earlier]}}
+    (tmp_path / "book").mkdir()
+    (tmp_path / RELEASED_QUESTIONS).write_text(json.dumps({"notebooks/one": released}))
+    publish_lesson(reader, tmp_path, "notebooks/one", {"color": predict(**latest)})
+    visit(reader, "notebooks/one")
+    assert locked_answers(reader) == ["navy"]
+
+
+@pytest.mark.parametrize("first", ["en", "zh"])
+def test_answers_carry_over_between_editions(reader, tmp_path, first):
+    copy_scripts(tmp_path / "courses" / "redis" / "zh", {"language": "zh", "root": "../"})
+    pages = {"en": "notebooks/one", "zh": "zh/notebooks/one"}
+    english = {"color": COLOR_QUESTION, "size": SIZE_QUESTION}
+    chinese = {"color": predict("哪种颜色", ["红色", "蓝色"]), "size": predict("多少字节")}
+    publish_lesson(reader, tmp_path, pages["en"], english)
+    publish_lesson(reader, tmp_path, pages["zh"], chinese)
+    visit(reader, pages[first])
+    answer_both_questions(reader)
+    for language, color in {"en": "blue", "zh": "蓝色"}.items():
+        visit(reader, pages[language])
+        assert locked_answers(reader) == [color, "14"]
+        assert "The First" in reader.run(
+            "return document.querySelector('.lab-mark').parentElement.textContent"
+        )
+
+
+def test_a_number_may_be_typed_in_full_width_but_must_be_a_number(reader):
+    submit = (
+        "const form = document.querySelectorAll('.rl-kind-predict .rl-stage form')[1];"
+        "form.querySelector('input').value = arguments[0]; form.requestSubmit();"
+        "return form.querySelector('[role=status]').textContent"
+    )
+    numbers = {"\uff11\uff14\u3002\uff15": "14.5", "1,024": "1024", "0,125": "0.125"}
+    for typed, number in numbers.items():
+        visit(reader, "notebooks/one")
+        for wrong in ("14 bytes", " ", "1.2.3", "0x10", "1e999"):
+            assert reader.run(submit, wrong).startswith("Enter a number")
+        reader.run(submit, typed)
+        assert locked_answers(reader) == [number]
+        reader.run("localStorage.clear()")
 
 
 def test_answers_and_uncovered_outputs_survive_a_reload(reader):

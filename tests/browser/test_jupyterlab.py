@@ -115,7 +115,7 @@ def test_lesson_1_runs_and_its_widgets_respond(workbench):
     workbench.command("notebook:run-all-above")
     workbench.command("notebook:run-cell")
     question_cell = workbench.choose("bytes_guess = predict")
-    workbench.within(question_cell, "input[type=number]").send_keys("33")
+    workbench.within(question_cell, "input[inputmode=decimal]").send_keys("33")
     workbench.within(question_cell, ".rl-commit").click()
     workbench.wait_for_text(question_cell, ".redislab-view", "Locked in")
     workbench.choose("talk = WireView")

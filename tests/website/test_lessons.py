@@ -139,7 +139,7 @@ def outputs_of(cell):
                 found.append(["chart", chart["aria-label"]])
             elif view := page.select_one(".redislab-view > script[type='application/json']"):
                 found.append(["recording", view.text])
-            elif "redislabReword" not in str(page):  # the build adds these, not the cell
+            else:
                 found.append(["html", page.text])
     return found
 

@@ -5,7 +5,11 @@
 // meta: {question, choices, unit, tolerance, guess, answer, shown, why, outcome, run, agrees}. `run` says
 // whether the run on the page gave the same answer; recordings of older versions have neither.
 
-export default function create({ html }) {
+export default function create({ html, tr, trc }) {
+  // A sentence with an element where its translation has the placeholder.
+  const PLACE = "\0";
+  const around = (sentence, element) => sentence.split(PLACE).flatMap((text, at) => (at ? [element, text] : [text]));
+
   const right = (meta, guess) => (meta.choices.length
     ? guess === meta.answer
     : Math.abs(guess - meta.answer) <= Math.abs(meta.answer) * meta.tolerance);
@@ -28,8 +32,8 @@ export default function create({ html }) {
 
       // A run that agrees gets a small mark; only a disagreement needs a sentence.
       const answer = () => [
-        html("p", { class: "rl-why" }, "The answer: ", html("b", {}, meta.shown), " ",
-          meta.run && meta.agrees ? html("small", { class: "rl-quiet rl-observed", title: "Confirmed by this run" }, "✓ observed") : null),
+        html("p", { class: "rl-why" }, around(tr("The answer: {answer}", { answer: PLACE }), html("b", {}, meta.shown)), " ",
+          meta.run && meta.agrees ? html("small", { class: "rl-quiet rl-observed", title: tr("Confirmed by this run") }, tr("✓ observed")) : null),
         meta.why ? html("p", { class: "rl-why" }, meta.why) : null,
         meta.run && !meta.agrees ? html("p", { class: "rl-why rl-apart" }, meta.run) : null,
       ].filter(Boolean);
@@ -37,19 +41,19 @@ export default function create({ html }) {
       function feedback(guess) {
         const isRight = right(meta, guess);
         const said = meta.unit ? withUnit(guess, meta.unit) : String(guess);
-        return html("p", { class: "rl-why" }, `You said ${said}: `,
-          html("b", { class: isRight ? "rl-right" : "rl-wrong" }, isRight ? "right" : "not quite"), ".");
+        const outcome = html("b", { class: isRight ? "rl-right" : "rl-wrong" }, isRight ? trc("prediction", "right") : trc("prediction", "not quite"));
+        return html("p", { class: "rl-why" }, around(tr("You said {guess}: {outcome}.", { guess: said, outcome: PLACE }), outcome));
       }
 
       const waiting = () => [
-        html("p", { class: "rl-why" }, "You haven't made your prediction yet. Take a guess first."),
+        html("p", { class: "rl-why" }, tr("You haven't made your prediction yet. Take a guess first.")),
         html("button", {
           type: "button",
           onclick: () => {
             shown.add(meta.question);
             document.dispatchEvent(new CustomEvent("redislab:shown", { detail: meta.question }));
           },
-        }, "Show the answer"),
+        }, tr("Show the answer")),
       ];
 
       function render({ isPrinting = false } = {}) {

@@ -4,7 +4,15 @@
 //
 // meta: {question, choices, unit, tolerance, guess}. `choices` empty: the answer is a number.
 
-export default function create({ html }) {
+// The number that a reader has typed, or NaN. An input method may type it in full width, which a browser's own number
+// field doesn't accept everywhere. A comma separates thousands if it can, and otherwise is a decimal point.
+function parseNumber(typed) {
+  const text = typed.normalize("NFKC").replace("。", ".").trim();
+  const plain = /^-?[1-9]\d{0,2}(,\d{3})+(\.\d*)?$/.test(text) ? text.replaceAll(",", "") : text.replace(",", ".");
+  return /^[-+]?[\d.]+(e[-+]?\d+)?$/i.test(plain) ? Number(plain) : NaN;
+}
+
+export default function create({ html, tr }) {
   return {
     player: false,
     events: false,
@@ -16,8 +24,11 @@ export default function create({ html }) {
         "label", { class: "rl-choice" },
         html("input", { type: "radio", name, value: choice }), html("span", {}, choice),
       ));
-      const number = html("input", { type: "number", step: "any", required: true, "aria-label": meta.question });
-      const commit = html("button", { type: "submit", class: "rl-commit" }, "Lock in my answer");
+      const number = html("input", {
+        type: "text", inputmode: "decimal", autocomplete: "off", required: true, "aria-label": meta.question,
+        style: "flex: 0 1 auto; font-family: inherit", // unlike the text field of a prompt
+      });
+      const commit = html("button", { type: "submit", class: "rl-commit" }, tr("Lock in my answer"));
       const note = html("span", { class: "rl-quiet", role: "status" });
       const shown = (window.redislabShown ??= new Set()); // questions that were given up
       const skip = html("button", {
@@ -26,10 +37,10 @@ export default function create({ html }) {
           shown.add(meta.question);
           commit.focus({ preventScroll: true });
           skip.hidden = true;
-          note.textContent = "The answer is below.";
+          note.textContent = tr("The answer is below.");
           document.dispatchEvent(new CustomEvent("redislab:shown", { detail: meta.question }));
         },
-      }, "Show the answer");
+      }, tr("Show the answer"));
       const fields = html(
         "fieldset", {},
         html("legend", { class: "rl-question" }, meta.question),
@@ -38,12 +49,16 @@ export default function create({ html }) {
       const form = html("form", {
         onsubmit: (event) => {
           event.preventDefault();
-          const guess = choices.length ? form.querySelector("input:checked")?.value : number.value;
-          if (guess === undefined || guess === "") {
-            note.textContent = "Pick an answer first. Even a wrong guess helps you learn.";
+          const guess = choices.length ? form.querySelector("input:checked")?.value : parseNumber(number.value);
+          if (guess === undefined) {
+            note.textContent = tr("Pick an answer first. Even a wrong guess helps you learn.");
             return;
           }
-          lock(choices.length ? guess : Number(guess));
+          if (!choices.length && !Number.isFinite(guess)) {
+            note.textContent = tr("Enter a number, without its unit.");
+            return;
+          }
+          lock(guess);
           if (context.live) context.send({ type: "commit", guess });
         },
       }, fields, html("div", { class: "rl-form" }, commit, skip, note));
@@ -54,7 +69,7 @@ export default function create({ html }) {
         commit.hidden = skip.hidden = true;
         for (const input of form.querySelectorAll("input[type=radio]")) input.checked = input.value === guess;
         if (!choices.length) number.value = guess;
-        note.textContent = "Locked in. Now see what happens.";
+        note.textContent = tr("Locked in. Now see what happens.");
         answers.set(meta.question, guess);
         document.dispatchEvent(new CustomEvent("redislab:answer", { detail: meta.question }));
       }

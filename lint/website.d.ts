@@ -1,0 +1,8 @@
+// What the build tells the scripts of every page about its edition (book/tools/edition_settings.py).
+
+declare var redislabEdition: {
+  language: string;
+  /** Leads from the root of this edition to that of the website. */
+  root: string;
+  editions: { language: string; name: string; path: string }[];
+};
