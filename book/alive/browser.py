@@ -20,6 +20,7 @@ from typing import Any, NoReturn
 from zipfile import ZipFile
 
 from book.alive.failures import NeedsMachineError
+from redislab.i18n import tr, tr_label
 
 BUNDLE_PATH = "/redislab.zip"
 LIBRARY_PATH = "/lib/python314.zip"
@@ -57,7 +58,7 @@ def set_up(folder: str, optional: list[dict[str, Any]], report: Callable[[str], 
 
 
 def _reject_input(_prompt: object = "", /) -> NoReturn:
-    raise EOFError("a cell on this page cannot ask for input; put the value into the code")
+    raise EOFError(tr("a cell on this page cannot ask for input; put the value into the code"))
 
 
 def _reject_socket_call(*_: object) -> NoReturn:
@@ -75,14 +76,17 @@ class _OnDemandInstaller(MetaPathFinder):
         if name not in self._missing:
             return
         package = self._missing[name]
-        self._report(f"Loading {package['title']}")
+        title = tr_label(package["title"])
+        self._report(tr("Loading {package}", package=title))
         # Extract the archive, because plotly opens its data files by path.
         try:
             packed = download(package["address"])
         except ConnectionError:
             raise ImportError(
-                f"{package['title']} could not be loaded; "
-                "check your connection and run the cell again"
+                tr(
+                    "{package} could not be loaded; check your connection and run the cell again",
+                    package=title,
+                )
             ) from None
         with ZipFile(io.BytesIO(gzip.decompress(packed))) as archive:
             archive.extractall(sysconfig.get_path("purelib"))

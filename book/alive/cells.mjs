@@ -5,6 +5,8 @@
 import { OutputArea } from "./outputs.mjs";
 import { plan } from "./plan.mjs";
 
+const { tr } = window.redislabI18n;
+
 let labs; // the exports of page.mjs
 let about; // what alive.json has
 let base;
@@ -31,7 +33,7 @@ export function begin(found, address, module, page) {
 
 /** Give a cell its `output`. A cell that joins the page after `begin` needs this. */
 export function addOutput(cell) {
-  cell.output = new OutputArea(cell.element, cell.original, { base, showView: labs.show }, cell.isHidden);
+  cell.output = new OutputArea(cell.element, cell.original, labs.show, cell.isHidden);
 }
 
 // ---- talking to Python -----------------------------------------------------------------------
@@ -41,7 +43,7 @@ function send(request) {
   if (running !== worker) {
     worker = running;
     worker.addEventListener("message", ({ data }) => {
-      if (data.type === "loading") report(`Loading Python: ${Math.floor((100 * data.loaded) / data.total)}%`);
+      if (data.type === "loading") report(tr("Loading Python: {percent}%", { percent: Math.floor((100 * data.loaded) / data.total) }));
     });
     const optional = about.optional.map((each) => ({ ...each, address: new URL(about.files[each.file], base).href }));
     labs.ask({ view: "cells", do: "set up", folder: lesson.folder, optional }, hear);
@@ -98,7 +100,7 @@ export async function run(cell, say, choose = inLessonOrder) {
     const after = cell.code === cell.original ? [] : cell.followers ?? [];
     const queue = [...before, cell, ...after];
     for (const [at, one] of queue.entries()) {
-      const words = queue.length > 1 ? `Running cell ${at + 1} of ${queue.length}` : "Running";
+      const words = queue.length > 1 ? tr("Running cell {number} of {total}", { number: at + 1, total: queue.length }) : tr("Running");
       say(words, at / queue.length);
       const outcome = await runOne(one, one === cell, () => say(words));
       if (isStopped) return null;
@@ -154,8 +156,8 @@ function execute(cell, resumed) {
       } else if (message.type === "status") report(message.text);
       else if (message.type === "done") done(message.outcome);
       else if (message.type === "failed") {
-        if (!isStopped) draw(() => cell.output.showError("Python has stopped.", message.text));
-        else if (!cell.isHidden) draw(() => cell.output.showError("You stopped this cell.", ""));
+        if (!isStopped) draw(() => cell.output.showError(tr("Python has stopped."), message.text));
+        else if (!cell.isHidden) draw(() => cell.output.showError(tr("You stopped this cell."), ""));
         done(message.view ? "failed" : "ended");
       }
     };
@@ -166,7 +168,7 @@ function execute(cell, resumed) {
 /** End Python, with whatever runs: the only way to end a cell that does not end by itself. */
 export function stop() {
   isStopped = true;
-  labs.stop("it was stopped");
+  labs.stop(tr("it was stopped"));
 }
 
 // ---- changing --------------------------------------------------------------------------------
@@ -178,7 +180,7 @@ export async function change(cell, place, changed, runs) {
   const { edit } = await editor;
   return edit(place, {
     text: cell.code,
-    label: `${cell.label ?? `Code of cell ${cell.number}`}. Escape and then Tab leaves it.`,
+    label: tr("{editor}. Escape and then Tab leaves it.", { editor: cell.label ?? tr("Code of cell {number}", { number: cell.number }) }),
     changed,
     run: runs,
     names: async (before) => ({ names: [], ...(await question({ do: "complete", before })) }),

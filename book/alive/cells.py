@@ -30,6 +30,7 @@ from typing import TYPE_CHECKING, Any, Literal
 from book.alive.failures import format_error, needs_machine
 from book.alive.output import Output, Stream
 from book.alive.syntax import to_python
+from redislab.i18n import tr, tr_noop
 
 if TYPE_CHECKING:
     from redislab.views.core.display import View
@@ -38,7 +39,9 @@ SendMessage = Callable[..., None]
 RegisterView = Callable[[str, "View"], dict[str, Any]]
 Outcome = Literal["ok", "failed", "needs-machine"]
 
-SIM_WORLD_NOTE = "A browser can't open ports or start processes, so the labs here are simulated."
+SIM_WORLD_NOTE = tr_noop(
+    "A browser can't open ports or start processes, so the labs here are simulated."
+)
 _TOP_LEVEL_AWAIT = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
 
 
@@ -93,7 +96,7 @@ class Cells:
         else:
             if parameters and self.names.get("world", "sim") != "sim":
                 self.names["world"] = "sim"
-                self._send_output("note", text=SIM_WORLD_NOTE)
+                self._send_output("note", text=tr(SIM_WORLD_NOTE))
             self._replace_views()
             return "ok"
         finally:

@@ -3,10 +3,12 @@ import { autocompletion, closeBrackets, closeBracketsKeymap, completionKeymap, c
   from "@codemirror/autocomplete";
 import { defaultKeymap, history, historyKeymap, indentLess, indentMore } from "@codemirror/commands";
 import { python } from "@codemirror/lang-python";
-import { bracketMatching, indentOnInput, indentUnit, syntaxHighlighting } from "@codemirror/language";
+import { bracketMatching, indentOnInput, indentUnit, syntaxHighlighting, syntaxTree } from "@codemirror/language";
 import { EditorState } from "@codemirror/state";
 import { drawSelection, EditorView, keymap } from "@codemirror/view";
 import { classHighlighter } from "@lezer/highlight";
+
+const { tr } = window.redislabI18n;
 
 // Tab completes a name, or indents where there is none to complete. Escape and then Tab leaves the editor.
 const tab = {
@@ -18,6 +20,25 @@ const tab = {
   },
   shift: indentLess,
 };
+
+// Enter and Tab choose among an input method's candidates. Safari ends the composition first, and then has only this code.
+function leaveKeysToInputMethod(event) {
+  if ((event.isComposing || event.keyCode === 229) && ["Enter", "Tab"].includes(event.key)) event.stopPropagation();
+}
+
+const FULL_WIDTH_NUMBER = /[０-９]|(?<=[\d０-９])[．。](?=[\d０-９])/g;
+
+// An input method may type "１２．５", which Python rejects. Strings, comments and commands for Redis stay as typed.
+function narrowNumbers(view) {
+  const { state } = view;
+  const code = state.doc.toString();
+  if (view.compositionStarted || code.startsWith("%%")) return;
+  const isCode = (at) =>
+    !/String|Comment/.test(syntaxTree(state).resolveInner(at, 1).name) && !state.doc.lineAt(at).text.startsWith("%");
+  const changes = [...code.matchAll(FULL_WIDTH_NUMBER)].filter(({ index }) => isCode(index))
+    .map(({ 0: sign, index }) => ({ from: index, to: index + 1, insert: sign.replace("。", ".").normalize("NFKC") }));
+  if (changes.length) view.dispatch({ changes, userEvent: "input.type" });
+}
 
 /**
  * Put an editor into an element.
@@ -46,11 +67,16 @@ export function edit(element, { text, label, changed, run, names }) {
           ...completionKeymap, tab, ...closeBracketsKeymap, ...historyKeymap, ...defaultKeymap,
         ]),
         EditorView.contentAttributes.of({ "aria-label": label }),
+        EditorState.phrases.of({ Completions: tr("Completions"), "Selection deleted": tr("Selection deleted") }),
         EditorView.updateListener.of((update) => {
-          if (update.docChanged) changed(update.state.doc.toString());
+          if (!update.docChanged) return;
+          changed(update.state.doc.toString());
+          if (update.transactions.some((each) => each.isUserEvent("input"))) narrowNumbers(update.view);
         }),
       ],
     }),
   });
+  view.dom.addEventListener("keydown", leaveKeysToInputMethod, { capture: true });
+  view.dom.addEventListener("compositionend", () => setTimeout(narrowNumbers, 0, view)); // when the editor has the text
   return { focus: () => view.focus() };
 }

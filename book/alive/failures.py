@@ -6,6 +6,7 @@ import re
 import traceback
 from collections.abc import Iterator
 
+from redislab.i18n import tr
 from redislab.worlds.base import ProgramMissingError
 
 TITLE_LENGTH_MAX = 2000
@@ -45,17 +46,22 @@ def format_error(failure: BaseException, file: str) -> dict[str, str]:
         }
     frames = traceback.extract_tb(failure.__traceback__)
     cell_frames = [frame for frame in frames if frame.filename.startswith("<cell ")]
-    lines = [
-        f"line {frame.lineno}" + ("" if frame.filename == file else f" of {frame.filename[1:-1]}")
-        + f":  {frame.line}"
-        for frame in cell_frames
-    ]  # fmt: skip
+    lines = [_describe_frame(frame, file) for frame in cell_frames]
     if len(lines) > TRACEBACK_FRAMES_MAX:
         half = TRACEBACK_FRAMES_MAX // 2
-        lines[half:-half] = [f"... {len(lines) - TRACEBACK_FRAMES_MAX} more calls ..."]
+        lines[half:-half] = [
+            tr("... {count} more calls ...", count=len(lines) - TRACEBACK_FRAMES_MAX)
+        ]
     if frames and frames[-1] not in cell_frames:
-        lines.append(f"raised by {frames[-1].name}()")
+        lines.append(tr("raised by {function}()", function=frames[-1].name))
     return {"title": f"{name}: {failure}".rstrip(": ")[:TITLE_LENGTH_MAX], "text": "\n".join(lines)}
+
+
+def _describe_frame(frame: traceback.FrameSummary, file: str) -> str:
+    if frame.filename == file:
+        return tr("line {line}:  {code}", line=frame.lineno, code=frame.line)
+    cell = frame.filename.removeprefix("<cell ").removesuffix(">")
+    return tr("line {line} of cell {cell}:  {code}", line=frame.lineno, cell=cell, code=frame.line)
 
 
 def _exception_chain(failure: BaseException) -> Iterator[BaseException]:

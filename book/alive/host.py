@@ -25,6 +25,9 @@ import re
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any
 
+from redislab.i18n import messages
+from redislab.i18n.catalog import Catalog
+
 if TYPE_CHECKING:
     from book.alive.cells import Cells
     from redislab.views.core.channel import Channel
@@ -32,7 +35,7 @@ if TYPE_CHECKING:
 
 Message = dict[str, Any]
 HandlerResult = Awaitable[None] | None
-ViewKey = tuple[str, str, float]  # recording kind, scenario as JSON, time in seconds
+ViewKey = tuple[str, str, str, float]  # language, recording kind, scenario as JSON, time in seconds
 
 REQUEST_HANDLERS: dict[str, Callable[[Message], HandlerResult]] = {}
 WARM_COMMANDS = frozenset(
@@ -112,6 +115,15 @@ def is_at_hand(text: str) -> bool:
     return message["do"] == "close" or (message.get("kind") == "failover" and not replays_script)
 
 
+def use_catalog(language: str, catalog: str) -> None:
+    """Show all text in the page's language, whose catalog is given as JSON.
+
+    `worker.mjs` calls this before the first request. The bundle itself has no catalogs.
+    """
+    messages.install(language, Catalog(**json.loads(catalog)))
+    messages.set_language(language)
+
+
 def enable_lua(address: str) -> None:
     """Let servers run scripts, with the interpreter at this address. Nothing is downloaded yet.
 
@@ -131,8 +143,8 @@ def enable_lua(address: str) -> None:
 
 # The channel of each open view, by the view's name.
 _channels: dict[str, Channel] = {}
-# Views that are built in advance, keyed by the fields of the "open" request. They are created
-# before the memory snapshot that Python starts from is saved.
+# Views that are built in advance, keyed by their language and the fields of the "open" request.
+# They are created before the memory snapshot that Python starts from is saved.
 _prebuilt_views: dict[ViewKey, View] = {}
 
 
@@ -203,7 +215,8 @@ def register_view(name: str, view: View) -> Message:
 
 
 def _view_key(message: Message) -> ViewKey:
-    return message.get("kind", ""), message.get("scenario", ""), round(message.get("time", 0.0), 6)
+    kind, scenario = message.get("kind", ""), message.get("scenario", "")
+    return messages.current_language(), kind, scenario, round(message.get("time", 0.0), 6)
 
 
 @request("tell")
@@ -226,7 +239,8 @@ def prepare(kind: str, scenario: str, time: float) -> None:
 
     _warm_up(kind, scenario, time)
     gc.collect()  # so that the view reuses that memory, which every reader downloads
-    _prebuilt_views[kind, scenario, round(time, 6)] = resume_scenario(kind, scenario, time)
+    key = _view_key({"kind": kind, "scenario": scenario, "time": time})
+    _prebuilt_views[key] = resume_scenario(kind, scenario, time)
 
 
 def _warm_up(kind: str, scenario: str, time: float) -> None:

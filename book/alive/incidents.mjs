@@ -3,13 +3,15 @@
 
 import { openRun } from "./run.mjs";
 
+const { tr } = window.redislabI18n;
 const SEEDS = 10_000; // as in views/lessons/incident.py
-const DISCARD = "This ends your current game.\n\nTo keep it, cancel and press Copy link first.";
+const DISCARD = `${tr("This ends your current game.")}\n\n${tr("To keep it, cancel and press Copy link first.")}`;
 const RESOLVED = "resolved";
 /** @type {Record<string, string>} */
-const MARKS = { [RESOLVED]: "✓ resolved", "resolved at a cost": "✓ at a cost" };
-// With the prefix of progress.js, "Start the book over" removes this entry too.
-const WINS_KEY = `redislab:${new URL(document.documentElement.dataset.content_root ?? "./", location.href).pathname}:incidents-won`;
+const MARKS = { [RESOLVED]: tr("✓ resolved"), "resolved at a cost": tr("✓ at a cost") };
+const EDITION = new URL(document.documentElement.dataset.content_root ?? "./", location.href);
+// With the prefix of progress.js, all editions share this entry, and "Start the book over" removes it too.
+const WINS_KEY = `redislab:${new URL(window.redislabEdition.root, EDITION).pathname}:incidents-won`;
 
 /** @type {Record<string, string>} The best outcome of each incident. It lasts for this visit if storage is refused. */
 let wins = {};
@@ -52,7 +54,7 @@ export function start(page) {
   const links = new Map([...page.querySelectorAll("a")].map((link) => [link.dataset.incident ?? "", link]));
   /** @type {(text: string, share?: number) => void} */
   const say = (text, share) => {
-    status.textContent = text.startsWith("Replaying") ? "Setting up the incident …" : text;
+    status.textContent = text;
     if (share === undefined) progress.removeAttribute("value");
     else progress.setAttribute("value", String(share));
   };
@@ -90,7 +92,7 @@ export function start(page) {
     queue = queue.then(async () => {
       if (request !== requests) return;
       try {
-        close = await openRun(placeholder, newGame(name), { say });
+        close = await openRun(placeholder, newGame(name), { say, replaying: tr("Setting up the incident …") });
       } catch (failure) {
         say(/** @type {Error} */ (failure).message);
         if (request === requests) page.dataset.state = "idle";

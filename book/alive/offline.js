@@ -1,9 +1,9 @@
 // environment: worker
-// The site's service worker. Online it answers with what the server has now, and stores a copy.
+// The service worker of all the site's editions. Online it answers with what the server has now, and stores a copy.
 // Offline it answers from two kinds of cache:
 //
-// - The kept book, which `_static/keep.js` downloads. It holds one whole version of the site and is
-//   never changed here, so an update cannot leave it half old and half new.
+// - The kept book, which `_static/keep.js` downloads. It holds one whole version of one edition,
+//   with the labs, and is never changed here, so an update cannot leave it half old and half new.
 // - The files that the reader has visited, each in the last version seen.
 
 const worker = /** @type {ServiceWorkerGlobalScope} */ (/** @type {unknown} */ (self));
@@ -11,15 +11,15 @@ const ROOT = worker.registration.scope;
 
 // Caches belong to an origin, which may host several copies of the book. So names carry the root.
 const VISITED = `redislab-visited ${ROOT}`;
-const KEPT_PREFIX = `redislab-kept ${ROOT} `;
+const KEPT_PREFIX = `redislab-kept ${ROOT}`; // then the edition's folder, a space, and its version
 const LEGACY = "redislab-book"; // the single cache of this worker's first version
 
 const CONTENT_HASHED = /\/alive\/[^/]+\.[0-9a-f]{12}\.\w+$/;
 const BUILD_PROGRESS = /\/building\.\w+$/; // served only while `make book` runs
 const NETWORK_TIMEOUT_MS = 5000; // a connection that hangs is as good as none
 
-/** Pages that came from the kept book. Their scripts must be of the same version. @type {Set<string>} */
-const offlineClients = new Set();
+/** The cache of each page that came from a kept book. Its scripts must be of the same version. @type {Map<string, string>} */
+const offlineClients = new Map();
 
 worker.addEventListener("install", (event) => {
   worker.skipWaiting();
@@ -43,8 +43,8 @@ worker.addEventListener("message", (event) => event.waitUntil(storeAll(event.dat
 async function respond(event) {
   const key = keyOf(event.request.url);
   if (CONTENT_HASHED.test(key)) return (await caches.match(key, { ignoreVary: true })) ?? fromNetwork(event);
-  const pinned = event.request.mode !== "navigate" && offlineClients.has(event.clientId);
-  const kept = pinned && (await fromKeptBook(key));
+  const pinned = event.request.mode !== "navigate" && offlineClients.get(event.clientId);
+  const kept = pinned && (await caches.match(key, { cacheName: pinned }));
   if (kept) return revalidated(kept);
 
   const network = fromNetwork(event);
@@ -69,8 +69,8 @@ async function fromCaches(event, key) {
   /** @param {string} name */
   const find = async (name) => {
     const kept = await fromKeptBook(name);
-    if (kept && event.request.mode === "navigate") offlineClients.add(event.resultingClientId);
-    return kept ?? caches.match(name, { cacheName: VISITED, ignoreVary: true });
+    if (kept && event.request.mode === "navigate") offlineClients.set(event.resultingClientId, kept.cacheName);
+    return kept?.response ?? caches.match(name, { cacheName: VISITED, ignoreVary: true });
   };
   const found = await find(key);
   if (found || event.request.mode !== "navigate") return found;
@@ -79,12 +79,14 @@ async function fromCaches(event, key) {
   return find(`${key}.html`);
 }
 
-/** Look a file up in the newest complete download. @param {string} key */
+/** Look a file up in the complete downloads, the newest first. @param {string} key */
 async function fromKeptBook(key) {
   const names = (await caches.keys()).filter((name) => name.startsWith(KEPT_PREFIX));
   for (const cacheName of names.reverse()) {
-    // keep.js stores the manifest last.
-    if (await caches.match(`${ROOT}book.json`, { cacheName })) return caches.match(key, { cacheName });
+    const [, edition] = cacheName.split(" ");
+    const isComplete = await caches.match(`${edition}book.json`, { cacheName }); // keep.js stores the manifest last
+    const response = isComplete && (await caches.match(key, { cacheName }));
+    if (response) return { cacheName, response };
   }
   return undefined;
 }
@@ -163,7 +165,7 @@ async function migrate() {
   if (!(await caches.has(LEGACY))) return false;
   const [legacy, visited] = await Promise.all([caches.open(LEGACY), caches.open(VISITED)]);
   // Only "Keep the book" ever stored this file. An empty download makes keep.js complete the book.
-  if (await legacy.match(`${ROOT}objects.inv`)) await caches.open(`${KEPT_PREFIX}legacy`);
+  if (await legacy.match(`${ROOT}objects.inv`)) await caches.open(`${KEPT_PREFIX} legacy`);
   const ours = (await legacy.keys()).filter(({ url }) => url.startsWith(ROOT));
   for (const request of ours) {
     const response = await legacy.match(request);

@@ -10,6 +10,8 @@ import io
 from collections.abc import Callable
 from typing import Any
 
+from redislab.i18n import tr
+
 LINES_MAX = 1000
 CHARACTERS_MAX = 100_000
 BLOCKS_MAX = 50
@@ -43,8 +45,10 @@ class Output:
         self._lines += accepted.count("\n")
         self._pending += accepted
         if len(accepted) < len(text):
-            by_lines = self._lines == LINES_MAX
-            self._truncate(f"{LINES_MAX:,} lines" if by_lines else f"{CHARACTERS_MAX:,} characters")
+            if self._lines == LINES_MAX:
+                self._truncate(tr("{limit:,} lines", limit=LINES_MAX))
+            else:
+                self._truncate(tr("{limit:,} characters", limit=CHARACTERS_MAX))
         elif "\n" in accepted:
             self.flush()
 
@@ -60,7 +64,7 @@ class Output:
         self._stream = None
         self._blocks += 1
         if self._blocks > BLOCKS_MAX and not self._is_full:
-            self._truncate(f"{BLOCKS_MAX} outputs")
+            self._truncate(tr("{limit} outputs", limit=BLOCKS_MAX))
         return not self._is_full
 
     def put(self, kind: str, **fields: Any) -> None:
@@ -74,9 +78,8 @@ class Output:
     def _truncate(self, limit: str) -> None:
         self.flush()
         self._is_full = True
-        self._send(
-            "note", text=f"A cell shows at most {limit}. The rest of its output is left out."
-        )
+        text = tr("A cell shows at most {limit}. The rest of its output is left out.", limit=limit)
+        self._send("note", text=text)
 
 
 class Stream(io.TextIOBase):

@@ -20,11 +20,11 @@
  * @property {string} code The code that produced it.
  */
 
-/**
- * @typedef {object} Site
- * @property {string} base The address of the folder with the labs' files.
- * @property {(anchor: Element, name: string, opening: object) => Promise<() => void>} showView
- */
+/** @typedef {(anchor: Element, name: string, opening: object) => Promise<() => void>} ShowView */
+
+const { tr, joinSentences } = window.redislabI18n;
+const EDITION = new URL(document.documentElement.dataset.content_root ?? "./", location.href);
+const LINK_PLACE = "\0";
 
 /**
  * @param {string} tag
@@ -44,8 +44,10 @@ function make(tag, properties = {}, ...children) {
  */
 const withErrorsMarked = (text) => /** @type {any} */ (window).redislabMarkErrors?.(text) ?? [text];
 
-const HIDDEN_CODE_FAILED = "The code that this page runs behind the scenes failed here. "
-  + "If you edited a cell above, it may no longer provide what this step needs: reset it and run it again.";
+const HIDDEN_CODE_FAILED = joinSentences([
+  tr("The code that this page runs behind the scenes failed here."),
+  tr("If you edited a cell above, it may no longer provide what this step needs: reset it and run it again."),
+]);
 
 /** @param {Result | null} result */
 function endViews(result) {
@@ -53,7 +55,7 @@ function endViews(result) {
 }
 
 export class OutputArea {
-  #site;
+  #showView;
   #area;
   /** Errors and remarks. They stand outside the area, which may be covered or folded away. */
   #report = make("div", { className: "lab-report" });
@@ -69,12 +71,12 @@ export class OutputArea {
   /**
    * @param {Element} cell
    * @param {string} original The code that produced the output on the page.
-   * @param {Site} site
+   * @param {ShowView} showView
    * @param {boolean} isCodeHidden Whether the reader sees only the cell's output.
    */
-  constructor(cell, original, site, isCodeHidden = false) {
+  constructor(cell, original, showView, isCodeHidden = false) {
     this.#isCodeHidden = isCodeHidden;
-    this.#site = site;
+    this.#showView = showView;
     let area = cell.querySelector(".cell_output");
     if (!area) {
       area = make("div", { className: "cell_output docutils container" });
@@ -180,11 +182,14 @@ export class OutputArea {
 
   /** Say why the cell did not run. */
   showNeedsMachine() {
-    const href = new URL("../book/how-to-run.html#on-your-machine", this.#site.base).href;
-    const subject = this.#isCodeHidden ? "The experiment behind this output" : "This cell";
+    const href = new URL("book/how-to-run.html#on-your-machine", EDITION).href;
+    const values = { onYourMachine: LINK_PLACE };
+    const sentence = this.#isCodeHidden
+      ? tr("The experiment behind this output needs real ports or programs, which a browser doesn't have, so it only runs {onYourMachine}.", values)
+      : tr("This cell needs real ports or programs, which a browser doesn't have, so it only runs {onYourMachine}.", values);
+    const [before, after] = sentence.split(LINK_PLACE);
     this.#report.append(make("p", { className: "lab-note lab-needs-machine" },
-      subject, " needs real ports or programs, which a browser doesn't have, so it only runs ",
-      make("a", { href }, "on your machine"), "."));
+      before, make("a", { href }, tr("on your machine")), after));
   }
 
   #showPublished() {
@@ -222,7 +227,7 @@ export class OutputArea {
         type: "application/json", textContent: JSON.stringify({ data, layout }),
       }));
       chart.setAttribute("role", "img");
-      chart.setAttribute("aria-label", layout.meta?.alt ?? layout.title?.text ?? "a chart");
+      chart.setAttribute("aria-label", layout.meta?.alt ?? layout.title?.text ?? tr("a chart"));
       chart.style.height = `${layout.height ?? 420}px`;
       place.append(chart);
       await /** @type {any} */ (window).drawCharts();
@@ -230,11 +235,11 @@ export class OutputArea {
       const anchor = make("div");
       place.append(anchor);
       place.classList.add("lab-cell-view");
-      result.views.push(await this.#site.showView(anchor, piece.name, piece.opening));
+      result.views.push(await this.#showView(anchor, piece.name, piece.opening));
     } else {
       place.classList.add("text_html");
       place.innerHTML = piece.html;
-      const views = await import(new URL("../_static/redislab/redislab-view.js", this.#site.base).href);
+      const views = await import(new URL("_static/redislab/redislab-view.js", EDITION).href);
       await views.mountAll(place);
     }
   }

@@ -1,6 +1,10 @@
 // Runs the labs of a page in one worker, and draws them with the module that also replays recordings.
 // `alive.js` loads this when a reader asks for a lab. `host.py` is the other end of the conversation.
 
+const { tr } = window.redislabI18n;
+// The edition's own copy, which its recordings use too.
+const VIEWS = new URL(`${document.documentElement.dataset.content_root}_static/redislab/redislab-view.js`, location.href);
+
 let about;
 let base;
 let worker = null;
@@ -9,7 +13,7 @@ const waiting = new Set(); // called with how much is loaded, and with what has 
 let names = 0;
 // While a cell runs, Python hears nothing else. Then this holds the labs that display DELAYED.
 let delayed = null;
-const DELAYED = "A cell is running. The lab will do this when the cell has finished.";
+const DELAYED = tr("A cell is running. The lab will do this when the cell has finished.");
 const BUSY_POLL_MS = 100;
 
 /** Say where the files are; `found` is what alive.json has. */
@@ -23,7 +27,7 @@ export function prepare({ small = false } = {}) {
   if (worker) return worker;
   worker = new Worker(new URL(about.worker, base), { type: "module", name: "redislab" });
   worker.addEventListener("message", ({ data }) => hear(typeof data === "string" ? JSON.parse(data) : data));
-  worker.addEventListener("error", (event) => hear({ type: "failed", text: event.message || "the worker does not start" }));
+  worker.addEventListener("error", (event) => hear({ type: "failed", text: event.message || tr("the worker does not start") }));
   worker.postMessage({ ...about, small });
   return worker;
 }
@@ -81,7 +85,7 @@ export function takeOver({ element, recording, time, commands, small, say, playe
       if (message.type === "loading") {
         const done = message.loaded >= message.total;
         const share = Math.floor((100 * message.loaded) / message.total);
-        say(done ? "Starting the lab …" : `Loading the lab: ${share}%`);
+        say(done ? tr("Starting the lab …") : tr("Loading the lab: {percent}%", { percent: share }));
       }
     };
     waiting.add(loading);
@@ -103,7 +107,7 @@ export function takeOver({ element, recording, time, commands, small, say, playe
       async function handOver(opening) {
         living = await live(element, view, opening);
         while (isBusy() && !isSettled) {
-          say("The lab is ready.", { mayTakeLong: true });
+          say(tr("The lab is ready."), { mayTakeLong: true });
           await new Promise((wake) => { setTimeout(wake, BUSY_POLL_MS); });
         }
         if (isSettled || wantedTime() !== openedAt) {
@@ -117,15 +121,15 @@ export function takeOver({ element, recording, time, commands, small, say, playe
         settle(resolve)();
       }
 
-      if (delayed) say("The lab will start when the running cell has finished.", { mayTakeLong: true });
-      else say("Starting the lab …");
+      if (delayed) say(tr("The lab will start when the running cell has finished."), { mayTakeLong: true });
+      else say(tr("Starting the lab …"));
       ask({ do: "open", view, kind, scenario, time: openedAt, recording: JSON.stringify(recording) }, (message) => {
         if (message.type === "failed") {
           if (!isShown) fail(new Error(clause(message.text)));
           else if (message.view) living.fail(message.text);
           else { // Python itself has ended, and the lab with it
             living.end();
-            say(`The lab has ended: ${clause(message.text)}. The recording stays.`, { mayTakeLong: true });
+            say(tr("The lab has ended: {reason}. The recording stays.", { reason: clause(message.text) }), { mayTakeLong: true });
           }
         } else if (message.message.type === "open") handOver(message.message).catch(fail);
         else living?.hear(message.message);
@@ -138,7 +142,7 @@ export function takeOver({ element, recording, time, commands, small, say, playe
 }
 
 // A sentence without its period, to go inside another one.
-const clause = (text) => text.replace(/\.$/, "");
+const clause = (text) => text.replace(/[.。]$/, "");
 
 // ---- a lab in the place of its recording -----------------------------------------------------
 
@@ -219,7 +223,7 @@ async function live(element, view, { recording, controls }, { replacesRecording 
     }
     ask({ do: "tell", view, message: command });
   };
-  const { connect, style } = await import(new URL("../_static/redislab/redislab-view.js", base).href);
+  const { connect, style } = await import(VIEWS.href);
   await style(); // a page without recordings lacks it
   const drawing = make("div");
   const box = make("div", { className: replacesRecording ? "lab-offstage" : "lab-living" }, drawing);
@@ -242,7 +246,7 @@ async function live(element, view, { recording, controls }, { replacesRecording 
   function replaceRecording(replay, commands) {
     const keepPlace = notePlace(element);
     const focused = document.activeElement;
-    const back = make("button", { type: "button", textContent: "Back to the recording", onclick: end });
+    const back = make("button", { type: "button", textContent: tr("Back to the recording"), onclick: end });
     shell.offer({ button: make("span", { className: "lab-alive" }, back) });
     box.className = "lab-living";
     element.hidden = true;
@@ -286,7 +290,7 @@ async function live(element, view, { recording, controls }, { replacesRecording 
       running = false;
       hear({ type: "clock", turn: null });
       shell.disable();
-      fail("This lab has stopped. Run its cell again to restart it.");
+      fail(tr("This lab has stopped. Run its cell again to restart it."));
     },
   };
 }

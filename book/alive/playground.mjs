@@ -2,7 +2,8 @@
 
 import { openRun } from "./run.mjs";
 
-const DISCARD = "This starts a new run and discards the current one.\n\nTo keep it, cancel and press Copy link first.";
+const { tr, trc } = window.redislabI18n;
+const DISCARD = `${tr("This starts a new run and discards the current one.")}\n\n${tr("To keep it, cancel and press Copy link first.")}`;
 
 /**
  * Return the run that a topology's fields describe.
@@ -54,7 +55,7 @@ export function start(page) {
 
   /** The button stands out only while the form describes another run than the one below it. */
   function showSubmit() {
-    submit.textContent = startedScenario ? "Start over" : "Start";
+    submit.textContent = startedScenario ? trc("playground", "Start over") : trc("playground", "Start");
     submit.classList.toggle("lab-button-primary", chosenRun().scenario !== startedScenario);
   }
 

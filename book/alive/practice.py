@@ -10,13 +10,14 @@ from __future__ import annotations
 import secrets
 from typing import Any
 
+from redislab.i18n import tr, tr_noop
 from redislab.sheets import notebooks
 from redislab.sheets.forms import Program
 from redislab.sheets.seeds import PRACTICE_PREFIX
 from redislab.sheets.sheet import Sheet
 
 PRACTICE_STUDENT = "practice"
-PRACTICE_NOTICE = (
+PRACTICE_NOTICE = tr_noop(
     "**This is a practice sheet.** Its numbers are random, so it earns no points in a course."
     " Don't hand it in instead of the sheet that you were given."
 )
@@ -28,7 +29,7 @@ def practice_sheet(name: str, template: notebooks.Notebook) -> notebooks.Noteboo
     # The bundle has no sources of sheets, because every lesson would download them.
     notebook = notebooks.for_student(sheet.entry, sheet, template)
     notice: dict[str, Any] = {"cell_type": "markdown", "id": "practice", "metadata": {}}
-    notebook["cells"].insert(1, notice | {"source": [PRACTICE_NOTICE]})
+    notebook["cells"].insert(1, notice | {"source": [tr(PRACTICE_NOTICE)]})
     return notebook
 
 
@@ -38,9 +39,10 @@ def solution(name: str, edition: int | None, seed: str, question: str) -> str:
     A function is only described, since the same code would solve everybody's graded sheet.
     """
     if not seed.startswith(PRACTICE_PREFIX):
-        return "Only practice sheets show their solutions."
+        return tr("Only practice sheets show their solutions.")
     sheet = Sheet(name, student=PRACTICE_STUDENT, seed=seed, edition=edition)
     form, solved = sheet.question(question).form, sheet.solved(question)
     if isinstance(form, Program):
-        return f"**What a solution does:** {solved.why}"
-    return f"**Solution:**\n\n```text\n{form.show(solved.answer).strip()}\n```\n\n{solved.why}"
+        return tr("**What a solution does:** {explanation}", explanation=solved.why)
+    heading, answer = tr("**Solution:**"), sheet.show(question, solved.answer).strip()
+    return f"{heading}\n\n```text\n{answer}\n```\n\n{solved.why}"

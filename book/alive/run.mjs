@@ -8,7 +8,8 @@
 /** How long a replay may take for one second of lab time. Its total has no such limit, since computers differ. */
 export const STALL_SECONDS_MAX = 90;
 
-const STOPPED = "You stopped it. Reload the page to try again.";
+const { tr, joinSentences } = window.redislabI18n;
+const STOPPED = tr("You stopped it. Reload the page to try again.");
 
 let opened = 0;
 
@@ -21,6 +22,7 @@ let opened = 0;
  *
  * @typedef {object} Options
  * @property {(text: string, share?: number) => void} [say] Shows the progress; a download or a replay has a share from 0 to 1.
+ * @property {string} [replaying] What to show during the replay, instead of how far it is.
  * @property {number} [secondsMax] After this time without progress, Python is ended, with all labs of the page.
  * @property {AbortSignal} [signal] Ends Python in the same way, while the run is not open yet.
  */
@@ -33,7 +35,7 @@ let opened = 0;
  * @param {Options} [options]
  * @returns {Promise<() => void>} The function that closes the lab. An error's message is a sentence for the reader.
  */
-export async function openRun(element, run, { say = () => {}, secondsMax = STALL_SECONDS_MAX, signal } = {}) {
+export async function openRun(element, run, { say = () => {}, replaying, secondsMax = STALL_SECONDS_MAX, signal } = {}) {
   const { whatThereIs, load, onSmallLine } = /** @type {any} */ (window).redislabLabs;
   const labs = await load(await whatThereIs());
   if (signal?.aborted) throw new Error(STOPPED);
@@ -42,31 +44,32 @@ export async function openRun(element, run, { say = () => {}, secondsMax = STALL
   const worker = labs.prepare({ small: onSmallLine() });
   const onDownload = (/** @type {MessageEvent} */ { data: { type, loaded, total } }) => {
     if (type !== "loading") return;
-    if (loaded < total) say(`Loading the lab: ${Math.floor(loaded / 1e6)} of ${Math.ceil(total / 1e6)} MB`, loaded / total);
-    else say("Starting the lab …");
+    if (loaded < total) say(tr("Loading the lab: {loaded} of {total} MB", { loaded: Math.floor(loaded / 1e6), total: Math.ceil(total / 1e6) }), loaded / total);
+    else say(tr("Starting the lab …"));
   };
   let timer = 0;
   let onAbort = () => {};
-  say("Starting the lab …");
+  say(tr("Starting the lab …"));
   worker.addEventListener("message", onDownload);
   try {
     /** @type {Promise<() => void>} */
     const shown = new Promise((resolve, reject) => {
       const stop = (/** @type {string} */ reason) => {
         reject(new Error(reason));
-        labs.stop("a replay was stopped");
+        labs.stop(tr("a replay was stopped"));
       };
       onAbort = () => stop(STOPPED);
       signal?.addEventListener("abort", onAbort);
       labs.ask({ ...run, do: "open run", view }, (/** @type {any} */ news) => {
         if (news.type === "replaying") {
           const { seconds, total } = news;
-          if (seconds <= total) say(`Replaying the run: ${Math.floor((100 * seconds) / (total || 1))}%`, seconds / (total || 1));
-          else say("Replaying the run …");
+          const percent = Math.floor((100 * seconds) / (total || 1));
+          if (seconds <= total) say(replaying ?? tr("Replaying the run: {percent}%", { percent }), seconds / (total || 1));
+          else say(replaying ?? tr("Replaying the run …"));
           clearTimeout(timer);
-          timer = setTimeout(stop, secondsMax * 1000, `The replay was stopped, because it made no progress for ${secondsMax} seconds.`);
+          timer = setTimeout(stop, secondsMax * 1000, tr("The replay was stopped, because it made no progress for {seconds} seconds.", { seconds: secondsMax }));
         } else if (news.type === "failed") {
-          reject(new Error(news.view ? news.text : `The lab does not run here: ${news.text.replace(/\.$/, "")}.`));
+          reject(new Error(news.view ? news.text : tr("The lab does not run here: {reason}.", { reason: news.text.replace(/[.。]$/, "") })));
         } else if (news.message.type === "open") {
           clearTimeout(timer);
           signal?.removeEventListener("abort", onAbort);
@@ -97,9 +100,9 @@ export function start(place) {
   const progress = document.createElement("progress");
   const box = document.createElement("div");
   let stopper = new AbortController();
-  const stop = Object.assign(document.createElement("button"), { type: "button", textContent: "Stop", onclick: () => stopper.abort() });
+  const stop = Object.assign(document.createElement("button"), { type: "button", textContent: tr("Stop"), onclick: () => stopper.abort() });
   status.setAttribute("role", "status");
-  progress.setAttribute("aria-label", "Loading the lab");
+  progress.setAttribute("aria-label", tr("Loading the lab"));
   box.className = "run-status";
   box.append(status, progress, stop);
   place.replaceChildren(box);
@@ -120,20 +123,20 @@ export function start(place) {
     close = () => {};
     shownLink = link;
     place.dataset.state = "loading";
-    status.textContent = "Starting the lab …";
+    status.textContent = tr("Starting the lab …");
     scrollTo({ top: 0, behavior: "instant" });
     stopper = new AbortController();
     try {
       close = await openRun(box, { link }, { say, signal: stopper.signal });
       place.dataset.state = "open";
     } catch (failure) {
-      status.textContent = `This link can't be opened. ${/** @type {Error} */ (failure).message}`;
+      status.textContent = joinSentences([tr("This link can't be opened."), /** @type {Error} */ (failure).message]);
       place.dataset.state = "failed";
     }
   }
 
   place.dataset.state = "empty";
-  status.textContent = "This address has no run in it. Copy link, under any lab, makes one that has.";
+  status.textContent = tr("This address has no run in it. Copy link, under any lab, makes one that has.");
   // One at a time, so that a slow link can't replace a later one.
   let turn = showCurrentLink();
   addEventListener("hashchange", () => {

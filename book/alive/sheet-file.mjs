@@ -15,14 +15,37 @@
 /** @typedef {{cells: NotebookCell[], metadata: Record<string, any>, nbformat: 4, nbformat_minor: number}} Notebook */
 /** @typedef {{sheet: string, edition: number | null, student: string, seed: string}} Identity */
 
+const { tr, trNoop, joinSentences } = window.redislabI18n;
+
 const MEGABYTES_MAX = 20;
 const CELLS_MAX = 500;
 const CELL_CHARACTERS_MAX = 200_000;
-const WANTED = "Open the .ipynb file that your instructor gave you.";
+const WANTED = tr("Open the .ipynb file that your instructor gave you.");
+const DOWNLOAD_AGAIN = tr("Download it again.");
+const NOT_A_NOTEBOOK = trNoop("{file} is not a notebook.");
 const MAKES_SHEET = /^sheet\s*=\s*Sheet\(\s*["']([^"']+)["']/m;
 
-/** A file cannot be opened as a sheet. The message completes a sentence that begins with the file's name. */
-export class FileError extends Error {}
+/** A file cannot be opened as a sheet. */
+export class FileError extends Error {
+  #advice;
+  #values;
+
+  /**
+   * @param {string} problem An untranslated sentence about `{file}`.
+   * @param {string} advice What to do about it.
+   * @param {MessageValues} values The sentence's other placeholders.
+   */
+  constructor(problem, advice = "", values = {}) {
+    super(problem);
+    this.#advice = advice;
+    this.#values = values;
+  }
+
+  /** Return the text for the student. @param {string} file The file's name. */
+  describe(file) {
+    return joinSentences([tr(this.message, { ...this.#values, file }), this.#advice]);
+  }
+}
 
 /** @param {unknown} value @returns {value is Record<string, any>} */
 const isObject = (value) => typeof value === "object" && value !== null && !Array.isArray(value);
@@ -46,22 +69,24 @@ export const isPractice = ({ seed }) => seed.startsWith("practice-"); // as in p
  */
 export async function readSheet(file) {
   if (file.size > MEGABYTES_MAX * 1e6) {
-    throw new FileError(`is too large: it has ${Math.ceil(file.size / 1e6)} MB, and the limit is ${MEGABYTES_MAX} MB.`);
+    const values = { size: Math.ceil(file.size / 1e6), limit: MEGABYTES_MAX };
+    throw new FileError(trNoop("{file} is too large: it has {size} MB, and the limit is {limit} MB."), "", values);
   }
   const content = await file.arrayBuffer().catch(() => {
-    throw new FileError(`could not be read. It may be a folder. ${WANTED}`);
+    throw new FileError(trNoop("{file} could not be read. It may be a folder."), WANTED);
   });
   const text = decode(new Uint8Array(content)).trim();
-  if (!text) throw new FileError("is empty. Download it again.");
-  if (text.startsWith("%PDF")) throw new FileError(`is a PDF, not a notebook. ${WANTED}`);
-  if (text.startsWith("PK\x03\x04")) throw new FileError("is a zip file. Unpack it, and open the .ipynb file inside.");
-  if (text.startsWith("<")) throw new FileError(`is a web page, not a notebook. ${WANTED}`);
-  if (!text.startsWith("{")) throw new FileError(`is not a notebook. ${WANTED}`);
+  if (!text) throw new FileError(trNoop("{file} is empty."), DOWNLOAD_AGAIN);
+  if (text.startsWith("%PDF")) throw new FileError(trNoop("{file} is a PDF, not a notebook."), WANTED);
+  if (text.startsWith("PK\x03\x04")) throw new FileError(trNoop("{file} is a zip file. Unpack it, and open the .ipynb file inside."));
+  if (text.startsWith("<")) throw new FileError(trNoop("{file} is a web page, not a notebook."), WANTED);
+  if (!text.startsWith("{")) throw new FileError(NOT_A_NOTEBOOK, WANTED);
   let parsed;
   try {
     parsed = JSON.parse(text);
   } catch {
-    throw new FileError(`is damaged: ${text.endsWith("}") ? "it is not valid JSON" : "it ends too early"}. Download it again.`);
+    const problem = text.endsWith("}") ? trNoop("{file} is damaged: it is not valid JSON.") : trNoop("{file} is damaged: it ends too early.");
+    throw new FileError(problem, DOWNLOAD_AGAIN);
   }
   return asSheet(parsed);
 }
@@ -83,10 +108,10 @@ function decode(bytes) {
  * @returns {Notebook}
  */
 export function asSheet(parsed) {
-  if (!isObject(parsed) || !("cells" in parsed || "nbformat" in parsed)) throw new FileError(`is not a notebook. ${WANTED}`);
-  if (parsed.nbformat !== 4) throw new FileError("is not in version 4 of the notebook format. Save it with Jupyter, and try again.");
-  if (!Array.isArray(parsed.cells)) throw new FileError("is damaged: it has no list of cells. Download it again.");
-  if (parsed.cells.length > CELLS_MAX) throw new FileError(`is too large: it has more than ${CELLS_MAX} cells.`);
+  if (!isObject(parsed) || !("cells" in parsed || "nbformat" in parsed)) throw new FileError(NOT_A_NOTEBOOK, WANTED);
+  if (parsed.nbformat !== 4) throw new FileError(trNoop("{file} is not in version 4 of the notebook format. Save it with Jupyter, and try again."));
+  if (!Array.isArray(parsed.cells)) throw new FileError(trNoop("{file} is damaged: it has no list of cells."), DOWNLOAD_AGAIN);
+  if (parsed.cells.length > CELLS_MAX) throw new FileError(trNoop("{file} is too large: it has more than {limit} cells."), "", { limit: CELLS_MAX });
   /** @type {Notebook} */
   const notebook = {
     cells: parsed.cells.map(asCell),
@@ -96,19 +121,21 @@ export function asSheet(parsed) {
   };
   if (notebook.cells.some(makesSheet)) return notebook;
   const about = notebook.metadata.redislab;
-  if (about?.sheet) throw new FileError("has lost the cell that begins with “sheet = Sheet(”. Download it again, and copy your answers over.");
-  throw new FileError(`is ${about?.worlds ? "a lesson" : "a notebook"}, not an exercise sheet. ${WANTED}`);
+  if (about?.sheet) throw new FileError(trNoop("{file} has lost the cell that begins with “sheet = Sheet(”. Download it again, and copy your answers over."));
+  if (about?.worlds) throw new FileError(trNoop("{file} is a lesson, not an exercise sheet."), WANTED);
+  throw new FileError(trNoop("{file} is a notebook, not an exercise sheet."), WANTED);
 }
 
 /** @param {any} cell @param {number} at @returns {NotebookCell} */
 function asCell(cell, at) {
   const parts = isObject(cell) ? [cell.source].flat() : [null];
   if (!parts.every((part) => typeof part === "string") || !["code", "markdown", "raw"].includes(cell.cell_type)) {
-    throw new FileError(`is damaged: cell ${at + 1} is neither text nor code. Download it again.`);
+    throw new FileError(trNoop("{file} is damaged: cell {number} is neither text nor code."), DOWNLOAD_AGAIN, { number: at + 1 });
   }
   const text = parts.join("").replaceAll("\r\n", "\n");
   if (text.length > CELL_CHARACTERS_MAX) {
-    throw new FileError(`is too large: cell ${at + 1} has more than ${CELL_CHARACTERS_MAX.toLocaleString("en")} characters.`);
+    const values = { number: at + 1, limit: CELL_CHARACTERS_MAX.toLocaleString("en") };
+    throw new FileError(trNoop("{file} is too large: cell {number} has more than {limit} characters."), "", values);
   }
   const metadata = isObject(cell.metadata) ? cell.metadata : {};
   // One wrong key in Jupyter turns an answer into Markdown, which this page could not edit.

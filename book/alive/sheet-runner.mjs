@@ -19,6 +19,8 @@ import { addOutput, begin, change, question, run, stop } from "./cells.mjs";
 
 /** @typedef {(text: string) => void} Report */
 
+const { tr } = window.redislabI18n;
+
 export class Runner {
   /** The code cells of the open sheet, in order. @type {Cell[]} */
   cells = [];
@@ -60,15 +62,17 @@ export class Runner {
    * Send a request of host.py, and report how far Python has loaded meanwhile. Throws if it fails.
    * @param {object} request
    * @param {Report} report
+   * @param {string} [afterDownload] What to report once Python is downloaded.
    * @returns {Promise<any>}
    */
-  async ask(request, report) {
+  async ask(request, report, afterDownload = tr("Starting Python")) {
     const worker = this.#labs.prepare({ small: this.#small });
     /** @param {MessageEvent} event */
     const showProgress = ({ data }) => {
       if (data.type !== "loading") return;
       const megabytes = (/** @type {number} */ bytes) => (bytes / 1e6).toFixed(0);
-      report(data.loaded < data.total ? `Loading Python: ${megabytes(data.loaded)} of ${megabytes(data.total)} MB` : "Starting Python");
+      if (data.loaded >= data.total) report(afterDownload);
+      else report(tr("Loading Python: {loaded} of {total} MB", { loaded: megabytes(data.loaded), total: megabytes(data.total) }));
     };
     worker.addEventListener("message", showProgress);
     const reply = await question(request);

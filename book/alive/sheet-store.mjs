@@ -1,5 +1,6 @@
 // Keeps a student's work in the browser: one entry for each sheet, edition, student and seed.
 // The keys do not begin like those of `progress.js`, so starting the lessons over leaves the sheets alone.
+// All of the book's languages share the entries.
 
 import { asSheet, identityOf } from "./sheet-file.mjs";
 
@@ -10,7 +11,7 @@ import { asSheet, identityOf } from "./sheet-file.mjs";
  * @property {number} savedAt In milliseconds since 1970.
  */
 
-const root = new URL(document.documentElement.dataset.content_root ?? "./", location.href);
+const root = new URL(window.redislabEdition.root, new URL(document.documentElement.dataset.content_root ?? "./", location.href));
 const PREFIX = `redislab-sheet:${root.pathname}:`;
 const OPEN = `redislab-open-sheet:${root.pathname}`;
 

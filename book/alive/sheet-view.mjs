@@ -7,16 +7,24 @@ import { download, hasTag, identityOf, isPractice, linesOf, rolesOf, scratchCell
 /** @typedef {import("./sheet-runner.mjs").Cell} Cell */
 /** @typedef {import("./sheet-runner.mjs").Report} Report */
 
-const IN_THE_BROWSER = `\
-The numbers on this sheet are yours alone. Put each answer in the cell below its question, and press **Run and check**.
-The check tells you whether your answer has the right form, and for some questions also whether it's right. The
-grader takes the last value that each answer variable gets, so use other names in your experiments. Answers are Python,
-so put letters and words in quotes.`;
-const TO_HAND_IN = "**To hand in,** press **Download**, and upload that file to your course. This page sends it nowhere.";
-const SAVED = "Your answers are saved in this browser.";
-const NOT_SAVED = "This browser could not save your work. Download the notebook before you leave this page.";
-const STOPPED = "Stopped. Your answers are still here.";
-const VERDICT = /^\w+: (not answered|wrong form|noted|right|wrong)\./m; // how `Sheet.check` begins
+const { tr, trc, joinSentences } = window.redislabI18n;
+
+const IN_THE_BROWSER = joinSentences([
+  tr("The numbers on this sheet are yours alone. Put each answer in the cell below its question, and press **Run and check**."),
+  tr("The check tells you whether your answer has the right form, and for some questions also whether it's right."),
+  tr("The grader takes the last value that each answer variable gets, so use other names in your experiments."),
+  tr("Answers are Python, so put letters and words in quotes."),
+]);
+const TO_HAND_IN = tr("**To hand in,** press **Download**, and upload that file to your course. This page sends it nowhere.");
+const SAVED = tr("Your answers are saved in this browser.");
+const NOT_SAVED = tr("This browser could not save your work. Download the notebook before you leave this page.");
+const STOPPED = tr("Stopped. Your answers are still here.");
+/** The name of each `Note.state` in redislab/sheets/sheet.py. */
+const STATES = new Map([
+  ["not answered", trc("check", "not answered")], ["wrong form", trc("check", "wrong form")], ["noted", trc("check", "noted")],
+  ["right", trc("check", "right")], ["wrong", trc("check", "wrong")],
+]);
+const BUTTON_PLACE = "\0";
 
 let cellCount = 0;
 
@@ -29,9 +37,10 @@ export class SheetView {
   #runner;
   #save;
   #status = make("span", { className: "sheet-status", role: "status" });
+  #savedNote = new Text(SAVED); // what the status says between jobs
   #warning = make("p", { className: "sheet-warning", role: "alert" });
   #summary = make("div", { className: "sheet-summary", role: "status", tabIndex: -1 });
-  #stop = button("Stop", () => this.#runner.stop());
+  #stop = button(tr("Stop"), () => this.#runner.stop());
   /** The job that is using Python. @type {Promise<void> | null} */
   #job = null;
   /** The cell on the page for each code cell of the notebook. @type {Map<NotebookCell, Cell>} */
@@ -49,12 +58,12 @@ export class SheetView {
     this.#save = save;
     this.#stop.hidden = true;
     const name = make("strong", { className: "sheet-name" }, work.name);
-    const badge = isPractice(this.#identity) ? [make("span", { className: "sheet-badge" }, "Practice")] : [];
+    const badge = isPractice(this.#identity) ? [make("span", { className: "sheet-badge" }, trc("sheet", "Practice"))] : [];
     const actions = make("span", { className: "sheet-actions" },
       this.#stop,
-      button("Check all", () => this.#checkAll()),
-      button("Download", () => this.#download(), "sheet-primary"),
-      button("Close", close));
+      button(tr("Check all"), () => this.#checkAll()),
+      button(tr("Download"), () => this.#download(), "sheet-primary"),
+      button(tr("Close"), close));
     this.element.append(make("div", { className: "sheet-toolbar" }, ...badge, name, actions, this.#status, this.#warning), this.#summary);
     const roles = rolesOf(work.notebook);
     for (const source of work.notebook.cells) {
@@ -68,7 +77,7 @@ export class SheetView {
   save() {
     this.isAtRisk = !this.#save();
     setText(this.#warning, this.isAtRisk ? NOT_SAVED : "");
-    if (this.isAtRisk && this.#status.textContent === SAVED) setText(this.#status, "");
+    if (this.isAtRisk) this.#savedNote.remove();
   }
 
   /** Stop what is running, and leave the page. */
@@ -96,7 +105,7 @@ export class SheetView {
     const element = make("div", { className: `cell sheet-cell sheet-${role.kind}` },
       input, make("p", { className: "lab-stale", hidden: true })); // an OutputArea puts errors before this
     element.dataset.question = role.question;
-    const label = role.kind === "answer" ? `Your answer to ${role.question}` : "Python code";
+    const label = role.kind === "answer" ? tr("Your answer to {question}", { question: role.question }) : tr("Python code");
     /** @type {Cell} */
     const cell = { element, number: cellCount += 1, label, code, original: code, role, refresh() {} };
     const above = this.#work.notebook.cells.slice(0, this.#work.notebook.cells.indexOf(source));
@@ -110,22 +119,25 @@ export class SheetView {
   #makeEditable(source, cell, input) {
     const { kind, question } = cell.role;
     const status = make("span", { role: "status" });
-    const label = kind === "answer" ? "Run and check" : "Run";
+    const label = kind === "answer" ? tr("Run and check") : trc("cell", "Run");
+    let isRunning = false;
     const start = () => this.#exclusively(status, async (report) => {
-      run.textContent = "Stop";
+      isRunning = true;
+      run.textContent = tr("Stop");
       try {
         return await this.#runAndCheck(cell, report);
       } finally {
+        isRunning = false;
         run.textContent = label;
       }
     });
-    const run = button(label, () => (run.textContent === label ? start() : this.#runner.stop()), "sheet-run");
-    const bar = make("div", { className: "lab-cell-bar" }, run, button("Add a scratch cell", () => this.#addScratch(source, cell)));
-    if (kind === "scratch") bar.append(button("Delete", () => this.#delete(source, cell, status)));
+    const run = button(label, () => (isRunning ? this.#runner.stop() : start()), "sheet-run");
+    const bar = make("div", { className: "lab-cell-bar" }, run, button(tr("Add a scratch cell"), () => this.#addScratch(source, cell)));
+    if (kind === "scratch") bar.append(button(tr("Delete"), () => this.#delete(source, cell, status)));
     if (kind === "answer" && isPractice(this.#identity)) {
       const solution = make("div", { className: "sheet-solution" });
       input.after(solution);
-      bar.append(button("Show the solution", () => this.#exclusively(status, async (report) => {
+      bar.append(button(tr("Show the solution"), () => this.#exclusively(status, async (report) => {
         const { text } = await this.#runner.ask({ do: "practice solution", ...this.#identity, question }, report);
         solution.replaceChildren(markdown(text));
         return "";
@@ -146,7 +158,7 @@ export class SheetView {
     this.#runner.edit(cell, box, changed, start).then((editor) => {
       input.querySelector(":scope > pre")?.remove();
       if (cell.element.contains(document.activeElement)) editor.focus();
-    }, () => setText(status, "The editor could not be loaded. Check your connection and reload the page."));
+    }, () => setText(status, tr("The editor could not be loaded. Check your connection and reload the page.")));
   }
 
   /** @param {Cell} answer */
@@ -170,10 +182,10 @@ export class SheetView {
   /** @param {NotebookCell} source @param {Cell} cell @param {HTMLElement} status */
   #delete(source, cell, status) {
     if (this.#job) {
-      setText(status, "A cell is still running.");
+      setText(status, tr("A cell is still running."));
       return;
     }
-    if (cell.code.trim() && !confirm("Delete this cell and its code?")) return;
+    if (cell.code.trim() && !confirm(tr("Delete this cell and its code?"))) return;
     const { cells } = this.#work.notebook;
     cells.splice(cells.indexOf(source), 1);
     const next = this.#runner.cells[this.#runner.cells.indexOf(cell) + 1];
@@ -189,11 +201,11 @@ export class SheetView {
   /** Load Python while the student reads. This runs none of the sheet's code. */
   async #loadPython() {
     const report = (/** @type {string} */ text) => setText(this.#status, text);
-    report("Loading Python");
+    report(tr("Loading Python"));
     this.#runner.resume();
     try {
       await this.#runner.ask({ do: "open sheet" }, report);
-      report("Python is ready.");
+      report(tr("Python is ready."));
     } catch (failure) {
       report(this.#explain(failure));
     }
@@ -202,8 +214,8 @@ export class SheetView {
   /** @param {unknown} failure */
   #explain(failure) {
     if (this.#runner.isStopped) return STOPPED;
-    const reason = /** @type {Error} */ (failure).message.replace(/\.$/, "");
-    return `Python failed: ${reason}. You can still edit and download your answers.`;
+    const reason = /** @type {Error} */ (failure).message.replace(/[.。]$/, "");
+    return tr("Python failed: {reason}. You can still edit and download your answers.", { reason });
   }
 
   /**
@@ -214,17 +226,17 @@ export class SheetView {
   #exclusively(status, job) {
     const report = (/** @type {string} */ text) => setText(status, text);
     if (this.#job) {
-      report("Another cell is still running.");
+      report(tr("Another cell is still running."));
       return;
     }
     this.#runner.resume();
     this.#stop.hidden = false;
-    report("Running");
+    report(tr("Running"));
     this.#job = job(report).catch((failure) => this.#explain(failure)).then((result) => {
       this.#job = null;
       this.#stop.hidden = true;
       for (const other of this.element.querySelectorAll(".lab-cell-bar > span")) setText(other, "");
-      setText(this.#status, this.#warning.textContent ? "" : SAVED);
+      this.#status.replaceChildren(this.#warning.textContent ? "" : this.#savedNote);
       report(this.#runner.isStopped ? STOPPED : result);
     });
   }
@@ -238,11 +250,11 @@ export class SheetView {
     if (check && !failed && !this.#runner.isStopped) failed = await this.#runner.run(check, report);
     if (check && cell.code !== code) {
       check.output?.reset();
-      return "You changed the answer while it ran. Run it again.";
+      return tr("You changed the answer while it ran. Run it again.");
     }
     if (!failed || failed === cell || failed === check || this.#runner.isStopped) return "";
     failed.element.scrollIntoView({ block: "center" });
-    return "A cell above failed, so this one did not run.";
+    return tr("A cell above failed, so this one did not run.");
   }
 
   /** Do as the grader does: run all cells from the top with no variables, and only then look at the answers. */
@@ -254,30 +266,32 @@ export class SheetView {
       const checks = cells.filter(({ role }) => role.kind === "check");
       const queue = [...cells.filter((cell) => !checks.includes(cell)), ...checks];
       for (const [at, cell] of queue.entries()) {
-        const failed = await this.#runner.run(cell, () => report(`Running cell ${at + 1} of ${queue.length}`));
+        const failed = await this.#runner.run(cell, () => report(tr("Running cell {number} of {total}", { number: at + 1, total: queue.length })));
         if (this.#runner.isStopped) cell.element.scrollIntoView({ block: "center" });
         if (this.#runner.isStopped) return "";
         if (failed?.role.kind === "setup") {
           failed.element.scrollIntoView({ block: "center" });
-          return "The sheet's first cells failed, so nothing was checked.";
+          return tr("The sheet's first cells failed, so nothing was checked.");
         }
       }
       this.#summary.append(make("ol", {}, ...checks.map((check) => this.#summaryOf(check))));
       this.#summary.focus();
-      return "Checked all answers. “Noted” means that an answer has the right form, but may still be wrong.";
+      return tr("Checked all answers. “Noted” means that an answer has the right form, but may still be wrong.");
     });
   }
 
   /** @param {Cell} check */
   #summaryOf({ element, role: { question } }) {
     const answer = this.#runner.cells.find(({ role }) => role.kind === "answer" && role.question === question);
-    const note = element.querySelector(".cell_output > :last-child")?.textContent ?? "";
-    const state = answer?.element.querySelector(".lab-error") ? "error" : VERDICT.exec(note)?.[1] ?? "error";
+    const note = element.querySelector(".cell_output > :last-child [data-sheet-state]");
+    const state = answer?.element.querySelector(".lab-error") ? "" : note?.getAttribute("data-sheet-state") ?? "";
     const jump = button(question, () => {
       answer?.element.scrollIntoView({ block: "center" });
       answer?.element.querySelector("button")?.focus({ preventScroll: true });
     });
-    return make("li", { className: ["right", "noted"].includes(state) ? "" : "sheet-unfinished" }, jump, `: ${state}`);
+    const line = tr("{question}: {state}", { question: BUTTON_PLACE, state: STATES.get(state) ?? trc("check", "error") });
+    const [before, after] = line.split(BUTTON_PLACE);
+    return make("li", { className: ["right", "noted"].includes(state) ? "" : "sheet-unfinished" }, before, jump, after);
   }
 
   #download() {
@@ -285,7 +299,10 @@ export class SheetView {
     download(notebook, name);
     this.isAtRisk = false;
     const isChecked = this.#summary.querySelector("li") && !this.#summary.querySelector(".sheet-unfinished");
-    const advice = isChecked ? "" : " Some answers are unfinished or unchecked: “Check all” lists them.";
-    setText(this.#status, isPractice(this.#identity) ? "Downloaded." : `Downloaded. To hand it in, upload the file to your course.${advice}`);
+    const advice = [
+      tr("To hand it in, upload the file to your course."),
+      !isChecked && tr("Some answers are unfinished or unchecked: “Check all” lists them."),
+    ];
+    setText(this.#status, joinSentences([tr("Downloaded."), ...(isPractice(this.#identity) ? [] : advice)]));
   }
 }

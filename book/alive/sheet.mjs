@@ -11,6 +11,8 @@ import { SheetView } from "./sheet-view.mjs";
 /** @typedef {{name: string, title: string, template: object}} Template */
 /** @typedef {{sheetStyle: string, sheetTemplates: string}} About */
 
+const { tr, trc } = window.redislabI18n;
+
 /**
  * Fill the page.
  * @param {HTMLElement} place
@@ -28,7 +30,7 @@ export async function start(place, about) {
 }
 
 /** @param {number} time */
-const dateOf = (time) => new Date(time).toLocaleString("en", { dateStyle: "medium", timeStyle: "short" });
+const dateOf = (time) => new Date(time).toLocaleString(document.documentElement.lang, { dateStyle: "medium", timeStyle: "short" });
 
 /** @param {Work} work */
 const contentOf = (work) => JSON.stringify(work.notebook.cells.map(textOf));
@@ -69,7 +71,7 @@ class SheetPage {
       else if (newValue === null) this.#current.view.save();
       else {
         this.#close();
-        this.#notify("This sheet was changed in another tab, so it was closed here. Press Continue to get the latest answers.");
+        this.#notify(tr("This sheet was changed in another tab, so it was closed here. Press Continue to get the latest answers."));
       }
     });
   }
@@ -95,7 +97,7 @@ class SheetPage {
   }
 
   #mayClose() {
-    return !this.#current?.view.isAtRisk || confirm("Your latest answers are neither saved nor downloaded. Close the sheet anyway?");
+    return !this.#current?.view.isAtRisk || confirm(tr("Your latest answers are neither saved nor downloaded. Close the sheet anyway?"));
   }
 
   #close() {
@@ -116,22 +118,22 @@ class SheetPage {
   // ---- files -----------------------------------------------------------------------------------
 
   #filePicker() {
-    const input = make("input", { type: "file", ariaLabel: "The notebook of your sheet" });
+    const input = make("input", { type: "file", ariaLabel: tr("The notebook of your sheet") });
     input.addEventListener("change", () => {
       const files = [...input.files ?? []];
       input.value = ""; // or choosing the same file again would do nothing
       if (files.length) this.#openFiles(files);
     });
     return make("section", { className: "sheet-card sheet-drop" },
-      make("h2", {}, "Open your sheet"),
-      make("p", {}, "Choose the .ipynb file that your instructor gave you, or drop it on this page."),
+      make("h2", {}, tr("Open your sheet")),
+      make("p", {}, tr("Choose the .ipynb file that your instructor gave you, or drop it on this page.")),
       input);
   }
 
   /** @param {File[]} files */
   async #openFiles(files) {
     if (files.length !== 1) {
-      this.#notify("Open one file at a time.");
+      this.#notify(tr("Open one file at a time."));
       return;
     }
     const [file] = files;
@@ -140,7 +142,7 @@ class SheetPage {
       notebook = await readSheet(file);
     } catch (failure) {
       if (!(failure instanceof FileError)) throw failure;
-      this.#notify(`${file.name} ${failure.message}`);
+      this.#notify(failure.describe(file.name));
       return;
     }
     if (!this.#mayClose()) return;
@@ -156,10 +158,10 @@ class SheetPage {
     }
     this.#close();
     this.#notify(
-      `This browser has other answers to this sheet than ${file.name}. They were saved on ${dateOf(saved.savedAt)}.`,
-      button("Keep the saved answers", () => this.open(load(key) ?? saved, key), "sheet-primary"),
-      button("Replace them with the file", useFile),
-      button("Download the saved answers", () => download(saved.notebook, saved.name)),
+      tr("This browser has other answers to this sheet than {file}. They were saved on {date}.", { file: file.name, date: dateOf(saved.savedAt) }),
+      button(tr("Keep the saved answers"), () => this.open(load(key) ?? saved, key), "sheet-primary"),
+      button(tr("Replace them with the file"), useFile),
+      button(tr("Download the saved answers"), () => download(saved.notebook, saved.name)),
     );
   }
 
@@ -167,27 +169,26 @@ class SheetPage {
 
   /** @param {Template[]} templates */
   #practicePicker(templates) {
-    const choice = make("select", { ariaLabel: "Sheet to practice" }, ...templates.map(({ name, title }) => new Option(title, name)));
+    const choice = make("select", { ariaLabel: tr("Sheet to practice") }, ...templates.map(({ name, title }) => new Option(title, name)));
     const status = make("p", { className: "sheet-status", role: "status" });
-    const create = button("Make a practice sheet", async () => {
+    const create = button(tr("Make a practice sheet"), async () => {
       const { name, template } = templates[choice.selectedIndex];
+      const making = tr("Making your sheet");
       create.disabled = true;
-      setText(status, "Making your sheet");
+      setText(status, making);
       try {
-        const reply = await this.#runner.ask({ do: "practice sheet", sheet: name, template }, (text) => {
-          setText(status, text.startsWith("Loading") ? text : "Making your sheet");
-        });
+        const reply = await this.#runner.ask({ do: "practice sheet", sheet: name, template }, (text) => setText(status, text), making);
         const work = { name: `sheet-${name}-practice.ipynb`, notebook: asSheet(reply.notebook), savedAt: 0 };
         if (!this.#current) (await this.open(work, keyOf(work))).save(); // unless a file was opened meanwhile
         setText(status, "");
       } catch (failure) {
-        setText(status, `The sheet could not be made: ${/** @type {Error} */ (failure).message}`);
+        setText(status, tr("The sheet could not be made: {reason}", { reason: /** @type {Error} */ (failure).message }));
       }
       create.disabled = false;
     });
     return make("section", { className: "sheet-card" },
-      make("h2", {}, "Practice"),
-      make("p", {}, "A practice sheet has new random numbers each time, and shows its solutions if you ask."),
+      make("h2", {}, trc("sheet", "Practice")),
+      make("p", {}, tr("A practice sheet has new random numbers each time, and shows its solutions if you ask.")),
       make("div", { className: "sheet-actions" }, choice, create),
       status);
   }
@@ -198,12 +199,12 @@ class SheetPage {
     const rows = list().map(({ key, work }) => make("li", {},
       make("span", {}, make("strong", {}, work.name), ` ${dateOf(work.savedAt)}`),
       make("span", { className: "sheet-actions" },
-        button("Continue", () => this.open(load(key) ?? work, key)),
-        button("Remove", () => {
-          if (!confirm(`Remove ${work.name} and its answers from this browser?`)) return;
+        button(trc("sheet", "Continue"), () => this.open(load(key) ?? work, key)),
+        button(trc("sheet", "Remove"), () => {
+          if (!confirm(tr("Remove {file} and its answers from this browser?", { file: work.name }))) return;
           remove(key);
           this.#listSaved();
         }))));
-    this.#saved.replaceChildren(...(rows.length ? [make("h2", {}, "Saved in this browser"), make("ul", {}, ...rows)] : []));
+    this.#saved.replaceChildren(...(rows.length ? [make("h2", {}, tr("Saved in this browser")), make("ul", {}, ...rows)] : []));
   }
 }

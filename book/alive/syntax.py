@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from collections.abc import Set as AbstractSet
 
 from book.alive.names import NameUsage, name_usage
+from redislab.i18n import tr
 
 
 def to_python(source: str) -> str:
@@ -27,7 +28,13 @@ def to_python(source: str) -> str:
         elif stripped == "%load_ext redislab":
             lines[number] = f"{indent}pass"
         else:
-            raise SyntaxError(f"line {number + 1}: {stripped.split()[0]} works only in Jupyter")
+            raise SyntaxError(
+                tr(
+                    "line {line}: {command} works only in Jupyter",
+                    line=number + 1,
+                    command=stripped.split()[0],
+                )
+            )
     return "\n".join(lines)
 
 

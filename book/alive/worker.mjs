@@ -1,9 +1,10 @@
 // The worker of a page: Python with the packages, for all labs of the page.
 //
 // The page begins with what alive.json says (the names of the files beside this one, their sizes in bytes, the
-// versions of packages) and `small`: whether to take the start that loads less. After that it sends requests, as
-// JSON text. `host.py` answers them; its head says how a further kind is added there, and nothing has to be added
-// here. What comes back is JSON text too, and objects of this file:
+// versions of packages, and outside English the `catalog` of the page's language) and `small`: whether to take the
+// start that loads less. After that it sends requests, as JSON text. `host.py` answers them; its head says how a
+// further kind is added there, and nothing has to be added here. What comes back is JSON text too, and objects of
+// this file:
 //
 //   {type: "loading", loaded, total}    bytes so far
 //   {type: "failed", text}              Python does not start
@@ -120,17 +121,23 @@ let complete = (python, host) => {
   return all;
 };
 
+async function startHost(about) {
+  const { catalog } = about;
+  const [python, messages] = await Promise.all([start(about), catalog && unpacked("catalog").then((file) => file.text())]);
+  const host = python.pyimport("book.alive.host");
+  host.post = (text) => self.postMessage(text);
+  if (catalog) host.use_catalog(catalog.language, messages);
+  return { host, python };
+}
+
 let ready = null;
 let turn = Promise.resolve();
 
 self.onmessage = ({ data }) => {
   if (!ready) {
-    ({ files, sizes } = data);
-    ready = start(data).then((python) => {
-      const host = python.pyimport("book.alive.host");
-      host.post = (text) => self.postMessage(text);
-      return { host, python };
-    });
+    files = { ...data.files, catalog: data.catalog?.file };
+    ({ sizes } = data);
+    ready = startHost(data);
     ready.catch((failure) => self.postMessage({ type: "failed", text: failure.message }));
     return;
   }

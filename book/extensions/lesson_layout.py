@@ -7,6 +7,8 @@ of a cell decide what happens to it:
 - `exercise`: the cell is the reader's answer.
 - `hide-cell`: the cell and the `<details>` after it become one "Solution" fold.
 - `hide-output`: the output is folded.
+
+A translated cell also carries its English code, under which `cells.js` stores a reader's edit.
 """
 
 import html
@@ -14,6 +16,8 @@ import re
 
 from docutils import nodes
 from sphinx.application import Sphinx
+
+from redislab.i18n import tr
 
 HIDDEN_CODE_CLASSES = {"tag_parameters", "tag_injected-parameters", "tag_hide-input"}
 
@@ -33,17 +37,19 @@ def _arrange_cell(cell: nodes.container) -> None:
     classes = set(cell["classes"])
     parts = {part.get("nb_element"): part for part in cell if isinstance(part, nodes.container)}
     cell.attributes.pop("hide_mode", None)  # or myst-nb would add its own folds
+    english = cell.get("cell_metadata", {}).get("redislab", {}).get("english_source")
+    if english and not classes & HIDDEN_CODE_CLASSES:
+        parts.get("cell_code_source", cell).append(_code_holder("lab-english-source", english))
     if "tag_hide-cell" in classes:
         _fold_solution(cell)
         return
     if "tag_exercise" in classes:
         cell["classes"].append("lab-answer")
     elif classes & HIDDEN_CODE_CLASSES and (source := parts.get("cell_code_source")):
-        code = html.escape(source.astext())
-        cell.replace(source, _raw(f'<div class="lab-source" hidden data-code="{code}"></div>'))
+        cell.replace(source, _code_holder("lab-source", source.astext()))
         cell["classes"].append("lab-hidden-code")
     if "tag_hide-output" in classes and (output := parts.get("cell_code_output")):
-        opening = _raw('<details class="lab-output-fold"><summary>Output</summary>')
+        opening = _fold_opening("lab-output-fold", tr("Output"))
         cell.replace(output, [opening, output, _raw("</details>")])
 
 
@@ -56,7 +62,7 @@ def _fold_solution(cell: nodes.container) -> None:
         parent.replace(following, _raw(following.astext()[found.end() :]))
     else:
         parent.insert(index + 1, _raw("</details>"))
-    parent.insert(index, _raw('<details class="lab-solution"><summary>Solution</summary>'))
+    parent.insert(index, _fold_opening("lab-solution", tr("Solution")))
 
 
 def _mark_opening(section: nodes.section) -> None:
@@ -73,6 +79,14 @@ def _mark_opening(section: nodes.section) -> None:
             paragraph["classes"].append(expected.pop(0)[1])
         else:
             return
+
+
+def _code_holder(class_name: str, code: str) -> nodes.raw:
+    return _raw(f'<div class="{class_name}" hidden data-code="{html.escape(code)}"></div>')
+
+
+def _fold_opening(class_name: str, summary: str) -> nodes.raw:
+    return _raw(f'<details class="{class_name}"><summary>{html.escape(summary)}</summary>')
 
 
 def _raw(text: str) -> nodes.raw:

@@ -7,13 +7,25 @@
 // can also contain the reader's likely first action (`meta.first_action`), which it then plays at once.
 
 (() => { // other scripts of the page have a `load`, too
-  const ROOT = new URL("../", document.currentScript.src);
+  const { tr, trNoop } = window.redislabI18n;
+  const { language } = window.redislabEdition;
+  const EDITION = new URL("../", document.currentScript.src);
+  const ROOT = new URL(window.redislabEdition.root, EDITION); // all editions share the labs
   const ALIVE = new URL("alive/", ROOT);
 
   const REST_MS = 150; // a pointer that stays so long on a button is about to press it
   const RETRY_MS = 500;
   const STALL_SECONDS = 20; // without any progress
   const MB = (bytes) => `${Math.round(bytes / 1e6)} MB`;
+  const UP_NEXT = trNoop("Up next: {commands}");
+  const NOT_DONE = trNoop("Not done: {commands}");
+  // The actions of a node's or a link's menu (action-menu.js), as they are listed while the lab loads.
+  const ACTIONS = {
+    promote: trNoop("promote {target}"), point: trNoop("point {target}"), follow: trNoop("follow {target}"),
+    move: trNoop("move {target}"), kill: trNoop("kill {target}"), pause: trNoop("freeze {target}"),
+    resume: trNoop("resume {target}"), restart: trNoop("restart {target}"), log: trNoop("log {target}"),
+    cut: trNoop("cut {target}"), delay: trNoop("delay {target}"), heal: trNoop("heal {target}"),
+  };
 
   // While `make book` is still building the labs, its server answers 202 Accepted.
   async function fetchIndex() {
@@ -24,12 +36,12 @@
     }
   }
 
-  // What the build has made for the labs; null where it could not make anything.
+  // What the build has made for the labs, with the files of this page's language; null where it could not make anything.
   let about = null;
   function whatThereIs() {
     about ??= fetchIndex()
       .then((answer) => (answer.ok ? answer.json() : null))
-      .then((found) => (found?.page ? found : null))
+      .then((found) => (found?.page ? { ...found, ...found.languages?.[language] } : null))
       .catch(() => null);
     return about;
   }
@@ -55,11 +67,11 @@
     !ON_THIS_MACHINE && (Boolean(navigator.connection?.saveData) || (navigator.connection?.downlink ?? 10) < 10);
 
   // Either start has the modules of the first page's kind of lab. Other kinds need the whole library as well.
-  const partsOf = ({ files }, kind) => [
+  const partsOf = ({ files, catalog }, kind) => [
     "loader", "script", "wasm",
     ...(onSmallLine() ? ["first-library", "first-redislab"] : ["memory"]),
     ...(kind === "failover" ? [] : ["library", "redislab"]),
-  ].map((name) => files[name]);
+  ].map((name) => files[name]).concat(catalog?.file ?? []);
   const sizeOf = (found, kind) => partsOf(found, kind).reduce((sum, name) => sum + found.sizes[name], 0);
 
   window.redislabLabs = { address: ALIVE, whatThereIs, load, onSmallLine }; // for cells.js
@@ -71,7 +83,7 @@
       .filter(({ name, responseStatus = 200 }) => name.startsWith(ROOT.href) && responseStatus < 400)
       .map(({ name }) => name)
       .filter((name) => !name.includes("/building.")); // served only while `make book` runs
-    window.redislabKept = await window.redislabOffline.store([...new Set([location.href, ...ofPage, ...ofLab])]);
+    window.redislabKept = await window.redislabOffline.store([...new Set([location.href, EDITION.href, ...ofPage, ...ofLab])]);
   }
 
   // ---- recordings ------------------------------------------------------------------------------
@@ -101,10 +113,10 @@
 
     const make = (tag, className, properties) => Object.assign(document.createElement(tag), { className, ...properties });
     const note = make("span", "lab-alive-note", { role: "status", tabIndex: -1 });
-    note.textContent = `Runs in your browser (loads ${MB(sizeOf(found, recording.kind))}, once).`;
+    note.textContent = tr("Runs in your browser (loads {size}, once).", { size: MB(sizeOf(found, recording.kind)) });
     const pending = make("span", "lab-alive-pending", { role: "status" });
-    const retry = make("button", "lab-alive-retry", { type: "button", textContent: "Try again", hidden: true, onclick: tryAgain });
-    const plain = offerButton("Take over", "Run this lab in your browser, from the moment shown", () => takeOver([]));
+    const retry = make("button", "lab-alive-retry", { type: "button", textContent: tr("Try again"), hidden: true, onclick: tryAgain });
+    const plain = offerButton(tr("Take over"), tr("Run this lab in your browser, from the moment shown"), () => takeOver([]));
     const primary = first && offerButton(first.label, "", () => takeOver([first.commands[0]]));
     const control = first?.commands[0].control;
     primary?.firstChild.classList.add("rl-primary");
@@ -142,7 +154,7 @@
         if (commands.length) player.seekTime(player.steps ? player.clock : commandsAt - player.zero);
         else commandsAt = player.now;
         commands.push(...asked);
-        listCommands("Up next");
+        listCommands(UP_NEXT);
       }
       if (!isStarting()) start();
     }
@@ -161,9 +173,9 @@
       return true;
     }
 
-    function listCommands(heading) {
+    function listCommands(message) {
       const names = commands.map((command) => describe(command, shell)).filter(Boolean);
-      pending.textContent = names.length ? `${heading}: ${names.join(" · ")}` : "";
+      pending.textContent = names.length ? tr(message, { commands: names.join(" · ") }) : "";
     }
 
     function say(text, { mayTakeLong = false } = {}) {
@@ -172,7 +184,7 @@
       clearTimeout(stallTimer);
       if (!text || mayTakeLong) return;
       stallTimer = setTimeout(() => {
-        note.textContent = `The lab has made no progress for ${STALL_SECONDS} seconds. Check your connection, or keep waiting.`;
+        note.textContent = tr("The lab has made no progress for {seconds} seconds. Check your connection, or keep waiting.", { seconds: STALL_SECONDS });
         retry.hidden = false;
       }, STALL_SECONDS * 1000);
     }
@@ -183,7 +195,7 @@
       if ([plain.firstChild, retry].includes(document.activeElement)) note.focus({ preventScroll: true });
       plain.firstChild.disabled = true;
       element.dataset.alive = "starting";
-      say("Starting the lab …");
+      say(tr("Starting the lab …"));
       try {
         const module = await load(found);
         if (attempt !== attempts) return;
@@ -192,8 +204,8 @@
         storeForOffline(found, recording.kind).catch(() => {});
       } catch (failure) {
         if (attempt !== attempts) return;
-        say(`The lab does not run here: ${failure.message}. The recording stays.`, { mayTakeLong: true });
-        listCommands("Not done");
+        say(tr("The lab does not run here: {reason}. The recording stays.", { reason: failure.message }), { mayTakeLong: true });
+        listCommands(NOT_DONE);
         retry.hidden = false;
       }
       element.dataset.alive = "";
@@ -204,10 +216,10 @@
       if (isStarting()) {
         attempts += 1; // so that the end of the stalled attempt is not reported
         const module = await Promise.race([labs, null]); // null if it is the import that hangs
-        if (module) module.stop("it was started again");
+        if (module) module.stop(tr("it was started again"));
         else labs = null;
       }
-      listCommands("Up next");
+      listCommands(UP_NEXT);
       start();
     }
   }
@@ -215,9 +227,10 @@
   /** @type {(command: Command, shell: any) => string} A command in the words of its control; "" if it has none. */
   function describe({ type, control, value, line, action, target }, shell) {
     if (type === "cli") return line;
-    if (type === "act") return `${action === "pause" ? "freeze" : action} ${target}`;
+    if (type === "act") return ACTIONS[action] ? tr(ACTIONS[action], { target }) : `${action} ${target}`;
     const { label = control ?? "", caption = label, options } = shell.controls.get(control)?.control ?? {};
-    return type === "set" ? `${caption}: ${options?.find((option) => option[1] === value)?.[0] ?? value}` : caption;
+    if (type !== "set") return caption;
+    return tr("{control}: {value}", { control: caption, value: options?.find((option) => option[1] === value)?.[0] ?? value });
   }
 
   /**

@@ -49,12 +49,17 @@ function dressed(layout) {
 // the margins shrink, and a finger scrolls the page. The box grows by what the legend takes.
 const LETTERS_A_LINE = 34;
 const LEGEND_LINE = 21; // px
+// Chinese has no spaces. A line may end between its characters, unless that would separate one from its punctuation.
+const BETWEEN_CHARACTERS = /(?<=[\p{Script=Han}、。，：；？！）”])(?=[\p{Script=Han}（“])/u;
 
 function broken(text) {
+  const { columns } = window.redislabI18n;
   const lines = [""];
   for (const word of text.split(" ")) {
-    if (lines.at(-1) && lines.at(-1).length + word.length >= LETTERS_A_LINE) lines.push("");
-    lines[lines.length - 1] += (lines.at(-1) ? " " : "") + word;
+    for (const [at, piece] of word.split(BETWEEN_CHARACTERS).entries()) {
+      if (lines.at(-1) && columns(lines.at(-1) + piece) >= LETTERS_A_LINE) lines.push("");
+      lines[lines.length - 1] += (lines.at(-1) && !at ? " " : "") + piece;
+    }
   }
   return lines;
 }
@@ -66,7 +71,7 @@ function narrow(layout, data, box) {
   const title = broken(layout.title?.text ?? "");
   // Bars have words on their axis; plotly's own margin for them and a legend below cannot be had both.
   const words = layout.yaxis?.automargin ? layout.yaxis.ticktext ?? data.flatMap((trace) => trace.y) : [];
-  const longest = Math.max(...words.flatMap((word) => String(word).split("<br>")).map((line) => line.length), 0);
+  const longest = Math.max(...words.flatMap((word) => String(word).split("<br>")).map(window.redislabI18n.columns), 0);
   box.style.height = `${parseInt(box.style.height, 10) + legend}px`;
   return {
     dragmode: false,
@@ -77,6 +82,18 @@ function narrow(layout, data, box) {
     margin: { l: words.length ? 12 + 7 * longest : 62, r: layout.yaxis2 ? 54 : 12,
               t: 24 + 20 * title.length, b: 52 + legend },
   };
+}
+
+// plotly.js looks its own texts up by their English. Its numbers keep the format of the outputs beside them.
+function plotlyLocale() {
+  const { tr, trNoop } = window.redislabI18n;
+  const { language } = window.redislabEdition;
+  if (language === "en") return {};
+  const texts = [
+    trNoop("Download plot as a PNG"), trNoop("Reset axes"), trNoop("Double-click to zoom back out"),
+    trNoop("Double-click on legend to isolate one trace"),
+  ];
+  return { locale: language, locales: { [language]: { dictionary: Object.fromEntries(texts.map((text) => [text, tr(text)])) } } };
 }
 
 async function loadPlotly() {
@@ -107,6 +124,7 @@ async function drawCharts() {
       displaylogo: false,
       displayModeBar: window.innerWidth >= 600, // on a phone the buttons would lie on the title
       modeBarButtons: [["toImage", "resetScale2d"]],
+      ...plotlyLocale(),
     });
     box.setAttribute("role", "figure"); // an image must not contain the chart's buttons
     box.dataset.drawn = "yes";
@@ -157,10 +175,13 @@ function coversFor(asking) {
   document.addEventListener("redislab:answer", heard);
   document.addEventListener("redislab:shown", heard);
   return (output) => {
+    const { tr } = window.redislabI18n;
     const cover = document.createElement("div");
     cover.className = "lab-cover";
-    cover.innerHTML = "<p>This result appears after your prediction.</p>"
-      + "<button type='button'>Uncover</button>";
+    cover.append(
+      Object.assign(document.createElement("p"), { textContent: tr("This result appears after your prediction.") }),
+      Object.assign(document.createElement("button"), { type: "button", textContent: tr("Uncover") }),
+    );
     cover.querySelector("button").addEventListener("click", (event) => {
       uncover();
       document.dispatchEvent(new CustomEvent("redislab:uncovered", { detail: question }));
@@ -188,7 +209,7 @@ function stackWideTables() {
       row.setAttribute("role", "row");
       [...row.cells].forEach((cell, at) => {
         cell.setAttribute("role", cell.tagName === "TH" ? "columnheader" : "cell");
-        if (cell.tagName === "TD" && at) cell.dataset.column = names[at] ?? "";
+        if (cell.tagName === "TD" && at) cell.dataset.column = window.redislabI18n.tr("{column}:", { column: names[at] ?? "" });
       });
     }
   }

@@ -2,6 +2,7 @@
 // loaded with the first press of a button (`alive.js` knows from where); until then a page has only buttons.
 
 {
+  const { tr, trc, columns } = window.redislabI18n;
   const SOURCE = new URL("../_sources/", document.currentScript.src);
   const root = new URL(document.documentElement.dataset.content_root ?? "./", location.href);
   const here = decodeURI(location.href.split(/[?#]/)[0].slice(root.href.length)).replace(/\.html$/, "");
@@ -30,15 +31,22 @@
     return places.find((place) => place in kept()) ?? places[0];
   }
 
+  const withoutLastBreak = (code) => code.replace(/\n$/, "");
+
+  // Other edits are stored under the code that they replace, as the English edition has it, so all editions find them.
+  function placeOfCode(element, text) {
+    return withoutLastBreak(element.querySelector(".lab-english-source")?.dataset.code ?? text);
+  }
+
   // `place` is the key under which a reader's edit is stored. Hidden code has none, so it always runs as published.
   function findCells() {
     const cells = [...document.querySelectorAll(".bd-article .cell:has(.cell_input, .lab-source)")].map((element, at) => {
       const input = element.querySelector(".cell_input");
       const isHidden = !input;
       const text = isHidden ? element.querySelector(".lab-source").dataset.code : input.querySelector("pre").textContent;
-      const original = text.replace(/\n$/, "");
+      const original = withoutLastBreak(text);
       const role = roleOf(element);
-      const place = isHidden ? null : role === "answer" ? placeOfAnswer(element) : original;
+      const place = isHidden ? null : role === "answer" ? placeOfAnswer(element) : placeOfCode(element, text);
       return {
         element, input, original, place, role, isHidden, number: at + 1,
         code: isHidden ? original : kept()[place] ?? original,
@@ -89,21 +97,23 @@
   const checkerOf = (starter) => [...starter.matchAll(/^(\w+)\(/gm)].at(-1)?.[1] ?? "";
 
   function staleText({ role, original }, source) {
-    if (role === "answer") return "You have changed your answer since this result. Check it again.";
-    return `The output below comes from ${source === original ? "the original code" : "an earlier edit"}, not from your current code.`;
+    if (role === "answer") return tr("You have changed your answer since this result. Check it again.");
+    return source === original
+      ? tr("The output below comes from the original code, not from your current code.")
+      : tr("The output below comes from an earlier edit, not from your current code.");
   }
 
-  const NOT_LOADED = "This could not be loaded. Check your connection and reload the page.";
+  const NOT_LOADED = tr("This could not be loaded. Check your connection and reload the page.");
   let running = null;
 
   function addBar(cells, cell) {
     const { element, input, original, place } = cell;
     const isAnswer = cell.role === "answer";
-    const runLabel = isAnswer ? "Check" : "Run";
+    const runLabel = isAnswer ? trc("cell", "Check") : trc("cell", "Run");
     const said = make("span");
     said.setAttribute("role", "status");
     const bar = make("progress", { max: 1, hidden: true });
-    bar.setAttribute("aria-label", "Progress of the run");
+    bar.setAttribute("aria-label", tr("Progress of the run"));
     const say = (text, share) => {
       if (said.textContent !== text) said.textContent = text;
       if (share !== undefined) bar.value = share;
@@ -111,18 +121,18 @@
 
     async function runIt() {
       if (running) {
-        if (running !== cell) say("Another cell is still running.");
+        if (running !== cell) say(tr("Another cell is still running."));
         return;
       }
       running = cell;
-      run.textContent = "Stop";
+      run.textContent = tr("Stop");
       bar.hidden = false;
-      say("Starting Python", 0);
+      say(tr("Starting Python"), 0);
       let result = "";
       try {
         const failed = await (await begin(cells)).run(cell, say);
         if (failed && failed !== cell) {
-          if (failed.number < cell.number) result = "An earlier step failed, so this cell did not run.";
+          if (failed.number < cell.number) result = tr("An earlier step failed, so this cell did not run.");
           failed.element.closest("details")?.setAttribute("open", "");
           failed.element.querySelector(".lab-error")?.scrollIntoView({ block: "center" });
         }
@@ -171,7 +181,7 @@
       }
       edit.disabled = false;
     }
-    const edit = press(isAnswer ? "Write your answer" : "Edit", openEditor);
+    const edit = press(isAnswer ? tr("Write your answer") : tr("Edit"), openEditor);
     if (isAnswer) {
       input.addEventListener("click", ({ target }) => {
         if (target.closest("pre") && getSelection().isCollapsed) openEditor();
@@ -180,13 +190,13 @@
     const showDraft = () => display(make("div", { className: "highlight lab-draft" }, make("pre", { tabIndex: 0 }, cell.code)));
     // An answer from an edition without checks lacks the call, and so does one from which the reader deleted it.
     const unchecked = make("p", { className: "lab-note lab-unchecked" },
-      `Your code doesn't call ${checkerOf(original)}(), so it runs but isn't checked. `,
-      press("Add the starter code below it", () => {
+      tr("Your code doesn't call {checker}(), so it runs but isn't checked.", { checker: checkerOf(original) }), " ",
+      press(tr("Add the starter code below it"), () => {
         changed(`${cell.code.trimEnd()}\n\n${original}`.trimStart());
         showDraft();
         edit.focus({ preventScroll: true });
       }));
-    const reset = press("Reset", async () => {
+    const reset = press(tr("Reset"), async () => {
       if (running === cell) (await begin(cells)).stop();
       const failedSteps = cells.filter((one) => one.isHidden && one.element.querySelector(".lab-error"));
       for (const one of [cell, ...cell.followers, ...failedSteps]) one.output?.reset();
@@ -195,7 +205,7 @@
       say("");
       edit.focus({ preventScroll: true });
     });
-    const take = press("Download as notebook", () => download(cells));
+    const take = press(tr("Download as notebook"), () => download(cells));
     const note = addStaleNote(cell);
 
     cell.say = say;
@@ -211,7 +221,7 @@
       take.hidden = !isEdited;
       reset.hidden = !isEdited && !draft && !cell.output?.isChanged;
     };
-    input.style.setProperty("--lab-last-line", String(original.trimEnd().split("\n").at(-1)?.length)); // for cells.css
+    input.style.setProperty("--lab-last-line", String(columns(original.trimEnd().split("\n").at(-1)))); // for cells.css
     input.append(make("div", { className: "lab-cell-bar" }, run, edit, reset, take, bar, said));
     if (isAnswer) input.append(unchecked);
     if (cell.code === original) display(null);
@@ -224,9 +234,9 @@
     const orphans = Object.entries(kept()).filter(([place]) => !cells.some((cell) => cell.place === place));
     if (!orphans.length) return;
     const box = make("details", { className: "lab-orphans" },
-      make("summary", {}, "Your edits to code that this lesson no longer shows"));
+      make("summary", {}, tr("Your edits to code that this lesson no longer shows")));
     for (const [place, code] of orphans) {
-      const entry = make("div", { className: "lab-cell-bar" }, make("pre", { tabIndex: 0 }, code), press("Discard", () => {
+      const entry = make("div", { className: "lab-cell-bar" }, make("pre", { tabIndex: 0 }, code), press(tr("Discard"), () => {
         store(place, null);
         entry.remove();
         if (!box.querySelector("pre")) box.remove();

@@ -1,6 +1,6 @@
-// "Keep the book": download every file that book.json lists, for reading and running offline.
+// "Keep the book": download every file that this edition's book.json lists, for reading and running offline.
 //
-// Each version of the site gets a cache of its own, and the manifest goes in last. The service worker
+// Each version of an edition gets a cache of its own, and the manifest goes in last. The service worker
 // (offline.js) uses only a cache that has its manifest, and the previous version is deleted only then.
 // So an update that fails or is interrupted leaves the previous book whole, and resumes later.
 // The page downloads, not the worker, because browsers end a worker that is busy for minutes.
@@ -8,18 +8,23 @@
 {
   /** @typedef {{bytes: number, sha256: string | null}} Entry */
   /** @typedef {{version: string, bytes: number, contents: Record<string, Entry>}} Manifest */
-  /** @typedef {{name: string, reason: string}} Failure */
+  /** @typedef {{name: string, kind?: keyof typeof REASONS, reason: string}} Failure */
 
-  const ROOT = new URL("../", /** @type {HTMLScriptElement} */ (document.currentScript).src).href;
-  const MANIFEST = `${ROOT}book.json`;
-  const KEPT_PREFIX = `redislab-kept ${ROOT} `;
+  const { tr, joinList, joinSentences } = window.redislabI18n;
+  const EDITION = new URL("../", /** @type {HTMLScriptElement} */ (document.currentScript).src).href;
+  const ROOT = new URL(window.redislabEdition.root, EDITION).href;
+  const MANIFEST = `${EDITION}book.json`;
+  const KEPT_PREFIX = `redislab-kept ${EDITION} `;
   const PARALLEL_DOWNLOADS = 4;
   const FAILURES_SHOWN = 3;
-  const NO_CONNECTION = "no connection";
-  const NO_ROOM = "no room on this device";
-  const MISMATCH = "the server sent a different version";
+  /** The failures that this script tells apart. */
+  const REASONS = {
+    offline: tr("no connection"),
+    full: tr("no room on this device"),
+    mismatch: tr("the server sent a different version"),
+  };
   // Holds a version whose download was wasted. It isn't retried on every page, only on request.
-  const WASTED_KEY = `redislab-wasted ${ROOT}`;
+  const WASTED_KEY = `redislab-wasted ${EDITION}`;
 
   // Other sites may get this machine's address one day, so there the worker is installed only on request.
   const ON_THIS_MACHINE = /^(localhost|127\..*|\[::1\])$/.test(location.hostname);
@@ -57,8 +62,11 @@
 
   // ---- downloading -----------------------------------------------------------------------------
 
-  /** Return the names of this site's downloads, complete or not. */
+  /** Return the names of this edition's downloads, complete or not. */
   const downloads = async () => (await caches.keys()).filter((name) => name.startsWith(KEPT_PREFIX));
+
+  /** A translated edition lists the shared labs as "../alive/…". @param {string} name */
+  const addressOf = (name) => new URL(encodeURI(name), EDITION).href;
 
   /** Return the manifest of the complete book on this device. @returns {Promise<Manifest | null>} */
   async function keptManifest() {
@@ -72,9 +80,12 @@
   /** @param {RequestCache} cache @returns {Promise<Manifest>} */
   async function fetchManifest(cache) {
     const response = await fetch(MANIFEST, { cache }).catch(() => null);
-    if (!response?.ok) throw new Error(`book.json did not load (${response ? `HTTP ${response.status}` : NO_CONNECTION})`);
-    return response.json();
+    if (response?.ok) return response.json();
+    throw new Error(tr("book.json did not load ({reason})", { reason: response ? `HTTP ${response.status}` : REASONS.offline }));
   }
+
+  /** @param {keyof typeof REASONS} kind */
+  const knownError = (kind) => Object.assign(new Error(REASONS[kind]), { kind });
 
   /** @param {Blob} content @param {Entry} entry */
   async function matches(content, { sha256 }) {
@@ -85,18 +96,18 @@
 
   /** Return a file's content, from another cache if it has not changed. @param {string} name @param {Entry} entry */
   async function contentOf(name, entry) {
-    const address = ROOT + encodeURI(name);
+    const address = addressOf(name);
     for (const cacheName of await caches.keys()) {
       const stored = await (await caches.match(address, { cacheName, ignoreVary: true }))?.blob();
       if (stored && (await matches(stored, entry))) return stored;
     }
-    const disconnected = () => { throw new Error(NO_CONNECTION); };
+    const disconnected = () => { throw knownError("offline"); };
     const response = await fetch(address, { cache: "no-store" }).catch(disconnected);
     if (response.status !== 200) throw new Error(`HTTP ${response.status}`);
     const content = await response.blob().catch(disconnected);
     // Some hosts add scripts of their own to pages, so pages cannot be verified.
     const verifiable = entry.sha256 && !name.endsWith(".html");
-    if (verifiable && !(await matches(content, entry))) throw new Error(MISMATCH);
+    if (verifiable && !(await matches(content, entry))) throw knownError("mismatch");
     return content;
   }
 
@@ -116,14 +127,14 @@
     async function work() {
       for (let next = queue.shift(); next; next = queue.shift()) {
         const [name, entry] = next;
-        const address = ROOT + encodeURI(name);
+        const address = addressOf(name);
         try {
           if (!(await cache.match(address))) {
-            if (failures.some(({ reason }) => reason === NO_ROOM)) throw new Error(NO_ROOM);
+            if (failures.some(({ kind }) => kind === "full")) throw knownError("full");
             await cache.put(address, new Response(await contentOf(name, entry)));
           }
         } catch (failure) {
-          failures.push({ name, reason: reasonOf(failure) });
+          failures.push({ name, ...explain(failure) });
         }
         done += entry.bytes;
         onProgress(done / manifest.bytes);
@@ -138,10 +149,10 @@
     return failures.sort((a, b) => a.name.localeCompare(b.name));
   }
 
-  /** @param {unknown} failure */
-  function reasonOf(failure) {
-    const { name, message } = /** @type {Error} */ (failure);
-    return name === "QuotaExceededError" ? NO_ROOM : message.replace(/\.$/, "");
+  /** @param {unknown} failure @returns {Omit<Failure, "name">} */
+  function explain(failure) {
+    const { name, message, kind } = /** @type {Error & Pick<Failure, "kind">} */ (failure);
+    return name === "QuotaExceededError" ? { kind: "full", reason: REASONS.full } : { kind, reason: message.replace(/\.$/, "") };
   }
 
   /** Run one change to the caches at a time, across tabs. @template T @param {() => Promise<T>} change */
@@ -152,7 +163,7 @@
   // Every page keeps the book up to date. Only a page with a `.lab-keep` element shows these.
   const keepButton = Object.assign(document.createElement("button"), { type: "button", hidden: true });
   const removeButton = Object.assign(document.createElement("button"), {
-    type: "button", hidden: true, textContent: "Remove it from this device",
+    type: "button", hidden: true, textContent: tr("Remove it from this device"),
   });
   const statusLine = Object.assign(document.createElement("span"), { className: "lab-keep-status" });
   statusLine.setAttribute("role", "status");
@@ -168,47 +179,49 @@
     const changed = Object.entries(manifest.contents)
       .filter(([name, { sha256 }]) => !sha256 || kept?.contents[name]?.sha256 !== sha256);
     const size = megabytes(changed.reduce((sum, [, { bytes }]) => sum + bytes, 0));
-    keepButton.textContent = kept ? `Keep the book up to date (${size})` : `Keep the book on this device (${size})`;
-    if (problem) keepButton.textContent = "Keep the book: try again";
+    keepButton.textContent = kept ? tr("Keep the book up to date ({size})", { size }) : tr("Keep the book on this device ({size})", { size });
+    if (problem) keepButton.textContent = tr("Keep the book: try again");
     keepButton.hidden = current;
     removeButton.hidden = !started.length;
     keepButton.disabled = removeButton.disabled = false;
 
     let state = "";
-    if (current) state = "All of it is here. It opens at the same address, also without a network.";
-    else if (kept) state = "Without a network you get the earlier version of the book, which is complete.";
-    else if (started.length) state = "The book on this device is incomplete.";
-    statusLine.textContent = current ? state : `${problem} ${state}`.trim();
+    if (current) state = tr("All of it is here. It opens at the same address, also without a network.");
+    else if (kept) state = tr("Without a network you get the earlier version of the book, which is complete.");
+    else if (started.length) state = tr("The book on this device is incomplete.");
+    statusLine.textContent = current ? state : joinSentences([problem, state]);
     return started.length > 0 && !current;
   }
 
   /** @param {Failure[]} failures @param {Manifest} manifest */
   function describe(failures, manifest) {
     if (!failures.length) return "";
-    const shown = failures.slice(0, FAILURES_SHOWN).map(({ name, reason }) => `${name} (${reason})`);
-    if (failures.length > shown.length) shown.push(`and ${failures.length - shown.length} more`);
-    return `${failures.length} of ${Object.keys(manifest.contents).length} files could not be stored: ${shown.join(", ")}.`;
+    const shown = failures.slice(0, FAILURES_SHOWN).map(({ name, reason }) => tr("{file} ({reason})", { file: name, reason }));
+    if (failures.length > shown.length) shown.push(tr("and {count} more", { count: failures.length - shown.length }));
+    return tr("{count} of {total} files could not be stored: {files}.", {
+      count: failures.length, total: Object.keys(manifest.contents).length, files: joinList(shown, { conjunction: false }),
+    });
   }
 
   /** @param {Manifest} manifest the last one known, to fall back on if the server is gone */
   async function keep(manifest) {
     keepButton.disabled = removeButton.disabled = true;
-    statusLine.textContent = "Downloading the book";
+    statusLine.textContent = tr("Downloading the book");
     let problem;
     try {
       await startWorker();
       problem = await exclusively(async () => {
         manifest = await fetchManifest("no-store");
         const failures = await download(manifest, (share) => {
-          const text = `Downloading the book: ${Math.floor(100 * share)}%`;
+          const text = tr("Downloading the book: {percent}%", { percent: Math.floor(100 * share) });
           if (statusLine.textContent !== text) statusLine.textContent = text; // screen readers repeat each change
         });
-        const wasted = failures.some(({ reason }) => reason === NO_ROOM || reason === MISMATCH);
+        const wasted = failures.some(({ kind }) => kind === "full" || kind === "mismatch");
         if (wasted) sessionStorage.setItem(WASTED_KEY, manifest.version);
         return describe(failures, manifest);
       });
     } catch (failure) {
-      problem = `The book could not be stored: ${reasonOf(failure)}.`;
+      problem = tr("The book could not be stored: {reason}.", explain(failure));
     }
     await showState(manifest, problem);
   }
@@ -225,7 +238,7 @@
 
   /** @param {string} reason */
   function showUnavailable(reason) {
-    Object.assign(keepButton, { textContent: "Keep the book on this device", hidden: false, disabled: true });
+    Object.assign(keepButton, { textContent: tr("Keep the book on this device"), hidden: false, disabled: true });
     statusLine.textContent = reason;
   }
 
@@ -236,8 +249,8 @@
     place?.append(controls);
     if (!SUPPORTED) {
       showUnavailable(isSecureContext
-        ? "This browser cannot keep the book. A private window often cannot."
-        : "Browsers keep a site only from an https address, and this one is plain http. Labs still run here.");
+        ? tr("This browser cannot keep the book. A private window often cannot.")
+        : tr("Browsers keep a site only from an https address, and this one is plain http. Labs still run here."));
       return;
     }
     if (!place && !(await downloads()).length) return;
@@ -255,7 +268,7 @@
   }
 
   document.addEventListener("DOMContentLoaded", () => {
-    start().catch((failure) => showUnavailable(`The book cannot be kept now: ${reasonOf(failure)}.`));
+    start().catch((failure) => showUnavailable(tr("The book cannot be kept now: {reason}.", explain(failure))));
   });
   addEventListener("load", () => {
     if (SUPPORTED && !ON_THIS_MACHINE) startWorker().catch(() => {});

@@ -11,6 +11,7 @@
    * @property {Element[]} parts
    */
 
+  const { tr, trc } = window.redislabI18n;
   const SHORT_CODE_LINES = 6; // longer code doesn't fit on a slide beside its output
   /** @type {Record<string, number>} */
   const ARROW_KEYS = { ArrowRight: 1, ArrowLeft: -1 };
@@ -35,6 +36,12 @@
    * @param {() => void} onclick
    */
   const button = (textContent, onclick) => make("button", { type: "button", textContent, onclick });
+
+  /**
+   * Whether a key belongs to an input method. Safari ends the composition first, and then has only this code.
+   * @param {KeyboardEvent} event
+   */
+  const isComposing = (event) => event.isComposing || event.keyCode === 229;
 
   /**
    * Whether a cell displays a view of this kind, drawn yet or not.
@@ -114,10 +121,10 @@
 
     const heading = make("p", { className: "lab-slide-heading" });
     const counter = make("span", { className: "lab-slide-counter", role: "status" });
-    const previous = button("← Previous", () => show(index - 1));
-    const next = button("Next →", () => show(index + 1));
-    const controls = make("nav", { className: "lab-slide-controls", ariaLabel: "Slides" },
-      button("Exit", stop), previous, counter, next);
+    const previous = button(trc("slide", "← Previous"), () => show(index - 1));
+    const next = button(trc("slide", "Next →"), () => show(index + 1));
+    const controls = make("nav", { className: "lab-slide-controls", ariaLabel: tr("Slides") },
+      button(tr("Exit"), stop), previous, counter, next);
 
     /** @param {number} wanted */
     function show(wanted) {
@@ -150,7 +157,7 @@
 
     /** @param {KeyboardEvent} event */
     function onKey(event) {
-      if (event.defaultPrevented || event.altKey || event.ctrlKey || event.metaKey) return;
+      if (event.defaultPrevented || isComposing(event) || event.altKey || event.ctrlKey || event.metaKey) return;
       const isInField = event.target instanceof Element && event.target.closest(USES_ARROWS);
       if (event.key === "Escape") stop();
       else if (event.key in ARROW_KEYS && !isInField) show(index + ARROW_KEYS[event.key]);
@@ -163,7 +170,7 @@
      * @param {KeyboardEvent} event
      */
     function onPageKey(event) {
-      if (!(event.key in PAGE_KEYS) || event.ctrlKey || event.metaKey) return;
+      if (!(event.key in PAGE_KEYS) || isComposing(event) || event.ctrlKey || event.metaKey) return;
       event.preventDefault();
       event.stopPropagation();
       show(index + PAGE_KEYS[event.key]);
@@ -186,9 +193,9 @@
   document.addEventListener("DOMContentLoaded", () => {
     const article = document.querySelector("article");
     if (!article?.querySelector(".cell")) return;
-    const opener = button("Present", () => present(article, opener));
+    const opener = button(tr("Present"), () => present(article, opener));
     opener.className = "lab-present";
-    opener.title = "Show this lesson as slides";
+    opener.title = tr("Show this lesson as slides");
     article.querySelector("h1")?.after(opener);
   });
 }

@@ -1,6 +1,8 @@
 // Repair the accessibility of the theme's markup, which has no options for these things.
 
 document.addEventListener("DOMContentLoaded", () => {
+  const { tr } = window.redislabI18n;
+
   /**
    * @param {string} selector
    * @param {Record<string, string>} attributes
@@ -12,8 +14,8 @@ document.addEventListener("DOMContentLoaded", () => {
   }
 
   // Screen readers navigate by landmarks, so all content must be inside one.
-  set("#pst-skip-link", { role: "navigation", "aria-label": "Skip link" });
-  set("#pst-primary-sidebar", { role: "complementary", "aria-label": "The book" });
+  set("#pst-skip-link", { role: "navigation", "aria-label": tr("Skip link") });
+  set("#pst-primary-sidebar", { role: "complementary", "aria-label": tr("The book") });
   const backToTop = document.querySelector("#pst-back-to-top");
   if (backToTop) document.querySelector("main")?.append(backToTop);
 

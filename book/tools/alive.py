@@ -7,7 +7,8 @@ rebuilt only when an input changes. Without Node.js or a network, the website's 
 play, but its labs do not run.
 
 File names contain a content hash, so browsers can cache the files forever. `alive.json` lists their
-names and sizes for the pages; without labs it is an empty object.
+names and sizes for the pages; without labs it is an empty object. All editions share the
+runtime: a page in another language overrides some fields with its entry under "languages".
 """
 
 import gzip
@@ -24,9 +25,10 @@ from zipfile import ZIP_STORED, ZipFile, ZipInfo
 
 from book.tools import bundle
 from book.tools.bundle import LUA_PACKAGE
-from book.tools.editor import publish_modules
+from book.tools.editor import WriteFile, publish_modules
 from book.tools.inserts import first_lab
 from book.tools.node import install
+from redislab.i18n import ENGLISH, languages
 
 FOLDER = "alive"
 """The website folder that holds the runtime's files."""
@@ -54,8 +56,9 @@ def build_runtime(root: Path) -> Path:
     first_lab_json = json.dumps(first_lab(root / "_build"))
     source = _zip(bundle.own_files(root))
     texts = [file.read_bytes() for file in sorted(source_dir.iterdir()) if file.is_file()]
-    templates = bundle.sheet_templates()
-    digest = _digest(source, first_lab_json.encode(), templates, *texts, *_toolchain_inputs())
+    texts += [bundle.sheet_templates(language) for language in languages()]
+    texts += [bundle.catalog(language) for language in languages()]
+    digest = _digest(source, first_lab_json.encode(), *texts, *_toolchain_inputs())
     folder = build_dir / f"site-{digest}"
     if (folder / INDEX_FILE).exists():
         return folder
@@ -155,7 +158,6 @@ def _write_site_files(source_dir: Path, build_dir: Path, python: Path, folder: P
         "page": write_hashed("page", (source_dir / "page.mjs").read_bytes(), "js"),
         "worker": write_hashed("worker", (source_dir / "worker.mjs").read_bytes(), "js"),
         "sheetStyle": write_hashed("sheet", (source_dir / "sheet.css").read_bytes(), "css"),
-        "sheetTemplates": write_hashed("sheet-templates", bundle.sheet_templates(), "json"),
         "files": files,
         "sizes": sizes,
         "versions": {name: metadata.version(name) for name in bundle.library_distributions()},
@@ -163,8 +165,27 @@ def _write_site_files(source_dir: Path, build_dir: Path, python: Path, folder: P
         # A Pyodide lock file that lists no packages, since we bundle our own.
         "lock": {"info": lock["info"], "packages": {}},
     }
+    index |= publish_languages(write_hashed)
     index |= publish_modules(source_dir, pyodide.parent, write_hashed)
     (folder / INDEX_FILE).write_text(json.dumps(index), encoding="utf-8")
+
+
+def publish_languages(write_file: WriteFile) -> dict[str, object]:
+    """Write the files that differ by language, and return their fields of the index.
+
+    Their names begin with the language, by which `manifest.py` leaves them out of other editions.
+    """
+
+    def templates(language: str) -> str:
+        return write_file(f"{language}.sheet-templates", bundle.sheet_templates(language), "json")
+
+    def fields(language: str) -> dict[str, object]:
+        file = write_file(f"{language}.catalog", _gzip(bundle.catalog(language)), "bin")
+        catalog = {"language": language, "file": file}
+        return {"sheetTemplates": templates(language), "catalog": catalog}
+
+    translated = {language: fields(language) for language in languages() if language != ENGLISH}
+    return {"sheetTemplates": templates(ENGLISH), "languages": translated}
 
 
 def lua_archive(source_dir: Path, node_modules: Path) -> bytes:

@@ -1,6 +1,14 @@
 // Sent with each page while the build still runs lessons, and gone when it is done: says in the
 // navigation which lessons are being run, and turns the page of one that waits into the lesson.
 
+// The server also adds this script to pages that only redirect, and those load no translations.
+const fill = (text, values) => text.replace(/\{(\w+)\}/g, (_, name) => values[name]);
+const { tr, trc, joinSentences } = window.redislabI18n ?? {
+  tr: fill,
+  trc: (_, text, values) => fill(text, values),
+  joinSentences: (sentences) => sentences.filter(Boolean).join(" "),
+};
+
 const SECONDS = 1000; // between two questions to the build, in ms
 const root = new URL(document.documentElement.dataset.content_root ?? "./", location.href).href;
 const here = nameOf(location.href);
@@ -13,8 +21,10 @@ function nameOf(address) {
 
 // In steps that do not tick, for these are estimates.
 function duration(seconds) {
-  const [count, unit] = seconds < 90 ? [Math.max(5, Math.ceil(seconds / 5) * 5), "s"] : [Math.round(seconds / 60), "min"];
-  return `${count}\u00a0${unit}`;
+  const text = seconds < 90
+    ? trc("waiting time", "{seconds} s", { seconds: Math.max(5, Math.ceil(seconds / 5) * 5) })
+    : trc("waiting time", "{minutes} min", { minutes: Math.round(seconds / 60) });
+  return text.replace(" ", "\u00a0");
 }
 
 // ---- the navigation --------------------------------------------------------------------------
@@ -36,10 +46,10 @@ function markLinks(lessons) {
       link.append(mark);
     }
     mark.className = `lab-building lab-building-${lesson.state}`;
-    const words = lesson.state === "running" ? "is being run" : "will be run";
+    const words = lesson.state === "running" ? tr("is being run") : tr("will be run");
     if (mark.title !== words) {
       mark.title = words;
-      mark.innerHTML = `<span class="visually-hidden">${words}</span>`;
+      mark.replaceChildren(Object.assign(document.createElement("span"), { className: "visually-hidden", textContent: words }));
     }
   }
 }
@@ -49,11 +59,11 @@ function summarize({ lessons, total, seconds, labs }) {
   const nav = document.querySelector(".bd-links");
   if ((!left && labs) || !nav) return summary.remove();
   if (!summary.isConnected) nav.before(summary);
-  const words = [
-    labs ? "" : "The labs are being built, and their buttons will appear shortly.",
-    left ? `${total - left} of ${total} lessons are ready.` : "",
-    left && seconds ? `The others are being run on your machine, for about ${duration(seconds)} more.` : "",
-  ].join(" ").trim();
+  const words = joinSentences([
+    labs ? "" : tr("The labs are being built, and their buttons will appear shortly."),
+    left ? tr("{ready} of {total} lessons are ready.", { ready: total - left, total }) : "",
+    left && seconds ? tr("The others are being run on your machine, for about {duration} more.", { duration: duration(seconds) }) : "",
+  ]);
   if (summary.textContent !== words) summary.textContent = words;
 }
 
@@ -70,14 +80,15 @@ function say(title, text) {
 }
 
 function tellWaiting(lesson) {
+  const meanwhile = tr("You can read the text meanwhile.");
   if (lesson.state === "running") {
-    say("This lesson is being run on your machine",
-        `What its cells show appears here by itself, ${lesson.seconds > 3 ? `in about ${duration(lesson.seconds)}` : "in a moment"}.`
-        + " You can read the text meanwhile.");
+    const when = lesson.seconds > 3
+      ? tr("What its cells show appears here by itself, in about {duration}.", { duration: duration(lesson.seconds) })
+      : tr("What its cells show appears here by itself, in a moment.");
+    say(tr("This lesson is being run on your machine"), joinSentences([when, meanwhile]));
   } else {
-    say("This lesson will be run on your machine next",
-        "You have opened it, so its turn comes sooner. What its cells show appears here by itself."
-        + " You can read the text meanwhile.");
+    const when = tr("You have opened it, so its turn comes sooner. What its cells show appears here by itself.");
+    say(tr("This lesson will be run on your machine next"), joinSentences([when, meanwhile]));
   }
 }
 
@@ -112,15 +123,15 @@ async function follow() {
     try {
       news = await (await fetch(`/building.json?at=${encodeURIComponent(waits ? here : "")}`)).json();
     } catch {
-      say(isPlaceholder ? "This page has not been built yet" : "This lesson has not run on this machine yet",
-          "The build was stopped. Start make book again: it goes on where it was.");
+      say(isPlaceholder ? tr("This page has not been built yet") : tr("This lesson has not run on this machine yet"),
+          tr("The build was stopped. Start make book again: it goes on where it was."));
       markLinks({});
       summary.remove();
       return;
     }
     if (isPlaceholder) {
       if (news.pages) return location.reload();
-      say("This page is being built", "It will appear here in a few seconds.");
+      say(tr("This page is being built"), tr("It will appear here in a few seconds."));
     } else if (waits) {
       if (!news.lessons[here]) return turnIntoLesson();
       tellWaiting(news.lessons[here]);

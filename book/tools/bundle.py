@@ -6,6 +6,7 @@ metadata, with environment markers evaluated for Pyodide, and their installed fi
 There are several parts, because readers need them at different times: the libraries that redislab
 requires, redislab itself, and the optional packages, each fetched when a cell first imports it.
 The templates of practice sheets are a file of their own, which only the page for sheets fetches.
+So is each language's catalog, which only the pages in that language fetch.
 """
 
 import json
@@ -16,10 +17,15 @@ from pathlib import Path
 from packaging.requirements import Requirement
 
 import redislab
+from redislab.i18n import ENGLISH, tr_noop, use_language
+from redislab.i18n.messages import read_catalog
 from redislab.sheets import notebooks
 from redislab.sheets.catalog import SHEETS
 
-OPTIONAL_PACKAGES = {"charts": ("plotly", "the chart library"), "pytest": ("pytest", "pytest")}
+OPTIONAL_PACKAGES = {
+    "charts": ("plotly", tr_noop("the chart library")),
+    "pytest": ("pytest", "pytest"),
+}
 """For each archive that a page loads on demand, its distribution and what the page calls it."""
 
 LUA_PACKAGE = "wasmoon-lua5.1"
@@ -97,7 +103,8 @@ def metadata_file(name: str) -> dict[str, bytes]:
 def own_files(root: Path) -> dict[str, bytes]:
     """Return redislab, the Python side of the page's worker, and the lessons' data files."""
     package = Path(redislab.__file__).parent
-    paths = {path.relative_to(package.parent): path for path in _walk(package)}
+    sources = (path for path in _walk(package) if path.suffix != ".po")
+    paths = {path.relative_to(package.parent): path for path in sources}
     paths |= {path.relative_to(root): path for path in (root / "book" / "alive").glob("*.py")}
     for chapter in (root / LESSON_FILES).glob("[0-9]*"):
         data_files = (path for path in _walk(chapter) if path.suffix != ".ipynb")
@@ -107,21 +114,30 @@ def own_files(root: Path) -> dict[str, bytes]:
     return packages | {name.as_posix(): path.read_bytes() for name, path in paths.items()}
 
 
-def sheet_templates() -> bytes:
+def catalog(language: str) -> bytes:
+    """Return a language's translations for Python, as the JSON that `host.use_catalog` takes."""
+    return _compact_json(read_catalog(language, "python").to_plain())
+
+
+def sheet_templates(language: str = ENGLISH) -> bytes:
     """Return, as JSON, each exercise sheet's name, title and source without its solutions.
 
     The solutions are code that works for any student's numbers, so they stay off the website.
     """
     templates = []
     for entry in SHEETS.values():
-        source = notebooks.source(entry)
+        source = notebooks.source(entry, language=language)
         for cell in source["cells"]:
             text = notebooks.strip_solutions(notebooks.text_of(cell))
             # Python in a page has no `_config.yml` to look the address up in.
             cell["source"] = notebooks.fill_in_repository(text)
-        title = f"{entry.label}: {entry.title}"
-        templates.append({"name": entry.name, "title": title, "template": source})
-    return json.dumps(templates, separators=(",", ":")).encode()
+        with use_language(language):
+            templates.append({"name": entry.name, "title": entry.heading, "template": source})
+    return _compact_json(templates)
+
+
+def _compact_json(data: object) -> bytes:
+    return json.dumps(data, ensure_ascii=False, separators=(",", ":")).encode()
 
 
 def _walk(folder: Path) -> Iterator[Path]:

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from html import escape
 from typing import Any
 
+from redislab.i18n import tr, tr_label, tr_noop, trc
 from redislab.labs.scenarios.actions import Action
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.caching.sharded import CACHES_MAX, SHARDING, ShardedView
@@ -21,7 +22,9 @@ from redislab.views.topologies.proxy import LOAD_KEYS, LOAD_RATE
 from redislab.views.topologies.settings import Setting, numbers
 
 FIRST_TOPOLOGY = "Sentinel"
-SEED = Setting("seed", "seed", numbers(0, 9), "Another seed gives the same setup other luck")
+SEED = Setting(
+    "seed", tr_noop("seed"), numbers(0, 9), tr_noop("Another seed gives the same setup other luck")
+)
 
 
 @dataclass(frozen=True)
@@ -67,7 +70,8 @@ class Topology:
 
 
 def _count(key: str, label: str, first: int, last: int) -> Setting:
-    return Setting(key, label, numbers(first, last), f"The number of {label} at the start")
+    """Return a number of nodes. The form translates its label and makes its hint (`_texts`)."""
+    return Setting(key, label, numbers(first, last), "")
 
 
 def _scenario(lab: str, *actions: Action, **setup: Any) -> str:
@@ -80,8 +84,11 @@ _PROXY: dict[str, Value] = {"distribution": "ketama", "server_retry_timeout_ms":
 
 TOPOLOGIES = (
     Topology(
-        "Single server",
-        "One server and one client. Write keys until it reaches maxmemory, then change the policy.",
+        tr_noop("Single server"),
+        tr_noop(
+            "One server and one client. Write keys until it reaches maxmemory, "
+            "then change the policy."
+        ),
         "server",
         _scenario("single"),
         settings.SERVER_SETTINGS,
@@ -89,8 +96,10 @@ TOPOLOGIES = (
         featured=("write 1,000 keys", "start a client", "kill -9", "restart"),
     ),
     Topology(
-        "Replication",
-        "A master streams its writes to replicas. Cut a link, and see if the backlog suffices.",
+        tr_noop("Replication"),
+        tr_noop(
+            "A master streams its writes to replicas. Cut a link, and see if the backlog suffices."
+        ),
         "replication",
         _scenario("replication"),
         [_count("replicas", "replicas", 0, settings.REPLICAS_MAX), *settings.REPLICATION_SETTINGS],
@@ -98,8 +107,10 @@ TOPOLOGIES = (
         featured=("add a replica", "writes", "heal all"),
     ),
     Topology(
-        "Sentinel",
-        "Sentinels replace a master that fails. Kill it, then raise the quorum and try again.",
+        tr_noop("Sentinel"),
+        tr_noop(
+            "Sentinels replace a master that fails. Kill it, then raise the quorum and try again."
+        ),
         "sentinel",
         _scenario("sentinel", _WRITER),
         [
@@ -110,8 +121,8 @@ TOPOLOGIES = (
         defaults={"replicas": 2, "sentinels": 3, **_FAILOVER},
     ),
     Topology(
-        "Cluster",
-        "Masters share 16,384 slots, and vote on failovers. How many can you kill?",
+        tr_noop("Cluster"),
+        tr_noop("Masters share 16,384 slots, and vote on failovers. How many can you kill?"),
         "cluster",
         _scenario("cluster", _WRITER),
         [
@@ -123,16 +134,20 @@ TOPOLOGIES = (
         featured=("add a server", "find lost writes", "heal all"),
     ),
     Topology(
-        "Independent caches",
-        "The application picks each key's cache. Add a cache with a ring, and then with modulo.",
+        tr_noop("Independent caches"),
+        tr_noop(
+            "The application picks each key's cache. Add a cache with a ring, and then with modulo."
+        ),
         "application",
         Script(float, {}).to_json(view=ShardedView.script_name, buttons=[], until=0.0),
         [_count("nodes", "caches", 1, CACHES_MAX), SHARDING],
         defaults={"nodes": 4, "sharding": "ring"},
     ),
     Topology(
-        "Proxy ring",
-        "A proxy hashes each key to a shard. Kill a shard, with and without auto_eject_hosts.",
+        tr_noop("Proxy ring"),
+        tr_noop(
+            "A proxy hashes each key to a shard. Kill a shard, with and without auto_eject_hosts."
+        ),
         "proxy",
         _scenario(
             "ring", Action(0.0, "load", options={"rate": LOAD_RATE, "keys": LOAD_KEYS}), hash="md5"
@@ -142,8 +157,11 @@ TOPOLOGIES = (
         featured=("add a shard", "heal all"),
     ),
     Topology(
-        "Whole stack",
-        "Proxies behind one address, replicated shards and Sentinels. Split the racks, then heal.",
+        tr_noop("Whole stack"),
+        tr_noop(
+            "Proxies behind one address, replicated shards and Sentinels. "
+            "Split the racks, then heal."
+        ),
         "proxy",
         _scenario("stack", Action(0.0, "load", options={"rate": LOAD_RATE})),
         [
@@ -170,23 +188,25 @@ def playground_form() -> str:
     buttons = "".join(
         '<button type="button" class="lab-button"'
         f' aria-pressed="{str(each.title == FIRST_TOPOLOGY).lower()}">'
-        f"{escape(each.title)}</button>"
+        f"{escape(tr(each.title))}</button>"
         for each in TOPOLOGIES
     )
     first = next(each for each in TOPOLOGIES if each.title == FIRST_TOPOLOGY)
+    group, setup = escape(tr("Topology")), escape(tr("Setup of a new run"))
+    status = tr("The lab runs in your browser. Its first start downloads Python.")
     return f"""```{{raw}} html
 <div id="playground">
-<div class="playground-topologies" role="group" aria-label="Topology">{buttons}</div>
-<p class="playground-summary">{escape(first.summary)}</p>
-<form id="playground-setup" aria-label="Setup of a new run" autocomplete="off">
-<details open><summary>Setup of a new run</summary><div class="playground-fields">
+<div class="playground-topologies" role="group" aria-label="{group}">{buttons}</div>
+<p class="playground-summary">{escape(tr(first.summary))}</p>
+<form id="playground-setup" aria-label="{setup}" autocomplete="off">
+<details open><summary>{setup}</summary><div class="playground-fields">
 {"".join(map(_fields, TOPOLOGIES))}
-<button type="submit" class="lab-button" disabled>Start over</button>
+<button type="submit" class="lab-button" disabled>{escape(trc("playground", "Start over"))}</button>
 </div></details>
 </form>
 <div class="playground-lab"><div class="playground-status">
-<p role="status">The lab runs in your browser. Its first start downloads Python.</p>
-<progress aria-label="Loading the lab"></progress>
+<p role="status">{escape(status)}</p>
+<progress aria-label="{escape(tr("Loading the lab"))}"></progress>
 </div></div>
 </div>
 ```"""
@@ -195,8 +215,9 @@ def playground_form() -> str:
 def _fields(topology: Topology) -> str:
     run = {"kind": topology.kind, "run": json.loads(topology.run), "featured": topology.featured}
     fields = "".join(_field(topology, each) for each in topology.settings)
+    summary = escape(tr(topology.summary))
     return (
-        f'<div data-topology="{escape(json.dumps(run))}" data-summary="{escape(topology.summary)}"'
+        f'<div data-topology="{escape(json.dumps(run))}" data-summary="{summary}"'
         f"{'' if topology.title == FIRST_TOPOLOGY else ' hidden'}>{fields}</div>\n"
     )
 
@@ -205,11 +226,29 @@ def _field(topology: Topology, setting: Setting) -> str:
     default = topology.default_of(setting)
     options = "".join(
         f'<option value="{escape(json.dumps(value))}"{" selected" if value == default else ""}>'
-        f"{escape(label)}</option>"
+        f"{escape(tr_label(label))}</option>"
         for label, value in setting.options
     )
+    label, hint = _texts(setting)
     return (
-        f'<label title="{escape(setting.hint)}"><span>{escape(setting.label)}</span>'
+        f'<label title="{escape(hint)}"><span>{escape(label)}</span>'
         f'<select class="lab-button" data-path="{"/".join(topology.path_of(setting))}">'
         f"{options}</select></label>"
     )
+
+
+def _texts(setting: Setting) -> tuple[str, str]:
+    """Return a field's label and hint in the current language."""
+    if setting.hint:
+        return tr_label(setting.label), tr(setting.hint)
+    label = {
+        "replicas": trc("number of", "replicas"),
+        "replicas per master": trc("number of", "replicas per master"),
+        "replicas per shard": trc("number of", "replicas per shard"),
+        "Sentinels": trc("number of", "Sentinels"),
+        "masters": trc("number of", "masters"),
+        "caches": trc("number of", "caches"),
+        "shards": trc("number of", "shards"),
+        "proxies": trc("number of", "proxies"),
+    }[setting.label]
+    return label, tr("The number of {nodes} at the start", nodes=label)

@@ -124,8 +124,10 @@ def test_open_page_gets_the_labs_when_they_are_built(building, chromium):
     state.labs_ready = False
     for name, text in {
         "_static/alive.js": (ROOT / "book/static/alive.js").read_text(encoding="utf-8"),
+        "_static/i18n.js": (ROOT / "redislab/views/static/i18n.js").read_text(encoding="utf-8"),
         "alive/alive.json": '{"page": "page.js"}',
-        "lab.html": '<head><script src="_static/alive.js"></script></head>',
+        "lab.html": '<head><script>window.redislabEdition = {language: "en", root: "./"}</script>'
+        '<script src="_static/i18n.js"></script><script src="_static/alive.js"></script></head>',
     }.items():
         (folder / name).parent.mkdir(exist_ok=True)
         (folder / name).write_text(text, encoding="utf-8")

@@ -25,9 +25,13 @@ def test_bundle_contains_all_tracked_package_and_lesson_data_files():
         ["git", "ls-files", "redislab", "notebooks/[0-9]*"],
         cwd=ROOT, capture_output=True, text=True, check=True,
     ).stdout.splitlines()  # fmt: skip
-    tracked = {name for name in listed if not name.endswith(".ipynb")}
+    tracked = {name for name in listed if not name.endswith((".ipynb", ".po"))}
     assert {"redislab/choosing/rules.toml", "redislab/views/static/redislab-view.js"} <= tracked
     assert tracked <= bundle.own_files(ROOT).keys()
+
+
+def test_bundle_has_no_catalogs():
+    assert [name for name in bundle.own_files(ROOT) if "/locale/" in name] == []
 
 
 @pytest.mark.integration

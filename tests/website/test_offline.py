@@ -52,7 +52,11 @@ def disconnect(visitor, nginx):
 def test_the_manifest_lists_every_file_of_the_labs(site, labs):
     listed = json.loads((site / "book.json").read_text(encoding="utf-8"))["contents"]
     sizes = {name: entry["bytes"] for name, entry in listed.items()}
-    assert {f"alive/{name}": size for name, size in labs["sizes"].items()}.items() <= sizes.items()
+    translations = tuple(f"{language}." for language in labs["languages"])
+    english = {
+        name: size for name, size in labs["sizes"].items() if not name.startswith(translations)
+    }
+    assert {f"alive/{name}": size for name, size in english.items()}.items() <= sizes.items()
     assert "alive/alive.json" in listed
 
 

@@ -141,9 +141,10 @@ def test_the_website_has_neither_the_key_nor_the_code_of_solutions(site, labs):
         content = path.read_bytes()
         content = gzip.decompress(content) if path.suffix == ".bin" else content
         assert COURSE_KEY.encode() not in content, path.name
-    templates = read_notebook(site / "alive" / labs["sheetTemplates"])
-    assert [template["name"] for template in templates] == list(SHEETS)
-    assert not re.search("SOLUTION|HIDDEN TESTS", json.dumps(templates))
+    for edition in (labs, *labs["languages"].values()):
+        templates = read_notebook(site / "alive" / edition["sheetTemplates"])
+        assert [template["name"] for template in templates] == list(SHEETS)
+        assert not re.search("SOLUTION|HIDDEN TESTS", json.dumps(templates))
 
 
 def test_a_practice_sheet_is_marked_and_shows_solutions_for_its_own_numbers(page, tmp_path):

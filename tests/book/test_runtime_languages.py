@@ -1,0 +1,98 @@
+"""The browser runtime's files for each language, and the worker's use of them."""
+
+import gzip
+import json
+import re
+
+import pytest
+
+from book.alive import host
+from book.tools import bundle
+from book.tools.alive import publish_languages
+from book.tools.manifest import manifest
+from book.tools.playground import playground_form
+from redislab.i18n import UNTRANSLATED_MARK, messages, set_language, tr, use_language
+from redislab.sheets.catalog import SHEETS
+
+HAN = re.compile("[\u4e00-\u9fff]")
+SHARED = ["alive/alive.json", "alive/page.1.js"]
+SITE = [
+    *SHARED,
+    *("alive/en.sheet-templates.2.json", "alive/zh.catalog.3.bin"),
+    *("book/welcome.html", "offline.js", "book.json"),
+    *("zh/book/welcome.html", "zh/objects.inv", "zh/_static/locales/a.mo", "zh/book.json"),
+]
+
+
+@pytest.fixture
+def replies(monkeypatch):
+    """The messages of a worker, which speaks English again after the test."""
+    sent = []
+    monkeypatch.setattr(host, "post", lambda text: sent.append(json.loads(text)))
+    monkeypatch.setattr(messages, "_catalogs", {})
+    yield sent
+    set_language("en")
+
+
+def test_each_edition_lists_its_own_files_and_the_shared_labs(tmp_path):
+    for name in SITE:
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(name, encoding="utf-8")
+    english, chinese = (json.loads(manifest(tmp_path / folder)) for folder in ("", "zh"))
+    assert {*english["files"]} == {*SHARED, "alive/en.sheet-templates.2.json", "book/welcome.html"}
+    labs = {f"../{name}" for name in [*SHARED, "alive/zh.catalog.3.bin"]}
+    assert {*chinese["files"]} == {*labs, "book/welcome.html"}
+
+
+def test_an_english_site_may_be_in_a_folder_that_is_named_like_a_language(tmp_path):
+    (tmp_path / "zh" / "alive").mkdir(parents=True)
+    (tmp_path / "zh" / "alive" / "alive.json").write_text("{}", encoding="utf-8")
+    assert json.loads(manifest(tmp_path / "zh"))["files"] == ["alive/alive.json"]
+
+
+def test_worker_speaks_the_language_of_a_published_catalog(replies):
+    files = {}
+
+    def write_file(stem, content, extension):
+        files[f"{stem}.{extension}"] = content
+        return f"{stem}.{extension}"
+
+    index = publish_languages(write_file)
+    assert "catalog" not in index
+    catalog = index["languages"]["zh"]["catalog"]
+    host.use_catalog(catalog["language"], gzip.decompress(files[catalog["file"]]).decode())
+    assert HAN.search(tr("Solution"))
+
+    templates = json.loads(files[index["languages"]["zh"]["sheetTemplates"]])
+    assert [each["name"] for each in templates] == list(SHEETS)
+    assert not re.search("SOLUTION|HIDDEN TESTS", json.dumps(templates))
+    request = {"do": "practice sheet", "number": 1, "sheet": "1"}
+    host.hear(json.dumps(request | {"template": templates[0]["template"]}))
+    notebook = replies[-1]["notebook"]
+    assert notebook["metadata"]["redislab"]["language"] == "zh"
+    assert HAN.search("".join(notebook["cells"][1]["source"]))
+
+
+def test_english_templates_do_not_depend_on_the_language_of_the_build():
+    with use_language("zh"):
+        assert not HAN.search(bundle.sheet_templates().decode())
+
+
+def test_prebuilt_view_is_only_used_in_its_own_language(replies, monkeypatch):
+    request = {"do": "open", "view": "first", "kind": "failover", "scenario": "{}", "time": 1.0}
+    prebuilt = {host._view_key(request): object()}
+    monkeypatch.setattr(host, "_prebuilt_views", dict(prebuilt))
+    host.use_catalog("zh", bundle.catalog("zh").decode())
+    recording = json.dumps({"kind": "failover", "title": "", "frames": [], "meta": {}})
+    host.hear(json.dumps(request | {"recording": recording}))
+    assert host._prebuilt_views == prebuilt
+
+
+def test_playground_form_describes_the_same_runs_in_every_language():
+    data = re.compile(r'(?:data-topology|data-path|value)="[^"]*"')
+    english = playground_form()
+    with use_language("zh"):
+        chinese = playground_form()
+    assert data.findall(chinese) == data.findall(english)
+    assert chinese != english
+    assert UNTRANSLATED_MARK not in english

@@ -1,0 +1,250 @@
+"""The editions share one runtime and one browser storage, and each speaks its own language."""
+
+import json
+import re
+from pathlib import Path
+
+import pytest
+from selenium.webdriver.support.select import Select
+
+from redislab.i18n import UNTRANSLATED_MARK
+from redislab.i18n.messages import read_catalog
+from tests.book.conftest import skip_or_fail
+from tests.tiers import sweep
+from tests.views.link_samples import packed
+from tests.waiting import until
+from tests.website.lesson_page import LessonPage
+from tests.website.sheet_page import SHEET_PAGE, SheetPage
+from tests.website.visitor import HOW_TO_RUN_PAGE, LAB_TIMEOUT_SECONDS, WELCOME_PAGE, Visitor
+
+pytestmark = [pytest.mark.site, pytest.mark.browser, pytest.mark.timeout(300)]
+
+LESSON = "notebooks/04-cluster/slots-and-redirection"
+OLD_RELEASE_STORAGE_FILE = Path(__file__).with_name("storage-c9c7d44.json")
+HAN = re.compile("[\u4e00-\u9fff]")
+FULL_WIDTH = {code: 0xFEE0 + code for code in b"0123456789."}
+ALL_OF_IT = "All of it is here. It opens at the same address, also without a network."
+
+# Chrome marks a key that an input method takes with `isComposing`, and Safari only with its code.
+COMPOSING_KEYS_SCRIPT = """
+const [target, keys] = arguments;
+return [{isComposing: true}, {keyCode: 229}].flatMap((sign) => keys.map((key) => {
+  const event = new KeyboardEvent("keydown", {...key, ...sign, bubbles: true, cancelable: true});
+  target.dispatchEvent(event);
+  return event.defaultPrevented;
+}));
+"""
+
+
+@pytest.fixture(autouse=True)
+def _chinese_edition(site, labs):
+    if not (site / "zh" / "index.html").exists():
+        skip_or_fail('the website has no Chinese edition: make site EDITIONS="en zh"')
+
+
+def zh(text, context=""):
+    """Return a script's text in Chinese, up to its first placeholder."""
+    return read_catalog("zh", "javascript").get(text, context).partition("{")[0]
+
+
+def assert_chinese(text):
+    assert HAN.search(text), text
+    assert UNTRANSLATED_MARK not in text
+
+
+def take_over_in_chinese(visitor):
+    """Start the welcome lab, and check the texts that only its worker can have made."""
+    visitor.go(f"zh/{WELCOME_PAGE}")
+    visitor.press(zh("Take over"))
+    visitor.button(zh("Back to the recording"))
+    for part in (".rl-title", ".rl-caption", '[data-control="kill the master"]'):
+        assert_chinese(visitor.text(f".lab-living {part}"))
+
+
+# -- the shared runtime --------------------------------------------------------------------------
+
+
+def test_each_manifest_has_only_its_own_edition(site, labs):
+    english, chinese = (
+        json.loads((site / folder / "book.json").read_text(encoding="utf-8"))["files"]
+        for folder in ("", "zh")
+    )
+    assert [name for name in english if name.startswith(("zh/", "alive/zh."))] == []
+    shared = {name.removeprefix("../alive/") for name in chinese if name.startswith("../")}
+    assert shared == {"alive.json", *labs["sizes"]} - {labs["sheetTemplates"]}
+    assert not (site / "zh" / "alive").exists()
+    assert not (site / "zh" / "offline.js").exists()
+
+
+def test_saved_chinese_edition_runs_labs_offline_with_either_start(nginx, new_browser):
+    visitor = Visitor(new_browser, nginx.address())
+    visitor.go(f"zh/{HOW_TO_RUN_PAGE}")
+    visitor.press(zh("Keep the book on this device ({size})"))
+    visitor.wait_for_text(zh(ALL_OF_IT), ".lab-keep")
+    others = {name for name in nginx.downloads() if not name.startswith(("zh/", "alive/"))}
+    assert others <= {"offline.js", "", "index.html"}
+    scopes = "(await navigator.serviceWorker.getRegistrations()).map(({scope}) => scope)"
+    assert visitor.run(f"return (async () => {scopes})()") == [f"{nginx.address()}/"]
+
+    visitor.browser.get("about:blank")
+    nginx.stop()
+    visitor.clear_http_cache()
+    visitor.browser_errors()
+    for downlink in (10, 4):  # from the memory snapshot, and the small start
+        visitor.connect(downlink=downlink)
+        take_over_in_chinese(visitor)
+    assert visitor.browser_errors() == []
+
+
+@pytest.mark.exhaustive
+def test_english_reader_gets_no_translation_and_can_keep_both_editions(nginx, new_browser):
+    visitor = Visitor(new_browser, nginx.address())
+    visitor.go(WELCOME_PAGE)
+    visitor.kill_the_master()
+    visitor.save_for_offline()
+    assert [name for name in nginx.downloads() if name.startswith(("zh/", "alive/zh."))] == []
+    visitor.go(f"zh/{HOW_TO_RUN_PAGE}")
+    visitor.press(zh("Keep the book on this device ({size})"))
+    visitor.wait_for_text(zh(ALL_OF_IT), ".lab-keep")
+
+    visitor.browser.get("about:blank")
+    nginx.stop()
+    visitor.clear_http_cache()
+    take_over_in_chinese(visitor)
+    visitor.go(WELCOME_PAGE)
+    visitor.kill_the_master()
+
+
+# -- what a reader has done ----------------------------------------------------------------------
+
+
+def open_lesson(reader, edition):
+    """Open the lesson with the browser's storage as it is."""
+    reader.browser.get(f"{reader.address}/{edition}{LESSON}.html")
+    page = LessonPage(reader.browser)
+    page.wait(
+        "return [...document.querySelectorAll('.redislab-view')]"
+        ".every((view) => view.querySelector('.rl-stage > *'))"
+    )
+    return page
+
+
+def predictions(page):
+    """Return each prediction's locked answer: the position of a choice, a number, or None."""
+    return page.run("""
+        return [...document.querySelectorAll('.rl-kind-predict .rl-stage form')].map((form) => {
+          const inputs = [...form.querySelectorAll('input')];
+          if (!form.matches('.rl-locked')) return null;
+          return inputs.length > 1 ? inputs.findIndex(({checked}) => checked) : inputs[0].value;
+        });
+    """)
+
+
+def test_work_carries_over_from_a_release_to_chinese_and_back_to_english(reader):
+    reader.open(f"{LESSON}.html")
+    stored = OLD_RELEASE_STORAGE_FILE.read_text(encoding="utf-8")
+    reader.run("localStorage.setItem(...arguments)", f"redislab:/:{LESSON}", stored)
+    page = open_lesson(reader, "zh/")
+    orphans = "return [...document.querySelectorAll('.lab-orphans pre')].map((e) => e.textContent)"
+    shown = {cell["code"] for cell in page.cells()} | set(page.run(orphans))
+    assert set(json.loads(stored)["code"].values()) <= shown
+    assert predictions(page) == [0, None, None, None]
+    assert page.run("return [redislabShown.size, redislabUncovered.size]") == [2, 2]
+    assert page.run("return document.querySelector('.current .lab-mark-read')")
+
+    page.run(
+        "const form = document.querySelectorAll('.rl-kind-predict .rl-stage form')[1];"
+        "form.querySelector('input').value = arguments[0]; form.requestSubmit()",
+        "10".translate(FULL_WIDTH),
+    )
+    translated = page.run(
+        "return cells.findIndex((cell) => !cell.matches('.lab-answer, .tag_hide-cell')"
+        " && cell.querySelector('.lab-english-source'))"
+    )
+    assert translated >= 0
+    page.press(translated, zh("Edit"))
+    twelve = "12.5".translate(FULL_WIDTH)
+    page.edit(translated, f"size, name = {twelve}, '{twelve}'")
+    edited = f"size, name = 12.5, '{twelve}'"
+    assert page.cells()[translated]["code"] == edited
+    editor = page.run("return cells[arguments[0]].querySelector('.cm-content')", translated)
+    keys = [{"key": "Enter", "shiftKey": True}, {"key": "Enter", "ctrlKey": True}, {"key": "Tab"}]
+    assert not any(page.run(COMPOSING_KEYS_SCRIPT, editor, keys))
+    assert page.cells()[translated]["status"] == ""
+
+    page = open_lesson(reader, "")
+    assert page.cells()[translated]["code"] == edited
+    assert predictions(page) == [0, "10", None, None]
+    assert reader.browser_errors() == []
+
+
+def test_slides_leave_keys_to_an_input_method(reader):
+    reader.open(f"zh/{LESSON}.html")
+    reader.run("document.querySelector('.lab-present').click()")
+    article = reader.run("return document.querySelector('article')")
+    reader.run(COMPOSING_KEYS_SCRIPT, article, [{"key": "PageDown"}, {"key": "Escape"}])
+    assert reader.run("return document.documentElement.dataset.slide") == "title"
+
+
+class ChineseSheetPage(SheetPage):
+    """The exercise sheet page, whose buttons are still found by their English labels."""
+
+    def open(self, page, *options):
+        super().open(f"zh/{page}", *options)
+
+    def finish(self):
+        self.wait(f"return !findButton({zh('Stop')!r})", LAB_TIMEOUT_SECONDS)
+
+    def press(self, label, within=None):
+        super().press(zh(label), within)
+
+
+def test_chinese_practice_sheet_is_checked_and_continues_on_the_english_page(reader, tmp_path):
+    page = ChineseSheetPage(reader.browser, reader.address, tmp_path)
+    try:
+        Select(page.find(".sheet-start select")).select_by_value("1")
+        page.press("Make a practice sheet")
+        page.find(".sheet-badge")
+        assert_chinese(page.text(".sheet-text"))
+        page.write(page.answer_cell("received"), f"received = {'120'.translate(FULL_WIDTH)}")
+        page.press("Check all")
+        page.finish()
+        assert_chinese(page.verdict("received"))
+        assert page.count(".sheet-check[data-question=received] [data-sheet-state]") == 1
+        assert zh("not answered", "check") in page.text(".sheet-summary li")
+        assert zh("error", "check") not in page.text(".sheet-summary")
+
+        page.go(SHEET_PAGE)
+        assert page.code(page.answer_cell("received")) == "received = 120"
+        assert page.browser_errors() == []
+    finally:
+        page.run("localStorage.clear(); sessionStorage.clear()")
+        reader.browser.execute_cdp_cmd("Browser.setDownloadBehavior", {"behavior": "default"})
+
+
+# -- links ---------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("edition", sweep(["zh/", ""], always=["zh/"]), ids=["zh", "en"])
+def test_link_to_a_run_opens_in_the_language_of_the_page(reader, edition):
+    run = {"kind": "sentinel", "run": {"version": 1, "lab": "sentinel", "seconds": 2}}
+    reader.open(f"{edition}book/run.html#{packed(run)}")
+    state = "return document.querySelector('#run-page').dataset.state"
+    until(lambda: reader.run(state) in {"open", "failed"}, "no lab opened", LAB_TIMEOUT_SECONDS)
+    assert reader.run(state) == "open"
+    caption = reader.run("return document.querySelector('.rl-caption').textContent")
+    assert bool(HAN.search(caption)) == bool(edition)
+    assert reader.browser_errors() == []
+
+
+def test_incident_opens_in_chinese_with_the_wins_of_the_english_page(reader):
+    reader.open("book/incidents.html")
+    wins = json.dumps({"readonly": "resolved"})
+    reader.run("localStorage.setItem('redislab:/:incidents-won', arguments[0])", wins)
+    reader.browser.get(f"{reader.address}/zh/book/incidents.html#readonly")
+    running = "return document.querySelector('#incident-page[data-state=running]')"
+    reader.wait(running, LAB_TIMEOUT_SECONDS)
+    text = "return document.querySelector(arguments[0]).textContent"
+    assert_chinese(reader.run(text, ".incident-game .rl-title"))
+    assert zh("✓ resolved") in reader.run(text, "[data-incident=readonly]")
+    assert reader.browser_errors() == []
