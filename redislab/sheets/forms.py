@@ -172,11 +172,15 @@ class Choice(Form):
         """Return the name of the chosen option."""
         if not isinstance(answer, str):
             raise self._mismatch(_describe_type(answer))
-        word = re.sub(r"^我?[选選][择擇项項]? *:?|[选選]?[项項]\.?$", "", bare_answer(answer))
-        word = word.strip("()[].:*'\"` ").casefold()
+        text = bare_answer(answer)
+        # A Chinese statement may itself begin with the word for "choose".
+        whole, word = (
+            each.strip("()[].:*'\"` ").casefold()
+            for each in (text, re.sub(r"^我?[选選][择擇项項]? *:?|[选選]?[项項]\.?$", "", text))
+        )
         for letter, name in self.letters.items():
             wordings = [self.options[name], *EARLIER_WORDINGS.get(self.options[name], ())]
-            if not word.isascii():
+            if not text.isascii():
                 wordings += translations_of(self.options[name])
             statements = [half_width(each).strip(".").casefold() for each in wordings]
             labeled = re.fullmatch(
@@ -187,7 +191,7 @@ class Choice(Form):
             is_labeled = labeled and any(
                 each.startswith((labeled[1] or "").rstrip(". …")) for each in statements
             )
-            if is_labeled or word in {name.casefold(), *statements}:
+            if is_labeled or word in {name.casefold(), *statements} or whole in statements:
                 return name
         raise self._mismatch(repr(answer[:40]))
 

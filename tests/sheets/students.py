@@ -9,17 +9,16 @@ COURSE_KEY = "a key for tests"
 EDITIONS = [(name, n + 1) for name, each in SHEETS.items() for n in range(each.edition)]
 
 
-def sheet_of(name, student, edition=None):
+def sheet_of(name, student, edition=None, language=None):
     """Return the sheet of a student."""
-    return Sheet(
-        name, student=str(student), seed=seed_of(COURSE_KEY, name, str(student)), edition=edition
-    )
+    seed = seed_of(COURSE_KEY, name, str(student))
+    return Sheet(name, student=str(student), seed=seed, edition=edition, language=language)
 
 
 def solutions(sheet):
     """Run the solution cells of the source with a student's numbers; return the answers."""
     names = {"sheet": sheet}
-    for cell in notebooks.source(find_sheet(sheet.entry.name), sheet.edition)["cells"]:
+    for cell in notebooks.source(sheet.entry, sheet.edition, language=sheet.language)["cells"]:
         if notebooks.question_of(cell):
             exec(notebooks.text_of(cell), names)
     return {name: names[name] for name in sheet.questions}

@@ -23,9 +23,9 @@ def {name}(*arguments):
 """
 
 
-def solved_noisily(entry):
+def solved_noisily(entry, language="en"):
     """A student's solved sheet, whose function also writes to stderr in three ways."""
-    sheet = Sheet(entry.name, student="8", seed=SEED)
+    sheet = Sheet(entry.name, student="8", seed=SEED, language=language)
     notebook = notebooks.for_instructor(entry, sheet)
     for cell in notebook["cells"]:
         name = notebooks.question_of(cell)
@@ -55,6 +55,7 @@ def test_nbgrader_generates_and_grades_each_source(name, tmp_path):
     own = notebooks.dumps(notebooks.for_student(entry, Sheet(name, student="7", seed="7")))
     course.write_notebook(own, "submitted", "own")
     course.write_notebook(notebooks.dumps(solved_noisily(entry)), "submitted", "solved")
+    course.write_notebook(notebooks.dumps(solved_noisily(entry, "zh")), "submitted", "chinese")
     course.run("autograde")
     points = float(sum(each.points for each in entry.questions()))
     assert course.scores() == {
@@ -62,4 +63,5 @@ def test_nbgrader_generates_and_grades_each_source(name, tmp_path):
         "everything": (points, points),
         "own": (0.0, points),
         "solved": (points, points),
+        "chinese": (points, points),
     }
