@@ -7,23 +7,47 @@ compares the two. This module therefore rounds half up, as JavaScript does.
 from __future__ import annotations
 
 import math
+import re
+from collections.abc import Callable, Mapping
+
+from redislab.i18n import UNTRANSLATED_MARK, join_sentences, tr, tr_label, trc, trn
 
 ANY = 1e12
 """A lost-write limit of this size or more means that any loss is acceptable, as for a cache."""
 
-_TIME_UNITS = ((86_400, "day"), (3600, "hour"), (60, "minute"), (1, "second"))
+_TIME_UNITS = ((86_400, "days"), (3600, "hours"), (60, "minutes"), (1, "seconds"))
 """The length in seconds and the name of each time unit, largest first."""
-_LARGE_NUMBER_WORDS = ((1e12, "trillion"), (1e9, "billion"), (1e6, "million"))
-"""The numbers that are written as words, largest first."""
+_WORDS_FROM = 1e6
+"""The smallest number that is written with a word, such as "million"."""
+_COUNTED: dict[str, Callable[[float, str], str]] = {
+    "days": lambda n, text: trn("{number} day", "{number} days", n, number=text),
+    "hours": lambda n, text: trn("{number} hour", "{number} hours", n, number=text),
+    "minutes": lambda n, text: trn("{number} minute", "{number} minutes", n, number=text),
+    "seconds": lambda n, text: trn("{number} second", "{number} seconds", n, number=text),
+    "bytes": lambda n, text: trn("{number} byte", "{number} bytes", n, number=text),
+    "cores": lambda n, text: trn("{number} core", "{number} cores", n, number=text),
+    "keys": lambda n, text: trn("{number} key", "{number} keys", n, number=text),
+    "masters": lambda n, text: trn("{number} master", "{number} masters", n, number=text),
+    "nodes": lambda n, text: trn("{number} node", "{number} nodes", n, number=text),
+    "people": lambda n, text: trn("{number} person", "{number} people", n, number=text),
+    "processes": lambda n, text: trn("{number} process", "{number} processes", n, number=text),
+    "proxies": lambda n, text: trn("{number} proxy", "{number} proxies", n, number=text),
+    "replicas": lambda n, text: trn("{number} replica", "{number} replicas", n, number=text),
+    "Sentinels": lambda n, text: trn("{number} Sentinel", "{number} Sentinels", n, number=text),
+    "servers": lambda n, text: trn("{number} server", "{number} servers", n, number=text),
+    "shards": lambda n, text: trn("{number} shard", "{number} shards", n, number=text),
+    "writes": lambda n, text: trn("{number} write", "{number} writes", n, number=text),
+}
+"""For each unit that is counted, a function of the count and its formatted number."""
 
 
 def format_number(value: float) -> str:
     """Format a number with at most three significant digits, or as an integer from 100 up."""
     if math.isinf(value):
-        return "infinitely many"
-    for size, name in _LARGE_NUMBER_WORDS:
-        if value >= size:
-            return f"{format_number(value / size)} {name}"
+        return tr("infinitely many")
+    if value >= _WORDS_FROM:
+        size, word = max(each for each in _number_words() if each[0] <= value)
+        return join_sentences([format_number(value / size), word])
     digits = 0 if value >= 99.95 else 1 if value >= 9.995 else 2
     rounded = _round_half_up(value * 10**digits) / 10**digits
     if digits == 0:
@@ -49,20 +73,28 @@ def format_figure(value: float, unit: str) -> str:
     if unit == "GB/s":
         return f"{format_figure(value, 'GB')}/s"
     if unit == "/s":
-        return f"{format_number(value)} requests a second"
-    if unit == "money":
+        return tr("{number} requests a second", number=format_number(value))
+    if unit in {"money", ""}:
         return format_number(value)
     if unit == "writes" and value >= ANY:
-        return "any number of writes"
-    return (
-        f"{format_number(value)} {unit}".strip()
-        if value != 1
-        else f"1 {_SINGULAR_UNITS.get(unit, unit[:-1])}"
-    )
+        return tr("any number of writes")
+    if unit in _COUNTED:
+        return _COUNTED[unit](min(value, ANY), format_number(value))
+    return f"{format_number(value)} {unit}" if value != 1 else f"1 {unit[:-1]}"
 
 
-_SINGULAR_UNITS = {"people": "person", "processes": "process", "proxies": "proxy", "": ""}
-"""The singular of each unit that is not formed by dropping a final "s"."""
+def fill_text(template: str, figures: Mapping[str, str]) -> str:
+    """Translate a text of a rules file, unless it is a reader's own, and fill in its figures."""
+    # Whether a figure needs spaces around it depends on the script that it is in.
+    parts = re.split(r"(?<=\S) (?=\{)|(?<=\}) (?=\S)", tr_label(template))
+    return join_sentences(part.format_map(figures) for part in parts)
+
+
+def _number_words() -> list[tuple[float, str]]:
+    """Return the sizes that have a word. English has one every three digits, Chinese every four."""
+    words = trc("a word or - for each power of ten", "- - - - - million - - billion - - trillion")
+    powers = enumerate(words.removeprefix(UNTRANSLATED_MARK).split(), start=1)
+    return [(10.0**power, word) for power, word in powers if word != "-"]
 
 
 def _round_half_up(value: float) -> float:
@@ -74,8 +106,7 @@ def _time(seconds: float) -> str:
     """Format a duration in the largest unit that fits at least twice, or in seconds."""
     for size, name in _TIME_UNITS:
         if seconds >= 2 * size or size == 1:
-            amount = format_number(
-                seconds / size if seconds < 10 * size else _round_half_up(seconds / size)
-            )
-            return f"{amount} {name}" + ("" if amount == "1" else "s")
+            count = seconds / size if seconds < 10 * size else _round_half_up(seconds / size)
+            amount = format_number(count)
+            return _COUNTED[name](1 if amount == "1" else min(count, ANY), amount)
     raise AssertionError("the last unit is the second")

@@ -15,11 +15,13 @@ from html import escape
 from numbers import Real
 from typing import Any, NamedTuple
 
-from redislab.choosing.formatting import format_figure, format_number
+from redislab.choosing.formatting import fill_text, format_figure, format_number
 from redislab.choosing.formulas import evaluate
 from redislab.choosing.quantities import parse_quantity
 from redislab.choosing.rules import PRODUCTION_RULES, RULES, Rules, did_you_mean
 from redislab.choosing.templates import format_config
+from redislab.i18n import ENGLISH, join_sentences, tr, tr_label, trc, use_language
+from redislab.i18n.spacing import columns, wrap
 
 
 class Failure(NamedTuple):
@@ -40,10 +42,13 @@ class Failure(NamedTuple):
 class Plan:
     """The sizing and expected behavior of one deployment mode.
 
+    Programs compare `name` and `ruled_out`, so those are always in English. The other texts are in
+    the language that was set when the plan was made.
+
     Attributes:
         mode: "single", "replicas", "sentinel", "cluster", "cluster_cache" (without replicas),
             "proxy" or "proxy_sentinel".
-        name: The display name of the mode.
+        name: The name of the mode, such as "Single server". See also `label`.
         figures: The assumed and computed values by rule name, such as "servers" or "cost".
         ruled_out: A sentence about the limit that rules the mode out; empty if none does.
         lesson: The lesson that demonstrates that rule, such as "3.1"; empty if the mode fits.
@@ -54,6 +59,7 @@ class Plan:
         config: The settings that the plan relies on, as {file: {directive: value}}. A lab accepts
             `config["redis.conf"]` as its `config`.
         notes: What else the operator has to do or know.
+        reason: `ruled_out` in the reader's language.
     """
 
     mode: str
@@ -67,6 +73,12 @@ class Plan:
     failures: tuple[Failure, ...] = field(default=(), repr=False)
     config: dict[str, dict[str, str]] = field(default_factory=dict, repr=False)
     notes: tuple[str, ...] = field(default=(), repr=False)
+    reason: str = field(default="", repr=False, compare=False)
+
+    @property
+    def label(self) -> str:
+        """The mode's name in the reader's language."""
+        return tr_label(self.name)
 
     @property
     def fits(self) -> bool:
@@ -90,16 +102,19 @@ class Plan:
     def describe(self) -> str:
         """Return the whole plan as text: layout, failures, settings and notes."""
         failures = "\n".join(
-            f"{name + ':':19} down for up to {format_figure(down_s, 's')}, "
-            f"up to {format_number(math.ceil(round(lost, 6)))} writes lost"
+            _pad(trc("row of a plan", "{failure}:", failure=name), 19)
+            + " "
+            + tr(
+                "down for up to {outage}, up to {lost} writes lost",
+                outage=format_figure(down_s, "s"),
+                lost=format_number(math.ceil(round(lost, 6))),
+            )
             for name, down_s, lost in self.failures
         )
-        heading = f"{self.name}. {self.ruled_out or self.layout}"
-        notes = "\n".join(
-            textwrap.fill(f"- {note}", 78, subsequent_indent="  ")
-            for note in (self.minute, *self.notes)
-        )
-        parts = (textwrap.fill(heading, 78), failures, self.config_text(), notes)
+        mode = trc("heading of a plan", "{mode}.", mode=self.label)
+        heading = join_sentences([mode, self.reason or self.layout])
+        notes = "\n".join(_fill(f"- {note}", indent="  ") for note in (self.minute, *self.notes))
+        parts = (_fill(heading), failures, self.config_text(), notes)
         return "\n\n".join(part for part in parts if part)
 
 
@@ -152,22 +167,22 @@ class Choice:
         best = self.best if is_production else None
         rows = []
         for plan in self.plans:
-            verdict = plan.ruled_out or ("fits, recommended" if plan is best else "fits")
+            fit = tr("fits, recommended") if plan is best else trc("planner", "fits")
             servers, cost = f"{plan['servers']:,.0f}", format_figure(plan["cost"], "money")
             memory = format_figure(plan["memory_gb"], "GB")
             outage = format_figure(plan["down_s"], "s")
             if is_production and plan.ruled_out:
                 # The figures of a deployment that can't be built would only mislead.
                 servers = memory = cost = outage = "-"
-            rows.append((plan.name, servers, memory, cost, outage, verdict))
+            rows.append((plan.label, servers, memory, cost, outage, plan.reason or fit))
         return rows
 
     def __str__(self) -> str:
         """Format the plans as a text table with aligned columns."""
-        lines = [TABLE_HEADINGS, *self.rows]
-        widths = [max(len(line[at]) for line in lines) for at in range(len(TABLE_HEADINGS))]
+        lines = [table_headings(), *self.rows]
+        widths = [max(map(columns, cells)) for cells in zip(*lines, strict=True)]
         return "\n".join(
-            "  ".join(cell.ljust(width) for cell, width in zip(line, widths, strict=True)).rstrip()
+            "  ".join(_pad(cell, width) for cell, width in zip(line, widths, strict=True)).rstrip()
             for line in lines
         )
 
@@ -175,7 +190,7 @@ class Choice:
 
     def _repr_html_(self) -> str:
         """Format the plans as an HTML table for Jupyter."""
-        head = "".join(f"<th>{name}</th>" for name in TABLE_HEADINGS)
+        head = "".join(f"<th>{name}</th>" for name in table_headings())
         rows = "".join(
             f"<tr>{''.join(f'<td>{escape(cell)}</td>' for cell in row)}</tr>" for row in self.rows
         )
@@ -187,9 +202,23 @@ class Choice:
 
 _RELATIVE_TOLERANCE = 1e-9
 """The relative tolerance that keeps float rounding from pushing a figure over its limit."""
+_TEXT_WIDTH = 78
 
-TABLE_HEADINGS = ("mode", "servers", "memory of each", "cost a month", "outage", "verdict")
-"""The column headings for `Choice.rows`."""
+
+def table_headings() -> tuple[str, ...]:
+    """Return the column headings for `Choice.rows`."""
+    return (
+        trc("planner", "mode"),
+        trc("planner", "servers"),
+        trc("planner", "memory of each"),
+        trc("planner", "cost a month"),
+        trc("planner", "outage"),
+        trc("planner", "verdict"),
+    )
+
+
+with use_language(ENGLISH):
+    TABLE_HEADINGS = table_headings()
 
 
 def recommend(
@@ -265,14 +294,14 @@ def _plan(mode: str, needs: Mapping[str, float], rules: Rules) -> Plan:
     units = rules.units(mode)
     formatted = {name: format_figure(figures[name], unit) for name, unit in units.items()}
     parts = rules.modes[mode]
-    ruled_out = lesson = ""
+    ruled_out = reason = lesson = ""
     for name, limit in rules.sheet["limits"].items():
         figure, maximum = limit["figure"], evaluate(rules.limit_tree(name), figures)
         if figure in figures and figures[figure] > maximum * (1 + _RELATIVE_TOLERANCE):
-            unit = units[figure]
-            ruled_out = limit["says"].format(
-                figure=formatted[figure], most=format_figure(maximum, unit)
-            )
+            exceeded = (limit["says"], figures[figure], maximum, units[figure])
+            reason = _limit_text(*exceeded)
+            with use_language(ENGLISH):
+                ruled_out = _limit_text(*exceeded)
             # Prefer the lesson of the figure, which is more specific than that of the limit.
             rule = (parts["figures"] | rules.sheet.get("totals", {})).get(figure, limit)
             lesson = rule.get("lesson", "")
@@ -291,17 +320,36 @@ def _plan(mode: str, needs: Mapping[str, float], rules: Rules) -> Plan:
         own,
         ruled_out,
         lesson,
-        parts["minute"].format_map(formatted),
+        fill_text(parts["minute"], formatted),
         settings,
-        layout=parts.get("layout", "").format_map(formatted),
+        layout=fill_text(parts.get("layout", ""), formatted),
         failures=tuple(
-            Failure(failure["name"], figures[failure["down"]], figures[failure["lost"]])
+            Failure(tr_label(failure["name"]), figures[failure["down"]], figures[failure["lost"]])
             for failure in rules.sheet.get("failures", {}).values()
         ),
         config=config,
         notes=tuple(
-            text.format_map(formatted)
+            fill_text(text, formatted)
             for when, text in rules.notes(mode)
             if evaluate(when, figures)
         ),
+        reason=reason,
     )
+
+
+def _limit_text(says: str, figure: float, most: float, unit: str) -> str:
+    """Return a limit's sentence about a figure that exceeds it."""
+    amounts = {"figure": format_figure(figure, unit), "most": format_figure(most, unit)}
+    return fill_text(says, amounts)
+
+
+def _pad(text: str, width: int) -> str:
+    """Append spaces to a text until it is `width` columns wide."""
+    return text + " " * (width - columns(text))
+
+
+def _fill(paragraph: str, indent: str = "") -> str:
+    """Break a paragraph into lines, and indent all but the first."""
+    if columns(paragraph) == len(paragraph):
+        return textwrap.fill(paragraph, _TEXT_WIDTH, subsequent_indent=indent)
+    return f"\n{indent}".join(line.rstrip() for line in wrap(paragraph, _TEXT_WIDTH - len(indent)))

@@ -1,19 +1,25 @@
 """Parse quantities as people type them: "64 GB", "1.5M", "200k/s", "1h 30m", "$0.50/hr", "2x".
 
+Chinese units, the multipliers 万 and 亿, and full-width characters are accepted in every language.
+
 The views' `static/choosing-input.js` does the same in a browser, and a test compares the two.
 """
 
 from __future__ import annotations
 
+import math
 import re
 
 from redislab.choosing.formatting import ANY
 
 _LARGEST = 1e15
 _SMALLEST = 1e-9
+_FULL_WIDTH = {code: code - 0xFEE0 for code in range(0xFF01, 0xFF5F)} | str.maketrans("。￥", ".¥")
+_UNIT_NAME = r"[a-z]+|[\u4e00-\u9fff]+"
 _CURRENCY = r"(?:us|ca?|au?)?\$|[€£¥₹]|usd|eur|gbp|chf|cad|aud|jpy|cny|inr"
 _QUANTITY = re.compile(
-    r"(?:[~≈≤]|<=?|about|around|roughly|approx\.?|under|up to|at most|max)? ?"
+    r"(?:[~≈≤]|<=?|about|around|roughly|approx\.?|under|up to|at most|max"
+    r"|大?约|大概|最多|至多|不超过)? ?"
     rf"([-+]?)({_CURRENCY})? ?([0-9.](?:[0-9.,_'\u2019]| (?=[0-9]))*)(e[-+]?[0-9]+)? ?(.*)"
 )
 # 1,234.5, 1 234.5, 1'234.5 or 1,23,456. This is tried first, so "1,500" is 1500 and "1.500" is 1.5.
@@ -24,9 +30,9 @@ _DECIMAL_POINT = re.compile(
 _DECIMAL_COMMA = re.compile(r"(?:[1-9][0-9]{0,2}(?:[._ '\u2019][0-9]{3})+|[0-9]+)(?:,[0-9]+)?")
 
 _BYTES = {
-    **dict.fromkeys(("b", "byte", "bytes"), 1.0),
-    **dict.fromkeys(("meg", "megs"), 1e6),
-    **dict.fromkeys(("gig", "gigs"), 1e9),
+    **dict.fromkeys(("b", "byte", "bytes", "字节"), 1.0),
+    **dict.fromkeys(("meg", "megs", "兆", "兆字节"), 1e6),
+    **dict.fromkeys(("gig", "gigs", "个g"), 1e9),
     **{
         prefix + ending: 1000.0**power
         for power, prefix in enumerate(("kilo", "mega", "giga", "tera", "peta"), start=1)
@@ -40,14 +46,14 @@ _BYTES = {
 }
 _MONTH = 730 * 3600.0  # a twelfth of a year, as cloud providers count it
 _SECONDS = {
-    **dict.fromkeys(("ms", "msec", "millisecond", "milliseconds"), 0.001),
-    **dict.fromkeys(("s", "sec", "secs", "second", "seconds"), 1.0),
-    **dict.fromkeys(("m", "min", "mins", "minute", "minutes"), 60.0),
-    **dict.fromkeys(("h", "hr", "hrs", "hour", "hours", "hourly"), 3600.0),
-    **dict.fromkeys(("d", "day", "days", "daily"), 86_400.0),
-    **dict.fromkeys(("w", "wk", "week", "weeks", "weekly"), 604_800.0),
-    **dict.fromkeys(("mo", "mon", "month", "months", "monthly"), _MONTH),
-    **dict.fromkeys(("y", "yr", "year", "years", "yearly", "annually"), 12 * _MONTH),
+    **dict.fromkeys(("ms", "msec", "millisecond", "milliseconds", "毫秒"), 0.001),
+    **dict.fromkeys(("s", "sec", "secs", "second", "seconds", "秒", "秒钟"), 1.0),
+    **dict.fromkeys(("m", "min", "mins", "minute", "minutes", "分", "分钟"), 60.0),
+    **dict.fromkeys(("h", "hr", "hrs", "hour", "hours", "hourly", "时", "小时", "个小时"), 3600.0),
+    **dict.fromkeys(("d", "day", "days", "daily", "天", "日"), 86_400.0),
+    **dict.fromkeys(("w", "wk", "week", "weeks", "weekly", "周", "星期"), 604_800.0),
+    **dict.fromkeys(("mo", "mon", "month", "months", "monthly", "月", "个月"), _MONTH),
+    **dict.fromkeys(("y", "yr", "year", "years", "yearly", "annually", "年"), 12 * _MONTH),
 }
 _MULTIPLIERS = {
     **dict.fromkeys(("k", "thousand"), 1e3),
@@ -56,22 +62,42 @@ _MULTIPLIERS = {
     "trillion": 1e12,
 }
 _MULTIPLIER = re.compile(rf"({'|'.join(_MULTIPLIERS)})\b ?(.*)", re.ASCII)
-_PERIOD = r" ?(?:(?:/ ?|per |an? |(?=[a-z]+ly$))([a-z]+))?"
+# Unlike "k" and "m", these may also precede a unit of size or time.
+_CHINESE_MULTIPLIER = re.compile(r"([十百千]?)(万?)(亿?) ?(.*)")
+_CHINESE_FACTORS = {"": 1, "十": 10, "百": 100, "千": 1000, "万": 10**4, "亿": 10**8}
+_PERIOD = rf" ?(?:(?:/ ?|per |每|an? |(?=[a-z]+ly$))({_UNIT_NAME}))?"
 _RATE = re.compile(
-    r"(?:(?:request|req|read|write|op|operation|command)s?|queries|[qrtw]ps)?" + _PERIOD
+    r"(?:(?:request|req|read|write|op|operation|command)s?|queries|[qrtw]ps"
+    r"|[次个条]?(?:请求|读取?|写入?|操作|命令)?)" + _PERIOD
 )
-_PER_SERVER = re.compile(r" ?(?:/ ?|per )(?:server|machine|node|instance)\b")
-_MONEY = re.compile(rf"(?:{_CURRENCY}|(?:dollar|euro|pound)s?|(¢|cents?))?{_PERIOD}")
-_DURATION_PART = re.compile(r"([a-z]+),? ?(?:and )?([0-9].*)")
-_TIMES = ("x", "\u00d7", "times")
+_PER_SERVER = re.compile(r" ?(?:(?:/ ?|per )(?:server|machine|node|instance)\b|[/每]台)")
+_MONEY = re.compile(
+    rf"(?:{_CURRENCY}|rmb|(?:dollar|euro|pound)s?|[美欧]?元|块钱?|(¢|cents?))?{_PERIOD}"
+)
+_DURATION_PART = re.compile(rf"({_UNIT_NAME}),? ?(?:and )?([0-9].*)")
+_TIMES = ("x", "\u00d7", "times", "倍")
 # What may follow a count, besides the name of its unit.
 _COUNT_WORDS = {
-    "cores": ("cpu", "cpus", "vcpu", "vcpus", *_TIMES),
-    "people": ("person", "engineer", "engineers", *_TIMES),
-    "replicas": _TIMES,
-    "nodes": _TIMES,
+    "cores": ("cpu", "cpus", "vcpu", "vcpus", "核", "个", "个核", *_TIMES),
+    "people": ("person", "engineer", "engineers", "人", "个", "个人", "名", *_TIMES),
+    "replicas": ("个", "个从节点", *_TIMES),
+    "nodes": ("个", "个节点", *_TIMES),
+    "writes": ("次", "条", "次写入"),
 }
-_GROWTH_WORDS = {"same": "1x", "double": "2x", "twice": "2x", "triple": "3x"}
+_ANY_WORDS = {"any", "all", "unlimited", "no limit", "任意", "全部", "不限", "无限制"}
+_ZERO_WORDS = {"none", "zero", "零", "无", "没有"}
+_GROWTH_WORDS = {
+    **dict.fromkeys(("same", "不变"), "1x"),
+    **dict.fromkeys(("double", "twice", "两倍", "翻倍", "翻一番"), "2x"),
+    **dict.fromkeys(("triple", "三倍"), "3x"),
+}
+# Word orders that are rewritten, so that the number comes first and its unit last.
+_REWRITES = (
+    (r"^[x\u00d7] ?([0-9.,]+)$", r"\1x"),
+    (r" ?(?:左右|以内)$", ""),
+    (r"^增[长加] ?([0-9.,]+ ?%)$", r"+\1"),
+    (r"^每(秒|分钟|小时|天|周|月|年) ?(.+)$", r"\2/\1"),
+)
 _EXAMPLES = {
     "GB": "64 GB or 500 MB",
     "bytes": "500 bytes or 2 kB",
@@ -94,16 +120,15 @@ def parse_quantity(text: str, unit: str, base: float | None = None) -> float:
     Raises:
         ValueError: The text is not such a quantity; the message names the cause.
     """
-    typed = " ".join(text.lower().split())
+    typed = " ".join(text.translate(_FULL_WIDTH).lower().split())
     advice = f"Try {_EXAMPLES.get(unit, 'a plain number')}."
     if not typed:
         raise ValueError(f"Enter a value. {advice}")
-    if unit in {"writes", "money"} and typed in {"any", "all", "unlimited", "no limit"}:
+    if unit in {"writes", "money"} and typed in _ANY_WORDS:
         return ANY
-    if unit in {"writes", "people"} and typed in {"none", "zero"}:
+    if unit in {"writes", "people"} and typed in _ZERO_WORDS:
         return 0
-    typed = re.sub(r"^[x\u00d7] ?([0-9.,]+)$", r"\1x", _GROWTH_WORDS.get(typed, typed))
-    match = _QUANTITY.fullmatch(typed)
+    match = _QUANTITY.fullmatch(_number_first(typed))
     if not match:
         raise ValueError(f'"{text.strip()}" doesn\'t start with a number. {advice}')
     sign, currency, digits, exponent, suffix = match.groups("")
@@ -133,6 +158,14 @@ def parse_quantity(text: str, unit: str, base: float | None = None) -> float:
     return amount
 
 
+def _number_first(typed: str) -> str:
+    """Rewrite texts such as "double" and "x2" as a number with a suffix."""
+    typed = _GROWTH_WORDS.get(typed, typed)
+    for pattern, replacement in _REWRITES:
+        typed = re.sub(pattern, replacement, typed)
+    return typed
+
+
 def _plain_digits(digits: str) -> str:
     """Remove the thousands separators from a number, and turn a decimal comma into a point."""
     if _DECIMAL_POINT.fullmatch(digits):
@@ -146,6 +179,15 @@ def _plain_digits(digits: str) -> str:
 
 def _scale(suffix: str, unit: str) -> tuple[float, float] | None:
     """Return the factor and divisor that convert a suffix to `unit`, or None if it doesn't fit."""
+    match = _CHINESE_MULTIPLIER.fullmatch(suffix)
+    assert match, "every part is optional"
+    *words, rest = match.groups()
+    scale = _unit_scale(rest, unit)
+    return scale and (math.prod(_CHINESE_FACTORS[word] for word in words) * scale[0], scale[1])
+
+
+def _unit_scale(suffix: str, unit: str) -> tuple[float, float] | None:
+    """Like `_scale`, for a suffix without a Chinese multiplier."""
     if not suffix:
         return 1, 1
     if unit in {"GB", "bytes"}:

@@ -19,12 +19,16 @@ from typing import Any
 
 from redislab.choosing.formulas import FormulaError, Tree, parse_formula, variable_names
 from redislab.choosing.templates import Setting, parse_settings, timer_settings
+from redislab.i18n import tr_label, trc
 
 Rule = dict[str, Any]
 """One table of a rules file, such as `[needs.reads]`. `rules.toml` explains the keys."""
 
 _SHARED_SECTIONS = ("needs", "assume", "figures")
 """The sections that apply to every mode, in the order in which they are evaluated."""
+
+TEXT_KEYS = frozenset({"asks", "hint", "group", "name", "layout", "minute", "says", "why"})
+"""The keys of a rules file whose values are shown to the reader, and therefore translated."""
 
 
 class Rules:
@@ -146,16 +150,17 @@ class Rules:
         """Return the rules as a JSON-serializable dict, for the planner that runs in JavaScript.
 
         The keys are "needs", "modes", "limits", "failures" and "lessons". Formulas are parsed.
-        Ordered data is stored in lists, because JSON objects may be sorted in transit.
+        Ordered data is stored in lists, because JSON objects may be sorted in transit. The texts
+        that the planner shows are in the current language.
         """
         modes = [
             {
                 "mode": name,
-                **{key: part for key, part in mode.items() if key != "figures"},
+                **{key: part for key, part in _translated(mode).items() if key != "figures"},
                 "steps": [[figure, branch] for figure, branch in self.steps(name)],
                 "units": self.units(name),
                 "config": [list(setting) for setting in self.config(name)],
-                "notes": [list(note) for note in self.notes(name)],
+                "notes": [[when, tr_label(text)] for when, text in self.notes(name)],
                 "why": {
                     figure: [each["why"], each.get("lesson", "")]
                     for figure, each in (mode["figures"] | self.sheet.get("totals", {})).items()
@@ -169,10 +174,13 @@ class Rules:
         ]
         limits = self.sheet["limits"]
         return {
-            "needs": [{"name": name, **need} for name, need in self.needs.items()],
+            "needs": [{"name": name, **_translated(need)} for name, need in self.needs.items()],
             "modes": modes,
-            "limits": [{**limit, "most": self.limit_tree(name)} for name, limit in limits.items()],
-            "failures": list(self.sheet.get("failures", {}).values()),
+            "limits": [
+                {**_translated(limit), "most": self.limit_tree(name)}
+                for name, limit in limits.items()
+            ],
+            "failures": [_translated(each) for each in self.sheet.get("failures", {}).values()],
             "lessons": self.sheet.get("lessons", {}),
         }
 
@@ -188,10 +196,16 @@ class Rules:
         """Format the rules as an HTML table for Jupyter."""
         rows = "".join(
             f"<tr><td><code>{escape(name)}</code></td><td><code>{escape(formula)}</code></td>"
-            f"<td>{escape(explanation)}</td><td>{escape(lesson)}</td></tr>"
+            f"<td>{escape(tr_label(explanation))}</td><td>{escape(lesson)}</td></tr>"
             for name, formula, explanation, lesson in self._rows()
         )
-        head = "".join(f"<th>{name}</th>" for name in ("rule", "is", "why", "lesson"))
+        headings = (
+            trc("planner", "rule"),
+            trc("planner", "is"),
+            trc("planner", "why"),
+            trc("planner", "lesson"),
+        )
+        head = "".join(f"<th>{name}</th>" for name in headings)
         return (
             f'<div class="rl-scroll"><table><thead><tr>{head}</tr></thead>'
             f"<tbody>{rows}</tbody></table></div>"
@@ -244,6 +258,11 @@ def did_you_mean(name: str, candidates: Mapping[str, object] | set[str]) -> str:
         if close
         else f"; available: {', '.join(candidates)}"
     )
+
+
+def _translated(rule: Rule) -> Rule:
+    """Return a rule with its texts in the current language. A reader's own texts stay as is."""
+    return {key: tr_label(value) if key in TEXT_KEYS else value for key, value in rule.items()}
 
 
 def _reject_unknown_names(unknown: set[str], where: str, known: set[str]) -> None:

@@ -1,5 +1,7 @@
 """Sample inputs for the planner's tests."""
 
+# ruff: noqa: RUF001 - full-width characters are among the inputs
+
 from random import Random
 
 from redislab.choosing import ANY
@@ -56,11 +58,31 @@ QUANTITIES = [
     ("1 minute and 30 seconds", "s", 90),
     ("2x", "replicas", 2),
     ("1 person", "people", 1),
+    ("６４\u3000ＧＢ", "GB", 64),
+    ("1。5 TB", "GB", 1500),
+    ("1万 GB", "GB", 10_000),
+    ("约 500 兆", "GB", 0.5),
+    ("2千字节", "bytes", 2000),
+    ("20万/秒", "/s", 200_000),
+    ("每秒 2，000 次请求", "/s", 2000),
+    ("8.64亿次每天", "/s", 10_000),
+    ("5万 QPS 左右", "/s", 50_000),
+    ("1分30秒", "s", 90),
+    ("500 毫秒", "s", 0.5),
+    ("2 个小时以内", "s", 7200),
+    ("3千万条", "writes", 3e7),
+    ("任意", "writes", ANY),
+    ("没有", "people", 0),
+    ("￥1.2万/年", "money", 1000),
+    ("0.50 元/小时", "money", 365),
+    ("100 元/台/月", "money", 100),
+    ("8 核", "cores", 8),
 ]
 # (text, the amount in GB if the base is 10 GB)
 GROWTH = [
     *((text, 20) for text in ("2x", "2 X", "x2", "2\u00d7", "2 times", "Double", "~2x", "20 GB")),
     *((text, 15) for text in ("1.5x", "+50%", "50% more", "50 % growth")),
+    *((text, 20) for text in ("2 倍", "翻倍", "＋１００％", "增长 100%")),
 ]
 # (text, unit, the cause that the message names)
 INVALID_QUANTITIES = [
@@ -82,6 +104,8 @@ INVALID_QUANTITIES = [
     ("5 constructor", "s", "isn't a unit"),
     ("5 seconds", "writes", "Multiply the seconds by your peak writes"),
     ("> 5 GB", "GB", "doesn't start with a number"),
+    ("30 秒", "GB", '"秒" isn\'t a unit'),
+    ("1万5", "writes", '"万5" isn\'t a unit'),
     ("1e999", "GB", "too large"),
     ("1e-30", "GB", "too small"),
 ]

@@ -8,18 +8,26 @@ import pytest
 
 from redislab.choosing import ANY, PRODUCTION_RULES, RULES, recommend
 from redislab.choosing.quantities import parse_quantity
+from redislab.i18n import use_language
+from redislab.i18n.messages import read_catalog
 from tests.choosing.samples import GROWTH, INVALID_QUANTITIES, QUANTITIES, random_needs
 from tests.conventions.source_files import ROOT
 
 pytestmark = pytest.mark.skipif(shutil.which("node") is None, reason="no node")
 
 
-def run_javascript(tmp_path, file, expression, data):
-    """Evaluate an expression in which `module` is a static file and `data` is the given value."""
-    shutil.copy(ROOT / "redislab/views/static" / file, tmp_path / "module.mjs")
+def run_javascript(tmp_path, expression, data, language="en"):
+    """Evaluate an expression in which `kit` has the planner's functions and `data` is as given."""
+    for name in ("i18n", "choosing-format", "choosing-plans", "choosing-input"):
+        shutil.copy(ROOT / f"redislab/views/static/{name}.js", tmp_path / f"{name}.mjs")
+    catalog = None if language == "en" else read_catalog(language, "javascript").to_plain()
     script = tmp_path / "script.mjs"
     script.write_text(
-        'import * as module from "./module.mjs";\n'
+        'import "./i18n.mjs";\n'
+        f"const kit = redislabTranslator(() => ({json.dumps(catalog)}));\n"
+        'for (const name of ["format", "plans", "input"]) {\n'
+        "  Object.assign(kit, (await import(`./choosing-${name}.mjs`)).default(kit));\n"
+        "}\n"
         'import { readFileSync } from "node:fs";\n'
         'const data = JSON.parse(readFileSync(0, "utf-8"));\n'
         f"console.log(JSON.stringify({expression}));\n"
@@ -32,21 +40,25 @@ def run_javascript(tmp_path, file, expression, data):
 
 @pytest.mark.node
 @pytest.mark.parametrize("rules", [RULES, PRODUCTION_RULES], ids=["simple", "production"])
-def test_javascript_computes_the_same_plans(tmp_path, rules):
+@pytest.mark.parametrize(("language", "count"), [("en", 200), ("zh", 30)])
+def test_javascript_computes_the_same_plans(tmp_path, rules, language, count):
     site = {"data_gb": 40_000, "reads": 18e6, "writes": 2e6, "budget": 1e6, "lost_writes": ANY}
-    workloads = [{}, {"lost_writes": 0, "writes": 0.5}, site, *random_needs(rules, 200)]
-    choices = [recommend(needs, rules=rules) for needs in workloads]
+    workloads = [{}, {"lost_writes": 0, "writes": 0.5}, site, *random_needs(rules, count)]
+    with use_language(language):
+        choices = [recommend(needs, rules=rules) for needs in workloads]
+        plain = rules.to_plain()
     results = run_javascript(
         tmp_path,
-        "choosing-plans.js",
-        "data.all.map((needs) => module.plans(data.rules, needs))"
-        ".map((plans) => [plans, module.bestPlan(plans)?.mode])",
-        {"rules": rules.to_plain(), "all": [choice.needs for choice in choices]},
+        "data.all.map((needs) => kit.plans(data.rules, needs))"
+        ".map((plans) => [plans, kit.bestPlan(plans)?.mode])",
+        {"rules": plain, "all": [choice.needs for choice in choices]},
+        language,
     )
     for choice, (js_plans, best) in zip(choices, results, strict=True):
         assert best == (choice.best and choice.best.mode)
         for plan, other in zip(choice.plans, js_plans, strict=True):
-            for part in ("ruled_out", "lesson", "minute", "layout", "config"):
+            assert other["ruled_out"] == plan.reason
+            for part in ("lesson", "minute", "layout", "config"):
                 assert other[part] == getattr(plan, part)
             assert tuple(other["notes"]) == plan.notes
             assert tuple(map(tuple, other["failures"])) == plan.failures
@@ -67,9 +79,20 @@ def test_javascript_parses_the_same_quantities_with_the_same_messages(tmp_path):
     cases = [(text, unit, *base) for text in texts for unit in units for base in ((), (10,))]
     results = run_javascript(
         tmp_path,
-        "choosing-input.js",
-        "data.map((args) => { try { return module.parseQuantity(...args); }"
+        "data.map((args) => { try { return kit.parseQuantity(...args); }"
         " catch (error) { return error.message; } })",
         cases,
     )
     assert results == [outcome(*case) for case in cases]
+
+
+@pytest.mark.node
+def test_fields_accept_the_chinese_texts_that_they_start_with(tmp_path):
+    results = run_javascript(
+        tmp_path,
+        "data.map(([amount, unit]) => [kit.inputText(amount, unit), unit])"
+        ".map(([text, unit]) => [text, kit.parseQuantity(text, unit)])",
+        [(ANY, "writes"), (500, "bytes")],
+        "zh",
+    )
+    assert results == [["任意", ANY], ["500 字节", 500]]

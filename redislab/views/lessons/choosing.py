@@ -12,7 +12,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from redislab.choosing import PRODUCTION_RULES, Choice, Rules, recommend
-from redislab.choosing.plans import TABLE_HEADINGS
+from redislab.choosing.plans import table_headings
+from redislab.i18n import tr_label, tr_noop
 from redislab.views.core.display import View
 from redislab.views.core.fallback import fallback_for, table_html
 from redislab.views.core.recording import Json, Recorder, Recording
@@ -40,7 +41,7 @@ class ChoosingView(View):
         needs: Mapping[str, float | str] | None = None,
         *,
         rules: Rules = PRODUCTION_RULES,
-        title: str = "Which mode? Type in your own numbers",
+        title: str = tr_noop("Which mode? Type in your own numbers"),
         **more: float | str,
     ) -> None:
         self.choice: Choice = recommend(needs, rules=rules, **more)
@@ -52,7 +53,11 @@ class ChoosingView(View):
         meta: dict[str, Json] = {"rules": rules.to_plain(), "needs": dict(self.choice.needs)}
         super().__init__(
             Recorder(
-                "choosing", title, now=lambda: 0.0, sample=dict, meta={**meta, **self._table_meta()}
+                "choosing",
+                tr_label(title),
+                now=lambda: 0.0,
+                sample=dict,
+                meta={**meta, **self._table_meta()},
             )
         )
 
@@ -80,5 +85,5 @@ def _choosing_fallback(recording: Recording) -> str:
     table = recording.meta["table"]
     rows = table if isinstance(table, list) else []
     return table_html(
-        TABLE_HEADINGS, [list(map(str, row)) for row in rows if isinstance(row, list)]
+        table_headings(), [list(map(str, row)) for row in rows if isinstance(row, list)]
     )

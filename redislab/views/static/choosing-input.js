@@ -1,33 +1,47 @@
 // Parse quantities as people type them: "64 GB", "1.5M", "200k/s", "1h 30m", "$0.50/hr", "2x".
+// Chinese units, the multipliers 万 and 亿, and full-width characters are accepted in every language.
 // This mirrors redislab/choosing/quantities.py, and a test compares the results.
 
 const ANY = 1e12;
 const LARGEST = 1e15;
 const SMALLEST = 1e-9;
 const MONTH = 730 * 3600; // a twelfth of a year, as cloud providers count it
+const UNIT_NAME = "[a-z]+|[\\u4e00-\\u9fff]+";
 const CURRENCY = "(?:us|ca?|au?)?\\$|[€£¥₹]|usd|eur|gbp|chf|cad|aud|jpy|cny|inr";
 const QUANTITY = new RegExp(
-  "^(?:[~≈≤]|<=?|about|around|roughly|approx\\.?|under|up to|at most|max)? ?"
+  "^(?:[~≈≤]|<=?|about|around|roughly|approx\\.?|under|up to|at most|max|大?约|大概|最多|至多|不超过)? ?"
   + `([-+]?)(${CURRENCY})? ?([0-9.](?:[0-9.,_'’]| (?=[0-9]))*)(e[-+]?[0-9]+)? ?(.*)$`,
 );
 // 1,234.5, 1 234.5, 1'234.5 or 1,23,456. This is tried first, so "1,500" is 1500 and "1.500" is 1.5.
 const DECIMAL_POINT = /^(?:(?:[1-9][0-9]{0,2}(?:,[0-9]{2})*(?:[,_ '’][0-9]{3})+|[0-9]+)(?:\.[0-9]*)?|\.[0-9]+)$/;
 // 1,5, 1.234,5 or 1.000.000
 const DECIMAL_COMMA = /^(?:[1-9][0-9]{0,2}(?:[._ '’][0-9]{3})+|[0-9]+)(?:,[0-9]+)?$/;
-const PERIOD = " ?(?:(?:/ ?|per |an? |(?=[a-z]+ly$))([a-z]+))?";
-const RATE = new RegExp(`^(?:(?:request|req|read|write|op|operation|command)s?|queries|[qrtw]ps)?${PERIOD}$`);
-const PER_SERVER = / ?(?:\/ ?|per )(?:server|machine|node|instance)\b/;
-const MONEY = new RegExp(`^(?:${CURRENCY}|(?:dollar|euro|pound)s?|(¢|cents?))?${PERIOD}$`);
-const DURATION_PART = /^([a-z]+),? ?(?:and )?([0-9].*)$/;
-const TIMES = ["x", "×", "times"];
+const PERIOD = ` ?(?:(?:/ ?|per |每|an? |(?=[a-z]+ly$))(${UNIT_NAME}))?`;
+const RATE = new RegExp(
+  `^(?:(?:request|req|read|write|op|operation|command)s?|queries|[qrtw]ps|[次个条]?(?:请求|读取?|写入?|操作|命令)?)${PERIOD}$`,
+);
+const PER_SERVER = / ?(?:(?:\/ ?|per )(?:server|machine|node|instance)\b|[/每]台)/;
+const MONEY = new RegExp(`^(?:${CURRENCY}|rmb|(?:dollar|euro|pound)s?|[美欧]?元|块钱?|(¢|cents?))?${PERIOD}$`);
+const DURATION_PART = new RegExp(`^(${UNIT_NAME}),? ?(?:and )?([0-9].*)$`);
+const TIMES = ["x", "×", "times", "倍"];
 /** @type {Record<string, string[]>} What may follow a count, besides the name of its unit. */
 const COUNT_WORDS = {
-  cores: ["cpu", "cpus", "vcpu", "vcpus", ...TIMES],
-  people: ["person", "engineer", "engineers", ...TIMES],
-  replicas: TIMES,
-  nodes: TIMES,
+  cores: ["cpu", "cpus", "vcpu", "vcpus", "核", "个", "个核", ...TIMES],
+  people: ["person", "engineer", "engineers", "人", "个", "个人", "名", ...TIMES],
+  replicas: ["个", "个从节点", ...TIMES],
+  nodes: ["个", "个节点", ...TIMES],
+  writes: ["次", "条", "次写入"],
 };
-const GROWTH_WORDS = new Map([["same", "1x"], ["double", "2x"], ["twice", "2x"], ["triple", "3x"]]);
+const ANY_WORDS = ["any", "all", "unlimited", "no limit", "任意", "全部", "不限", "无限制"];
+const ZERO_WORDS = ["none", "zero", "零", "无", "没有"];
+const GROWTH_WORDS = table({ "same 不变": 1, "double twice 两倍 翻倍 翻一番": 2, "triple 三倍": 3 });
+/** @type {[RegExp, string][]} Word orders that are rewritten, so that the number comes first and its unit last. */
+const REWRITES = [
+  [/^[x×] ?([0-9.,]+)$/, "$1x"],
+  [/ ?(?:左右|以内)$/, ""],
+  [/^增[长加] ?([0-9.,]+ ?%)$/, "+$1"],
+  [/^每(秒|分钟|小时|天|周|月|年) ?(.+)$/, "$2/$1"],
+];
 
 /**
  * Build a lookup table from {"space-separated names": value}.
@@ -38,26 +52,20 @@ function table(groups) {
 }
 
 const BYTES = table({
-  "b byte bytes": 1, "k kb kilobyte kilobytes": 1e3, "m mb meg megs megabyte megabytes": 1e6,
-  "g gb gig gigs gigabyte gigabytes": 1e9, "t tb terabyte terabytes": 1e12, "p pb petabyte petabytes": 1e15,
+  "b byte bytes 字节": 1, "k kb kilobyte kilobytes": 1e3, "m mb meg megs megabyte megabytes 兆 兆字节": 1e6,
+  "g gb gig gigs gigabyte gigabytes 个g": 1e9, "t tb terabyte terabytes": 1e12, "p pb petabyte petabytes": 1e15,
   "ki kib": 2 ** 10, "mi mib": 2 ** 20, "gi gib": 2 ** 30, "ti tib": 2 ** 40, "pi pib": 2 ** 50,
 });
 const SECONDS = table({
-  "ms msec millisecond milliseconds": 0.001, "s sec secs second seconds": 1, "m min mins minute minutes": 60,
-  "h hr hrs hour hours hourly": 3600, "d day days daily": 86400, "w wk week weeks weekly": 604800,
-  "mo mon month months monthly": MONTH, "y yr year years yearly annually": 12 * MONTH,
+  "ms msec millisecond milliseconds 毫秒": 0.001, "s sec secs second seconds 秒 秒钟": 1, "m min mins minute minutes 分 分钟": 60,
+  "h hr hrs hour hours hourly 时 小时 个小时": 3600, "d day days daily 天 日": 86400, "w wk week weeks weekly 周 星期": 604800,
+  "mo mon month months monthly 月 个月": MONTH, "y yr year years yearly annually 年": 12 * MONTH,
 });
 const MULTIPLIERS = table({ "k thousand": 1e3, "m mil million": 1e6, "b bn billion": 1e9, trillion: 1e12 });
 const MULTIPLIER = new RegExp(`^(${[...MULTIPLIERS.keys()].join("|")})\\b ?(.*)$`);
-/** @type {Record<string, string>} */
-const EXAMPLES = {
-  GB: "64 GB or 500 MB",
-  bytes: "500 bytes or 2 kB",
-  s: "30 s or 5 min",
-  "/s": "2,000 or 200k/s",
-  money: "500, 20k or $0.50/hr",
-  writes: "1,000, 1.5M or any",
-};
+// Unlike "k" and "m", these may also precede a unit of size or time.
+const CHINESE_MULTIPLIER = /^([十百千]?)(万?)(亿?) ?(.*)$/;
+const CHINESE_FACTORS = table({ 十: 10, 百: 100, 千: 1000, 万: 1e4, 亿: 1e8 });
 
 /**
  * Return the factor and the divisor that convert a suffix to `unit`. One is missing if it doesn't fit.
@@ -66,6 +74,18 @@ const EXAMPLES = {
  * @returns {(number | undefined)[]}
  */
 function scale(suffix, unit) {
+  const [, ...words] = CHINESE_MULTIPLIER.exec(suffix) ?? [];
+  const [factor, divisor] = unitScale(words.pop() ?? "", unit);
+  return [factor && words.reduce((product, word) => product * (CHINESE_FACTORS.get(word) ?? 1), 1) * factor, divisor];
+}
+
+/**
+ * Like `scale`, for a suffix without a Chinese multiplier.
+ * @param {string} suffix
+ * @param {string} unit
+ * @returns {(number | undefined)[]}
+ */
+function unitScale(suffix, unit) {
   if (!suffix) return [1, 1];
   if (unit === "GB" || unit === "bytes") return [BYTES.get(suffix), unit === "GB" ? 1e9 : 1];
   if (unit === "s") return [SECONDS.get(suffix), 1];
@@ -94,89 +114,123 @@ function priceScale(suffix, factor) {
 }
 
 /**
- * Remove the thousands separators from a number, and turn a decimal comma into a point.
- * @param {string} digits
- */
-function plainDigits(digits) {
-  if (DECIMAL_POINT.test(digits)) return digits.replace(/[^0-9.]/g, "");
-  if (DECIMAL_COMMA.test(digits)) return digits.replace(/[^0-9,]/g, "").replace(",", ".");
-  throw new RangeError(`"${digits}" is ambiguous. Use a point for decimals and commas for thousands: 1,234.5.`);
-}
-
-/** @param {string} unit */
-const adviceFor = (unit) => `Try ${EXAMPLES[unit] ?? "a plain number"}.`;
-
-/**
- * Convert a number and its suffix to `unit`, or throw a RangeError.
- * @param {number} number
- * @param {string} suffix
- * @param {string} unit
- * @returns {number}
- */
-function convert(number, suffix, unit) {
-  const part = unit === "s" ? DURATION_PART.exec(suffix) : null;
-  const seconds = part && SECONDS.get(part[1]);
-  if (part && seconds) {
-    if (/^[0-9]+$/.test(part[2])) throw new RangeError(`"${part[2]}" needs a unit. ${adviceFor(unit)}`);
-    return number * seconds + parseQuantity(part[2], unit);
-  }
-  const [factor, divisor] = scale(suffix, unit);
-  if (factor && divisor) return (number * factor) / divisor;
-  const advice = unit === "writes" && SECONDS.has(suffix) ? "Multiply the seconds by your peak writes." : adviceFor(unit);
-  throw new RangeError(`"${suffix}" isn't a unit for this value. ${advice}`);
-}
-
-/**
- * Return the amount that a match of QUANTITY stands for, or throw a RangeError.
- * @param {RegExpExecArray} match
- * @param {string} unit
- * @param {number} [base]
- */
-function amountOf([, sign, currency, digits, exponent = "", suffix], unit, base) {
-  if (sign === "-") throw new RangeError("The value can't be negative.");
-  if (currency && unit !== "money") throw new RangeError(`This value isn't an amount of money. ${adviceFor(unit)}`);
-  const number = Number(plainDigits(digits) + exponent);
-  if (base === undefined) return convert(number, suffix, unit);
-  if (TIMES.includes(suffix)) return base * number;
-  const percent = /^%( more| growth)?$/.exec(suffix);
-  if (!percent) return convert(number, suffix, unit);
-  if (!sign && !percent[1]) throw new RangeError(`"${digits}%" is ambiguous. For growth, type +${digits}%.`);
-  return base + (base * number) / 100;
-}
-
-/**
- * Return the amount that a text stands for, in `unit`, or throw a RangeError that names the cause.
+ * Return a text in lowercase, with single spaces, and with ASCII in place of full-width characters.
  * @param {string} text
- * @param {string} unit
- * @param {number} [base] the amount that "2x" and "+50%" refer to
  */
-export function parseQuantity(text, unit, base) {
-  const typed = text.toLowerCase().trim().replace(/\s+/g, " ");
-  const advice = adviceFor(unit);
-  if (!typed) throw new RangeError(`Enter a value. ${advice}`);
-  if (["writes", "money"].includes(unit) && ["any", "all", "unlimited", "no limit"].includes(typed)) return ANY;
-  if (["writes", "people"].includes(unit) && ["none", "zero"].includes(typed)) return 0;
-  const match = QUANTITY.exec((GROWTH_WORDS.get(typed) ?? typed).replace(/^[x×] ?([0-9.,]+)$/, "$1x"));
-  if (!match) throw new RangeError(`"${text.trim()}" doesn't start with a number. ${advice}`);
-  const amount = amountOf(match, unit, base);
-  if (amount > LARGEST || (amount > 0 && amount < SMALLEST)) {
-    throw new RangeError(`That is too ${amount > 1 ? "large" : "small"} to plan with.`);
-  }
-  return amount;
+function normalize(text) {
+  return text.replace(/[\uff01-\uff5e]/g, (wide) => String.fromCharCode(wide.charCodeAt(0) - 0xfee0))
+    .replaceAll("。", ".").replaceAll("￥", "¥").toLowerCase().trim().replace(/\s+/g, " ");
 }
 
 /**
- * Write an amount as text that `parseQuantity` accepts.
- * @param {number} amount
- * @param {string} unit
+ * Rewrite texts such as "double" and "x2" as a number with a suffix.
+ * @param {string} typed
  */
-export function inputText(amount, unit) {
-  if (["writes", "money"].includes(unit) && amount >= ANY) return "any";
-  const digits = amount.toLocaleString("en-US", { maximumSignificantDigits: 12 });
-  if (unit === "/s") return `${digits}/s`;
-  return ["GB", "bytes", "s"].includes(unit) ? `${digits} ${unit}` : digits;
+function numberFirst(typed) {
+  if (GROWTH_WORDS.has(typed)) return `${GROWTH_WORDS.get(typed)}x`;
+  return REWRITES.reduce((text, [pattern, replacement]) => text.replace(pattern, replacement), typed);
 }
 
-export default function create() {
+/** @param {Translator} kit */
+export default function create({ tr, trc, joinSentences }) {
+  /** @param {string} unit */
+  function adviceFor(unit) {
+    /** @type {Record<string, string>} */
+    const examples = {
+      GB: tr("Try 64 GB or 500 MB."),
+      bytes: tr("Try 500 bytes or 2 kB."),
+      s: tr("Try 30 s or 5 min."),
+      "/s": tr("Try 2,000 or 200k/s."),
+      money: tr("Try 500, 20k or $0.50/hr."),
+      writes: tr("Try 1,000, 1.5M or any."),
+    };
+    return examples[unit] ?? tr("Try a plain number.");
+  }
+
+  const invalid = (/** @type {string[]} */ ...sentences) => new RangeError(joinSentences(sentences));
+
+  /**
+   * Remove the thousands separators from a number, and turn a decimal comma into a point.
+   * @param {string} digits
+   */
+  function plainDigits(digits) {
+    if (DECIMAL_POINT.test(digits)) return digits.replace(/[^0-9.]/g, "");
+    if (DECIMAL_COMMA.test(digits)) return digits.replace(/[^0-9,]/g, "").replace(",", ".");
+    throw invalid(tr("\"{digits}\" is ambiguous. Use a point for decimals and commas for thousands: 1,234.5.", { digits }));
+  }
+
+  /**
+   * Convert a number and its suffix to `unit`, or throw a RangeError.
+   * @param {number} number
+   * @param {string} suffix
+   * @param {string} unit
+   * @returns {number}
+   */
+  function convert(number, suffix, unit) {
+    const part = unit === "s" ? DURATION_PART.exec(suffix) : null;
+    const seconds = part && SECONDS.get(part[1]);
+    if (part && seconds) {
+      if (/^[0-9]+$/.test(part[2])) throw invalid(tr("\"{digits}\" needs a unit.", { digits: part[2] }), adviceFor(unit));
+      return number * seconds + parseQuantity(part[2], unit);
+    }
+    const [factor, divisor] = scale(suffix, unit);
+    if (factor && divisor) return (number * factor) / divisor;
+    const advice = unit === "writes" && SECONDS.has(suffix) ? tr("Multiply the seconds by your peak writes.") : adviceFor(unit);
+    throw invalid(tr("\"{suffix}\" isn't a unit for this value.", { suffix }), advice);
+  }
+
+  /**
+   * Return the amount that a match of QUANTITY stands for, or throw a RangeError.
+   * @param {RegExpExecArray} match
+   * @param {string} unit
+   * @param {number} [base]
+   */
+  function amountOf([, sign, currency, digits, exponent = "", suffix], unit, base) {
+    if (sign === "-") throw invalid(tr("The value can't be negative."));
+    if (currency && unit !== "money") throw invalid(tr("This value isn't an amount of money."), adviceFor(unit));
+    const number = Number(plainDigits(digits) + exponent);
+    if (base === undefined) return convert(number, suffix, unit);
+    if (TIMES.includes(suffix)) return base * number;
+    const percent = /^%( more| growth)?$/.exec(suffix);
+    if (!percent) return convert(number, suffix, unit);
+    if (!sign && !percent[1]) throw invalid(tr("\"{digits}%\" is ambiguous. For growth, type +{digits}%.", { digits }));
+    return base + (base * number) / 100;
+  }
+
+  /**
+   * Return the amount that a text stands for, in `unit`, or throw a RangeError that names the cause.
+   * @param {string} text
+   * @param {string} unit
+   * @param {number} [base] the amount that "2x" and "+50%" refer to
+   */
+  function parseQuantity(text, unit, base) {
+    const typed = normalize(text);
+    if (!typed) throw invalid(tr("Enter a value."), adviceFor(unit));
+    if (["writes", "money"].includes(unit) && ANY_WORDS.includes(typed)) return ANY;
+    if (["writes", "people"].includes(unit) && ZERO_WORDS.includes(typed)) return 0;
+    const match = QUANTITY.exec(numberFirst(typed));
+    if (!match) throw invalid(tr("\"{text}\" doesn't start with a number.", { text: text.trim() }), adviceFor(unit));
+    const amount = amountOf(match, unit, base);
+    if (amount > LARGEST) throw invalid(tr("That is too large to plan with."));
+    if (amount > 0 && amount < SMALLEST) throw invalid(tr("That is too small to plan with."));
+    return amount;
+  }
+
+  /**
+   * Write an amount as text that `parseQuantity` accepts. A translation is used only if it accepts that too.
+   * @param {number} amount
+   * @param {string} unit
+   */
+  function inputText(amount, unit) {
+    if (["writes", "money"].includes(unit) && amount >= ANY) {
+      return ANY_WORDS.find((word) => word === trc("planner input", "any")) ?? "any";
+    }
+    const digits = amount.toLocaleString("en-US", { maximumSignificantDigits: 12 });
+    if (unit === "/s") return `${digits}/s`;
+    const bytes = trc("planner input", "bytes");
+    if (unit === "bytes" && BYTES.has(bytes)) return `${digits} ${bytes}`;
+    return ["GB", "bytes", "s"].includes(unit) ? `${digits} ${unit}` : digits;
+  }
+
   return { parseQuantity, inputText };
 }

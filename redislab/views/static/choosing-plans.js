@@ -1,6 +1,8 @@
 // Compute deployment plans from parsed rules, so that the planner works on a page without Python.
-// This mirrors formulas.py, formatting.py, templates.py and plans.py in redislab/choosing, and a
-// test compares the results.
+// This mirrors formulas.py, templates.py and plans.py in redislab/choosing, and a test compares
+// the results. The texts of the rules arrive translated.
+
+export const uses = ["choosing-format.js"];
 
 /**
  * @typedef {number | string | any[]} Tree A formula: a number, a name, or [operation, ...arguments].
@@ -23,9 +25,9 @@
  *
  * @typedef {{modes: Mode[], limits: Limit[], failures?: FailureRule[]}} Rules
  * @typedef {ReturnType<typeof planMode>} Plan
+ * @typedef {ReturnType<typeof import("./choosing-format.js").default>} Formatter
  */
 
-const ANY = 1e12;
 const TOLERANCE = 1e-9;
 
 /** @type {Record<string, (...values: number[]) => number>} */
@@ -42,12 +44,6 @@ const OPERATIONS = {
   floor: Math.floor,
   sqrt: (a) => Math.sqrt(Math.max(0, a)),
 };
-/** @type {[number, string][]} */
-const LARGE_NUMBERS = [[1e12, "trillion"], [1e9, "billion"], [1e6, "million"]];
-/** @type {[number, string][]} */
-const TIME_UNITS = [[86400, "day"], [3600, "hour"], [60, "minute"]];
-/** @type {Record<string, string>} */
-const SINGULAR_UNITS = { people: "person", processes: "process", proxies: "proxy" };
 
 /**
  * @param {Tree} tree
@@ -60,53 +56,6 @@ function evaluate(tree, figures) {
   const [operation, ...operands] = tree;
   if (operation === "if") return evaluate(operands[evaluate(operands[0], figures) ? 1 : 2], figures);
   return OPERATIONS[operation](...operands.map((operand) => evaluate(operand, figures)));
-}
-
-/**
- * Format a number with at most three significant digits, or as an integer from 100 up.
- * @param {number} value
- * @returns {string}
- */
-function formatNumber(value) {
-  if (value === Infinity) return "infinitely many";
-  const large = LARGE_NUMBERS.find(([size]) => value >= size);
-  if (large) return `${formatNumber(value / large[0])} ${large[1]}`;
-  const digits = Number(value < 99.95) + Number(value < 9.995);
-  return (Math.floor(value * 10 ** digits + 0.5) / 10 ** digits).toLocaleString("en-US");
-}
-
-/** @param {number} seconds */
-function formatTime(seconds) {
-  const [size, name] = TIME_UNITS.find(([length]) => seconds >= 2 * length) ?? [1, "second"];
-  const amount = formatNumber(seconds < 10 * size ? seconds / size : Math.floor(seconds / size + 0.5));
-  return `${amount} ${name}${amount === "1" ? "" : "s"}`;
-}
-
-/**
- * Format a figure with its unit.
- * @param {number} value
- * @param {string} unit
- * @returns {string}
- */
-function formatFigure(value, unit) {
-  if (unit === "s") return formatTime(value);
-  if (unit === "GB") {
-    if (value >= 1000) return `${formatNumber(value / 1000)} TB`;
-    return value >= 0.995 ? `${formatNumber(value)} GB` : `${formatNumber(value * 1000)} MB`;
-  }
-  if (unit === "GB/s") return `${formatFigure(value, "GB")}/s`;
-  if (unit === "/s") return `${formatNumber(value)} requests a second`;
-  if (unit === "money" || !unit) return formatNumber(value);
-  if (unit === "writes" && value >= ANY) return "any number of writes";
-  return value === 1 ? `1 ${SINGULAR_UNITS[unit] ?? unit.slice(0, -1)}` : `${formatNumber(value)} ${unit}`;
-}
-
-/**
- * @param {string} template
- * @param {Record<string, string>} values
- */
-function fill(template, values) {
-  return template.replace(/\{(\w+)\}/g, (_, name) => values[name]);
 }
 
 /**
@@ -131,11 +80,12 @@ function configOf(mode, figures) {
 }
 
 /**
+ * @param {Formatter} formatter
  * @param {Mode} mode
  * @param {Rules} rules
  * @param {Figures} needs
  */
-function planMode(mode, rules, needs) {
+function planMode({ formatFigure, fill }, mode, rules, needs) {
   const figures = { ...needs };
   for (const [name, tree] of mode.steps) figures[name] = evaluate(tree, figures);
   const formatted = Object.fromEntries(
@@ -164,25 +114,19 @@ function planMode(mode, rules, needs) {
 }
 
 /**
- * Plan every mode.
- * @param {Rules} rules
- * @param {Figures} needs
- */
-export function plans(rules, needs) {
-  return rules.modes.map((mode) => planMode(mode, rules, needs));
-}
-
-/**
  * Return the cheapest plan that fits, and a last resort only if no other does. The sort is stable,
  * so the simpler mode wins a tie.
  * @param {Plan[]} all
  * @returns {Plan | undefined}
  */
-export function bestPlan(all) {
+function bestPlan(all) {
   return all.filter((plan) => !plan.ruled_out)
     .sort((a, b) => Number(a.isLastResort) - Number(b.isLastResort) || a.figures.cost - b.figures.cost)[0];
 }
 
-export default function create() {
-  return { plans, bestPlan, formatFigure, formatNumber };
+/** @param {Formatter} kit */
+export default function create(kit) {
+  /** @type {(rules: Rules, needs: Figures) => Plan[]} Plans every mode. */
+  const plans = (rules, needs) => rules.modes.map((mode) => planMode(kit, mode, rules, needs));
+  return { plans, bestPlan };
 }

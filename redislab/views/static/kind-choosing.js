@@ -3,7 +3,7 @@
 //
 // meta: {rules, needs}, with the rules as `Rules.to_plain` returns them.
 
-export const uses = ["choosing-plans.js", "choosing-input.js", "choosing.css"];
+export const uses = ["choosing-plans.js", "choosing-format.js", "choosing-input.js", "choosing.css"];
 
 /**
  * @typedef {import("./choosing-plans.js").Plan} Plan
@@ -12,7 +12,8 @@ export const uses = ["choosing-plans.js", "choosing-input.js", "choosing.css"];
  *   whole?: boolean, hint?: string, group?: string}} Need
  * @typedef {import("./choosing-plans.js").Rules & {needs: Need[], lessons: Record<string, string>}} Rules
  * @typedef {{meta: {rules: Rules, needs: Figures}}} Recording
- * @typedef {{html: (tag: string, attributes?: object, ...children: any[]) => any}
+ * @typedef {{html: (tag: string, attributes?: object, ...children: any[]) => any} & Translator
+ *   & import("./choosing-plans.js").Formatter
  *   & ReturnType<typeof import("./choosing-plans.js").default>
  *   & ReturnType<typeof import("./choosing-input.js").default>} Kit
  */
@@ -34,13 +35,13 @@ const formatLost = (kit, lost) => kit.formatNumber(Math.max(0, Math.ceil(lost - 
  * @param {(value: number | null) => void} onInput Gets null while the text is invalid.
  * @param {() => number | undefined} base Returns the amount that "2x" refers to, if there is one.
  */
-function createField({ html, parseQuantity, inputText, formatFigure }, need, onInput, base) {
+function createField({ html, tr, trc, parseQuantity, inputText, formatFigure }, need, onInput, base) {
   const isSwitch = need.unit === "yes/no";
   // A page may show several planners, possibly from separate copies of this module.
   const id = `rl-need-${Math.random().toString(36).slice(2)}`;
   const note = html("span", { id, class: "rl-planner-note", "aria-live": "polite" }, need.hint ?? "");
   const input = isSwitch
-    ? html("select", {}, html("option", { value: "0" }, "No"), html("option", { value: "1" }, "Yes"))
+    ? html("select", {}, html("option", { value: "0" }, trc("planner", "No")), html("option", { value: "1" }, trc("planner", "Yes")))
     : html("input", { type: "text", autocomplete: "off", autocapitalize: "off", spellcheck: "false" });
   input.dataset.need = need.name;
   input.setAttribute("aria-describedby", id);
@@ -50,8 +51,8 @@ function createField({ html, parseQuantity, inputText, formatFigure }, need, onI
 
   function read() {
     const amount = parseQuantity(input.value, need.unit, base());
-    if (amount === 0 && need.from > 0 && !need.zero) throw new RangeError("The value must be more than zero.");
-    if (need.whole && !Number.isInteger(amount)) throw new RangeError("The value must be a whole number.");
+    if (amount === 0 && need.from > 0 && !need.zero) throw new RangeError(tr("The value must be more than zero."));
+    if (need.whole && !Number.isInteger(amount)) throw new RangeError(tr("The value must be a whole number."));
     return amount;
   }
 
@@ -68,7 +69,9 @@ function createField({ html, parseQuantity, inputText, formatFigure }, need, onI
     input.setAttribute("aria-invalid", String(value === null));
     onInput(value);
   }
-  input.addEventListener("input", onTyping);
+  // An input method's unfinished spelling isn't a value yet.
+  input.addEventListener("input", (/** @type {InputEvent} */ { isComposing }) => { if (!isComposing) onTyping(); });
+  input.addEventListener("compositionend", onTyping);
 
   return {
     need,
@@ -88,16 +91,18 @@ function createField({ html, parseQuantity, inputText, formatFigure }, need, onI
 }
 
 /**
- * Link to a lesson on the website. Elsewhere, only name it.
+ * Return the parts of a sentence that links to a lesson on the website. Elsewhere, it only names it.
  * @param {Kit} kit
  * @param {string} number
  * @param {Rules} rules
  */
-function lessonLink({ html }, number, { lessons }) {
+function seeLesson({ html, tr, trc }, number, { lessons }) {
   const root = document.documentElement.dataset.content_root;
-  const text = `lesson ${number}`;
-  if (root === undefined || !lessons[number]) return text;
-  return html("a", { href: `${root}notebooks/${lessons[number]}.html` }, text);
+  const lesson = tr("lesson {number}", { number });
+  const sentence = trc("planner", "See {lesson}.", { lesson });
+  if (root === undefined || !lessons[number]) return [sentence];
+  const [before, after] = sentence.split(lesson);
+  return [before, html("a", { href: `${root}notebooks/${lessons[number]}.html` }, lesson), after];
 }
 
 /**
@@ -105,10 +110,10 @@ function lessonLink({ html }, number, { lessons }) {
  * @param {Plan} plan
  */
 function failureTable(kit, { failures, figures }) {
-  const { html, formatFigure } = kit;
+  const { html, tr, trc, formatFigure } = kit;
   /** @type {Plan["failures"]} */
-  const rows = failures.length ? failures : [["Worst case", figures.down_s, figures.lost]];
-  const headings = ["Failure", "Outage, up to", "Writes lost, up to"];
+  const rows = failures.length ? failures : [[tr("Worst case"), figures.down_s, figures.lost]];
+  const headings = [trc("planner", "Failure"), tr("Outage, up to"), tr("Writes lost, up to")];
   return html("table", {},
     html("thead", {}, html("tr", {}, headings.map((heading) => html("th", { scope: "col" }, heading)))),
     html("tbody", {}, rows.map(([name, seconds, lost]) => html("tr", {},
@@ -124,13 +129,13 @@ function failureTable(kit, { failures, figures }) {
  * @param {Rules} rules
  */
 function planDetails(kit, plan, rules) {
-  const { html } = kit;
+  const { html, tr } = kit;
   const behavior = html("div", {},
-    html("p", {}, `${plan.layout} Redis needs up to ${plan.formatted.memory_gb} per server.`),
+    html("p", {}, kit.joinSentences([plan.layout, tr("Redis needs up to {memory} per server.", { memory: plan.formatted.memory_gb })])),
     failureTable(kit, plan),
     html("p", {}, plan.minute));
   if (plan.ruled_out) {
-    if (plan.lesson) behavior.append(html("p", {}, "See ", lessonLink(kit, plan.lesson, rules), "."));
+    if (plan.lesson) behavior.append(html("p", {}, seeLesson(kit, plan.lesson, rules)));
     return [behavior];
   }
   if (plan.notes.length) behavior.append(html("ul", {}, plan.notes.map((note) => html("li", {}, note))));
@@ -149,6 +154,7 @@ function planDetails(kit, plan, rules) {
  * @param {Figures} needs
  */
 function compromiseText(kit, all, rules, needs) {
+  const { tr } = kit;
   for (const [name, figure] of [["budget", "cost"], ["lost_writes", "lost"], ["outage_s", "down_s"]]) {
     const need = rules.needs.find((each) => each.name === name);
     if (!need) continue;
@@ -157,12 +163,14 @@ function compromiseText(kit, all, rules, needs) {
       // Plan again, because the timers and the number of replicas depend on the limits.
       const plan = kit.bestPlan(kit.plans(rules, { ...needs, [name]: amount }));
       if (!plan) continue;
-      const advice = `${plan.name} would fit if “${capitalize(need.asks)}” were ${kit.inputText(amount, need.unit)}.`;
+      const advice = tr("{mode} would fit if “{field}” were {amount}.",
+        { mode: plan.name, field: capitalize(need.asks), amount: kit.inputText(amount, need.unit) });
       const costly = figure === "lost" ? plan.failures.filter(([, , lost]) => lost > needs[name]) : [];
-      return costly.length === 1 ? `${advice} Only one failure exceeds your limit: ${costly[0][0].toLowerCase()}.` : advice;
+      if (costly.length !== 1) return advice;
+      return kit.joinSentences([advice, tr("Only one failure exceeds your limit: {failure}.", { failure: costly[0][0].toLowerCase() })]);
     }
   }
-  return "Each mode below names the limit that rules it out.";
+  return tr("Each mode below names the limit that rules it out.");
 }
 
 /**
@@ -173,16 +181,18 @@ function compromiseText(kit, all, rules, needs) {
  * @param {Figures} needs
  */
 function verdictText(kit, all, rules, needs) {
+  const { tr } = kit;
   const best = kit.bestPlan(all);
-  if (!best) return ["No mode meets all your limits", compromiseText(kit, all, rules, needs)];
+  if (!best) return [tr("No mode meets all your limits"), compromiseText(kit, all, rules, needs)];
   const { servers, cost, down_s: outage } = best.formatted;
-  const loss = best.figures.store === 0
-    ? "" : ` and loses up to ${formatLost(kit, best.figures.lost)} acknowledged writes`;
   const isCheapest = all.every((plan) => plan.ruled_out || plan.figures.cost >= best.figures.cost);
-  return [
-    `Recommended: ${best.name}`,
-    `The cheapest fit${isCheapest ? "" : " without twemproxy"}, with ${servers} for ${cost} a month. A failure stops writes for up to ${outage}${loss}.`,
-  ];
+  const price = isCheapest
+    ? tr("The cheapest fit, with {servers} for {cost} a month.", { servers, cost })
+    : tr("The cheapest fit without twemproxy, with {servers} for {cost} a month.", { servers, cost });
+  const failure = best.figures.store === 0
+    ? tr("A failure stops writes for up to {outage}.", { outage })
+    : tr("A failure stops writes for up to {outage} and loses up to {lost} acknowledged writes.", { outage, lost: formatLost(kit, best.figures.lost) });
+  return [tr("Recommended: {mode}", { mode: best.name }), kit.joinSentences([price, failure])];
 }
 
 /**
@@ -191,22 +201,23 @@ function verdictText(kit, all, rules, needs) {
  * @param {Rules} rules
  */
 function createRow(kit, rules) {
-  const { html } = kit;
+  const { html, tr, trc } = kit;
+  const labels = { best: trc("planner", "Recommended"), fits: trc("planner", "Fits"), out: trc("planner", "Ruled out") };
   const summary = html("summary");
   const body = html("div", { class: "rl-planner-plan" });
   const element = html("details", { class: "rl-planner-mode" }, summary, body);
   return {
     element,
     show(/** @type {Plan} */ plan, /** @type {boolean} */ isBest) {
-      const fit = isBest ? "Recommended" : "Fits";
-      const status = plan.ruled_out ? "Ruled out" : fit;
-      if (isBest !== (element.dataset.status === "Recommended")) element.open = isBest;
+      const fit = isBest ? "best" : "fits";
+      const status = plan.ruled_out ? "out" : fit;
+      if (isBest !== (element.dataset.status === "best")) element.open = isBest;
       Object.assign(element.dataset, { mode: plan.mode, status });
       summary.replaceChildren(
         html("b", {}, plan.name), " ",
-        html("span", { class: "rl-planner-status" }, status), " ",
+        html("span", { class: "rl-planner-status" }, labels[status]), " ",
         html("span", { class: "rl-planner-reason" },
-          plan.ruled_out || `${plan.formatted.servers}, ${plan.formatted.cost} a month`));
+          plan.ruled_out || tr("{servers}, {cost} a month", { servers: plan.formatted.servers, cost: plan.formatted.cost })));
       body.replaceChildren(...planDetails(kit, plan, rules));
     },
   };
@@ -234,7 +245,7 @@ function createForm({ html }, fields) {
  * @param {(needs: Figures) => void} onCommit
  */
 function createPlanner(kit, stage, rules, onCommit) {
-  const { html } = kit;
+  const { html, tr } = kit;
   /** @type {Figures} */
   let needs = {};
   const verdict = html("div", { class: "rl-planner-verdict", role: "status" });
@@ -251,7 +262,7 @@ function createPlanner(kit, stage, rules, onCommit) {
     const best = kit.bestPlan(all);
     const invalid = fields.find((field) => field.isInvalid());
     const [headline, explanation] = invalid
-      ? [`Check “${capitalize(invalid.need.asks)}”`, "The plans below use its last valid value."]
+      ? [tr("Check “{field}”", { field: capitalize(invalid.need.asks) }), tr("The plans below use its last valid value.")]
       : verdictText(kit, all, rules, needs);
     verdict.dataset.fits = String(Boolean(best) && !invalid);
     verdict.replaceChildren(html("b", {}, headline), " ", html("span", {}, explanation));
