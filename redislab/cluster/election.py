@@ -15,6 +15,9 @@ from typing import TYPE_CHECKING
 
 from redislab.cluster import gossip, manual_failover, slots, state
 from redislab.cluster.model import ElectionState, Todo
+from redislab.i18n import (
+    tr_noop,
+)
 from redislab.wire.bus import Message, MessageFlag, MessageType
 
 if TYPE_CHECKING:
@@ -32,10 +35,10 @@ _RELOG_PERIOD_MS = 300_000
 class Outcome(Enum):
     """An event that moves an election from one state to another."""
 
-    MASTER_FAILED = "the master is marked FAIL, and no recent attempt was made"
-    DELAY_OVER = "the delay is over"
-    ELECTED = "a majority of the masters vote for it"
-    TOO_LATE = "timed out"
+    MASTER_FAILED = tr_noop("the master is marked FAIL, and no recent attempt was made")
+    DELAY_OVER = tr_noop("the delay is over")
+    ELECTED = tr_noop("a majority of the masters vote for it")
+    TOO_LATE = tr_noop("timed out")
 
 
 @dataclass(frozen=True)
@@ -55,20 +58,20 @@ class StateSpec:
 
 STATES: dict[ElectionState, StateSpec] = {
     ElectionState.NONE: StateSpec(
-        "the master to fail", {Outcome.MASTER_FAILED: ElectionState.DELAYED}
+        tr_noop("the master to fail"), {Outcome.MASTER_FAILED: ElectionState.DELAYED}
     ),
     ElectionState.DELAYED: StateSpec(
-        "FAIL to spread, and for replicas with more data to go first",
+        tr_noop("FAIL to spread, and for replicas with more data to go first"),
         {Outcome.DELAY_OVER: ElectionState.VOTING, Outcome.TOO_LATE: ElectionState.EXPIRED},
         "Waiting the delay before I can start a new failover.",
     ),
     ElectionState.VOTING: StateSpec(
-        "votes from a majority of the masters",
+        tr_noop("votes from a majority of the masters"),
         {Outcome.ELECTED: ElectionState.NONE, Outcome.TOO_LATE: ElectionState.EXPIRED},
         "Waiting for votes, but majority still not reached.",
     ),
     ElectionState.EXPIRED: StateSpec(
-        "the retry time (twice the election timeout)",
+        tr_noop("the retry time (twice the election timeout)"),
         {Outcome.MASTER_FAILED: ElectionState.DELAYED},
         "Failover attempt expired.",
     ),

@@ -12,6 +12,10 @@ from __future__ import annotations
 from enum import Enum
 from typing import TYPE_CHECKING
 
+from redislab.i18n import (
+    tr_noop,
+)
+
 if TYPE_CHECKING:
     from redislab.cluster.model import Cluster
 
@@ -31,8 +35,8 @@ class SetSlot(Enum):
     IMPORTING = "IMPORTING"
     MIGRATING = "MIGRATING"
     STABLE = "STABLE"
-    NODE_MYSELF = "NODE itself"
-    NODE_OTHER = "NODE another"
+    NODE_MYSELF = tr_noop("NODE itself")
+    NODE_OTHER = tr_noop("NODE another")
 
 
 TRANSITIONS: dict[SlotState, dict[SetSlot, SlotState]] = {
@@ -67,10 +71,10 @@ NODE neither takes a slot from its owner nor ends its migration while the owner 
 """
 
 CLIENT_BEHAVIOR = {
-    SlotState.ELSEWHERE: "answers MOVED",
-    SlotState.IMPORTING: "serves keys only after ASKING",
-    SlotState.OWNED: "serves every key",
-    SlotState.MIGRATING: "answers ASK for missing keys",
+    SlotState.ELSEWHERE: tr_noop("answers MOVED"),
+    SlotState.IMPORTING: tr_noop("serves keys only after ASKING"),
+    SlotState.OWNED: tr_noop("serves every key"),
+    SlotState.MIGRATING: tr_noop("answers ASK for missing keys"),
 }
 """A description of how clients are served in each state; `routing.py` implements it."""
 

@@ -20,6 +20,9 @@ from datetime import UTC, datetime, timedelta
 from enum import Enum
 from typing import TYPE_CHECKING, Literal
 
+from redislab.i18n import (
+    tr_noop,
+)
 from redislab.sentinel import events, hello, replica_selection, votes
 from redislab.sentinel.events import NOTICE, WARNING
 from redislab.sentinel.instances import switch_master
@@ -34,16 +37,16 @@ if TYPE_CHECKING:
 class Outcome(Enum):
     """An event that moves a failover from one state to another."""
 
-    STARTED = "ODOWN, or SENTINEL FAILOVER"
-    ELECTED = "elected"
-    NOT_ELECTED = "not elected in time"
-    SELECTED = "eligible replica found"
-    NONE_FIT = "no eligible replica"
-    SENT = "REPLICAOF NO ONE sent"
-    PROMOTED = "INFO reports role:master"
-    TIMEOUT = "timed out"
-    ALL_RECONFIGURED = "all reachable replicas reconfigured"
-    SWITCHED = "configuration changed"
+    STARTED = tr_noop("ODOWN, or SENTINEL FAILOVER")
+    ELECTED = tr_noop("elected")
+    NOT_ELECTED = tr_noop("not elected in time")
+    SELECTED = tr_noop("eligible replica found")
+    NONE_FIT = tr_noop("no eligible replica")
+    SENT = tr_noop("REPLICAOF NO ONE sent")
+    PROMOTED = tr_noop("INFO reports role:master")
+    TIMEOUT = tr_noop("timed out")
+    ALL_RECONFIGURED = tr_noop("all reachable replicas reconfigured")
+    SWITCHED = tr_noop("configuration changed")
     OVERTAKEN = "newer configuration seen, or SENTINEL RESET"
 
 
@@ -95,7 +98,7 @@ _OVERTAKEN = Transition(NONE)
 STATES: dict[FailoverState, StateSpec] = {
     NONE: StateSpec(
         waits_for="the master to be objectively down, twice failover-timeout after the last try",
-        does="no failover in progress",
+        does=tr_noop("no failover in progress"),
         transitions={
             Outcome.STARTED: Transition(
                 FailoverState.WAIT_START,
@@ -105,7 +108,7 @@ STATES: dict[FailoverState, StateSpec] = {
     ),
     FailoverState.WAIT_START: StateSpec(
         waits_for="the votes of most Sentinels, and of as many as the quorum",
-        does="asks the other Sentinels for their votes",
+        does=tr_noop("asks the other Sentinels for their votes"),
         transitions={
             Outcome.ELECTED: Transition(
                 FailoverState.SELECT_REPLICA,
@@ -120,7 +123,7 @@ STATES: dict[FailoverState, StateSpec] = {
     ),
     FailoverState.SELECT_REPLICA: StateSpec(
         waits_for="nothing",
-        does="picks the best eligible replica",
+        does=tr_noop("picks the best eligible replica"),
         transitions={
             Outcome.SELECTED: Transition(
                 FailoverState.SEND_REPLICAOF_NOONE,
@@ -135,7 +138,7 @@ STATES: dict[FailoverState, StateSpec] = {
     ),
     FailoverState.SEND_REPLICAOF_NOONE: StateSpec(
         waits_for="a connection to the chosen replica",
-        does="sends it REPLICAOF NO ONE",
+        does=tr_noop("sends it REPLICAOF NO ONE"),
         transitions={
             Outcome.SENT: Transition(
                 FailoverState.WAIT_PROMOTION,
@@ -147,7 +150,7 @@ STATES: dict[FailoverState, StateSpec] = {
     ),
     FailoverState.WAIT_PROMOTION: StateSpec(
         waits_for="its INFO to say that it is a master",
-        does="polls its INFO every second",
+        does=tr_noop("polls its INFO every second"),
         transitions={
             Outcome.PROMOTED: Transition(
                 FailoverState.RECONF_REPLICAS,
@@ -162,7 +165,7 @@ STATES: dict[FailoverState, StateSpec] = {
     ),
     FailoverState.RECONF_REPLICAS: StateSpec(
         waits_for="the other replicas to follow it",
-        does="repoints the other replicas, parallel-syncs at a time",
+        does=tr_noop("repoints the other replicas, parallel-syncs at a time"),
         transitions={
             Outcome.ALL_RECONFIGURED: Transition(
                 FailoverState.UPDATE_CONFIG, (EventSpec("+failover-end"),)
@@ -176,7 +179,7 @@ STATES: dict[FailoverState, StateSpec] = {
     ),
     FailoverState.UPDATE_CONFIG: StateSpec(
         waits_for="nothing",
-        does="monitors the new master, with the old master as its replica",
+        does=tr_noop("monitors the new master, with the old master as its replica"),
         transitions={
             # Followed by a +slave event for each replica.
             Outcome.SWITCHED: Transition(NONE, (EventSpec("+switch-master", "switch"),)),

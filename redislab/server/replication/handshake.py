@@ -10,6 +10,10 @@ from __future__ import annotations
 
 from enum import Enum
 
+from redislab.i18n import (
+    tr_noop,
+)
+
 
 class ReplState(Enum):
     """The state of a replica's link to its master (`REPL_STATE_...`)."""
@@ -30,16 +34,16 @@ class ReplState(Enum):
 class HandshakeEvent(Enum):
     """An input of the state machine: a classified reply from the master, or a link event."""
 
-    OPENED = "connection opened"
-    YES = "accepted"
-    NO = "refused"
-    UNKNOWN_OPTION = "unknown option"
+    OPENED = tr_noop("connection opened")
+    YES = tr_noop("accepted")
+    NO = tr_noop("refused")
+    UNKNOWN_OPTION = tr_noop("unknown option")
     CONTINUE = "+CONTINUE"
     FULL = "+FULLRESYNC"
-    LATER = "-NOMASTERLINK or -LOADING"
-    NO_PSYNC = "PSYNC not supported"
-    LOADED = "data set loaded"
-    LOST = "connection lost"
+    LATER = tr_noop("-NOMASTERLINK or -LOADING")
+    NO_PSYNC = tr_noop("PSYNC not supported")
+    LOADED = tr_noop("data set loaded")
+    LOST = tr_noop("connection lost")
 
 
 # Maps a state and an event to the next state. AUTH, port, IP and capabilities are pipelined, so

@@ -9,7 +9,8 @@ backgrounds are legible in both light and dark themes.
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping, Sequence
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -18,6 +19,14 @@ import plotly.io
 
 from redislab.benchmark.results import Result
 from redislab.experiments.replica_outage import Outage
+from redislab.i18n import (
+    UNTRANSLATED_MARK,
+    join_list,
+    tr,
+    tr_label,
+    tr_noop,
+    trc,
+)
 
 # Blue, teal, amber, violet, red and gray. Each lies between the light and the dark shade of the
 # views' palette (`redislab-view.css`), because a notebook's chart cannot follow the theme.
@@ -68,16 +77,24 @@ def styled_figure(title: str, *, alt: str, x: str, y: str, height: int = 380) ->
     )
 
 
-def throughput(results: Mapping[str, Result], *, title: str = "Throughput over time") -> go.Figure:
+def join_clauses(clauses: Iterable[str]) -> str:
+    """Join the parts of a chart's alternative text with semicolons."""
+    return trc("clause separator", "; ").removeprefix(UNTRANSLATED_MARK).join(clauses)
+
+
+def throughput(
+    results: Mapping[str, Result], *, title: str = tr_noop("Throughput over time")
+) -> go.Figure:
     """Plot the requests per second in each window of each labeled run."""
-    summary = "; ".join(
-        f"{name}: {one.throughput:,.0f} per second" for name, one in results.items()
+    summary = join_clauses(
+        tr("{name}: {rate:,.0f} per second", name=name, rate=one.throughput)
+        for name, one in results.items()
     )
     figure = styled_figure(
-        title,
-        alt=f"Line chart of requests per second over time. Overall: {summary}.",
-        x="seconds since the start",
-        y="requests per second",
+        tr_label(title),
+        alt=tr("Line chart of requests per second over time. Overall: {summary}.", summary=summary),
+        x=tr("seconds since the start"),
+        y=tr("requests per second"),
     )
     for name, result in results.items():
         figure.add_scatter(
@@ -85,26 +102,35 @@ def throughput(results: Mapping[str, Result], *, title: str = "Throughput over t
             y=[round(one.throughput, 1) for one in result.windows],
             name=name,
             mode="lines",
-            hovertemplate="%{y:,.0f} per second at %{x} s",
+            hovertemplate=tr("%{y:,.0f} per second at %{x} s"),
         )
     return figure
 
 
-def latency(results: Mapping[str, Result], *, title: str = "Latency by percentile") -> go.Figure:
+def latency(
+    results: Mapping[str, Result], *, title: str = tr_noop("Latency by percentile")
+) -> go.Figure:
     """Plot latency by percentile for each labeled run.
 
     The percentile axis counts nines: 90, 99 and 99.9% are equally spaced, because latencies differ
     most in the tail.
     """
-    summary = "; ".join(
-        f"{name}: median {one.p50_ms:.3g} ms, 99th percentile {one.p99_ms:.3g} ms"
+    summary = join_clauses(
+        tr(
+            "{name}: median {median:.3g} ms, 99th percentile {tail:.3g} ms",
+            name=name,
+            median=one.p50_ms,
+            tail=one.p99_ms,
+        )
         for name, one in results.items()
     )
     figure = styled_figure(
-        title,
-        alt=f"Latency against percentile on an axis that counts nines. {summary}.",
-        x="percentile",
-        y="latency (ms)",
+        tr_label(title),
+        alt=tr(
+            "Latency against percentile on an axis that counts nines. {summary}.", summary=summary
+        ),
+        x=trc("chart", "percentile"),
+        y=tr("latency (ms)"),
     )
     for name, result in results.items():
         points = latency_curve(result)
@@ -115,7 +141,7 @@ def latency(results: Mapping[str, Result], *, title: str = "Latency by percentil
             mode="lines",
             line={"shape": "hv"},
             customdata=[round(percentile, 4) for percentile, _ in points],
-            hovertemplate="%{customdata}% within %{y:.3g} ms",
+            hovertemplate=tr("%{customdata}% within %{y:.3g} ms"),
         )
     figure.update_xaxes(
         tickvals=[_nines(percentile) for percentile in PERCENTILE_TICKS],
@@ -144,7 +170,7 @@ def latency_curve(result: Result, points_max: int = 200) -> list[tuple[float, fl
 
 
 def littles_law(
-    results: Mapping[str, Result], *, title: str = "Little's law, checked"
+    results: Mapping[str, Result], *, title: str = tr_noop("Little's law, checked")
 ) -> go.Figure:
     """Plot throughput times mean response time against each run's requests in flight.
 
@@ -157,13 +183,16 @@ def littles_law(
     measured = [one.concurrency for one in results.values()]
     top = max([*configured, *measured, 1.0]) * 1.3
     low = min([*configured, *measured]) / 4
-    ratios = ", ".join(f"{b / a:.2f}" for a, b in zip(configured, measured, strict=True))
+    ratios = [f"{b / a:.2f}" for a, b in zip(configured, measured, strict=True)]
     figure = styled_figure(
-        title,
-        alt="Throughput times mean response time against clients times pipeline, one point a run. "
-        f"The law says they are equal; measured divided by configured: {ratios}.",
-        x="N: clients times pipeline",
-        y="X · R: throughput times mean RT",
+        tr_label(title),
+        alt=tr(
+            "Throughput times mean response time against clients times pipeline, one point a run. "
+            "The law says they are equal; measured divided by configured: {ratios}.",
+            ratios=join_list(ratios, conjunction=False),
+        ),
+        x=tr("N: clients times pipeline"),
+        y=tr("X · R: throughput times mean RT"),
     )
     figure.add_scatter(
         x=[low, top],
@@ -177,11 +206,11 @@ def littles_law(
         x=configured,
         y=[round(value, 3) for value in measured],
         text=list(results),
-        name="runs",
+        name=trc("chart", "runs"),
         mode="markers+text",
         textposition="top left",
         marker={"size": 10},
-        hovertemplate="%{text}: %{y:.1f} in flight",
+        hovertemplate=tr("%{text}: %{y:.1f} in flight"),
     )
     figure.update_xaxes(**_log_axis([low, top]))
     figure.update_yaxes(rangemode="normal", **_log_axis([low, top]))
@@ -194,26 +223,35 @@ def sweep(results: Sequence[Result], by: str, *, title: str = "", log: bool = Tr
     Raises AttributeError if the runs have no such setting.
     """
     xs = [getattr(one.settings, by) for one in results]
-    summary = "; ".join(
-        f"{x}: {one.throughput:,.0f} per second, p99 {one.p99_ms:.3g} ms"
+    summary = join_clauses(
+        tr(
+            "{value}: {rate:,.0f} per second, p99 {tail:.3g} ms",
+            value=x,
+            rate=one.throughput,
+            tail=one.p99_ms,
+        )
         for x, one in zip(xs, results, strict=True)
     )
     figure = styled_figure(
-        title or f"Throughput and latency by {by}",
-        alt=f"Throughput and 99th percentile of latency by {by}. {summary}.",
+        title or tr("Throughput and latency by {setting}", setting=by),
+        alt=tr(
+            "Throughput and 99th percentile of latency by {setting}. {summary}.",
+            setting=by,
+            summary=summary,
+        ),
         x=by,
-        y="requests per second",
+        y=tr("requests per second"),
     )
     figure.add_scatter(
         x=xs,
         y=[round(one.throughput, 1) for one in results],
-        name="requests per second",
+        name=tr("requests per second"),
         mode="lines+markers",
     )
     figure.add_scatter(
         x=xs,
         y=[one.p99_ms for one in results],
-        name="p99 (ms), right axis",
+        name=tr("p99 (ms), right axis"),
         mode="lines+markers",
         yaxis="y2",
         line={"dash": "dash"},
@@ -272,29 +310,42 @@ def plan_capacity(
         raise ValueError("loads and limits must be positive, and headroom must be in (0, 1]")
     return CapacityPlan(
         {
-            "requests at the peak": math.ceil(peak_qps / (node_qps * headroom)),
-            "data in memory": math.ceil(data_bytes / (node_bytes * headroom)),
+            tr_noop("requests at the peak"): math.ceil(peak_qps / (node_qps * headroom)),
+            tr_noop("data in memory"): math.ceil(data_bytes / (node_bytes * headroom)),
         }
     )
 
 
-def capacity(plans: Mapping[str, CapacityPlan], *, title: str = "Nodes needed") -> go.Figure:
+def capacity(
+    plans: Mapping[str, CapacityPlan], *, title: str = tr_noop("Nodes needed")
+) -> go.Figure:
     """Plot a labeled bar for the nodes that each plan needs for each requirement."""
-    summary = "; ".join(
-        f"{name}: {plan.nodes:,} nodes, because of {plan.reason}" for name, plan in plans.items()
+    summary = join_clauses(
+        tr(
+            "{name}: {count:,} nodes, because of {reason}",
+            name=name,
+            count=plan.nodes,
+            reason=tr_label(plan.reason),
+        )
+        for name, plan in plans.items()
     )
-    figure = styled_figure(title, alt=f"Bar chart of nodes needed. {summary}.", x="nodes", y="")
+    figure = styled_figure(
+        tr_label(title),
+        alt=tr("Bar chart of nodes needed. {summary}.", summary=summary),
+        x=trc("chart", "nodes"),
+        y="",
+    )
     reasons = list(dict.fromkeys(reason for plan in plans.values() for reason in plan.needs))
     for reason in reasons:
         counts = [plan.needs.get(reason, 0) for plan in plans.values()]
         figure.add_bar(
             y=list(plans),
             x=counts,
-            name=reason,
+            name=tr_label(reason),
             orientation="h",
             text=[f"{count:,}" for count in counts],
             textposition="auto",
-            hovertemplate="%{x:,} nodes for %{y}",
+            hovertemplate=tr("%{x:,} nodes for %{y}"),
         )
     figure.update_layout(barmode="group", height=140 + 70 * len(plans))
     figure.update_yaxes(automargin=True, autorange="reversed", rangemode="normal")
@@ -323,23 +374,28 @@ def read_scaling(
     def max_throughput(writes: float, replicas: float) -> float:
         return min(capacity / writes, replicas * capacity / (1 - writes))
 
-    summary = "; ".join(
-        f"{writes:.0%} writes: {max_throughput(writes, 1):,.0f} with one replica, "
-        f"{max_throughput(writes, replicas_max):,.0f} with {replicas_max}"
+    summary = join_clauses(
+        tr(
+            "{share:.0%} writes: {least:,.0f} with one replica, {most:,.0f} with {replicas}",
+            share=writes,
+            least=max_throughput(writes, 1),
+            most=max_throughput(writes, replicas_max),
+            replicas=replicas_max,
+        )
         for writes in shares
     )
     figure = styled_figure(
-        "Replicas multiply reads; writes set the limit",
-        alt=f"Predicted requests per second by number of replicas. {summary}.",
-        x="replicas",
-        y="requests per second",
+        tr("Replicas multiply reads; writes set the limit"),
+        alt=tr("Predicted requests per second by number of replicas. {summary}.", summary=summary),
+        x=trc("chart", "replicas"),
+        y=tr("requests per second"),
     )
     grid = [1 + step / 10 for step in range(10 * replicas_max - 9)]
     for writes, color in zip(shares, COLORS, strict=False):
         figure.add_scatter(
             x=grid,
             y=[max_throughput(writes, each) for each in grid],
-            name=f"{writes:.0%} writes",
+            name=tr("{share:.0%} writes", share=writes),
             mode="lines",
             line={"color": color},
             hoverinfo="skip",
@@ -349,10 +405,10 @@ def read_scaling(
             figure.add_scatter(
                 x=list(points),
                 y=[round(each) for each in points.values()],
-                name=f"{writes:.0%}, measured",
+                name=tr("{share:.0%}, measured", share=writes),
                 mode="markers",
                 marker={"color": color, "size": 9},
-                hovertemplate="%{x} replicas: %{y:,} per second",
+                hovertemplate=tr("%{x} replicas: %{y:,} per second"),
             )
     return figure
 
@@ -370,16 +426,25 @@ def outage_map(
         "partial": (COLORS[1], "circle"),
         "full": (COLORS[4], "x"),
     }
-    tally = ", ".join(
-        f"{verdict}: {sum(one.verdict == verdict for one in outages)}" for verdict in marker_styles
-    )
+    names = {
+        "not noticed": trc("outage", "not noticed"),
+        "partial": tr("partial resync"),
+        "full": tr("full resync"),
+    }
+    counts = Counter(one.verdict for one in outages)
     size = f"{backlog_bytes / 2**20:g} MB"
     figure = styled_figure(
-        f"What an outage costs, with a backlog of {size}",
-        alt="Each outage by its length and the rate of writes. Those below the predicted limit "
-        f"ended in a partial resync, and those above it in a full resync. {tally}.",
-        x="outage (s)",
-        y="write rate (kB/s)",
+        tr("What an outage costs, with a backlog of {size}", size=size),
+        alt=tr(
+            "Each outage by its length and the rate of writes. Those below the predicted limit "
+            "ended in a partial resync, and those above it in a full resync. "
+            "not noticed: {unnoticed}, partial: {partial}, full: {full}.",
+            unnoticed=counts["not noticed"],
+            partial=counts["partial"],
+            full=counts["full"],
+        ),
+        x=tr("outage (s)"),
+        y=tr("write rate (kB/s)"),
     )
     for verdict, (color, symbol) in marker_styles.items():
         points = [one for one in outages if one.verdict == verdict]
@@ -387,10 +452,13 @@ def outage_map(
             x=[one.seconds for one in points],
             y=[one.bytes_per_second / 1000 for one in points],
             mode="markers",
-            name=f"{verdict} resync" if verdict != "not noticed" else verdict,
+            name=names[verdict],
             marker={"size": 11, "color": color, "symbol": symbol},
-            text=[f"missed {one.missed:,} bytes, sent {one.sent:,}" for one in points],
-            hovertemplate="%{x} s at %{y} kB/s: %{text}",
+            text=[
+                tr("missed {missed:,} bytes, sent {sent:,}", missed=one.missed, sent=one.sent)
+                for one in points
+            ],
+            hovertemplate=tr("%{x} s at %{y} kB/s: %{text}"),
         )
     longest = max(one.seconds for one in outages)
     border = [longest ** (step / 50) for step in range(51)]
@@ -398,7 +466,7 @@ def outage_map(
         x=border,
         y=[backlog_bytes / 1000 / (each + reconnect_seconds) for each in border],
         mode="lines",
-        name="predicted limit",
+        name=tr("predicted limit"),
         line={"color": TEXT_COLOR, "dash": "dot"},
         hoverinfo="skip",
     )
@@ -411,17 +479,26 @@ def outage_map(
     return figure
 
 
-def waiting(results: Mapping[str, Result], *, title: str = "Requests waiting") -> go.Figure:
+def waiting(
+    results: Mapping[str, Result], *, title: str = tr_noop("Requests waiting")
+) -> go.Figure:
     """Plot how many open-loop requests were due but not yet sent at the end of each window."""
-    summary = "; ".join(
-        f"{name}: at most {max((one.waiting for one in result.windows), default=0):,}"
+    summary = join_clauses(
+        tr(
+            "{name}: at most {count:,}",
+            name=name,
+            count=max((one.waiting for one in result.windows), default=0),
+        )
         for name, result in results.items()
     )
     figure = styled_figure(
-        title,
-        alt=f"Line chart of requests waiting for a free connection over time. {summary}.",
-        x="seconds since the start",
-        y="requests waiting",
+        tr_label(title),
+        alt=tr(
+            "Line chart of requests waiting for a free connection over time. {summary}.",
+            summary=summary,
+        ),
+        x=tr("seconds since the start"),
+        y=tr("requests waiting"),
     )
     for name, result in results.items():
         figure.add_scatter(
@@ -429,7 +506,7 @@ def waiting(results: Mapping[str, Result], *, title: str = "Requests waiting") -
             y=[one.waiting for one in result.windows],
             name=name,
             mode="lines",
-            hovertemplate="%{y:,} waiting at %{x} s",
+            hovertemplate=tr("%{y:,} waiting at %{x} s"),
         )
     return figure
 

@@ -11,6 +11,11 @@ from html import escape
 from typing import TYPE_CHECKING, Any
 
 from redislab.caching.requests import DATABASE
+from redislab.caching.wording import actor_label
+from redislab.i18n import (
+    tr,
+    trc,
+)
 from redislab.views.core.display import View
 from redislab.views.core.fallback import fallback_for, table_html
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
@@ -36,11 +41,16 @@ class SequenceView(View):
         meta: dict[str, Json] = {"pace": "steps", "speed": 0.5, "rows": len(calls)}
         meta["open"] = len(calls) - 1
         recorder = Recorder(
-            "sequence", "How a read became stale", now=lambda: 0.0, sample=dict, meta=meta
+            "sequence", tr("How a read became stale"), now=lambda: 0.0, sample=dict, meta=meta
         )
         for count, call in enumerate(calls, 1):
             is_last = count == len(calls)
-            caption = f"At {call.time - calls[0].time:.3f} s, {call.actor}: {call.text}"
+            caption = tr(
+                "At {time:.3f} s, {actor}: {call}",
+                time=call.time - calls[0].time,
+                actor=actor_label(call.actor),
+                call=call.text,
+            )
             state: dict[str, Json] = {
                 "lanes": lanes_of(calls),
                 "rows": rows[:count],
@@ -79,14 +89,15 @@ class OrderView(View):
         meta: dict[str, Json] = {"pace": "steps", "speed": 0.5, "rows": len(rows)}
         meta["open"] = len(rows) - 1
         recorder = Recorder(
-            "sequence", "One order of the requests", now=lambda: 0.0, sample=dict, meta=meta
+            "sequence", tr("One order of the requests"), now=lambda: 0.0, sample=dict, meta=meta
         )
         for count, (source, _, label) in enumerate(rows, 1):
             is_last = count == len(rows)
+            caption = tr("{actor}: {step}", actor=actor_label(source), step=label)
             state: dict[str, Json] = {
                 "lanes": [*lanes],
                 "rows": [[*row] for row in rows[:count]],
-                "caption": summary if is_last else f"{source}: {label}",
+                "caption": summary if is_last else caption,
                 "verdict": "bad" if is_last and has_failed else "",
             }
             recorder.add(Frame(float(count - 1), state))
@@ -106,13 +117,17 @@ def lanes_of(calls: Sequence[Call]) -> list[Json]:
 
 
 def rows_of(calls: Iterable[Call]) -> list[Json]:
-    """Return calls as the rows of a frame: [actor, target, text]."""
-    return [[call.actor, call.target, call.text] for call in calls]
+    """Return calls as the rows of a frame: [actor, target, text], and "stale" on a stale read."""
+    return [
+        [call.actor, call.target, call.text, *(["stale"] if call.is_stale else [])]
+        for call in calls
+    ]
 
 
 @fallback_for("sequence")
 def _sequence_fallback(recording: Recording) -> str:
     """Return the last frame's calls as an HTML table, for a page without scripts."""
     state: Any = recording.frames[-1].state
-    rows = [(str(actor), str(text)) for actor, _, text in state["rows"]]
-    return f"{table_html(('who', 'call'), rows)}<p>{escape(str(state['caption']))}</p>"
+    rows = [(actor_label(str(row[0])), str(row[2])) for row in state["rows"]]
+    head = (trc("call table", "who"), trc("call table", "call"))
+    return f"{table_html(head, rows)}<p>{escape(str(state['caption']))}</p>"

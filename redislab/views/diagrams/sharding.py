@@ -10,9 +10,15 @@ from math import sqrt
 from typing import TYPE_CHECKING
 
 from redislab.experiments.gossip.analysis import Traffic, max_messages_per_node
+from redislab.i18n import (
+    join_list,
+    join_sentences,
+    tr,
+    trc,
+)
 from redislab.ring.distributions import CIRCLE_SIZE
 from redislab.ring.placement import Placement
-from redislab.views.diagrams.figures import COLORS, TEXT_COLOR, styled_figure
+from redislab.views.diagrams.figures import COLORS, TEXT_COLOR, join_clauses, styled_figure
 
 if TYPE_CHECKING:
     import plotly.graph_objects as go
@@ -34,14 +40,26 @@ def hit_rates(
         theory: For each method, times in seconds and the expected hit rate.
         every: The number of seconds that one point covers.
     """
-    starts = ", ".join(f"{line[0][1]:.0%} with {name}" for name, line in theory.items())
-    ends = ", ".join(f"{line[-1][1]:.0%} with {name}" for name, line in theory.items())
+    starts, ends = (
+        join_list(
+            (
+                tr("{rate:.0%} with {method}", rate=line[at][1], method=name)
+                for name, line in theory.items()
+            ),
+            conjunction=False,
+        )
+        for at in (0, -1)
+    )
     figure = styled_figure(
-        "The hit rate after one of four caches is lost",
-        x="seconds after the loss",
-        y="hits (%)",
-        alt=f"Hit rate over time. In theory, it starts at {starts}. Both curves rise, quickly at "
-        f"first and then ever more slowly, to {ends}.",
+        tr("The hit rate after one of four caches is lost"),
+        x=tr("seconds after the loss"),
+        y=tr("hits (%)"),
+        alt=tr(
+            "Hit rate over time. In theory, it starts at {starts}. Both curves rise, quickly at "
+            "first and then ever more slowly, to {ends}.",
+            starts=starts,
+            ends=ends,
+        ),
     )
     for color, (name, samples) in zip(COLORS[1:4:2], reads.items(), strict=False):
         groups: dict[int, list[bool]] = {}
@@ -53,12 +71,12 @@ def hit_rates(
             name=name,
             mode="markers",
             marker={"color": color, "size": 6},
-            hovertemplate="%{y}% at %{x} s",
+            hovertemplate=tr("%{y}% at %{x} s"),
         )
         figure.add_scatter(
             x=[round(at, 2) for at, _ in theory[name]],
             y=[round(100 * share, 2) for _, share in theory[name]],
-            name=f"{name}, theory",
+            name=tr("{method}, theory", method=name),
             mode="lines",
             line={"color": color, "width": 2},
             hoverinfo="skip",
@@ -84,31 +102,39 @@ def evenness(measured: Mapping[int, Sequence[float]], *, nodes: int) -> go.Figur
         nodes: The number of nodes in each ring.
     """
     counts = list(measured)
-    summary = "; ".join(
-        f"{points} points {100 * deviation_of_ring(nodes, points):.0f}%" for points in counts
+    summary = join_clauses(
+        tr(
+            "{points} points {percent:.0f}%",
+            points=points,
+            percent=100 * deviation_of_ring(nodes, points),
+        )
+        for points in counts
     )
     figure = styled_figure(
-        f"Imbalance in a ring of {nodes} nodes",
-        x="points per node",
-        y="deviation (% of the fair share)",
-        alt=f"Deviation against points, both axes logarithmic. In theory: {summary}. The "
-        "measured rings lie around its line.",
+        tr("Imbalance in a ring of {nodes} nodes", nodes=nodes),
+        x=tr("points per node"),
+        y=tr("deviation (% of the fair share)"),
+        alt=tr(
+            "Deviation against points, both axes logarithmic. In theory: {summary}. The "
+            "measured rings lie around its line.",
+            summary=summary,
+        ),
     )
     figure.add_scatter(
         x=[points for points, rings in measured.items() for _ in rings],
         y=[round(100 * one, 2) for rings in measured.values() for one in rings],
-        name="a ring",
+        name=tr("a ring"),
         mode="markers",
-        hovertemplate="%{x} points: %{y}%",
+        hovertemplate=tr("%{x} points: %{y}%"),
         marker={"color": COLORS[0], "size": 6, "opacity": 0.5},
     )
     figure.add_scatter(
         x=counts,
         y=[round(100 * deviation_of_ring(nodes, points), 2) for points in counts],
-        name="theory",
+        name=trc("chart", "theory"),
         mode="lines",
         line={"color": TEXT_COLOR, "dash": "dot"},
-        hovertemplate="%{x} points: %{y}%",
+        hovertemplate=tr("%{x} points: %{y}%"),
     )
     ticks = [1, 10, 100, 1000]
     figure.update_xaxes(type="log", tickvals=ticks, ticktext=[str(tick) for tick in ticks])
@@ -129,17 +155,20 @@ def places_of_keys(rows: Mapping[str, tuple[Placement, Sequence[str]]]) -> go.Fi
         ]
         for label, (rule, keys) in rows.items()
     }
-    parts = "; ".join(
+    parts = join_clauses(
         f"{label} {len({value * 100 // CIRCLE_SIZE for _, value, _ in series})}"
         for label, series in found.items()
     )
     figure = styled_figure(
-        "A hundred keys on the ring",
-        x="position on the ring (billions)",
+        tr("A hundred keys on the ring"),
+        x=tr("position on the ring (billions)"),
         y="",
         height=300,
-        alt="Key positions on the ring, with a row for each rule. Out of 100 equal segments of the "
-        f"ring, the number that contain a key: {parts}.",
+        alt=tr(
+            "Key positions on the ring, with a row for each rule. Out of 100 equal segments of the "
+            "ring, the number that contain a key: {counts}.",
+            counts=parts,
+        ),
     )
     servers = next(iter(rows.values()))[0].servers
     for place, server in enumerate(servers):
@@ -154,8 +183,8 @@ def places_of_keys(rows: Mapping[str, tuple[Placement, Sequence[str]]]) -> go.Fi
             y=[label for _, label, _ in series],
             text=[key for _, _, key in series],
             mode="markers",
-            name=f"on {server.label.decode()}",
-            hovertemplate="%{text} at %{x:,.3f} billion",
+            name=trc("keys in a chart", "on {server}", server=server.label.decode()),
+            hovertemplate=tr("%{text} at %{x:,.3f} billion"),
             marker={
                 "symbol": "line-ns-open",
                 "size": 16,
@@ -183,17 +212,26 @@ def bus_messages(
         curves: The model's traffic for each `cluster-node-timeout`.
         measured: The traffic of real clusters.
     """
-    summary = " ".join(
-        f"Timeout {limit:g} s: {series[0].messages_per_node:.1f} with {series[0].nodes} nodes, "
-        f"{series[-1].messages_per_node:.1f} with {series[-1].nodes}."
+    summary = join_sentences(
+        tr(
+            "Timeout {timeout:g} s: {first:.1f} with {fewest} nodes, {last:.1f} with {most}.",
+            timeout=limit,
+            first=series[0].messages_per_node,
+            fewest=series[0].nodes,
+            last=series[-1].messages_per_node,
+            most=series[-1].nodes,
+        )
         for limit, series in curves.items()
     )
     figure = styled_figure(
-        "Messages sent per node per second",
-        x="nodes",
+        tr("Messages sent per node per second"),
+        x=trc("chart", "nodes"),
         y="",
         height=420,
-        alt=f"Messages per second against the number of nodes, on logarithmic axes. {summary}",
+        alt=tr(
+            "Messages per second against the number of nodes, on logarithmic axes. {summary}",
+            summary=summary,
+        ),
     )
     wide = [6, 12, 25, 50, 100, 200, 400, 1000]
     for (limit, series), color in zip(curves.items(), COLORS, strict=False):
@@ -202,8 +240,8 @@ def bus_messages(
             y=[round(max_messages_per_node(nodes, limit), 1) for nodes in wide],
             mode="lines",
             line={"color": color, "dash": "dot", "width": 1.5},
-            name=f"{limit:g} s, before 4.0",
-            hovertemplate="%{x}: %{y} before 4.0",
+            name=tr("{timeout:g} s, before 4.0", timeout=limit),
+            hovertemplate=tr("%{x}: %{y} before 4.0"),
         )
         figure.add_scatter(
             x=[one.nodes for one in series],
@@ -219,14 +257,14 @@ def bus_messages(
                 x=[one.nodes for one in real],
                 y=[round(one.messages_per_node, 1) for one in real],
                 mode="markers",
-                name=f"{limit:g} s, measured",
+                name=tr("{timeout:g} s, measured", timeout=limit),
                 marker={
                     "color": color,
                     "size": 11,
                     "symbol": "circle-open",
                     "line": {"width": 2.5},
                 },
-                hovertemplate="%{x}: %{y} measured",
+                hovertemplate=tr("%{x}: %{y} measured"),
             )
     for update, ticks in (
         (figure.update_xaxes, (10, 100, 1000)),
@@ -240,28 +278,41 @@ def bus_messages(
 
 def waits(stalls: Sequence[MigrationStall]) -> go.Figure:
     """Plot how long clients of both servers wait while one key migrates, by its element count."""
-    summary = " ".join(
-        f"{one.kind}, {one.elements:,} elements: source {one.source * 1000:.1f} ms, target "
-        f"{one.target * 1000:.1f} ms."
+    types = {"list": trc("data type", "list"), "sorted set": trc("data type", "sorted set")}
+    summary = join_sentences(
+        tr(
+            "{type}, {count:,} elements: source {source:.1f} ms, target {target:.1f} ms.",
+            type=types.get(one.kind, one.kind),
+            count=one.elements,
+            source=one.source * 1000,
+            target=one.target * 1000,
+        )
         for one in stalls
     )
     figure = styled_figure(
-        "The longest wait while one key moves",
-        x="elements",
-        y="wait (ms)",
-        alt=f"Longest wait against the number of elements, on logarithmic axes. {summary}",
+        tr("The longest wait while one key moves"),
+        x=trc("chart", "elements"),
+        y=tr("wait (ms)"),
+        alt=tr(
+            "Longest wait against the number of elements, on logarithmic axes. {summary}",
+            summary=summary,
+        ),
         height=360,
     )
     kinds = dict.fromkeys(one.kind for one in stalls)
     for kind, color in zip(kinds, COLORS, strict=False):
         series = [one for one in stalls if one.kind == kind]
-        for end, dash in (("source", "solid"), ("target", "dot")):
+        label = types.get(kind, kind)
+        for end, dash, name in (
+            ("source", "solid", tr("{type}, source", type=label)),
+            ("target", "dot", tr("{type}, target", type=label)),
+        ):
             figure.add_scatter(
                 x=[one.elements for one in series],
                 y=[round(getattr(one, end) * 1000, 2) for one in series],
                 mode="lines+markers",
                 line={"color": color, "dash": dash},
-                name=f"{kind}, {end}",
+                name=name,
                 hovertemplate="%{x:,}: %{y} ms",
             )
     counts = sorted({one.elements for one in stalls})

@@ -15,6 +15,12 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import asdict, dataclass, replace
 from typing import Any, Literal
 
+from redislab.i18n import (
+    tr,
+    tr_label,
+    tr_noop,
+    trc,
+)
 from redislab.views.core.display import View
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.message_text import BUS_SIGNATURE, decode_request
@@ -34,12 +40,6 @@ MERGE_SECONDS = 0.001  # data chunks sent within this interval become one arrow
 _HEX_ID_PATTERN = re.compile(r"\b([0-9a-f]{6})[0-9a-f]{34}\b")
 # The handshake commands that a client library sends before its first request.
 _HANDSHAKE_COMMANDS = frozenset({b"HELLO", b"CLIENT"})
-# The arrow text for each kind of TCP segment that opens or ends a connection.
-_CONNECTION_LABELS = {
-    "open": "connects",
-    "fin": "closes",
-    "rst": "resets the connection",
-}
 
 
 @dataclass(frozen=True)
@@ -63,23 +63,26 @@ Describe = Callable[[Message], Label | None]
 def describe(message: Message) -> Label:
     """Label a message by parsing it as RESP commands or a RESP reply."""
     if message.kind != "data":
-        return Label(
-            _CONNECTION_LABELS[message.kind], "error" if message.kind == "rst" else "quiet"
-        )
-    data = message.data
+        labels = {
+            "open": trc("arrow", "connects"),
+            "fin": trc("arrow", "closes"),
+            "rst": trc("arrow", "resets the connection"),
+        }
+        return Label(labels[message.kind], "error" if message.kind == "rst" else "quiet")
+    data, unknown = message.data, Label(trc("arrow", "data"), "data")
     if data.startswith((b"$EOF:", b"REDIS00")) or b"\r\nREDIS00" in data[:64]:
-        return Label("data set", "data")
+        return Label(trc("arrow", "data set"), "data")
     if data.startswith(b"*"):
-        return _label_commands(data) or Label("data", "data")
+        return _label_commands(data) or unknown
     if data.startswith(b"+CONTINUE"):
         line, _, stream = data.partition(b"\r\n")
-        rest = f" · {len(stream):,} bytes of the stream" if stream else ""
-        return Label(_short(line) + rest, "reply")
+        rest = [tr("{count:,} bytes of the stream", count=len(stream))] if stream else []
+        return Label(" · ".join([_short(line), *rest]), "reply")
     if data[:1] in {b"+", b"-", b":", b"$", b"%", b"_", b"~", b">"}:
-        return _label_reply(data) or Label("data", "data")
+        return _label_reply(data) or unknown
     if not data.strip(b"\n"):
-        return Label("newline (keepalive)", "quiet")
-    return Label("data", "data")
+        return Label(trc("arrow", "newline (keepalive)"), "quiet")
+    return unknown
 
 
 def _label_commands(data: bytes) -> Label | None:
@@ -92,8 +95,12 @@ def _label_commands(data: bytes) -> Label | None:
         return None
     more = len(commands) - len(shown)
     quiet = all(words[0].upper() in {b"PING", b"REPLCONF"} for words in commands)
-    text = " · ".join(shown) + (f" · {more:,} more" if more else "")
-    return Label(text, "quiet" if quiet else "request")
+    return Label(_with_more(" · ".join(shown), more), "quiet" if quiet else "request")
+
+
+def _with_more(text: str, count: int) -> str:
+    """Append the number of further commands or replies in a message, if there are any."""
+    return trc("arrow", "{text} · {count:,} more", text=text, count=count) if count else text
 
 
 def _short(data: bytes) -> str:
@@ -111,13 +118,12 @@ def _label_reply(data: bytes) -> Label | None:
         return None
     first = replies[0]
     if first.items is not None:
-        text = f"{len(first.items)} values"
+        text = trc("arrow", "{count} values", count=len(first.items))
     elif first.text is None:
         text = "null"
     else:
         text = ("" if first.kind == "$" else first.kind) + _short(first.text)
-    more = f" · {len(replies) - 1:,} more" if len(replies) > 1 else ""
-    return Label(text + more, "error" if first.is_error else "reply")
+    return Label(_with_more(text, len(replies) - 1), "error" if first.is_error else "reply")
 
 
 @dataclass(frozen=True)
@@ -136,6 +142,7 @@ class Entry:
         lost: The number of TCP retransmissions.
         connection: The connection number.
         category: The message category, which determines the color and the mark.
+        event: The kind of an event, such as "kill" or "+sdown"; "" for a message.
     """
 
     kind: Literal["message", "event"]
@@ -149,6 +156,7 @@ class Entry:
     lost: int = 0
     connection: int = 0
     category: str = ""
+    event: str = ""
 
 
 def entries(
@@ -179,7 +187,9 @@ def entries(
             shown = not hosts or entry.node in hosts or not entry.node
             if events and shown and since <= entry.time <= until:
                 text = f"{entry.kind} {entry.detail}".strip()
-                yield Entry("event", entry.node, "", entry.time, entry.time, text, "quiet")
+                yield Entry(
+                    "event", entry.node, "", entry.time, entry.time, text, "quiet", event=entry.kind
+                )
             continue
         if b"\r\nPSYNC\r\n" in entry.data[:32]:
             masters[entry.connection] = entry.target
@@ -262,8 +272,10 @@ def _with_size_label(entry: Entry, pieces: int) -> Entry:
     """Append the byte count and message count to the label of a data entry."""
     if entry.tone != "data":
         return entry
-    many = f" in {pieces} messages" if pieces > 1 else ""
-    return replace(entry, text=f"{entry.text}: {entry.size:,} bytes{many}")
+    values = {"label": entry.text, "size": entry.size, "count": pieces}
+    if pieces == 1:
+        return replace(entry, text=tr("{label}: {size:,} bytes", **values))
+    return replace(entry, text=tr("{label}: {size:,} bytes in {count} messages", **values))
 
 
 def _is_greeting(message: Message, handshaking: dict[int, str]) -> bool:
@@ -295,7 +307,7 @@ class SpaceTimeView(View):
         shown: Iterable[Entry],
         *,
         hosts: Sequence[str] = (),
-        title: str = "Messages between hosts",
+        title: str = tr_noop("Messages between hosts"),
     ) -> None:
         drawn = list(merge_chunks(shown))
         if not drawn:
@@ -309,7 +321,7 @@ class SpaceTimeView(View):
         lines: list[Json] = list(hosts or dict.fromkeys(seen))
         recorder = Recorder(
             "spacetime",
-            title,
+            tr_label(title),
             now=lambda: 0.0,
             sample=dict,
             meta={"hosts": lines, "pace": "steps"},
@@ -324,7 +336,7 @@ def spacetime(
     lab: Any,
     *,
     hosts: Sequence[Any] = (),
-    title: str = "Messages between hosts",
+    title: str = tr_noop("Messages between hosts"),
     **filters: Any,
 ) -> SpaceTimeView:
     """Return a space-time diagram of the messages of a lab in `sim`.
@@ -357,5 +369,11 @@ def _spacetime_fallback(recording: Recording) -> str:
         )
         size = cell_text(entry["size"]) if entry["target"] else ""
         rows.append((f"{frame.time:.4f}", route, str(entry["text"]), size, after))
-    head = ("time (s)", "from → to", "message", "bytes", "in transit")
+    head = (
+        trc("message table", "time (s)"),
+        trc("message table", "from → to"),
+        trc("message table", "message"),
+        trc("message table", "bytes"),
+        trc("message table", "in transit"),
+    )
     return table_html(head, rows, numbers=(0, 3, 4))

@@ -18,6 +18,12 @@ from redislab.cluster import migration
 from redislab.cluster.election import STATES as ELECTION
 from redislab.cluster.election import Outcome as ElectionOutcome
 from redislab.cluster.migration import SlotState
+from redislab.i18n import (
+    tr,
+    tr_label,
+    tr_noop,
+    trc,
+)
 from redislab.sentinel.failover import STATES as FAILOVER
 from redislab.sentinel.failover import Outcome
 from redislab.sentinel.model import FailoverState
@@ -42,8 +48,12 @@ Machine = Mapping[str, Mapping[str, str]]
 """A transition table: {state: {answer: next state}}."""
 
 # Labels for the transitions whose name in the table is too long or too vague for a diagram.
-_FAILOVER_LABELS = {(state.value, Outcome.OVERTAKEN.value): "superseded" for state in FAILOVER}
-_HANDSHAKE_LABELS = {(ReplState.CONNECT.value, HandshakeEvent.YES.value): "connection attempt"}
+_FAILOVER_LABELS = {
+    (state.value, Outcome.OVERTAKEN.value): tr_noop("superseded") for state in FAILOVER
+}
+_HANDSHAKE_LABELS = {
+    (ReplState.CONNECT.value, HandshakeEvent.YES.value): tr_noop("connection attempt")
+}
 
 
 @dataclass(frozen=True)
@@ -74,6 +84,7 @@ class StatesView(View):
         says: The caption of each state, such as the command sent on entering it.
         walk: The transitions of a run; if empty, the diagram is static.
         labels: The text to show in place of an answer, by (state, answer).
+        names: The text to show in place of a state's name.
     """
 
     def __init__(
@@ -84,21 +95,26 @@ class StatesView(View):
         says: Mapping[str, str] | None = None,
         walk: Sequence[StateChange] = (),
         labels: Mapping[tuple[str, str], str] | None = None,
+        names: Mapping[str, str] | None = None,
     ) -> None:
         labels = labels or {}
-        edges: list[Json] = [
-            [state, labels.get((state, answer), answer), target]
+        edges = [
+            (state, labels.get((state, answer), answer), target)
             for state, answers in machine.items()
             for answer, target in answers.items()
         ]
-        states: list[Json] = list(machine)
-        recorder = Recorder(
-            "states",
-            title,
-            now=lambda: 0.0,
-            sample=dict,
-            meta={"states": states, "edges": edges, "says": dict(says or {}), "pace": "steps"},
-        )
+        meta: dict[str, Json] = {
+            "states": [*machine],
+            "edges": [[*edge] for edge in edges],
+            "says": dict(says or {}),
+            "pace": "steps",
+        }
+        # A run refers to states and answers by their names, so their translations go beside them.
+        answers = {answer: tr_label(answer) for _, answer, _ in edges}
+        for key, texts in (("names", names or {}), ("answers", answers)):
+            if any(name != text for name, text in texts.items()):
+                meta[key] = dict(texts)
+        recorder = Recorder("states", tr_label(title), now=lambda: 0.0, sample=dict, meta=meta)
         for step in walk or (StateChange(0.0, ""),):
             label = labels.get((step.before, step.answer), step.answer)
             recorder.add(Frame(step.time, {**asdict(step), "answer": label}))
@@ -125,9 +141,9 @@ def handshake(
     if lab is not None:
         steps = list(trace_handshake(lab.journal.messages, str(replica), since=since))
     heading = title or (
-        "How a replica connects to its master"
+        tr("How a replica connects to its master")
         if lab is None
-        else f"How {replica} connects to its master"
+        else tr("How {replica} connects to its master", replica=replica)
     )
     return StatesView(
         machine, title=heading, says=descriptions, walk=steps, labels=_HANDSHAKE_LABELS
@@ -145,6 +161,7 @@ def trace_handshake(
     walk: list[StateChange] = []
     step, connection = ReplState.CONNECT, -1
     pending: list[ReplState] = []  # commands that were sent and not yet answered
+    skipped = trc("handshake step", "skipped")
     for message in messages:
         if message.sent < since:
             continue
@@ -173,7 +190,7 @@ def trace_handshake(
                     continue
                 # Skip steps whose command was not sent: a lab without a password sends no AUTH.
                 while step in HANDSHAKE_STATES and step is not pending[0]:
-                    step = _record_transition(walk, arrived, step, HandshakeEvent.YES, "skipped")
+                    step = _record_transition(walk, arrived, step, HandshakeEvent.YES, skipped)
                 pending.pop(0)
                 step = _record_transition(
                     walk, arrived, step, classify(step, line), line.decode("latin-1")
@@ -209,21 +226,21 @@ def failover(lab: Any = None, sentinel: Any = None, *, title: str = "") -> State
         }
         for state, stage in FAILOVER.items()
     }
-    descriptions = {state.value: stage.does for state, stage in FAILOVER.items()}
+    descriptions = {state.value: tr(stage.does) for state, stage in FAILOVER.items()}
     steps: Sequence[StateChange] = ()
-    heading = title or "How a Sentinel replaces a master"
+    heading = title or tr("How a Sentinel replaces a master")
     if lab is not None:
         events = list(lab.events)
         elected = [event.node for event in events if event.kind == "+elected-leader"]
         leader = str(sentinel or (elected or [lab.sentinels[0].name])[-1])
         steps = trace_failover(events, leader)
-        heading = title or f"How {leader} replaces the master"
+        heading = title or tr("How {leader} replaces the master", leader=leader)
     return StatesView(
         machine, title=heading, says=descriptions, walk=steps, labels=_FAILOVER_LABELS
     )
 
 
-def election(*, title: str = "How a replica is elected") -> StatesView:
+def election(*, title: str = tr_noop("How a replica is elected")) -> StatesView:
     """Return a diagram of a cluster replica's election, drawn from its transition table."""
     names = {stage: "idle" if stage.value == "none" else stage.value for stage in ELECTION}
     machine: dict[str, dict[str, str]] = {}
@@ -235,9 +252,19 @@ def election(*, title: str = "How a replica is elected") -> StatesView:
         if ElectionOutcome.ELECTED in step.transitions:
             machine[names[stage]][ElectionOutcome.ELECTED.value] = "elected"
             machine["elected"] = {}
-    descriptions = {names[stage]: f"waits for {step.waits_for}" for stage, step in ELECTION.items()}
-    descriptions["elected"] = "becomes a master and takes over the slots"
-    return StatesView(machine, title=title, says=descriptions)
+    descriptions = {
+        names[stage]: trc("state", "waits for {event}", event=tr(step.waits_for))
+        for stage, step in ELECTION.items()
+    }
+    descriptions["elected"] = tr("becomes a master and takes over the slots")
+    shown = {
+        "idle": trc("state", "idle"),
+        "delayed": trc("state", "delayed"),
+        "voting": trc("state", "voting"),
+        "expired": trc("state", "expired"),
+        "elected": trc("state", "elected"),
+    }
+    return StatesView(machine, title=title, says=descriptions, names=shown)
 
 
 # A slot's states before, during and after a migration, on the target and on the source node.
@@ -264,8 +291,18 @@ def slot_migration(end: Literal["source", "target"], *, title: str = "") -> Stat
         }
         for state in path
     }
-    descriptions = {state.value: migration.CLIENT_BEHAVIOR[state] for state in path}
-    return StatesView(machine, title=title or f"CLUSTER SETSLOT at the {end}", says=descriptions)
+    descriptions = {state.value: tr(migration.CLIENT_BEHAVIOR[state]) for state in path}
+    shown = {
+        SlotState.ELSEWHERE.value: trc("state", "elsewhere"),
+        SlotState.IMPORTING.value: trc("state", "importing"),
+        SlotState.OWNED.value: trc("state", "owned"),
+        SlotState.MIGRATING.value: trc("state", "migrating"),
+    }
+    titles = {
+        "source": tr("CLUSTER SETSLOT at the source"),
+        "target": tr("CLUSTER SETSLOT at the target"),
+    }
+    return StatesView(machine, title=title or titles[end], says=descriptions, names=shown)
 
 
 def trace_failover(events: Iterable[Event], sentinel: str) -> list[StateChange]:
@@ -340,7 +377,15 @@ def _line(data: bytes) -> str:
 
 @fallback_for("states")
 def _states_fallback(recording: Recording) -> str:
-    edges = recording.meta["edges"]
-    listed = edges if isinstance(edges, list) else []
-    rows = [[str(part) for part in edge] for edge in listed if isinstance(edge, list)]
-    return table_html(("state", "trigger", "next state"), rows)
+    meta: Any = recording.meta
+    names, answers = meta.get("names", {}), meta.get("answers", {})
+    rows = [
+        [names.get(state, state), answers.get(answer, answer), names.get(target, target)]
+        for state, answer, target in meta["edges"]
+    ]
+    head = (
+        trc("state table", "state"),
+        trc("state table", "trigger"),
+        trc("state table", "next state"),
+    )
+    return table_html(head, rows)

@@ -11,6 +11,11 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
+from redislab.i18n import (
+    tr,
+    tr_noop,
+    trc,
+)
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.views.diagrams.spacetime import Entry, Label, SpaceTimeView, entries
 from redislab.wire.replies import INTEGER, Reply, ReplyParser
@@ -43,7 +48,7 @@ def votes(
     since: float = 0.0,
     until: float = float("inf"),
     event_kinds: Sequence[str] = ELECTION_EVENTS,
-    title: str = "How the Sentinels vote",
+    title: str = tr_noop("How the Sentinels vote"),
 ) -> SpaceTimeView:
     """Return a diagram of the Sentinels' requests, replies and log events about a master.
 
@@ -124,9 +129,9 @@ def _label_vote_request(data: bytes, names: Mapping[str, str]) -> Label | None:
         return None
     epoch, candidate = first[4].decode(), first[5].decode()
     if candidate == NO_CANDIDATE:
-        return Label(f"Master down? (epoch {epoch}, *)", "quiet", "fail")
+        return Label(tr("Master down? (epoch {epoch}, *)", epoch=epoch), "quiet", "fail")
     name = names.get(candidate, candidate)
-    return Label(f"Vote for {name} in epoch {epoch}", category="vote")
+    return Label(tr("Vote for {name} in epoch {epoch}", name=name, epoch=epoch), category="vote")
 
 
 def _label_vote_reply(data: bytes, names: Mapping[str, str]) -> Label | None:
@@ -138,11 +143,17 @@ def _label_vote_reply(data: bytes, names: Mapping[str, str]) -> Label | None:
         if is_answer(reply):
             assert reply.items is not None, "it is an array"
             down, leader, epoch = (item.text or b"" for item in reply.items)
-            verdict = "Down" if down == b"1" else "Not down"
+            verdict = trc("vote", "Down") if down == b"1" else trc("vote", "Not down")
             if leader == NO_CANDIDATE.encode():
                 return Label(verdict, "reply" if down == b"1" else "quiet", "fail")
             name = names.get(leader.decode(), leader.decode())
-            return Label(f"{verdict}. I vote for {name} in epoch {epoch.decode()}", "reply", "vote")
+            text = tr(
+                "{verdict}. I vote for {name} in epoch {epoch}",
+                verdict=verdict,
+                name=name,
+                epoch=epoch.decode(),
+            )
+            return Label(text, "reply", "vote")
     return None
 
 
@@ -160,7 +171,7 @@ def _detail(event: Event, names: Mapping[str, str], servers: Mapping[str, str]) 
         return event.detail.partition("#")[2]
     if event.kind == "+switch-master":
         address = " ".join(event.detail.split(" ")[-2:])
-        return f"to {servers.get(address, address)}"
+        return trc("after +switch-master", "to {node}", node=servers.get(address, address))
     return _RUN_ID_PATTERN.sub(lambda found: names.get(found[0], found[0]), event.detail)
 
 

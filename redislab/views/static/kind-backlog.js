@@ -38,13 +38,6 @@ export function afterOutage(state, bytes) {
   };
 }
 
-/** @type {(position: Position) => {text: string, tone: string}} */
-function statusOf({ room, connected, cut }) {
-  // While the connection lasts, overwritten bytes still wait in its output buffer.
-  if (room < 0) return connected ? { text: "served from its output buffer", tone: "amber" } : { text: "needs a full resync", tone: "red" };
-  return cut || !connected ? { text: "partial resync possible", tone: "amber" } : { text: "connected", tone: "teal" };
-}
-
 /** @type {(state: Backlog & Partial<State>) => State} Derives the servers if the frame has only the backlog. */
 function topologyOf(state) {
   const { master, offset, replicas } = state;
@@ -63,13 +56,23 @@ function topologyOf(state) {
 
 /** @param {import("./kind-replication.js").ReplicationKit} kit */
 export default function create(kit) {
-  const { svg, html, format, note } = kit;
+  const { svg, html, format, note, tr, trc, trn, joinSentences } = kit;
   const { exact } = format;
+
+  /** @type {(position: Position) => {text: string, tone: string}} */
+  function statusOf({ room, connected, cut }) {
+    // While the connection lasts, overwritten bytes still wait in its output buffer.
+    if (room < 0) return connected ? { text: tr("served from its output buffer"), tone: "amber" } : { text: tr("needs a full resync"), tone: "red" };
+    return cut || !connected ? { text: tr("partial resync possible"), tone: "amber" } : { text: trc("replica", "connected"), tone: "teal" };
+  }
 
   /** @type {(state: Backlog) => string} */
   function describe({ master, first, length, size, replicas }) {
-    const held = `The backlog of ${master} holds bytes ${exact(first)} to ${exact(first + length - 1)}, ${format.bytes(length)} of ${format.bytes(size)}`;
-    return [held, ...replicas.map((each) => `${each.name} needs byte ${exact(each.offset + 1)}: ${statusOf(each).text}`)].join(". ");
+    const held = tr("The backlog of {master} holds bytes {first} to {last}, {length} of {size}",
+      { master, first: exact(first), last: exact(first + length - 1), length: format.bytes(length), size: format.bytes(size) });
+    const items = [held, ...replicas.map((each) =>
+      tr("{replica} needs byte {offset}: {status}", { replica: each.name, offset: exact(each.offset + 1), status: statusOf(each).text }))];
+    return joinSentences(items.map((item, at) => (at < replicas.length ? trc("sentence", "{clause}.", { clause: item }) : item)));
   }
 
   /** @type {(state: Backlog, cx: number, cy: number) => (SVGElement | null)[]} */
@@ -94,7 +97,7 @@ export default function create(kit) {
         cy: -RADIUS, r: 6, "data-tone": statusOf(each).tone, style: "stroke: var(--rl-surface); stroke-width: 2",
       }, svg("title", {}, each.name)))),
       svg("text", { x: cx, y: cy - 2, "text-anchor": "middle", class: "rl-big" }, format.bytes(size)),
-      note(cx, cy + 16, laps ? `wrapped ${laps === 1 ? "once" : `${exact(laps)} times`}` : "not full yet", "muted", "middle"),
+      note(cx, cy + 16, laps ? trn("wrapped once", "wrapped {count} times", laps) : tr("not full yet"), "muted", "middle"),
     ];
   }
 
@@ -103,17 +106,18 @@ export default function create(kit) {
     /** @type {(y: number, name: string, value: string, tone: string) => SVGElement[]} */
     const row = (y, name, value, tone) => [note(x, y, name, tone), note(x + width, y, value, tone, "end")];
     const parts = [
-      svg("text", { x, y: top, class: "rl-chart-title" }, `Backlog of ${state.master}`),
-      ...row(top + 20, "Oldest byte", exact(state.first), "teal"),
-      ...row(top + 38, "Next byte to write", exact(state.offset + 1), "blue"),
+      svg("text", { x, y: top, class: "rl-chart-title" }, tr("Backlog of {master}", { master: state.master })),
+      ...row(top + 20, tr("Oldest byte"), exact(state.first), "teal"),
+      ...row(top + 38, tr("Next byte to write"), exact(state.offset + 1), "blue"),
     ];
     let y = top + 68;
     for (const position of state.replicas) {
       const { text, tone } = statusOf(position);
-      const room = position.room < 0 ? `${format.bytes(-position.room)} too late` : `${format.bytes(position.room)} to spare`;
+      const size = format.bytes(Math.abs(position.room));
+      const room = position.room < 0 ? tr("{size} too late", { size }) : tr("{size} to spare", { size });
       parts.push(
         svg("text", { x, y, class: "rl-chart-title" }, position.name), note(x + width, y, text, tone, "end"),
-        ...row(y + 17, `Needs byte ${exact(position.offset + 1)}`, room, "muted"),
+        ...row(y + 17, tr("Needs byte {offset}", { offset: exact(position.offset + 1) }), room, "muted"),
         svg("rect", { x, y: y + 23, width, height: 6, rx: 3, class: "rl-chart-track" }),
         svg("rect", { x, y: y + 23, width: width * Math.min(Math.max(position.room / state.size, 0), 1), height: 6, rx: 3, "data-tone": tone }),
       );
@@ -126,9 +130,9 @@ export default function create(kit) {
   function backlogCaption({ replicas, offset, size }) {
     const away = replicas.find(({ cut, connected }) => cut && !connected);
     if (!away) return "";
-    const missed = `${away.name} is disconnected, and has missed ${format.bytes(offset - away.offset)}.`;
-    return away.room < 0 ? `${missed} The next byte that it needs has been overwritten, so it will need a full resync.`
-      : `${missed} That still fits in the ${format.bytes(size)} backlog, so a partial resync is possible.`;
+    const missed = tr("{replica} is disconnected, and has missed {size}.", { replica: away.name, size: format.bytes(offset - away.offset) });
+    return joinSentences([missed, away.room < 0 ? tr("The next byte that it needs has been overwritten, so it will need a full resync.")
+      : tr("That still fits in the {size} backlog, so a partial resync is possible.", { size: format.bytes(size) })]);
   }
 
   /** @param {() => void} onChange */
@@ -137,9 +141,9 @@ export default function create(kit) {
       .map(([max, value]) => /** @type {HTMLInputElement} */ (html("input", { type: "range", min: 0, max, value, oninput: onChange })));
     const answer = html("p", { role: "status" });
     const element = /** @type {HTMLDetailsElement} */ (html("details", { class: "rl-try", ontoggle: onChange },
-      html("summary", {}, "Try an outage"),
-      html("label", {}, html("span", {}, "A replica is cut off for"), seconds),
-      html("label", {}, html("span", {}, "Clients write"), rate), answer));
+      html("summary", {}, tr("Try an outage")),
+      html("label", {}, html("span", {}, tr("A replica is cut off for")), seconds),
+      html("label", {}, html("span", {}, tr("Clients write")), rate), answer));
     return {
       element,
       /** @type {(state: Backlog) => Backlog} Returns the backlog to draw: the real one while the form is closed. */
@@ -150,10 +154,12 @@ export default function create(kit) {
         const speedText = speed < 1e6 ? `${speed / 1e3} kB` : `${speed / 1e6} MB`; // decimal, like the lab's write rate
         const missed = seconds.valueAsNumber * speed;
         const after = afterOutage(state, missed);
-        seconds.setAttribute("aria-valuetext", `${seconds.value} seconds`);
-        rate.setAttribute("aria-valuetext", `${speedText} per second`);
-        const outcome = after.replicas[0].room < 0 ? "That's more than the backlog holds, so it needs a full resync." : "That fits in the backlog, so a partial resync is enough.";
-        kit.setText(answer, `In ${seconds.value} s at ${speedText} per second, ${after.replicas[0].name} misses ${format.bytes(missed)}. ${outcome}`);
+        seconds.setAttribute("aria-valuetext", tr("{seconds} seconds", { seconds: seconds.value }));
+        rate.setAttribute("aria-valuetext", tr("{size} per second", { size: speedText }));
+        const outcome = after.replicas[0].room < 0 ? tr("That's more than the backlog holds, so it needs a full resync.") : tr("That fits in the backlog, so a partial resync is enough.");
+        const cost = tr("In {seconds} s at {speed} per second, {replica} misses {size}.",
+          { seconds: seconds.value, speed: speedText, replica: after.replicas[0].name, size: format.bytes(missed) });
+        kit.setText(answer, joinSentences([cost, outcome]));
         return after;
       },
     };
@@ -178,7 +184,7 @@ export default function create(kit) {
         if (!shown) return;
         const state = form.apply(shown);
         if (!state.active || !state.size) {
-          const reason = state.master ? "A master has a backlog only once it has a replica." : "Without a master, there is no backlog.";
+          const reason = state.master ? tr("A master has a backlog only once it has a replica.") : tr("Without a master, there is no backlog.");
           canvas.draw(width, RING_BOX, reason, [note(width / 2, RING_BOX / 2, reason, "muted", "middle")]);
           return;
         }

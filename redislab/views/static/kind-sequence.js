@@ -7,7 +7,7 @@ export const uses = ["figure.js"];
  * The frames of views/diagrams/sequence.py and views/lessons/stepper.py. `meta.rows` is the number of rows
  * that there is room for; of more, the latest are drawn.
  *
- * @typedef {[actor: string, target: string, text: string]} Row without a target, it is a remark
+ * @typedef {[actor: string, target: string, text: string, mark?: "stale"]} Row without a target, it is a remark
  * @typedef {{lanes: string[], rows: Row[], next?: Row[], holds?: Record<string, [text: string, tone: string]>,
  *   caption: string, verdict: string}} State
  */
@@ -19,36 +19,64 @@ const LANE_MAX = 150; // px of a lane's box
 /** @type {(actor: string) => string} */
 const toneOf = (actor) => (actor.startsWith("reader") ? "blue" : actor.includes("writer") ? "violet" : "ink");
 
-/** @type {(text: string, room: number) => string} */
-function fit(text, room) {
-  const letters = Math.max(Math.floor(room / LETTER), 3);
-  return text.length <= letters ? text : `${text.slice(0, letters - 1)}…`;
-}
+/** @type {(row: Row) => boolean} Older recordings have no mark, and are in English. */
+const isStale = ([, target, text, mark]) => mark === "stale" || (!target && text.endsWith("stale"));
 
 /** @type {(text: string) => string} */
 const withArrow = (text) => text.replace(" -> ", " → ");
 
 /** @param {any} kit */
-export default function create({ svg, figure }) {
+export default function create({ svg, figure, fit, columns, tr, trc, joinSentences }) {
+  /** @type {(lane: string) => string} Like `actor_label` in caching/wording.py. */
+  function labelOf(lane) {
+    const labels = new Map([
+      ["reader", trc("actor", "reader")], ["writer", trc("actor", "writer")], ["other writer", trc("actor", "other writer")],
+      ["request", trc("actor", "request")], ["worker", trc("actor", "worker")], ["admin", trc("actor", "admin")],
+      ["lab", trc("actor", "lab")], ["cache", trc("actor", "cache")], ["database", trc("actor", "database")],
+    ]);
+    return lane.replace(/^.*?(?=(?: \d+)?$)/, (role) => labels.get(role) ?? role);
+  }
+
+  /** @type {(lane: string) => string} */
+  function shortLabelOf(lane) {
+    if (lane === "database") return trc("short for database", "db");
+    if (lane === "other writer") return trc("short for other writer", "other");
+    return labelOf(lane).replace(/^(\S)\S+ (\d+)$/, "$1$2");
+  }
+
+  /** @type {(state: State, shown: Row[]) => string} The text alternative. */
+  function describe({ holds = {}, next = [] }, shown) {
+    /** @type {(lane: string, step: string) => string} */
+    const labeled = (lane, step) => tr("{actor}: {step}", { actor: labelOf(lane), step });
+    /** @type {(_: string, command: string, reply: string) => string} */
+    const returns = (_, command, reply) => tr("{command} returns {reply}", { command, reply });
+    const items = [
+      ...Object.entries(holds).map(([lane, [text]]) => labeled(lane, text)),
+      ...shown.map(([actor, , text]) => labeled(actor, text.replace(/^(.*?) -> (.*)$/s, returns))),
+      ...next.map(([actor, , step]) => tr("next for {actor}: {step}", { actor: labelOf(actor), step })),
+    ];
+    return joinSentences(items.map((item, at) => (at < items.length - 1 ? trc("sentence", "{clause}.", { clause: item }) : item)));
+  }
+
   /** @type {(lane: string, x: number, width: number, height: number, held?: [string, string]) => Element[]} */
   function laneHead(lane, x, width, height, held) {
     const tone = `var(--rl-${held?.[1] ?? toneOf(lane)})`;
-    const abbreviated = lane.replace(/^(\w)\w+ (\d+)$/, "$1$2").replace("database", "db").replace(" writer", "");
-    const name = lane.length * LETTER > width ? abbreviated : lane;
+    const name = columns(labelOf(lane)) * LETTER > width ? shortLabelOf(lane) : labelOf(lane);
     const centered = { x, "text-anchor": "middle" };
     return [
       svg("rect", { x: x - width / 2, y: 1, width, height, rx: 6, style: `fill: var(--rl-panel); stroke: ${tone}; stroke-width: 1.5` }),
       svg("text", { ...centered, y: held ? 18 : height / 2 + 5, style: `fill: ${held ? "var(--rl-ink)" : tone}; font: 600 12px var(--rl-sans)` }, name),
-      held && svg("text", { ...centered, y: 37, style: `fill: ${tone}; font: 600 12px var(--rl-mono)` }, fit(held[0], width - 4)),
+      held && svg("text", { ...centered, y: 37, style: `fill: ${tone}; font: 600 12px var(--rl-mono)` }, fit(held[0], width - 4, LETTER)),
     ].filter(Boolean);
   }
 
   /** @type {(row: Row, y: number, xOf: (lane: string) => number, width: number, look: string) => Element[]} */
-  function drawRow([actor, target, whole], y, xOf, width, look) {
+  function drawRow(row, y, xOf, width, look) {
+    const [actor, target, whole] = row;
     const isNext = look === "next";
-    const tone = `var(--rl-${isNext ? "muted" : !target && whole.endsWith("stale") ? "red" : toneOf(actor)})`;
-    const text = fit(`${isNext ? "next: " : ""}${withArrow(whole)}`, width - 8);
-    const length = text.length * LETTER;
+    const tone = `var(--rl-${isNext ? "muted" : isStale(row) ? "red" : toneOf(actor)})`;
+    const text = fit(isNext ? tr("next: {step}", { step: withArrow(whole) }) : withArrow(whole), width - 8, LETTER);
+    const length = columns(text) * LETTER;
     const from = xOf(actor);
     const to = target ? xOf(target) : from;
     const direction = Math.sign(to - from);
@@ -73,7 +101,8 @@ export default function create({ svg, figure }) {
   }
 
   /** @type {(state: State, room: number, width: number) => import("./figure.js").Drawing} */
-  function draw({ lanes, rows, next = [], holds, caption, verdict }, room, width) {
+  function draw(state, room, width) {
+    const { lanes, rows, next = [], holds, caption, verdict } = state;
     const pitch = width / lanes.length;
     /** @type {(lane: string) => number} */
     const xOf = (lane) => pitch * (lanes.indexOf(lane) + 0.5);
@@ -88,12 +117,7 @@ export default function create({ svg, figure }) {
       ...shown.flatMap((row, at) => drawRow(row, yOf(at), xOf, width, at === shown.length - 1 ? "latest" : "")),
       ...next.flatMap((row, at) => drawRow(row, yOf(shown.length + at), xOf, width, "next")),
     ];
-    const words = [
-      ...Object.entries(holds ?? {}).map(([lane, [text]]) => `${lane}: ${text}`),
-      ...shown.map(([actor, , text]) => `${actor}: ${text.replace(" -> ", " returns ")}`),
-      ...next.map(([actor, , text]) => `next for ${actor}: ${text}`),
-    ].join(". ");
-    return { parts, height, words, caption: withArrow(caption), verdict };
+    return { parts, height, words: describe(state, shown), caption: withArrow(caption), verdict };
   }
 
   return {

@@ -3,8 +3,8 @@
 // nothing happens for long the lines are cut short, and the gap says how long it was.
 //
 // meta: {hosts, whole}. state, one message or event: {kind, source, target, sent, delivered, text, tone, size,
-// lost, category}. The player steps from one to the next; what is still to come is not drawn. A diagram that is
-// too long for its frame opens at the last step that is in sight. With `whole`, the frame grows to fit instead.
+// lost, category, event}. The player steps from one to the next; what is still to come is not drawn. A diagram that
+// is too long for its frame opens at the last step that is in sight. With `whole`, the frame grows to fit instead.
 
 export const uses = ["figure.js", "network-messages.js"];
 
@@ -18,21 +18,34 @@ const LETTER = 7.6; // px of a letter on an arrow
 // The message category of each tone, for recordings that have no categories.
 const CATEGORY_BY_TONE = { request: "request", reply: "ok", data: "replication", error: "error", quiet: "ping" };
 
-export default function create({ svg, html, format, figureCaption, legendItems, messageCategories }) {
+// The kind of an event, such as "kill". In older recordings, it is only the first word of the text.
+const eventOf = (state) => state.event || state.text.split(" ")[0];
+
+export default function create(kit) {
+  const { svg, html, format, fit, columns, tr, trc, trn, joinList, joinSentences, figureCaption, legendItems, messageCategories } = kit;
   const categoryOf = (state) => state.category || CATEGORY_BY_TONE[state.tone];
   // As on a lab's timeline: log lines are violet, recoveries teal and faults red.
-  const eventTone = ({ text }) => (/^[+-]/.test(text) ? "violet" : /^(start|resume|heal)\b/.test(text) ? "teal" : "red");
-  const toneOf = (state) => (state.kind === "event" ? eventTone(state) : messageCategories[categoryOf(state)]?.tone ?? "muted");
+  const eventTone = (event) => (/^[+-]/.test(event) ? "violet" : /^(start|resume|heal)\b/.test(event) ? "teal" : "red");
+  const toneOf = (state) => (state.kind === "event" ? eventTone(eventOf(state)) : messageCategories[categoryOf(state)]?.tone ?? "muted");
   const short = (name) => name.replace(/^redis-/, "");
   const clock = (time) => `${time.toFixed(3)} s`;
 
+  // A message's size, its fate, and its retransmissions.
+  function details({ size, tone, sent, delivered, lost }) {
+    return [
+      size && tone !== "data" && trn("{count} byte", "{count} bytes", size),
+      delivered === null ? tr("never arrived") : tr("arrived after {duration}", { duration: format.seconds(delivered - sent) }),
+      lost && trn("retransmitted once", "retransmitted {times} times", lost, { times: lost }),
+    ].filter(Boolean).reduce((first, second) => trc("clauses", "{first}, {second}", { first, second }));
+  }
+
   function sentence({ state }) {
-    if (state.kind === "event") return `At ${clock(state.sent)}: ${[state.source, state.text].filter(Boolean).join(": ")}`;
-    const what = `At ${clock(state.sent)}, ${state.source} → ${state.target}: ${state.text}`;
-    const retries = state.lost ? `, retransmitted ${state.lost === 1 ? "once" : `${state.lost} times`}` : "";
-    const size = state.size && state.tone !== "data" ? `${state.size.toLocaleString("en-US")} byte${state.size === 1 ? "" : "s"}, ` : "";
-    const fate = state.delivered === null ? "never arrived" : `arrived after ${format.seconds(state.delivered - state.sent)}`;
-    return `${what} (${size}${fate}${retries})`;
+    const { source, target, text } = state;
+    const time = clock(state.sent);
+    if (state.kind !== "event") {
+      return tr("At {time}, {source} → {target}: {message} ({details})", { time, source, target, message: text, details: details(state) });
+    }
+    return source ? tr("At {time}: {host}: {event}", { time, host: source, event: text }) : tr("At {time}: {event}", { time, event: text });
   }
 
   // Where every moment stands. Moments are those of sending and of arriving, in order of time; the room
@@ -85,7 +98,7 @@ export default function create({ svg, html, format, figureCaption, legendItems, 
       let opened = false;
       const heads = html("div", { class: "rl-hosts", "aria-hidden": "true" });
       const picture = svg("svg", { role: "img" });
-      const scroll = html("div", { class: "rl-timeline", tabindex: "0", role: "group", "aria-label": "Scrollable diagram" }, heads, picture);
+      const scroll = html("div", { class: "rl-timeline", tabindex: "0", role: "group", "aria-label": tr("Scrollable diagram") }, heads, picture);
       if (meta.whole) scroll.style.maxHeight = "none";
       const caption = figureCaption();
       const present = new Set(frames.filter(({ state }) => state.kind === "message")
@@ -118,8 +131,7 @@ export default function create({ svg, html, format, figureCaption, legendItems, 
         };
         frames.slice(0, upto + 1).forEach(({ state }, at) => {
           if (state.kind !== "event" || state.source !== host) return;
-          const word = state.text.split(" ")[0];
-          const next = { kill: "down", crash: "down", stop: "down", start: "runs", pause: "paused", resume: "runs" }[word];
+          const next = { kill: "down", crash: "down", stop: "down", start: "runs", pause: "paused", resume: "runs" }[eventOf(state)];
           if (!next) return;
           draw(line.sent.get(at));
           how = next;
@@ -131,11 +143,11 @@ export default function create({ svg, html, format, figureCaption, legendItems, 
       // Words on a ground of their own: arrows and lines pass behind them.
       // On a narrow screen, a label that doesn't fit beside its mark goes above it.
       function words(beside, whole, room, markY) {
-        const isAbove = width < NARROW && whole.length * LETTER > room;
-        const text = fit(whole, isAbove ? width - left() - 6 : room);
-        const x = Math.max(left() + 4, Math.min(beside.x - (text.length * LETTER) / 2, width - 2 - text.length * LETTER));
+        const isAbove = width < NARROW && columns(whole) * LETTER > room;
+        const text = fit(whole, isAbove ? width - left() - 6 : room, LETTER);
+        const x = Math.max(left() + 4, Math.min(beside.x - (columns(text) * LETTER) / 2, width - 2 - columns(text) * LETTER));
         const attributes = isAbove ? { ...beside, x, y: markY - 10, "text-anchor": "start" } : beside;
-        const long = text.length * LETTER + 4;
+        const long = columns(text) * LETTER + 4;
         const from = attributes["text-anchor"] === "end" ? attributes.x - long + 2 : attributes.x - 2;
         const ground = { x: from, y: attributes.y - 11, width: long, height: 14, style: "fill: var(--rl-surface)" };
         return [svg("rect", ground), svg("text", attributes, text)];
@@ -193,11 +205,6 @@ export default function create({ svg, html, format, figureCaption, legendItems, 
         ];
       }
 
-      function fit(text, room) {
-        const letters = Math.max(Math.floor(room / LETTER), 3);
-        return text.length <= letters ? text : `${text.slice(0, letters - 1)}…`;
-      }
-
       function draw(frame, index) {
         const before = width;
         width = Math.max(scroll.clientWidth, 260); // less its scroll bar
@@ -227,7 +234,11 @@ export default function create({ svg, html, format, figureCaption, legendItems, 
         picture.setAttribute("viewBox", `0 0 ${width} ${line.height}`);
         picture.setAttribute("width", width);
         picture.setAttribute("height", line.height);
-        picture.setAttribute("aria-label", `${meta.hosts.length} hosts: ${meta.hosts.join(", ")}. Step ${index + 1} of ${frames.length}. ${sentence(frame)}`);
+        picture.setAttribute("aria-label", joinSentences([
+          tr("{count} hosts: {hosts}.", { count: meta.hosts.length, hosts: joinList(meta.hosts, { conjunction: false }) }),
+          tr("Step {step} of {steps}.", { step: index + 1, steps: frames.length }),
+          sentence(frame),
+        ]));
         picture.replaceChildren(
           svg("path", { class: "rl-strip-axis", d: `M${left() - 1},0V${line.height}` }),
           ...meta.hosts.flatMap((host) => life(host, index)),

@@ -3,7 +3,8 @@
 // the left, one that skips ahead down a rail on the right. A run walks through it.
 //
 // meta: {states: [name], edges: [[state, answer, next]], says: {state: words}}. state, one step of a
-// run: {time, state, before, answer, detail}; an empty `state` is no run.
+// run: {time, state, before, answer, detail}; an empty `state` is no run. meta may also have `names`
+// and `answers`, the texts to show in place of states and answers.
 
 export const uses = ["figure.js"];
 
@@ -11,12 +12,33 @@ const LINE = 14; // px between two lines of text
 const LETTER = 6.7; // px
 const GAP = 30; // px between two states; more where words need it
 const LINES = 8; // of an answer's words, at most
+// What a line never breaks inside, with the space before it: a word, or a Chinese character, with its punctuation.
+const UNBREAKABLE = / ?[（“]?(?:\p{Script=Han}|[^ （“、。，：；）\p{Script=Han}]*)[、。，：；）”]*/gu;
 
-export default function create({ svg, fit, figure }) {
-  function sentence({ state }) {
+const shown = (texts, name) => (texts && Object.hasOwn(texts, name) ? texts[name] : name);
+
+export default function create({ svg, fit, columns, tr, trc, joinList, joinSentences, figure }) {
+  function sentence({ state }, { names, answers }) {
     if (!state.state) return "";
-    const because = state.answer ? `${state.answer}${state.detail ? ` (${state.detail})` : ""}` : state.detail;
-    return `At ${state.time.toFixed(4)} s: ${state.before || "start"} → ${state.state}.${because ? ` Trigger: ${because}.` : ""}`;
+    const { detail } = state;
+    const answer = shown(answers, state.answer);
+    const trigger = answer && detail ? tr("{answer} ({detail})", { answer, detail }) : answer || detail;
+    const before = state.before ? shown(names, state.before) : trc("state", "start");
+    return joinSentences([
+      tr("At {time} s: {before} → {state}.", { time: state.time.toFixed(4), before, state: shown(names, state.state) }),
+      trigger && tr("Trigger: {trigger}.", { trigger }),
+    ]);
+  }
+
+  // The text alternative: the states, and then the current step, or else every transition.
+  function describe(frame, index, steps, meta) {
+    const nameOf = (state) => shown(meta.names, state);
+    const details = frame.state.state
+      ? [tr("Step {step} of {steps}.", { step: index + 1, steps }), sentence(frame, meta)]
+      : meta.edges.map(([state, answer, target]) =>
+        tr("From {state} to {target}: {answer}.", { state: nameOf(state), target: nameOf(target), answer: shown(meta.answers, answer) }));
+    const states = joinList(meta.states.map(nameOf), { conjunction: false });
+    return joinSentences([tr("{count} states: {states}.", { count: meta.states.length, states }), ...details]);
   }
 
   return {
@@ -29,10 +51,10 @@ export default function create({ svg, fit, figure }) {
       function lines(text, room, most) {
         const letters = Math.max(Math.floor(room / LETTER), 3);
         const found = [""];
-        for (const word of text.split(" ")) {
-          const longer = found.at(-1) ? `${found.at(-1)} ${word}` : word;
-          if (longer.length <= letters || !found.at(-1) || found.length === most) found[found.length - 1] = longer;
-          else found.push(word);
+        for (const word of text.match(UNBREAKABLE).filter(Boolean)) {
+          const longer = found.at(-1) + word;
+          if (columns(longer) <= letters || !found.at(-1) || found.length === most) found[found.length - 1] = longer;
+          else found.push(word.trimStart());
         }
         return found.map((line) => fit(line, room + 12, LETTER));
       }
@@ -45,7 +67,8 @@ export default function create({ svg, fit, figure }) {
         const { states, edges, says } = meta;
         const wide = width >= 520;
         const at = (name) => states.indexOf(name);
-        const words = (group) => group.map(([, answer]) => answer).join(", or ");
+        const words = (group) => group.map(([, answer]) => shown(meta.answers, answer))
+          .reduce((first, second) => (first ? tr("{first}, or {second}", { first, second }) : second), "");
         const others = edges.filter(([state, , target]) => at(target) !== at(state) + 1);
         const rails = (back) => [...new Set(others.filter(([state, , target]) => (at(target) < at(state)) === back).map(([, , target]) => target))];
         const [roomLeft, roomRight] = [true, false].map((back) => {
@@ -78,7 +101,8 @@ export default function create({ svg, fit, figure }) {
 
         // A state is as high as its words; the gap under it has room for the words on its arrows.
         const saying = states.map((name) => lines(says[name] ?? "", boxWidth - 12, 6));
-        const titles = states.map((name) => (name.length * 8 > boxWidth ? name.replace(/^(.+?[-_])/, "$1\n").split("\n") : [name]));
+        const titles = states.map((state) => shown(meta.names, state))
+          .map((name) => (columns(name) * 8 > boxWidth ? name.replace(/^(.+?[-_])/, "$1\n").split("\n") : [name]));
         const textHeights = saying.map((found, place) => LINE * titles[place].length + (found[0] ? 13 + LINE * found.length : 18));
         const heights = states.map((name, place) => Math.max(textHeights[place], span(name, true) + 30, span(name, false) + 30));
         const onward = (name) => lines(words(edges.filter(([state, , target]) => state === name && at(target) === at(name) + 1)), (rails(false).length ? railAt(false, rails(false).length - 1) : width) - spine - 18, 5);
@@ -161,9 +185,7 @@ export default function create({ svg, fit, figure }) {
           );
         }
         const height = tops.at(-1) + heights.at(-1) + overhang(states.at(-1)) + 4;
-        const transitions = edges.map(([state, answer, target]) => `From ${state} to ${target}: ${answer}.`).join(" ");
-        const detail = here ? `Step ${index + 1} of ${frames.length}. ${sentence(frame)}` : transitions;
-        return { parts, height, caption: sentence(frame), words: `${states.length} states: ${states.join(", ")}. ${detail}` };
+        return { parts, height, caption: sentence(frame, meta), words: describe(frame, index, frames.length, meta) };
       }
 
       return {

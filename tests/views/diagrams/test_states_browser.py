@@ -5,6 +5,7 @@ from itertools import combinations
 
 import pytest
 
+from redislab.i18n import use_language
 from redislab.views import StatesView, election, failover, handshake, slot_migration
 from redislab.views.core.static_html import page_html
 from redislab.views.topologies.stack import vrrp
@@ -29,6 +30,13 @@ def fully_connected():
     return StatesView(machine, title="Every transition")
 
 
+@pytest.fixture(params=["en", "zh"])
+def each_language(request):
+    with use_language(request.param):
+        yield
+
+
+@pytest.mark.usefixtures("each_language")
 @pytest.mark.parametrize("width", [390, 900])
 def test_no_label_covers_another(show, width):
     views = [make() for make in (fully_connected, election, failover, handshake, vrrp)]
