@@ -6,6 +6,10 @@ import re
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
+from redislab.i18n import (
+    tr,
+)
+
 if TYPE_CHECKING:
     from redislab.labs.cluster.lab import ClusterLab
 
@@ -34,6 +38,8 @@ def send_commands(lab: ClusterLab, steps: Iterable[tuple[str, str]], pause: floa
     for node, command in steps:
         reply = lab.cli(_ID_PLACEHOLDER.sub(lambda found: lab.id_of(found[1]), command), node)
         if reply.startswith("(error)"):
-            return f"{node} answered {command} with: {reply}"
+            return tr(
+                "{node} answered {command} with: {reply}", node=node, command=command, reply=reply
+            )
         lab.run_for(pause)
     return ""

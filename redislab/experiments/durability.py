@@ -16,6 +16,9 @@ from posixpath import basename
 from random import Random
 from typing import Any, Literal, get_args
 
+from redislab.i18n import (
+    tr_noop,
+)
 from redislab.labs.core.arguments import WorldName
 from redislab.labs.single import SingleLab
 from redislab.wire.rdb.faults import RdbError
@@ -72,7 +75,9 @@ def persistence_modes(save_seconds: int = 10) -> tuple[PersistenceMode, ...]:
     # Once a snapshot is due, the next cron tick has to start it, and saving takes time.
     snapshot = save_seconds + 0.5
     return (
-        PersistenceMode("nothing", {"save": "", "appendonly": "no"}, float("inf"), float("inf")),
+        PersistenceMode(
+            tr_noop("nothing"), {"save": "", "appendonly": "no"}, float("inf"), float("inf")
+        ),
         PersistenceMode(
             "RDB", {"save": f"{save_seconds} 1", "appendonly": "no"}, snapshot, snapshot
         ),

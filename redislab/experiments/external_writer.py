@@ -19,6 +19,9 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from redislab.i18n import (
+    tr,
+)
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.core.lost_writes import LostWrite, explain_loss
 from redislab.labs.core.writer import Write, find_missing_writes
@@ -36,9 +39,9 @@ _STOP_SECONDS = 1.0
 def missing_program(script: Path) -> str:
     """Return a sentence naming what a Node.js script needs installed, or "" if it can run."""
     if shutil.which("node") is None:
-        return "This needs Node.js, which is not installed here."
+        return tr("This needs Node.js, which is not installed here.")
     if not (script.parent / "node_modules").exists():
-        return f"This needs npm packages: run `npm ci` once in {script.parent}."
+        return tr("This needs npm packages: run `npm ci` once in {folder}.", folder=script.parent)
     return ""
 
 

@@ -14,6 +14,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import pairwise
 from typing import Any, NamedTuple, Self
 
+from redislab.i18n import (
+    trc,
+)
 from redislab.ring.distributions import CIRCLE_SIZE, POINTS_PER_SERVER, Continuum, points_of
 from redislab.ring.hashes import DEFAULT_HASH
 from redislab.ring.sharding import Key, Sharding, check_range, encode_key
@@ -150,7 +153,13 @@ class Ring(Sharding):
             [node, str(weight), str(len(self._places[node])), f"{shares[node]:.1%}"]
             for node, weight in self.weights.items()
         ]
-        return ["node", "weight", "points", "share of the circle"], rows
+        headers = [
+            trc("ring table", "node"),
+            trc("ring table", "weight"),
+            trc("ring table", "points"),
+            trc("ring table", "share of the circle"),
+        ]
+        return headers, rows
 
     def _settings(self) -> dict[str, Any]:
         return {**super()._settings(), "points_per_weight": self.points_per_weight}

@@ -14,6 +14,10 @@ from html import escape
 from operator import index
 from typing import Any, Self
 
+from redislab.i18n import (
+    tr,
+    trc,
+)
 from redislab.ring.cache import KeyCache, KeyListCache
 from redislab.ring.distributions import OwnerTable
 from redislab.ring.hashes import DEFAULT_HASH, get_hash_function
@@ -48,7 +52,12 @@ class Moved:
         return self.moved / self.keys if self.keys else 0.0
 
     def __str__(self) -> str:
-        return f"{self.moved} of {self.keys} keys moved, {self.share:.1%}"
+        return tr(
+            "{moved} of {keys} keys moved, {share:.1%}",
+            moved=self.moved,
+            keys=self.keys,
+            share=self.share,
+        )
 
 
 class Sharding:
@@ -166,7 +175,7 @@ class Sharding:
     def _html_cells(self) -> tuple[list[str], list[list[str]]]:
         """Return the column headers and the rows of the notebook table."""
         rows = [[node, str(weight)] for node, weight in self.weights.items()]
-        return ["node", "weight"], rows
+        return [trc("ring table", "node"), trc("ring table", "weight")], rows
 
     def _settings(self) -> dict[str, Any]:
         """Return the constructor's keyword arguments, other than the nodes."""
