@@ -29,7 +29,7 @@ Begin with `application.py`. It takes arrivals from `workload.py`, and `handler.
 a request
 (`requests.py`), whose cache commands and queries to `database.py` are recorded by `tracing.py`.
 `staleness.py` judges what each read returned, and `report.py` sums up. `guard.py`, `references.py`
-and `watchdog.py` turn mistakes in your code into messages.
+and `watchdog.py` turn mistakes in your code into messages, and `wording.py` translates those.
 
 `eviction/` stands apart: it compares eviction policies and sizes a cache from a trace.
 

@@ -20,6 +20,7 @@ from redislab.caching.report import Report, make_report
 from redislab.caching.requests import Request, Step
 from redislab.caching.tracing import trace_client
 from redislab.caching.workload import KEYS_MAX, Arrival, Kind, Workload
+from redislab.i18n import tr
 from redislab.labs.core.lab import Lab
 from redislab.labs.core.limits import MAX_RUN_SECONDS
 from redislab.labs.scenarios.validation import require, require_duration
@@ -379,7 +380,7 @@ class Application:
             raise
         if (stall := self._guard.stall) is not None:
             self._guard.stall = None
-            raise ApplicationError(f"{stall}. The traffic was stopped.")
+            raise ApplicationError(tr("{failure}. The traffic was stopped.", failure=stall))
 
     # -- on the event loop -----------------------------------------------------------------------
 

@@ -15,6 +15,7 @@ from typing import Any, Literal
 
 from redislab.caching.requests import DATABASE, Query
 from redislab.caching.tracing import CURRENT_TRACE, take_step
+from redislab.i18n import tr_noop
 from redislab.labs.scenarios.validation import require, require_int, require_number
 
 WORKERS_MAX = 100_000
@@ -22,6 +23,10 @@ QUEUE_LIMIT_MAX = 1_000_000
 
 # A value and its version. A row that doesn't exist is (None, 0).
 Row = tuple[str | None, int]
+
+# The messages of `DatabaseBusyError`.
+RESTARTING = tr_noop("the database is restarting")
+QUEUE_FULL = tr_noop("the database's queue is full")
 
 
 class DatabaseBusyError(Exception):
@@ -168,7 +173,7 @@ class Database:
         for timer in self._running.values():
             timer.cancel()
         for job in (*self._running, *self._queue):
-            _refuse(job, "the database is restarting")
+            _refuse(job, RESTARTING)
         self._running.clear()
         self._queue.clear()
 
@@ -209,9 +214,9 @@ class Database:
         self.queries.append(query)
         must_wait = len(self._running) >= self.workers
         if now < self._down_until:
-            _refuse(job, "the database is restarting")
+            _refuse(job, RESTARTING)
         elif must_wait and self.queue_limit is not None and len(self._queue) >= self.queue_limit:
-            _refuse(job, "the database's queue is full")
+            _refuse(job, QUEUE_FULL)
         else:
             self._queue.append(job)
             self._start_jobs()

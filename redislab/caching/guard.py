@@ -25,6 +25,8 @@ from redislab.caching import watchdog
 from redislab.caching.references import ReaderCode
 from redislab.caching.seeded_random import SeededRandom
 from redislab.caching.watchdog import EndlessLoopError, Watchdog
+from redislab.caching.wording import ABORTED, NEVER_FINISHES, RAISED, problem_text
+from redislab.i18n import tr, tr_label, tr_noop
 from redislab.labs.core.lab import Lab
 from redislab.worlds.clock import use_clock, use_sleep
 
@@ -35,16 +37,18 @@ if TYPE_CHECKING:
 
 _DETAIL_LENGTH_MAX = 200
 _HEARTBEAT_SECONDS = 0.1
-_SLEEP_MESSAGE = "time.sleep would block every other request: use `await asyncio.sleep(...)`"
+_SLEEP_MESSAGE = tr_noop(
+    "time.sleep would block every other request: use `await asyncio.sleep(...)`"
+)
 _STORED_CLOCK_MESSAGE = (
     "your code keeps a function such as time.monotonic in a {}, where the lab can't replace it,"
     " so it tells the real time. Store `lambda: time.monotonic()` instead."
 )
 _STUCK_SPINS = 3  # a loop that isn't interrupted in this many `SPIN_SECONDS` is reported as stuck
-_STUCK_MESSAGE = (
-    "your code has not let the lab's event loop run for {:g} s, and can't be interrupted here, so"
-    " the lab is stuck until it returns. Look for an endless loop, or a call that waits without"
-    " `await`. The world 'sim' names the line of a loop."
+_STUCK_MESSAGE = tr_noop(
+    "your code has not let the lab's event loop run for {seconds:g} s, and can't be interrupted"
+    " here, so the lab is stuck until it returns. Look for an endless loop, or a call that waits"
+    " without `await`. The world 'sim' names the line of a loop."
 )
 
 
@@ -58,7 +62,8 @@ class Failure:
 
     Attributes:
         function: The name of the function.
-        problem: What happened, such as "raised KeyError" or "timed out after 1 s".
+        problem: What happened, such as "raised KeyError" or "timed out after 1 s". It is English
+            in every language.
         line: The line number in the cell or file, or None if it is unknown.
         source: The text of that line, or "".
         detail: The exception's message or a hint, or "".
@@ -71,10 +76,20 @@ class Failure:
     detail: str = ""
 
     def __str__(self) -> str:
-        line = "" if self.line is None else f" in line {self.line}"
-        source = f" (`{self.source}`)" if self.source else ""
-        detail = f": {self.detail}" if self.detail else ""
-        return f"{self.function}() {self.problem}{line}{source}{detail}"
+        function, problem = self.function, problem_text(self.problem)
+        text = f"{function}() {problem}"
+        if self.line is not None:
+            text = tr(
+                "{function}() {problem} in line {line}",
+                function=function,
+                problem=problem,
+                line=self.line,
+            )
+        if self.source:
+            text = tr("{failure} (`{source}`)", failure=text, source=self.source)
+        if self.detail:  # only the messages of our own exceptions have translations
+            text = tr("{failure}: {detail}", failure=text, detail=tr_label(self.detail))
+        return text
 
 
 def check_coroutine_function(function: object, name: str, parameters: tuple[str, ...]) -> None:
@@ -142,13 +157,13 @@ class Guard:
         frames = traceback.walk_tb(error.__traceback__)
         places = [(frame.f_code, line) for frame, line in frames]
         if isinstance(error, EndlessLoopError):
-            return self._failure(name, places, "never finishes", str(error))
+            return self._failure(name, places, NEVER_FINISHES, str(error))
         if isinstance(error, RecursionError):  # the watchdog's check at a `def` may hit the limit
             places = [(code, at) for code, at in places if at != code.co_firstlineno] or places
         detail = str(error)
         if isinstance(error, TypeError | AttributeError) and "coroutine" in detail:
-            detail += "; is an `await` missing?"
-        return self._failure(name, places, f"raised {type(error).__name__}", detail)
+            detail = tr("{error}; is an `await` missing?", error=detail)
+        return self._failure(name, places, RAISED.format(exception=type(error).__name__), detail)
 
     def waiting(self, name: str, coroutine: Any, problem: str) -> Failure:
         """Describe a suspended coroutine by the reader's line at which it waits."""
@@ -215,7 +230,7 @@ class Guard:
         """Note, on the event loop, that it is working, even if no lab time passes."""
         self._progress += 1
         if self._is_stuck:
-            self._end_stall("was aborted because the lab was stuck")
+            self._end_stall(ABORTED)
 
     # -- internals -------------------------------------------------------------------------------
 
@@ -238,7 +253,7 @@ class Guard:
     def _on_interrupt(self, frame: FrameType, error: EndlessLoopError) -> None:
         names = (each.f_code.co_name for each, _ in traceback.walk_stack(frame))
         name = next((each for each in names if not each.startswith("<")), "")  # not "<lambda>"
-        failure = self.returned(name, frame, "never finishes", str(error))
+        failure = self.returned(name, frame, NEVER_FINISHES, str(error))
         if self.stall is None and not self._is_stuck:
             self.stall = failure
         self._end_stall(failure)
@@ -255,7 +270,7 @@ class Guard:
             last, missed = self._progress, missed + 1 if is_stalled else 0
             limit = _STUCK_SPINS * watchdog.SPIN_SECONDS
             if missed * _HEARTBEAT_SECONDS > limit and self._loop_thread is not None:
-                self._loop_thread.mark_stuck(ApplicationError(_STUCK_MESSAGE.format(limit)))
+                self._loop_thread.mark_stuck(ApplicationError(tr(_STUCK_MESSAGE, seconds=limit)))
                 self._is_stuck = True  # last, so that `_end_stall` can't come before `mark_stuck`
                 if self._lab.closed:  # the supervisor may never run again
                     patches.close()

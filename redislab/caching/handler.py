@@ -16,16 +16,11 @@ from redislab.caching.requests import DATABASE, Query, Request
 from redislab.caching.staleness import UpdateHistory
 from redislab.caching.tracing import CURRENT_TRACE, BeforeStep, Trace
 from redislab.caching.watchdog import EndlessLoopError, force_close
+from redislab.caching.wording import CANCELED, CRASHED, NOT_SAVED, TIMED_OUT, WRONG_VALUE
 from redislab.caching.workload import Kind
+from redislab.i18n import tr
 
 Function = Callable[..., Awaitable[Any]]
-
-WRONG_VALUE = "returned a wrong value"
-"""The problem of a `get` that returned a value which its row never had."""
-NOT_SAVED = "returned without saving the value"
-"""The problem of an `update` that returned although the database lacks its value."""
-CRASHED = "crashed"
-"""The problem of a request that has reached its `Arrival.crash_before`."""
 
 _CLEANUP_SECONDS = 0.1  # a canceled call may take this long to release what it holds
 
@@ -103,7 +98,7 @@ class Handler:
             call.timer = loop.call_later(timeout, self._time_out, request, timeout)
         return task
 
-    def abort(self, request: Request, problem: str | Failure = "was canceled") -> None:
+    def abort(self, request: Request, problem: str | Failure = CANCELED) -> None:
         """End a pending request as a failure. A problem in words gets the line where it waits."""
         call = self.pending[request]
         if isinstance(problem, str):
@@ -173,7 +168,7 @@ class Handler:
         ]
 
     def _time_out(self, request: Request, timeout: float) -> None:
-        self.abort(request, f"timed out after {timeout:g} s")
+        self.abort(request, TIMED_OUT.format(seconds=f"{timeout:g}"))
 
     def _check_read(self, read: Request, value: object, frame: FrameType | None) -> Failure | None:
         """Record what a read returned, and return a failure if the row never had that value."""
@@ -187,18 +182,27 @@ class Handler:
                 return None
         if inspect.iscoroutine(value):
             value.close()
-            detail = "it is a coroutine; is an `await` missing?"
+            detail = tr("it is a coroutine; is an `await` missing?")
+        elif (current := self._database.peek(read.key)) is None:
+            detail = tr(
+                "got {value}, but {key} doesn't exist, so None is right",
+                value=reprlib.repr(value),
+                key=read.key,
+            )
         else:
-            current = self._database.peek(read.key)
-            row = "doesn't exist, so None is right" if current is None else f"is {current!r}"
-            detail = f"got {reprlib.repr(value)}, but {read.key} {row}"
+            detail = tr(
+                "got {value}, but {key} is {current!r}",
+                value=reprlib.repr(value),
+                key=read.key,
+                current=current,
+            )
         return self._guard.returned("get", frame, WRONG_VALUE, detail)
 
     def _check_update(self, update: Request, _: object, frame: FrameType | None) -> Failure | None:
         """Return a failure if an update has returned without storing its value."""
         if self._database._version_of(update.key, update.value) is not None and update.version:
             return None
-        detail = "it must `await db.write(key, value)`"
+        detail = tr("it must `await db.write(key, value)`")
         return self._guard.returned("update", frame, NOT_SAVED, detail)
 
     def _end(self, call: _Call, failure: Failure | None) -> None:

@@ -8,6 +8,9 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from redislab.caching.requests import DATABASE, Request, StaleRead, Step
+from redislab.caching.wording import actor_label, padded, problem_text
+from redislab.i18n import tr
+from redislab.i18n.spacing import columns
 
 if TYPE_CHECKING:
     from redislab.views.diagrams.sequence import SequenceView
@@ -25,15 +28,17 @@ class Call:
 
     Attributes:
         time: The lab time at which the call took effect.
-        actor: Who made the call, such as "reader 1".
+        actor: Who made the call, such as "reader 1". `actor_label` translates it.
         target: "cache", "database" or the name of another client; "" for a remark on the actor.
         text: The command and its reply.
+        is_stale: Whether it is the remark that a read returns a stale value.
     """
 
     time: float
     actor: str
     target: str
     text: str
+    is_stale: bool = False
 
 
 @dataclass(frozen=True, repr=False)
@@ -53,9 +58,21 @@ class Interleaving:
         """One sentence that says what was wrong with the read."""
         read, missed, age = self.stale.read, self.stale.missed, _duration_text(self.stale.age)
         if read.version is None:
-            return f"A read returned {read.value!r} {age} after the update that cached it failed."
-        outcome = "failed, having written" if missed.failure else "had finished writing"
-        return f"A read returned {read.value!r} {age} after an update {outcome} {missed.value!r}."
+            return tr(
+                "A read returned {value!r} {age} after the update that cached it failed.",
+                value=read.value,
+                age=age,
+            )
+        values = {"value": read.value, "age": age, "newer": missed.value}
+        if missed.failure:
+            return tr(
+                "A read returned {value!r} {age} after an update failed, having written {newer!r}.",
+                **values,
+            )
+        return tr(
+            "A read returned {value!r} {age} after an update had finished writing {newer!r}.",
+            **values,
+        )
 
     def draw(self) -> SequenceView:
         """Return a sequence diagram, for a notebook."""
@@ -65,9 +82,10 @@ class Interleaving:
 
     def __repr__(self) -> str:
         start = self.calls[0].time
-        width = max(len(call.actor) for call in self.calls)
+        width = max(columns(actor_label(call.actor)) for call in self.calls)
         lines = [
-            f"{call.time - start:7.3f} s  {call.actor:<{width}}  {call.text}" for call in self.calls
+            f"{call.time - start:7.3f} s  {padded(actor_label(call.actor), width)}  {call.text}"
+            for call in self.calls
         ]
         return "\n".join([*lines, self.summary])
 
@@ -104,7 +122,8 @@ def interleave(stale: StaleRead, requests: Iterable[Request]) -> Interleaving:
         actor = f"{_ROLES[request.kind]} {counts[request.kind]}"
         calls += [call for call in calls_of(request, actor) if call.time <= end]
         if request is stale.read:
-            calls.append(Call(end, actor, "", f"returns {_word(request.value)}, which is stale"))
+            remark = tr("returns {value}, which is stale", value=_word(request.value))
+            calls.append(Call(end, actor, "", remark, is_stale=True))
     return Interleaving(stale, tuple(sorted(calls, key=lambda call: call.time)))
 
 
@@ -119,10 +138,10 @@ def calls_of(request: Request, actor: str) -> list[Call]:
             calls.append(Call(time, actor, step.target, step_text(step)))
     if len(calls) > STEPS_MAX:
         half = STEPS_MAX // 2
-        remark = f"makes {len(calls) - 2 * half:,} more calls"
+        remark = tr("makes {count:,} more calls", count=len(calls) - 2 * half)
         calls[half:-half] = [Call(calls[half].time, actor, "", remark)]
     if request.failure is not None and request.ended is not None:
-        calls.append(Call(request.ended, actor, "", request.failure.problem))
+        calls.append(Call(request.ended, actor, "", problem_text(request.failure.problem)))
     return calls
 
 
@@ -141,7 +160,7 @@ def command_text(step: Step) -> str:
 def step_text(step: Step) -> str:
     """Return a step's command and its outcome."""
     if step.error or step.ended is None:
-        reply = "no reply" if step.error in ("", "CancelledError") else step.error
+        reply = tr("no reply") if step.error in ("", "CancelledError") else step.error
     elif step.target == DATABASE:
         reply = "OK" if step.arguments[0] == "write" else _word(step.result[0])
     else:

@@ -10,6 +10,7 @@ from random import Random
 from redislab.caching.application import Application
 from redislab.caching.expiries import idle_until
 from redislab.caching.workload import Arrival, Kind
+from redislab.i18n import tr, tr_noop
 from redislab.worlds.base import CLIENT
 
 FAULT_KINDS = ("kill", "pause", "cut", "isolate", "crash")
@@ -24,11 +25,11 @@ _FAULT_PROBABILITY = 0.8
 _WARMUP_SECONDS = 0.05
 _POLL_SECONDS = 0.02
 _FAULT_TEXTS = {
-    "kill": "{node} is killed, and restarted {seconds:g} s later",
-    "pause": "{node} freezes for {seconds:g} s",
-    "cut": "the application can't reach {node} for {seconds:g} s",
-    "isolate": "{node} can't reach the other nodes for {seconds:g} s",
-    "crash": "the application crashes, which aborts its requests",
+    "kill": tr_noop("at {at:g} s, {node} is killed, and restarted {seconds:g} s later"),
+    "pause": tr_noop("at {at:g} s, {node} freezes for {seconds:g} s"),
+    "cut": tr_noop("at {at:g} s, the application can't reach {node} for {seconds:g} s"),
+    "isolate": tr_noop("at {at:g} s, {node} can't reach the other nodes for {seconds:g} s"),
+    "crash": tr_noop("at {at:g} s, the application crashes, which aborts its requests"),
 }
 
 
@@ -51,8 +52,7 @@ class Fault:
     seconds: float
 
     def __str__(self) -> str:
-        what = _FAULT_TEXTS[self.kind].format(node=self.node, seconds=self.seconds)
-        return f"at {self.at:g} s, {what}"
+        return tr(_FAULT_TEXTS[self.kind], at=self.at, node=self.node, seconds=self.seconds)
 
 
 @dataclass(frozen=True, slots=True)

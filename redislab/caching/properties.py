@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import TypeAlias
 
 from redislab.caching.requests import Request, StaleRead
+from redislab.i18n import tr
 from redislab.labs.scenarios.validation import require_duration
 
 _MARGIN_SECONDS = 0.001
@@ -21,7 +22,7 @@ class NeverStale:
     """No read is stale. A TTL or a delayed delete cannot give you this."""
 
     def __str__(self) -> str:
-        return "no read is stale"
+        return tr("no read is stale")
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +39,7 @@ class StaleAtMost:
         require_duration(self.seconds, "seconds")
 
     def __str__(self) -> str:
-        return f"no read is stale by more than {self.seconds:g} s"
+        return tr("no read is stale by more than {seconds:g} s", seconds=self.seconds)
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,7 +56,7 @@ class FreshAfter:
         require_duration(self.seconds, "seconds")
 
     def __str__(self) -> str:
-        return f"reads are fresh {self.seconds:g} s after the traffic ends"
+        return tr("reads are fresh {seconds:g} s after the traffic ends", seconds=self.seconds)
 
 
 Property: TypeAlias = NeverStale | StaleAtMost | FreshAfter

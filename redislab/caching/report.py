@@ -10,6 +10,8 @@ from html import escape
 
 from redislab.caching.guard import Failure
 from redislab.caching.requests import Query, Request, StaleRead
+from redislab.caching.wording import padded
+from redislab.i18n import join_list, tr, trc
 from redislab.labs.scenarios.validation import require, require_number
 
 WINDOWS_MAX = 100_000
@@ -114,7 +116,7 @@ class Report:
         return [self.between(edges[index], edges[index + 1]) for index in range(count)]
 
     def __repr__(self) -> str:
-        return "\n".join(f"{name:<14}{text}" for name, text in self._rows())
+        return "\n".join(padded(name, 14) + text for name, text in self._rows())
 
     def _repr_html_(self) -> str:
         cell = 'style="text-align: left"'
@@ -129,24 +131,30 @@ class Report:
         return sorted(each.latency for each in self.requests)
 
     def _rows(self) -> list[tuple[str, str]]:
-        latency = ", ".join(f"p{p} {self.percentile(p) * 1000:,.1f} ms" for p in (50, 95, 99))
-        stale = self.stale_reads
-        oldest = f", up to {max(each.age for each in stale):.3f} s out of date" if stale else ""
-        causes = self.causes[:_CAUSES_SHOWN]
+        latencies = (f"p{p} {self.percentile(p) * 1000:,.1f} ms" for p in (50, 95, 99))
+        requests = tr(
+            "{count:,} in {seconds:.1f} s", count=len(self.requests), seconds=self.seconds
+        )
+        load = tr(
+            "{load:,.1f} queries/s, longest queue {queue:,}",
+            load=self.database_load,
+            queue=self.longest_queue,
+        )
+        stale = "0"
+        if ages := [each.age for each in self.stale_reads]:
+            stale = tr("{count:,}, up to {age:.3f} s out of date", count=len(ages), age=max(ages))
+        causes = [
+            tr("{failure} ({count:,}\N{MULTIPLICATION SIGN})", failure=failure, count=count)
+            for failure, count in self.causes[:_CAUSES_SHOWN]
+        ]
         return [
-            ("requests", f"{len(self.requests):,} in {self.seconds:.1f} s"),
-            ("hit rate", f"{self.hit_rate:.1%}"),
-            (
-                "database",
-                f"{self.database_load:,.1f} queries/s, longest queue {self.longest_queue:,}",
-            ),
-            ("latency", latency),
-            ("stale reads", f"{len(stale):,}{oldest}"),
-            ("failures", f"{len(self.failures):,}"),
-            *(
-                ("cause", f"{failure} ({count:,}\N{MULTIPLICATION SIGN})")
-                for failure, count in causes
-            ),
+            (trc("report", "requests"), requests),
+            (trc("report", "hit rate"), f"{self.hit_rate:.1%}"),
+            (trc("report", "database"), load),
+            (trc("report", "latency"), join_list(latencies, conjunction=False)),
+            (trc("report", "stale reads"), stale),
+            (trc("report", "failures"), f"{len(self.failures):,}"),
+            *((trc("report", "cause"), each) for each in causes),
         ]
 
 

@@ -7,6 +7,7 @@ from typing import Any, Literal
 
 from redislab.caching.guard import Failure
 from redislab.caching.workload import Kind
+from redislab.i18n import tr
 
 DATABASE = "database"
 """The target of a step that queries the database."""
@@ -102,14 +103,18 @@ class StaleRead:
 
     def __repr__(self) -> str:
         read = self.read
-        problem = (
-            f"it was replaced by {self.missed.value!r}"
-            if self.missed.version
-            else "the update that cached it had failed"
-        )
-        return (
-            f"<at {read.started:.3f} s, get({read.key!r}) returned {read.value!r},"
-            f" {self.age:.3f} s after {problem}>"
+        values = {"time": read.started, "key": read.key, "value": read.value, "age": self.age}
+        if self.missed.version:
+            return tr(
+                "<at {time:.3f} s, get({key!r}) returned {value!r}, {age:.3f} s after it was"
+                " replaced by {newer!r}>",
+                newer=self.missed.value,
+                **values,
+            )
+        return tr(
+            "<at {time:.3f} s, get({key!r}) returned {value!r}, {age:.3f} s after the update that"
+            " cached it had failed>",
+            **values,
         )
 
 

@@ -26,7 +26,6 @@ from redislab.caching.application import Application
 from redislab.caching.database import Database
 from redislab.caching.expiries import expiry_times, idle_until, last_of_each_group, longest_wait
 from redislab.caching.guard import ApplicationError
-from redislab.caching.handler import NOT_SAVED, WRONG_VALUE
 from redislab.caching.interleaving import Interleaving, interleave
 from redislab.caching.plans import (
     FAULT_KINDS,
@@ -56,7 +55,9 @@ from redislab.caching.schedules import (
     overtaking,
     side_by_side,
 )
+from redislab.caching.wording import NOT_SAVED, WRONG_VALUE
 from redislab.caching.workload import Arrival, Kind, Workload
+from redislab.i18n import join_sentences, tr, trn
 from redislab.labs.core.lab import Lab
 from redislab.labs.scenarios.validation import require, require_duration, require_int
 from redislab.labs.single import SingleLab
@@ -163,17 +164,40 @@ class SearchResult:
 
     def __repr__(self) -> str:
         if self.plan is None or self.original is None:
-            seeds = "1 seed" if self.seeds_tried == 1 else f"{self.seeds_tried:,} seeds"
-            caveat = f" It didn't wait for a TTL of {self.unwatched_ttl:,.0f} s to run out."
-            if self.longest_stall:
-                seeds += f", with stalls of up to {self.longest_stall:g} s"
-            return f'Passed "{self.expect}" for {seeds}.{caveat if self.unwatched_ttl else ""}'
-        fault = [f"Fault: {self.plan.fault}."] if self.plan.fault else []
+            return self._passed_text()
         before, after = len(self.original.arrivals), len(self.plan.arrivals)
-        shrunk = f", shrunk from {before} requests to {after}" if after < before else ""
-        source = "An enumerated schedule" if self.plan.is_enumerated else f"Seed {self.seed}"
-        seed = f"{source}{shrunk}. To repeat it, pass seeds=[{self.seed}]."
-        return "\n".join([f'Failed "{self.expect}".', seed, *fault, repr(self.interleaving)])
+        source = (
+            tr("An enumerated schedule")
+            if self.plan.is_enumerated
+            else tr("Seed {seed}", seed=self.seed)
+        )
+        if after < before:
+            source = tr(
+                "{source}, shrunk from {before} requests to {after}",
+                source=source,
+                before=before,
+                after=after,
+            )
+        lines = [
+            tr('Failed "{property}".', property=self.expect),
+            tr("{source}. To repeat it, pass seeds=[{seed}].", source=source, seed=self.seed),
+            *([tr("Fault: {fault}.", fault=self.plan.fault)] if self.plan.fault else []),
+            repr(self.interleaving),
+        ]
+        return "\n".join(lines)
+
+    def _passed_text(self) -> str:
+        seeds = trn("{count:,} seed", "{count:,} seeds", self.seeds_tried)
+        verdict = tr('Passed "{property}" for {seeds}.', property=self.expect, seeds=seeds)
+        if self.longest_stall:
+            verdict = tr(
+                'Passed "{property}" for {seeds}, with stalls of up to {seconds:g} s.',
+                property=self.expect,
+                seeds=seeds,
+                seconds=self.longest_stall,
+            )
+        caveat = tr("It didn't wait for a TTL of {ttl:,.0f} s to run out.", ttl=self.unwatched_ttl)
+        return join_sentences([verdict, caveat if self.unwatched_ttl else ""])
 
 
 def find_stale_read(
@@ -235,7 +259,11 @@ def find_stale_read(
     status = ""
     with progress.Progress(lambda: status):
         for tried, seed in enumerate(chosen, 1):
-            status = f"searching for a stale read, seed {tried:,} of {len(chosen):,}"
+            status = tr(
+                "searching for a stale read, seed {tried:,} of {total:,}",
+                tried=tried,
+                total=len(chosen),
+            )
 
             def draw_plan(opened: Lab, seed: int = seed) -> Plan:
                 nodes = list(opened.nodes)
@@ -243,10 +271,10 @@ def find_stale_read(
 
             original, found, _ = _run(setup, seed, draw_plan)
             if found is not None:
-                status = f"shrinking the failure of seed {seed}"
+                status = tr("shrinking the failure of seed {seed}", seed=seed)
                 plan, found = _shrink(setup, seed, original, found) if shrink else (original, found)
                 return SearchResult(setup.expect, tried, setup, seed, original, plan, found)
-        status = "trying each point where a request can be overtaken or crash"
+        status = tr("trying each point where a request can be overtaken or crash")
         seed, schedules, unwatched = chosen[0], 0, 0.0
         if isinstance(expect, StaleAtMost):
             setup = replace(setup, shortest_ttl=_shortest_ttl(setup, seed))
@@ -368,7 +396,8 @@ def _application(
             try:
                 yield app, plan
             except ApplicationError as error:
-                raise ApplicationError(f"with seed {seed}, {error}") from None
+                message = tr("with seed {seed}, {error}", seed=seed, error=error)
+                raise ApplicationError(message) from None
 
 
 def _run(setup: _Setup, seed: int, source: Plan | Callable[[Lab], Plan]) -> _Run:
@@ -451,7 +480,9 @@ def _read_after_crash(app: Application, failed: Request) -> Request:
         if read.failure is None:
             return read
     causes = [each.failure for each in app.requests if each.key == read.key and each.failure]
-    raise ApplicationError(f"reads still fail long after {causes[0]}: {read.failure}")
+    raise ApplicationError(
+        tr("reads still fail long after {cause}: {failure}", cause=causes[0], failure=read.failure)
+    )
 
 
 def _require_no_failure(app: Application, *, is_excused: bool) -> None:
@@ -470,7 +501,13 @@ def _probe(app: Application, key: str, plan: Plan) -> Request:
             return read
         _require_no_failure(app, is_excused=True)
         app.advance(_RECOVERY_DELAY_SECONDS)
-    raise ApplicationError(f"reads still fail long after the fault ({plan.fault}): {read.failure}")
+    raise ApplicationError(
+        tr(
+            "reads still fail long after the fault ({fault}): {failure}",
+            fault=plan.fault,
+            failure=read.failure,
+        )
+    )
 
 
 def _checked_property(expect: object) -> Property:

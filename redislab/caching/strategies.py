@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 
 from redislab.caching import invalidation
 from redislab.caching.database import Database
+from redislab.i18n import tr_noop
 from redislab.labs.scenarios.validation import require, require_number
 
 DEFAULT_TTL = 60.0
@@ -101,16 +102,20 @@ def _ttl_jitter(ttl: float) -> Strategy:
     return Strategy(get, write_then_delete)
 
 
+def _without_ttl(update: Callable[..., Awaitable[Any]]) -> Callable[[float], Strategy]:
+    return lambda _ttl: Strategy(invalidation.get, update)
+
+
 STRATEGIES: dict[str, Callable[[float], Strategy]] = {
-    "cache-aside": _cache_aside,
-    "no cache": _no_cache,
-    "single flight": _single_flight,
-    "TTL jitter": _ttl_jitter,
-    "write, then delete": lambda _: Strategy(invalidation.get, write_then_delete),
-    "delete, then write": lambda _: Strategy(invalidation.get, invalidation.delete_then_write),
-    "write, then set": lambda _: Strategy(invalidation.get, invalidation.write_then_set),
-    "set, then write": lambda _: Strategy(invalidation.get, invalidation.set_then_write),
-    "delayed double delete": lambda _: Strategy(invalidation.get, invalidation.double_delete),
-    "lease": lambda _: Strategy(invalidation.get_with_lease, write_then_delete),
+    tr_noop("cache-aside"): _cache_aside,
+    tr_noop("no cache"): _no_cache,
+    tr_noop("single flight"): _single_flight,
+    tr_noop("TTL jitter"): _ttl_jitter,
+    tr_noop("write, then delete"): _without_ttl(write_then_delete),
+    tr_noop("delete, then write"): _without_ttl(invalidation.delete_then_write),
+    tr_noop("write, then set"): _without_ttl(invalidation.write_then_set),
+    tr_noop("set, then write"): _without_ttl(invalidation.set_then_write),
+    tr_noop("delayed double delete"): _without_ttl(invalidation.double_delete),
+    tr_noop("lease"): lambda _: Strategy(invalidation.get_with_lease, write_then_delete),
 }
 """The function that creates each strategy from a TTL in seconds. The names appear in views."""

@@ -22,6 +22,8 @@ from contextlib import ExitStack, contextmanager, suppress
 from types import CodeType, FrameType
 from typing import Any
 
+from redislab.i18n import tr
+
 SPIN_SECONDS = 2.0
 """The CPU time after which stalled code is interrupted."""
 
@@ -37,7 +39,7 @@ class EndlessLoopError(BaseException):
     """Raised in code that spins."""
 
     def __str__(self) -> str:
-        return f"it computed for {SPIN_SECONDS:g} s without letting time pass"
+        return tr("it computed for {seconds:g} s without letting time pass", seconds=SPIN_SECONDS)
 
 
 class Watchdog:

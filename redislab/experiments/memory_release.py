@@ -7,8 +7,9 @@ has a very different effect from deleting all of them.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
+from redislab.i18n import tr, tr_noop
 from redislab.labs.single import SingleLab
 from redislab.worlds.programs import server_here
 
@@ -44,10 +45,10 @@ class MemoryStep:
 
 # Saved results, which `measure_memory_release` returns if there is no real server.
 RECORDED_STEPS = (
-    MemoryStep("no keys", 1.0, 12.3, 12.8),
-    MemoryStep("100,000 keys", 19.7, 31.3, 1.6),
-    MemoryStep("nine in ten deleted", 3.0, 31.6, 10.7),
-    MemoryStep("all deleted", 1.1, 18.0, 16.6),
+    MemoryStep(tr_noop("no keys"), 1.0, 12.3, 12.8),
+    MemoryStep(tr_noop("100,000 keys"), 19.7, 31.3, 1.6),
+    MemoryStep(tr_noop("nine in ten deleted"), 3.0, 31.6, 10.7),
+    MemoryStep(tr_noop("all deleted"), 1.1, 18.0, 16.6),
 )
 """Saved results from Redis 7.0.15 on Linux, with jemalloc and 100-byte values."""
 
@@ -61,7 +62,7 @@ def measure_memory_release(
     is installed.
     """
     if server_here() is None:
-        return RECORDED_STEPS
+        return tuple(replace(step, after=tr(step.after)) for step in RECORDED_STEPS)
     with SingleLab("redis", config={"save": ""}) as lab:
         client = lab.client(socket_timeout=60)
 
@@ -73,11 +74,11 @@ def measure_memory_release(
                 after, round(used / 1e6, 1), round(resident / 1e6, 1), round(resident / used, 1)
             )
 
-        steps = [sample_memory("no keys")]
+        steps = [sample_memory(tr("no keys"))]
         client.eval(_FILL_SCRIPT, 0, keys, "x" * value_bytes)
-        steps.append(sample_memory(f"{keys:,} keys"))
+        steps.append(sample_memory(tr("{keys:,} keys", keys=keys)))
         client.eval(_DELETE_MOST_SCRIPT, 0, keys)
-        steps.append(sample_memory("nine in ten deleted"))
+        steps.append(sample_memory(tr("nine in ten deleted")))
         client.flushall()
-        steps.append(sample_memory("all deleted"))
+        steps.append(sample_memory(tr("all deleted")))
     return tuple(steps)

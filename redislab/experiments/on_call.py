@@ -19,10 +19,13 @@ from redis.backoff import NoBackoff
 
 from redislab.caching.application import Application
 from redislab.caching.database import Database
+from redislab.caching.guard import Failure
 from redislab.caching.report import Report
+from redislab.caching.wording import padded
 from redislab.caching.workload import Workload
+from redislab.i18n import tr, tr_noop, trc
 from redislab.labs.core.lab import Lab
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.validation import require, require_number
 
 RATE = 50
@@ -39,18 +42,20 @@ RECOVERED_SECONDS = 10
 
 # Each setting's initial value, minimum, maximum and description.
 _SETTINGS = {
-    "admit": (100, 0, 100, "percent of requests that the load balancer lets in"),
-    "queue": (100, 0, 1000, "queries that may wait for the database"),
-    "retries": (0, 0, 3, "extra tries after a request fails"),
-    "ttl": (INITIAL_TTL_SECONDS, 1, 3600, "seconds that a value stays in the cache"),
+    "admit": (100, 0, 100, tr_noop("percent of requests that the load balancer lets in")),
+    "queue": (100, 0, 1000, tr_noop("queries that may wait for the database")),
+    "retries": (0, 0, 3, tr_noop("extra tries after a request fails")),
+    "ttl": (INITIAL_TTL_SECONDS, 1, 3600, tr_noop("seconds that a value stays in the cache")),
 }
-_ERROR_NAMES = {
-    "timed out": "timed out",
-    "DatabaseBusyError": "refused by the database",
-    "UnavailableError": "refused by the load balancer",
-    "ConnectionError": "could not reach the cache",
-    "wrong value": "got a wrong value from the cache",
+# The line of `status` that counts a failure, by a part of its problem or its exception's message.
+_ERROR_LINES = {
+    "timed out": tr_noop("{count} timed out"),
+    "DatabaseBusyError": tr_noop("{count} refused by the database"),
+    "UnavailableError": tr_noop("{count} refused by the load balancer"),
+    "ConnectionError": tr_noop("{count} could not reach the cache"),
+    "wrong value": tr_noop("{count} got a wrong value from the cache"),
 }
+_OTHER_ERRORS_LINE = tr_noop("{count} other errors")
 _PART_ALIASES = {"redis": "cache", "application": "app", "db": "database"}
 _STATUS_SECONDS = 5
 _LINE_LENGTH_MAX = 24
@@ -138,7 +143,7 @@ class Site:
     def hit_rate(self, seconds: float) -> float | None:
         """Return the recent hit rate of the requests that were let in; None if there were none."""
         reads = self.app.report(self._lab.now - seconds / self._speed, self._lab.now).reads
-        hits = [each.is_hit for each in reads if UnavailableError.__name__ not in str(each.failure)]
+        hits = [each.is_hit for each in reads if not _is_turned_away(each.failure)]
         return sum(hits) / len(hits) if hits else None
 
     def lose_cache(self) -> None:
@@ -191,12 +196,11 @@ class Site:
             case ["set", name, value] if name in _SETTINGS:
                 return self._set(name, value)
             case ["restart", *_]:
-                problem = f"usage: restart {'|'.join(RESTART_SECONDS)}"
+                raise _usage_error(f"restart {'|'.join(RESTART_SECONDS)}")
             case ["set", *_]:
-                problem = f"usage: set {'|'.join(_SETTINGS)} NUMBER"
-            case _:
-                problem = "unknown command. Type help, or switch this prompt to Redis."
-        raise refusal(ValueError(problem))
+                raise _usage_error(f"set {'|'.join(_SETTINGS)} NUMBER")
+        problem = tr_noop("unknown command. Type help, or switch this prompt to Redis.")
+        raise translated_refusal(ValueError, problem)
 
     async def _get(self, cache: Any, db: Database, key: str) -> str | None:
         is_admitted = self._random.random() * 100 < self.settings["admit"]
@@ -211,10 +215,17 @@ class Site:
 
     def _help(self) -> str:
         commands = [
-            ("status", "the last five seconds in numbers"),
+            ("status", tr("the last five seconds in numbers")),
             ("restart PART", ", ".join(RESTART_SECONDS)),
             *(
-                (f"set {name} N", f"{description} (now {self.settings[name]})")
+                (
+                    f"set {name} N",
+                    tr(
+                        "{setting} (now {value})",
+                        setting=tr(description),
+                        value=self.settings[name],
+                    ),
+                )
                 for name, (*_, description) in _SETTINGS.items()
             ),
         ]
@@ -223,40 +234,53 @@ class Site:
     def _status(self) -> str:
         since, database = self._lab.now - _STATUS_SECONDS / self._speed, self.app.database
         report = self.app.report(since)
-        errors = Counter(_error_name(str(each.failure)) for each in report.failures)
+        errors = Counter(_error_line(each.failure) for each in report.failures if each.failure)
         took = [
             each.ended - each.sent for each in database.queries if each.ended and each.ended > since
         ]
-        mean = sum(took) / max(len(took), 1) * self._speed
-        latency = f", {mean:.1f} s from query to answer" if took else ""
-        served = len(report.requests) - len(report.failures)
-        return "\n".join(
-            [
-                f"requests  {served} served, with a timeout of {TIMEOUT_SECONDS:g} s",
-                *(f"          {count} {name}" for name, count in errors.most_common()),
-                f"database  {len(took)} answered, {database.queue_length} waiting{latency}",
-            ]
+        queries = tr(
+            "{answered} answered, {waiting} waiting",
+            answered=len(took),
+            waiting=database.queue_length,
         )
+        if took:
+            mean = sum(took) / len(took) * self._speed
+            queries = tr(
+                "{queries}, {seconds:.1f} s from query to answer", queries=queries, seconds=mean
+            )
+        served = len(report.requests) - len(report.failures)
+        requests = tr(
+            "{count} served, with a timeout of {seconds:g} s", count=served, seconds=TIMEOUT_SECONDS
+        )
+        rows = [
+            (trc("report", "requests"), requests),
+            *(("", tr(line, count=count)) for line, count in errors.most_common()),
+            (trc("report", "database"), queries),
+        ]
+        return "\n".join(padded(name, 10) + text for name, text in rows)
 
     def _restart(self, part: str) -> str:
         self.changes.append(Change(self._lab.now, "restart", part))
         downtime = RESTART_SECONDS[part] / self._speed
         if part == "cache":
             self._lab.restart(wipe=True)
-            return "Redis has restarted."
+            return tr("Redis has restarted.")
         if part == "app":
             self._app_down_until = self._lab.now + downtime
             self.app.restart()
         else:
             self._lab.run(self.app.database.restart(downtime))
-        return f"Restarting, which takes {RESTART_SECONDS[part]} seconds."
+        return tr("Restarting, which takes {seconds} seconds.", seconds=RESTART_SECONDS[part])
 
     def _set(self, name: str, text: str) -> str:
         _, minimum, maximum, _ = _SETTINGS[name]
         digits = text.removesuffix("%") if name == "admit" else text
         is_number = digits.isdecimal() and len(digits) <= len(str(maximum))
         if not is_number or not minimum <= int(digits) <= maximum:
-            raise refusal(ValueError(f"{name} takes a whole number from {minimum} to {maximum}"))
+            problem = tr_noop("{setting} takes a whole number from {minimum} to {maximum}")
+            raise translated_refusal(
+                ValueError, problem, setting=name, minimum=minimum, maximum=maximum
+            )
         value = self.settings[name] = int(digits)
         self.changes.append(Change(self._lab.now, "set", name, value))
         if name == "queue":
@@ -266,5 +290,14 @@ class Site:
         return "OK"
 
 
-def _error_name(failure: str) -> str:
-    return next((name for part, name in _ERROR_NAMES.items() if part in failure), "other errors")
+def _usage_error(usage: str) -> ValueError:
+    return translated_refusal(ValueError, tr_noop("usage: {usage}"), usage=usage)
+
+
+def _is_turned_away(failure: Failure | None) -> bool:
+    return failure is not None and UnavailableError.__name__ in failure.problem
+
+
+def _error_line(failure: Failure) -> str:
+    text = f"{failure.problem}: {failure.detail}"
+    return next((line for part, line in _ERROR_LINES.items() if part in text), _OTHER_ERRORS_LINE)

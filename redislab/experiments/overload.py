@@ -19,6 +19,7 @@ from statistics import fmean
 from typing import Any
 
 from redislab.caching import Application, Arrival, Database, Query, Report, Workload
+from redislab.i18n import tr
 from redislab.labs.core.arguments import WorldName
 from redislab.labs.single import SingleLab
 
@@ -118,11 +119,18 @@ def run_stampede(
         _change_all_rows(app)
         outcome = _evaluate(app, app.run(seconds), max_staleness)
     if outcome.mean_burst > 2 + rate * query_seconds / 2:
-        return _with_problem(
-            outcome, f"Each recomputation of the hot key took {outcome.mean_burst:.0f} queries."
+        problem = tr(
+            "Each recomputation of the hot key took {queries:.0f} queries.",
+            queries=outcome.mean_burst,
         )
+        return _with_problem(outcome, problem)
     if outcome.queries > _HOT_KEY_QUERIES_PER_SECOND_MAX * seconds:
-        return _with_problem(outcome, f"One key caused {outcome.queries} queries in {seconds:g} s.")
+        problem = tr(
+            "One key caused {queries} queries in {seconds:g} s.",
+            queries=outcome.queries,
+            seconds=seconds,
+        )
+        return _with_problem(outcome, problem)
     return outcome
 
 
@@ -169,11 +177,12 @@ def run_penetration(
         app.start()
         outcome = _evaluate(app, app.play(plan), max_staleness)
     if outcome.missing_queries > _MISSING_SHARE_MAX * outcome.missing_reads:
-        return _with_problem(
-            outcome,
-            f"{outcome.missing_reads} reads for rows that don't exist caused"
-            f" {outcome.missing_queries} queries.",
+        problem = tr(
+            "{reads} reads for rows that don't exist caused {queries} queries.",
+            reads=outcome.missing_reads,
+            queries=outcome.missing_queries,
         )
+        return _with_problem(outcome, problem)
     return outcome
 
 
@@ -208,9 +217,10 @@ def run_avalanche(
         _change_all_rows(app)
         outcome = _evaluate(app, app.run(seconds), max_staleness)
     if outcome.longest_queue > _QUEUE_LENGTH_MAX:
-        return _with_problem(
-            outcome, f"Up to {outcome.longest_queue} queries were waiting for the database."
+        problem = tr(
+            "Up to {queries} queries were waiting for the database.", queries=outcome.longest_queue
         )
+        return _with_problem(outcome, problem)
     return outcome
 
 
@@ -255,10 +265,17 @@ def _evaluate(app: Application, traffic: Report, max_staleness: float) -> Outcom
     app.close()
     queries = [query for query in report.queries if query.kind == "read"]
     staleness = max((each.age for each in report.stale_reads), default=0.0)
-    problems = [f"{count} of the calls failed: {cause}." for cause, count in report.causes[:1]]
+    problems = [
+        tr("{count} of the calls failed: {cause}.", count=count, cause=cause)
+        for cause, count in report.causes[:1]
+    ]
     if staleness > max_staleness:
         problems.append(
-            f"A read was {staleness:.1f} s out of date, and the limit is {max_staleness:g} s."
+            tr(
+                "A read was {age:.1f} s out of date, and the limit is {limit:g} s.",
+                age=staleness,
+                limit=max_staleness,
+            )
         )
     return Outcome(
         reads=len(report.reads),

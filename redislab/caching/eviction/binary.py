@@ -13,12 +13,13 @@ from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
 from redislab.caching.eviction.streams import Content, TraceError
+from redislab.i18n import tr_noop
 
 ORACLE_GENERAL = "oracleGeneral"
 DESCRIPTIONS = {
-    "binary32": "binary 32-bit keys",
-    "binary64": "binary 64-bit keys",
-    ORACLE_GENERAL: "libCacheSim's oracleGeneral records",
+    "binary32": tr_noop("binary 32-bit keys"),
+    "binary64": tr_noop("binary 64-bit keys"),
+    ORACLE_GENERAL: tr_noop("libCacheSim's oracleGeneral records"),
 }
 
 # The time, the key, the object's size, and the number of the next request for that key.
@@ -76,10 +77,11 @@ def binary_keys(content: Content, kind: str) -> Iterator[int]:
     while block := stream.read(layout.size * _BATCH_SIZE):
         total += len(block)
         if total % layout.size:
-            raise TraceError(
-                f"the file isn't text, and its {total:,} bytes aren't a whole number of "
-                f"{layout.size}-byte records. Is it cut off?"
+            cause = tr_noop(
+                "the file isn't text, and its {total:,} bytes aren't a whole number of "
+                "{size}-byte records. Is it cut off?"
             )
+            raise TraceError(cause, total=total, size=layout.size)
         for (key,) in layout.iter_unpack(block):
             yield key
 
@@ -120,7 +122,8 @@ def _is_timestamp(values: Sequence[int]) -> bool:
 
 
 def _records_error(size: int) -> TraceError:
-    return TraceError(
-        f"the file seems to have binary records of {size} bytes, and their layout is unknown. "
-        f"Export the keys as text, or choose a format (--format): {', '.join(DESCRIPTIONS)}"
+    cause = tr_noop(
+        "the file seems to have binary records of {size} bytes, and their layout is unknown. "
+        "Export the keys as text, or choose a format (--format): {formats}"
     )
+    return TraceError(cause, size=size, formats=", ".join(DESCRIPTIONS))

@@ -11,6 +11,7 @@ from itertools import repeat
 
 from redislab.caching.eviction import monitor
 from redislab.caching.eviction.streams import REQUESTS_MAX, TraceError, excerpt
+from redislab.i18n import join_list, join_sentences, tr, tr_noop
 
 Column = str | int | None
 """A column's name, or its number from 1. None detects it."""
@@ -65,7 +66,8 @@ def find_column(row: Sequence[str], column: str | int, line: int, *, is_header: 
         matches = [at for at, cell in enumerate(row) if simplified(cell) == simplified(column)]
         matches *= is_header
     if not matches:
-        raise TraceError(f"there is no column {excerpt(str(column))}; it has {listed(row)}", line)
+        cause = tr_noop("there is no column {column}; it has {columns}")
+        raise TraceError(cause, line, column=excerpt(str(column)), columns=listed(row))
     return matches
 
 
@@ -107,19 +109,28 @@ class RowReader:
         self._count = self._find(chosen.count, COUNT_NAMES)
         if self._count is not None:
             notes.append(
-                f"Repeated each row as often as column {self._name(self._count)} says. If a row "
-                "sums up requests that weren't consecutive, the hit rates are too high. "
-                f"--count-column {NO_COLUMN} counts each row once."
+                tr(
+                    "Repeated each row as often as column {column} says. If a row sums up requests "
+                    "that weren't consecutive, the hit rates are too high. --count-column none "
+                    "counts each row once.",
+                    column=self._name(self._count),
+                )
             )
         if chosen.key is None and (part := self._find(None, _KEY_PART_NAMES)) is not None:
             both = "+".join(excerpt(header[at])[1:-1] for at in (keys[0], part))
             notes.append(
-                f"Ignored column {self._name(part)}. If it is part of the key, use --column {both}."
+                tr(
+                    "Ignored column {column}. If it is part of the key, use --column {both}.",
+                    column=self._name(part),
+                    both=both,
+                )
             )
         if self._sample and all(_REQUEST_LINE.match(row[keys[0]]) for row in self._sample):
             notes.append(
-                "The keys are whole HTTP request lines, so every method counts. Put the method "
-                "into a column of its own (--op-column)."
+                tr(
+                    "The keys are whole HTTP request lines, so every method counts. Put the method "
+                    "into a column of its own (--op-column)."
+                )
             )
         self._note_unused_columns(chosen)
 
@@ -130,17 +141,21 @@ class RowReader:
             if at not in (self._operation, self._count)
             and not (self._header and _HARMLESS_NAME.fullmatch(simplified(self._header[at])))
         ]
-        doubts = []
-        if self._operation is None and chosen.operation is None:
-            doubts.append("as a read (--op-column)")
-        if self._count is None and chosen.count is None:
-            doubts.append("as one request (--count-column)")
-        if unused and doubts:
-            self._notes.append(
-                f"Unused columns: {', '.join(unused[:_COLUMNS_LISTED])}"
-                f"{', ...' * (len(unused) > _COLUMNS_LISTED)}. "
-                f"Each row counts {' and '.join(doubts)}."
+        lacks_operation = self._operation is None and chosen.operation is None
+        lacks_count = self._count is None and chosen.count is None
+        if not unused or not (lacks_operation or lacks_count):
+            return
+        if not lacks_count:
+            rule = tr("Each row counts as a read (--op-column).")
+        elif not lacks_operation:
+            rule = tr("Each row counts as one request (--count-column).")
+        else:
+            rule = tr(
+                "Each row counts as a read (--op-column) and as one request (--count-column)."
             )
+        names = unused[:_COLUMNS_LISTED] + ["..."] * (len(unused) > _COLUMNS_LISTED)
+        columns = tr("Unused columns: {columns}.", columns=join_list(names, conjunction=False))
+        self._notes.append(join_sentences([columns, rule]))
 
     def keys(self, rows: Iterable[tuple[int, Sequence[str], Sequence[str]]]) -> Iterator[str]:
         """Yield a key for each read, given each row's line number, cells and keys."""
@@ -156,11 +171,22 @@ class RowReader:
                 for each in repeat(keys, self._parse_count(row[count], line)):
                     yield from each
         if operation is not None and (skipped or unknown):
-            self._notes += monitor.skipped_notes(skipped, unknown, "rows")
-            self._notes.append(
-                f"The operation is in column {self._name(operation)}. "
-                f"--op-column {NO_COLUMN} counts every row."
+            self._note_skipped_rows(operation, skipped, unknown)
+
+    def _note_skipped_rows(self, column: int, skipped: Counter[str], unknown: Counter[str]) -> None:
+        notes = self._notes
+        if counts := monitor.tally(skipped):
+            notes.append(tr("Skipped rows that aren't reads: {counts}.", counts=counts))
+        if counts := monitor.tally(unknown):
+            notes.append(
+                tr("Skipped rows that are unknown, and may be reads: {counts}.", counts=counts)
             )
+        notes.append(
+            tr(
+                "The operation is in column {column}. --op-column none counts every row.",
+                column=self._name(column),
+            )
+        )
 
     def _find(self, column: Column, names: frozenset[str]) -> int | None:
         if column is None:
@@ -183,21 +209,24 @@ class RowReader:
         found = next((at for at in reading if known[at] > 0.9 * len(self._sample)), None)
         if found is None and named is not None and self._sample:
             self._notes.append(
-                f"Counted every row, because the operations in column {self._name(named)} are "
-                "unknown. Name the reads, as in --op-column op=0."
+                tr(
+                    "Counted every row, because the operations in column {column} are unknown. "
+                    "Name the reads, as in --op-column op=0.",
+                    column=self._name(named),
+                )
             )
         return found
 
     def _parse_count(self, cell: str, line: int) -> int:
         digits = cell.strip().removesuffix(".0")
         if not digits.isdecimal():
-            raise TraceError(
-                f"the count {excerpt(cell)} is not a whole number. "
-                f"--count-column {NO_COLUMN} counts each row once",
-                line,
+            cause = tr_noop(
+                "the count {count} is not a whole number. --count-column none counts each row once"
             )
+            raise TraceError(cause, line, count=excerpt(cell))
         if float(digits) > REQUESTS_MAX:
-            raise TraceError(f"the count exceeds the limit of {REQUESTS_MAX:,} requests", line)
+            cause = tr_noop("the count exceeds the limit of {limit:,} requests")
+            raise TraceError(cause, line, limit=REQUESTS_MAX)
         return int(float(digits))
 
     def _name(self, index: int) -> str:

@@ -17,6 +17,7 @@ from collections.abc import Iterable, Iterator
 from functools import lru_cache
 
 from redislab.caching.eviction.streams import TraceError, excerpt
+from redislab.i18n import join_list, tr, tr_noop
 from redislab.server.command_specs import COMMANDS, CommandSpec
 from redislab.server.command_specs.keys import find_keys, has_keys
 
@@ -59,13 +60,16 @@ def monitor_keys(lines: Iterable[str], notes: list[str]) -> Iterator[str]:
             continue
         try:
             if match is None:
-                raise TraceError(f"{excerpt(line)} is not a line of MONITOR output", number)  # noqa: TRY301
+                cause = tr_noop("{text} is not a line of MONITOR output")
+                raise TraceError(cause, number, text=excerpt(line))  # noqa: TRY301
             database, name, rest = match.groups()
             keys = _keys_read(name, rest.rstrip(), number)
         except TraceError:
             if line.endswith("\n"):
                 raise
-            notes.append(f"Skipped line {number}, the last one, because it is cut off.")
+            notes.append(
+                tr("Skipped line {line}, the last one, because it is cut off.", line=number)
+            )
             continue
         if not keys:
             (unknown if is_read(name) is None else skipped)[name[:40].upper()] += 1
@@ -74,9 +78,16 @@ def monitor_keys(lines: Iterable[str], notes: list[str]) -> Iterator[str]:
         for key in keys:
             # MONITOR escapes tabs, so this prefix can't be part of a key.
             yield key if database == "0" else f"db{database}\t{key}"
-    notes += skipped_notes(skipped, unknown, "commands")
+    if skipped:
+        notes.append(tr("Skipped commands that aren't reads: {counts}.", counts=tally(skipped)))
     if unknown:
-        notes.append("To count those too, list the keys one per line, and use --format lines.")
+        notes += [
+            tr(
+                "Skipped commands that are unknown, and may be reads: {counts}.",
+                counts=tally(unknown),
+            ),
+            tr("To count those too, list the keys one per line, and use --format lines."),
+        ]
 
 
 def is_read(name: str) -> bool | None:
@@ -86,15 +97,11 @@ def is_read(name: str) -> bool | None:
     return False if name.lower().encode(errors="replace") in COMMANDS else None
 
 
-def skipped_notes(others: Counter[str], unknown: Counter[str], what: str) -> list[str]:
-    """Return a sentence about what isn't a read, and one about what is unknown, if there is any."""
-    notes = []
-    for counts, reason in ((others, "aren't reads"), (unknown, "are unknown, and may be reads")):
-        common = counts.most_common(_NAMES_LISTED)
-        listed = ", ".join(f"{count:,} {excerpt(name)[1:-1]}" for name, count in common)
-        more = ", ..." if len(counts) > _NAMES_LISTED else ""
-        notes += [f"Skipped {what} that {reason}: {listed}{more}."] * bool(counts)
-    return notes
+def tally(counts: Counter[str]) -> str:
+    """Return the most common operations with their counts, for a note."""
+    common = counts.most_common(_NAMES_LISTED)
+    listed = [f"{count:,} {excerpt(name)[1:-1]}" for name, count in common]
+    return join_list(listed + ["..."] * (len(counts) > _NAMES_LISTED), conjunction=False)
 
 
 def _without_csv_quotes(line: str) -> str:
@@ -110,11 +117,12 @@ def _keys_read(name: str, rest: str, number: int) -> list[str]:
         return []
     arguments = _ARGUMENT.findall(rest)
     if sum(map(len, arguments)) + len(' ""') * len(arguments) != len(rest):
-        raise TraceError(f"the quotes in {excerpt(rest)} are unbalanced", number)
+        raise TraceError(tr_noop("the quotes in {text} are unbalanced"), number, text=excerpt(rest))
     if spec is None:
         return arguments[:-1] if name.lower() == "json.mget" else arguments[:1]
     if not spec.matches_arity(len(arguments) + 1):
-        raise TraceError(f"{name.upper()} has the wrong number of arguments", number)
+        cause = tr_noop("{command} has the wrong number of arguments")
+        raise TraceError(cause, number, command=name.upper())
     if _has_single_key(spec):
         return arguments[:1]
     argv = [word.encode(errors="replace") for word in (name, *arguments)]

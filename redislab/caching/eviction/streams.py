@@ -12,6 +12,8 @@ from functools import partial
 from importlib import import_module
 from typing import IO, Any
 
+from redislab.i18n import tr, tr_noop
+
 REQUESTS_MAX = 50_000_000
 LINE_LENGTH_MAX = 2**24
 """The longest line, in characters. A line of MONITOR output can include a large value."""
@@ -34,15 +36,27 @@ _COMPRESSIONS = {
     rb"(?s).{257}ustar(\x0000|  \0)": "tar",
 }
 _OTHER_FILES = {
-    rb"REDIS\d{4}[\xfa-\xff]": "an RDB snapshot, which has no requests. Record some with MONITOR",
-    rb"\*\d+\r\n\$\d+\r\n": "in the Redis protocol, like an AOF. Record requests with MONITOR",
-    rb"7z\xbc\xaf|Rar!\x1a|\x04\x22\x4d\x18": "a 7z, RAR or LZ4 archive. Unpack it first",
-    rb"\xd0\xcf\x11\xe0": "an Office document. Save it as CSV",
-    rb"PAR1\x15|SQLite format 3\0": "a Parquet or SQLite file. Export the keys as CSV",
-    rb"\x93NUMPY": "a NumPy array. Save it with numpy.savetxt, a key per line",
-    rb"%PDF-|\x89PNG|\xff\xd8\xff[\xdb\xe0\xe1]|\{\\rtf": "a document or an image, not a trace",
-    rb"(?i)\s*<(!doctype|html|\?xml)": "HTML or XML, not a trace",
-    rb"\xd4\xc3\xb2\xa1|\xa1\xb2\xc3\xd4|\n\r\r\n.\0\0\0": "a packet capture, not a list of keys",
+    rb"REDIS\d{4}[\xfa-\xff]": tr_noop(
+        "the file is an RDB snapshot, which has no requests. Record some with MONITOR"
+    ),
+    rb"\*\d+\r\n\$\d+\r\n": tr_noop(
+        "the file is in the Redis protocol, like an AOF. Record requests with MONITOR"
+    ),
+    rb"7z\xbc\xaf|Rar!\x1a|\x04\x22\x4d\x18": tr_noop(
+        "the file is a 7z, RAR or LZ4 archive. Unpack it first"
+    ),
+    rb"\xd0\xcf\x11\xe0": tr_noop("the file is an Office document. Save it as CSV"),
+    rb"PAR1\x15|SQLite format 3\0": tr_noop(
+        "the file is a Parquet or SQLite file. Export the keys as CSV"
+    ),
+    rb"\x93NUMPY": tr_noop("the file is a NumPy array. Save it with numpy.savetxt, a key per line"),
+    rb"%PDF-|\x89PNG|\xff\xd8\xff[\xdb\xe0\xe1]|\{\\rtf": tr_noop(
+        "the file is a document or an image, not a trace"
+    ),
+    rb"(?i)\s*<(!doctype|html|\?xml)": tr_noop("the file is HTML or XML, not a trace"),
+    rb"\xd4\xc3\xb2\xa1|\xa1\xb2\xc3\xd4|\n\r\r\n.\0\0\0": tr_noop(
+        "the file is a packet capture, not a list of keys"
+    ),
 }
 # UTF-32 comes first because its BOM starts with that of UTF-16.
 _BOMS = {
@@ -61,13 +75,24 @@ _LINE_END_SUBSTITUTE = re.compile(rf"{CONTROL_SEPARATOR.pattern}|[\x1a\x1b\x7f\x
 class TraceError(ValueError):
     """A trace can't be read. The message names the cause, and the line if there is one.
 
+    Args:
+        cause: The cause in English, with a placeholder for each of `values`.
+        line: The number of the line.
+        values: The values of the placeholders.
+
     Attributes:
         line: The number of the line, counting from 1; None if the cause isn't in one line.
+        reason: The message in the reader's language.
     """
 
-    def __init__(self, cause: str, line: int | None = None) -> None:
-        super().__init__(cause if line is None else f"line {line}: {cause}")
+    def __init__(self, cause: str, line: int | None = None, **values: object) -> None:
+        message, reason = cause.format_map(values) if values else cause, tr(cause, **values)
+        if line is not None:
+            message = f"line {line}: {message}"
+            reason = tr("line {line}: {cause}", line=line, cause=reason)
+        super().__init__(message)
         self.line = line
+        self.reason = reason
 
 
 class Content(io.RawIOBase):
@@ -100,7 +125,10 @@ class Content(io.RawIOBase):
             data = self._source.read(size)
         self._total += len(data)
         if self._total > UNPACKED_BYTES_MAX:
-            raise TraceError(f"the trace is larger than the limit of {UNPACKED_BYTES_MAX:,} bytes")
+            raise TraceError(
+                tr_noop("the trace is larger than the limit of {limit:,} bytes"),
+                limit=UNPACKED_BYTES_MAX,
+            )
         return data
 
 
@@ -121,13 +149,15 @@ def unpack(source: IO[bytes], stack: ExitStack) -> Content:
             else:
                 stream = stack.enter_context(_decompressor(packing).open(stream))
         content = Content(stream, packing)
-    raise TraceError(f"the file has more than {_LAYERS_MAX} layers of compression")
+    raise TraceError(
+        tr_noop("the file has more than {limit} layers of compression"), limit=_LAYERS_MAX
+    )
 
 
 def refuse_other_files(head: bytes) -> None:
     """Raise TraceError for a well-known kind of file that would otherwise pass as keys."""
-    if kind := _match(_OTHER_FILES, head):
-        raise TraceError(f"the file is {kind}")
+    if cause := _match(_OTHER_FILES, head):
+        raise TraceError(cause)
 
 
 def detect_encoding(head: bytes) -> str | None:
@@ -163,11 +193,13 @@ def read_lines(content: Content, encoding: str) -> Iterator[str]:
     lines = _split_at(text, end) if end else iter(partial(text.readline, LINE_LENGTH_MAX + 1), "")
     for number, line in enumerate(lines, 1):
         if len(line) > LINE_LENGTH_MAX:
-            raise TraceError(f"longer than the limit of {LINE_LENGTH_MAX:,} characters", number)
+            cause = tr_noop("longer than the limit of {limit:,} characters")
+            raise TraceError(cause, number, limit=LINE_LENGTH_MAX)
         if "\0" in line:
-            raise TraceError("a NUL byte; the file is damaged or mixes encodings", number)
+            raise TraceError(tr_noop("a NUL byte; the file is damaged or mixes encodings"), number)
         if is_wide and "\ufffd" in line:
-            raise TraceError(f"not valid {encoding.upper()}; is the file cut off?", number)
+            cause = tr_noop("not valid {encoding}; is the file cut off?")
+            raise TraceError(cause, number, encoding=encoding.upper())
         # Concatenated files have further BOMs, and DOS ends a file with Ctrl-Z.
         yield line.strip("\ufeff\x1a")
 
@@ -238,7 +270,8 @@ def _reporting_damage(packing: str) -> Iterator[None]:
     except Exception as error:  # each decompressor has exception classes of its own
         if not packing:
             raise
-        raise TraceError(f"the {packing} data is damaged or cut off ({error})") from error
+        cause = tr_noop("the {packing} data is damaged or cut off ({error})")
+        raise TraceError(cause, packing=packing, error=error) from error
 
 
 def _decompressor(packing: str) -> Any:
@@ -246,8 +279,13 @@ def _decompressor(packing: str) -> Any:
     for name in names:
         with suppress(ImportError):
             return import_module(name)
-    advice = ", or run: pip install backports.zstd" if packing == "zstd" else ""
-    raise TraceError(f"this Python can't read {packing} files. Unpack the file first{advice}")
+    cause = tr_noop("this Python can't read {packing} files. Unpack the file first")
+    if packing == "zstd":
+        cause = tr_noop(
+            "this Python can't read {packing} files. Unpack the file first, or run: pip install"
+            " backports.zstd"
+        )
+    raise TraceError(cause, packing=packing)
 
 
 def _is_data_file(name: str) -> bool:
@@ -261,12 +299,16 @@ def _open_zip(source: IO[bytes], stack: ExitStack) -> IO[bytes]:
     archive = stack.enter_context(zipfile.ZipFile(source))
     names = [name for name in archive.namelist() if _is_data_file(name)]
     if {"[Content_Types].xml", "content.xml"} & set(names):
-        raise TraceError("the file is a spreadsheet or another Office document. Save it as CSV")
-    if len(names) != 1:
-        listed = "".join(f", {excerpt(name)}" for name in names[:3])
-        raise TraceError(f"the zip archive must hold one file, but has {len(names)}{listed}")
+        raise TraceError(
+            tr_noop("the file is a spreadsheet or another Office document. Save it as CSV")
+        )
+    if not names:
+        raise TraceError(tr_noop("the zip archive must hold one file, but has 0"))
+    if len(names) > 1:
+        cause = tr_noop("the zip archive must hold one file, but has {count}, {names}")
+        raise TraceError(cause, count=len(names), names=", ".join(map(excerpt, names[:3])))
     if archive.getinfo(names[0]).flag_bits & 1:
-        raise TraceError("the zip archive is encrypted. Unpack it first")
+        raise TraceError(tr_noop("the zip archive is encrypted. Unpack it first"))
     return stack.enter_context(archive.open(names[0]))
 
 
@@ -278,14 +320,14 @@ def _open_tar(source: IO[bytes], stack: ExitStack) -> IO[bytes]:
     first = next(files, None)
     stream = None if first is None else archive.extractfile(first)
     if stream is None:
-        raise TraceError("the tar archive holds no file")
+        raise TraceError(tr_noop("the tar archive holds no file"))
 
     def refuse_second_file(error_type: object, *_: object) -> None:
         # A stream shows its next member only after the first has been read.
         with _reporting_damage("tar"):
             if error_type is None and (second := next(files, None)):
-                name = excerpt(second.name)
-                raise TraceError(f"the tar archive must hold one file, but also has {name}")
+                cause = tr_noop("the tar archive must hold one file, but also has {name}")
+                raise TraceError(cause, name=excerpt(second.name))
 
     stack.push(refuse_second_file)
     return stream

@@ -13,11 +13,20 @@ from itertools import chain, islice
 
 from redislab.caching.eviction.columns import Columns, RowReader, find_column, listed, simplified
 from redislab.caching.eviction.streams import CONTROL_SEPARATOR, TraceError, excerpt
+from redislab.i18n import tr, tr_noop
 
 Row = tuple[int, Sequence[str], Sequence[str]]
 """A row's line number, its cells, and the keys that it requests."""
 
-SEPARATOR_NAMES = {"\t": "tabs", ";": "semicolons", ",": "commas", "|": "bars", " ": "spaces"}
+_DESCRIPTION_BY_SEPARATOR = {
+    "\t": tr_noop("column {column} of a table with tabs"),
+    ";": tr_noop("column {column} of a table with semicolons"),
+    ",": tr_noop("column {column} of a table with commas"),
+    "|": tr_noop("column {column} of a table with bars"),
+    " ": tr_noop("column {column} of a table with spaces"),
+}
+_OTHER_DESCRIPTION = tr_noop("column {column} of a table with the separator {separator!r}")
+_NO_REQUESTS = tr_noop("the trace has no requests")
 
 # Column names in lowercase, without punctuation. An earlier group takes precedence.
 _KEY_NAMES = (
@@ -53,13 +62,13 @@ class Layout:
 
     def __str__(self) -> str:
         if not self.separator:
-            return "a key per line"
+            return tr("a key per line")
         indexes = (self.column, *self.parts)
-        name = " with ".join(
-            excerpt(self.header[at]) if self.header else str(at + 1) for at in indexes
-        )
-        separators = SEPARATOR_NAMES.get(self.separator) or f"the separator {self.separator!r}"
-        return f"column {name} of a table with {separators}"
+        column, *parts = (excerpt(self.header[at]) if self.header else at + 1 for at in indexes)
+        for part in parts:
+            column = tr("{column} with {part}", column=column, part=part)
+        description = _DESCRIPTION_BY_SEPARATOR.get(self.separator, _OTHER_DESCRIPTION)
+        return tr(description, column=column, separator=self.separator)
 
 
 def detect_layout(
@@ -70,11 +79,11 @@ def detect_layout(
     while lines and _COMMENT.match(lines[first := next(iter(lines))]):
         del lines[first]
     if not lines:
-        raise TraceError("the trace has no requests")
+        raise TraceError(_NO_REQUESTS)
     separator, width = _detect_separator(list(lines.values()), column) if splits else ("", 1)
     rows = {at: row for at, line in lines.items() if any(row := _split(line, separator))}
     if not rows:
-        raise TraceError("the trace has no requests")
+        raise TraceError(_NO_REQUESTS)
     start = next(iter(rows))
     if header is not False and separator:
         # A title may come before the header.
@@ -128,13 +137,16 @@ def _table_rows(lines: Iterable[str], layout: Layout) -> Iterator[Row]:
                 yield number, row, [_joined(key, row, parts) if parts else key]
             elif any(cells := [cell.strip() for cell in row]) and cells != layout.header:
                 if len(cells) < width or any(cells[width:]):
-                    raise TraceError(f"expected {width} columns, but found {len(cells)}", number)
+                    cause = tr_noop("expected {expected} columns, but found {found}")
+                    raise TraceError(cause, number, expected=width, found=len(cells))
                 if not key:
-                    raise TraceError(f"the key in column {column + 1} is empty", number)
+                    cause = tr_noop("the key in column {column} is empty")
+                    raise TraceError(cause, number, column=column + 1)
                 yield number, row, [_joined(key, row, parts)]
             number = layout.skip + reader.line_num + 1  # type: ignore[attr-defined]
     except csv.Error as error:
-        raise TraceError(f"a bad quote, or a field that is too long ({error})", number) from None
+        cause = tr_noop("a bad quote, or a field that is too long ({error})")
+        raise TraceError(cause, number, error=error) from None
 
 
 def refuse_stray_separators(lines: Iterable[str]) -> Iterator[str]:
@@ -142,11 +154,11 @@ def refuse_stray_separators(lines: Iterable[str]) -> Iterator[str]:
     for number, line in enumerate(lines, 1):
         key = line.strip()
         if not key.isprintable() and (found := CONTROL_SEPARATOR.search(key)):
-            raise TraceError(
-                f"the separator {found[0]!r} is in this line, but not in most others. "
-                'If it is part of the key, choose the format "lines"',
-                number,
+            cause = tr_noop(
+                "the separator {separator!r} is in this line, but not in most others. "
+                'If it is part of the key, choose the format "lines"'
             )
+            raise TraceError(cause, number, separator=found[0])
         yield line
 
 
@@ -171,13 +183,16 @@ def json_keys(
 
     def row(number: int, record: dict[str, object]) -> Row:
         if (value := record.get(names[index])) is None:
-            raise TraceError(f"the field {excerpt(names[index])} is missing", number)
+            cause = tr_noop("the field {field} is missing")
+            raise TraceError(cause, number, field=excerpt(names[index]))
         cells = [str(record.get(name, "")) for name in names]
         keys = value if isinstance(value, list) else [value]
         return number, cells, [_joined(str(key), cells, parts) for key in keys]
 
     if notes is not None and len(names) > 1:
-        notes.append(f"The keys are in the field {excerpt(names[index])} (--column).")
+        notes.append(
+            tr("The keys are in the field {field} (--column).", field=excerpt(names[index]))
+        )
     rows = (row(*each) for each in chain(first, records))
     yield from _reads(rows, names, (index, *parts), chosen, notes)
 
@@ -190,7 +205,8 @@ def _json_records(lines: Iterable[str]) -> Iterator[tuple[int, dict[str, object]
         with suppress(ValueError, RecursionError):
             record = json.loads(line)
         if not isinstance(record, dict) or not record:
-            raise TraceError(f"expected one JSON object per line, not {excerpt(line)}", number)
+            cause = tr_noop("expected one JSON object per line, not {text}")
+            raise TraceError(cause, number, text=excerpt(line))
         # One level is enough for log lines, such as {"key": "a", "redis": {"command": "get"}}.
         for name, value in list(record.items()):
             if isinstance(value, dict):
@@ -228,7 +244,7 @@ def _detect_separator(lines: Sequence[str], column: str | int | None) -> tuple[s
     best: tuple[int, ...] = ()
     choice = ("", 1)
     controls = sorted(set(CONTROL_SEPARATOR.findall("".join(map(str.strip, lines)))))
-    for separator in (*SEPARATOR_NAMES, *controls):
+    for separator in (*_DESCRIPTION_BY_SEPARATOR, *controls):
         rows = [_split(line, separator) for line in lines]
         widths = Counter(len(row) for row in rows if len(row) > 1)
         if 2 * widths.total() <= len(lines):
@@ -280,9 +296,9 @@ def _choose_columns(
         by_name = ([at for at, name in enumerate(names) if name in group] for group in _KEY_NAMES)
         matches = next(filter(None, by_name), [at for at, cell in enumerate(row) if cell])
     if len(matches) != 1:
-        raise TraceError(
-            f"which column has the keys? Choose one of {listed(row)} (--column). "
-            'If each whole line is a key, choose the format "lines"',
-            line,
+        cause = tr_noop(
+            "which column has the keys? Choose one of {columns} (--column). "
+            'If each whole line is a key, choose the format "lines"'
         )
+        raise TraceError(cause, line, columns=listed(row))
     return matches

@@ -16,6 +16,7 @@ from typing import IO
 from redislab.caching.eviction import binary, monitor, streams, tables
 from redislab.caching.eviction.columns import Column, Columns
 from redislab.caching.eviction.streams import REQUESTS_MAX, Content, TraceError
+from redislab.i18n import join_list, join_sentences, tr, tr_noop
 
 FORMATS = ("auto", "monitor", "lines", "table", "json", *binary.DESCRIPTIONS)
 DISTINCT_KEYS_MAX = 10_000_000
@@ -55,9 +56,16 @@ class Trace:
         return iter(self.keys)
 
     def __str__(self) -> str:
-        counts = f"Requests: {len(self):,}. Distinct keys: {self.distinct_keys:,}."
-        reading = f"Read as {self.format}, starting with {', '.join(self.examples)}."
-        return " ".join((counts, reading, *self.notes))
+        counts = tr(
+            "Requests: {requests:,}. Distinct keys: {keys:,}.",
+            requests=len(self),
+            keys=self.distinct_keys,
+        )
+        examples = join_list(self.examples, conjunction=False)
+        reading = tr(
+            "Read as {format}, starting with {examples}.", format=self.format, examples=examples
+        )
+        return join_sentences((counts, reading, *self.notes))
 
 
 def read_trace(
@@ -103,7 +111,8 @@ def read_trace(
         OSError: The file can't be opened.
     """
     if format not in FORMATS:
-        raise TraceError(f"unknown format {format!r}; choose one of {', '.join(FORMATS)}")
+        cause = tr_noop("unknown format {format!r}; choose one of {formats}")
+        raise TraceError(cause, format=format, formats=", ".join(FORMATS))
     columns = Columns(*map(_parse_column, (column, op_column, count_column)))
     if isinstance(file, io.TextIOBase):
         raise TypeError('the file must be open for reading bytes: use open(path, "rb")')
@@ -113,18 +122,25 @@ def read_trace(
         on_batch = _size_check(file, progress)
         content = streams.unpack(file, stack)
         notes: list[str] = []
-        description, keys = _find_keys(content, format, columns, header, notes)
+        kind = _detect_binary(content, notes) if format == "auto" else format
+        description, keys = _find_keys(content, kind, columns, header, notes)
         first = list(islice(keys, _EXAMPLES))
         numbers, distinct = _number_keys(chain(first, keys), on_batch)
+    if not numbers and notes:
+        cause = tr_noop("the trace has no requests. {notes}")
+        raise TraceError(cause, notes=join_sentences(notes).removesuffix("."))
     if not numbers:
-        raise TraceError(" ".join(("the trace has no requests.", *notes)).removesuffix("."))
-    if format == "auto" and description.startswith("binary") and distinct == len(numbers):
-        raise TraceError("the file isn't text, and read as binary keys, it never repeats one")
-    if format == "auto" and len(numbers) == 1 and len(str(first[0])) > _ONLY_KEY_LENGTH_MAX:
+        raise TraceError(tr_noop("the trace has no requests"))
+    if format == "auto" and kind.startswith("binary") and distinct == len(numbers):
         raise TraceError(
+            tr_noop("the file isn't text, and read as binary keys, it never repeats one")
+        )
+    if format == "auto" and len(numbers) == 1 and len(str(first[0])) > _ONLY_KEY_LENGTH_MAX:
+        cause = tr_noop(
             "the whole trace is one long key, so its separator or its encoding is unknown. "
             "Convert it to UTF-8, with a key per line"
         )
+        raise TraceError(cause)
     examples = tuple(streams.excerpt(str(key).replace("\t", " ")) for key in first)
     return Trace(numbers, distinct, description, examples, tuple(notes))
 
@@ -167,45 +183,55 @@ def _size_check(file: IO[bytes], progress: Callable[[int], object] | None) -> Ca
         if end and count >= _PROJECTION_REQUESTS:
             projected = count * (end - start) / max(1, file.tell() - start)
             if projected > _PROJECTION_MARGIN * REQUESTS_MAX:
-                raise TraceError(
-                    f"the trace has about {projected / 1e6:,.0f} million requests, which exceeds "
-                    f"the limit of {REQUESTS_MAX:,}. Use its first part"
+                cause = tr_noop(
+                    "the trace has about {millions:,.0f} million requests, which exceeds "
+                    "the limit of {limit:,}. Use its first part"
                 )
+                raise TraceError(cause, millions=projected / 1e6, limit=REQUESTS_MAX)
         if progress is not None:
             progress(count)
 
     return check
 
 
+def _detect_binary(content: Content, notes: list[str]) -> str:
+    """Return the format of a binary file, or "auto" for text."""
+    streams.refuse_other_files(content.head)
+    if binary.is_oracle_general(content.head):
+        return binary.ORACLE_GENERAL
+    if streams.detect_encoding(content.head) is not None:
+        return "auto"
+    notes.append(tr("The width of the keys is a guess; --format binary32 or binary64 sets it."))
+    return binary.detect_key_format(content.head)
+
+
 def _find_keys(
     content: Content, kind: str, columns: Columns, header: bool | None, notes: list[str]
 ) -> tuple[str, Iterator[str | int]]:
     """Return a description of the format, and the keys. Reading them may add to `notes`."""
-    if kind == "auto":
-        streams.refuse_other_files(content.head)
-    encoding = streams.detect_encoding(content.head)
-    if kind == "auto" and binary.is_oracle_general(content.head):
-        kind = binary.ORACLE_GENERAL
-    elif kind == "auto" and encoding is None:
-        kind = binary.detect_key_format(content.head)
-        notes.append("The width of the keys is a guess; --format binary32 or binary64 sets it.")
     if kind in binary.DESCRIPTIONS:
-        return binary.DESCRIPTIONS[kind], binary.binary_keys(content, kind)
-    rest = streams.read_lines(content, encoding or "latin-1")
+        return tr(binary.DESCRIPTIONS[kind]), binary.binary_keys(content, kind)
+    rest = streams.read_lines(content, streams.detect_encoding(content.head) or "latin-1")
     sample = list(islice(rest, _SAMPLE_LINES))
     lines = chain(sample, rest)
     if kind == "monitor" or (kind == "auto" and monitor.is_monitor_output(sample)):
-        return "MONITOR output", monitor.monitor_keys(lines, notes)
+        return tr("MONITOR output"), monitor.monitor_keys(lines, notes)
     if kind == "json" or (kind == "auto" and tables.is_json_lines(sample)):
-        return "a JSON object per line", tables.json_keys(lines, columns.key, columns, notes)
+        return tr("a JSON object per line"), tables.json_keys(lines, columns.key, columns, notes)
     if kind == "lines":
         header = bool(header)
     elif [line.strip() for line in sample] == ["OK"]:
-        raise TraceError('the trace has no requests, only the "OK" with which MONITOR starts')
+        raise TraceError(
+            tr_noop('the trace has no requests, only the "OK" with which MONITOR starts')
+        )
     layout = tables.detect_layout(sample, columns.key, header, splits=kind != "lines")
     if layout.skip and any(line.strip() for line in sample[: layout.skip]):
-        skipped = "line 1" if layout.skip == 1 else f"lines 1 to {layout.skip}"
-        notes.append(f"Skipped {skipped} as a header (--no-header).")
+        if layout.skip == 1:
+            notes.append(tr("Skipped line 1 as a header (--no-header)."))
+        else:
+            notes.append(
+                tr("Skipped lines 1 to {last} as a header (--no-header).", last=layout.skip)
+            )
     if kind != "lines" and not layout.separator:
         return str(layout), tables.table_keys(tables.refuse_stray_separators(lines), layout)
     return str(layout), tables.table_keys(lines, layout, columns, notes)
@@ -221,10 +247,11 @@ def _number_keys(
     while batch := [known.setdefault(name, len(known)) for name in islice(names, _BATCH_SIZE)]:
         numbers.extend(batch)
         if len(numbers) > REQUESTS_MAX or len(known) > DISTINCT_KEYS_MAX:
-            raise TraceError(
-                f"the trace exceeds the limit of {REQUESTS_MAX:,} requests or "
-                f"{DISTINCT_KEYS_MAX:,} distinct keys. Use its first part"
+            cause = tr_noop(
+                "the trace exceeds the limit of {requests:,} requests or {keys:,} distinct keys. "
+                "Use its first part"
             )
+            raise TraceError(cause, requests=REQUESTS_MAX, keys=DISTINCT_KEYS_MAX)
         on_batch(len(numbers))
     return numbers, len(known)
 

@@ -14,6 +14,8 @@ from redislab.caching.guard import ApplicationError, Guard
 from redislab.caching.locks.resource import Resource, Row
 from redislab.caching.locks.strategy import LockStrategy
 from redislab.caching.watchdog import EndlessLoopError
+from redislab.caching.wording import RETURNED, RETURNED_COROUTINE, STILL_WAITING
+from redislab.i18n import tr
 from redislab.labs.core.lab import Lab
 
 TIME_LIMITS = {"acquire": 10.0, "release": 10.0, "renew": 1.5}
@@ -63,9 +65,9 @@ class LockCalls:
         finally:
             del self._pending[worker, role]
         if hint := _result_problem(role, result, is_fenced=self._strategy.is_fenced):
-            problem = f"returned {reprlib.repr(result)}"
+            problem = RETURNED.format(value=reprlib.repr(result))
             if inspect.iscoroutine(result):
-                problem = "returned a coroutine"
+                problem = RETURNED_COROUTINE
                 result.close()
             raise ApplicationError(str(self.guard.returned(role, frame, problem, hint)))
         return result
@@ -81,9 +83,17 @@ class LockCalls:
             raise ApplicationError(str(self.guard.raised(role, error))) from error
         if not isinstance(result, bool):
             code = getattr(function, "__code__", None)
-            place = f"{code.co_name}() in line {code.co_firstlineno}" if code else f"{role}()"
+            place = f"{role}()"
+            if code:
+                place = tr(
+                    "{function}() in line {line}", function=code.co_name, line=code.co_firstlineno
+                )
             raise ApplicationError(
-                f"{place} returned {reprlib.repr(result)}: return True to accept, False to refuse"
+                tr(
+                    "{place} returned {value}: return True to accept, False to refuse",
+                    place=place,
+                    value=reprlib.repr(result),
+                )
             )
         return result
 
@@ -95,18 +105,20 @@ class LockCalls:
             if worker in paused:
                 pending.since = self._lab.now
             elif self._lab.now - pending.since > TIME_LIMITS[role]:
-                problem = f"was still waiting after {TIME_LIMITS[role]:g} s"
+                problem = STILL_WAITING.format(seconds=f"{TIME_LIMITS[role]:g}")
                 raise ApplicationError(str(self.guard.waiting(role, pending.coroutine, problem)))
 
 
 def _result_problem(role: str, result: object, *, is_fenced: bool) -> str:
     """Return what is wrong with a function's result, or "" if it is valid."""
     if inspect.iscoroutine(result):
-        return "is an `await` missing?"
+        return tr("is an `await` missing?")
     if role != "acquire" or result is None:
         return ""
     if not isinstance(result, int) or result < 0:
-        return "return None if the lock is taken, and otherwise True or a positive fencing token"
+        return tr(
+            "return None if the lock is taken, and otherwise True or a positive fencing token"
+        )
     if result is True and is_fenced:
-        return "the database checks fencing tokens, so return one, as a positive integer"
+        return tr("the database checks fencing tokens, so return one, as a positive integer")
     return ""

@@ -9,6 +9,7 @@ import random
 from collections.abc import Callable
 
 from redislab.caching.locks.workers import Step, Worker, Workers
+from redislab.i18n import tr, trc
 from redislab.labs.replication.lab import ReplicationLab
 
 POLL_SECONDS = 0.05
@@ -52,7 +53,7 @@ def promote_replica(workers: Workers, lab: ReplicationLab) -> None:
         lab.kill(old)
     lab.promote(new)
     workers.servers = [new]
-    workers.note(new, "failover", f"replaces {old}, which has died")
+    workers.note(new, "failover", tr("replaces {node}, which has died", node=old))
 
 
 def rejoin(lab: ReplicationLab, old: str, new: str) -> None:
@@ -113,7 +114,8 @@ def _slow_job(workers: Workers, rng: random.Random) -> None:
 
     def slow_down(worker: Worker) -> None:
         worker.job_seconds = rng.uniform(*STALL_SECONDS) + overtime(workers)
-        workers.note(worker.name, "slow job", f"needs {worker.job_seconds:.1f} s this time")
+        detail = tr("needs {seconds:.1f} s this time", seconds=worker.job_seconds)
+        workers.note(worker.name, "slow job", detail)
 
     if victim := _strike(workers, lambda _, step: step == "work", slow_down):
         run_until(workers, lambda: victim.phase != "holding", WAIT_SECONDS_MAX + overtime(workers))
@@ -148,13 +150,13 @@ def _failover(workers: Workers, rng: random.Random) -> None:
         _between_jobs(workers, lambda: None)
         victim = rng.choice(workers.servers)
         lab.kill(victim)
-        workers.note(victim, "kill", "dies")
+        workers.note(victim, "kill", trc("lock event", "dies"))
         return
     master, replica = lab.nodes
 
     def cut_replication() -> None:
         lab.cut(master, replica)
-        workers.note(replica, "cut", f"stops receiving {master}'s writes")
+        workers.note(replica, "cut", tr("stops receiving {master}'s writes", master=master))
 
     _between_jobs(workers, cut_replication)
     promote_replica(workers, lab)
@@ -171,12 +173,12 @@ def _restart(workers: Workers, rng: random.Random) -> None:
     def take_minority_down() -> None:
         for name in minority:
             lab.kill(name)
-            workers.note(name, "kill", "goes down")
+            workers.note(name, "kill", trc("lock event", "goes down"))
 
     _between_jobs(workers, take_minority_down)
     for name in (*minority, victim):
         lab.restart(name, wipe=True)
-        workers.note(name, "restart", "restarts empty")
+        workers.note(name, "restart", trc("lock event", "restarts empty"))
 
 
 INJECTORS: dict[str, Callable[[Workers, random.Random], None]] = {

@@ -13,6 +13,7 @@ from typing import Literal
 from redislab.caching.locks.faults import STALL_SECONDS, overtime, run_until, stop_jobs
 from redislab.caching.locks.keys import ExpiringKey, expiring_keys, longest_ttl
 from redislab.caching.locks.workers import Step, Worker, Workers
+from redislab.i18n import tr
 
 COMMANDS_MAX = 20
 """The most points in one call. An `acquire` that polls until it succeeds has no last command."""
@@ -135,7 +136,9 @@ def _stop_at(workers: Workers, victim: Worker, series: Series, number: int) -> b
             worker.pause()
         elif step == "command" and is_first_call and worker.commands == number:
             workers.on_step = None
-            worker.pause(f"in {role}, before {worker.command}")
+            worker.pause(
+                tr("freezes in {function}, before {command}", function=role, command=worker.command)
+            )
 
     def is_past() -> bool:
         has_tried = victim.calls_ended["acquire"] > ended["acquire"]
@@ -177,6 +180,11 @@ def _wake_after_handover(
     for place, key in owned.items():
         should_remain = holder.hold and key.deadline > workers.lab.now
         if should_remain and not key.is_unchanged_in(after.get(place)):
-            verb = "changes" if place in after else "deletes"
-            workers.note(victim.name, "wrong owner", f"{verb} {holder.name}'s key in {role}")
+            names = {"holder": holder.name, "function": role}
+            detail = (
+                tr("changes {holder}'s key in {function}", **names)
+                if place in after
+                else tr("deletes {holder}'s key in {function}", **names)
+            )
+            workers.note(victim.name, "wrong owner", detail)
             return

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from itertools import combinations
 from typing import Literal
 
+from redislab.i18n import tr
 from redislab.worlds.base import Event
 
 Outcome = Literal["working", "written", "refused", "crashed"]
@@ -98,19 +99,29 @@ class LockReport:
     @property
     def summary(self) -> str:
         """Two lines: one on mutual exclusion, and one on the data."""
-        exclusion = "never two holders at once"
+        exclusion = tr("never two holders at once")
         if overlaps := self.overlaps:
-            first, second = overlaps[0]
-            exclusion = f"{first.worker} and {second.worker} held it at the same time"
-        if self._wrong_owner:
-            exclusion += f"; {self._wrong_owner} touched a lock that wasn't its own"
+            first, second = (each.worker for each in overlaps[0])
+            exclusion = tr(
+                "{first} and {second} held it at the same time", first=first, second=second
+            )
+        if worker := self._wrong_owner:
+            exclusion = tr(
+                "{finding}; {worker} touched a lock that wasn't its own",
+                finding=exclusion,
+                worker=worker,
+            )
         if self.stuck:
-            exclusion += ", but the workers got stuck"
-        data = f"{self.lost_updates} lost" if self.lost_updates else "nothing lost"
-        return (
-            f"Lock: {exclusion}.\n"
-            f"Data: {self.acknowledged} acknowledged, the counter is {self.value}, {data}."
+            exclusion = tr("{finding}, but the workers got stuck", finding=exclusion)
+        counts = {"acknowledged": self.acknowledged, "value": self.value, "lost": self.lost_updates}
+        data = (
+            tr("Data: {acknowledged} acknowledged, the counter is {value}, {lost} lost.", **counts)
+            if self.lost_updates
+            else tr(
+                "Data: {acknowledged} acknowledged, the counter is {value}, nothing lost.", **counts
+            )
         )
+        return "\n".join([tr("Lock: {finding}.", finding=exclusion), data])
 
     @property
     def _wrong_owner(self) -> str:

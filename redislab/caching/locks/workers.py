@@ -17,6 +17,7 @@ from redislab.caching.locks.calls import LockCalls
 from redislab.caching.locks.report import Hold, Outcome
 from redislab.caching.locks.resource import LATENCY_SECONDS, Resource, Row
 from redislab.caching.locks.strategy import LockStrategy
+from redislab.i18n import tr, trc
 from redislab.labs.core.lab import Lab
 from redislab.worlds.base import Event
 from redislab.worlds.tasks import cancel_task, cancel_tasks
@@ -164,15 +165,15 @@ class Worker:
 
         self._group.lab.run(replace_task())
 
-    def pause(self, where: str = "") -> None:
+    def pause(self, detail: str = "") -> None:
         """Suspend the worker and its watchdog before their next request, like a long GC pause."""
         self.state = "paused"
-        self._note("freeze", f"freezes {where}".strip())
+        self._note("freeze", detail or trc("lock event", "freezes"))
 
     def resume(self) -> None:
         """Let a paused worker continue, unaware that time has passed."""
         self.state = "running"
-        self._note("resume", "wakes up")
+        self._note("resume", trc("lock event", "wakes up"))
 
     def kill(self) -> None:
         """End the worker like `kill -9`, so that it releases nothing."""
@@ -182,7 +183,7 @@ class Worker:
         if self.phase == "holding":
             self._end_hold("crashed")
         self._enter("waiting")
-        self._note("kill", "crashes")
+        self._note("kill", trc("lock event", "crashes"))
 
     def _connect(self, node: str) -> Any:
         """Return a stock client whose connections send nothing while the worker is paused."""
@@ -241,7 +242,8 @@ class Worker:
 
     async def _run_job(self, owner: str, token: int | None) -> None:
         """Update the row, with the watchdog running beside it."""
-        self._note("acquire", "gets the lock" + (f", token {token}" if token else ""))
+        detail = tr("gets the lock, token {token}", token=token) if token else tr("gets the lock")
+        self._note("acquire", detail)
         watchdog = self._group.strategy.renew and asyncio.create_task(self._keep_renewing(owner))
         try:
             self._end_hold(await self._increment(token))
@@ -258,7 +260,7 @@ class Worker:
             return "refused"
         value = row.value
         group.holds[self._index] = replace(group.holds[self._index], read=value)
-        self._note("read", f"reads {value}")
+        self._note("read", trc("lock event", "reads {value}", value=value))
         self.job_seconds = self._random.uniform(*JOB_SECONDS)
         began = group.lab.now
         await self._reach("work")
@@ -267,9 +269,14 @@ class Worker:
         if not self._passes_fence("write", token):
             return "refused"
         if row.value == value:
-            self._note("write", f"writes {value + 1}")
+            self._note("write", trc("lock event", "writes {value}", value=value + 1))
         else:
-            self._note("overwrite", f"writes {value + 1}, but the counter was already {row.value}")
+            detail = tr(
+                "writes {value}, but the counter was already {counter}",
+                value=value + 1,
+                counter=row.value,
+            )
+            self._note("overwrite", detail)
         row.value = value + 1
         return "written"
 
@@ -277,7 +284,11 @@ class Worker:
         row = self._group.row
         if self._group.calls.fence(f"on_{operation}", row, token):
             return True
-        detail = f"may not {operation}: its token is {token}, the row's is {row.token}"
+        tokens = {"token": token, "row_token": row.token}
+        if operation == "read":
+            detail = tr("may not read: its token is {token}, the row's is {row_token}", **tokens)
+        else:
+            detail = tr("may not write: its token is {token}, the row's is {row_token}", **tokens)
         self._note("refused", detail)
         return False
 

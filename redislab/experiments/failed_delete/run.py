@@ -17,7 +17,10 @@ from redislab.caching.interleaving import Call, Interleaving, step_text
 from redislab.caching.requests import DATABASE, Request, StaleRead, Step
 from redislab.caching.tracing import CURRENT_TRACE, Trace, trace_client
 from redislab.caching.watchdog import EndlessLoopError, force_close
+from redislab.caching.wording import NOT_RETURNED, actor_label, padded
 from redislab.experiments.failed_delete.store import QUERY_SECONDS, Store
+from redislab.i18n import tr, trc
+from redislab.i18n.spacing import columns
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.worlds.base import CLIENT
 
@@ -72,8 +75,12 @@ class Trial:
         return Interleaving(self.stale, self.calls).draw() if self.stale else self
 
     def __repr__(self) -> str:
-        start, width = self.calls[0].time, max(len(call.actor) for call in self.calls)
-        lines = [f"{c.time - start:5.2f} s  {c.actor:<{width}}  {c.text}" for c in self.calls]
+        start = self.calls[0].time
+        width = max(columns(actor_label(call.actor)) for call in self.calls)
+        lines = [
+            f"{call.time - start:5.2f} s  {padded(actor_label(call.actor), width)}  {call.text}"
+            for call in self.calls
+        ]
         return "\n".join([*lines, self.summary])
 
 
@@ -167,14 +174,14 @@ class Run:
         """Make Redis unreachable for some seconds."""
         self.lab.cut(CLIENT, self.master)
         self.outage_end = self.lab.now + seconds
-        self._remark("lab", "Redis is unreachable")
+        self._remark("lab", tr("Redis is unreachable"))
 
     def stop_replication(self) -> None:
         """Wait until the replica has the cached rows, and cut it off from the master."""
         master, replica = (self.lab.client(each) for each in self.lab.nodes)
         self.lab.wait_until(lambda _: replica.dbsize() == master.dbsize(), _CALL_SECONDS_MAX)
         self.lab.cut(self.master, self.replicas[0])
-        self._remark("lab", "the replica falls behind")
+        self._remark("lab", tr("the replica falls behind"))
 
     def fail_over(self) -> None:
         """Kill the master, and send later calls to the promoted replica."""
@@ -182,7 +189,7 @@ class Run:
         self.master = self.replicas[0]
         self.lab.promote(self.master)
         self.cache = self._connect()
-        self._remark("lab", "the master dies, the replica takes over")
+        self._remark("lab", tr("the master dies, the replica takes over"))
 
     # -- running the design's functions ----------------------------------------------------------
 
@@ -204,9 +211,10 @@ class Run:
         request: Request,
         *arguments: str,
         stall_before: float = math.inf,
-        remark: str = "stalls",
+        crashes: bool = False,
     ) -> Process:
         """Run a function until it ends or stalls."""
+        remark = trc("request", "crashes") if crashes else trc("request", "stalls")
         process = Process(actor, request, stall_before, remark)
         self._processes.append(process)
 
@@ -240,7 +248,7 @@ class Run:
         deadline = self.lab.now + _CALL_SECONDS_MAX
         while process.request.ended is None and not process.is_stalled:
             if self.lab.now > deadline:
-                problem = f"hasn't returned after {_CALL_SECONDS_MAX:g} s, and waits"
+                problem = NOT_RETURNED.format(seconds=f"{_CALL_SECONDS_MAX:g}")
                 failure = self._guard.waiting(process.actor, process.coroutine, problem)
                 raise ApplicationError(str(failure))
             self._advance(_POLL_SECONDS)
@@ -255,7 +263,7 @@ class Run:
             # Otherwise TCP would still deliver the commands that have timed out.
             self.lab.drop(CLIENT, self.master)
             self.lab.heal(CLIENT, self.master)
-            self._remark("lab", "Redis is reachable again")
+            self._remark("lab", tr("Redis is reachable again"))
 
     async def _end_processes(self) -> None:
         for process in self._processes:
@@ -286,17 +294,33 @@ class Run:
             # An update that overlaps the last one, or follows it and fails, may win too.
             allowed = [e.value for e in updates if e.ended is None or e.ended > last.started]
             if stored not in allowed:
-                text = f"{key} = {last.value} was acknowledged, but the database has {stored}"
-                return Trial("lost", f"Lost: {text}.", ())
+                text = tr(
+                    "Lost: {key} = {value} was acknowledged, but the database has {stored}.",
+                    key=key,
+                    value=last.value,
+                    stored=stored,
+                )
+                return Trial("lost", text, ())
         if read.value != stored:
             missed = next((each for each in updates if each.value == stored), updates[-1])
             read.version = 1  # an `Interleaving` takes None for a value that was never stored
             stale = StaleRead(read, missed, read.started - (missed.ended or missed.started))
-            text = f"a read of {key} returns {read.value}, but the database has {stored}"
-            return Trial("stale", f"Stale: {text}.", (), stale)
+            text = tr(
+                "Stale: a read of {key} returns {value}, but the database has {stored}.",
+                key=key,
+                value=read.value,
+                stored=stored,
+            )
+            return Trial("stale", text, (), stale)
         if updates[-1].failure and stored != updates[-1].value:
-            return Trial("refused", f"Refused: the update failed, and {key} is still {stored}.", ())
-        return Trial("ok", f"OK: a read of {key} returns {stored}, as in the database.", ())
+            text = tr(
+                "Refused: the update failed, and {key} is still {stored}.", key=key, stored=stored
+            )
+            return Trial("refused", text, ())
+        text = tr(
+            "OK: a read of {key} returns {stored}, as in the database.", key=key, stored=stored
+        )
+        return Trial("ok", text, ())
 
     def _has_reader(self) -> bool:
         return any(each.actor == "reader" for each in self._processes)
@@ -321,5 +345,5 @@ def _describe(step: Step) -> str:
         return step_text(step)
     text, result = step.arguments[0], step.result
     if isinstance(result, list):
-        result = ", ".join(each.key for each in result) or "nothing"
+        result = ", ".join(each.key for each in result) or trc("query result", "nothing")
     return f"{text} -> {result or ('nil' if text.startswith('db.read') else 'OK')}"

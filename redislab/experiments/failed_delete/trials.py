@@ -77,12 +77,12 @@ def _outage(seconds: float) -> _Scenario:
 
 
 def _writer_crash(run: Run, point: int) -> None:
-    run.update(run.key, run.value, stall_before=point, remark="crashes")
+    run.update(run.key, run.value, stall_before=point, crashes=True)
 
 
 def _worker_crash(run: Run, point: int) -> None:
     run.update(run.key, run.value)
-    run.work(stall_before=point, remark="crashes")
+    run.work(stall_before=point, crashes=True)
 
 
 def _slow_writer(run: Run, point: int) -> None:

@@ -17,6 +17,7 @@ from typing import Any
 import redis
 
 from redislab.experiments.flash_sale.runs import SERVER, Run, Step
+from redislab.i18n import tr, trc
 
 Function = Callable[..., Awaitable[Any]]
 Command = list[bytes]
@@ -91,11 +92,11 @@ class Actor:
                 raise TypeError("the function returned a coroutine: is an `await` missing?")
             if not self._has_crashed:
                 self._run.answers[self.name] = bool(result)
-                self._record("", f"returns {result!r}")
+                self._record("", trc("request", "returns {value!r}", value=result))
         except _Crash:
             await self._client.connection_pool.disconnect()
         except (redis.ConnectionError, redis.TimeoutError) as error:
-            self._record("", f"raises {type(error).__name__}")
+            self._record("", trc("request", "raises {exception}", exception=type(error).__name__))
         finally:
             self._stopped.set()
 
@@ -144,7 +145,7 @@ class Actor:
             fault = await self._turn
         if fault == "crash":
             self._has_crashed = True
-            self._record("", "crashes")
+            self._record("", trc("request", "crashes"))
             raise _Crash
         return fault
 
@@ -156,7 +157,7 @@ class Actor:
         sent = ", ".join(map(_command_text, commands))
         self._record(SERVER, f"{sent} -> {_reply_text(reply):.{_REPLY_LENGTH_MAX}}")
         if fault:
-            self._record("", "the reply is lost")
+            self._record("", tr("the reply is lost"))
             raise redis.ConnectionError("Connection closed by server.")
 
     def _record(self, target: str, text: str) -> None:

@@ -6,6 +6,10 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from redislab.caching.wording import actor_label, padded
+from redislab.i18n import join_sentences, tr, trc, trn
+from redislab.i18n.spacing import columns
+
 SERVER = "Redis"
 _LINES_MAX = 20
 
@@ -45,6 +49,11 @@ class Step:
     text: str
     shown: str = ""
 
+    @property
+    def caption(self) -> str:
+        """The actor and the text, in one line."""
+        return tr("{actor}: {step}", actor=actor_label(self.actor), step=self.text)
+
 
 @dataclass(repr=False)
 class Run:
@@ -68,18 +77,19 @@ class Run:
     @property
     def verdict(self) -> str:
         """The problem, or a sentence that says that there is none."""
-        return self.problem or "Nothing went wrong."
+        return self.problem or tr("Nothing went wrong.")
 
     @property
     def story(self) -> str:
         """The problem and the steps in one paragraph, for an exercise's feedback."""
-        steps = "; ".join(f"{each.actor}: {each.text}" for each in self.steps[:_LINES_MAX])
-        return f"{self.verdict} The run: {steps}"
+        separator = trc("clause separator", "; ")
+        steps = separator.join(each.caption for each in self.steps[:_LINES_MAX])
+        return join_sentences([self.verdict, tr("The run: {steps}", steps=steps)])
 
     def __repr__(self) -> str:
-        width = max((len(each.actor) for each in self.steps), default=0)
+        width = max((columns(actor_label(each.actor)) for each in self.steps), default=0)
         lines = [
-            f"  {'' if number else step.actor:<{width}}  {line}"
+            f"  {padded('' if number else actor_label(step.actor), width)}  {line}"
             for step in self.steps[:_LINES_MAX]
             for number, line in enumerate(_lines_of(step))
         ]
@@ -109,11 +119,20 @@ class Search:
     def summary(self) -> str:
         """One sentence that says how many runs went wrong."""
         count = sum(bool(each.problem) for each in self.runs)
-        total = f"{len(self.runs)} possible" if self.is_complete else f"the first {len(self.runs)}"
-        return f"{count or 'None'} of {total} run{'s' * (len(self.runs) != 1)} went wrong."
+        total = len(self.runs)
+        runs = (
+            trn("{count} possible run", "{count} possible runs", total)
+            if self.is_complete
+            else trn("the first {count} run", "the first {count} runs", total)
+        )
+        if count:
+            return tr("{count} of {runs} went wrong.", count=count, runs=runs)
+        return tr("None of {runs} went wrong.", runs=runs)
 
     def __repr__(self) -> str:
-        return f"{self.summary} The shortest:\n{self.failure}" if self.failure else self.summary
+        if self.failure is None:
+            return self.summary
+        return "\n".join([join_sentences([self.summary, tr("The shortest:")]), str(self.failure)])
 
 
 def _lines_of(step: Step) -> list[str]:

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections import Counter
-from functools import partial
+from functools import partial, reduce
 from typing import Any
 
 from redislab.experiments.flash_sale.actor import Function
 from redislab.experiments.flash_sale.runs import SERVER, Run, Scenario, Step
 from redislab.experiments.flash_sale.search import Stage
+from redislab.i18n import join_list, tr
 from redislab.labs.core.arguments import WorldName
 from redislab.labs.replication.lab import ReplicationLab
 
@@ -56,16 +57,18 @@ def run_failover(
         lab.run(before.reset())
         lab.wait_until(lambda now: now.in_sync, timeout=_SYNC_SECONDS)
         lab.cut(master, lagging)
-        run.steps.append(Step(SERVER, "", f"replica {replicas} falls behind", "stock: 1"))
+        remark = tr("replica {number} falls behind", number=replicas)
+        run.steps.append(Step(SERVER, "", remark, "stock: 1"))
         lab.run(before.resume(run, [], ""))
         for node in (master, *others):
             lab.kill(node)
         lab.promote(lagging)
         _rejoin(lab, master, lagging)
         shown = f"stock: {lab.client(lagging, decode_responses=True).get('stock')!s}"
+        remark = tr("the master dies, and replica {number} takes over", number=replicas)
         run.steps += [
-            Step(SERVER, "", f"the master dies, and replica {replicas} takes over", shown),
-            Step(SERVER, "", "the old master comes back as its replica", shown),
+            Step(SERVER, "", remark, shown),
+            Step(SERVER, "", tr("the old master comes back as its replica"), shown),
         ]
         lab.run(Stage(lab, buy, sale(1, ("bob",)), lagging).resume(run, [], ""))
     run.problem = run.problem or _oversold(1, run)
@@ -89,7 +92,10 @@ def _rejoin(lab: ReplicationLab, old: str, new: str) -> None:
 def _oversold(stock: int, run: Run) -> str:
     buyers = sorted(name for name, answer in run.answers.items() if answer)
     if len(buyers) > stock:
-        return f"Oversold: the stock was {stock}, and {' and '.join(buyers)} got a yes."
+        names = reduce(lambda others, last: join_list([others, last]), buyers)
+        return tr(
+            "Oversold: the stock was {stock}, and {buyers} got a yes.", stock=stock, buyers=names
+        )
     return ""
 
 
@@ -99,25 +105,41 @@ def _judge_sale(stock: int, run: Run) -> str:
     left, orders = int(run.data.get("stock", 0)), Counter(run.data.get("orders", []))
     for name, count in orders.items():
         if count > 1:
-            return f"Sold twice: {name} asked for one item, and has {count} orders."
+            return tr(
+                "Sold twice: {customer} asked for one item, and has {count} orders.",
+                customer=name,
+                count=count,
+            )
     for name, answer in run.answers.items():
-        if answer != (name in orders):
-            told, has = ("yes", "no") if answer else ("no", "an")
-            return f"Wrong answer: {name} got a {told}, but has {has} order."
+        if answer and name not in orders:
+            return tr("Wrong answer: {customer} got a yes, but has no order.", customer=name)
+        if not answer and name in orders:
+            return tr("Wrong answer: {customer} got a no, but has an order.", customer=name)
     if left < 0 or left + len(orders) != stock:
-        return f"The stock went from {stock} to {left}, but the order count is {len(orders)}."
+        return tr(
+            "The stock went from {stock} to {left}, but the order count is {orders}.",
+            stock=stock,
+            left=left,
+            orders=len(orders),
+        )
     if left and not all(run.answers.values()):
-        return f"A customer was refused, although the stock is still {left}."
+        return tr("A customer was refused, although the stock is still {left}.", left=left)
     return ""
 
 
 def _judge_limiter(limit: int, run: Run) -> str:
     allowed = sum(run.answers.values())
     if allowed > limit:
-        return f"{allowed} requests were allowed, but the limit is {limit}."
+        return tr(
+            "{allowed} requests were allowed, but the limit is {limit}.",
+            allowed=allowed,
+            limit=limit,
+        )
     for key, ttl in run.ttls.items():
         if ttl == -1:
-            return f"{key} has no TTL, so it will never be reset."
+            return tr("{key} has no TTL, so it will never be reset.", key=key)
     if allowed < limit < len(run.answers):
-        return f"Only {allowed} got through, but the limit is {limit}."
+        return tr(
+            "Only {allowed} got through, but the limit is {limit}.", allowed=allowed, limit=limit
+        )
     return ""

@@ -11,6 +11,7 @@ from redis.backoff import NoBackoff
 
 from redislab.experiments.flash_sale.actor import Actor, Function
 from redislab.experiments.flash_sale.runs import Run, Scenario, Search
+from redislab.i18n import tr
 from redislab.labs.core.arguments import WorldName
 from redislab.labs.single import SingleLab
 
@@ -125,8 +126,11 @@ class Stage:
                 for actor in self._actors:
                     await actor.stop()
         if not is_finished:
-            limits = f"{STEPS_MAX} commands and {RUN_SECONDS_MAX:g} s"
-            run.problem = f"The requests didn't finish within {limits}."
+            run.problem = tr(
+                "The requests didn't finish within {commands} commands and {seconds:g} s.",
+                commands=STEPS_MAX,
+                seconds=RUN_SECONDS_MAX,
+            )
         await self._read_data(run)
         return widths
 
