@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from redislab.views.caching.meter import Reading
+from redislab.i18n import join_sentences, tr, tr_noop
+from redislab.views.caching.meter import DatabaseState, Reading
 
 _FAILURES_NOTICED = 0.01  # the share of users
 _MOST = 0.5
@@ -43,7 +44,7 @@ def narrate(reading: Reading, cache_problem: str = "", *, is_problem_new: bool =
     caption = trouble or _routine(reading)
     if not cache_problem:
         return caption
-    return Caption(f"{cache_problem} {caption.text}", caption.verdict)
+    return Caption(join_sentences([cache_problem, caption.text]), caption.verdict)
 
 
 def _failures(reading: Reading, cache_problem: str) -> Caption | None:
@@ -51,59 +52,80 @@ def _failures(reading: Reading, cache_problem: str) -> Caption | None:
     if failure_rate < _FAILURES_NOTICED:
         return None
     database = reading.database
-    share = "Most requests fail" if failure_rate > _MOST else "Some requests fail"
+    share = tr("Most requests fail") if failure_rate > _MOST else tr("Some requests fail")
+    failures = tr("{requests_fail}.", requests_fail=share)
     wait = database.queued / database.capacity
-    if "database is restarting" in reading.cause:
-        restart = "is restarting" if reading.is_restarting else "has just restarted"
-        return Caption(f"{share}, because the database {restart}.", "bad")
-    if wait > reading.timeout or (wait > reading.timeout / 2 and "timed out" in reading.cause):
-        waste = ", so the database works on answers that nobody reads" if database.abandoned else ""
-        text = f"{share}. Queries wait in the queue, and users give up after {reading.timeout:g} s"
-        return Caption(f"{text}{waste}.", "bad")
-    if database.limit is not None and "queue is full" in reading.cause:
-        if database.queued < database.limit // 2:  # the cause is up to a second old
-            return Caption(f"{share}, because the database has refused queries.", "bad")
-        if database.queued > database.limit:
-            text = f"{share} at once, because the queue is still longer than its new limit."
-            return Caption(text, "bad")
-        return Caption(
-            f"{share} at once, because the queue is limited to {database.limit:,}. The queries"
-            f" that get in wait at most {database.limit / database.capacity:.1f} s."
-        )
+    if reading.cause_kind == "restart":
+        text = tr_noop("{requests_fail}, because the database has just restarted.")
+        if reading.is_restarting:
+            text = tr_noop("{requests_fail}, because the database is restarting.")
+        return Caption(tr(text, requests_fail=share), "bad")
+    if wait > reading.timeout or (wait > reading.timeout / 2 and reading.cause_kind == "timeout"):
+        text = tr_noop("Queries wait in the queue, and users give up after {seconds:g} s.")
+        if database.abandoned:
+            text = tr_noop(
+                "Queries wait in the queue, and users give up after {seconds:g} s, so the database"
+                " works on answers that nobody reads."
+            )
+        return Caption(join_sentences([failures, tr(text, seconds=reading.timeout)]), "bad")
+    if database.limit is not None and reading.cause_kind == "queue full":
+        return _refusals(database, database.limit, share)
     if cache_problem:
-        return Caption(f"{share}.", "bad")
+        return Caption(failures, "bad")
     cause = reading.cause.partition("\n")[0].replace("`", "")
     if len(cause) > _CAUSE_LENGTH_MAX:
         cause = f"{cause[:_CAUSE_LENGTH_MAX]}\N{HORIZONTAL ELLIPSIS}"
-    return Caption(f"{share}: {cause}", "bad")
+    return Caption(tr("{requests_fail}: {cause}", requests_fail=share, cause=cause), "bad")
+
+
+def _refusals(database: DatabaseState, limit: int, share: str) -> Caption:
+    if database.queued < limit // 2:  # the cause is up to a second old
+        text = tr("{requests_fail}, because the database has refused queries.", requests_fail=share)
+        return Caption(text, "bad")
+    if database.queued > limit:
+        text = tr(
+            "{requests_fail} at once, because the queue is still longer than its new limit.",
+            requests_fail=share,
+        )
+        return Caption(text, "bad")
+    text = tr(
+        "{requests_fail} at once, because the queue is limited to {limit:,}. The queries that get"
+        " in wait at most {seconds:.1f} s.",
+        requests_fail=share,
+        limit=limit,
+        seconds=limit / database.capacity,
+    )
+    return Caption(text)
 
 
 def _strain(reading: Reading) -> Caption | None:
     database = reading.database
     if database.queued / database.capacity > _QUEUE_NOTICED_SECONDS:
         if reading.queries > database.capacity:
-            text = (
-                f"The database gets more than the {database.capacity:,.0f} queries a second that it"
-                " can finish, so they pile up in its queue."
+            text = tr(
+                "The database gets more than the {capacity:,.0f} queries a second that it can"
+                " finish, so they pile up in its queue.",
+                capacity=database.capacity,
             )
             return Caption(text, "bad")
-        return Caption("The database is working off a backlog.")
+        return Caption(tr("The database is working off a backlog."))
     if reading.stale:
-        text = "Users are getting stale values: the database has newer ones than the cache."
+        text = tr("Users are getting stale values: the database has newer ones than the cache.")
         return Caption(text, "bad")
     slow = 2 * database.workers / database.capacity + _SLOW_CACHE_SECONDS
     if reading.p99 is not None and reading.p99 > slow + _QUEUE_NOTICED_SECONDS:
-        return Caption("Requests succeed, but some of them are slow.")
+        return Caption(tr("Requests succeed, but some of them are slow."))
     return None
 
 
 def _routine(reading: Reading) -> Caption:
     if reading.hit_rate is None:
         if reading.rate:
-            return Caption(f"Users send {reading.rate:,g} requests a second.")
-        return Caption("No requests are arriving.")
+            return Caption(tr("Users send {rate:,g} requests a second.", rate=reading.rate))
+        return Caption(tr("No requests are arriving."))
     is_warm = reading.hit_rate > _MOST
-    cache = "The cache answers most reads." if is_warm else "Many reads miss the cache."
-    is_within_capacity = reading.queries <= reading.database.capacity
-    load = "keeps up with its queries" if is_within_capacity else "is at its limit"
-    return Caption(f"{cache} The database {load}.")
+    cache = tr("The cache answers most reads.") if is_warm else tr("Many reads miss the cache.")
+    load = tr("The database keeps up with its queries.")
+    if reading.queries > reading.database.capacity:
+        load = tr("The database is at its limit.")
+    return Caption(join_sentences([cache, load]))

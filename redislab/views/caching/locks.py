@@ -18,7 +18,8 @@ from redislab.caching.locks.report import overlapping
 from redislab.caching.locks.resource import Resource, Row
 from redislab.caching.locks.strategy import LockStrategy
 from redislab.caching.locks.workers import Worker, Workers
-from redislab.labs.core.refusals import refusal
+from redislab.i18n import tr, tr_label, tr_noop, trc
+from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
@@ -69,7 +70,7 @@ class LockWatch(ScriptedLabWatch):
         self.workers = Workers(self.lab, strategy, list(self.lab.nodes)[:1])
         self.recorder = Recorder(
             "locks",
-            "Three workers, one lock, and the counter that it protects",
+            tr("Three workers, one lock, and the counter that it protects"),
             now=lambda: self.lab.now,
             sample=dict,
             meta={"ttl": TTL_MS / 1000},
@@ -95,7 +96,9 @@ class LockWatch(ScriptedLabWatch):
         while (worker := self._running_holder()) is None and self.lab.now < deadline:
             self.advance_time(FRAME_SECONDS)
         if worker is None:
-            raise refusal(ValueError("No running worker gets the lock, so there's none to freeze."))
+            raise translated_refusal(
+                ValueError, tr_noop("No running worker gets the lock, so there's none to freeze.")
+            )
         self.do(worker.pause)
         self.lab.after(FREEZE_SECONDS, _resume_if_paused, worker)
 
@@ -109,7 +112,9 @@ class LockWatch(ScriptedLabWatch):
         (old,) = self.workers.servers
         new = next(name for name in self.lab.nodes if name != old)
         if self.lab.backend.state(new) != "running":
-            raise refusal(ValueError(f"{new} is not running, so it can't take over."))
+            raise translated_refusal(
+                ValueError, tr_noop("{node} is not running, so it can't take over."), node=new
+            )
         self.do(lambda: promote_replica(self.workers, self.lab))
         self.do(lambda: rejoin(self.lab, old, new))
 
@@ -117,7 +122,7 @@ class LockWatch(ScriptedLabWatch):
     def set_fencing(self, setting: str) -> None:
         """Turn the database's check of fencing tokens "on" or "off"."""
         self.is_fenced = setting == "on"
-        self.do(lambda: self.workers.note("database", "fencing", setting))
+        self.do(lambda: self.workers.note("database", "fencing", tr_label(setting)))
 
     @scripted
     def signal(self, name: str, action: str) -> None:
@@ -129,7 +134,8 @@ class LockWatch(ScriptedLabWatch):
         worker = self.workers.members.get(name)
         if worker is None or worker.state not in _WORKER_ACTIONS.get(action, ()):
             state = "not a worker" if worker is None else worker.state
-            raise refusal(ValueError(f"Can't {action} {name}: it is {state}."))
+            error = ValueError(f"Can't {action} {name}: it is {state}.")
+            raise refusal(error, _state_refusal(name, action, state))
         if action == "restart" and worker.state != "killed":
             self.do(worker.kill)
         self.do(worker.start if action == "restart" else getattr(worker, action))
@@ -226,7 +232,7 @@ class LockView(ScriptedLabView):
 
     watch: LockWatch
     featured = ("freeze the holder", "fail over", "fencing tokens")
-    hint = "Click a worker or a server to freeze or kill it, or a link to cut it."
+    hint = tr_noop("Click a worker or a server to freeze or kill it, or a link to cut it.")
 
     def __init__(self, seed: int = 0) -> None:
         watch = LockWatch(seed)
@@ -253,17 +259,32 @@ class LockView(ScriptedLabView):
 
         setting = "on" if watch.is_fenced else "off"
         fencing = Control(
-            "toggle", "fencing tokens", switch_fencing, options=("off", "on"), value=setting
+            "toggle",
+            tr_noop("fencing tokens"),
+            switch_fencing,
+            options=(tr_noop("off"), tr_noop("on")),
+            value=setting,
         )
-        freeze_hint = f"A pause of {FREEZE_SECONDS:g} s, which is longer than the TTL"
+        freeze_hint = tr(
+            "A pause of {seconds:g} s, which is longer than the TTL", seconds=FREEZE_SECONDS
+        )
         return [
             [
-                self.button("freeze the holder", watch.freeze_holder, freeze_hint),
-                self.button("fail over", watch.fail_over, "Kill the master, promote the replica"),
+                self.button(tr_noop("freeze the holder"), watch.freeze_holder, freeze_hint),
+                self.button(
+                    tr_noop("fail over"),
+                    watch.fail_over,
+                    tr("Kill the master, promote the replica"),
+                ),
                 fencing,
             ],
             [
-                self.button("heal all", watch.heal, "Undo every cut", caption="Heal all links"),
+                self.button(
+                    tr_noop("heal all"),
+                    watch.heal,
+                    tr("Undo every cut"),
+                    caption=tr("Heal all links"),
+                ),
                 *self.time_controls(),
                 *self.run_buttons(),
             ],
@@ -283,7 +304,9 @@ class LockView(ScriptedLabView):
         if target in self.watch.workers.members:
             self.watch.signal(target, action)
         elif target.endswith(" - database"):
-            raise refusal(ValueError("In this lab, the database and its links never fail."))
+            raise translated_refusal(
+                ValueError, tr_noop("In this lab, the database and its links never fail.")
+            )
         else:
             super()._act(target, action)
 
@@ -305,6 +328,22 @@ async def _release(cache: Any, _db: Resource, owner: str) -> None:
                 await transaction.delete("lock").execute()
 
 
+def _state_refusal(worker: str, action: str, state: str) -> str:
+    """Say that a worker's state rules out an action. Other names come only from a program."""
+    actions = {
+        "kill": trc("worker action", "kill"),
+        "pause": trc("worker action", "pause"),
+        "resume": trc("worker action", "resume"),
+    }
+    states = {
+        "running": trc("worker state", "running"),
+        "paused": trc("worker state", "paused"),
+        "killed": trc("worker state", "killed"),
+    }
+    names = {"action": actions.get(action, action), "state": states.get(state, state)}
+    return tr("Can't {action} {worker}: it is {state}.", worker=worker, **names)
+
+
 def _resume_if_paused(worker: Worker) -> None:
     if worker.state == "paused":  # the reader may have resumed or killed it
         worker.resume()
@@ -321,10 +360,10 @@ def _worker_state(worker: Worker) -> dict[str, Json]:
 @fallback_for("locks")
 def _locks_fallback(recording: Recording) -> str:
     if not recording.frames:
-        return "<p>Nothing was recorded.</p>"
+        return f"<p>{tr('Nothing was recorded.')}</p>"
     state = recording.frames[-1].state
     counts = [(cell_text(state["acknowledged"]), cell_text(state["value"]))]
     events = [(f"{each.time:.1f}", each.node, each.detail) for each in recording.events[-20:]]
-    return table_html(("increments acknowledged", "counter"), counts) + table_html(
-        ("seconds", "who", "what"), events, numbers=(0,)
-    )
+    totals = table_html((tr("increments acknowledged"), tr("counter")), counts)
+    headings = (trc("heading", "seconds"), trc("heading", "who"), trc("heading", "what"))
+    return totals + table_html(headings, events, numbers=(0,))

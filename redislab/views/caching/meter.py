@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from redislab.caching.application import Application
+from redislab.caching.database import QUEUE_FULL, RESTARTING
+from redislab.caching.guard import Failure
 from redislab.caching.requests import Query
 
 WINDOW_SECONDS = 1.0
@@ -44,11 +46,13 @@ class Reading:
         queries: The queries per second that were sent to the database.
         p99: The 99th percentile of the latency in seconds; None if no request ended.
         failure_rate: The share of users who got no answer; None if no request ended.
-        cause: The most frequent kind of failure, or "".
+        cause: A sentence about the most frequent kind of failure, or "".
         stale: The number of stale reads in the last second.
         database: The state of the database.
         totals: Counters since the first reading, which `static/application-flows.js` animates.
         is_restarting: Whether the database is down for a restart.
+        cause_kind: "restart" or "queue full" if the database refused that failure's query,
+            "timeout" if it timed out, and otherwise "".
     """
 
     rate: float
@@ -62,6 +66,7 @@ class Reading:
     database: DatabaseState
     totals: dict[str, int]
     is_restarting: bool = False
+    cause_kind: str = ""
 
 
 class Meter:
@@ -110,6 +115,7 @@ class Meter:
             ),
             totals={**self._totals, "arrived": arrived},
             is_restarting=now < database._down_until,
+            cause_kind=_kind_of(causes[0][0]) if causes else "",
         )
 
     def _count(self, until: float) -> None:
@@ -132,3 +138,9 @@ class Meter:
                 self._totals["rows"] += 1
             else:
                 self._open_queries.append(query)
+
+
+def _kind_of(failure: Failure) -> str:
+    text = f"{failure.problem}: {failure.detail}"
+    kinds = {RESTARTING: "restart", QUEUE_FULL: "queue full", "timed out": "timeout"}
+    return next((kind for part, kind in kinds.items() if part in text), "")

@@ -14,8 +14,9 @@ from redislab.caching.database import Database
 from redislab.caching.guard import ApplicationError
 from redislab.caching.strategies import strategy
 from redislab.caching.workload import Workload
+from redislab.i18n import join_sentences, tr, tr_label, tr_noop, trc
 from redislab.labs.caches import CacheLab
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.labs.scenarios.validation import require, require_int
 from redislab.ring.alternatives import Modulo
 from redislab.ring.ring import Ring
@@ -27,9 +28,12 @@ from redislab.views.core.script import scripted
 from redislab.views.topologies.settings import Setting, check_room, words
 
 CACHES_MAX = 8
-SCHEMES = {"ring": Ring, "modulo": Modulo}
+SCHEMES = {tr_noop("ring"): Ring, tr_noop("modulo"): Modulo}
 SHARDING = Setting(
-    "sharding", "sharding", words(*SCHEMES), "How the application picks a key's cache"
+    "sharding",
+    tr_noop("sharding"),
+    words(*SCHEMES),
+    tr_noop("How the application picks a key's cache"),
 )
 _TTL_SECONDS = 3600  # so that only a change of the list causes misses
 # 80 queries a second: enough for the misses after a change of the ring, but not of the modulo.
@@ -61,7 +65,7 @@ class _Router:
 class ShardedWatch(ApplicationWatch):
     """Runs cache-aside on a `CacheLab`, with steps that change the list of caches."""
 
-    title = "An application and its independent caches"
+    title = tr_noop("An application and its independent caches")
     lab: CacheLab
 
     def __init__(self, app: Application, router: _Router) -> None:
@@ -119,7 +123,7 @@ class ShardedWatch(ApplicationWatch):
     @scripted
     def add_cache(self) -> None:
         """Start an empty cache, and add it to the application's list."""
-        check_room(len(self.caches), CACHES_MAX, "caches")
+        check_room(len(self.caches), CACHES_MAX, trc("room for", "caches"))
         with self.app._guarded():
             name = self.lab.add_cache().name
         self._router.use(self._router.scheme, [*self.caches, name])
@@ -130,7 +134,8 @@ class ShardedWatch(ApplicationWatch):
         """Take a cache off the application's list, and stop it."""
         require(name in self.caches, f"{name} is not one of the application's caches")
         if self.caches == [name]:
-            raise refusal(ValueError(f"{name} is the only cache, and the application needs one."))
+            problem = tr_noop("{node} is the only cache, and the application needs one.")
+            raise translated_refusal(ValueError, problem, node=name)
         self._router.use(self._router.scheme, [each for each in self.caches if each != name])
         self.mark("remove", name)
         if self.lab.backend.state(name) in {"running", "paused"}:
@@ -140,17 +145,19 @@ class ShardedWatch(ApplicationWatch):
     def shard_by(self, scheme: str) -> None:
         """Switch to "ring" or "modulo", which sends most keys to other caches."""
         self._router.use(scheme, self.caches)
-        self.mark("deploy", scheme)
+        self.mark("deploy", tr_label(scheme))
 
     @scripted
     def warm(self) -> None:
         """Fill the caches with all rows, or refuse if the application can't reach one of them."""
         if problem := self._cache_problem(self._node_states()):
-            raise refusal(ValueError(f"{problem} Repair that, or remove the cache first."))
+            advice = tr("Repair that, or remove the cache first.")
+            raise refusal(ValueError(join_sentences([problem, advice])))
         try:
             super().warm()
         except ApplicationError as error:  # such as after CONFIG SET requirepass
-            raise refusal(ValueError("A cache does not accept the rows.")) from error
+            problem = tr_noop("A cache does not accept the rows.")
+            raise translated_refusal(ValueError, problem) from error
 
     def control_values(self) -> dict[str, Any]:
         """Return the current value of each field by name, so that the fields follow a replay."""
@@ -180,16 +187,18 @@ class ShardedView(ApplicationView):
         watch = self.watch
         return [
             self.button(
-                "add a cache", watch.add_cache, "Start an empty one, and add it to the list"
+                tr_noop("add a cache"),
+                watch.add_cache,
+                tr("Start an empty one, and add it to the list"),
             ),
-            Control("choice", "node", options=self._node_choices()),
+            Control("choice", tr_noop("node"), options=self._node_choices()),
             self.button(
-                "remove this node",
+                tr_noop("remove this node"),
                 lambda: watch.remove_cache(self.node),
-                "Take the selected cache off the application's list",
-                caption="Remove it",
+                tr("Take the selected cache off the application's list"),
+                caption=tr("Remove it"),
             ),
-            self.field(SHARDING.label, SHARDING.options, watch.shard_by, SHARDING.hint),
+            self.field(SHARDING.label, SHARDING.options, watch.shard_by, tr(SHARDING.hint)),
         ]
 
     def _node_choices(self) -> list[str]:

@@ -48,10 +48,11 @@ from redislab.caching.application import Application
 from redislab.caching.database import Database
 from redislab.caching.strategies import DEFAULT_TTL
 from redislab.caching.workload import Workload
+from redislab.i18n import tr, tr_noop, trc
 from redislab.labs.core.lab import Lab
 from redislab.labs.scenarios.validation import require
 from redislab.views.caching.watch import ApplicationWatch
-from redislab.views.core.controls import Control, Option
+from redislab.views.core.controls import Control, Option, Value
 from redislab.views.core.fallback import fallback_for, line_chart_svg, table_html
 from redislab.views.core.recording import Frame, Json, Recording
 from redislab.views.core.script import replay_script
@@ -81,7 +82,7 @@ class ApplicationView(ScriptedLabView):
     watch_class: ClassVar[type[Any]] = ApplicationWatch
     script_name: ClassVar[str] = "application"
     featured: tuple[str, ...] = ("flush the cache", "expire the hot key", "strategy", "traffic")
-    hint = "Click a cache node or its link."
+    hint = tr_noop("Click a cache node or its link.")
 
     def __init__(self, app: Application | ApplicationWatch) -> None:
         watch = app if isinstance(app, ApplicationWatch) else self.watch_class(_checked(app))
@@ -156,7 +157,11 @@ class ApplicationView(ScriptedLabView):
         return []
 
     def field(
-        self, name: str, options: Iterable[Option], apply: Callable[[Any], object], hint: str = ""
+        self,
+        name: str,
+        options: Iterable[Value | Option],
+        apply: Callable[[Any], object],
+        hint: str = "",
     ) -> Control:
         """Return a drop-down list for a setting that is in the watch's `control_values`."""
 
@@ -179,11 +184,15 @@ class ApplicationView(ScriptedLabView):
             )
             for each in self._buttons
         ]
-        flush = self.button("flush the cache", watch.flush, "FLUSHALL on every master")
+        flush = self.button(tr_noop("flush the cache"), watch.flush, tr("FLUSHALL on every master"))
         cache = [
             *([flush] if watch.owns_cache else []),
-            self.button("expire the hot key", watch.expire, "End the most popular key's TTL now"),
-            self.button("warm the cache", watch.warm, "Load every row, at no cost"),
+            self.button(
+                tr_noop("expire the hot key"),
+                watch.expire,
+                tr("End the most popular key's TTL now"),
+            ),
+            self.button(tr_noop("warm the cache"), watch.warm, tr("Load every row, at no cost")),
         ]
         skip = self.run_buttons() if self._steps_time else []
         rows = [[*self.own_controls(), *added], cache, self._settings(), skip, self.time_controls()]
@@ -224,21 +233,24 @@ class ApplicationView(ScriptedLabView):
         limits |= {database.queue_limit, *self._values_in_script("queue_limit")} - {None}
         fields = [
             self.field(
-                "traffic",
+                tr_noop("traffic"),
                 [(f"{each:,g}/s", each) for each in sorted(rates)],
                 lambda value: watch.change(rate=value),
-                "Requests per second",
+                tr("Requests per second"),
             ),
             self.field(
-                "queue limit",
-                [("none", None), *((f"{each:,}", each) for each in sorted(limits))],
+                tr_noop("queue limit"),
+                [
+                    (trc("queue limit", "none"), None),
+                    *((f"{each:,}", each) for each in sorted(limits)),
+                ],
                 lambda value: watch.change(queue_limit=value),
-                "The database refuses queries while so many are waiting",
+                tr("The database refuses queries while so many are waiting"),
             ),
         ]
         if len(watch.strategies) > 1:
-            options = [(name, name) for name in watch.strategies]
-            fields.insert(0, self.field("strategy", options, watch.deploy, "The code that runs"))
+            hint = tr("The code that runs")
+            fields.insert(0, self.field(tr_noop("strategy"), watch.strategies, watch.deploy, hint))
         return fields
 
     def _values_in_script(self, setting: str) -> list[Any]:
@@ -259,10 +271,14 @@ def _application_fallback(recording: Recording) -> str:
     top = max((state["queries"] for _, state in frames), default=0)
     chart = line_chart_svg(
         [(time, state["queries"]) for time, state in frames],
-        alt=f"Database queries per second over {recording.seconds:.0f} seconds, at most {top:,.0f}",
+        alt=tr(
+            "Database queries per second over {seconds:.0f} seconds, at most {top:,.0f}",
+            seconds=recording.seconds,
+            top=top,
+        ),
         low=f"{recording.seconds:.0f} s",
-        high=f"{top:,.0f} queries per second",
+        high=tr("{rate:,.0f} queries per second", rate=top),
     )
     stride = len(frames) // _FALLBACK_ROWS_MAX + 1
     rows = [(f"{time:.1f}", state["caption"]) for time, state in frames[::-stride][::-1]]
-    return chart + table_html(("time (s)", "what is happening"), rows, numbers=(0,))
+    return chart + table_html((tr("time (s)"), tr("what is happening")), rows, numbers=(0,))

@@ -15,9 +15,10 @@ from redislab.caching.application import Application
 from redislab.caching.database import Database
 from redislab.caching.strategies import DEFAULT_TTL, strategy
 from redislab.caching.workload import Workload
+from redislab.i18n import tr, tr_label, tr_noop
 from redislab.labs.core.lab import Lab
 from redislab.labs.core.network import NetworkLab
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.cli_sessions import CliEntry
 from redislab.labs.scenarios.recorded import RecordedLab
 from redislab.labs.scenarios.validation import require, require_duration
@@ -38,7 +39,11 @@ DATABASE_SETTINGS = ("workers", "latency", "queue_limit", "replica_lag")
 COMMAND_TIMEOUT_SECONDS = 1.0
 DOTS_PER_SECOND = 12  # roughly, between the users and the application
 _FRAMES_PER_RUN_MAX = 240
-_NODE_PROBLEMS = {"down": "is down", "paused": "is frozen", "silent": "is not answering"}
+_NODE_PROBLEMS = {
+    "down": tr_noop("{node} is down."),
+    "paused": tr_noop("{node} is frozen."),
+    "silent": tr_noop("{node} is not answering."),
+}
 
 
 class ApplicationWatch(ScriptedLabWatch):
@@ -59,7 +64,7 @@ class ApplicationWatch(ScriptedLabWatch):
         view_settings: What the view stores in the script: its name and its buttons.
     """
 
-    title: ClassVar[str] = "An application and its cache"
+    title: ClassVar[str] = tr_noop("An application and its cache")
     kind: ClassVar[str] = "application"
 
     def __init__(self, app: Application) -> None:
@@ -70,7 +75,7 @@ class ApplicationWatch(ScriptedLabWatch):
         self.script = Script(lambda: self.lab.now, {})
         self.recorder = Recorder(
             self.kind,
-            self.title,
+            tr_label(self.title),
             now=lambda: self.lab.now,
             sample=dict,
             meta={"speed": 1, "requests_per_dot": _requests_per_dot(app.workload.rate)},
@@ -161,14 +166,14 @@ class ApplicationWatch(ScriptedLabWatch):
             ValueError: No master is running, or the servers are attached.
         """
         if not self.owns_cache:
-            raise refusal(ValueError("Attached servers are never flushed."))
+            raise translated_refusal(ValueError, tr_noop("Attached servers are never flushed."))
         masters = [
             node["name"]
             for node in self._node_states()
             if (node["role"], node["state"]) == ("master", "running")
         ]
         if not masters:
-            raise refusal(ValueError("No master is running."))
+            raise translated_refusal(ValueError, tr_noop("No master is running."))
         self.mark("flush")
         for name in masters:
             self.cli(name, "FLUSHALL")
@@ -212,7 +217,7 @@ class ApplicationWatch(ScriptedLabWatch):
         chosen = strategy(name, self._ttl)
         self.app.deploy(chosen.get, chosen.update)
         self.strategy = name
-        self.mark("deploy", name)
+        self.mark("deploy", tr_label(name))
 
     @scripted
     def warm(self) -> None:
@@ -258,9 +263,13 @@ class ApplicationWatch(ScriptedLabWatch):
         try:
             self.do(lambda: self.lab.run(_call(call, words), timeout=COMMAND_TIMEOUT_SECONDS))
         except redis.ResponseError as error:
-            raise refusal(ValueError(f"The cache answered: {error}")) from error
+            raise translated_refusal(
+                ValueError, tr_noop("The cache answered: {error}"), error=error
+            ) from error
         except (redis.RedisError, redis.exceptions.RedisClusterException, OSError) as error:
-            raise refusal(ValueError("The application cannot reach the cache.")) from error
+            raise translated_refusal(
+                ValueError, tr_noop("The application cannot reach the cache.")
+            ) from error
 
     # -- time and frames -------------------------------------------------------------------------
 
@@ -294,14 +303,14 @@ class ApplicationWatch(ScriptedLabWatch):
     def frame_state(self, reading: Reading) -> dict[str, Any]:
         """Return what the picture shows now. A subclass can change or add entries."""
         state = asdict(reading)
-        del state["cause"], state["stale"], state["is_restarting"]
+        del state["cause"], state["cause_kind"], state["stale"], state["is_restarting"]
         nodes = self._node_states()
         caption = self._said if self.lab.now < self._said_until else self.caption(reading, nodes)
         return state | {
             "nodes": nodes,
             "cuts": [list(each) for each in self._cuts],
             "delays": [list(each) for each in getattr(self.lab, "delays", ())],
-            "status": self.strategy or "your code",
+            "status": tr_label(self.strategy) if self.strategy else tr("your code"),
             "caption": caption.text,
             "verdict": caption.verdict,
             "control_values": self.control_values(),
@@ -328,9 +337,9 @@ class ApplicationWatch(ScriptedLabWatch):
         for node in nodes:
             name = node["name"]
             if node["state"] in _NODE_PROBLEMS:
-                return f"{name} {_NODE_PROBLEMS[node['state']]}."
+                return tr(_NODE_PROBLEMS[node["state"]], node=name)
             if (CLIENT, name) in self._cuts:
-                return f"The application is cut off from {name}."
+                return tr("The application is cut off from {node}.", node=name)
         return ""
 
     def _script_meta(self) -> dict[str, Json]:

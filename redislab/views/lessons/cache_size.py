@@ -15,7 +15,8 @@ from typing import Any, Self
 from redislab.caching.eviction.curve import MissRatioCurve, miss_ratio_curve
 from redislab.caching.eviction.streams import TraceError, excerpt
 from redislab.caching.eviction.trace import FORMATS, Trace, read_trace
-from redislab.labs.core.refusals import refusal
+from redislab.i18n import tr, tr_label, tr_noop, trc
+from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.labs.scenarios.validation import require, require_int, require_number
 from redislab.views.core.controls import Control, well_formed
 from redislab.views.core.display import View
@@ -26,9 +27,8 @@ from redislab.views.core.script import Script
 UPLOAD_BYTES_MAX = 100_000_000
 
 _POINTS = 80
-_ERROR_LABEL = "your trace"
-_OP_HINT = 'The column with get, set and so on; "none" counts every row'
-_COUNT_HINT = 'The column with the requests per row; "none" counts each row once'
+_DEFAULT_NAME = tr_noop("The trace")
+_ERROR_LABEL = tr_noop("your trace")
 
 
 class CacheSizeView(View):
@@ -42,8 +42,8 @@ class CacheSizeView(View):
         ValueError: The trace is empty.
     """
 
-    def __init__(self, trace: Iterable[Hashable], name: str = "The trace") -> None:
-        self._open(_summary(name, trace, miss_ratio_curve(trace)))
+    def __init__(self, trace: Iterable[Hashable], name: str = _DEFAULT_NAME) -> None:
+        self._open(_summary(tr_label(name), trace, miss_ratio_curve(trace)))
 
     @classmethod
     def from_script(cls, script_data: Mapping[str, Any], _time: float) -> Self:
@@ -67,17 +67,23 @@ class CacheSizeView(View):
             if self._upload is not None:
                 self.run_action(_ERROR_LABEL, self._read_upload)
 
-        hint = "For a table: the name or the number of the column with the keys"
-        headers = [("auto", None), ("yes", True), ("no", False)]
+        key_hint = tr("For a table: the name or the number of the column with the keys")
+        op_hint = tr('The column with get, set and so on; "none" counts every row')
+        count_hint = tr('The column with the requests per row; "none" counts each row once')
+        headers = [
+            (trc("header row", "auto"), None),
+            (trc("header row", "yes"), True),
+            (trc("header row", "no"), False),
+        ]
         return [
             [
-                Control("text", "key column", reread, value="", hint=hint),
-                Control("choice", "format", reread, options=FORMATS),
-                Control("choice", "header row", reread, options=headers),
+                Control("text", tr_noop("key column"), reread, value="", hint=key_hint),
+                Control("choice", tr_noop("format"), reread, options=FORMATS),
+                Control("choice", tr_noop("header row"), reread, options=headers),
             ],
             [
-                Control("text", "op column", reread, value="", hint=_OP_HINT),
-                Control("text", "count column", reread, value="", hint=_COUNT_HINT),
+                Control("text", tr_noop("op column"), reread, value="", hint=op_hint),
+                Control("text", tr_noop("count column"), reread, value="", hint=count_hint),
             ],
         ]
 
@@ -94,7 +100,7 @@ class CacheSizeView(View):
         self._upload: tuple[str, bytes] | None = None
         recorder = Recorder(
             "cache-size",
-            "How large must the cache be?",
+            tr("How large must the cache be?"),
             now=lambda: 0.0,
             sample=lambda: self._summary,
             meta={"bytes_max": UPLOAD_BYTES_MAX},
@@ -106,8 +112,8 @@ class CacheSizeView(View):
 
     def _take_part(self, part: Mapping[str, Any]) -> None:
         if part["size"] > UPLOAD_BYTES_MAX:
-            limit = f"{UPLOAD_BYTES_MAX // 10**6} MB"
-            raise refusal(ValueError(f"the limit is {limit}; compress it, or use its first part"))
+            problem = tr_noop("the limit is {limit} MB; compress it, or use its first part")
+            raise translated_refusal(ValueError, problem, limit=UPLOAD_BYTES_MAX // 10**6)
         del self._parts[part["offset"] :]
         self._parts += base64.b64decode(part["data"])
         if len(self._parts) >= part["size"]:
@@ -126,15 +132,18 @@ class CacheSizeView(View):
                 header=self.panel["header row"].value,
                 op_column=self.panel["op column"].value,
                 count_column=self.panel["count column"].value,
-                progress=lambda count: self._report(f"Reading: {count:,} requests"),
+                progress=lambda count: self._report(tr("Reading: {count:,} requests", count=count)),
             )
             curve = miss_ratio_curve(
-                trace, progress=lambda share: self._report(f"Computing the curve: {share:.0%}")
+                trace,
+                progress=lambda share: self._report(
+                    tr("Computing the curve: {share:.0%}", share=share)
+                ),
             )
         except TraceError as error:
-            raise refusal(error) from None
+            raise refusal(error, error.reason) from None
         except MemoryError as error:
-            raise refusal(error, "it doesn't fit into memory; use its first part") from None
+            raise refusal(error, tr("it doesn't fit into memory; use its first part")) from None
         finally:
             self._report("")
         self._summary = _summary(name[1:-1], trace, curve)
@@ -147,7 +156,11 @@ class CacheSizeView(View):
 def _summary(name: str, trace: object, curve: MissRatioCurve) -> dict[str, Json]:
     """Return a frame's state. "points" and "rows" are pairs of a size and its miss ratio."""
     sizes = sorted({round(curve.distinct_keys ** (step / _POINTS)) for step in range(_POINTS + 1)})
-    counts = f"Requests: {curve.requests:,}. Distinct keys: {curve.distinct_keys:,}."
+    counts = tr(
+        "Requests: {requests:,}. Distinct keys: {keys:,}.",
+        requests=curve.requests,
+        keys=curve.distinct_keys,
+    )
     return {
         "name": name,
         "description": str(trace) if isinstance(trace, Trace) else counts,
@@ -160,4 +173,4 @@ def _summary(name: str, trace: object, curve: MissRatioCurve) -> dict[str, Json]
 def _cache_size_fallback(recording: Recording) -> str:
     pairs: Any = recording.frames[-1].state["rows"]
     rows = [(f"{size:,}", f"{ratio:.1%}") for size, ratio in pairs]
-    return table_html(("keys in the cache", "miss ratio"), rows, numbers=(0, 1))
+    return table_html((tr("keys in the cache"), tr("miss ratio")), rows, numbers=(0, 1))

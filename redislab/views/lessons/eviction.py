@@ -17,7 +17,8 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 from redislab.caching.eviction.synthetic import zipf_trace
-from redislab.labs.core.refusals import refusal
+from redislab.i18n import tr, tr_noop, trn
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.single import SingleLab
 from redislab.views.core.controls import Control
 from redislab.views.core.errors import require_open
@@ -79,7 +80,7 @@ class EvictionView(PromptView, TimedView):
         self._missed: set[str] = set()
         recorder = Recorder(
             "eviction",
-            "Which keys does a full cache keep?",
+            tr("Which keys does a full cache keep?"),
             now=lambda: self.now,
             sample=self._sample,
             meta={"scan_keys": SCAN_KEYS, "window": _WINDOW_STEPS * STEP_SECONDS},
@@ -136,16 +137,16 @@ class EvictionView(PromptView, TimedView):
     def scan(self) -> None:
         """Start a job that reads 800 other keys through the cache, once each."""
         if self._scanned < self._scan_end:
-            raise refusal(ValueError("A scan is already running."))
+            raise translated_refusal(ValueError, tr_noop("A scan is already running."))
         self._scan_end += SCAN_KEYS
-        self.recorder.note("job", "scan", f"reads {SCAN_KEYS} keys once each")
+        self.recorder.note("job", "scan", tr("reads {count} keys once each", count=SCAN_KEYS))
         self.recorder.sample()
 
     @scripted
     def configure(self, policy: str, room: int) -> None:
         """Set the eviction policy, and a `maxmemory` with room for about this many keys."""
         _check_settings(policy, room)
-        change = policy if policy != self._policy else f"{room} keys"
+        change = policy if policy != self._policy else _room_text(room)
         try:
             self._configure(policy, room)
         finally:
@@ -176,15 +177,23 @@ class EvictionView(PromptView, TimedView):
             policy, room = self.panel["policy"].value, self.panel["room"].value
             self.run_action("policy", lambda: self.configure(policy, room))
 
-        rooms = [(f"{room} keys", room) for room in ROOM_CHOICES]
+        rooms = [(_room_text(room), room) for room in ROOM_CHOICES]
+        scan_hint = tr("Read {count} other keys, once each", count=SCAN_KEYS)
         return [
             [
-                self.button("run a scan", self.scan, f"Read {SCAN_KEYS} other keys, once each"),
-                Control("choice", "policy", apply, options=POLICIES, value=self._policy),
+                self.button(tr_noop("run a scan"), self.scan, scan_hint),
+                Control("choice", tr_noop("policy"), apply, options=POLICIES, value=self._policy),
                 Control(
-                    "choice", "room", apply, options=rooms, value=self._room, caption="Room for"
+                    "choice",
+                    tr_noop("room"),
+                    apply,
+                    options=rooms,
+                    value=self._room,
+                    caption=tr("Room for"),
                 ),
-                self.button("restart", self.restart, "Restart the server with an empty cache"),
+                self.button(
+                    tr_noop("restart"), self.restart, tr("Restart the server with an empty cache")
+                ),
                 *self.time_controls(),
             ]
         ]
@@ -272,6 +281,10 @@ class EvictionView(PromptView, TimedView):
         }
 
 
+def _room_text(room: int) -> str:
+    return trn("{count} key", "{count} keys", room)
+
+
 def _check_settings(policy: str, room: int) -> None:
     if policy not in POLICIES:
         raise ValueError(f"unknown policy {policy!r}; choose one of {', '.join(POLICIES)}")
@@ -286,7 +299,11 @@ def _eviction_fallback(recording: Recording) -> str:
     top = max((rate for _, rate in points), default=0.0)
     return line_chart_svg(
         points,
-        alt=f"The hit rate over {recording.seconds:g} seconds, at most {top:.0f}%",
+        alt=tr(
+            "The hit rate over {seconds:g} seconds, at most {percent:.0f}%",
+            seconds=recording.seconds,
+            percent=top,
+        ),
         low=f"{recording.seconds:g} s",
-        high=f"{top:.0f}% hits",
+        high=tr("{percent:.0f}% hits", percent=top),
     )

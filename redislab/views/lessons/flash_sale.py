@@ -39,7 +39,7 @@ class SaleView(View):
                 "lanes": [first, SERVER, *others],
                 "rows": [[each.actor, each.target, each.text] for each in steps[:count]],
                 "holds": {SERVER: [step.shown, "red" if is_bad else "teal"]},
-                "caption": run.verdict if is_last else f"{step.actor}: {step.text}",
+                "caption": run.verdict if is_last else step.caption,
                 "verdict": "bad" if is_bad else "",
             }
             recorder.add(Frame(float(count - 1), state))

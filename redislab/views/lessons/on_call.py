@@ -20,7 +20,8 @@ from redislab.experiments.on_call import (
     Change,
     Site,
 )
-from redislab.labs.core.refusals import refusal
+from redislab.i18n import join_sentences, tr, tr_noop
+from redislab.labs.core.refusals import reason_of, translated_refusal
 from redislab.labs.scenarios.cli_sessions import CliEntry, CliSessions, command_words
 from redislab.labs.single import SingleLab
 from redislab.views.caching.meter import WINDOW_SECONDS, Reading
@@ -58,7 +59,7 @@ class OnCallWatch(ApplicationWatch):
         outcome: "recovered", "out of time" or "gave up"; "" while the game is on.
     """
 
-    title: ClassVar[str] = "On call for a shop"
+    title: ClassVar[str] = tr_noop("On call for a shop")
     kind: ClassVar[str] = "on-call"
 
     def __init__(self, lab: SingleLab) -> None:
@@ -88,7 +89,7 @@ class OnCallWatch(ApplicationWatch):
         try:
             entry.reply = self.site.execute(line)
         except ValueError as error:
-            entry.reply = f"Error: {error}"
+            entry.reply = f"Error: {reason_of(error) or error}"  # the prefix marks it as failed
         CliSessions.of(self.lab).transcript.append(entry)
         for change in self.site.changes[changes_before:]:
             self.mark("operator", str(change))
@@ -98,7 +99,7 @@ class OnCallWatch(ApplicationWatch):
     def give_up(self) -> None:
         """End the game, and show the debrief."""
         if self.outcome:
-            raise refusal(ValueError("The game is already over."))
+            raise translated_refusal(ValueError, tr_noop("The game is already over."))
         with self._lock:
             self._end("gave up")
         self.sample()
@@ -121,7 +122,9 @@ class OnCallWatch(ApplicationWatch):
         return state | {
             # A request that the load balancer turns away says nothing about the cache.
             "hit_rate": None if hit_rate is None else round(hit_rate, 3),
-            "status": "cache-aside" if admitted == 100 else f"admits {admitted}%",
+            "status": tr("cache-aside")
+            if admitted == 100
+            else tr("admits {percent}%", percent=admitted),
             "keys": self._key_count(state["nodes"][0]),
             "queued": reading.database.queued,
             "alert": self._alert(),
@@ -166,18 +169,24 @@ class OnCallWatch(ApplicationWatch):
     def _alert(self) -> str:
         """Return what the monitoring says, which is only symptoms."""
         if self.outcome == "recovered":
-            return f"Resolved: you brought the site back in {self._elapsed():.0f} seconds."
+            return tr(
+                "Resolved: you brought the site back in {seconds:.0f} seconds.",
+                seconds=self._elapsed(),
+            )
         if self.outcome:
-            return "Time is up." if self.outcome == "out of time" else "You handed over the pager."
+            is_late = self.outcome == "out of time"
+            return tr("Time is up.") if is_late else tr("You handed over the pager.")
         if self.lab.backend.state(self.lab.find().name) != "running":
-            return "Redis is down."
+            return tr("Redis is down.")
         if self.site.cache_back_at is None:
-            return "3:07 a.m. All is quiet."
+            return tr("3:07 a.m. All is quiet.")
         if self._served(self.lab.now) >= RECOVERED_SHARE:
-            return "Enough users are served. Now it has to stay that way."
-        return (
-            "Redis is back up, but too many requests fail. To clear the alert, serve"
-            f" {RECOVERED_SHARE:.0%} of all users for {RECOVERED_SECONDS} seconds."
+            return tr("Enough users are served. Now it has to stay that way.")
+        return tr(
+            "Redis is back up, but too many requests fail. To clear the alert, serve {share:.0%} of"
+            " all users for {seconds} seconds.",
+            share=RECOVERED_SHARE,
+            seconds=RECOVERED_SECONDS,
         )
 
     def _end(self, outcome: str) -> None:
@@ -206,7 +215,7 @@ class OnCallView(ScriptedLabView):
 
     watch: OnCallWatch
     featured = ("take the call", "give up", "try again")
-    hint = "Type help at the ops prompt. The clock runs while the lab plays."
+    hint = tr_noop("Type help at the ops prompt. The clock runs while the lab plays.")
 
     def __init__(self, lab: SingleLab | OnCallWatch) -> None:
         if not isinstance(lab, SingleLab | OnCallWatch):
@@ -228,9 +237,15 @@ class OnCallView(ScriptedLabView):
     def rows(self) -> list[list[Control]]:
         """Return the buttons that begin and end an attempt. The prompt does everything else."""
         game = [
-            self.button("take the call", self._answer, "Start the clock, and list your commands"),
-            self.button("give up", self._give_up, "End the game, and see the debrief"),
-            self.button("try again", self._try_again, "The same incident on another night"),
+            self.button(
+                tr_noop("take the call"),
+                self._answer,
+                tr("Start the clock, and list your commands"),
+            ),
+            self.button(tr_noop("give up"), self._give_up, tr("End the game, and see the debrief")),
+            self.button(
+                tr_noop("try again"), self._try_again, tr("The same incident on another night")
+            ),
         ]
         return [game, [*self.run_buttons(), *self.time_controls()]] if self._steps_time else [game]
 
@@ -288,12 +303,16 @@ def _throttled_caption(reading: Reading, admitted: int, refills: list[bool]) -> 
     wait = database.queued / database.capacity
     effect = ""
     if wait > reading.timeout:
-        effect = f"Queries still wait {wait:.1f} s, so their answers come too late to be cached."
+        effect = tr(
+            "Queries still wait {seconds:.1f} s, so their answers come too late to be cached.",
+            seconds=wait,
+        )
     elif refills and all(refills):
-        effect = "Queries are answered in time, so each miss adds a key to the cache."
+        effect = tr("Queries are answered in time, so each miss adds a key to the cache.")
     elif any(refills):
-        effect = "Only some misses are answered in time and add a key to the cache."
-    return f"The load balancer admits {admitted}% of requests. {effect if admitted else ''}".strip()
+        effect = tr("Only some misses are answered in time and add a key to the cache.")
+    limit = tr("The load balancer admits {percent}% of requests.", percent=admitted)
+    return join_sentences([limit, effect if admitted else ""])
 
 
 @fallback_for("on-call")
@@ -303,8 +322,12 @@ def _on_call_fallback(recording: Recording) -> str:
     top = max(share for _, share in failures)
     chart = line_chart_svg(
         failures,
-        alt=f"The share of failed requests over {recording.seconds:.0f} seconds, up to {top:.0%}",
+        alt=tr(
+            "The share of failed requests over {seconds:.0f} seconds, up to {share:.0%}",
+            seconds=recording.seconds,
+            share=top,
+        ),
         low=f"{recording.seconds:.0f} s",
-        high=f"{top:.0%} of requests fail",
+        high=tr("{share:.0%} of requests fail", share=top),
     )
     return f"<p>{html.escape(frames[-1][1]['alert'])}</p>{chart}"

@@ -18,6 +18,7 @@ from redislab.experiments.on_call import (
     WORKERS,
     Change,
 )
+from redislab.i18n import join_sentences, tr, tr_noop
 from redislab.views.core.prompt import REPLY_WAIT_SECONDS
 from redislab.views.core.recording import Json
 
@@ -31,27 +32,42 @@ _STRICT_PERCENT_MAX = 80  # a throttle that admits more sheds few queries, compa
 _USEFUL_LIMITS_MAX = {"admit": 99, "queue": _QUEUE_IN_TIME + 1}
 
 _RESTART_NOTES = {
-    "cache": "The restart threw away whatever Redis had cached.",
-    "app": "While the application is down, it sends no queries, so the queue gets shorter.",
-    "database": "This empties the queue, so answers are in time until misses fill it again.",
+    "cache": tr_noop("The restart threw away whatever Redis had cached."),
+    "app": tr_noop(
+        "While the application is down, it sends no queries, so the queue gets shorter."
+    ),
+    "database": tr_noop(
+        "This empties the queue, so answers are in time until misses fill it again."
+    ),
 }
 _TYPED_NOTES = {
-    "cache": "A flush throws away whatever is cached.",
-    "pause": "While Redis stalls, no request gets as far as a query, so the queue gets shorter.",
-    "redis": "You typed this at the prompt of Redis.",
+    "cache": tr_noop("A flush throws away whatever is cached."),
+    "pause": tr_noop(
+        "While Redis stalls, no request gets as far as a query, so the queue gets shorter."
+    ),
+    "redis": tr_noop("You typed this at the prompt of Redis."),
 }
 _SETTING_NOTES = {
-    "retries": "Retries can't make the database faster. Each one that misses is another query.",
-    "ttl": "A TTL gets no value into the cache, but it decides how long those that get in stay.",
+    "retries": tr_noop(
+        "Retries can't make the database faster. Each one that misses is another query."
+    ),
+    "ttl": tr_noop(
+        "A TTL gets no value into the cache, but it decides how long those that get in stay."
+    ),
 }
 # `static/kind-on-call.js` has the address of each source.
 _INCIDENTS = {
-    "slack": "On February 22, 2022, Slack's tooling replaced warm cache nodes with empty ones. The"
-    " database was overloaded, and queries timed out before they could refill the cache. Slack"
-    " throttled new sessions, made the worst query cheaper, and raised the limit step by step.",
-    "facebook": "On September 23, 2010, every database error made Facebook's clients delete a cache"
-    " key and ask again, so the overload outlived its cause. Facebook had to turn the site off, and"
-    " then let users back in slowly.",
+    "slack": tr_noop(
+        "On February 22, 2022, Slack's tooling replaced warm cache nodes with "
+        "empty ones. The database was overloaded, and queries timed out before "
+        "they could refill the cache. Slack throttled new sessions, made the worst "
+        "query cheaper, and raised the limit step by step."
+    ),
+    "facebook": tr_noop(
+        "On September 23, 2010, every database error made Facebook's clients "
+        "delete a cache key and ask again, so the overload outlived its cause. "
+        "Facebook had to turn the site off, and then let users back in slowly."
+    ),
 }
 
 
@@ -61,24 +77,29 @@ def explain(change: Change, admitted_before: int) -> str:
     This holds in any run. What came of the change is measured, and reported beside it.
     """
     if change.verb == "type":
-        return _TYPED_NOTES[change.target]
+        return tr(_TYPED_NOTES[change.target])
     if change.value is None:
-        return _RESTART_NOTES[change.target]
+        return tr(_RESTART_NOTES[change.target])
     if change.target == "queue":
         wait = change.value / _CAPACITY + QUERY_SECONDS
-        return (
-            f"With this queue full, an answer takes about {wait:.1f} s, and users wait"
-            f" {TIMEOUT_SECONDS:g} s."
+        return tr(
+            "With this queue full, an answer takes about {wait:.1f} s, and users wait"
+            " {timeout:g} s.",
+            wait=wait,
+            timeout=TIMEOUT_SECONDS,
         )
     if change.target != "admit":
-        return _SETTING_NOTES[change.target]
+        return tr(_SETTING_NOTES[change.target])
     if change.value == admitted_before:
-        return "That was already the setting."
+        return tr("That was already the setting.")
     if change.value == 0:
-        return "The queue drains, but without requests nothing refills the cache."
+        return tr("The queue drains, but without requests nothing refills the cache.")
     if change.value < admitted_before:
-        return f"Load shedding. It works if it leaves under {_CAPACITY:g} misses a second."
-    return "More requests bring more misses, which can fill a long queue again."
+        return tr(
+            "Load shedding. It works if it leaves under {capacity:g} misses a second.",
+            capacity=_CAPACITY,
+        )
+    return tr("More requests bring more misses, which can fill a long queue again.")
 
 
 def find_cures(changes: Sequence[Change], report: Report) -> list[Change]:
@@ -125,30 +146,38 @@ def parallel(changes: Sequence[Change], cures: Sequence[Change] | None) -> str:
     """
     if cures is None:
         if any(each.target == "admit" and each.value != 100 for each in changes):
-            return "You cut the traffic, as both teams did. They also brought it back slowly."
+            return tr("You cut the traffic, as both teams did. They also brought it back slowly.")
         if any(each.target == "cache" for each in changes):
-            return "Emptying the cache repeated Slack's trigger: an empty cache under full load."
-        return "These outages lasted until somebody took enough load off the database."
+            return tr(
+                "Emptying the cache repeated Slack's trigger: an empty cache under full load."
+            )
+        return tr("These outages lasted until somebody took enough load off the database.")
     limits = [each for each in cures if each.target in _USEFUL_LIMITS_MAX]
     if any(each.target == "redis" for each in cures):
-        return "You stored values in the cache by hand. These teams had to shed load instead."
+        return tr("You stored values in the cache by hand. These teams had to shed load instead.")
     if any(each.target == "pause" for each in cures):
-        return "Pausing Redis shed load by stalling it all. These teams limited the traffic."
+        return tr("Pausing Redis shed load by stalling it all. These teams limited the traffic.")
     if any(each.verb == "restart" for each in cures):
         if limits:
-            return "You shed load with both a limit and restarts. These teams limited the traffic."
-        return "Restarting shed load by dropping it all. These teams limited the traffic instead."
+            return tr(
+                "You shed load with both a limit and restarts. These teams limited the traffic."
+            )
+        return tr(
+            "Restarting shed load by dropping it all. These teams limited the traffic instead."
+        )
     if not limits:
-        return "Your cache refilled while no limit was shedding load. These teams needed one."
+        return tr("Your cache refilled while no limit was shedding load. These teams needed one.")
     if len(limits) > 1:
-        return "You throttled the traffic, as these teams did, and your queue limit helped too."
+        return tr("You throttled the traffic, as these teams did, and your queue limit helped too.")
     [cure] = limits
     if cure.target == "queue":
-        return "Your queue limit shed load at the database. These teams did it at the front door."
+        return tr(
+            "Your queue limit shed load at the database. These teams did it at the front door."
+        )
     so_far = [each.value for each in changes[: changes.index(cure) + 1] if each.target == "admit"]
     if 0 in takewhile(lambda percent: percent != 100, reversed(so_far)):
-        return "You turned the site off and brought it back, as Facebook did."
-    return "You throttled the traffic and then raised the limit, as Slack did."
+        return tr("You turned the site off and brought it back, as Facebook did.")
+    return tr("You throttled the traffic and then raised the limit, as Slack did.")
 
 
 def debrief(
@@ -182,7 +211,7 @@ def debrief(
                 "clock": change.time - start,
                 "command": str(change),
                 "effect": f"{served(change.time):.0%} \N{RIGHTWARDS ARROW} {served(until):.0%}",
-                "note": f"{explain(change, admitted)} {result}".strip(),
+                "note": join_sentences([explain(change, admitted), result]),
                 "is_cure": change in (cures or ()),
             }
         )
@@ -192,21 +221,27 @@ def debrief(
         "cause": _cause(report, admitted),
         "steps": steps,
         "parallel": parallel(changes, cures),
-        "incidents": [{"source": source, "text": text} for source, text in _INCIDENTS.items()],
+        "incidents": [{"source": source, "text": tr(text)} for source, text in _INCIDENTS.items()],
     }
 
 
 def _cause(report: Report, admitted: int) -> str:
     """Return how the outage began and what came of it, given the percentage admitted at the end."""
     answers = _answered(report)
-    text = (
+    text = tr(
         "The empty cache sent the database more queries than it could answer, and an answer that"
-        " comes after its request has timed out isn't cached. Since Redis came back,"
-        f" {sum(map(_is_in_time, answers)):,} of {len(answers):,} answers came in time."
+        " comes after its request has timed out isn't cached. Since Redis came back, {in_time:,} of"
+        " {answers:,} answers came in time.",
+        in_time=sum(map(_is_in_time, answers)),
+        answers=len(answers),
     )
-    if admitted / 100 < RECOVERED_SHARE:
-        text += f" At the end, your load balancer turned away {100 - admitted}% of all requests."
-    return text
+    if admitted / 100 >= RECOVERED_SHARE:
+        return text
+    shed = tr(
+        "At the end, your load balancer turned away {percent}% of all requests.",
+        percent=100 - admitted,
+    )
+    return join_sentences([text, shed])
 
 
 def _result(report: Report, start: float, end: float) -> str:
@@ -214,10 +249,12 @@ def _result(report: Report, start: float, end: float) -> str:
     answers = [each for each in _answered(report) if start < (each.ended or 0) <= end]
     if not answers:
         return ""
-    in_time = sum(map(_is_in_time, answers))
-    return (
-        f"Over the next {end - start:.1f} s, {in_time} of the database's {len(answers)} answers"
-        " came in time to be cached."
+    return tr(
+        "Over the next {seconds:.1f} s, {in_time} of the database's {answers} answers came in time"
+        " to be cached.",
+        seconds=end - start,
+        in_time=sum(map(_is_in_time, answers)),
+        answers=len(answers),
     )
 
 

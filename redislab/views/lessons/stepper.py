@@ -15,8 +15,10 @@ from redislab.caching.interleaving import Call
 from redislab.caching.invalidation import LEASE_PREFIX
 from redislab.caching.requests import DATABASE
 from redislab.caching.stepper import ACTORS, KEY, Cached, Stepper
+from redislab.caching.wording import actor_label, problem_text
+from redislab.i18n import join_sentences, tr, tr_noop, trc
 from redislab.labs.core.arguments import WorldName
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.single import SingleLab
 from redislab.views.core.controls import Control
 from redislab.views.core.errors import require_open
@@ -41,7 +43,14 @@ LAG_SECONDS = 0.3
 STEPS_MAX = 200
 ROWS = 7  # of the diagram
 
-_HINT = "Each step is one cache command or query. Go back to any step to try another order."
+_HINT = tr_noop(
+    "Each step is one cache command or query. Go back to any step to try another order."
+)
+_ACTOR_BY_BUTTON = {
+    tr_noop("step the reader"): "reader",
+    tr_noop("step the writer"): "writer",
+    tr_noop("step the other writer"): "other writer",
+}
 
 
 class StepperView(PromptView):
@@ -103,28 +112,30 @@ class StepperView(PromptView):
         self.stepper.step(actor)
         request = self.stepper.latest[actor]
         if request.failure is not None:
-            self._record(f"The {actor} {request.failure.problem}.")
+            problem = problem_text(request.failure.problem)
+            self._record(tr("The {actor} {problem}.", actor=actor_label(actor), problem=problem))
         elif request.stale is not None:
-            self._record(f"The next reader gets {request.value}, a stale read.")
+            self._record(tr("The next reader gets {value}, a stale read.", value=request.value))
+        elif taken := [step for step in request.steps if step.started is not None]:
+            self._record(describe_call(actor, taken[-1]))
         else:
-            taken = [step for step in request.steps if step.started is not None]
-            self._record(describe_call(actor, taken[-1]) if taken else f"The {actor} waits.")
+            self._record(tr("The {actor} waits.", actor=actor_label(actor)))
 
     @scripted
     def wait(self) -> None:
         """Let a second pass, for a TTL, a delayed delete or a lagging replica."""
         self._require_room()
         self.stepper.app.advance(1.0)
-        self._note("a second passes")
-        self._record("A second passes.")
+        self._note(tr("a second passes"))
+        self._record(tr("A second passes."))
 
     @scripted
     def cli(self, node: str, line: str) -> None:
         """Type a command at the cache's redis-cli prompt."""
         self._require_room()
-        self._note(f"you: {line:.80}")
+        self._note(tr("you: {command:.80}", command=line))
         send_command(self.lab, node, line)
-        self._record("You send the cache a command.")
+        self._record(tr("You send the cache a command."))
 
     def advance_to(self, _time: float) -> None:
         """Do nothing, because time passes only in steps."""
@@ -135,20 +146,30 @@ class StepperView(PromptView):
         restart = partial(self.run_action, "start over", self._start_over)
         return [
             [
-                *(self.button(f"step the {each}", partial(self.step, each)) for each in ACTORS),
-                self.button("wait 1 s", self.wait),
+                *(
+                    self.button(label, partial(self.step, actor))
+                    for label, actor in _ACTOR_BY_BUTTON.items()
+                ),
+                self.button(tr_noop("wait 1 s"), self.wait),
             ],
             [
-                Control("button", "start over", restart),
+                Control("button", tr_noop("start over"), restart),
                 Control(
-                    "choice", "strategy", restart, options=STRATEGY_NAMES, value=made["strategy"]
+                    "choice",
+                    tr_noop("strategy"),
+                    restart,
+                    options=STRATEGY_NAMES,
+                    value=made["strategy"],
                 ),
                 Control(
                     "check",
-                    "lagging replica",
+                    tr_noop("lagging replica"),
                     restart,
                     value=made["lagging"],
-                    hint=f"Read from a database replica that is {LAG_SECONDS:g} s behind",
+                    hint=tr(
+                        "Read from a database replica that is {seconds:g} s behind",
+                        seconds=LAG_SECONDS,
+                    ),
                 ),
             ],
         ]
@@ -163,7 +184,7 @@ class StepperView(PromptView):
         self.lab.close()
 
     def _abilities(self, *, live: bool) -> dict[str, Json]:
-        return {**super()._abilities(live=live), "forks": live, "hint": _HINT}
+        return {**super()._abilities(live=live), "forks": live, "hint": tr(_HINT)}
 
     def _handle_command(self, command: dict[str, Any]) -> None:
         if command.get("type") == "fork":
@@ -197,7 +218,12 @@ class StepperView(PromptView):
         """Create the lab, the script and the recorder, with the first frame."""
         name = made["strategy"]
         if name not in STRATEGY_NAMES:
-            raise refusal(ValueError(f"no strategy {name!r}; available: {STRATEGY_NAMES}"))
+            raise translated_refusal(
+                ValueError,
+                tr_noop("no strategy {name!r}; available: {names}"),
+                name=name,
+                names=STRATEGY_NAMES,
+            )
         lab = SingleLab(self._world, seed=made["seed"])
         lag = LAG_SECONDS if made["lagging"] else 0.0
         self.stepper = Stepper(lab, *strategies.strategy(name), replica_lag=lag)
@@ -206,20 +232,27 @@ class StepperView(PromptView):
         self._notes: list[Call] = []
         self.recorder = Recorder(
             "sequence",
-            "A reader and a writer, one step at a time",
+            tr("A reader and a writer, one step at a time"),
             now=lambda: 0.0,
             sample=dict,
             meta={"pace": "steps", "speed": 0.5, "rows": ROWS},
             late_meta=lambda: {"scenario": self.script.to_json()},
         )
         self._record(
-            f"The database has a price of {self.stepper.stored}, and the cache is empty. A reader"
-            " wants the price just as a writer changes it."
+            tr(
+                "The database has a price of {price}, and the cache is empty. A reader wants the"
+                " price just as a writer changes it.",
+                price=self.stepper.stored,
+            )
         )
 
     def _require_room(self) -> None:
         if self._frame_count > STEPS_MAX:
-            raise refusal(ValueError(f"there is room for {STEPS_MAX} steps, so please start over"))
+            raise translated_refusal(
+                ValueError,
+                tr_noop("there is room for {limit} steps, so please start over"),
+                limit=STEPS_MAX,
+            )
 
     def _note(self, text: str) -> None:
         self._notes.append(Call(self.lab.now, "cache", "", text))
@@ -241,7 +274,7 @@ class StepperView(PromptView):
             "rows": rows_of(calls[-ROWS:]),
             "next": rows_of(stepper.next_calls),
             "holds": {"cache": _cache_label(cached, stored), DATABASE: [stored, "teal"]},
-            "caption": f"{what} {conclusion}".strip(),
+            "caption": join_sentences([what, conclusion]),
             "verdict": verdict,
         }
         self.recorder.add(Frame(float(self._frame_count), state))
@@ -251,11 +284,11 @@ class StepperView(PromptView):
 def _cache_label(cached: Cached, stored: str | None) -> list[Json]:
     """Return the text and the color of the cache's box."""
     if not cached.is_readable:
-        return ["error", "red"]
+        return [trc("cached value", "error"), "red"]
     if cached.value is None:
-        return ["empty", "muted"]
+        return [trc("cached value", "empty"), "muted"]
     if cached.value.startswith(LEASE_PREFIX):
-        return ["lease", "amber"]
+        return [trc("cached value", "lease"), "amber"]
     return (
         [cached.value[:40], "teal"] if cached.value == stored else [f"{cached.value:.40} ✗", "red"]
     )

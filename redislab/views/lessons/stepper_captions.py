@@ -5,11 +5,16 @@ from __future__ import annotations
 from redislab.caching.invalidation import LEASE_PREFIX
 from redislab.caching.requests import Step
 from redislab.caching.stepper import Cached
+from redislab.caching.wording import actor_label
+from redislab.i18n import tr, tr_noop
 
 
 def describe_call(actor: str, step: Step) -> str:
     """Return a sentence about a call of one of the stepper's strategies."""
-    return f"The {actor} {'is waiting for a reply' if step.ended is None else _outcome(step)}."
+    if step.ended is None:
+        return tr("The {actor} is waiting for a reply.", actor=actor_label(actor))
+    sentence, value = _outcome(step)
+    return tr(sentence, actor=actor_label(actor), value=value)
 
 
 def judge(
@@ -24,35 +29,49 @@ def judge(
         is_delete_due: Whether a delayed delete is still to come.
     """
     if not cached.is_readable:
-        return "The key can't be read.", "bad"
+        return tr("The key can't be read."), "bad"
     if not is_idle or cached.value is None:
         return "", ""
     if cached.value == stored:
-        return "The cache agrees with the database.", "good"
-    difference = f"The cache says {cached.value:.40} and the database {stored}"
+        return tr("The cache agrees with the database."), "good"
     if is_delete_due:
-        return (
-            f"{difference}, until the second delete. Press “Wait 1 s” under More to see it.",
-            "bad",
+        sentence = tr_noop(
+            "The cache says {cached:.40} and the database {stored}, until the second delete."
+            " Press “Wait 1 s” under More to see it."
         )
-    if cached.expires:
-        return f"{difference}, until the key expires.", "bad"
-    return f"{difference}, and nothing is left to fix it: the cache is wrong for good.", "bad"
+    elif cached.expires:
+        sentence = tr_noop(
+            "The cache says {cached:.40} and the database {stored}, until the key expires."
+        )
+    else:
+        sentence = tr_noop(
+            "The cache says {cached:.40} and the database {stored}, and nothing is left to fix it:"
+            " the cache is wrong for good."
+        )
+    return tr(sentence, cached=cached.value, stored=stored), "bad"
 
 
-def _outcome(step: Step) -> str:
-    name, result, last = step.arguments[0], step.result, step.arguments[-1]
+def _outcome(step: Step) -> tuple[str, object]:
+    """Return the sentence about a call that has ended, and the value that goes into it."""
+    name, result, value = step.arguments[0], step.result, step.arguments[-1]
     if name == "read":
-        return f"gets {result[0]} from the database"
-    if name == "write":
-        return f"writes {last} to the database"
-    if name == "DEL":
-        return "deletes the cached copy" if result else "sends DEL, but there's nothing to delete"
+        return tr_noop("The {actor} gets {value} from the database."), result[0]
+    if name == "GET" and result is not None and not result.startswith(LEASE_PREFIX):
+        return tr_noop("The {actor} finds {value:.40} in the cache."), result
     if name == "GET":
-        is_miss = result is None or result.startswith(LEASE_PREFIX)
-        return "misses the cache" if is_miss else f"finds {result:.40} in the cache"
-    if name == "EVAL":
-        return f"caches {last}" if result else f"has lost its lease, so {last} isn't cached"
-    if "NX" in step.arguments:
-        return "takes a lease on the key" if result else "gets no lease, because the key exists"
-    return f"caches {last}"
+        sentence = tr_noop("The {actor} misses the cache.")
+    elif name == "write":
+        sentence = tr_noop("The {actor} writes {value} to the database.")
+    elif name == "DEL" and result:
+        sentence = tr_noop("The {actor} deletes the cached copy.")
+    elif name == "DEL":
+        sentence = tr_noop("The {actor} sends DEL, but there's nothing to delete.")
+    elif name == "EVAL" and not result:
+        sentence = tr_noop("The {actor} has lost its lease, so {value} isn't cached.")
+    elif name == "EVAL" or "NX" not in step.arguments:
+        sentence = tr_noop("The {actor} caches {value}.")
+    elif result:
+        sentence = tr_noop("The {actor} takes a lease on the key.")
+    else:
+        sentence = tr_noop("The {actor} gets no lease, because the key exists.")
+    return sentence, value

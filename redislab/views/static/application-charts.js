@@ -40,16 +40,16 @@ function labelSpot(points, width, limitY, { left, right, floor }) {
 }
 
 /** @param {import("./network.js").Kit} kit */
-export default function create({ svg, format }) {
+export default function create({ svg, format, tr, trc, joinList, columns: columnsOf }) {
   /** @type {(state: any) => Gauge[]} */
   const gaugesOf = ({ database, timeout }) => [
-    { title: "Hit rate", field: "hit_rate", tone: "teal", text: percent, top: 1 },
+    { title: tr("Hit rate"), field: "hit_rate", tone: "teal", text: percent, top: 1 },
     {
-      title: "Queries", field: "queries", tone: "amber", text: (rate) => `${format.exact(rate)}/s`,
-      top: database.capacity * 1.6, limit: { value: database.capacity, label: `capacity ${format.exact(database.capacity)}/s` },
+      title: tr("Queries"), field: "queries", tone: "amber", text: (rate) => `${format.exact(rate)}/s`,
+      top: database.capacity * 1.6, limit: { value: database.capacity, label: tr("capacity {rate}/s", { rate: format.exact(database.capacity) }) },
     },
-    { title: "Latency p99", shortTitle: "p99", field: "p99", tone: "violet", text: (seconds) => format.seconds(Number(seconds.toPrecision(2))), top: Math.min(timeout ?? 0.1, 0.1) },
-    { title: "Failures", field: "failure_rate", tone: "red", text: percent, top: 1 },
+    { title: tr("Latency p99"), shortTitle: "p99", field: "p99", tone: "violet", text: (seconds) => format.seconds(Number(seconds.toPrecision(2))), top: Math.min(timeout ?? 0.1, 0.1) },
+    { title: trc("share of requests", "Failures"), field: "failure_rate", tone: "red", text: percent, top: 1 },
   ];
 
   /** @type {(gauge: Gauge, frames: Frame[], index: number, marks: number[], box: Box) => SVGElement} */
@@ -69,7 +69,7 @@ export default function create({ svg, format }) {
     const lines = stretches.filter((points) => points.length);
     const latest = frames[index].state[field];
     const run = frames.filter(({ state }) => state[field] !== null).map(({ time, state }) => [Number(xOf(time)), yOf(state[field])]);
-    const spot = limit && labelSpot(run, limit.label.length * LETTER_WIDTH, yOf(limit.value), { left, right, floor });
+    const spot = limit && labelSpot(run, columnsOf(limit.label) * LETTER_WIDTH, yOf(limit.value), { left, right, floor });
     return svg(
       "g", { "data-tone": tone },
       svg("rect", { class: "rl-app-card", rx: 8, ...box }),
@@ -97,9 +97,10 @@ export default function create({ svg, format }) {
     const gauges = [...(ownGauges ?? gaugesOf(state)), ...moreGauges];
     const columns = width < 640 ? 2 : gauges.length % 4 ? 3 : 4;
     const size = (width - GAP * (columns - 1)) / columns;
+    const readings = gauges.map(({ title, field, text }) => tr("{title}: {value}", { title, value: state[field] === null ? tr("no data") : text(state[field]) }));
     return {
       height: Math.ceil(gauges.length / columns) * (height + GAP) - GAP + 4,
-      description: gauges.map(({ title, field, text }) => `${title}: ${state[field] === null ? "no data" : text(state[field])}`).join(", "),
+      description: joinList(readings, { conjunction: false }),
       parts: gauges.map((gauge, at) => chart(gauge, frames, index, marks, {
         x: (at % columns) * (size + GAP), y: Math.floor(at / columns) * (height + GAP), width: size, height,
       })),

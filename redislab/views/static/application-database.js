@@ -12,7 +12,7 @@ const ROWS = 4;
 const WORKERS_SHOWN_MAX = 12;
 
 /** @param {import("./network.js").Kit} kit */
-export default function create({ svg, format }) {
+export default function create({ svg, format, tr, trc }) {
   /** @type {(x: number, y: number, name: string, status: string, tone: string) => SVGElement[]} */
   const label = (x, y, name, status, tone) => [
     svg("text", { class: "rl-net-name", x, y, "text-anchor": "middle" }, name),
@@ -66,17 +66,16 @@ export default function create({ svg, format }) {
     const { isNarrow, queue: lane, database: box } = layout;
     const baseline = lane.y + lane.height / 2 + 41;
     const isLong = queued > capacity / 2;
-    const details = [
-      queued ? `${format.exact(queued)} waiting` : "empty",
-      !isNarrow && abandoned > 0 && `${format.exact(abandoned)} for users who left`,
-    ];
-    const name = limit === null ? "queue" : `${isNarrow ? "" : "queue, "}limit ${format.exact(limit)}`;
+    const counts = { count: format.exact(queued), abandoned: format.exact(abandoned), limit: format.exact(limit ?? 0), busy, workers };
+    const waiting = !isNarrow && abandoned > 0 ? tr("{count} waiting, {abandoned} for users who left", counts) : trc("queries", "{count} waiting", counts);
+    const limited = isNarrow ? tr("limit {limit}", counts) : tr("queue, limit {limit}", counts);
+    const load = isNarrow ? tr("{busy}/{workers} busy", counts) : tr("{busy} of {workers} busy", counts);
     return [
       ...queue(database, lane),
       ...cylinder(database, box),
       // On a phone, "database" is wider than its cylinder, so the queue's label makes room.
-      ...label(lane.x + lane.width / 2 - (isNarrow ? 8 : 0), baseline, name, details.filter(Boolean).join(", "), isLong ? "red" : queued ? "amber" : "muted"),
-      ...label(box.x + box.width / 2, baseline, "database", isNarrow ? `${busy}/${workers} busy` : `${busy} of ${workers} busy`, busy === workers ? "amber" : "muted"),
+      ...label(lane.x + lane.width / 2 - (isNarrow ? 8 : 0), baseline, limit === null ? tr("queue") : limited, queued ? waiting : trc("queue", "empty"), isLong ? "red" : queued ? "amber" : "muted"),
+      ...label(box.x + box.width / 2, baseline, tr("database"), load, busy === workers ? "amber" : "muted"),
     ];
   }
 

@@ -14,10 +14,10 @@
 const DOTS_PER_FRAME_MAX = 10; // of one flow; more would cover each other
 const circle = (/** @type {number} */ r) => `M${-r},0a${r},${r} 0 1 0 ${2 * r},0a${r},${r} 0 1 0 ${-2 * r},0`;
 const DOTS = {
-  request: { name: "request", tone: "blue", shape: circle(3.6) },
-  hit: { name: "hit or answer", tone: "teal", shape: "M0,-4.8l4.8,4.8l-4.8,4.8l-4.8,-4.8z" },
-  miss: { name: "miss or query", tone: "amber", shape: "M-3.8,-3.8h7.6v7.6h-7.6z" },
-  failure: { name: "failure", tone: "red", shape: "M-5,-3l2,-2l3,3l3,-3l2,2l-3,3l3,3l-2,2l-3,-3l-3,3l-2,-2l3,-3z" },
+  request: { tone: "blue", shape: circle(3.6) },
+  hit: { tone: "teal", shape: "M0,-4.8l4.8,4.8l-4.8,4.8l-4.8,-4.8z" },
+  miss: { tone: "amber", shape: "M-3.8,-3.8h7.6v7.6h-7.6z" },
+  failure: { tone: "red", shape: "M-5,-3l2,-2l3,3l3,-3l2,2l-3,3l3,3l-2,2l-3,-3l-3,3l-2,-2l3,-3z" },
 };
 
 /**
@@ -43,7 +43,7 @@ function dotsInFlight(frames, index, countOf, { now, unit, seconds }) {
 }
 
 /** @param {import("./network.js").Kit} kit */
-export default function create({ svg, html }) {
+export default function create({ svg, html, tr }) {
   function flowLayer() {
     const element = svg("g", { class: "rl-app-dots", "aria-hidden": "true" });
     return {
@@ -64,10 +64,14 @@ export default function create({ svg, html }) {
     };
   }
 
-  const flowLegend = () => Object.values(DOTS).map(({ name, tone, shape }) => html(
-    "span", { "data-tone": tone },
-    svg("svg", { viewBox: "-7 -7 14 14", width: 14, height: 14, "aria-hidden": "true" }, svg("path", { d: shape })), name,
-  ));
+  function flowLegend() {
+    /** @type {Record<string, string>} */
+    const names = { request: tr("request"), hit: tr("hit or answer"), miss: tr("miss or query"), failure: tr("failure") };
+    return Object.entries(DOTS).map(([dot, { tone, shape }]) => html(
+      "span", { "data-tone": tone },
+      svg("svg", { viewBox: "-7 -7 14 14", width: 14, height: 14, "aria-hidden": "true" }, svg("path", { d: shape })), names[dot],
+    ));
+  }
 
   return { flowLayer, flowLegend };
 }

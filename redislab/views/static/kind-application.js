@@ -39,8 +39,6 @@ const LANE = 6; // px between a link and the dots of one direction
 const NODE_REACH = 27; // routeBetween stops this far from a point, in px
 const USERS = "M-7.5,-4.5a3.8,3.8 0 1 0 7.6,0a3.8,3.8 0 1 0 -7.6,0M-11,9c0,-9 14.6,-9 14.6,0M3.5,-8a3.6,3.6 0 0 1 0,7M6,2.6q5,1 5,6.4";
 const CODE = "M-5,-6l-6,6l6,6M5,-6l6,6l-6,6M2,-8l-4,16";
-/** @type {Record<string, string>} */
-const ROLE_STATUSES = { proxy: "routing", sentinel: "watching" };
 /** @type {Record<string, number>} Masters and replicas rank alike, so that no server moves in a failover. */
 const ROLE_RANKS = { proxy: 0, master: 1, replica: 1, sentinel: 2 };
 
@@ -52,16 +50,24 @@ function entryNodes(nodes) {
 
 /** @param {ApplicationKit} kit */
 export default function create(kit) {
-  const { svg, html, format, routeBetween } = kit;
+  const { svg, html, format, routeBetween, tr, trc, trn } = kit;
+
+  /** @type {(node: CacheNode, isPlain: boolean) => string} The words under a node that is running. */
+  function runningStatus({ role, keys }, isPlain) {
+    if (role === "proxy") return trc("cache node", "routing");
+    if (role === "sentinel") return trc("cache node", "watching");
+    const size = keys === null ? trc("cache node", "attached") : trn("{count} key", "{count} keys", keys);
+    const kind = role === "master" ? trc("cache node", "master") : trc("cache node", "replica");
+    return `${isPlain ? trc("cache node", "cache") : kind} · ${size}`;
+  }
 
   /** @type {(node: CacheNode, isPlain: boolean) => import("./network-nodes.js").NetworkNode} */
-  function cacheNode({ name, role, state, keys }, isPlain) {
-    if (state === "down") return { name, role, state, status: "down", tone: "red" };
-    if (state === "paused") return { name, role, state, status: "frozen", tone: "amber" };
-    if (state === "silent") return { name, role, state: "running", status: "not answering", tone: "amber" };
-    const size = keys === null ? "attached" : format.counted(keys, "key");
-    const status = ROLE_STATUSES[role] ?? `${isPlain ? "cache" : role} · ${size}`;
-    return { name, role, state, status, tone: role === "master" ? "blue" : "muted" };
+  function cacheNode(node, isPlain) {
+    const { name, role, state } = node;
+    if (state === "down") return { name, role, state, status: trc("cache node", "down"), tone: "red" };
+    if (state === "paused") return { name, role, state, status: trc("cache node", "frozen"), tone: "amber" };
+    if (state === "silent") return { name, role, state: "running", status: trc("cache node", "not answering"), tone: "amber" };
+    return { name, role, state, status: runningStatus(node, isPlain), tone: role === "master" ? "blue" : "muted" };
   }
 
   /** @type {(state: State, layout: Layout) => Link[]} */
@@ -124,12 +130,12 @@ export default function create(kit) {
     /** @type {import("./network.js").Model["nodes"]} */
     const nodes = [
       {
-        name: "users", role: "client", glyph: USERS, state: "running",
-        status: layout.isNarrow ? `${format.exact(state.rate)}/s` : `${format.exact(state.rate)} requests/s`,
+        name: "users", title: tr("users"), role: "client", glyph: USERS, state: "running",
+        status: layout.isNarrow ? `${format.exact(state.rate)}/s` : tr("{rate} requests/s", { rate: format.exact(state.rate) }),
       },
       {
-        name: "client", title: "application", role: "client", glyph: CODE, state: "running",
-        status: [state.status, stale ? format.counted(stale, "stale read") : ""].filter(Boolean).join(" · "), tone: stale ? "violet" : "muted",
+        name: "client", title: tr("application"), role: "client", glyph: CODE, state: "running",
+        status: [state.status, stale ? trn("{count} stale read", "{count} stale reads", stale) : ""].filter(Boolean).join(" · "), tone: stale ? "violet" : "muted",
       },
       ...ordered.map((node) => cacheNode(node, ordered.length === 1 || ordered.every(({ role }) => role === "master"))),
     ];
@@ -179,7 +185,7 @@ export default function create(kit) {
           // Faster playback draws fewer dots at the same pace, instead of a blur.
           const pace = Math.max(context.player.speed, 1);
           const unit = (meta.requests_per_dot ?? 1) * pace * sparseness;
-          kit.setText(scale, `1 dot = ${format.counted(unit, "request")}`);
+          kit.setText(scale, trn("1 dot = {count} request", "1 dot = {count} requests", unit, { count: format.exact(unit) }));
           const isStill = reducedMotion.matches;
           dots.draw(isStill && context.player.playing ? [] : flows, frames, index, { now: isStill ? time : context.player.now, unit, seconds: FLIGHT_SECONDS * pace });
         },

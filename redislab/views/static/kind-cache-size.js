@@ -23,7 +23,7 @@ const toBase64 = (blob) => new Promise((resolve, reject) => {
 
 /** @param {import("./run-chart.js").Kit & ReturnType<typeof import("./run-chart.js").default>} kit */
 export default function create(kit) {
-  const { svg, html, note } = kit;
+  const { svg, html, note, tr, trc } = kit;
   const { exact, count } = kit.format;
   const percent = (/** @type {number} */ ratio) => `${(100 * ratio).toFixed(1)}%`;
 
@@ -34,8 +34,8 @@ export default function create(kit) {
     const xOf = (/** @type {number} */ size) => left + (Math.log(size) / Math.log(largest)) * (right - left);
     const yOf = (/** @type {number} */ ratio) => bottom - ratio * (bottom - top);
     const parts = [
-      svg("text", { x: 0, y: 12, class: "rl-chart-title" }, "Miss ratio with exact LRU"),
-      note((left + right) / 2, HEIGHT - 4, "keys in the cache (logarithmic)", "muted", "middle"),
+      svg("text", { x: 0, y: 12, class: "rl-chart-title" }, tr("Miss ratio with exact LRU")),
+      note((left + right) / 2, HEIGHT - 4, tr("keys in the cache (logarithmic)"), "muted", "middle"),
     ];
     for (const ratio of [0, 0.25, 0.5, 0.75, 1]) {
       parts.push(svg("path", { class: "rl-axis", d: `M${left},${yOf(ratio)}H${right}` }), note(left - 6, yOf(ratio) + 4, `${100 * ratio}%`, "muted", "end"));
@@ -53,8 +53,8 @@ export default function create(kit) {
 
   /** @type {(rows: Point[]) => HTMLElement[]} */
   const tableRows = (rows) => [
-    html("tr", {}, html("th", { scope: "row" }, "Keys"), rows.map(([size]) => html("td", {}, exact(size)))),
-    html("tr", {}, html("th", { scope: "row" }, "Misses"), rows.map(([, ratio]) => html("td", {}, percent(ratio)))),
+    html("tr", {}, html("th", { scope: "row" }, trc("cache size", "Keys")), rows.map(([size]) => html("td", {}, exact(size)))),
+    html("tr", {}, html("th", { scope: "row" }, trc("miss ratio", "Misses")), rows.map(([, ratio]) => html("td", {}, percent(ratio)))),
   ];
 
   /** @type {(context: Context, bytesMax: number, status: HTMLElement) => HTMLElement} */
@@ -63,7 +63,7 @@ export default function create(kit) {
     async function upload(name, blob) {
       const { size } = blob;
       if (size > bytesMax) {
-        status.textContent = `The limit is ${exact(bytesMax / 1e6)} MB. Compress the file, or use its first part.`;
+        status.textContent = tr("The limit is {limit} MB. Compress the file, or use its first part.", { limit: exact(bytesMax / 1e6) });
         return;
       }
       status.textContent = "";
@@ -74,14 +74,14 @@ export default function create(kit) {
           perform?.({ type: "trace", name, size, offset, data: await toBase64(blob.slice(offset, offset + step)) });
         }
       } catch {
-        status.textContent = `The browser couldn't open ${name}. If it is still being written, choose a copy.`;
+        status.textContent = tr("The browser couldn't open {file}. If it is still being written, choose a copy.", { file: name });
       }
     }
     const text = /** @type {HTMLTextAreaElement} */ (html("textarea", {
-      rows: 2, spellcheck: "false", wrap: "off", "aria-label": "Your trace", placeholder: "Paste MONITOR output, CSV or a key per line",
+      rows: 2, spellcheck: "false", wrap: "off", "aria-label": tr("Your trace"), placeholder: tr("Paste MONITOR output, CSV or a key per line"),
     }));
     const picker = /** @type {HTMLInputElement} */ (html("input", {
-      type: "file", hidden: true, tabindex: "-1", "aria-label": "Trace file",
+      type: "file", hidden: true, tabindex: "-1", "aria-label": tr("Trace file"),
       async onchange() {
         const file = picker.files?.[0];
         if (file) await upload(file.name, file);
@@ -90,8 +90,8 @@ export default function create(kit) {
     }));
     return html(
       "div", { class: "rl-trace-form" }, text,
-      html("button", { type: "button", onclick: () => upload("Your pasted trace", new Blob([text.value])) }, "Use this text"),
-      html("button", { type: "button", onclick: () => picker.click() }, "Choose a file"),
+      html("button", { type: "button", onclick: () => upload(tr("Your pasted trace"), new Blob([text.value])) }, tr("Use this text")),
+      html("button", { type: "button", onclick: () => picker.click() }, tr("Choose a file")),
       picker,
     );
   }
@@ -103,7 +103,7 @@ export default function create(kit) {
       const canvas = kit.chartCanvas(stage);
       const body = html("tbody", {});
       const status = html("p", { class: "rl-quiet rl-trace-status", role: "status" });
-      stage.append(html("div", { class: "rl-scroll", tabindex: 0, role: "group", "aria-label": "Miss ratio by size" }, html("table", { class: "rl-trace-table" }, body)));
+      stage.append(html("div", { class: "rl-scroll", tabindex: 0, role: "group", "aria-label": tr("Miss ratio by size") }, html("table", { class: "rl-trace-table" }, body)));
       if (context.perform) stage.append(traceForm(context, meta.bytes_max, status), status);
       let width = 640;
       return {
@@ -113,8 +113,8 @@ export default function create(kit) {
         },
         show(/** @type {{state: State}} */ { state }) {
           if (!canvas.isOutdated(state, width)) return;
-          setCaption(`${state.name}. ${state.description}`);
-          canvas.draw(width, HEIGHT, "The miss ratio falls as the cache grows. The table below has the numbers.", curve(state, width));
+          setCaption(tr("{trace}. {description}", { trace: state.name, description: state.description }));
+          canvas.draw(width, HEIGHT, tr("The miss ratio falls as the cache grows. The table below has the numbers."), curve(state, width));
           body.replaceChildren(...tableRows(state.rows));
         },
       };

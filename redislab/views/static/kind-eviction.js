@@ -19,8 +19,8 @@ const DIP_POINTS_MIN = 15; // less is within the noise of the hit rate
 
 /** @param {import("./run-chart.js").Kit & ReturnType<typeof import("./run-chart.js").default>} kit */
 export default function create(kit) {
-  const { svg, note } = kit;
-  const { exact, counted } = kit.format;
+  const { svg, note, tr, trc, trn, joinSentences } = kit;
+  const { exact } = kit.format;
 
   /** @type {(past: Recording["frames"]) => [string, string] | null} The result of a scan that has just ended. */
   function scanVerdict(past) {
@@ -32,9 +32,10 @@ export default function create(kit) {
     if (before === null) return null;
     const lowest = Math.min(...past.slice(start).map(({ state }) => state.hit_rate));
     const { policy } = past[end].state.control_values;
+    const values = { policy, before: exact(before), lowest: exact(lowest) };
     return before - lowest >= DIP_POINTS_MIN
-      ? [`Under ${policy}, keys that nobody will read again pushed out popular ones, and the hit rate fell from ${exact(before)}% to ${exact(lowest)}%.`, "bad"]
-      : [`Under ${policy}, the hit rate was ${exact(before)}% before the scan, and never fell below ${exact(lowest)}%.`, "good"];
+      ? [tr("Under {policy}, keys that nobody will read again pushed out popular ones, and the hit rate fell from {before}% to {lowest}%.", values), "bad"]
+      : [tr("Under {policy}, the hit rate was {before}% before the scan, and never fell below {lowest}%.", values), "good"];
   }
 
   /** @type {(past: Recording["frames"], scanKeys: number) => [string, string]} The caption and its verdict. */
@@ -42,14 +43,17 @@ export default function create(kit) {
     /** @type {State} */
     const state = past[past.length - 1].state;
     const { policy } = state.control_values;
-    if (!state.up) return ["The server isn't serving the application, so every read goes to the database. Restart it under More.", "bad"];
+    if (!state.up) return [tr("The server isn't serving the application, so every read goes to the database. Restart it under More."), "bad"];
     if (state.rejected) {
-      const reason = policy.startsWith("volatile") ? `${policy} evicts only keys with a TTL, and these have none` : `${policy} frees nothing`;
-      return [`Memory is full and ${reason}, so SET fails with an OOM error. Cached keys can still be read.`, "bad"];
+      const caption = policy.startsWith("volatile")
+        ? tr("Memory is full and {policy} evicts only keys with a TTL, and these have none, so SET fails with an OOM error. Cached keys can still be read.", { policy })
+        : tr("Memory is full and {policy} frees nothing, so SET fails with an OOM error. Cached keys can still be read.", { policy });
+      return [caption, "bad"];
     }
-    if (state.scan_left) return [`A batch job reads ${exact(scanKeys)} other keys through the cache, once each. ${exact(state.scan_left)} are left.`, ""];
-    if (!state.evicted) return scanVerdict(past) ?? ["Every miss stores its key, so the cache fills up. Nothing has been evicted yet.", ""];
-    return scanVerdict(past) ?? [`Once memory is full, every new key pushes out another one. So far, Redis has evicted ${counted(state.evicted, "key")}.`, ""];
+    if (state.scan_left) return [tr("A batch job reads {total} other keys through the cache, once each. {left} are left.", { total: exact(scanKeys), left: exact(state.scan_left) }), ""];
+    if (!state.evicted) return scanVerdict(past) ?? [tr("Every miss stores its key, so the cache fills up. Nothing has been evicted yet."), ""];
+    const keys = trn("{count} key", "{count} keys", state.evicted);
+    return scanVerdict(past) ?? [tr("Once memory is full, every new key pushes out another one. So far, Redis has evicted {keys}.", { keys }), ""];
   }
 
   /** @type {(state: State, width: number) => {parts: SVGElement[], bottom: number}} */
@@ -64,12 +68,12 @@ export default function create(kit) {
       x, y, width: size, height: size, rx: letter === "m" ? size / 2 : 1,
       ...(letter === "." ? { class: "rl-chart-track" } : { "data-tone": letter === "m" ? "red" : "teal" }),
     });
-    const legend = /** @type {const} */ ([["c", "cached", 0], ["m", "missed", 76], [".", "not cached", 152]])
+    const legend = /** @type {const} */ ([["c", trc("key", "cached"), 0], ["m", trc("key", "missed"), 76], [".", trc("key", "not cached"), 152]])
       .flatMap(([letter, name, offset]) => [square(legendX + offset, legendY - 10, 11, letter), note(legendX + offset + 16, legendY, name)]);
     return {
       bottom: top + Math.ceil(keys.length / columns) * pitch,
       parts: [
-        svg("text", { x: 0, y: 12, class: "rl-chart-title" }, `${keys.length} keys, the most popular first`),
+        svg("text", { x: 0, y: 12, class: "rl-chart-title" }, tr("{count} keys, the most popular first", { count: keys.length })),
         ...legend,
         ...[...keys].map((letter, at) => square(1 + (at % columns) * pitch, top + Math.floor(at / columns) * pitch, pitch - 2.5, letter)),
       ],
@@ -80,9 +84,9 @@ export default function create(kit) {
   function memoryBar({ useful, other, control_values: { room } }, y, width) {
     const scale = width / Math.max(room, useful + other);
     return [
-      svg("text", { x: 0, y, class: "rl-chart-title" }, "Memory"),
-      note(66, y, counted(useful, "useful key"), "teal"),
-      note(width, y, other ? `${exact(other)} never read again` : "", "violet", "end"),
+      svg("text", { x: 0, y, class: "rl-chart-title" }, tr("Memory")),
+      note(66, y, trn("{count} useful key", "{count} useful keys", useful), "teal"),
+      note(width, y, other ? tr("{count} never read again", { count: exact(other) }) : "", "violet", "end"),
       svg("rect", { y: y + 6, width, height: 14, class: "rl-chart-track" }),
       svg("rect", { y: y + 6, width: useful * scale, height: 14, "data-tone": "teal" }),
       svg("rect", { x: width - other * scale, y: y + 6, width: other * scale, height: 14, "data-tone": "violet" }),
@@ -108,13 +112,18 @@ export default function create(kit) {
           setCaption(caption, verdict);
           const { parts, bottom } = keyGrid(state, width);
           const y = bottom + 48;
-          const title = `Hit rate over ${meta.window} s${state.hit_rate === null ? "" : `: ${exact(state.hit_rate)}%`}`;
+          const title = state.hit_rate === null
+            ? tr("Hit rate over {seconds} s", { seconds: meta.window })
+            : tr("Hit rate over {seconds} s: {percent}%", { seconds: meta.window, percent: exact(state.hit_rate) });
+          /** @type {Record<string, string>} */
+          const markLabels = { scan: trc("eviction mark", "scan"), restart: trc("eviction mark", "restart") };
           const chart = kit.runChart({
             frames, index, title, top: 100, box: { x: 0, y, width, height: CHART_HEIGHT }, formatValue: (value) => `${value}%`,
             series: [{ name: "", tone: "blue", valueOf: (each) => each.hit_rate }],
-            marks: events.map(({ time, kind, detail }) => ({ time, label: kind === "config" ? detail : kind, tone: kind === "scan" ? "violet" : "muted" })),
+            marks: events.map(({ time, kind, detail }) => ({ time, label: kind === "config" ? detail : markLabels[kind] ?? kind, tone: kind === "scan" ? "violet" : "muted" })),
           });
-          const description = `${exact(state.useful)} of the application's ${state.keys.length} keys are cached, and ${exact(state.other)} others. ${title}`;
+          const counts = { useful: exact(state.useful), total: state.keys.length, other: exact(state.other) };
+          const description = joinSentences([tr("{useful} of the application's {total} keys are cached, and {other} others.", counts), title]);
           canvas.draw(width, y + CHART_HEIGHT, description, [...parts, ...memoryBar(state, bottom + 18, width), ...chart]);
         },
       };

@@ -14,19 +14,20 @@ export const uses = ["network.js", "locks-model.js", "timeline.js", "locks.css"]
 
 const LANE_PITCH = 15;
 const LABEL_WIDTH = 62;
-/** @type {Record<string, {label: string, tone: string}>} */
-const MARKS = {
-  freeze: { label: "freeze", tone: "amber" },
-  resume: { label: "wake up", tone: "amber" },
-  kill: { label: "crash", tone: "red" },
-  failover: { label: "failover", tone: "violet" },
-  overwrite: { label: "lost update", tone: "red" },
-  refused: { label: "refused", tone: "amber" },
-};
 
 /** @param {LockKit} kit */
 export default function create(kit) {
-  const { svg, html, setText } = kit;
+  const { svg, html, setText, tr, trc, trn } = kit;
+
+  /** @type {() => Record<string, {label: string, tone: string}>} The timeline's marks, by the kind of event. */
+  const markStyles = () => ({
+    freeze: { label: trc("lock mark", "freeze"), tone: "amber" },
+    resume: { label: trc("lock mark", "wake up"), tone: "amber" },
+    kill: { label: trc("lock mark", "crash"), tone: "red" },
+    failover: { label: trc("lock mark", "failover"), tone: "violet" },
+    overwrite: { label: trc("lock mark", "lost update"), tone: "red" },
+    refused: { label: trc("lock mark", "refused"), tone: "amber" },
+  });
 
   /** A lane for each worker, with a bar for each job that grows as the player moves. */
   function holdLanes() {
@@ -67,7 +68,8 @@ export default function create(kit) {
       const timeline = kit.writesTimeline(stage);
       const lanes = holdLanes();
       const totals = html("div", {});
-      timeline.footer.append(html("span", { "data-tone": "teal" }, "one holder"), html("span", { "data-tone": "red" }, "two holders"), totals);
+      timeline.footer.append(html("span", { "data-tone": "teal" }, tr("one holder")), html("span", { "data-tone": "red" }, tr("two holders")), totals);
+      const styles = markStyles();
       let recording = first;
 
       /** @param {Recording} grown */
@@ -80,8 +82,8 @@ export default function create(kit) {
         const holds = meta.holds ?? [];
         // A long run keeps only its latest holds, so the axis begins with them.
         const start = Math.max(frames[0].time, (holds[0]?.[1] ?? 0) - 1);
-        const marks = events.filter(({ time, kind }) => time >= start && kind in MARKS)
-          .map(({ time, node, kind, detail }) => ({ time, ...MARKS[kind], title: `${time.toFixed(2)} s · ${node} ${detail}` }));
+        const marks = events.filter(({ time, kind }) => time >= start && kind in styles)
+          .map(({ time, node, kind, detail }) => ({ time, ...styles[kind], title: `${time.toFixed(2)} s · ${node} ${detail}` }));
         const chart = lanes.chart(frames[0].state.workers.map(({ name }) => name), holds, start);
         timeline.update({ start, end: frames[frames.length - 1].time, marks, spans: [], chart });
       }
@@ -104,7 +106,7 @@ export default function create(kit) {
           timeline.show(now, { acknowledged: 0, refused: 0, lost: null }); // hides the timeline's own counts
           lanes.show(now);
           const { acknowledged, refused, value } = state;
-          setText(totals, `${kit.format.counted(acknowledged, "increment")} acknowledged, ${refused} refused, ${acknowledged - value} lost`);
+          setText(totals, trn("{count} increment acknowledged, {refused} refused, {lost} lost", "{count} increments acknowledged, {refused} refused, {lost} lost", acknowledged, { refused, lost: acknowledged - value }));
         },
       };
     },

@@ -27,12 +27,15 @@ const SOURCES = {
 
 /** @param {import("./kind-application.js").ApplicationKit & {mount: (stage: HTMLElement, first: Recording, context: Context) => any}} kit */
 export default function create(kit) {
-  const { html, format, setText } = kit;
-  /** @type {import("./application-charts.js").Gauge[]} */
-  const moreGauges = [
-    { title: "Keys in Redis", field: "keys", tone: "blue", text: format.exact, top: 1 },
-    { title: "DB queue", field: "queued", tone: "amber", text: format.exact, top: 10 },
+  const { html, format, setText, tr, joinSentences } = kit;
+  /** @type {() => import("./application-charts.js").Gauge[]} */
+  const moreGauges = () => [
+    { title: tr("Keys in Redis"), field: "keys", tone: "blue", text: format.exact, top: 1 },
+    { title: tr("DB queue"), field: "queued", tone: "amber", text: format.exact, top: 10 },
   ];
+
+  /** @type {(sentence: string) => string} Add the space, if the script has one, for a sentence in the next element. */
+  const spaced = (sentence) => joinSentences([sentence, "x"]).slice(0, -1);
 
   /** @type {(debrief: Debrief, player: any) => HTMLElement[]} */
   function debriefParts({ outcome, headline, cause, steps, parallel, incidents }, player) {
@@ -42,20 +45,20 @@ export default function create(kit) {
       player.seekTime(Math.max(time - player.zero, 0));
       player.play();
     }
-    const credit = steps.filter((step) => step.is_cure).length > 1 ? "This helped refill the cache. " : "This refilled the cache. ";
-    const idle = outcome === "recovered" ? "You changed nothing at the ops prompt." : "You changed nothing at the ops prompt, and this failure doesn't end by itself.";
+    const credit = steps.filter((step) => step.is_cure).length > 1 ? tr("This helped refill the cache.") : tr("This refilled the cache.");
+    const idle = outcome === "recovered" ? tr("You changed nothing at the ops prompt.") : tr("You changed nothing at the ops prompt, and this failure doesn't end by itself.");
     const row = (/** @type {Debrief["steps"][0]} */ { time, clock, command, effect, note, is_cure: isCure }) => html(
       "li", {},
-      html("button", { type: "button", title: "Replay from here", onclick: () => replayFrom(time - 1) }, `${format.clock(Math.floor(clock))} `, html("b", {}, command)),
-      html("span", {}, html("span", { class: "rl-quiet" }, `Served: ${effect}. `), isCure ? html("b", {}, credit) : null, note),
+      html("button", { type: "button", title: tr("Replay from here"), onclick: () => replayFrom(time - 1) }, `${format.clock(Math.floor(clock))} `, html("b", {}, command)),
+      html("span", {}, html("span", { class: "rl-quiet" }, spaced(tr("Served: {change}.", { change: effect }))), isCure ? html("b", {}, spaced(credit)) : null, note),
     );
     return [
       html("div", { class: "rl-call-headline", "data-tone": outcome === "recovered" ? "teal" : "red" },
-        html("b", {}, headline), html("button", { type: "button", onclick: () => replayFrom(0) }, "Replay your run")),
+        html("b", {}, headline), html("button", { type: "button", onclick: () => replayFrom(0) }, tr("Replay your run"))),
       html("p", {}, cause),
       steps.length ? html("ol", {}, steps.map(row)) : html("p", {}, idle),
-      html("details", {}, html("summary", {}, `It has happened before. ${parallel}`), incidents.map(({ source, text }) =>
-        html("p", {}, `${text} `, Object.hasOwn(SOURCES, source) ? html("a", { href: SOURCES[source], target: "_blank", rel: "noopener" }, `Read the report on ${new URL(SOURCES[source]).hostname}`) : null))),
+      html("details", {}, html("summary", {}, joinSentences([tr("It has happened before."), parallel])), incidents.map(({ source, text }) =>
+        html("p", {}, spaced(text), Object.hasOwn(SOURCES, source) ? html("a", { href: SOURCES[source], target: "_blank", rel: "noopener" }, tr("Read the report on {site}", { site: new URL(SOURCES[source]).hostname })) : null))),
     ];
   }
 
@@ -65,7 +68,7 @@ export default function create(kit) {
     still: "last",
     /** @type {(stage: HTMLElement, first: Recording, context: Context) => object} */
     mount(stage, first, context) {
-      const [alert, clock] = [html("p", { role: "status" }), html("span", { class: "rl-call-clock", role: "timer", "aria-label": "Time left" })];
+      const [alert, clock] = [html("p", { role: "status" }), html("span", { class: "rl-call-clock", role: "timer", "aria-label": tr("Time left") })];
       const banner = html("div", { class: "rl-call-banner" }, alert, clock);
       const game = html("div", {}, banner);
       const summary = html("div", { class: "rl-call-debrief", role: "status" });
@@ -112,7 +115,7 @@ export default function create(kit) {
           setText(clock, format.clock(Math.ceil(state.left)));
           banner.dataset.tone = state.is_firing ? "red" : "teal";
           clock.dataset.tone = state.left <= URGENT_SECONDS ? "red" : "ink";
-          const { parts, height, description } = kit.dashboard(frames, index, meta.marks ?? [], width, { moreGauges, height: width < 640 ? undefined : CHART_HEIGHT });
+          const { parts, height, description } = kit.dashboard(frames, index, meta.marks ?? [], width, { moreGauges: moreGauges(), height: width < 640 ? undefined : CHART_HEIGHT });
           canvas.draw(width, height, description, parts);
         },
       };

@@ -8,6 +8,8 @@ from redislab.views.caching.captions import narrate
 from redislab.views.caching.meter import DatabaseState, Reading
 from redislab.views.caching.nodes import counter_increase
 
+TIMEOUTS = {"failure_rate": 0.5, "cause": "timed out", "cause_kind": "timeout"}
+
 
 def reading(queued=0, **figures):
     """Return a healthy reading, with a timeout of 1 s and a database for 100 queries a second."""
@@ -31,8 +33,8 @@ def reading(queued=0, **figures):
             "bad",
         ),
         (reading(101, failure_rate=0.51), "Most requests fail. Queries wait", "bad"),
-        (reading(51, failure_rate=0.5, cause="timed out"), "Some requests fail. Queries", "bad"),
-        (reading(50, failure_rate=0.5, cause="timed out"), "fail: timed out", "bad"),
+        (reading(51, **TIMEOUTS), "Some requests fail. Queries", "bad"),
+        (reading(50, **TIMEOUTS), "fail: timed out", "bad"),
     ],
 )
 def test_caption_names_the_worst_problem(figures, words, verdict):
