@@ -3,7 +3,7 @@
 // experiment covered until the reader has made a prediction.
 
 const HERE = document.currentScript.src;
-const PLOTLY = new URL("../assets/plotly.min.js", HERE).href;
+const PLOTLY = new URL(`../${window.redislabEdition.root}assets/plotly.min.js`, HERE).href;
 
 function colors() {
   const style = getComputedStyle(document.documentElement);

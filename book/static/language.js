@@ -6,8 +6,9 @@
 
   /** Return the fragment of the section that is being read. Sections have the same ids in all editions. */
   function place() {
-    // A fragment that names no element holds a run or an incident.
-    if (location.hash && !document.getElementById(location.hash.slice(1))) return location.hash;
+    // A fragment that names no element holds a run.
+    const named = document.getElementById(location.hash.slice(1));
+    if (location.hash && (!named || named.closest(".incident-list"))) return location.hash;
     const passed = [...document.querySelectorAll("article section section[id], article dt[id^='term-']")]
       .filter((element) => !/^term-\d+$/.test(element.id) && element.getClientRects().length)
       .filter((element) => element.getBoundingClientRect().top <= READING_LINE);

@@ -19,6 +19,7 @@ from redislab.i18n import ENGLISH, languages
 MANIFEST_NAME = "book.json"
 
 _LABS = "alive"
+_SHARED_FOLDERS = (_LABS, "assets")
 
 _NOT_NEEDED_OFFLINE = re.compile(
     r"""
@@ -70,7 +71,8 @@ def _needed_files(site: Path) -> list[str]:
             and not _NOT_NEEDED_OFFLINE.search(name)
         ]
 
-    shared = needed(site.parent, site.parent / _LABS) if is_translation else []
+    folders = _SHARED_FOLDERS if is_translation else ()
+    shared = [name for folder in folders for name in needed(site.parent, site.parent / folder)]
     return needed(site, site) + [f"../{name}" for name in shared]
 
 

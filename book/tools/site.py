@@ -206,7 +206,6 @@ class Site:
         files = settings_files(self.edition, self._published)
         # Jupyter Book adds every script under _static to every page, which is right only for
         # book/static. Scripts that pages load on demand go under _extra.
-        files["_extra/assets/plotly.min.js"] = _plotly_js().read_bytes()
         for folder, destination in (
             (root / "book" / "extensions", "book/extensions"),
             (root / "book" / "images", "book/images"),
@@ -222,7 +221,8 @@ class Site:
         if (root / rules).exists():
             files[rules] = (root / rules).read_bytes()
         if self.edition.language != ENGLISH:
-            return files
+            return files  # it shares the rest with the English edition
+        files["_extra/assets/plotly.min.js"] = _plotly_js().read_bytes()
         # A service worker controls only its own folder, so it has to be at the site's root.
         offline = root / "book" / "alive" / "offline.js"
         if offline.exists():

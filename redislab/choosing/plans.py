@@ -60,6 +60,7 @@ class Plan:
             `config["redis.conf"]` as its `config`.
         notes: What else the operator has to do or know.
         reason: `ruled_out` in the reader's language.
+        limit: The name of the limit that rules the mode out, such as "memory"; empty if none does.
     """
 
     mode: str
@@ -74,6 +75,7 @@ class Plan:
     config: dict[str, dict[str, str]] = field(default_factory=dict, repr=False)
     notes: tuple[str, ...] = field(default=(), repr=False)
     reason: str = field(default="", repr=False, compare=False)
+    limit: str = field(default="", repr=False, compare=False)
 
     @property
     def label(self) -> str:
@@ -294,12 +296,12 @@ def _plan(mode: str, needs: Mapping[str, float], rules: Rules) -> Plan:
     units = rules.units(mode)
     formatted = {name: format_figure(figures[name], unit) for name, unit in units.items()}
     parts = rules.modes[mode]
-    ruled_out = reason = lesson = ""
+    ruled_out = reason = lesson = limit_name = ""
     for name, limit in rules.sheet["limits"].items():
         figure, maximum = limit["figure"], evaluate(rules.limit_tree(name), figures)
         if figure in figures and figures[figure] > maximum * (1 + _RELATIVE_TOLERANCE):
             exceeded = (limit["says"], figures[figure], maximum, units[figure])
-            reason = _limit_text(*exceeded)
+            reason, limit_name = _limit_text(*exceeded), name
             with use_language(ENGLISH):
                 ruled_out = _limit_text(*exceeded)
             # Prefer the lesson of the figure, which is more specific than that of the limit.
@@ -334,6 +336,7 @@ def _plan(mode: str, needs: Mapping[str, float], rules: Rules) -> Plan:
             if evaluate(when, figures)
         ),
         reason=reason,
+        limit=limit_name,
     )
 
 

@@ -5,6 +5,7 @@ import re
 import pytest
 
 from book.extensions.icon_subset import ICON_ENTRY, ICONS, SCRIPT
+from redislab.i18n import languages
 
 pytestmark = pytest.mark.site
 
@@ -14,7 +15,7 @@ ICON_STYLES = {"solid", "regular", "brands", "lg", "fw"}
 def test_only_the_search_page_loads_the_search_scripts(site):
     script = re.compile(r'<script src="[^"]*(searchindex|searchtools|language_data)\.js')
     pages = [page.name for page in site.rglob("*.html") if script.search(page.read_text("utf-8"))]
-    assert pages == ["search.html"]
+    assert pages == ["search.html"] * len(languages())
 
 
 def test_icon_script_has_every_icon_in_use_and_no_others(site):

@@ -1,0 +1,190 @@
+"""The Chinese edition's pages: their text, their addresses, the language switch and the search."""
+
+import re
+
+import pytest
+import yaml
+
+from book.tools.editions import Edition
+from book.tools.lessons import lessons, pages
+from redislab.i18n import UNTRANSLATED_MARK
+from redislab.incidents.catalog import incidents
+from tests.book.conftest import PHONE_SIZE, ROOT
+from tests.tiers import sweep
+from tests.waiting import until
+from tests.website.english_text import OBSERVE_SCRIPT, STAYS_ENGLISH, english_in
+from tests.website.lesson_page import RUN_SECONDS, LessonPage
+from tests.website.test_reading_modes import search
+
+CHINESE = Edition(ROOT, "zh")
+TRANSLATED = [page for page in pages(ROOT) if CHINESE.has_translation(page)]
+LESSONS = [lesson.name for lesson in lessons(ROOT)]
+STAMPEDE = "notebooks/07-caching/stampede"
+
+
+def test_every_page_has_the_same_sections_and_links_to_its_other_edition(site):
+    for page in pages(ROOT):
+        files = [site / f"{page}.html", site / "zh" / f"{page}.html"]
+        texts = [file.read_text(encoding="utf-8") for file in files]
+        english, chinese = (re.findall(r'<section[^>]* id="([^"]*)"', text) for text in texts)
+        assert chinese == english, page
+        for file, text, other in zip(files, texts, files[::-1], strict=True):
+            links = re.findall(r'hreflang="\w+"\s+href="([^"]*)"', text)
+            assert {(file.parent / link).resolve() for link in links} == {other.resolve()}
+        notice = "本页由模型翻译" if page in TRANSLATED else "本页只有英文版"
+        assert notice in texts[1], page
+
+
+def test_every_lesson_can_be_downloaded_in_chinese(site):
+    for lesson in LESSONS:
+        notebook = (site / "zh" / "_sources" / f"{lesson}.ipynb").read_text(encoding="utf-8")
+        assert r"set_language(\"zh\")" in notebook
+        assert "## 小结" in notebook
+
+
+@pytest.mark.parametrize(
+    "page", sweep(TRANSLATED, always=["book/incidents", "book/glossary", STAMPEDE])
+)
+def test_page_shows_no_english_sentence_and_no_raw_markdown(reader, page):
+    reader.open(f"zh/{page}.html", size=PHONE_SIZE)
+    reader.run(OBSERVE_SCRIPT, STAYS_ENGLISH)
+    assert english_in(reader.run("return [...seenTexts]"), "zh") == []
+    assert reader.run("return document.documentElement.scrollWidth") <= PHONE_SIZE[0]
+    assert reader.browser_errors() == []
+
+
+def test_the_search_for_english_finds_some():
+    texts = [
+        "主节点 redis-1",
+        "redis-7 ran out of ink.",
+        "**注意：**锁",
+        f"{UNTRANSLATED_MARK}It is odd.",
+    ]
+    assert english_in(texts, "zh") == ["**注意：**锁", "redis-7 ran out of ink."]
+
+
+# Defines `workerIsIdle`. A worker answers in order, so a request that fails serves as a barrier.
+BARRIER_SCRIPT = """
+window.Worker = class extends Worker {
+  constructor(...options) {
+    super(...options);
+    let answered;
+    this.addEventListener("message", (event) => {
+      if (!String(event.data).includes('"view":"barrier"')) return;
+      event.stopImmediatePropagation();
+      requestAnimationFrame(() => answered());
+    });
+    window.workerIsIdle = () => new Promise((resolve) => {
+      answered = resolve;
+      this.postMessage(JSON.stringify({ do: "none", view: "barrier" }));
+    });
+  }
+};
+"""
+
+# Presses or changes a control that hasn't had its turn, and returns its name, or null at the end.
+PRESS_SCRIPT = """
+const done = arguments[0];
+window.pressed ??= new Set();
+const labs = [...document.querySelectorAll(".redislab-view")];
+const idOf = (one) =>
+  `${labs.indexOf(one.closest(".redislab-view"))} ${one.closest("[data-control]").dataset.control}`;
+const control = [...document.querySelectorAll(
+  ":is(.lab-living, .lab-cell-view) :is(button[data-control], [data-control] :is(select, input))",
+)].find((one) => !one.disabled && !pressed.has(idOf(one)));
+if (!control) return done(null);
+const id = idOf(control);
+pressed.add(id);
+control.closest(".redislab-view").scrollIntoView({ behavior: "instant" });
+if (control.matches("select, [type=range]")) {
+  if (control.matches("select")) control.selectedIndex = control.length - 1;
+  else control.stepUp();
+  control.dispatchEvent(new Event("change", { bubbles: true }));
+} else control.click();
+workerIsIdle().then(workerIsIdle).then(() => done(id));
+"""
+
+
+@pytest.fixture
+def watcher(reader, labs):
+    """Return a reader whose pages can wait for their worker."""
+    command = reader.browser.execute_cdp_cmd
+    added = command("Page.addScriptToEvaluateOnNewDocument", {"source": BARRIER_SCRIPT})
+    timeout = reader.browser.timeouts.script
+    reader.browser.set_script_timeout(RUN_SECONDS)
+    yield reader
+    reader.browser.set_script_timeout(timeout)
+    command("Page.removeScriptToEvaluateOnNewDocument", added)
+
+
+def press_every_control(reader):
+    """Use each control of the page's live labs once, and return their names."""
+    return list(iter(lambda: reader.browser.execute_async_script(PRESS_SCRIPT), None))
+
+
+LAB_PAGES = ["welcome.html", "playground.html", *(f"incidents.html#{name}" for name in incidents())]
+
+
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize("page", sweep(LAB_PAGES, always=["welcome.html"]))
+def test_lab_shows_no_english_sentence_after_its_controls_are_pressed(watcher, page):
+    watcher.open(f"zh/book/{page}")
+    watcher.run(OBSERVE_SCRIPT, STAYS_ENGLISH)
+    if page == "welcome.html":
+        watcher.run(
+            "arguments[0].click()",
+            watcher.wait("return document.querySelector('.lab-alive button')"),
+        )
+    watcher.wait("return document.querySelector('.lab-living [data-control]')", RUN_SECONDS)
+    assert len(press_every_control(watcher)) >= 3
+    assert english_in(watcher.run("return [...seenTexts]"), "zh") == []
+    assert watcher.browser_errors() == []
+
+
+@pytest.mark.exhaustive
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize("lesson", LESSONS)
+def test_lesson_runs_to_its_last_cell_and_its_labs_stay_in_chinese(watcher, lesson):
+    watcher.open(f"zh/{lesson}.html")
+    page = LessonPage(watcher.browser)
+    watcher.run(OBSERVE_SCRIPT, STAYS_ENGLISH)
+    last = max(index for index, cell in enumerate(page.cells()) if not cell["hidden"])
+    page.press(last, "运行")
+    page.wait("return button(cells[arguments[0]], '运行')", last, seconds=RUN_SECONDS)
+    cells = [cell for cell in page.cells()[: last + 1] if not cell["answer"]]
+    assert [(cell["code"], cell["error"]) for cell in cells if cell["error"]] == []
+    assert [cell["outcome"] for cell in cells if cell["solution"]] == ["right"] * 3
+    press_every_control(watcher)
+    assert english_in(watcher.run("return [...seenTexts]"), "zh") == []
+    assert watcher.browser_errors() == []
+
+
+def test_switch_keeps_the_section_that_is_being_read(reader):
+    reader.open(f"{STAMPEDE}.html")
+    for section, address in (("summary", f"/zh/{STAMPEDE}"), ("check-yourself", f"/{STAMPEDE}")):
+        reader.run("document.getElementById(arguments[0]).scrollIntoView()", section)
+        reader.run("document.querySelector('.lab-language').click()")
+        expected = f"{reader.address}{address}.html#{section}"
+        until(lambda: reader.browser.current_url == expected, lambda: reader.browser.current_url)  # noqa: B023
+        reader.wait("return document.readyState === 'complete'")
+
+
+def test_search_finds_every_topic_and_its_other_names(reader):
+    terms = yaml.safe_load((ROOT / "book/locale/zh/search.yml").read_text(encoding="utf-8"))
+    expected = {
+        term: f"notebooks/{page}" for page, all_ in terms["topics"].items() for term in all_
+    }
+    assert {"缓存击穿", "故障转移", "主观下线"} <= set(expected)
+    reader.open("zh/search.html")
+    assert {term: search(reader, term)[:1] for term in expected} == {
+        term: [page] for term, page in expected.items()
+    }
+    for term, others in terms["synonyms"].items():
+        found = set(search(reader, term))
+        assert found, term
+        for other in others:
+            assert set(search(reader, other)) == found, other
+    assert search(reader, "什么是 Redis 缓存击穿？")[0] == STAMPEDE
+    assert search(reader, "热点 Key")[0] == expected["热key"]
+    assert search(reader, "ＰＳＹＮＣ")[0].endswith("how-replicas-sync")  # noqa: RUF001
+    assert search(reader, "麻婆豆腐") == []
