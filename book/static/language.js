@@ -23,7 +23,7 @@
 
   // The theme's templates have these labels in English, where no catalog reaches them.
   function translateTheme() {
-    const { tr, trc } = redislabI18n;
+    const { tr, trc } = window.redislabI18n;
     for (const [selector, attribute, label] of [
       [".primary-toggle", "title", tr("Toggle primary sidebar")],
       [".secondary-toggle", "title", tr("Toggle secondary sidebar")],
