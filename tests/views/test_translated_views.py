@@ -48,7 +48,8 @@ def course(name, moves, language):
         recording = monkey.view.recording
         assert isinstance(monkey.view.text(), str)
     scenario = json.loads(recording.meta.get("scenario") or "{}")
-    scenario.get("made", {}).pop("description", None)  # of a reader's trace, which a link lacks
+    if recording.kind == "cache-size":  # its link has words about the trace, instead of the trace
+        del scenario["made"]["name"], scenario["made"]["description"]
     controls = [each for row in monkey.view.panel.rows for each in row]
     return {
         "commands": monkey.sent,
