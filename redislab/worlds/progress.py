@@ -15,6 +15,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from redislab.i18n import tr
+
 QUIET_SECONDS = 3.0
 """Real seconds before anything is shown."""
 REFRESH_SECONDS = 0.5
@@ -63,7 +65,9 @@ class Progress:
         self._due = now + REFRESH_SECONDS
         self._line = self._line or _open_line()
         if self._line is not None:
-            self._line.show(f"redislab: {self._describe()} ({now - self._began:.0f} s elapsed)")
+            status, elapsed = self._describe(), now - self._began
+            text = tr("{status} ({seconds:.0f} s elapsed)", status=status, seconds=elapsed)
+            self._line.show(f"redislab: {text}")
 
 
 def tick() -> None:
@@ -104,12 +108,15 @@ def wait(event: threading.Event, seconds: float) -> bool:
 def timed(action: str, now: Callable[[], float], total: float | None = None) -> Progress:
     """Return a `Progress` that counts seconds of a lab's clock, out of `total` if that is known."""
     began = now()
+    return Progress(lambda: describe_time(action, now() - began, total))
 
-    def describe_progress() -> str:
-        goal = "" if total is None else f" of {total:,.0f}"
-        return f"{action}, {now() - began:,.0f}{goal} s of lab time"
 
-    return Progress(describe_progress)
+def describe_time(action: str, seconds: float, total: float | None) -> str:
+    """Return an action followed by the lab time that it has taken so far."""
+    values = {"action": action, "seconds": seconds, "total": total}
+    if total is None:
+        return tr("{action}, {seconds:,.0f} s of lab time", **values)
+    return tr("{action}, {seconds:,.0f} of {total:,.0f} s of lab time", **values)
 
 
 class _TerminalLine:

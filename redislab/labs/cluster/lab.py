@@ -10,6 +10,7 @@ import redis
 import redis.asyncio
 
 from redislab.cluster.slots import key_slot
+from redislab.i18n import tr_noop
 from redislab.labs.cluster import formation, migration
 from redislab.labs.cluster import reshard as plans
 from redislab.labs.cluster.clients import (
@@ -29,7 +30,7 @@ from redislab.labs.core.arguments import WorldName, WorldOptions, warn
 from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.limits import MAX_CLUSTER_NODES, check_nodes
 from redislab.labs.core.network import RealNodes, is_real
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.core.resp_client import Mode
 from redislab.labs.core.snapshot import NodeSnapshot
 from redislab.labs.failover import LogParser
@@ -249,7 +250,8 @@ class ClusterLab(ClusterClients):
         to, origin = self.find(target).name, None if source is None else self.find(source).name
         requested = plans.validate_slots(slots)
         if self.resharding is not None and self.resharding.state == "running":
-            raise refusal(ValueError("slots are already moving: wait, or stop that resharding"))
+            message = tr_noop("slots are already moving: wait, or stop that resharding")
+            raise translated_refusal(ValueError, message)
         with self._record_after("start_reshard", to, slots=requested, source=origin):
             now = self.topology()
             plan = self._reshard_plan(now, to, requested, origin)
@@ -271,7 +273,9 @@ class ClusterLab(ClusterClients):
             ValueError: There is nothing to continue, or as for `start_reshard`.
         """
         if self.resharding is None or self.resharding.state in {"running", "done"}:
-            raise refusal(ValueError("there is no interrupted resharding to resume"))
+            raise translated_refusal(
+                ValueError, tr_noop("there is no interrupted resharding to resume")
+            )
         with self._record_after("resume_reshard"):
             self.resharding._start(self.topology())
 
@@ -293,7 +297,7 @@ class ClusterLab(ClusterClients):
         name = self.find(master).name
         with self._record_after("add_replica", name, **_real_option_if_set(real)):
             now = self.topology()
-            plans.check_master(now, name, "get a replica")
+            plans.check_master(now, name, tr_noop("get a replica"))
             handle = self._add_to_cluster(now, real=real)
             self.cluster_command(handle, "REPLICATE", self.id_of(name))
             formation.wait_until_settled(self)
@@ -491,9 +495,9 @@ class ClusterLab(ClusterClients):
         now: ClusterSnapshot, target: str, slots: int | list[int], source: str | None
     ) -> list[tuple[int, str]]:
         """Return the slots to migrate with their owners; raise ValueError as `reshard` does."""
-        plans.check_master(now, target, "take slots")
+        plans.check_master(now, target, tr_noop("take slots"))
         if source is not None:
-            plans.check_master(now, source, "give slots")
+            plans.check_master(now, source, tr_noop("give slots"))
         plan = plans.reshard_plan(slots, target, source, now.claims())
         plans.check_ownership_agreed(now, plan, target)
         return plan

@@ -13,8 +13,9 @@ from itertools import cycle, islice
 from numbers import Integral
 
 from redislab.cluster.slots import iter_slots, lowest
+from redislab.i18n import tr, tr_noop
 from redislab.labs.cluster.snapshot import ClusterSnapshot, NodeView
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.labs.scenarios.validation import require_number
 from redislab.wire.bus import SLOTS
 
@@ -100,13 +101,18 @@ def reshard_plan(
         return [(slot, owners[slot]) for slot in dict.fromkeys(slots)]
     if not 0 < slots <= len(owners):
         if not owners:
-            problem = f"{source} has no slots" if source else f"no master but {target} has slots"
-            raise refusal(ValueError(f"{problem} to give"))
+            message = (
+                tr_noop("{name} has no slots to give")
+                if source
+                else tr_noop("no master but {name} has slots to give")
+            )
+            raise translated_refusal(ValueError, message, name=source or target)
         error = ValueError(
             f"you can move 1 to {len(owners):,} slots, not {slots:,}; for specific slots, pass a"
             " list of their numbers"
         )
-        raise refusal(error, f"The other reachable masters have only {len(owners):,} slots.")
+        reason = tr("The other reachable masters have only {count:,} slots.", count=len(owners))
+        raise refusal(error, reason)
     found: list[tuple[int, str]] = []
     left, rest = slots, len(owners)
     for name, mask in sources.items():
@@ -131,28 +137,37 @@ def check_ownership_agreed(
     sources = dict(plan)
     for slot, _, to in snapshot.migrations():
         if slot in sources and to not in {target, sources[slot]}:
-            raise refusal(ValueError(f"slot {slot} is migrating to {to}: finish that move first"))
+            message = tr_noop("slot {slot} is migrating to {target}: finish that move first")
+            raise translated_refusal(ValueError, message, slot=slot, target=to)
     masters = snapshot.claims()
     for source in dict.fromkeys(sources.values()):
         mask = sum(1 << slot for slot, owner in plan if owner == source)
         for each in snapshot.members:
             seen = each.sights.get(source)
             if each.node.name in masters and (disputed := mask & ~(seen.bits if seen else 0)):
-                error = ValueError(
-                    f"{each.node.name} does not agree that {source} owns slot {lowest(disputed)}:"
-                    " wait until the cluster has settled"
+                message = tr_noop(
+                    "{name} does not agree that {source} owns slot {slot}: wait until the cluster"
+                    " has settled"
                 )
-                raise refusal(error)
+                raise translated_refusal(
+                    ValueError, message, name=each.node.name, source=source, slot=lowest(disputed)
+                )
 
 
 def check_healthy(snapshot: ClusterSnapshot) -> None:
     """Raise ValueError if a slot is open or unserved, which makes redis-cli refuse to reshard."""
     for slot, _, _ in snapshot.migrations():
         error = ValueError(f"slot {slot} is still open: close it with --cluster fix first")
-        raise refusal(error, f"Slot {slot} is still open. Fix it first, as redis-cli would insist.")
+        reason = tr(
+            "Slot {slot} is still open. Fix it first, as redis-cli would insist.", slot=slot
+        )
+        raise refusal(error, reason)
     if unserved := SLOTS - sum(last - first + 1 for first, last, _ in snapshot.slot_ranges()):
-        problem = f"no reachable master serves {unserved:,} of the slots"
-        raise refusal(ValueError(f"{problem}: wait for a failover, or bring their master back"))
+        message = tr_noop(
+            "no reachable master serves {count:,} of the slots: wait for a failover, or bring their"
+            " master back"
+        )
+        raise translated_refusal(ValueError, message, count=unserved)
 
 
 def check_known(snapshot: ClusterSnapshot, name: str) -> None:
@@ -161,8 +176,10 @@ def check_known(snapshot: ClusterSnapshot, name: str) -> None:
     for each in snapshot.members:
         seen = each.sights.get(name)
         if each.node.name in masters and (seen is None or "handshake" in seen.flags):
-            problem = f"{each.node.name} doesn't know {name} yet"
-            raise refusal(ValueError(f"{problem}: wait until gossip has introduced them"))
+            message = tr_noop(
+                "{master} doesn't know {name} yet: wait until gossip has introduced them"
+            )
+            raise translated_refusal(ValueError, message, master=each.node.name, name=name)
 
 
 def validate_slot(value: object) -> int:
@@ -184,36 +201,40 @@ def validate_slots(value: object) -> int | list[int]:
 
 
 def check_master(snapshot: ClusterSnapshot, name: str, action: str) -> None:
-    """Raise ValueError unless a node is a responding master; `action` goes into the message."""
+    """Raise ValueError unless a node is a responding master; `action` is marked by `tr_noop`."""
     own = _own_view(snapshot, name)
     if own is None:
         error = ValueError(
             f"{name} is unreachable, so it cannot {action}: bring it back with restart, resume or"
             " heal, or name another master"
         )
-        raise refusal(error, f"{name} is unreachable, so it cannot {action}.")
+        reason = tr("{name} is unreachable, so it cannot {action}.", name=name, action=tr(action))
+        raise refusal(error, reason)
     if own.master:
         error = ValueError(
             f"{name} is a replica, so it cannot {action}: name its master, {own.master}"
         )
-        raise refusal(error, f"{name} is a replica. Choose its master, {own.master}.")
+        reason = tr(
+            "{name} is a replica. Choose its master, {master}.", name=name, master=own.master
+        )
+        raise refusal(error, reason)
 
 
 def check_removable(snapshot: ClusterSnapshot, name: str) -> None:
     """Raise ValueError if a node serves slots or is not part of the cluster."""
     if name in snapshot.claims():
         error = ValueError(f"{name} still serves slots: move them with reshard first")
-        raise refusal(error, f"{name} still serves slots. Move them away first.")
+        raise refusal(error, tr("{name} still serves slots. Move them away first.", name=name))
     seen = _peer_views(snapshot, name)
     if not seen:
-        problem = f"no other node knows {name}: it has been removed, or was never added"
-        raise refusal(ValueError(problem))
+        message = tr_noop("no other node knows {name}: it has been removed, or was never added")
+        raise translated_refusal(ValueError, message, name=name)
     if _own_view(snapshot, name) is None and any(view.slots for view in seen):
-        error = ValueError(
-            f"{name} is unreachable and still has slots: wait until a replica has taken them"
-            " over, or bring it back and reshard"
+        message = tr_noop(
+            "{name} is unreachable and still has slots: wait until a replica has taken them over,"
+            " or bring it back and reshard"
         )
-        raise refusal(error)
+        raise translated_refusal(ValueError, message, name=name)
 
 
 def choose_seed_node(snapshot: ClusterSnapshot) -> str:

@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Literal
 
+from redislab.i18n import tr_noop
 from redislab.labs.cluster import reshard as plans
 from redislab.labs.cluster.manager.nodes import SLOT_OPEN_SECONDS, Manager, Node, NodeError
 from redislab.labs.cluster.manager.options import Options
@@ -52,7 +53,7 @@ class Resharding:
     def _start(self, now: ClusterSnapshot) -> None:
         """Migrate the slots that the target lacks; raise ValueError if redis-cli would refuse."""
         lab = self._lab
-        plans.check_master(now, self.target, "take slots")
+        plans.check_master(now, self.target, tr_noop("take slots"))
         plans.check_healthy(now)
         owned = now.claims()
         missing = [slot for slot in self.slots if not owned.get(self.target, 0) >> slot & 1]

@@ -19,7 +19,8 @@ import redis.asyncio
 from redis.exceptions import AskError, ClusterDownError, MovedError, TryAgainError
 
 from redislab.cluster.slots import key_slot
-from redislab.labs.core.refusals import refusal
+from redislab.i18n import tr, tr_noop
+from redislab.labs.core.refusals import refusal, translated_refusal
 
 Address = tuple[str, int]
 
@@ -104,7 +105,8 @@ class SlotClient:
                 await self.refresh()
                 address = self._owner(slot)
                 if address is None:
-                    raise refusal(ClusterDownError(f"no node is known to serve slot {slot}"))
+                    message = tr_noop("no node is known to serve slot {slot}")
+                    raise translated_refusal(ClusterDownError, message, slot=slot)
             node = f"{address[0]}:{address[1]}"
             try:
                 return await self._send(address, args, asking=asking), address
@@ -128,7 +130,9 @@ class SlotClient:
                 raise
         problem = "TRYAGAIN replies" if retries == REDIRECTIONS_MAX else "MOVED/ASK redirects"
         error = redis.RedisError(f"too many {problem} ({REDIRECTIONS_MAX})")
-        raise refusal(error, "The nodes keep redirecting the client. Let the cluster settle first.")
+        raise refusal(
+            error, tr("The nodes keep redirecting the client. Let the cluster settle first.")
+        )
 
     async def refresh(self) -> None:
         """Reload the slot map from the first node that knows any slots.

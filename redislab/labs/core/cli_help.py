@@ -6,10 +6,13 @@ from collections.abc import Sequence
 from functools import cache
 from typing import TYPE_CHECKING
 
+from redislab.i18n import tr, tr_noop
+from redislab.labs.core.cli_line import error_line
+
 if TYPE_CHECKING:
     from redislab.server.command_specs import Argument, CommandSpec
 
-_OVERVIEW = """\
+_OVERVIEW = tr_noop("""\
 Type a Redis command, such as PING, or paste a line that starts with redis-cli.
   help SET         a command's arguments
   help @string     the commands of a group
@@ -22,7 +25,7 @@ At a lab's prompt:
   Tab              complete a command
   Ctrl-C           stop SUBSCRIBE, MONITOR or a command that waits
   log              show the node's log
-  clear            clear the screen"""
+  clear            clear the screen""")
 
 
 def help_text(topic: Sequence[bytes]) -> str:
@@ -31,17 +34,21 @@ def help_text(topic: Sequence[bytes]) -> str:
     groups = " ".join(sorted({f"@{spec.group}" for spec in specs.values()}))
     words = [word.decode(errors="replace").upper() for word in topic]
     if not words:
-        return f"{_OVERVIEW}\nGroups: {groups}"
+        return "\n".join([tr(_OVERVIEW), tr("Groups: {groups}", groups=groups)])
     if words[0].startswith("@"):
         group = words[0][1:].lower().replace("_", "-")
         found = [_entry(name, spec) for name, spec in specs.items() if spec.group == group]
-        return "\n\n".join(found) or f"Error: there is no such group; use one of {groups}"
+        return "\n\n".join(found) or error_line(
+            tr("there is no such group; use one of {groups}", groups=groups)
+        )
     found = [
         f"{_entry(name, spec)}\n  group: {spec.group}"
         for name, spec in specs.items()
         if name.split()[: len(words)] == words
     ]
-    return "\n\n".join(found) or "Error: there is no such command; type help for the groups"
+    return "\n\n".join(found) or error_line(
+        tr("there is no such command; type help for the groups")
+    )
 
 
 @cache

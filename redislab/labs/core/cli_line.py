@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 
+from redislab.i18n import tr
 from redislab.wire.requests import split_words
 from redislab.worlds.base import NodeHandle
 
@@ -57,9 +58,11 @@ def parse_line(text: str) -> CliLine:
     if program := _PROGRAM.match(text):
         text = text[program.end() :]
         if operator := _SHELL_OPERATOR.search(_QUOTED.sub("", text)):
-            raise CliError(
-                f"Error: there is no shell here; leave out {operator[1]} and what follows it"
+            problem = tr(
+                "there is no shell here; leave out {operator} and what follows it",
+                operator=operator[1],
             )
+            raise CliError(error_line(problem))
     words = split_words(text.encode())
     if words is None:
         raise CliError("Invalid argument(s)")
@@ -76,6 +79,11 @@ def parse_line(text: str) -> CliLine:
     return line
 
 
+def error_line(problem: str) -> str:
+    """Return what the prompt prints for a problem. Callers recognize the prefix in any language."""
+    return f"Error: {problem}"
+
+
 def find_node(line: CliLine, current: NodeHandle, nodes: Iterable[NodeHandle]) -> NodeHandle:
     """Return the node that a line's `-h` and `-p` name. The current node wins if it fits.
 
@@ -90,7 +98,10 @@ def find_node(line: CliLine, current: NodeHandle, nodes: Iterable[NodeHandle]) -
         if host in {None, node.host, node.name} and line.port in {None, node.port}:
             return node
     known = ", ".join(f"{node.host}:{node.port}" for node in candidates)
-    raise CliError(f"Error: no node has that address; leave out -h and -p, or use one of {known}")
+    problem = tr(
+        "no node has that address; leave out -h and -p, or use one of {known}", known=known
+    )
+    raise CliError(error_line(problem))
 
 
 def _take_option(line: CliLine, word: bytes, rest: Iterator[bytes]) -> bool:
@@ -123,12 +134,13 @@ def _next_word(rest: Iterator[bytes]) -> list[bytes]:
 def _value(option: bytes, rest: Iterator[bytes]) -> bytes:
     value = next(rest, None)
     if value is None:
-        raise CliError(f"Error: {option.decode()} needs a value; type help for the options")
+        problem = tr("{option} needs a value; type help for the options", option=option.decode())
+        raise CliError(error_line(problem))
     return value
 
 
 def _number(option: bytes, rest: Iterator[bytes]) -> int:
     value = _value(option, rest)
     if not value.isdigit() or len(value) > _NUMBER_DIGITS_MAX:
-        raise CliError(f"Error: {option.decode()} needs a number")
+        raise CliError(error_line(tr("{option} needs a number", option=option.decode())))
     return int(value)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from html import escape
 
+from redislab.i18n import tr
 from redislab.worlds.base import Event
 
 
@@ -16,7 +17,7 @@ class EventTable(list[Event]):
 
     def __repr__(self) -> str:
         if not self:
-            return "no events yet"
+            return tr("no events yet")
         rows = [(f"{e.time:.3f}", e.node, e.kind, e.detail) for e in self]
         widths = [max(len(row[at]) for row in rows) for at in range(3)]
         return "\n".join(
@@ -25,10 +26,11 @@ class EventTable(list[Event]):
         )
 
     def _repr_html_(self) -> str:
-        head = "<tr><th>time (s)</th><th>node</th><th>event</th><th>detail</th></tr>"
+        headings = (tr("time (s)"), tr("node"), tr("event"), tr("detail"))
+        head = "".join(f"<th>{each}</th>" for each in headings)
         rows = "".join(
             f"<tr><td style='text-align:right'>{event.time:.3f}</td><td>{escape(event.node)}</td>"
             f"<td>{escape(event.kind)}</td><td>{escape(event.detail)}</td></tr>"
             for event in self
         )
-        return f"<table><thead>{head}</thead><tbody>{rows}</tbody></table>"
+        return f"<table><thead><tr>{head}</tr></thead><tbody>{rows}</tbody></table>"

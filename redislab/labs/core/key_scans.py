@@ -13,7 +13,8 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from difflib import get_close_matches
 
-from redislab.labs.core.cli_line import CliError
+from redislab.i18n import join_list, tr
+from redislab.labs.core.cli_line import CliError, error_line
 from redislab.wire.clitext import quote
 from redislab.wire.replies import ARRAY, INTEGER, Reply
 
@@ -23,7 +24,6 @@ Pipeline = Callable[[Sequence[Sequence[bytes]]], Awaitable[list[Reply]]]
 HOT_KEYS_MAX = 16
 _MODES = ("--bigkeys", "--memkeys", "--hotkeys", "--scan")
 _TYPO_SIMILARITY = 0.8  # "--bigkey" is a misspelled mode, and "--csv" is not
-_USAGE = f"use one of {', '.join(_MODES)}, optionally with --pattern PATTERN or -i SECONDS"
 _SCANS_PER_PAUSE = 100
 _KEYS_PER_PROGRESS_LINE = 1_000_000
 # The command that returns a key's size, and its unit.
@@ -69,17 +69,15 @@ def parse_options(words: Sequence[bytes]) -> ScanOptions:
         if option in _MODES:
             modes.append(option)
         elif option not in {"--pattern", "-i"}:
-            is_typo = get_close_matches(option, _MODES, cutoff=_TYPO_SIMILARITY)
-            advice = f"{_USAGE}, or type help" if is_typo else "type help for the options that are"
-            raise KeyScanError(f"Error: {option} is not supported here; {advice}")
+            raise KeyScanError(error_line(_unsupported(option)))
         elif (value := next(rest, None)) is None:
-            raise KeyScanError(f"Error: {option} needs a value")
+            raise KeyScanError(error_line(tr("{option} needs a value", option=option)))
         elif option == "--pattern":
             pattern = value
         else:
             pause_s = _parse_seconds(value)
     if len(modes) != 1:
-        raise KeyScanError(f"Error: {_USAGE}")
+        raise KeyScanError(error_line(_usage()))
     return ScanOptions(modes[0], pattern, pause_s)
 
 
@@ -234,8 +232,22 @@ def _parse_seconds(word: bytes) -> float:
     except ValueError:
         seconds = math.nan
     if not 0 <= seconds < math.inf:
-        raise KeyScanError(f"Error: -i needs a number of seconds, not {quote(word)}")
+        problem = tr("-i needs a number of seconds, not {value}", value=quote(word))
+        raise KeyScanError(error_line(problem))
     return seconds
+
+
+def _unsupported(option: str) -> str:
+    if get_close_matches(option, _MODES, cutoff=_TYPO_SIMILARITY):
+        return tr(
+            "{option} is not supported here; {usage}, or type help", option=option, usage=_usage()
+        )
+    return tr("{option} is not supported here; type help for the options that are", option=option)
+
+
+def _usage() -> str:
+    modes = join_list(_MODES, conjunction=False)
+    return tr("use one of {modes}, optionally with --pattern PATTERN or -i SECONDS", modes=modes)
 
 
 def _text(reply: Reply) -> str:

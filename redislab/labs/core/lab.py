@@ -22,6 +22,7 @@ import redis.asyncio
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
+from redislab.i18n import tr
 from redislab.labs.core import registry
 from redislab.labs.core.arguments import (
     WorldName,
@@ -215,9 +216,15 @@ class Lab(TimedLab):
         )
 
     def _repr_html_(self) -> str:
-        name, served = type(self).__name__, escape(self._server_versions)
+        caption = tr(
+            "{lab} in {world} with {servers}, at {now:.3f} s",
+            lab=type(self).__name__,
+            world=f"<code>{self.world}</code>",
+            servers=escape(self._server_versions),
+            now=self.now,
+        )
         return table_html(
-            f"{name} in <code>{self.world}</code> with {served}, at {self.now:.3f} s",
+            caption,
             [
                 (handle, "closed" if self.closed else self._world_record.state(handle.name))
                 for handle in self.nodes.values()
@@ -500,8 +507,8 @@ class Lab(TimedLab):
 
     def _describe_start(self) -> str:
         """Return the progress message that is shown while the lab starts."""
-        name = type(self).__name__
-        return f"starting {name}, {len(self.nodes)} nodes up, {self.now:.1f} s of lab time"
+        values = {"lab": type(self).__name__, "count": len(self.nodes), "now": self.now}
+        return tr("starting {lab}, {count} nodes up, {now:.1f} s of lab time", **values)
 
     def _require_drills(self, action: str) -> None:
         """Do nothing: only a lab that is attached to other people's servers refuses actions."""

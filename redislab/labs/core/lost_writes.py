@@ -10,9 +10,11 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
+from functools import reduce
 from itertools import takewhile
 from typing import Literal
 
+from redislab.i18n import tr, tr_label, tr_noop, trc
 from redislab.labs.core.writer import Write
 from redislab.worlds.base import Event, LogLine
 
@@ -89,17 +91,26 @@ class LostWrite:
     since: float = 0.0
 
     def __str__(self) -> str:
-        summary = f"{self.key}, acknowledged by {self.node} at {self.acknowledged:.3f} s"
+        cause = tr_label(self.reason)
         if self.reason == "split brain":
-            return (
-                f"{summary}: split brain, {self.successor} had been master since {self.since:.3f} s"
+            cause = tr(
+                "split brain, {successor} had been master since {since:.3f} s",
+                successor=self.successor,
+                since=self.since,
             )
-        if self.reason == "asynchronous replication":
-            return (
-                f"{summary}: asynchronous replication, never reached {self.successor}, promoted"
-                f" at {self.since:.3f} s"
+        elif self.reason == "asynchronous replication":
+            cause = tr(
+                "asynchronous replication, never reached {successor}, promoted at {since:.3f} s",
+                successor=self.successor,
+                since=self.since,
             )
-        return f"{summary}: {self.reason}"
+        return tr(
+            "{key}, acknowledged by {node} at {time:.3f} s: {cause}",
+            key=self.key,
+            node=self.node,
+            time=self.acknowledged,
+            cause=cause,
+        )
 
     def in_failover(self, successor: str, since: float) -> LostWrite:
         """Attribute the loss to a server that became the master at `since`, and lacked the write.
@@ -202,22 +213,43 @@ def find_restarts(
 
 def describe_losses(lost: Iterable[LostWrite]) -> str:
     """Return a sentence that says how many writes each cause has lost; "" if there are none."""
-    counts = Counter(_CAUSES[each.reason].format(each) for each in lost)
-    parts = [cause.replace("#", f"{count:,}", 1) for cause, count in counts.items()]
-    if len(parts) > 1:
-        parts[-1] = f"and {parts[-1]}"
-    return f"{', '.join(parts)}." if parts else ""
+    counts = Counter(map(_cause_of, lost))
+    clauses = [tr(text, count=count, **dict(names)) for (text, names), count in counts.items()]
+    if not clauses:
+        return ""
+    *others, text = clauses
+    if others:
+        first = reduce(lambda a, b: trc("causes", "{first}, {second}", first=a, second=b), others)
+        text = trc("causes", "{first}, and {second}", first=first, second=text)
+    return trc("sentence", "{clause}.", clause=text)
+
+
+def _cause_of(write: LostWrite) -> tuple[str, tuple[tuple[str, str], ...]]:
+    """Return the clause for a write's cause, and the names that this clause mentions."""
+    text = _CAUSES[write.reason]
+    fields = (each for each in ("node", "successor", "command") if f"{{{each}}}" in text)
+    return text, tuple((each, getattr(write, each)) for each in fields)
 
 
 _PROCESS_ENDS = frozenset({"kill", "stop", "crash"})
-# "#" stands for the number of writes.
-_CAUSES: dict[LossReason, str] = {
-    "split brain": "# went to {0.node} when {0.successor} was already the master",
-    "asynchronous replication": "# hadn't reached {0.successor} when it took over",
-    "process crash": "# vanished when the master, {0.successor}, restarted without its latest data",
-    "power failure": "# vanished when the master, {0.successor}, restarted after a power failure",
-    "moved slot": "# stayed behind when a slot moved",
-    "stale claim": "# vanished when {0.successor} claimed a slot that it had lost",
-    "deleted": "# vanished when {0.command} was typed on {0.successor}",
-    "unexplained": "# can't be traced to a failover or a restart",
+# The keys are marked too, because a lost write is shown with its reason.
+_CAUSES: dict[str, str] = {
+    tr_noop("split brain"): tr_noop(
+        "{count:,} went to {node} when {successor} was already the master"
+    ),
+    tr_noop("asynchronous replication"): tr_noop(
+        "{count:,} hadn't reached {successor} when it took over"
+    ),
+    tr_noop("process crash"): tr_noop(
+        "{count:,} vanished when the master, {successor}, restarted without its latest data"
+    ),
+    tr_noop("power failure"): tr_noop(
+        "{count:,} vanished when the master, {successor}, restarted after a power failure"
+    ),
+    tr_noop("moved slot"): tr_noop("{count:,} stayed behind when a slot moved"),
+    tr_noop("stale claim"): tr_noop(
+        "{count:,} vanished when {successor} claimed a slot that it had lost"
+    ),
+    tr_noop("deleted"): tr_noop("{count:,} vanished when {command} was typed on {successor}"),
+    tr_noop("unexplained"): tr_noop("{count:,} can't be traced to a failover or a restart"),
 }

@@ -3,16 +3,18 @@
 The exception keeps its type and its message, which are for programmers and may name methods:
 
 ```python
-raise refusal(LookupError("no node is the master"), "No master is running. Restart it first.")
+raise refusal(LookupError("no node is the master"), tr("No master is running. Restart it first."))
 ```
 
 Views show the user-facing message (`redislab.views.core.errors`), and treat an unmarked exception
-as a bug.
+as a bug. Only the user-facing message is translated.
 """
 
 from __future__ import annotations
 
 from typing import TypeVar
+
+from redislab.i18n import tr
 
 E = TypeVar("E", bound=BaseException)
 
@@ -28,6 +30,17 @@ def refusal(error: E, reason: str = "") -> E:
     """
     setattr(error, _REASON_ATTRIBUTE, reason or str(error))
     return error
+
+
+def translated_refusal(kind: type[E], message: str, /, **values: object) -> E:
+    """Return a refusal whose own message is English, and which views show translated.
+
+    Args:
+        kind: The class of the exception.
+        message: A text that is marked with `tr_noop`.
+        values: The values of its placeholders.
+    """
+    return refusal(kind(message.format_map(values)), tr(message, **values))
 
 
 def reason_of(error: BaseException) -> str | None:

@@ -10,8 +10,9 @@ from functools import singledispatch
 from typing import Any
 
 from redislab import redis_adapter
+from redislab.i18n import tr
 from redislab.labs.core.cli_help import help_text
-from redislab.labs.core.cli_line import CliError, CliLine, find_node, parse_line
+from redislab.labs.core.cli_line import CliError, CliLine, error_line, find_node, parse_line
 from redislab.labs.core.key_scans import parse_options, scan_keys
 from redislab.wire.clitext import format_raw, format_reply
 from redislab.wire.replies import Reply, ReplyParser
@@ -140,7 +141,7 @@ class CliConnection:
             if option in line.mode:
                 return await run(self, line, show)
         if b"--cluster" in line.mode:
-            raise CliError("Error: --cluster works only with the nodes of a ClusterLab")
+            raise CliError(error_line(tr("--cluster works only with the nodes of a ClusterLab")))
         return await scan_keys(self._send_all, parse_options(line.mode), raw=self._is_raw(line))
 
     async def _run_command(self, line: CliLine, show: Show | None) -> str:
@@ -207,15 +208,20 @@ class CliConnection:
     async def _set_options(self, line: CliLine) -> str:
         """Apply the options of a line without a command to all later lines."""
         if find_node(line, self.node, self.peers()) != self.node:
-            raise CliError("Error: that is another node; add a command, or choose that node")
+            problem = tr("that is another node; add a command, or choose that node")
+            raise CliError(error_line(problem))
         self._raw = self._is_raw(line)
         self._follows_redirects |= line.follows_redirects
         if line.db is not None or line.password is not None:
             self._take_login(line)
             await self.close()
-        replies = "raw" if self._raw else "formatted"
-        redirects = ", and redirects are followed" if self._follows_redirects else ""
-        return f"(this is redis-cli, so type a command; replies are {replies}{redirects})"
+        replies = tr("replies are raw") if self._raw else tr("replies are formatted")
+        if self._follows_redirects:
+            return tr(
+                "(this is redis-cli, so type a command; {replies}, and redirects are followed)",
+                replies=replies,
+            )
+        return tr("(this is redis-cli, so type a command; {replies})", replies=replies)
 
     def _take_login(self, line: CliLine) -> None:
         if line.password is not None:

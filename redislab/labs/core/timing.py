@@ -13,6 +13,7 @@ from inspect import iscoroutine
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar, cast
 
 from redislab.compat import HidesOldNames
+from redislab.i18n import tr, trc
 from redislab.labs.core.arguments import check_moment
 from redislab.labs.core.limits import check_duration
 from redislab.worlds import progress
@@ -61,7 +62,7 @@ class TimedLab(metaclass=HidesOldNames):
         except (RuntimeError, RuntimeWarning, TypeError, ValueError):
             coroutine.close()  # avoid the "never awaited" warning
             raise
-        with progress.timed("running a coroutine", lambda: self.now):
+        with progress.timed(tr("running a coroutine"), lambda: self.now):
             return world.run(coroutine, None if timeout == math.inf else timeout)
 
     def run_for(self, seconds: float) -> None:
@@ -110,7 +111,7 @@ class TimedLab(metaclass=HidesOldNames):
         lab = cast("TimedLab", self)
         deadline = lab.now + check_duration(timeout, "timeout")
         check_seconds(every, "every")
-        with progress.timed("waiting for a condition", lambda: lab.now, timeout):
+        with progress.timed(tr("waiting for a condition"), lambda: lab.now, timeout):
             while True:
                 before, snapshot = lab.now, self.snapshot()
                 if condition(snapshot):
@@ -201,7 +202,7 @@ class TimedLab(metaclass=HidesOldNames):
 
     def _running_for(self, seconds: float) -> progress.Progress:
         """Validate a duration, and return a context manager that shows the progress of the run."""
-        return progress.timed("running", lambda: self.now, check_duration(seconds))
+        return progress.timed(trc("progress", "running"), lambda: self.now, check_duration(seconds))
 
     def _running_until(self, moment: float) -> progress.Progress:
         """Like `_running_for`, for the duration until a lab time, which may be in the past."""

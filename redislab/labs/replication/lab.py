@@ -13,11 +13,12 @@ from typing import TYPE_CHECKING, Any, Unpack, cast
 import redis
 import redis.asyncio
 
+from redislab.i18n import tr, tr_noop
 from redislab.labs.core.arguments import WorldName, WorldOptions, check_writable, config_directives
 from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.limits import MAX_REQUESTS, MAX_VALUE_BYTES, check_amount, check_duration
 from redislab.labs.core.network import RealNodes, check_can_replicate, is_real
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.labs.core.snapshot import NodeSnapshot
 from redislab.labs.replication.router import Router
 from redislab.labs.replication.writer import MasterWriter
@@ -41,7 +42,7 @@ _STEP_SECONDS = 0.1
 KEYS_MAX = 100_000_000
 # The approximate size of a SET from `write_for`, excluding its value.
 _SET_OVERHEAD_BYTES = 40
-NO_MASTER_MESSAGE = "No master is running, so writes fail. Restart or resume the master."
+NO_MASTER_MESSAGE = tr_noop("No master is running, so writes fail. Restart or resume the master.")
 
 
 @dataclass(frozen=True, slots=True)
@@ -224,7 +225,7 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
         name = self.snapshot().master
         if not name:
             raise refusal(
-                LookupError("no node in this lab reports the master role"), NO_MASTER_MESSAGE
+                LookupError("no node in this lab reports the master role"), tr(NO_MASTER_MESSAGE)
             )
         return self.nodes[name]
 
@@ -262,11 +263,15 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
         name = self.find(node).name
         now = self.snapshot()
         if name in self._removed:
-            raise refusal(ValueError(f"{name} has already been removed"))
+            raise translated_refusal(
+                ValueError, tr_noop("{name} has already been removed"), name=name
+            )
         if name == self._last_known_master() or len(now.nodes) == 1:
-            raise refusal(ValueError(f"{name} is the master, and only a replica can be removed"))
+            message = tr_noop("{name} is the master, and only a replica can be removed")
+            raise translated_refusal(ValueError, message, name=name)
         if any(each.master == name for each in now.followers):
-            raise refusal(ValueError(f"{name} has replicas of its own. Remove those first"))
+            message = tr_noop("{name} has replicas of its own. Remove those first")
+            raise translated_refusal(ValueError, message, name=name)
         with self._record_after("remove", name):
             self._retire(name)
 

@@ -18,7 +18,8 @@ from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from redislab.labs.core.cli_line import CliError, parse_line
+from redislab.i18n import tr
+from redislab.labs.core.cli_line import CliError, error_line, parse_line
 from redislab.labs.core.resp_client import CliConnection, cli_connection
 from redislab.worlds.base import CLIENT
 
@@ -38,7 +39,6 @@ _DELIVERY_SECONDS = 0.01  # how much later than its reply a command may show up 
 # After these, a connection carries the replication stream, which is not made of replies.
 _REPLICATION_COMMANDS = frozenset({"SYNC", "PSYNC"})
 _FAILURE_PREFIXES = ("(error)", "Error:", "Could not connect", "Invalid argument")
-_EARLIER_LINES = "(earlier lines are not shown)"
 
 
 @dataclass
@@ -147,8 +147,9 @@ class CliSessions:
         """Wait briefly for outstanding replies, and return the transcript as text."""
         for job in self._latest.values():
             self._lab.run(self._wait(job, GRACE_SECONDS))
+        missing = tr("(no reply)")
         return "\n".join(
-            f"{entry.node}> {entry.line}\n{'(no reply)' if entry.reply is None else entry.reply}"
+            f"{entry.node}> {entry.line}\n{missing if entry.reply is None else entry.reply}"
             for entry in self.entries
         )
 
@@ -192,7 +193,7 @@ class CliSessions:
         if job.entry.is_streaming:
             self._print(job, INTERRUPT)
         else:
-            job.entry.reply = "(interrupted; the connection was closed)"
+            job.entry.reply = tr("(interrupted; the connection was closed)")
         job.task.cancel()
         await asyncio.wait([job.task])
         job.has_replied.set()
@@ -202,14 +203,14 @@ class CliSessions:
         try:
             reply = await connection.run_line(entry.line, lambda text: self._print(job, text))
         except ValueError:
-            reply = "Error: the node sent something that is not a reply"
+            reply = error_line(tr("the node sent something that is not a reply"))
         finally:
             entry.is_streaming = False
             self._streams = [other for other in self._streams if other is not job]
         if entry.reply is not None:
             entry.reply = _latest_lines(f"{entry.reply}\n{reply}" if reply else entry.reply)
         elif len(reply) > REPLY_CHARACTERS_MAX:
-            cut = f"(only the first {REPLY_CHARACTERS_MAX:,} characters are shown)"
+            cut = tr("(only the first {count:,} characters are shown)", count=REPLY_CHARACTERS_MAX)
             entry.reply = f"{reply[:REPLY_CHARACTERS_MAX]}\n{cut}"
         else:
             entry.reply = reply
@@ -217,7 +218,8 @@ class CliSessions:
             self._lab._paused_until[entry.node] = self._lab.now + seconds
         if command_words(entry.line)[0] in _REPLICATION_COMMANDS and not entry.failed:
             await connection.close()
-            entry.reply += "\n(this prompt does not show replication; the connection was closed)"
+            note = tr("(this prompt does not show replication; the connection was closed)")
+            entry.reply += f"\n{note}"
         job.has_replied.set()
         self._notify()
 
@@ -226,7 +228,10 @@ class CliSessions:
         entry = job.entry
         if entry.reply is None:
             if len(self._streams) >= STREAMS_MAX:
-                raise CliError(f"Error: {STREAMS_MAX} commands are running; stop one with Ctrl-C")
+                problem = tr(
+                    "{count} commands are running; stop one with Ctrl-C", count=STREAMS_MAX
+                )
+                raise CliError(error_line(problem))
             entry.is_streaming = entry.ends_with_latest = True
             self._streams.append(job)
             job.has_replied.set()
@@ -244,7 +249,7 @@ class CliSessions:
 
     def _log(self, node: str) -> str:
         text = self._lab.log(node).rstrip()
-        return _latest_lines(text, REPLY_CHARACTERS_MAX) or "(the log is empty)"
+        return _latest_lines(text, REPLY_CHARACTERS_MAX) or tr("(the log is empty)")
 
 
 async def _wait_for_reply(job: _Job, seconds: float) -> None:
@@ -258,7 +263,7 @@ def _latest_lines(text: str, characters_max: int = STREAM_CHARACTERS_MAX) -> str
         return text
     end = text[-characters_max:]
     whole_lines = end.partition("\n")[2]
-    return f"{_EARLIER_LINES}\n{whole_lines or end}"
+    return "\n".join([tr("(earlier lines are not shown)"), whole_lines or end])
 
 
 async def _close_when_canceled(connections: dict[str, CliConnection]) -> None:

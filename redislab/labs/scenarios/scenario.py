@@ -33,6 +33,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 import redis
 
+from redislab.i18n import tr
 from redislab.labs.core.lab import Lab
 from redislab.labs.core.limits import check_sentinels
 from redislab.labs.scenarios.actions import POLL_ACTIONS, Action, actions_json, code_with_timestamps
@@ -199,8 +200,8 @@ class Scenario:
         done, steps = 0, sum(each.times for each in actions)
 
         def describe_progress() -> str:
-            time = f"{lab.now:,.0f} of {ends:,.0f} s of lab time"
-            return f"playing a scenario, {done:,} of {steps:,} actions, {time}"
+            action = tr("playing a scenario, {done:,} of {steps:,} actions", done=done, steps=steps)
+            return progress.describe_time(action, lab.now, ends)
 
         with progress.Progress(describe_progress):
             for action in actions:

@@ -6,9 +6,10 @@ from abc import abstractmethod
 from collections.abc import Mapping
 from typing import Any
 
+from redislab.i18n import tr_noop
 from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.limits import check_sentinels
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.recorded import RecordedLab
 from redislab.worlds.base import NodeHandle
 from redislab.worlds.nodes import quote
@@ -84,7 +85,8 @@ class MonitoredLab(RecordedLab):
         """
         master = self._master_of(self._services[0]) if of is None else self.find(of)
         if master not in self.servers:
-            raise refusal(ValueError(f"{master} is not a server, so it cannot have a replica"))
+            message = tr_noop("{master} is not a server, so it cannot have a replica")
+            raise translated_refusal(ValueError, message, master=master)
         self._check_room(servers=1)
         with self._record_after("add_replica", master.name):
             return self._start_replica(self._next_name("redis"), master)
@@ -116,13 +118,16 @@ class MonitoredLab(RecordedLab):
         """
         handle = self.find(node)
         if handle not in (*self.servers, *self.sentinels):
-            raise refusal(ValueError(f"{handle} is not one of the replicas or Sentinels"))
+            message = tr_noop("{node} is not one of the replicas or Sentinels")
+            raise translated_refusal(ValueError, message, node=handle)
         if self.sentinels == [handle]:
-            raise refusal(ValueError(f"{handle} is the only Sentinel, and clients need one"))
+            message = tr_noop("{node} is the only Sentinel, and clients need one")
+            raise translated_refusal(ValueError, message, node=handle)
         with self._record_after("remove", handle.name):
             pattern = "*" if is_sentinel(handle.name) else self._service_of(handle)
             if pattern != "*" and self._master_of(pattern) == handle:
-                raise refusal(ValueError(f"{handle} is a master. Replace it by a failover first"))
+                message = tr_noop("{node} is a master. Replace it by a failover first")
+                raise translated_refusal(ValueError, message, node=handle)
             self._retire(handle.name)
             return self._send_to_each(self.sentinels, ("SENTINEL", "RESET", pattern))
 

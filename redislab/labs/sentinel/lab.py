@@ -14,6 +14,7 @@ import redis.asyncio.sentinel
 import redis.sentinel
 
 from redislab import redis_adapter
+from redislab.i18n import tr_noop
 from redislab.labs.core.arguments import WorldName, WorldOptions, check_writable, warn
 from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.lost_writes import MasterTerm
@@ -23,7 +24,7 @@ from redislab.labs.core.network import (
     is_real,
     replication_incompatibility,
 )
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.failover import FailoverLab, LogParser
 from redislab.labs.replication.lab import replica_status
 from redislab.labs.scenarios.kinds import SENTINEL
@@ -197,11 +198,14 @@ class SentinelLab(MonitoredLab, FailoverLab[SentinelWriter]):
         now = self.topology()
         name = now.master_name
         if not name and any(each.unmonitored for each in now.sentinels):
-            raise refusal(LookupError("cannot find the master: no reachable Sentinel monitors it"))
+            message = tr_noop("cannot find the master: no reachable Sentinel monitors it")
+            raise translated_refusal(LookupError, message)
         if not name:
-            raise refusal(LookupError("cannot find the master: no Sentinel is reachable"))
+            message = tr_noop("cannot find the master: no Sentinel is reachable")
+            raise translated_refusal(LookupError, message)
         if name not in self.nodes:
-            raise refusal(LookupError(f"the Sentinels report a master outside this lab: {name}"))
+            message = tr_noop("the Sentinels report a master outside this lab: {name}")
+            raise translated_refusal(LookupError, message, name=name)
         return self.nodes[name]
 
     @property

@@ -19,6 +19,7 @@ from weakref import ref
 import redis
 
 from redislab import redis_adapter
+from redislab.i18n import tr_noop
 from redislab.labs.core.arguments import (
     DistributionName,
     HashName,
@@ -31,7 +32,7 @@ from redislab.labs.core.arguments import (
 from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.limits import check_nodes, check_sentinels
 from redislab.labs.core.lost_writes import MasterTerm
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.proxy.base import ProxyLab, decode_label
 from redislab.labs.proxy.pool import PoolConfig
 from redislab.labs.scenarios.kinds import STACK
@@ -245,7 +246,8 @@ class StackLab(MonitoredLab, ProxyLab):
                 shard, [], self._sentinel_statuses()
             ).group.master_name
         if not master_name:
-            raise refusal(LookupError("cannot find the master: no Sentinel is reachable"))
+            message = tr_noop("cannot find the master: no Sentinel is reachable")
+            raise translated_refusal(LookupError, message)
         return self.nodes[master_name]
 
     def owner(self, key: str | bytes) -> NodeHandle:
