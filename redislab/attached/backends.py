@@ -22,6 +22,7 @@ from redislab.attached.directory import Node
 from redislab.attached.discovery import NOT_FOLLOWED_REASON, SentinelFinder, node_views_by_id
 from redislab.attached.watcher import Watcher
 from redislab.cluster.slots import ALL_SLOTS_MASK
+from redislab.i18n import tr
 from redislab.labs.cluster.lab import CLIENT_TIMEOUT_SECONDS, ClusterLab
 from redislab.labs.cluster.slot_client import SlotClient
 from redislab.labs.cluster.snapshot import ClusterSnapshot, Member, NodeView
@@ -158,7 +159,7 @@ class ReplicasBackend(Backend, ReplicationLab):
                 "this lab has no master",
                 *self.watcher.finder.unreachable.values(),
             ]
-            raise refusal(LookupError("; ".join(reasons)), "No master can be reached.")
+            raise refusal(LookupError("; ".join(reasons)), tr("No master can be reached."))
         return self.nodes[name]
 
     def snapshot(self) -> ReplicationSnapshot:

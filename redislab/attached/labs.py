@@ -25,9 +25,10 @@ from redislab.attached.rules import DrillsOffError
 from redislab.attached.watcher import Watcher
 from redislab.attached.world import ExternalWorld, refuse
 from redislab.cluster.slots import key_slot
+from redislab.i18n import tr_noop
 from redislab.labs.cluster.snapshot import ClusterSnapshot
 from redislab.labs.core.lab import NodeRef
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.core.snapshot import Snapshot
 from redislab.labs.replication.lab import ReplicationSnapshot
 from redislab.labs.replication.writer import FixedWriter
@@ -254,7 +255,8 @@ class AttachedCluster(_AttachedFailover):
         slots = self.topology().claims().get(node)
         self._node(node).route()  # raises with the reason if it is unreachable
         if not slots:
-            raise refusal(ValueError(f"{node} serves no slots: measure a master"))
+            message = tr_noop("{node} serves no slots: measure a master")
+            raise translated_refusal(ValueError, message, node=node)
         keys = (f"{self.keys_prefix}{name}:{{{number}}}" for number in range(1_000_000))
         for key in keys:
             if slots >> key_slot(key.encode()) & 1:

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from redislab.attached.directory import Node
 from redislab.attached.world import refuse
+from redislab.i18n import tr, tr_noop
 from redislab.views.core.controls import Control
 from redislab.views.core.lab_view import LabView
 from redislab.views.topologies.cluster import ClusterView
@@ -87,20 +88,25 @@ class _SafeControlsView(LabView):
         """Return the controls: a writer and, with drills, failover and pausing writes."""
         watch: Any = self.watch
         lab: Any = watch.lab
-        clients = [self.button("start a client", lab.writer, "one that writes, 10 times a second")]
+        hint = tr("one that writes, 10 times a second")
+        clients = [self.button(tr_noop("start a client"), lab.writer, hint)]
         if hasattr(watch, "find_lost"):
-            hint = "ask for every acknowledged one"
-            clients.append(self.button("find lost writes", watch.find_lost, hint))
+            hint = tr("ask for every acknowledged one")
+            clients.append(self.button(tr_noop("find lost writes"), watch.find_lost, hint))
         if not lab.drills:
             return [clients]
         drills = [
-            Control("choice", "node", options=self._node_choices()),
+            Control("choice", tr_noop("node"), options=self._node_choices()),
             self.button(
-                "pause writes", lambda: lab.pause_writes(node=self.node), "CLIENT PAUSE, 5 seconds"
+                tr_noop("pause writes"),
+                lambda: lab.pause_writes(node=self.node),
+                tr("CLIENT PAUSE, 5 seconds"),
             ),
         ]
         if hasattr(self, "_failover"):
-            drills.append(self.button("failover", self._failover, "as the servers offer it"))
+            drills.append(
+                self.button(tr_noop("failover"), self._failover, tr("as the servers offer it"))
+            )
         return [drills, clients]
 
     def _keep_sampling(self) -> None:
@@ -160,8 +166,8 @@ class AttachedServerView(ServerView):
 
     def rows(self) -> list[list[Control]]:
         """Return the controls: a button that starts a writer."""
-        hint = "one that writes, 10 times a second"
-        return [[self.button("start a client", self.watch.lab.writer, hint)]]
+        hint = tr("one that writes, 10 times a second")
+        return [[self.button(tr_noop("start a client"), self.watch.lab.writer, hint)]]
 
     def _keep_sampling(self) -> None:
         keep_sampling(self.watch.lab, self.watch.sample, self._closed)

@@ -1,6 +1,6 @@
 // Turns a frame of a cluster lab into the nodes and links of a network picture (network.js).
 
-export const uses = ["network-layout.js", "cluster-layout.js"];
+export const uses = ["network-layout.js", "cluster-layout.js", "node-labels.js"];
 
 /**
  * The frames of views/topologies/cluster.py. Recordings of the first release lack the optional keys.
@@ -8,7 +8,7 @@ export const uses = ["network-layout.js", "cluster-layout.js"];
  * @typedef {[number, number, string]} Range the first slot, the last slot and their owner
  * @typedef {{name: string, state: string, role: string, master: string, slots: number, epoch: number,
  *   keys: number | null, ok: boolean, suspected_by: string[], failed_by: string[], on_their_way: number,
- *   successor?: string, election?: string}} Member the last two are added from the log by kind-cluster.js
+ *   successor?: string, election?: "election" | "vote" | "elected"}} Member the last two are added from the log by kind-cluster.js
  * @typedef {{table: Range[], acknowledged: number, failed: number, lost: number | null, causes?: string, moved: number,
  *   asked: number, hosts?: string[], checked?: number | null}} Client
  * @typedef {{target: string, moved: number, total: number, state: "running" | "stopped" | "failed" | "done", node: string,
@@ -39,38 +39,47 @@ const isOut = (node) => node.state !== "running" && !isUnasked(node);
 /** @type {(state: State, a: string, b: string) => boolean} */
 const haveMet = ({ peers = {} }, a, b) => (peers[a]?.includes(b) ?? true) && (peers[b]?.includes(a) ?? true);
 
-/** @param {import("./network.js").Kit & ReturnType<typeof import("./network-layout.js").default> & ReturnType<typeof import("./cluster-layout.js").default>} kit */
-export default function create({ format: { counted }, isCut, sidesOf, columnsOf, clusterLayout }) {
+/**
+ * @param {import("./network.js").Kit & ReturnType<typeof import("./network-layout.js").default>
+ *   & ReturnType<typeof import("./cluster-layout.js").default> & ReturnType<typeof import("./node-labels.js").default>} kit
+ */
+export default function create(kit) {
+  const { isCut, sidesOf, columnsOf, clusterLayout, tr, trc, stateLabel, keyCount, slotCount } = kit;
+
   /** @type {(node: Member, state: State) => Partial<NetworkNode>} */
   function statusOf(node, state) {
     const flag = node.failed_by.length ? "FAIL" : node.suspected_by.length ? "PFAIL" : "";
-    if (isUnasked(node)) return { state: "unknown", status: flag || node.state, tone: flag ? "red" : "muted" };
+    if (isUnasked(node)) return { state: "unknown", status: flag || stateLabel(node.state), tone: flag ? "red" : "muted" };
     if (isOut(node)) {
-      const word = { paused: "frozen", silent: "no answer" }[node.state] ?? node.state;
+      const word = kit.outageLabel(node.state);
       return { state: node.state === "paused" ? "paused" : "down", status: flag ? `${word} · ${flag}` : word, tone: node.state === "paused" ? "amber" : "red" };
     }
-    if (node.election) return { status: node.election, tone: "violet", isLeader: node.election === "elected" };
+    if (node.election) {
+      const status = { election: tr("asks for votes"), vote: tr("has voted"), elected: tr("elected") }[node.election];
+      return { status, tone: "violet", isLeader: node.election === "elected" };
+    }
     // An isolated node suspects everyone, which says more about it than about them.
-    if (node.failed_by.length || node.suspected_by.length >= state.nodes.length / 2) return { status: `${node.role} · ${flag}`, tone: flag === "FAIL" ? "red" : "amber" };
+    if (node.failed_by.length || node.suspected_by.length >= state.nodes.length / 2) return { status: `${stateLabel(node.role)} · ${flag}`, tone: flag === "FAIL" ? "red" : "amber" };
     const timer = state.timers?.[node.name];
-    if (timer) return { timer: { since: timer[0], seconds: timer[1], label: "timeout" } };
+    if (timer) return { timer: { since: timer[0], seconds: timer[1], label: trc("countdown", "timeout") } };
     const suspects = state.nodes.filter(({ suspected_by, successor }) => !successor && suspected_by.includes(node.name));
-    if (suspects.length) return { status: `suspects ${suspects.length > 1 ? `${suspects.length} nodes` : suspects[0].name}`, tone: "amber" };
+    if (suspects.length > 1) return { status: tr("suspects {count} nodes", { count: suspects.length }), tone: "amber" };
+    if (suspects.length) return { status: tr("suspects {node}", { node: suspects[0].name }), tone: "amber" };
     const move = state.moving?.find((each) => each.includes(node.name));
-    if (move) return { status: move[1] === node.name ? "migrating" : "importing", tone: "amber" };
-    if (node.role === "replica") return { status: node.keys === null ? "replica" : `replica · ${counted(node.keys, "key")}` };
-    if (!node.slots) return { status: state.peers?.[node.name]?.length === 0 ? "alone" : "no slots" };
-    return node.ok ? { status: `master · ${counted(node.slots, "slot")}`, tone: "blue" } : { status: `${counted(node.slots, "slot")} · CLUSTERDOWN`, tone: "red" };
+    if (move) return { status: move[1] === node.name ? trc("node", "migrating") : trc("node", "importing"), tone: "amber" };
+    if (node.role === "replica") return { status: node.keys === null ? tr("replica") : `${tr("replica")} · ${keyCount(node.keys)}` };
+    if (!node.slots) return { status: state.peers?.[node.name]?.length === 0 ? trc("node", "alone") : tr("no slots") };
+    return node.ok ? { status: `${tr("master")} · ${slotCount(node.slots)}`, tone: "blue" } : { status: `${slotCount(node.slots)} · CLUSTERDOWN`, tone: "red" };
   }
 
   /** @type {(node: Member, state: State) => NetworkNode} */
   function memberNode(node, state) {
-    const detail = [
-      node.master ? `Follows ${node.master}` : `${counted(node.slots, "slot")}, epoch ${node.epoch}`,
-      node.keys !== null && counted(node.keys, "key"),
-      node.suspected_by.length && `PFAIL at ${node.suspected_by.join(", ")}`,
-      node.failed_by.length && `FAIL at ${node.failed_by.join(", ")}`,
-    ].filter(Boolean).join(". ");
+    const detail = kit.joinPhrases([
+      node.master ? tr("Follows {master}", { master: node.master }) : tr("{slots}, epoch {epoch}", { slots: slotCount(node.slots), epoch: node.epoch }),
+      node.keys !== null && keyCount(node.keys),
+      node.suspected_by.length && tr("PFAIL at {nodes}", { nodes: kit.joinList(node.suspected_by, { conjunction: false }) }),
+      node.failed_by.length && tr("FAIL at {nodes}", { nodes: kit.joinList(node.failed_by, { conjunction: false }) }),
+    ]);
     return { name: node.name, role: node.role === "replica" ? "replica" : "master", state: "running", status: "", detail, ...statusOf(node, state) };
   }
 
@@ -81,7 +90,7 @@ export default function create({ format: { counted }, isCut, sidesOf, columnsOf,
   function clusterNetwork(state, { isFailing, hasPrompt }) {
     const isForming = state.nodes.some((node) => node.role === "master" && !node.slots && !isOut(node));
     const clients = state.client ? state.client.hosts ?? ["client"] : hasPrompt && !isForming ? ["client"] : [];
-    const status = !state.client ? "redis-cli" : isFailing ? "writes fail" : "writing";
+    const status = !state.client ? "redis-cli" : isFailing ? tr("writes fail") : tr("writing");
     /** @type {NetworkNode[]} */
     const nodes = [
       ...clients.map((name) => /** @type {NetworkNode} */ ({ name, role: "client", state: "running", status, tone: isFailing ? "red" : "muted" })),

@@ -1,7 +1,7 @@
 // A Redis Cluster: the slot bars, the masters with their replicas, and a timeline of faults, log
 // events and writes. The frames are described in cluster-model.js, and `meta.writes` in timeline.js.
 
-export const uses = ["network.js", "timeline.js", "cluster-model.js", "cluster-captions.js", "slot-bars.js"];
+export const uses = ["network.js", "timeline.js", "cluster-model.js", "cluster-captions.js", "slot-bars.js", "node-labels.js"];
 
 /**
  * @typedef {import("./cluster-model.js").State} State
@@ -9,18 +9,14 @@ export const uses = ["network.js", "timeline.js", "cluster-model.js", "cluster-c
  * @typedef {{frames: {time: number, state: State}[], events: LabEvent[], meta: Record<string, any>}} Recording
  * @typedef {import("./network.js").Kit & ReturnType<typeof import("./network.js").default>
  *   & ReturnType<typeof import("./timeline.js").default> & ReturnType<typeof import("./cluster-model.js").default>
- *   & ReturnType<typeof import("./cluster-captions.js").default> & ReturnType<typeof import("./slot-bars.js").default>} ClusterKit
+ *   & ReturnType<typeof import("./cluster-captions.js").default> & ReturnType<typeof import("./slot-bars.js").default>
+ *   & ReturnType<typeof import("./node-labels.js").default>} ClusterKit
  */
 
 const ELECTION_SECONDS = 0.3; // how long a step of an election stays on its node
-/** @type {Record<string, string>} */
-const ELECTION_STEPS = { election: "asks for votes", vote: "has voted", elected: "elected" };
+const ELECTION_STEPS = /** @type {const} */ (["election", "vote", "elected"]); // kinds of events
 /** @type {Record<string, number>} These steps are shown once the slowed messages that cause them have landed. */
 const STEP_DELAYS = { vote: 0.03, elected: 0.06 };
-/** @type {Record<string, string>} */
-const MILESTONES = {
-  joined: "MEET", assigned: "ADDSLOTS", replicating: "REPLICATE", migrating: "migrating", resharded: "slots moved", failed: "FAIL", elected: "elected",
-};
 /** @type {Record<string, string>} */
 const FAULT_TONES = { kill: "red", pause: "red", cut: "red", start: "teal", resume: "teal", heal: "teal" };
 
@@ -32,9 +28,9 @@ const FAULT_TONES = { kill: "red", pause: "red", cut: "red", start: "teal", resu
 function stateAt({ time, state }, past, now, successors) {
   const recent = past.filter((event) => event.time > now - ELECTION_SECONDS);
   const nodes = state.nodes.map((node) => {
-    const step = recent.findLast((event) => event.node === node.name && event.kind in ELECTION_STEPS && event.time + (STEP_DELAYS[event.kind] ?? 0) <= now + 1e-6);
+    const step = recent.findLast((event) => event.node === node.name && ELECTION_STEPS.some((kind) => kind === event.kind) && event.time + (STEP_DELAYS[event.kind] ?? 0) <= now + 1e-6);
     const judges = recent.filter((event) => event.kind === "failed" && event.time > time && event.detail === node.name).map((event) => event.node);
-    return { ...node, election: step && ELECTION_STEPS[step.kind], successor: successors.get(node.name), failed_by: [...node.failed_by, ...judges] };
+    return { ...node, election: ELECTION_STEPS.find((kind) => kind === step?.kind), successor: successors.get(node.name), failed_by: [...node.failed_by, ...judges] };
   });
   return { ...state, nodes };
 }
@@ -72,8 +68,12 @@ function withReadableElections({ frames, meta }) {
   return Object.fromEntries(Object.entries(meta).map(([key, value]) => [key, /^traffic\d+$/.test(key) ? tidy(value) : value]));
 }
 
-/** @type {(recording: Recording) => import("./timeline.js").Mark[]} */
-function marksOf({ frames, events }) {
+/** @type {(recording: Recording, kit: ClusterKit) => import("./timeline.js").Mark[]} */
+function marksOf({ frames, events }, { tr, faultLabel }) {
+  /** @type {Record<string, string>} */
+  const milestones = {
+    joined: "MEET", assigned: "ADDSLOTS", replicating: "REPLICATE", migrating: tr("migrating"), resharded: tr("slots moved"), failed: "FAIL", elected: tr("elected"),
+  };
   const [start, end] = [frames[0].time, frames[frames.length - 1].time];
   /** @type {Map<string, number>} */
   const seenAt = new Map();
@@ -81,7 +81,7 @@ function marksOf({ frames, events }) {
     // Several nodes log the same milestone, and a cut has an event for each direction.
     const isFirst = time - (seenAt.get(kind) ?? -Infinity) > (end - start) / 6;
     seenAt.set(kind, time);
-    const label = MILESTONES[kind] ?? (kind in FAULT_TONES ? `${kind} ${node}`.trim() : "");
+    const label = milestones[kind] ?? (kind in FAULT_TONES ? faultLabel(kind, node) : "");
     return {
       time, tone: FAULT_TONES[kind] ?? (label ? "violet" : "muted"), label: isFirst ? label : "",
       title: [`${time.toFixed(2)} s`, node, kind, detail].filter(Boolean).join(" · "),
@@ -112,7 +112,7 @@ export default function create(kit) {
         picture.update({ meta: withReadableElections(grown) });
         bars.update(frames);
         hasPrompt ||= Object.entries(meta).some(([key, rows]) => /^traffic\d+$/.test(key) && rows.some((/** @type {unknown[]} */ row) => row[1] === "client"));
-        if (frames.length) timeline.update({ start: frames[0].time, end: frames[frames.length - 1].time, marks: marksOf(grown), spans: meta.writes ?? [] });
+        if (frames.length) timeline.update({ start: frames[0].time, end: frames[frames.length - 1].time, marks: marksOf(grown, kit), spans: meta.writes ?? [] });
       }
       update(first);
       return {

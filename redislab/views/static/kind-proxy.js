@@ -4,7 +4,7 @@
 // The frames are described in proxy-model.js. `meta.loads` has each client's outcomes in buckets of
 // `meta.bucket` seconds: [number, answered, [[index into meta.errors, count]], missed].
 
-export const uses = ["network.js", "proxy-model.js", "proxy-captions.js", "timeline.js", "proxy.css"];
+export const uses = ["network.js", "proxy-model.js", "proxy-captions.js", "node-labels.js", "timeline.js", "proxy.css"];
 
 /**
  * @typedef {import("./proxy-model.js").State} State
@@ -14,7 +14,7 @@ export const uses = ["network.js", "proxy-model.js", "proxy-captions.js", "timel
  * @typedef {{frames: {time: number, state: any}[], events: LabEvent[], meta: Record<string, any>}} Recording
  * @typedef {import("./network.js").Kit & ReturnType<typeof import("./network.js").default>
  *   & ReturnType<typeof import("./proxy-model.js").default>
- *   & ReturnType<typeof import("./proxy-captions.js").default>
+ *   & ReturnType<typeof import("./proxy-captions.js").default> & ReturnType<typeof import("./node-labels.js").default>
  *   & ReturnType<typeof import("./timeline.js").default>} ProxyKit
  */
 
@@ -44,37 +44,42 @@ function barsOf({ loads = [], errors = [], bucket }, seconds) {
   return [...bars.values()];
 }
 
-/** @type {(event: LabEvent) => {label: string, tone: string} | null} null for the Sentinels' and keepalived's lesser steps */
-function describeEvent({ node, kind, detail }) {
-  const [subject] = detail.split(" ");
-  if (kind === "eject") return { label: `eject ${subject}`, tone: "amber" };
-  if (kind === "return") return { label: "", tone: "teal" };
-  if (kind === "hold") return { label: `IP to ${node}`, tone: "amber" };
-  if (kind === "reload") return { label: detail.includes(" is at ") ? "proxies reload" : "reload", tone: "teal" };
-  if (kind === "+odown") return { label: kind, tone: "violet" };
+/**
+ * Return an event's mark, or null for the Sentinels' and keepalived's lesser steps. Repeats have the same `id`.
+ *
+ * @type {(event: LabEvent, kit: ProxyKit) => {id: string, label: string, tone: string} | null}
+ */
+function describeEvent(event, { tr, trc, poolChange, faultLabel }) {
+  const { node, kind } = event;
+  const { action, shard } = poolChange(event) ?? {};
+  if (action === "ejected") return { id: `${action} ${shard}`, label: tr("eject {shard}", { shard }), tone: "amber" };
+  if (action === "returned") return { id: action, label: "", tone: "teal" };
+  if (action === "repointed") return { id: action, label: tr("proxies reload"), tone: "teal" };
+  if (kind === "hold") return { id: `${kind} ${node}`, label: tr("IP to {proxy}", { proxy: node }), tone: "amber" };
+  if (kind === "reload") return { id: kind, label: trc("configuration", "reload"), tone: "teal" };
+  if (kind === "+odown") return { id: kind, label: kind, tone: "violet" };
   if (/^(voted|keepalived|leave|[+-].*)$/.test(kind)) return null;
-  return { label: `${kind} ${node}`.trim(), tone: /^(start|resume|heal)$/.test(kind) ? "teal" : "red" };
+  return { id: `${kind} ${node}`, label: faultLabel(kind, node), tone: /^(start|resume|heal)$/.test(kind) ? "teal" : "red" };
 }
 
-/** @type {(events: LabEvent[], start: number, end: number) => import("./timeline.js").Mark[]} */
-function marksOf(events, start, end) {
+/** @type {(events: LabEvent[], start: number, end: number, kit: ProxyKit) => import("./timeline.js").Mark[]} */
+function marksOf(events, start, end, kit) {
   /** @type {Map<string, number>} */
   const seenAt = new Map();
   return events.filter(({ time }) => time >= start && time <= end).flatMap((event) => {
     const { time, node, kind, detail } = event;
-    const mark = describeEvent(event);
+    const mark = describeEvent(event, kit);
     if (!mark) return [];
     // Several nodes log the same step, and a dead shard is ejected again and again.
-    const isRepeat = time - (seenAt.get(mark.label) ?? -Infinity) < (end - start) / 3;
-    seenAt.set(mark.label, time);
+    const isRepeat = time - (seenAt.get(mark.id) ?? -Infinity) < (end - start) / 3;
+    seenAt.set(mark.id, time);
     return [{ time, tone: mark.tone, label: isRepeat ? "" : mark.label, title: [`${time.toFixed(2)} s`, node, kind, detail].filter(Boolean).join(" · ") }];
   });
 }
 
 /** @param {ProxyKit} kit */
 export default function create(kit) {
-  const { svg, html, setText, percent } = kit;
-  const { exact, counted } = kit.format;
+  const { svg, html, setText, percent, tr, trn } = kit;
 
   /** @type {(meta: Recording["meta"], start: number, end: number) => import("./timeline.js").Chart} */
   function outcomeChart(meta, start, end) {
@@ -91,7 +96,8 @@ export default function create(kit) {
           y -= height;
           return svg("rect", { x, y, width, height, "data-tone": tone });
         });
-        const title = [`${bar.since} s: ${bar.hits} succeeded, ${bar.misses} missed, ${bar.errors} failed`, ...bar.reasons].join(" · ");
+        const counts = tr("{time} s: {hits} succeeded, {misses} missed, {errors} failed", { time: bar.since, hits: bar.hits, misses: bar.misses, errors: bar.errors });
+        const title = [counts, ...bar.reasons].join(" · ");
         return { element: svg("g", {}, svg("title", {}, title), ...blocks), time: Math.min(bar.since + seconds, end) };
       }),
     };
@@ -106,7 +112,7 @@ export default function create(kit) {
       /** @param {State} state */
       show({ shards, distribution, sentinels }) {
         element.hidden = !distribution || Boolean(sentinels);
-        setText(heading, distribution === "ketama" ? "Share of the ring" : "Share of requests");
+        setText(heading, distribution === "ketama" ? tr("Share of the ring") : tr("Share of requests"));
         while (bar.children.length > shards.length) bar.lastElementChild?.remove();
         shards.forEach(({ name, share = 0 }, index) => {
           const piece = /** @type {HTMLElement} */ (bar.children[index] ?? bar.appendChild(html("span", {})));
@@ -123,8 +129,8 @@ export default function create(kit) {
     const totals = ["teal", "amber", "red", "ink"].map((tone) => footer.appendChild(html("span", { "data-tone": tone })));
     return (/** @type {State} */ { answered, missed, failed, checked, lost = 0 }, /** @type {boolean} */ isReading) => {
       const texts = [
-        `${exact(answered - missed)} succeeded`, isReading ? counted(missed, "miss", "misses") : "",
-        counted(failed, "error"), checked ? `${counted(lost, "write")} lost` : "",
+        tr("{count} succeeded", { count: kit.format.exact(answered - missed) }), isReading ? trn("{count} miss", "{count} misses", missed) : "",
+        trn("{count} error", "{count} errors", failed), checked ? trn("{count} write lost", "{count} writes lost", lost) : "",
       ];
       totals.forEach((total, index) => {
         total.hidden = !texts[index];
@@ -156,7 +162,7 @@ export default function create(kit) {
         buckets = barsOf(meta, meta.bucket);
         if (!frames.length) return;
         const [start, end] = [frames[0].time, frames[frames.length - 1].time];
-        timeline.update({ start, end, marks: marksOf(events, start, end), spans: [], chart: outcomeChart(meta, start, end) });
+        timeline.update({ start, end, marks: marksOf(events, start, end, kit), spans: [], chart: outcomeChart(meta, start, end) });
       }
 
       /** @type {(now: number) => Outcomes} */

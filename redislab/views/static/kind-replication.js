@@ -1,13 +1,13 @@
 // A client, a master and its replicas, above a chart of how far each replica was behind.
 // The frames are described in replication-model.js.
 
-export const uses = ["network.js", "replication-model.js", "run-chart.js"];
+export const uses = ["network.js", "node-labels.js", "replication-model.js", "run-chart.js"];
 
 /**
  * @typedef {import("./replication-model.js").State} State
  * @typedef {import("./run-chart.js").Recording} Recording
  * @typedef {import("./run-chart.js").Kit & ReturnType<typeof import("./network.js").default>
- *   & ReturnType<typeof import("./replication-model.js").default>
+ *   & ReturnType<typeof import("./node-labels.js").default> & ReturnType<typeof import("./replication-model.js").default>
  *   & ReturnType<typeof import("./run-chart.js").default>} ReplicationKit
  */
 
@@ -16,21 +16,25 @@ const TONES = ["teal", "amber", "violet", "blue"];
 
 /** @param {ReplicationKit} kit */
 export default function create(kit) {
+  const { tr, trc } = kit;
+
   /** @type {(state: State) => string} The servers in words, for screen readers. */
-  const describe = (state) => state.nodes.map(({ name, role, state: process, follows, link, behind, offset }) => {
-    const head = `${name}: ${process === "running" ? role : process}`;
-    if (!follows) return `${head}, offset ${kit.format.exact(offset)}`;
-    const cut = link === "up" ? "cut, not noticed yet" : "cut";
-    const gap = behind === null ? "lag unknown" : behind ? `${kit.format.exact(behind)} bytes behind` : "in sync";
-    return `${head}, follows ${follows}, link ${kit.isCut(state.cuts, name, follows) ? cut : link}, ${gap}`;
-  }).join(". ");
+  const describe = (state) => kit.joinPhrases(state.nodes.map(({ name, role, state: process, follows, link, behind, offset }) => {
+    const status = kit.stateLabel(process === "running" ? role : process);
+    if (!follows) return tr("{name}: {status}, offset {offset}", { name, status, offset: kit.format.exact(offset) });
+    const cut = link === "up" ? tr("cut, not noticed yet") : trc("connection", "cut");
+    const lag = behind === null ? tr("lag unknown") : behind ? tr("{count} bytes behind", { count: kit.format.exact(behind) }) : tr("in sync");
+    return tr("{name}: {status}, follows {master}, link {link}, {lag}", {
+      name, status, master: follows, link: kit.isCut(state.cuts, name, follows) ? cut : kit.linkLabel(link), lag,
+    });
+  }));
 
   /** @type {(recording: Recording) => import("./run-chart.js").Series[]} */
   function lagSeries({ frames }) {
     const serversOf = (/** @type {State} */ state) => state.nodes.filter(({ follows }) => follows);
     const names = [...new Set(frames.flatMap(({ state }) => serversOf(state).map(({ name }) => name)))];
     if (names.length > TONES.length) {
-      return [{ name: "slowest replica", tone: "amber", valueOf: (state) => Math.max(0, ...serversOf(state).map(({ behind }) => behind ?? 0)) }];
+      return [{ name: tr("slowest replica"), tone: "amber", valueOf: (state) => Math.max(0, ...serversOf(state).map(({ behind }) => behind ?? 0)) }];
     }
     return names.map((name, at) => ({ name, tone: TONES[at], valueOf: (state) => serversOf(state).find((each) => each.name === name)?.behind ?? null }));
   }
@@ -58,10 +62,11 @@ export default function create(kit) {
       function drawChart(index) {
         const { frames, events } = recording;
         const faults = events.filter(({ time, kind }) => time > frames[0].time && kind !== "start")
-          .map(({ time, kind }) => ({ time, label: kind === "pause" ? "freeze" : kind, tone: /heal|resume/.test(kind) ? "teal" : "red" }));
-        const resyncs = outages.filter(({ outcome }) => /^(full|partial)/.test(outcome)).map(({ until, outcome }) => ({ time: until, label: outcome, tone: "blue" }));
+          .map(({ time, kind }) => ({ time, label: kit.faultLabel(kind === "pause" ? "freeze" : kind), tone: /heal|resume/.test(kind) ? "teal" : "red" }));
+        const resyncs = outages.filter(({ outcome }) => outcome === "full resync" || outcome === "partial resync")
+          .map(({ until, outcome }) => ({ time: until, label: outcome === "full resync" ? tr("full resync") : tr("partial resync"), tone: "blue" }));
         canvas.draw(width, CHART_HEIGHT, describe(frames[index].state), kit.runChart({
-          frames, index, box: { x: 0, y: 0, width, height: CHART_HEIGHT }, title: "Replication lag", series: lagSeries(recording),
+          frames, index, box: { x: 0, y: 0, width, height: CHART_HEIGHT }, title: tr("Replication lag"), series: lagSeries(recording),
           formatValue: kit.format.bytes, base: 2, top: 1024, marks: [...faults, ...resyncs].sort((a, b) => a.time - b.time),
         }));
       }

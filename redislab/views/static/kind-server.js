@@ -1,6 +1,6 @@
 // One server and its client, above charts of its keys, memory and throughput, all from INFO.
 
-export const uses = ["network.js", "replication-model.js", "run-chart.js"];
+export const uses = ["network.js", "node-labels.js", "replication-model.js", "run-chart.js"];
 
 /**
  * `ServerState` in views/topologies/server.py.
@@ -17,22 +17,28 @@ const FULL_SHARE = 0.97; // of maxmemory; evictions keep a full server just belo
 
 /** @param {import("./kind-replication.js").ReplicationKit} kit */
 export default function create(kit) {
-  const { format } = kit;
-  const { counted } = format;
+  const { format, tr, trc, trn, keyCount, joinSentences } = kit;
 
   /** @type {(state: State) => string} */
-  const statusOf = ({ up, paused, cut }) => (!up ? "down" : paused ? "frozen" : cut ? "cut off" : "up");
+  function statusOf({ up, paused, cut }) {
+    if (!up) return trc("process", "down");
+    if (paused) return trc("process", "frozen");
+    return cut ? trc("process", "cut off") : trc("process", "up");
+  }
 
   /** @type {(name: string, state: State) => Omit<Model, "caption">} */
   function network(name, state) {
-    const isServing = statusOf(state) === "up";
+    const isServing = state.up && !state.paused && !state.cut;
     const cuts = state.cut ? [["client", name], [name, "client"]] : [];
     /** @type {Model["nodes"]} */
     const nodes = [
-      { name: "client", role: "client", state: "running", status: isServing ? counted(state.clients, "connection") : "gets no answer", tone: isServing ? "muted" : "red" },
+      {
+        name: "client", role: "client", state: "running", tone: isServing ? "muted" : "red",
+        status: isServing ? trn("{count} connection", "{count} connections", state.clients) : tr("gets no answer"),
+      },
       {
         name, role: "master", state: !state.up ? "down" : state.paused ? "paused" : "running",
-        status: state.up && !state.paused ? counted(state.keys, "key") : statusOf(state), tone: !state.up ? "red" : state.paused ? "amber" : "blue",
+        status: state.up && !state.paused ? keyCount(state.keys) : statusOf(state), tone: !state.up ? "red" : state.paused ? "amber" : "blue",
       },
     ];
     return {
@@ -44,24 +50,30 @@ export default function create(kit) {
   /** @type {(name: string, past: State[]) => Pick<Model, "caption" | "verdict">} */
   function narrate(name, past) {
     const state = past[past.length - 1];
-    if (!state.up) return { caption: `${name} is down, so clients can't connect. A restart brings back only what it saved to disk.` };
-    if (state.paused) return { caption: `${name} is frozen. Its connections stay open, but requests wait until it resumes.` };
-    if (state.cut) return { caption: `The client is cut off. ${name} is healthy, but no request reaches it.` };
+    if (!state.up) return { caption: tr("{name} is down, so clients can't connect. A restart brings back only what it saved to disk.", { name }) };
+    if (state.paused) return { caption: tr("{name} is frozen. Its connections stay open, but requests wait until it resumes.", { name }) };
+    if (state.cut) return { caption: tr("The client is cut off. {name} is healthy, but no request reaches it.", { name }) };
     const running = past.filter(({ up }) => up);
     const [fewest, most] = [-1, 1].map((sign) => running.reduce((best, each) => (sign * (each.keys - best.keys) > 0 ? each : best)));
     const perKey = Math.round((most.used - fewest.used) / (most.keys - fewest.keys));
     // With few keys, or with values that changed in between, the difference is mostly noise.
-    const cost = most.keys - fewest.keys >= 100 && perKey > 0 ? `about ${counted(perKey, "byte")} per key` : "";
-    const holds = `${name} holds ${counted(state.keys, "key")} and uses ${format.bytes(state.used)}`;
+    const isCostKnown = most.keys - fewest.keys >= 100 && perKey > 0;
+    const holds = tr("{name} holds {keys} and uses {memory}.", { name, keys: keyCount(state.keys), memory: format.bytes(state.used) });
+    const told = (/** @type {string} */ remark) => ({ caption: joinSentences([holds, remark]) });
     if (state.limit && state.used >= FULL_SHARE * state.limit) {
       const sinceEviction = past.find(({ evicted }) => evicted === state.evicted) ?? state;
       const isRefusing = state.refused && (!state.evicted || state.refused !== sinceEviction.refused);
-      if (isRefusing) return { caption: `${holds}. It has refused ${counted(state.refused ?? 0, "command")} with OOM, because it reached maxmemory and its policy found nothing to evict.` };
-      if (state.evicted) return { caption: `${holds}. It has evicted ${counted(state.evicted, "key")} to stay within maxmemory.` };
+      if (isRefusing) {
+        const commands = trn("{count} command", "{count} commands", state.refused ?? 0);
+        return told(tr("It has refused {commands} with OOM, because it reached maxmemory and its policy found nothing to evict.", { commands }));
+      }
+      if (state.evicted) return told(tr("It has evicted {keys} to stay within maxmemory.", { keys: keyCount(state.evicted) }));
     }
-    if (!cost) return { caption: `${holds}.${state.keys ? "" : " Even an empty server needs some memory."}` };
-    if (state.keys === most.keys) return { caption: `${holds}. So far, used_memory has grown by ${cost}.` };
-    return { caption: `${holds}. With ${counted(most.keys, "key")} it used ${format.bytes(most.used)}, which was ${cost}.`, verdict: "good" };
+    if (!isCostKnown) return told(state.keys ? "" : tr("Even an empty server needs some memory."));
+    const bytes = trn("{count} byte", "{count} bytes", perKey);
+    if (state.keys === most.keys) return told(tr("So far, used_memory has grown by about {bytes} per key.", { bytes }));
+    const fullest = { keys: keyCount(most.keys), memory: format.bytes(most.used), bytes };
+    return { ...told(tr("With {keys} it used {memory}, which was about {bytes} per key.", fullest)), verdict: "good" };
   }
 
   /** @type {(frames: Recording["frames"], index: number, width: number) => {parts: SVGElement[], height: number}} */
@@ -70,7 +82,7 @@ export default function create(kit) {
     /** @type {(field: keyof State, name: string, tone: string, isDashed?: boolean) => import("./run-chart.js").Series} */
     const line = (field, name, tone, isDashed) => ({ name, tone, isDashed, valueOf: (each) => (each.up ? each[field] : null) });
     // A simulated server has no RSS, and most servers have no maxmemory.
-    const memory = /** @type {const} */ ([["peak", "peak", "amber"], ["rss", "RSS", "muted"], ["limit", "maxmemory", "red"], ["used", "used", "blue"]])
+    const memory = /** @type {const} */ ([["peak", trc("memory", "peak"), "amber"], ["rss", "RSS", "muted"], ["limit", "maxmemory", "red"], ["used", trc("memory", "used"), "blue"]])
       .filter(([field]) => frames.some((frame) => frame.state[field]))
       .map(([field, name, tone]) => line(field, `${name} ${format.bytes(state[field])}`, tone, field !== "used"));
     const isWide = width >= WIDE_WIDTH_MIN;
@@ -81,9 +93,9 @@ export default function create(kit) {
     return {
       height: y + 180,
       parts: [
-        { ...common, box: { x: 0, y: 0, width: split, height: isWide ? 180 : 144 }, title: "Memory", series: memory, formatValue: format.bytes, base: 2 },
-        { ...common, box: small(0), title: `Keys: ${format.exact(state.keys)}`, series: [line("keys", "", "teal")] },
-        { ...common, box: small(1), title: `Commands per second: ${format.exact(state.ops)}`, series: [line("ops", "", "violet")], isRate: true },
+        { ...common, box: { x: 0, y: 0, width: split, height: isWide ? 180 : 144 }, title: tr("Memory"), series: memory, formatValue: format.bytes, base: 2 },
+        { ...common, box: small(0), title: tr("Keys: {count}", { count: format.exact(state.keys) }), series: [line("keys", "", "teal")] },
+        { ...common, box: small(1), title: tr("Commands per second: {count}", { count: format.exact(state.ops) }), series: [line("ops", "", "violet")], isRate: true },
       ].flatMap(kit.runChart),
     };
   }
@@ -118,8 +130,11 @@ export default function create(kit) {
           picture.show({ ...network(name, state), ...narrate(name, frames.slice(0, index + 1).map((frame) => frame.state)) });
           if (!canvas.isOutdated(state, frames.at(-1), width)) return;
           const { parts, height } = charts(frames, index, width);
-          const numbers = [counted(state.clients, "client"), counted(state.keys, "key"), `${format.bytes(state.used)} used`, `${format.count(state.ops)} commands per second`];
-          canvas.draw(width, height, `${name} is ${statusOf(state)}: ${numbers.join(", ")}`, parts);
+          const description = tr("{name} is {status}: {clients}, {keys}, {memory} used, {rate} commands per second", {
+            name, status: statusOf(state), clients: kit.clientCount(state.clients), keys: keyCount(state.keys),
+            memory: format.bytes(state.used), rate: format.count(state.ops),
+          });
+          canvas.draw(width, height, description, parts);
         },
       };
     },

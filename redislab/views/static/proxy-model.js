@@ -1,9 +1,10 @@
 // Turns a frame of the proxy or stack view into the nodes and links of a network picture (network.js).
 //
+//   poolChange(event) -> what an event did to a shard
 //   sentinelOpinions(events, frameTime) -> what each Sentinel has concluded about a master
 //   proxyNetwork(moment) -> {nodes, links, cuts, layout}
 
-export const uses = ["network-layout.js", "proxy-layout.js"];
+export const uses = ["network-layout.js", "proxy-layout.js", "node-labels.js"];
 
 /**
  * The frames of views/topologies/proxy.py and stack.py. The optional keys exist only in a stack, or
@@ -36,7 +37,9 @@ export const uses = ["network-layout.js", "proxy-layout.js"];
  * @property {number | null} [checked] when the writes were last read back
  *
  * @typedef {{time: number, node: string, kind: string, detail: string}} LabEvent
- * @typedef {{sentinel: string, shard: string, kind: string}} Opinion `kind` is a key of OPINIONS
+ * @typedef {{action: "ejected" | "returned" | "added" | "removed" | "repointed", shard: string, seconds?: number,
+ *   master?: string}} PoolChange an ejection lasts `seconds`, and a repointed shard has a new `master`
+ * @typedef {{sentinel: string, shard: string, kind: string}} Opinion `kind` is one of STAGES
  * @typedef {{hits: number, misses: number, errors: number}} Outcomes `hits` includes writes
  * @typedef {object} Moment
  * @property {State} state
@@ -50,25 +53,26 @@ export const uses = ["network-layout.js", "proxy-layout.js"];
  * @typedef {import("./network-nodes.js").NetworkLink} NetworkLink
  */
 
-/** @type {Record<string, Partial<NetworkNode>>} by log event, in the order of a failover */
-const OPINIONS = {
-  "+sdown": { status: "SDOWN", tone: "amber" },
-  "+odown": { status: "ODOWN", tone: "red" },
-  "+try-failover": { status: "asks for votes", tone: "violet" },
-  "+elected-leader": { status: "leader", tone: "violet", isLeader: true },
-};
-const STAGES = Object.keys(OPINIONS);
+const STAGES = ["+sdown", "+odown", "+try-failover", "+elected-leader"]; // log events, in the order of a failover
 
 const percent = (/** @type {number} */ share) => `${Math.round(share * 100)}%`;
 
 /** @type {(shard: Shard) => string} The server that should get the shard's requests. */
 const masterOf = ({ name, master, servers }) => master || (servers?.find(({ role }) => role === "master") ?? servers?.[0])?.name || name;
 
-/** @type {(state: string) => Partial<NetworkNode>} empty while it runs */
-function outage(state) {
-  if (state === "running") return {};
-  if (state === "paused") return { state: "paused", status: "frozen", tone: "amber" };
-  return { state: "down", status: state === "silent" ? "no answer" : state, tone: "red" };
+/**
+ * Read an event of the lab's journal. Its details are log records, which are the same in every language
+ * and in stored recordings, and nothing else reads them.
+ *
+ * @type {(event: LabEvent) => PoolChange | null}
+ */
+function poolChange({ kind, detail }) {
+  const [shard, , word, master] = detail.split(" ");
+  if (kind === "eject") return { action: "ejected", shard, seconds: Number(word) };
+  if (kind === "return") return { action: "returned", shard };
+  if (kind !== "reload") return null;
+  if (word === "added" || word === "removed") return { action: word, shard };
+  return word === "at" ? { action: "repointed", shard, master } : null;
 }
 
 /**
@@ -83,7 +87,7 @@ function sentinelOpinions(events, frameTime) {
     const [first, second] = detail.split(" ");
     /** @type {(shard: string, stage?: number) => Opinion[]} */
     const without = (shard, stage = 0) => opinions.filter((each) => each.sentinel !== node || each.shard !== shard || STAGES.indexOf(each.kind) < stage);
-    if (first === "master" && kind in OPINIONS) opinions.push({ sentinel: node, shard: second, kind });
+    if (first === "master" && STAGES.includes(kind)) opinions.push({ sentinel: node, shard: second, kind });
     else if (first === "master" && kind === "-sdown") opinions = without(second);
     else if (first === "master" && kind === "-odown") opinions = without(second, 1);
     else if (kind.startsWith("-failover-abort")) opinions = without(second, 2);
@@ -93,32 +97,38 @@ function sentinelOpinions(events, frameTime) {
   return opinions.sort((a, b) => STAGES.indexOf(b.kind) - STAGES.indexOf(a.kind));
 }
 
-/** @type {(shard: Shard, events: LabEvent[]) => Partial<NetworkNode>} */
-function ejection({ name, ejected }, events) {
-  const event = ejected.length ? events.findLast(({ kind, detail }) => kind === "eject" && detail.startsWith(`${name} `)) : null;
-  return event ? { timer: { since: event.time, seconds: Number(event.detail.split(" ")[2]), label: "retry in" } } : {};
-}
+/**
+ * @param {import("./network.js").Kit & ReturnType<typeof import("./network-layout.js").default>
+ *   & ReturnType<typeof import("./proxy-layout.js").default> & ReturnType<typeof import("./node-labels.js").default>} kit
+ */
+export default function create(kit) {
+  const { isCut, sidesOf, proxyLayout, tr, trc, trn, keyCount, joinPhrases, processOutage: outage } = kit;
 
-/** @type {(moment: Moment) => NetworkNode[]} */
-function clientNodes({ state, recent, isReading }) {
-  const total = recent.hits + recent.misses + recent.errors;
-  const activity = isReading ? `${percent(recent.hits / total)} hits` : "writing";
-  const status = recent.errors ? `${percent(recent.errors / total)} errors` : total ? activity : "idle";
-  return (state.hosts?.length ? state.hosts : ["client"]).map((name) => ({ name, role: "client", state: "running", status, tone: recent.errors ? "red" : "muted" }));
-}
+  /** @type {(shard: Shard, events: LabEvent[]) => Partial<NetworkNode>} */
+  function ejection({ name, ejected }, events) {
+    const event = ejected.length ? events.findLast((each) => each.kind === "eject" && poolChange(each)?.shard === name) : null;
+    return event ? { timer: { since: event.time, seconds: poolChange(event)?.seconds ?? 0, label: tr("retry in") } } : {};
+  }
 
-/** @param {import("./network.js").Kit & ReturnType<typeof import("./network-layout.js").default> & ReturnType<typeof import("./proxy-layout.js").default>} kit */
-export default function create({ format: { counted }, isCut, sidesOf, proxyLayout }) {
+  /** @type {(moment: Moment) => NetworkNode[]} */
+  function clientNodes({ state, recent, isReading }) {
+    const total = recent.hits + recent.misses + recent.errors;
+    const activity = isReading ? tr("{share} hits", { share: percent(recent.hits / total) }) : tr("writing");
+    const status = recent.errors ? tr("{share} errors", { share: percent(recent.errors / total) }) : total ? activity : tr("idle");
+    return (state.hosts?.length ? state.hosts : ["client"]).map((name) => ({ name, role: "client", state: "running", status, tone: recent.errors ? "red" : "muted" }));
+  }
+
   /** @type {(shard: Shard, events: LabEvent[]) => NetworkNode[]} */
   function shardNodes(shard, events) {
-    const detail = [
-      shard.state !== "running" && `Its process is ${shard.state === "paused" ? "frozen" : shard.state}`,
-      shard.ejected.length && `Ejected by ${shard.ejected.join(", ")}`,
-      `${counted(shard.keys, "key")}, ${Math.round(shard.rate)} requests a second`,
-      shard.share && `Its share is ${percent(shard.share)}`,
-    ].filter(Boolean).join(". ");
+    const [keys, rate] = [keyCount(shard.keys), Math.round(shard.rate)];
+    const detail = joinPhrases([
+      shard.state !== "running" && tr("Its process is {state}", { state: shard.state === "paused" ? trc("process", "frozen") : kit.stateLabel(shard.state) }),
+      shard.ejected.length && tr("Ejected by {proxies}", { proxies: kit.joinList(shard.ejected, { conjunction: false }) }),
+      tr("{keys}, {rate} requests a second", { keys, rate }),
+      shard.share && tr("Its share is {share}", { share: percent(shard.share) }),
+    ]);
     if (!shard.servers) {
-      const status = `${Math.round(shard.rate)} requests/s · ${counted(shard.keys, "key")}`;
+      const status = `${tr("{rate} requests/s", { rate })} · ${keys}`;
       return [{ name: shard.name, shard: shard.name, role: "master", state: "running", status, detail, ...outage(shard.state), ...ejection(shard, events) }];
     }
     const master = masterOf(shard);
@@ -127,8 +137,8 @@ export default function create({ format: { counted }, isCut, sidesOf, proxyLayou
       return {
         name: server.name, shard: shard.name, role: isMaster ? "master" : "replica", state: "running",
         tier: index ? "replica" : "master", // so that no server moves in a failover
-        status: isMaster ? `master · ${shard.name}` : "replica", tone: isMaster ? "blue" : "muted",
-        detail: server.name === master ? `The master of ${shard.name}. ${detail}` : `Belongs to ${shard.name}`,
+        status: isMaster ? `${tr("master")} · ${shard.name}` : tr("replica"), tone: isMaster ? "blue" : "muted",
+        detail: server.name === master ? joinPhrases([tr("The master of {shard}", { shard: shard.name }), detail]) : tr("Belongs to {shard}", { shard: shard.name }),
         ...outage(server.state), ...(server.name === master ? ejection(shard, events) : {}),
       };
     });
@@ -137,13 +147,21 @@ export default function create({ format: { counted }, isCut, sidesOf, proxyLayou
   /** @type {(proxy: Proxy, state: State) => NetworkNode} */
   function proxyNode(proxy, { timers }) {
     const timer = proxy.state === "running" ? timers?.[proxy.name] : null;
-    const standby = proxy.router === "BACKUP" ? "standby" : proxy.router ?? "";
-    const status = proxy.router ? (proxy.holds ? "has the IP" : standby) : counted(proxy.clients, "client");
+    const standby = proxy.router === "BACKUP" ? tr("standby") : proxy.router ?? "";
+    const status = proxy.router ? (proxy.holds ? tr("has the IP") : standby) : kit.clientCount(proxy.clients);
+    const load = trn("{rate} requests a second, {count} ejection", "{rate} requests a second, {count} ejections", proxy.ejections, { rate: Math.round(proxy.rate) });
     return {
       name: proxy.name, role: "proxy", state: "running", status, tone: proxy.holds ? "amber" : "muted",
-      detail: `${Math.round(proxy.rate)} requests a second, ${counted(proxy.ejections, "ejection")}${proxy.router ? `. keepalived: ${proxy.router}` : ""}`,
-      ...outage(proxy.state), ...(timer ? { timer: { since: timer[0], seconds: timer[1], label: "takes IP in" } } : {}),
+      detail: joinPhrases([load, proxy.router && `keepalived: ${proxy.router}`]),
+      ...outage(proxy.state), ...(timer ? { timer: { since: timer[0], seconds: timer[1], label: tr("takes IP in") } } : {}),
     };
+  }
+
+  /** @type {(stage: string) => Partial<NetworkNode>} */
+  function stageStatus(stage) {
+    if (stage === "+sdown") return { status: "SDOWN", tone: "amber" };
+    if (stage === "+odown") return { status: "ODOWN", tone: "red" };
+    return stage === "+try-failover" ? { status: tr("asks for votes"), tone: "violet" } : { status: tr("leader"), tone: "violet", isLeader: true };
   }
 
   /** @type {(sentinel: {name: string, state: string}, moment: Moment) => NetworkNode} */
@@ -153,9 +171,9 @@ export default function create({ format: { counted }, isCut, sidesOf, proxyLayou
     const isMissingMaster = state.shards.some((shard) => shard.state !== "running" || isCut(state.cuts, name, masterOf(shard)));
     const timer = isMissingMaster && !opinion ? state.timers?.[name] : null;
     return {
-      name, role: "sentinel", state: "running", status: "watching", detail: opinion ? `About the master of ${opinion.shard}` : "",
-      ...(opinion && process === "running" ? OPINIONS[opinion.kind] : outage(process)),
-      ...(timer ? { timer: { since: timer[0], seconds: timer[1], label: "SDOWN in" } } : {}),
+      name, role: "sentinel", state: "running", status: tr("watching"), detail: opinion ? tr("About the master of {shard}", { shard: opinion.shard }) : "",
+      ...(opinion && process === "running" ? stageStatus(opinion.kind) : outage(process)),
+      ...(timer ? { timer: { since: timer[0], seconds: timer[1], label: tr("SDOWN in") } } : {}),
     };
   }
 
@@ -207,5 +225,5 @@ export default function create({ format: { counted }, isCut, sidesOf, proxyLayou
     return { nodes, links: drawn, cuts: state.cuts, layout };
   }
 
-  return { proxyNetwork, sentinelOpinions, masterOf, percent };
+  return { proxyNetwork, poolChange, sentinelOpinions, masterOf, percent };
 }

@@ -5,7 +5,7 @@
 //   outagesOf(frames, meta)   -> every period in which a replica didn't follow its master
 //   narrate(state, outages, now) -> {caption, verdict}
 
-export const uses = ["network-layout.js", "run-chart.js"];
+export const uses = ["network-layout.js", "node-labels.js", "run-chart.js"];
 
 /**
  * The frames of views/topologies/replication.py. Recordings of the first release lack the optional keys.
@@ -31,20 +31,12 @@ export const uses = ["network-layout.js", "run-chart.js"];
  * @typedef {import("./network-nodes.js").NetworkNode} NetworkNode
  * @typedef {import("./network-nodes.js").NetworkLink} NetworkLink
  * @typedef {import("./run-chart.js").Kit & ReturnType<typeof import("./run-chart.js").default>
- *   & ReturnType<typeof import("./network-layout.js").default>} ModelKit
+ *   & ReturnType<typeof import("./network-layout.js").default> & ReturnType<typeof import("./node-labels.js").default>} ModelKit
  */
 
 const CLIENT = "client";
 const PROMPT_SECONDS = 0.05; // PROMPT_REPLY_SECONDS in traffic.py
 const WIDE_WIDTH_MIN = 560; // NARROW_WIDTH in network-layout.js
-
-/** @type {(state: string) => Pick<NetworkNode, "state" | "status" | "tone"> | null} null while it runs */
-function processFault(state) {
-  if (state === "running") return null;
-  if (state === "paused") return { state: "paused", status: "frozen", tone: "amber" };
-  if (state === "not followed" || state === "not reached") return { state: "unknown", status: state };
-  return { state: "down", status: state === "silent" ? "no answer" : state, tone: "red" };
-}
 
 /** @type {(meta: Record<string, any>) => [string, any[][]][]} */
 const pagesOf = (meta) => Object.entries(meta).filter(([key]) => /^traffic\d+$/.test(key));
@@ -82,8 +74,8 @@ function outcomeOf({ name, since, until }, meta, wasConnected) {
 }
 
 /** @param {ModelKit} kit */
-export default function create({ isCut, sidesOf, tiers, format }) {
-  const { exact, counted } = format;
+export default function create(kit) {
+  const { isCut, sidesOf, tiers, format, tr, trc, joinSentences, processOutage, replicaCount } = kit;
 
   /** @type {(server: Server, state: State) => boolean} */
   const isFollowing = ({ name, follows, link, state: process }, { cuts, nodes }) => process === "running" && link === "up"
@@ -112,21 +104,21 @@ export default function create({ isCut, sidesOf, tiers, format }) {
   /** @type {(server: Server, state: State) => Partial<NetworkNode>} */
   function replicaStatus(server, state) {
     const timer = state.timers?.[server.name];
-    if (server.syncing) return { status: "full resync", tone: "blue" };
-    if (server.link !== "up") return { status: "disconnected", tone: "red" };
-    if (timer && !isFollowing(server, state)) return { timer: { since: timer[0], seconds: timer[1], label: "timeout in" } };
-    if (server.behind) return { status: `${format.bytes(server.behind)} behind`, tone: "amber" };
-    return { status: server.behind === 0 ? "replica · in sync" : "replica" };
+    if (server.syncing) return { status: tr("full resync"), tone: "blue" };
+    if (server.link !== "up") return { status: tr("disconnected"), tone: "red" };
+    if (timer && !isFollowing(server, state)) return { timer: { since: timer[0], seconds: timer[1], label: tr("timeout in") } };
+    if (server.behind) return { status: tr("{size} behind", { size: format.bytes(server.behind) }), tone: "amber" };
+    return { status: server.behind === 0 ? `${tr("replica")} · ${tr("in sync")}` : tr("replica") };
   }
 
   /** @type {(server: Server, state: State) => NetworkNode} */
   function serverNode(server, state) {
     const role = server.role === "master" ? "master" : "replica";
-    const keys = server.keys === undefined ? "" : ` · ${counted(server.keys, "key")}`;
+    const keys = server.keys === undefined ? "" : ` · ${kit.keyCount(server.keys)}`;
     return {
-      name: server.name, role, state: "running", status: `master${keys}`, tone: role === "master" ? "blue" : "muted",
-      detail: `Offset ${exact(server.offset)}${keys}`,
-      ...(processFault(server.state) ?? (role === "replica" ? replicaStatus(server, state) : {})),
+      name: server.name, role, state: "running", status: tr("master") + keys, tone: role === "master" ? "blue" : "muted",
+      detail: tr("Offset {offset}", { offset: format.exact(server.offset) }) + keys,
+      ...(processOutage(server.state) ?? (role === "replica" ? replicaStatus(server, state) : {})),
     };
   }
 
@@ -148,7 +140,7 @@ export default function create({ isCut, sidesOf, tiers, format }) {
     const canWrite = Boolean(state.master) && !isCut(state.cuts, CLIENT, target) && !state.shortage;
     /** @type {NetworkNode[]} */
     const nodes = [
-      { name: CLIENT, role: "client", state: "running", status: canWrite ? "" : "can't write", tone: "red" },
+      { name: CLIENT, role: "client", state: "running", status: canWrite ? "" : tr("can't write"), tone: "red" },
       ...state.nodes.map((server) => ({ ...serverNode(server, state), tier: tierOf(server, state, first) })),
     ];
     /** @type {Map<string, NetworkLink>} */
@@ -206,60 +198,73 @@ export default function create({ isCut, sidesOf, tiers, format }) {
     return outages;
   }
 
-  /** @type {(server: Server, state: State) => string} Why a replica's retries can't succeed, or "". */
+  /** @type {(server: Server, state: State) => string[]} Why a replica's retries can't succeed, and what ends that; [] if they can. */
   function syncObstacle({ name, follows, link, syncing, state: process }, { nodes, cuts, refusals }) {
-    if (process !== "running" || !follows || link === "up" || syncing || isCut(cuts, name, follows)) return "";
+    if (process !== "running" || !follows || link === "up" || syncing || isCut(cuts, name, follows)) return [];
     const source = nodes.find((node) => node.name === follows);
-    const stuck = `${name} can't sync, because`;
-    if (!source) return `${stuck} it follows ${follows}, and no server of this lab has that address. It keeps retrying until REPLICAOF names another master.`;
-    if (follows === name) return `${stuck} it follows itself. It keeps retrying until REPLICAOF names another master.`;
-    if (processFault(source.state)?.tone) return `${stuck} its master, ${follows}, doesn't answer. It keeps retrying until that server is back.`;
-    const refusal = {
-      "wrong password": "rejects its password. Every retry fails until masterauth matches the master's password.",
-      "no password": "requires a password. Every retry fails until masterauth matches the master's password.",
-      "no permission": "denies it PSYNC. Every retry fails until the master's ACL allows that command.",
-    }[refusals?.[name] ?? ""];
-    if (refusal) return `${stuck} ${follows} ${refusal}`;
-    return source.follows && source.link !== "up" ? `${stuck} ${follows} is a replica that has no link to a master itself.` : "";
+    const names = { name, master: follows };
+    const untilRedirected = tr("It keeps retrying until REPLICAOF names another master.");
+    if (!source) return [tr("{name} can't sync, because it follows {master}, and no server of this lab has that address.", names), untilRedirected];
+    if (follows === name) return [tr("{name} can't sync, because it follows itself.", names), untilRedirected];
+    if (processOutage(source.state)?.tone) {
+      return [tr("{name} can't sync, because its master, {master}, doesn't answer.", names), tr("It keeps retrying until that server is back.")];
+    }
+    const untilMatched = tr("Every retry fails until masterauth matches the master's password.");
+    const refusal = refusals?.[name];
+    if (refusal === "wrong password") return [tr("{name} can't sync, because {master} rejects its password.", names), untilMatched];
+    if (refusal === "no password") return [tr("{name} can't sync, because {master} requires a password.", names), untilMatched];
+    if (refusal === "no permission") {
+      return [tr("{name} can't sync, because {master} denies it PSYNC.", names), tr("Every retry fails until the master's ACL allows that command.")];
+    }
+    return source.follows && source.link !== "up" ? [tr("{name} can't sync, because {master} is a replica that has no link to a master itself.", names)] : [];
   }
 
   /** @type {(state: State) => string} The obstacles of the first two replicas that have one, or "". */
-  const stuckCaption = (state) => (state.master ? state.nodes.map((server) => syncObstacle(server, state)).filter(Boolean).slice(0, 2) : [])
-    .map((text, index) => (index ? text.replace(/\. .*/, ".") : text)).join(" ");
+  function stuckCaption(state) {
+    const [first = [], second = []] = state.master ? state.nodes.map((server) => syncObstacle(server, state)).filter(({ length }) => length) : [];
+    return joinSentences([...first, second[0]]);
+  }
 
   /** @type {(server: Server, state: State) => string} */
   function troubleCaption({ name, follows, link, syncing, behind, state: process }, state) {
-    const gap = behind ? ` It's ${format.bytes(behind)} behind.` : "";
-    if (process === "paused") return `${name} is frozen. The master doesn't wait for it.${gap}`;
-    if (process !== "running") return `${name} doesn't answer. The master carries on without it.`;
-    if (syncing) return `${name} is getting a full resync: a snapshot of the whole dataset.`;
-    if (!isCut(state.cuts, name, follows)) return `${name} is trying to reconnect to ${follows}. Then it will send PSYNC to ask for what it missed.${gap}`;
-    if (link === "up") return `${name} is cut off, but won't notice until repl-timeout runs out. It keeps answering reads from its own copy.${gap}`;
-    return `${name} has lost its connection, and can't reconnect while the link is cut. It still answers reads from its own copy.${gap}`;
+    const withGap = (/** @type {string} */ text) => joinSentences([text, behind ? tr("It's {size} behind.", { size: format.bytes(behind) }) : ""]);
+    if (process === "paused") return withGap(tr("{name} is frozen. The master doesn't wait for it.", { name }));
+    if (process !== "running") return tr("{name} doesn't answer. The master carries on without it.", { name });
+    if (syncing) return tr("{name} is getting a full resync: a snapshot of the whole dataset.", { name });
+    if (!isCut(state.cuts, name, follows)) {
+      return withGap(tr("{name} is trying to reconnect to {master}. Then it will send PSYNC to ask for what it missed.", { name, master: follows }));
+    }
+    if (link === "up") return withGap(tr("{name} is cut off, but won't notice until repl-timeout runs out. It keeps answering reads from its own copy.", { name }));
+    return withGap(tr("{name} has lost its connection, and can't reconnect while the link is cut. It still answers reads from its own copy.", { name }));
   }
 
   /** @type {(outage: Outage) => string} */
   function outcomeCaption({ name, since, until, missed, outcome }) {
     const how = {
-      "full resync": "It needed a full resync, which copies the whole dataset.",
-      "partial resync": "A partial resync from the backlog was enough.",
-      "no resync": "The connection survived, so it needed no resync.",
+      "full resync": tr("It needed a full resync, which copies the whole dataset."),
+      "partial resync": tr("A partial resync from the backlog was enough."),
+      "no resync": tr("The connection survived, so it needed no resync."),
       "": "",
     }[outcome];
-    const gap = missed ? ` It was up to ${format.bytes(missed)} behind, so its reads could be stale.` : "";
-    return `${name} has caught up after ${(until - since).toFixed(1)} s.${gap} ${how}`.trim();
+    const gap = missed ? tr("It was up to {size} behind, so its reads could be stale.", { size: format.bytes(missed) }) : "";
+    return joinSentences([tr("{name} has caught up after {seconds} s.", { name, seconds: (until - since).toFixed(1) }), gap, how]);
   }
 
   /** @type {(state: State, outages: Outage[], now: number) => Pick<import("./network.js").Model, "caption" | "verdict">} */
   function narrate(state, outages, now) {
     const replicas = state.nodes.filter(({ follows }) => follows);
-    if (!state.master) return { caption: "No master answers, so writes fail. Running replicas still serve reads, but none of them takes over by itself." };
-    if (isCut(state.cuts, CLIENT, state.master)) return { caption: `The client is cut off from ${state.master}, so its writes don't arrive.` };
+    const { master } = state;
+    if (!master) return { caption: tr("No master answers, so writes fail. Running replicas still serve reads, but none of them takes over by itself.") };
+    if (isCut(state.cuts, CLIENT, master)) return { caption: tr("The client is cut off from {master}, so its writes don't arrive.", { master }) };
     const masters = state.nodes.filter(({ role, state: process }) => role === "master" && process === "running");
-    if (masters.length > 1) return { caption: `${masters.map(({ name }) => name).join(" and ")} are independent masters now, so a write to one never reaches another.` };
+    if (masters.length > 1) {
+      const names = masters.map(({ name }) => name).reduce((others, last) => trc("list", "{others} and {last}", { others, last }));
+      return { caption: tr("{masters} are independent masters now, so a write to one never reaches another.", { masters: names }) };
+    }
     if (state.shortage) {
       const [good, needed] = state.shortage;
-      return { caption: `${state.master} refuses writes with NOREPLICAS: min-replicas-to-write is ${needed}, and it has ${counted(good, "replica")} keeping up. Reads still work.` };
+      const values = { master, needed, replicas: replicaCount(good) };
+      return { caption: tr("{master} refuses writes with NOREPLICAS: min-replicas-to-write is {needed}, and it has {replicas} keeping up. Reads still work.", values) };
     }
     const stuck = stuckCaption(state);
     if (stuck) return { caption: stuck };
@@ -267,13 +272,19 @@ export default function create({ isCut, sidesOf, tiers, format }) {
     if (away) return { caption: troubleCaption(away, state) };
     const past = outages.filter(({ since, name }) => since <= now && replicas.some((server) => server.name === name));
     const late = past.find(({ until }) => until > now);
-    if (late) return { caption: `${late.name} can be reached again, but is still waiting for the writes that it missed. After an outage, TCP can take seconds to retransmit.` };
+    if (late) {
+      return { caption: tr("{name} can be reached again, but is still waiting for the writes that it missed. After an outage, TCP can take seconds to retransmit.", { name: late.name }) };
+    }
     const slow = replicas.find(({ name, follows }) => delayOf(state, name, follows));
-    if (slow) return { caption: `Every write reaches ${slow.name} ${format.seconds(delayOf(state, slow.name, slow.follows))} late. The client gets its OK before that, so a read from this replica can be stale.` };
+    if (slow) {
+      const values = { name: slow.name, delay: format.seconds(delayOf(state, slow.name, slow.follows)) };
+      return { caption: tr("Every write reaches {name} {delay} late. The client gets its OK before that, so a read from this replica can be stale.", values) };
+    }
     const latest = past.toSorted((a, b) => a.until - b.until).at(-1);
     if (latest) return { caption: outcomeCaption(latest), verdict: latest.outcome === "full resync" ? "bad" : "good" };
-    if (!replicas.length) return { caption: `${state.master} is the master, and has no replicas.` };
-    return { caption: `${state.master} answers each write at once, and streams it to ${counted(replicas.length, "replica")}. A replica acknowledges its offset once a second.` };
+    if (!replicas.length) return { caption: tr("{master} is the master, and has no replicas.", { master }) };
+    const values = { master, replicas: replicaCount(replicas.length) };
+    return { caption: tr("{master} answers each write at once, and streams it to {replicas}. A replica acknowledges its offset once a second.", values) };
   }
 
   return { replicationNetwork, compactLayout, outagesOf, narrate, stuckCaption, replicationTraffic, isFollowing };

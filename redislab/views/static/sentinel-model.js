@@ -5,7 +5,7 @@
 //   stateAt(frame, events, now) -> the state between two frames
 //   writeCounts(state) -> the counts for timeline.js
 
-export const uses = ["network-layout.js"];
+export const uses = ["network-layout.js", "node-labels.js"];
 
 /**
  * The frames of views/topologies/sentinel.py. Recordings of the first release lack the optional keys.
@@ -29,7 +29,7 @@ export const uses = ["network-layout.js"];
  * @property {string} [discovery] a sentence about a node that a Sentinel has yet to find
  * @property {string} [refusal] a sentence about the error reply that a client's writes get
  *
- * @typedef {{timer: string, sdown: string, odown: string}} Words
+ * @typedef {{timer: string, sdown: string, odown: string}} Words in the reader's language
  * @typedef {import("./network-nodes.js").NetworkNode} NetworkNode
  * @typedef {import("./network-nodes.js").NetworkLink} NetworkLink
  * @typedef {import("./timeline.js").Span} Span
@@ -61,83 +61,74 @@ function stateAt({ time, state }, events, now) {
 /** @type {(sentinel: Sentinel) => boolean} Whether it has won an election and runs the failover. */
 const isLeading = ({ failover, state }) => state === "running" && Boolean(failover) && failover !== "wait_start";
 
-/** @type {(state: string) => Pick<NetworkNode, "state" | "status" | "tone"> | null} null while it runs */
-function outage(state) {
-  if (state === "running") return null;
-  if (state === "paused") return { state: "paused", status: "frozen", tone: "amber" };
-  if (state === "unmonitored") return { state: "running", status: "not monitoring", tone: "amber" };
-  // An attached lab doesn't query these nodes, so it knows only what a Sentinel reports.
-  if (state === "not followed" || state === "not reached") return { state: "unknown", status: state };
-  return { state: "down", status: state === "silent" ? "no answer" : state, tone: "red" };
-}
-
-/** @type {(server: Server, state: State, home: string) => NetworkNode} */
-function serverNode(server, state, home) {
-  const role = server.role === "master" ? "master" : "replica";
-  const isReplaced = server.state !== "running" && state.master !== "" && server.name !== state.master;
-  const keys = server.keys === undefined ? "" : ` · ${server.keys.toLocaleString("en-US")} ${server.keys === 1 ? "key" : "keys"}`;
-  const detail = [
-    server.follows && `Follows ${server.follows}, link ${server.link}`,
-    server.offset !== undefined && `Offset ${server.offset}`,
-    server.behind && `${server.behind} bytes behind`,
-  ].filter(Boolean).join(". ");
-  return {
-    name: server.name, role, tier: (home ? server.name === home : role === "master" && !isReplaced) ? "master" : "replica", detail, state: "running",
-    status: server.syncing ? "full resync" : `${server.role || "starting"}${keys}`, tone: role === "master" ? "blue" : "muted",
-    ...outage(server.state),
-  };
-}
-
-/** @type {(sentinel: Sentinel, state: State, words: Words) => Partial<NetworkNode>} */
-function opinionOf(sentinel, state, words) {
-  if (sentinel.tilt) return { status: "TILT", tone: "amber" };
-  if (isLeading(sentinel)) return { status: "leader", tone: "violet", isLeader: true };
-  if (sentinel.failover) return { status: "asks for votes", tone: "violet" };
-  if (sentinel.o_down) return { status: words.odown, tone: "red" };
-  if (sentinel.s_down) return { status: words.sdown, tone: "amber" };
-  const timer = state.timers?.[sentinel.name];
-  // After a switch, the timer also runs until the first PING to a healthy master. That is no news.
-  const isOnLink = (/** @type {unknown[]} */ fault) => fault.includes(sentinel.name) && fault.includes(sentinel.master);
-  const isHealthy = state.nodes.some(({ name, state: process }) => name === sentinel.master && process === "running")
-    && ![...state.cuts, ...state.delays].some(isOnLink);
-  return timer && !isHealthy ? { timer: { since: timer[0], seconds: timer[1], label: words.timer } } : {};
-}
-
-/** @type {(sentinel: Sentinel, state: State, words: Words) => NetworkNode} */
-function sentinelNode(sentinel, state, words) {
-  const detail = [
-    sentinel.master && `Reports ${sentinel.master} as the master`,
-    sentinel.quorum && `Epoch ${sentinel.config_epoch}, quorum ${sentinel.quorum} of ${(sentinel.others ?? 0) + 1}`,
-    sentinel.leader && `Voted for ${sentinel.leader} in epoch ${sentinel.leader_epoch}`,
-    sentinel.failover && `Failover state: ${sentinel.failover}`,
-  ].filter(Boolean).join(". ");
-  return {
-    name: sentinel.name, role: "sentinel", state: "running", status: "watching", detail,
-    ...(outage(sentinel.state) ?? opinionOf(sentinel, state, words)),
-  };
-}
-
-/** @type {(state: State, spans: Span[], now: number) => {node: NetworkNode, server: string, isFailing: boolean}[]} */
-function clientsOf(state, spans, now) {
-  const past = spans.filter((span) => span.since <= now);
-  const hosts = state.clients ?? Object.fromEntries(past.map((span) => [span.writer, "client"]));
-  return [...new Set(Object.values(hosts))].map((name) => {
-    const writers = Object.keys(hosts).filter((writer) => hosts[writer] === name);
-    const latest = writers.map((writer) => past.findLast((span) => span.writer === writer));
-    const isFailing = latest.some((span) => span?.outcome === "failed");
-    const status = isFailing ? "writes fail" : writers.length > 1 ? `${writers.length} writers` : "writing";
-    const server = latest.find((span) => span?.node)?.node ?? state.master;
-    return { node: { name, role: "client", state: "running", status, tone: isFailing ? "red" : "muted" }, server, isFailing };
-  });
-}
-
 /** @type {(state: State) => import("./timeline.js").Counts} */
 const writeCounts = ({ writes, checked }) => ({
   acknowledged: writes.acknowledged + writes.lost, refused: writes.failed, lost: checked || writes.lost ? writes.lost : null,
 });
 
-/** @param {ReturnType<typeof import("./network-layout.js").default>} kit */
-export default function create({ isCut }) {
+/** @param {Translator & ReturnType<typeof import("./network-layout.js").default> & ReturnType<typeof import("./node-labels.js").default>} kit */
+export default function create({ isCut, tr, stateLabel, linkLabel, keyCount, processOutage, joinPhrases }) {
+  /** @type {(server: Server, state: State, home: string) => NetworkNode} */
+  function serverNode(server, state, home) {
+    const role = server.role === "master" ? "master" : "replica";
+    const isReplaced = server.state !== "running" && state.master !== "" && server.name !== state.master;
+    const keys = server.keys === undefined ? "" : ` · ${keyCount(server.keys)}`;
+    const detail = joinPhrases([
+      server.follows && tr("Follows {master}, link {link}", { master: server.follows, link: linkLabel(server.link) }),
+      server.offset !== undefined && tr("Offset {offset}", { offset: server.offset }),
+      server.behind && tr("{count} bytes behind", { count: server.behind }),
+    ]);
+    return {
+      name: server.name, role, tier: (home ? server.name === home : role === "master" && !isReplaced) ? "master" : "replica", detail, state: "running",
+      status: server.syncing ? tr("full resync") : stateLabel(server.role || "starting") + keys, tone: role === "master" ? "blue" : "muted",
+      ...processOutage(server.state),
+    };
+  }
+
+  /** @type {(sentinel: Sentinel, state: State, words: Words) => Partial<NetworkNode>} */
+  function opinionOf(sentinel, state, words) {
+    if (sentinel.tilt) return { status: "TILT", tone: "amber" };
+    if (isLeading(sentinel)) return { status: tr("leader"), tone: "violet", isLeader: true };
+    if (sentinel.failover) return { status: tr("asks for votes"), tone: "violet" };
+    if (sentinel.o_down) return { status: words.odown, tone: "red" };
+    if (sentinel.s_down) return { status: words.sdown, tone: "amber" };
+    const timer = state.timers?.[sentinel.name];
+    // After a switch, the timer also runs until the first PING to a healthy master. That is no news.
+    const isOnLink = (/** @type {unknown[]} */ fault) => fault.includes(sentinel.name) && fault.includes(sentinel.master);
+    const isHealthy = state.nodes.some(({ name, state: process }) => name === sentinel.master && process === "running")
+      && ![...state.cuts, ...state.delays].some(isOnLink);
+    return timer && !isHealthy ? { timer: { since: timer[0], seconds: timer[1], label: words.timer } } : {};
+  }
+
+  /** @type {(sentinel: Sentinel, state: State, words: Words) => NetworkNode} */
+  function sentinelNode(sentinel, state, words) {
+    const detail = joinPhrases([
+      sentinel.master && tr("Reports {master} as the master", { master: sentinel.master }),
+      sentinel.quorum && tr("Epoch {epoch}, quorum {quorum} of {total}", { epoch: sentinel.config_epoch, quorum: sentinel.quorum, total: (sentinel.others ?? 0) + 1 }),
+      sentinel.leader && tr("Voted for {leader} in epoch {epoch}", { leader: sentinel.leader, epoch: sentinel.leader_epoch }),
+      sentinel.failover && tr("Failover state: {state}", { state: sentinel.failover }),
+    ]);
+    const outage = sentinel.state === "unmonitored" ? { status: tr("not monitoring"), tone: "amber" } : processOutage(sentinel.state);
+    return {
+      name: sentinel.name, role: "sentinel", state: "running", status: tr("watching"), detail,
+      ...(outage ?? opinionOf(sentinel, state, words)),
+    };
+  }
+
+  /** @type {(state: State, spans: Span[], now: number) => {node: NetworkNode, server: string, isFailing: boolean}[]} */
+  function clientsOf(state, spans, now) {
+    const past = spans.filter((span) => span.since <= now);
+    const hosts = state.clients ?? Object.fromEntries(past.map((span) => [span.writer, "client"]));
+    return [...new Set(Object.values(hosts))].map((name) => {
+      const writers = Object.keys(hosts).filter((writer) => hosts[writer] === name);
+      const latest = writers.map((writer) => past.findLast((span) => span.writer === writer));
+      const isFailing = latest.some((span) => span?.outcome === "failed");
+      const status = isFailing ? tr("writes fail") : writers.length > 1 ? tr("{count} writers", { count: writers.length }) : tr("writing");
+      const server = latest.find((span) => span?.node)?.node ?? state.master;
+      return { node: { name, role: "client", state: "running", status, tone: isFailing ? "red" : "muted" }, server, isFailing };
+    });
+  }
+
   /**
    * @param {State} state
    * @param {Span[]} spans

@@ -1,7 +1,7 @@
 // The bar of all 16,384 slots, and under it the same bar as a client has cached it. Where the two
 // differ, the client is about to get a MOVED redirect.
 
-export const uses = ["cluster-model.js"];
+export const uses = ["cluster-model.js", "node-labels.js"];
 
 /**
  * @typedef {import("./cluster-model.js").Range} Range
@@ -36,8 +36,11 @@ function shardTones(frames) {
   return tones;
 }
 
-/** @param {import("./network.js").Kit & ReturnType<typeof import("./cluster-model.js").default>} kit */
-export default function create({ svg, format: { counted }, isUnasked }) {
+/**
+ * @param {import("./network.js").Kit & ReturnType<typeof import("./cluster-model.js").default>
+ *   & ReturnType<typeof import("./node-labels.js").default>} kit
+ */
+export default function create({ svg, tr, columns, isUnasked, slotCount, joinPhrases }) {
   /** @type {(state: State) => Range[]} A client drops masters that it may not connect to, which is no sign of trouble. */
   function clientMap({ client, shares, nodes }) {
     const table = client?.table ?? [];
@@ -68,9 +71,9 @@ export default function create({ svg, format: { counted }, isUnasked }) {
         ...ranges.map((range) => {
           const [first, last, name] = range;
           const box = extent(range);
-          const label = [`${name} · ${first}–${last}`, name].find((text) => text.length * 7.4 < box.width) ?? "";
+          const label = [`${name} · ${first}–${last}`, name].find((text) => columns(text) * 7.4 < box.width) ?? "";
           return svg("g", {},
-            svg("title", {}, `${name}: slots ${first} to ${last}`),
+            svg("title", {}, tr("{name}: slots {first} to {last}", { name, first, last })),
             svg("rect", { ...box, y, height: BAR_HEIGHT, style: `fill: var(--rl-${tones.get(name) ?? "muted"}); stroke: var(--rl-surface)` }),
             svg("text", { x: box.x + box.width / 2, y: y + 14, "text-anchor": "middle", style: "fill: var(--rl-surface); font-size: 12px; font-weight: 600" }, label));
         }),
@@ -78,22 +81,22 @@ export default function create({ svg, format: { counted }, isUnasked }) {
       const [top, second] = [headingHeight + 2, 2 * headingHeight + 2 + PITCH];
       const stale = staleRanges(state);
       element.replaceChildren(
-        ...bar("Slot owners", shares, top),
+        ...bar(tr("Slot owners"), shares, top),
         // A slot is far thinner than a pixel, so a migrating one gets a pointer.
         ...moving.map(([slot, from, to]) => svg("path", {
           d: `M${Math.min(Math.max(xOf(slot), 6), width - 6)},${top + 7}l-6,-9h12z`, style: "fill: var(--rl-ink); stroke: var(--rl-surface); stroke-width: 1.5",
-        }, svg("title", {}, `Slot ${slot} is migrating from ${from} to ${to}`))),
-        ...(client ? bar("Client's slot map", clientMap(state), second) : []),
+        }, svg("title", {}, tr("Slot {slot} is migrating from {source} to {target}", { slot, source: from, target: to })))),
+        ...(client ? bar(tr("Client's slot map"), clientMap(state), second) : []),
         ...stale.map((range) => svg("rect", {
           ...extent(range), class: "rl-stale", y: second - 1, height: BAR_HEIGHT + 2, style: "fill: none; stroke: var(--rl-red); stroke-width: 3",
         })),
       );
       const height = (client ? second : top) + BAR_HEIGHT + 3;
-      const description = [
-        ...shares.map(([first, last, name]) => `${name} serves slots ${first} to ${last}`),
-        slotsIn(shares) < SLOTS && `${counted(SLOTS - slotsIn(shares), "slot")} without an owner`,
-        stale.length && `${counted(slotsIn(stale), "slot")} out of date in the client's map`,
-      ].filter(Boolean).join(". ");
+      const description = joinPhrases([
+        ...shares.map(([first, last, name]) => tr("{name} serves slots {first} to {last}", { name, first, last })),
+        slotsIn(shares) < SLOTS && tr("{slots} without an owner", { slots: slotCount(SLOTS - slotsIn(shares)) }),
+        stale.length && tr("{slots} out of date in the client's map", { slots: slotCount(slotsIn(stale)) }),
+      ]);
       for (const [name, value] of Object.entries({ viewBox: `0 0 ${width} ${height}`, width, height, "aria-label": description })) element.setAttribute(name, String(value));
     }
 

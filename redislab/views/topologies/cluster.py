@@ -17,11 +17,12 @@ from typing import Any
 
 import redis
 
+from redislab.i18n import join_sentences, tr, tr_noop, trc
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.cluster.resharding import Resharding
 from redislab.labs.cluster.snapshot import ClusterSnapshot, Member, OwnedRange
 from redislab.labs.core.lost_writes import LostWrite
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.actions import Action
 from redislab.labs.scenarios.cli_sessions import INTERRUPT, CliEntry, CliSessions, request_words
 from redislab.views.core.controls import Control
@@ -36,6 +37,7 @@ from redislab.views.topologies.cluster_changes import (
     changes_between,
     next_steps,
 )
+from redislab.views.topologies.node_rows import node_rows
 from redislab.views.topologies.replica_obstacles import election_bars
 from redislab.views.topologies.sentinel import SLOW_MOTION_STEP_SECONDS_MAX
 from redislab.views.topologies.settings import CLUSTER_SETTINGS, setting_controls, show_settings
@@ -44,7 +46,8 @@ from redislab.worlds.base import Event
 
 FRAMES_MAX = 240
 SLOTS_PER_RESHARD = 1000  # moved by the button
-STEP_BUTTON = "stop, fix or resume"
+RESHARD_BUTTON = tr_noop("give it 1,000 slots")
+STEP_BUTTON = tr_noop("stop, fix or resume")
 PING_WAIT_SECONDS_MIN = 0.05  # a younger ping is simply on its way
 # The send time of a pending ping in CLUSTER NODES, for a peer that is not yet flagged.
 _PENDING_PING = re.compile(rb"^\w{40} \S+ (?:master|slave) \S+ ([1-9]\d+) ", re.MULTILINE)
@@ -154,7 +157,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
         self._owners = [""] * SLOTS
         self.recorder = Recorder(
             "cluster",
-            "A Redis Cluster and its slots",
+            tr("A Redis Cluster and its slots"),
             now=lambda: self.lab.now,
             sample=dict,
             meta={"world": lab.world},
@@ -186,7 +189,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
                 "barred": election_bars(self.lab, snapshot),
             }
             step = maintenance.next_step(state, is_typed=bool(_typed_reshardings(self.lab)))
-            state["control_labels"] = {STEP_BUTTON: maintenance.STEP_CAPTIONS[step]}
+            state["control_labels"] = {STEP_BUTTON: tr(maintenance.STEP_CAPTIONS[step])}
             if (last := self.recorder.last) is not None:
                 self._changes += changes_between(last.state, state, snapshot.time, self._owners)
             self.add(self.recorder, Frame(snapshot.time, state))
@@ -382,28 +385,29 @@ class ClusterView(WriterView[ClusterLab]):
             [
                 *self.node_row(),
                 self.button(
-                    "failover",
+                    tr_noop("failover"),
                     self._failover,
-                    "Send CLUSTER FAILOVER to the selected replica",
-                    caption="Promote this replica",
+                    tr("Send CLUSTER FAILOVER to the selected replica"),
+                    caption=tr("Promote this replica"),
                 ),
                 self.button(
-                    f"give it {SLOTS_PER_RESHARD:,} slots",
+                    RESHARD_BUTTON,
                     self._reshard,
-                    "Reshard: move slots from the other masters to the selected one",
-                    caption=f"Move {SLOTS_PER_RESHARD:,} slots here",
+                    tr("Reshard: move slots from the other masters to the selected one"),
+                    caption=tr("Move {count:,} slots here", count=SLOTS_PER_RESHARD),
                 ),
             ],
             self._maintenance_row(),
             setting_controls(self, CLUSTER_SETTINGS, "configure"),
             self.link_row(),
             [*self.time_controls(), *self.run_buttons()],
-            self.writer_buttons("Read back every acknowledged write"),
+            self.writer_buttons(tr("Read back every acknowledged write")),
         ]
 
     def _failover(self) -> None:
         if self.lab.backend.state(self.node) != "running":
-            raise refusal(ValueError(f"{self.node} is not running. Restart or resume it first."))
+            message = tr_noop("{node} is not running. Restart or resume it first.")
+            raise translated_refusal(ValueError, message, node=self.node)
         try:
             self.watch.failover(self.node)
         except redis.ResponseError as error:
@@ -420,29 +424,36 @@ class ClusterView(WriterView[ClusterLab]):
         step = self.button(
             STEP_BUTTON,
             self._take_next_step,
-            f"Move {SLOTS_PER_RESHARD:,} slots to the master with the fewest, interrupt that,"
-            " close its open slot with --cluster fix, or continue",
+            tr(
+                "Move {count:,} slots to the master with the fewest, interrupt that, close its"
+                " open slot with --cluster fix, or continue",
+                count=SLOTS_PER_RESHARD,
+            ),
         )
-        step.label = maintenance.STEP_CAPTIONS[self._next_step()]
+        step.label = tr(maintenance.STEP_CAPTIONS[self._next_step()])
         return [
-            self.button("add a server", self.add_server, "Start one, and run --cluster add-node"),
             self.button(
-                "add a replica",
+                tr_noop("add a server"),
+                self.add_server,
+                tr("Start one, and run --cluster add-node"),
+            ),
+            self.button(
+                tr_noop("add a replica"),
                 lambda: self.add_server(replica_of=self.node),
-                "Start a server, and add it as a replica of the selected master",
+                tr("Start a server, and add it as a replica of the selected master"),
             ),
             step,
             self.button(
-                "drain it",
+                tr_noop("drain it"),
                 self._drain,
-                "Reshard: move all slots of the selected master to the master with the fewest",
-                caption="Move its slots away",
+                tr("Reshard: move all slots of the selected master to the master with the fewest"),
+                caption=tr("Move its slots away"),
             ),
             self.button(
-                "remove it",
+                tr_noop("remove it"),
                 self._remove,
-                "Make the others forget the selected server, and shut it down",
-                caption="Remove this server",
+                tr("Make the others forget the selected server, and shut it down"),
+                caption=tr("Remove this server"),
             ),
         ]
 
@@ -503,7 +514,7 @@ class ClusterView(WriterView[ClusterLab]):
 
     def _label_step_button(self) -> None:
         if STEP_BUTTON in self.panel:
-            self.panel[STEP_BUTTON].label = maintenance.STEP_CAPTIONS[self._next_step()]
+            self.panel[STEP_BUTTON].label = tr(maintenance.STEP_CAPTIONS[self._next_step()])
 
     def _type_at_prompt(self, node: str, *words: str) -> None:
         self._enter(node, maintenance.manager_line(self.lab._password, *words))
@@ -518,19 +529,28 @@ class ClusterView(WriterView[ClusterLab]):
 @fallback_for("cluster")
 def _cluster_fallback(recording: Recording) -> str:
     if not recording.frames:
-        return "<p>Nothing was recorded.</p>"
+        return f"<p>{tr('Nothing was recorded.')}</p>"
     state = recording.frames[-1].state
-    names = ("name", "state", "role", "master", "slots", "epoch", "keys")
-    nodes = state["nodes"] if isinstance(state["nodes"], list | tuple) else []
-    rows = [[cell_text(each[name]) for name in names] for each in nodes if isinstance(each, dict)]
-    client = state["client"]
+    rows = node_rows(state["nodes"], ("name", "state", "role", "master", "slots", "epoch", "keys"))
     summary = ""
-    if isinstance(client, dict):
-        lost = "" if client["lost"] is None else f", {cell_text(client['lost'])} found lost"
-        summary = (
-            f"<p>Writes: {cell_text(client['acknowledged'])} acknowledged,"
-            f" {cell_text(client['failed'])} failed{lost}."
-            f" MOVED redirects: {cell_text(client['moved'])}.</p>"
+    if isinstance(client := state["client"], dict):
+        counts = {name: cell_text(client[name]) for name in ("acknowledged", "failed", "lost")}
+        writes = (
+            tr("Writes: {acknowledged} acknowledged, {failed} failed.", **counts)
+            if client["lost"] is None
+            else tr(
+                "Writes: {acknowledged} acknowledged, {failed} failed, {lost} found lost.", **counts
+            )
         )
-    head = ("node", "state", "role", "follows", "slots", "epoch", "keys")
+        redirects = tr("MOVED redirects: {count}.", count=cell_text(client["moved"]))
+        summary = f"<p>{join_sentences([writes, redirects])}</p>"
+    head = (
+        tr("node"),
+        tr("state"),
+        tr("role"),
+        trc("column", "follows"),
+        trc("column", "slots"),
+        tr("epoch"),
+        trc("column", "keys"),
+    )
     return summary + table_html(head, rows, numbers=(4, 5, 6))

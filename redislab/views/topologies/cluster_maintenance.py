@@ -10,8 +10,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Literal
 
+from redislab.i18n import tr_noop
 from redislab.labs.cluster.resharding import Resharding
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import translated_refusal
 from redislab.views.core.recording import TIME_DIGITS, Json
 from redislab.views.topologies.cluster_changes import SLOTS
 from redislab.wire.clitext import quote
@@ -22,10 +23,10 @@ State = Mapping[str, Any]
 Step = Literal["start", "stop", "fix", "resume"]
 
 STEP_CAPTIONS: dict[Step, str] = {
-    "start": "Start resharding",
-    "stop": "Stop resharding",
-    "fix": "Fix the open slot",
-    "resume": "Resume resharding",
+    "start": tr_noop("Start resharding"),
+    "stop": tr_noop("Stop resharding"),
+    "fix": tr_noop("Fix the open slot"),
+    "resume": tr_noop("Resume resharding"),
 }
 
 
@@ -65,7 +66,8 @@ def entry_node(state: State) -> str:
     for node in _running(state):
         if node["slots"]:
             return str(node["name"])
-    raise refusal(ValueError("No running master has slots, so there is no cluster to work on."))
+    message = tr_noop("No running master has slots, so there is no cluster to work on.")
+    raise translated_refusal(ValueError, message)
 
 
 def waiting_node(state: State) -> str | None:
@@ -74,7 +76,8 @@ def waiting_node(state: State) -> str | None:
         if state["peers"].get(node["name"]) == [] and not node["slots"] and not node["keys"]:
             return str(node["name"])
     if len(state["nodes"]) >= SERVERS_MAX:
-        raise refusal(ValueError(f"The picture has room for {SERVERS_MAX} servers."))
+        message = tr_noop("The picture has room for {limit} servers.")
+        raise translated_refusal(ValueError, message, limit=SERVERS_MAX)
     return None
 
 
@@ -83,31 +86,39 @@ def require_slot_owners(state: State) -> None:
     # A node that is down keeps its last slot count, even after a replica has replaced it.
     down = [each["name"] for each in state["nodes"] if each["slots"] and each["state"] != "running"]
     if down and sum(each["slots"] for each in _running(state)) < SLOTS:
-        problem = f"No answer from {', '.join(down)}, and redis-cli needs every slot's master"
-        raise refusal(ValueError(f"{problem}. Bring it back first."))
+        message = tr_noop(
+            "No answer from {nodes}, and redis-cli needs every slot's master. Bring it back first."
+        )
+        raise translated_refusal(ValueError, message, nodes=", ".join(down))
 
 
 def require_closed_slots(state: State) -> None:
     """Raise a refusal if a slot is open, since `--cluster add-node` would fail its check."""
-    rule = "redis-cli adds no node while a slot is open"
     if (state.get("resharding") or {}).get("state") == "running":
-        raise refusal(ValueError(f"Slots are moving, and {rule}. Wait until they have moved."))
+        message = tr_noop(
+            "Slots are moving, and redis-cli adds no node while a slot is open. Wait until they"
+            " have moved."
+        )
+        raise translated_refusal(ValueError, message)
     if state["moving"]:
-        raise refusal(ValueError(f"{rule}. Fix slot {state['moving'][0][0]} first."))
+        message = tr_noop("redis-cli adds no node while a slot is open. Fix slot {slot} first.")
+        raise translated_refusal(ValueError, message, slot=state["moving"][0][0])
 
 
 def require_master(state: State, name: str) -> Mapping[str, Any]:
     """Return the state of a node; raise a refusal unless it is a master in a working cluster."""
     node = next((each for each in _running(state) if each["name"] == name), None)
     if node is None:
-        raise refusal(
-            ValueError(f"{name} doesn't answer. Bring it back, or choose another master.")
-        )
+        message = tr_noop("{name} doesn't answer. Bring it back, or choose another master.")
+        raise translated_refusal(ValueError, message, name=name)
     if node["master"]:
-        raise refusal(ValueError(f"{name} is a replica. Choose its master, {node['master']}."))
+        message = tr_noop("{name} is a replica. Choose its master, {master}.")
+        raise translated_refusal(ValueError, message, name=name, master=node["master"])
     if not node["ok"]:
-        problem = f"{name} doesn't report cluster_state:ok"
-        raise refusal(ValueError(f"{problem}. A new server needs a few seconds for that."))
+        message = tr_noop(
+            "{name} doesn't report cluster_state:ok. A new server needs a few seconds for that."
+        )
+        raise translated_refusal(ValueError, message, name=name)
     return node
 
 
@@ -115,7 +126,8 @@ def emptiest_master(state: State) -> str:
     """Return the working master with the fewest slots; raise a refusal if there is none."""
     masters = [each for each in _running(state) if each["ok"] and not each["master"]]
     if not masters:
-        raise refusal(ValueError("No master reports cluster_state:ok, so no slots can move."))
+        message = tr_noop("No master reports cluster_state:ok, so no slots can move.")
+        raise translated_refusal(ValueError, message)
     return str(min(masters, key=lambda each: each["slots"])["name"])
 
 
@@ -123,9 +135,11 @@ def drain_plan(state: State, name: str) -> tuple[str, int]:
     """Return the master that should take all slots of another one, and their number."""
     count = require_master(state, name)["slots"]
     others = [each for each in _running(state) if each["slots"] and each["name"] != name]
-    if not count or not others:
-        problem = "has no slots" if not count else "is the only running master with slots"
-        raise refusal(ValueError(f"{name} {problem}."))
+    if not count:
+        raise translated_refusal(ValueError, tr_noop("{name} has no slots."), name=name)
+    if not others:
+        message = tr_noop("{name} is the only running master with slots.")
+        raise translated_refusal(ValueError, message, name=name)
     return min(others, key=lambda each: each["slots"])["name"], count
 
 

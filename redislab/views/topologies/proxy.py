@@ -14,9 +14,10 @@ from collections import Counter, deque
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache
-from typing import Any, ClassVar
+from typing import Any, ClassVar, cast
 
-from redislab.labs.core.refusals import refusal
+from redislab.i18n import tr, tr_noop, trc, trn
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.proxy.load import Load, LoadKind, Request
 from redislab.labs.proxy.ring_lab import RingLab
 from redislab.labs.proxy.snapshot import ProxyState, RingSnapshot
@@ -27,6 +28,7 @@ from redislab.views.core.errors import without_class_name
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.recording import TIME_DIGITS, Frame, Json, Recorder, Recording
 from redislab.views.core.scenarios import ScenarioView, ScenarioWatch
+from redislab.views.topologies.node_rows import node_rows
 from redislab.views.topologies.proxy_traffic import FLIGHT_SECONDS, ProxyTraffic
 from redislab.views.topologies.settings import RING_SETTINGS, setting_controls, show_settings
 from redislab.worlds.any_thread import any_thread
@@ -82,11 +84,11 @@ class ProxyWatch(ScenarioWatch[RingLab]):
         lab: The lab to watch.
 
     Attributes:
-        title: The title of the recording.
+        title: The title of the recording, in English.
         traffic: The messages that the drawing shows.
     """
 
-    title = "Clients, proxies and shards"
+    title = tr_noop("Clients, proxies and shards")
 
     def __init__(self, lab: RingLab) -> None:
         super().__init__(lab)
@@ -96,7 +98,7 @@ class ProxyWatch(ScenarioWatch[RingLab]):
         self.traffic = ProxyTraffic(lab)
         self.recorder = Recorder(
             "proxy",
-            self.title,
+            tr(self.title),
             now=lambda: self.lab.now,
             sample=dict,
             meta={
@@ -322,28 +324,34 @@ class ProxyView(ScenarioView[RingLab]):
 
     def rows(self) -> list[list[Control]]:
         """Return the controls for nodes, links, time, clients and settings."""
-        kinds = [("writes", "set"), ("reads", "get"), ("uses a cache", "cache")]
+        kinds = [
+            (trc("client", "writes"), "set"),
+            (trc("client", "reads"), "get"),
+            (trc("client", "uses a cache"), "cache"),
+        ]
         return [
             [
                 *self.node_row(),
                 self.button(
-                    "add a shard", self._add_shard, "Start a server and add it to the pool"
+                    tr_noop("add a shard"),
+                    self._add_shard,
+                    tr("Start a server and add it to the pool"),
                 ),
                 self.button(
-                    "remove this shard",
+                    tr_noop("remove this shard"),
                     self._remove_shard,
-                    "Take the selected shard out of the pool, then stop it",
+                    tr("Take the selected shard out of the pool, then stop it"),
                 ),
             ],
             self.link_row(),
             [
                 *self.time_controls(),
                 *self.run_buttons(),
-                Control("choice", "client", options=kinds, width="210px"),
+                Control("choice", tr_noop("client"), options=kinds, width="210px"),
                 self.button(
-                    "start a client",
+                    tr_noop("start a client"),
                     self._start_load,
-                    f"Send {LOAD_RATE:g} requests a second through the proxy",
+                    tr("Send {rate:g} requests a second through the proxy", rate=LOAD_RATE),
                 ),
             ],
             setting_controls(self, RING_SETTINGS, "reload"),
@@ -364,9 +372,11 @@ class ProxyView(ScenarioView[RingLab]):
     def _remove_shard(self) -> None:
         shards = [each.name for each in self.lab.shards]
         if self.node not in shards:
-            raise refusal(ValueError(f"{self.node} is not a shard. Choose a shard as the node."))
+            message = tr_noop("{node} is not a shard. Choose a shard as the node.")
+            raise translated_refusal(ValueError, message, node=self.node)
         if len(shards) == 1:
-            raise refusal(ValueError(f"{self.node} is the only shard, and a pool needs one."))
+            message = tr_noop("{node} is the only shard, and a pool needs one.")
+            raise translated_refusal(ValueError, message, node=self.node)
         self.watch.remove_shard(self.node)
         self.update_choices()
 
@@ -389,38 +399,43 @@ class ProxyView(ScenarioView[RingLab]):
 @fallback_for("proxy")
 def _proxy_fallback(recording: Recording) -> str:
     if not recording.frames:
-        return "<p>Nothing was recorded.</p>"
+        return f"<p>{tr('Nothing was recorded.')}</p>"
     state = recording.frames[-1].state
-    summary = (
-        f"<p>The clients saw {_pluralize(state['answered'], 'answer')} and"
-        f" {_pluralize(state['failed'], 'error')}.</p>"
-    )
+    answers = trn("{count:,} answer", "{count:,} answers", cast("int", state["answered"]))
+    errors = trn("{count:,} error", "{count:,} errors", cast("int", state["failed"]))
+    lines = [tr("The clients saw {answers} and {errors}.", answers=answers, errors=errors)]
     if state["missed"]:
-        summary += f"<p>{cell_text(state['missed'])} of the answers were cache misses.</p>"
+        lines.append(
+            tr("{count} of the answers were cache misses.", count=cell_text(state["missed"]))
+        )
     texts = recording.meta.get("errors")
     if isinstance(texts, list) and texts:
-        summary += f"<p>Errors: {html.escape('; '.join(map(str, texts)))}.</p>"
-    shown = ("name", "state", "weight", "keys", "rate", "failures")
-    head = ("shard", "state", "weight", "keys", "requests/s", "failures", "ejected by")
-    shards = [
-        [*(cell_text(each[name]) for name in shown), _join_names(each["ejected"])]
-        for each in _as_dict_list(state["shards"])
-    ]
-    proxies = [
-        [cell_text(each[name]) for name in ("name", "state", "clients", "rate", "ejections")]
-        for each in _as_dict_list(state["proxies"])
-    ]
-    return (
-        summary
-        + table_html(head, shards, numbers=(2, 3, 4, 5))
-        + table_html(
-            ("proxy", "state", "clients", "requests/s", "ejections"), proxies, numbers=(2, 3, 4)
-        )
+        lines.append(tr("Errors: {errors}.", errors=html.escape("; ".join(map(str, texts)))))
+    shards = node_rows(state["shards"], ("name", "state", "weight", "keys", "rate", "failures"))
+    for row, shard in zip(shards, _as_dict_list(state["shards"]), strict=False):
+        row.append(_join_names(shard["ejected"]))
+    proxies = node_rows(state["proxies"], ("name", "state", "clients", "rate", "ejections"))
+    shard_head = (
+        tr("shard"),
+        tr("state"),
+        tr("weight"),
+        trc("column", "keys"),
+        tr("requests/s"),
+        trc("column", "failures"),
+        trc("column", "ejected by"),
     )
-
-
-def _pluralize(count: Json, word: str) -> str:
-    return f"{cell_text(count)} {word}{'' if count == 1 else 's'}"
+    proxy_head = (
+        tr("proxy"),
+        tr("state"),
+        trc("column", "clients"),
+        tr("requests/s"),
+        trc("column", "ejections"),
+    )
+    return (
+        "".join(f"<p>{line}</p>" for line in lines)
+        + table_html(shard_head, shards, numbers=(2, 3, 4, 5))
+        + table_html(proxy_head, proxies, numbers=(2, 3, 4))
+    )
 
 
 def _as_dict_list(listed: Json) -> list[dict[str, Json]]:

@@ -11,6 +11,7 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from redislab.i18n import tr, trc
 from redislab.ring.vrrp.messages import RESIGN_PRIORITY
 from redislab.views.core.message_text import Decoded, decode_reply, decode_request
 from redislab.views.core.traffic import PROMPT_REPLY_SECONDS, Fate, Row, Traffic
@@ -91,9 +92,10 @@ class ProxyTraffic(Traffic):
         priority = segment.data[_PRIORITY_OFFSET]
         if not segment.lost:
             self.advertisements[segment.target] = (segment.sent, priority)
-        decoded = Decoded("ping", f"VRRP advertisement, priority {priority}")
+        decoded = Decoded("ping", tr("VRRP advertisement, priority {priority}", priority=priority))
         if priority == RESIGN_PRIORITY:
-            decoded = Decoded("control", f"{decoded.text} (I give up the address)", "Take over")
+            text = tr("{advertisement} (I give up the address)", advertisement=decoded.text)
+            decoded = Decoded("control", text, trc("VRRP", "Take over"))
         self._add(segment.sent, 0, segment, decoded)
 
     def _begin_trip(self, segment: Segment) -> None:
@@ -157,7 +159,9 @@ class ProxyTraffic(Traffic):
             hop += 1
         reason = decoded.text.removeprefix("ERR ")
         label = reason if is_error and len(reason) <= _LABEL_CHARS_MAX else decoded.label
-        self._add(time, hop, reply, decoded._replace(label="miss" if is_miss else label))
+        self._add(
+            time, hop, reply, decoded._replace(label=trc("reply", "miss") if is_miss else label)
+        )
 
     def _refusing_server(self, reply: Segment, asked: Decoded) -> str:
         """Return the key's server if it is down. A refused connection is not in the journal."""

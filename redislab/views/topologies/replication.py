@@ -17,7 +17,8 @@ from typing import Any
 
 import redis
 
-from redislab.labs.core.refusals import refusal
+from redislab.i18n import tr, tr_noop, trc
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.core.snapshot import NodeSnapshot
 from redislab.labs.replication.lab import (
     NO_MASTER_MESSAGE,
@@ -28,12 +29,13 @@ from redislab.labs.replication.lab import (
 from redislab.labs.sentinel.snapshot import SentinelSnapshot
 from redislab.views.core.controls import Control
 from redislab.views.core.errors import describe
-from redislab.views.core.fallback import cell_text, fallback_for, line_chart_svg, table_html
+from redislab.views.core.fallback import fallback_for, line_chart_svg, table_html
 from redislab.views.core.fault_view import SAMPLE_SECONDS
 from redislab.views.core.lab_view import SAMPLES_MAX
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.views.core.scenarios import ScenarioView, ScenarioWatch
 from redislab.views.core.traffic import Traffic
+from redislab.views.topologies.node_rows import node_rows
 from redislab.views.topologies.replica_obstacles import SyncRefusals
 from redislab.views.topologies.replication_timers import ReplicaTimers
 from redislab.views.topologies.settings import (
@@ -52,7 +54,7 @@ SLOW_MOTION_STEP_SECONDS_MAX = 0.2  # a playback step at twice the normal speed
 KEYS_PER_PRESS = 1000  # written by the button
 WRITE_RATE_CHOICES = (0, 1_000, 10_000, 50_000, 100_000, 500_000)  # bytes per second, on the slider
 DEFAULT_WRITE_RATE = 50_000  # the slider's initial value
-WRITE_SLIDER_LABEL = "writes"  # the slider's label
+WRITE_SLIDER_LABEL = tr_noop("writes")  # the slider's label
 
 
 @dataclass(frozen=True)
@@ -223,8 +225,8 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
         self._refusals = SyncRefusals(lab)
         self.traffic = Traffic(lab)
         self.traffic.intervals["ping"] = ACK_INTERVAL_SECONDS
-        self.topology = self._make_recorder("replication", "A master and its replicas")
-        self.backlog = self._make_recorder("backlog", "The master's replication backlog")
+        self.topology = self._make_recorder("replication", tr("A master and its replicas"))
+        self.backlog = self._make_recorder("backlog", tr("The master's replication backlog"))
 
     @any_thread()
     def sample(self) -> None:
@@ -298,9 +300,10 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
         """
         master = self._backlog_state.master
         if not master:
-            raise refusal(LookupError(NO_MASTER_MESSAGE))
+            raise translated_refusal(LookupError, NO_MASTER_MESSAGE)
         if any({CLIENT, master} == set(pair) for pair in self.lab.cuts):
-            raise refusal(ConnectionError(f"The client is cut off from {master}, so writes fail."))
+            message = tr_noop("The client is cut off from {master}, so writes fail.")
+            raise translated_refusal(ConnectionError, message, master=master)
 
     def write_keys(self, count: int = KEYS_PER_PRESS, size: int = 100) -> None:
         """SET `count` new keys with values of `size` bytes on the master.
@@ -369,13 +372,15 @@ class _ReplicationView(ScenarioView[ReplicationLab]):
             self.node_row(),
             [
                 self.button(
-                    "add a replica", self._add_replica, "Start a server that copies the master"
+                    tr_noop("add a replica"),
+                    self._add_replica,
+                    tr("Start a server that copies the master"),
                 ),
                 self.button(
-                    "remove this node",
+                    tr_noop("remove this node"),
                     self._remove_replica,
-                    "Stop the selected replica, and take it out of the picture",
-                    caption="Remove the selected node",
+                    tr("Stop the selected replica, and take it out of the picture"),
+                    caption=tr("Remove the selected node"),
                 ),
             ],
             setting_controls(self, REPLICATION_SETTINGS, "configure"),
@@ -384,7 +389,9 @@ class _ReplicationView(ScenarioView[ReplicationLab]):
                 Control("slider", WRITE_SLIDER_LABEL, options=rates, value=DEFAULT_WRITE_RATE),
                 *self.time_controls(),
                 *self.run_buttons(),
-                self.button("write 1,000 keys", self._write, "Send 1,000 SETs to the master"),
+                self.button(
+                    tr_noop("write 1,000 keys"), self._write, tr("Send 1,000 SETs to the master")
+                ),
             ],
         ]
 
@@ -394,7 +401,7 @@ class _ReplicationView(ScenarioView[ReplicationLab]):
         show_settings(self, REPLICATION_SETTINGS)
 
     def _add_replica(self) -> None:
-        check_room(len(self._node_choices()) - 1, REPLICAS_MAX, "replicas")
+        check_room(len(self._node_choices()) - 1, REPLICAS_MAX, trc("room for", "replicas"))
         self.watch.do(self.lab.add_replica)
         self.update_choices()
 
@@ -457,19 +464,8 @@ class BacklogView(_ReplicationView):
 @fallback_for("replication")
 def _topology_fallback(recording: Recording) -> str:
     last = recording.frames[-1].state if recording.frames else {}
-    nodes = _as_dict_list(last.get("nodes"))
-    rows = [
-        (
-            str(node["name"]),
-            str(node["role"]),
-            str(node["state"]),
-            str(node["follows"]),
-            str(node["link"]),
-            f"{_as_int(node['offset']):,}",
-            "" if node["behind"] is None else f"{_as_int(node['behind']):,}",
-        )
-        for node in nodes
-    ]
+    fields = ("name", "role", "state", "follows", "link", "offset", "behind")
+    rows = node_rows(last.get("nodes"), fields)
     points = [
         (frame.time, float(max((_as_int(n["behind"]) for n in _as_dict_list(frame.state["nodes"])),
                                default=0)))
@@ -478,12 +474,23 @@ def _topology_fallback(recording: Recording) -> str:
     top = max((value for _, value in points), default=0.0)
     chart = line_chart_svg(
         points,
-        alt=f"The lag of the slowest replica over {recording.seconds:g} seconds: at most "
-        f"{top:,.0f} bytes",
+        alt=tr(
+            "The lag of the slowest replica over {seconds:g} seconds: at most {lag:,.0f} bytes",
+            seconds=recording.seconds,
+            lag=top,
+        ),
         low=f"{recording.seconds:g} s",
-        high=f"{top:,.0f} bytes behind",
+        high=tr("{lag:,.0f} bytes behind", lag=top),
     )
-    head = ("node", "role", "state", "follows", "link", "offset", "bytes behind")
+    head = (
+        tr("node"),
+        tr("role"),
+        tr("state"),
+        trc("column", "follows"),
+        tr("link"),
+        tr("offset"),
+        trc("column", "bytes behind"),
+    )
     return chart + table_html(head, rows, numbers=(5, 6))
 
 
@@ -491,17 +498,18 @@ def _topology_fallback(recording: Recording) -> str:
 def _backlog_fallback(recording: Recording) -> str:
     last = recording.frames[-1].state if recording.frames else {}
     size, first, length = (_as_int(last.get(name)) for name in ("size", "first", "length"))
-    summary = (
-        f"<p>{html.escape(str(last.get('master', '')))} keeps {length:,} of at most {size:,} bytes "
-        f"of its stream, from byte {first:,} to byte {first + length - 1:,}.</p>"
+    summary = tr(
+        "{master} keeps {length:,} of at most {size:,} bytes of its stream, from byte {first:,} to"
+        " byte {last:,}.",
+        master=html.escape(str(last.get("master", ""))),
+        length=length,
+        size=size,
+        first=first,
+        last=first + length - 1,
     )
-    rows = [
-        (str(place["name"]), cell_text(place["connected"]), f"{_as_int(place['offset']):,}",
-         f"{_as_int(place['room']):,}")
-        for place in _as_dict_list(last.get("replicas"))
-    ]  # fmt: skip
-    head = ("replica", "connected", "offset", "bytes to spare")
-    return summary + table_html(head, rows, numbers=(2, 3))
+    rows = node_rows(last.get("replicas"), ("name", "connected", "offset", "room"))
+    head = (tr("replica"), trc("column", "connected"), tr("offset"), tr("bytes to spare"))
+    return f"<p>{summary}</p>" + table_html(head, rows, numbers=(2, 3))
 
 
 def _as_dict_list(value: Json) -> list[dict[str, Json]]:

@@ -16,8 +16,9 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, dataclass, fields, replace
 from typing import Any
 
+from redislab.i18n import join_sentences, tr, tr_noop, trc
 from redislab.labs.core.lost_writes import LostWrite, MasterTerm
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.actions import Action
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus
@@ -25,6 +26,7 @@ from redislab.views.core.controls import Control
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.views.core.writers import WriterView, WriterWatch, count_outcomes, write_refusal
+from redislab.views.topologies.node_rows import node_rows
 from redislab.views.topologies.replication import NodeState, node_states
 from redislab.views.topologies.sentinel_changes import SentinelChanges, discovery_note
 from redislab.views.topologies.sentinel_obstacles import failover_obstacle
@@ -36,8 +38,8 @@ from redislab.views.topologies.sentinel_timers import (
 from redislab.worlds.any_thread import any_thread
 
 FRAMES_MAX = 240  # a frame of three servers and three Sentinels is about 1,200 bytes of JSON
-KILL_MASTER_LABEL = "kill the master"
-KILL_MASTER_HINT = "End the master's process with kill -9"
+KILL_MASTER_LABEL = tr_noop("kill the master")
+KILL_MASTER_HINT = tr_noop("End the master's process with kill -9")
 ELECTION_SECONDS = 0.3  # from the expiry of a down-after timer to REPLICAOF NO ONE, roughly
 SLOW_MOTION_STEP_SECONDS_MAX = 0.2  # a playback step at twice the normal speed
 TIMER_JITTER_SECONDS = 0.05  # two readings of a timer that differ by less are the same timer
@@ -114,7 +116,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
     def _new_recorder(self) -> Recorder:
         return Recorder(
             "sentinel",
-            "A master, its replicas, and the Sentinels that watch them",
+            tr("A master, its replicas, and the Sentinels that watch them"),
             now=lambda: self.lab.now,
             sample=dict,
             meta={"writes": [], "world": self.lab.world},
@@ -210,7 +212,8 @@ class SentinelWatch(WriterWatch[SentinelLab]):
         """Kill the server that the Sentinels report as the master."""
         master = self.lab.master.name
         if self.lab.backend.state(master) not in {"running", "paused"}:
-            raise refusal(ValueError(f"{master} is already down, and has no successor yet."))
+            message = tr_noop("{master} is already down, and has no successor yet.")
+            raise translated_refusal(ValueError, message, master=master)
         self.kill(master)
 
     def find_lost(self) -> list[LostWrite]:
@@ -247,14 +250,14 @@ class SentinelView(SentinelChanges, WriterView[SentinelLab]):
         return [
             [
                 *self.node_row(),
-                self.button("failover", self._failover, "Send SENTINEL FAILOVER"),
-                self.button(KILL_MASTER_LABEL, self._kill_master, KILL_MASTER_HINT),
+                self.button(tr_noop("failover"), self._failover, tr("Send SENTINEL FAILOVER")),
+                self.button(KILL_MASTER_LABEL, self._kill_master, tr(KILL_MASTER_HINT)),
             ],
             *self.change_rows(),
             self.link_row(),
             [*self.time_controls(), *self.run_buttons()],
             [
-                *self.writer_buttons("Look for every acknowledged write on the master"),
+                *self.writer_buttons(tr("Look for every acknowledged write on the master")),
             ],
         ]
 
@@ -275,27 +278,41 @@ class SentinelView(SentinelChanges, WriterView[SentinelLab]):
 @fallback_for("sentinel")
 def _sentinel_fallback(recording: Recording) -> str:
     if not recording.frames:
-        return "<p>Nothing was recorded.</p>"
+        return f"<p>{tr('Nothing was recorded.')}</p>"
     state = recording.frames[-1].state
     writes = state["writes"]
-    counts = writes if isinstance(writes, dict) else {}
-    summary = (
-        f"<p>The Sentinels name {html.escape(str(state['master'])) or 'nobody'} as the master."
-        f" Writes: {cell_text(counts['acknowledged'])} acknowledged,"
-        f" {cell_text(counts['failed'])} failed, {cell_text(counts['lost'])} found lost.</p>"
+    counts = {key: cell_text(n) for key, n in writes.items()} if isinstance(writes, dict) else {}
+    master = html.escape(str(state["master"]))
+    naming = (
+        tr("The Sentinels name {master} as the master.", master=master)
+        if master
+        else tr("The Sentinels name nobody as the master.")
+    )
+    totals = tr(
+        "Writes: {acknowledged} acknowledged, {failed} failed, {lost} found lost.", **counts
     )
     shown = ("name", "state", "master", "s_down", "o_down", "config_epoch", "leader", "failover")
-    head = ("Sentinel", "state", "master", "s_down", "o_down", "epoch", "voted for", "failover")
-    servers = ("name", "state", "role", "follows", "link", "offset")
-    return (
-        summary
-        + table_html(head, _table_rows(state["sentinels"], shown), numbers=(5,))
-        + table_html(("server", *servers[1:]), _table_rows(state["nodes"], servers), numbers=(5,))
+    head = (
+        tr("Sentinel"),
+        tr("state"),
+        tr("master"),
+        "s_down",
+        "o_down",
+        tr("epoch"),
+        trc("column", "voted for"),
+        tr("failover"),
     )
-
-
-def _table_rows(listed: Json, names: Sequence[str]) -> list[list[str]]:
-    """Convert a JSON list of objects to rows of text, with one cell per key in `names`."""
-    if not isinstance(listed, list | tuple):
-        return []
-    return [[cell_text(each[name]) for name in names] for each in listed if isinstance(each, dict)]
+    servers = node_rows(state["nodes"], ("name", "state", "role", "follows", "link", "offset"))
+    server_head = (
+        tr("server"),
+        tr("state"),
+        tr("role"),
+        trc("column", "follows"),
+        tr("link"),
+        tr("offset"),
+    )
+    return (
+        f"<p>{join_sentences([naming, totals])}</p>"
+        + table_html(head, node_rows(state["sentinels"], shown), numbers=(5,))
+        + table_html(server_head, servers, numbers=(5,))
+    )

@@ -6,7 +6,8 @@ from abc import abstractmethod
 from collections.abc import Sequence
 from typing import Any, ClassVar
 
-from redislab.labs.core.refusals import refusal
+from redislab.i18n import join_sentences, tr, tr_noop, trc
+from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.labs.sentinel.snapshot import SentinelSnapshot
 from redislab.views.core.controls import Control
 from redislab.views.core.lab_view import LabView
@@ -32,14 +33,18 @@ class SentinelChanges(LabView):
         """Return a row that adds and removes nodes, and a row of settings."""
         nodes = [
             self.button(
-                "add a replica", self._add_replica, "Start a server that copies the master"
+                tr_noop("add a replica"),
+                self._add_replica,
+                tr("Start a server that copies the master"),
             ),
-            self.button("add a Sentinel", self._add_sentinel, "The quorum stays as it is"),
             self.button(
-                "remove this node",
+                tr_noop("add a Sentinel"), self._add_sentinel, tr("The quorum stays as it is")
+            ),
+            self.button(
+                tr_noop("remove this node"),
                 self._remove_node,
-                "Stop the selected replica or Sentinel, and send SENTINEL RESET",
-                caption="Remove the selected node",
+                tr("Stop the selected replica or Sentinel, and send SENTINEL RESET"),
+                caption=tr("Remove the selected node"),
             ),
         ]
         return [nodes, setting_controls(self, SENTINEL_SETTINGS, "configure")]
@@ -59,15 +64,18 @@ class SentinelChanges(LabView):
         groups = self._groups()
         selected = (each for each in groups if self.node in [node.name for node in each.nodes])
         group = next(selected, min(groups, key=lambda each: len(each.nodes)))
-        check_room(len(group.nodes) - 1, self._replicas_max, "replicas of a master")
+        check_room(
+            len(group.nodes) - 1, self._replicas_max, trc("room for", "replicas of a master")
+        )
         if not group.master.name:
-            raise refusal(LookupError("No Sentinel can say which server is the master."))
+            message = tr_noop("No Sentinel can say which server is the master.")
+            raise translated_refusal(LookupError, message)
         self.watch.do(lambda: lab.add_replica(group.master.name))
         self.update_choices()
 
     def _add_sentinel(self) -> None:
         lab: Any = self.watch.lab
-        check_room(len(lab.sentinels), self._sentinels_max, "Sentinels")
+        check_room(len(lab.sentinels), self._sentinels_max, trc("room for", "Sentinels"))
         self.watch.do(lab.add_sentinel)
         self.update_choices()
 
@@ -75,13 +83,17 @@ class SentinelChanges(LabView):
         lab: Any = self.watch.lab
         node = self.node
         if advice := next(filter(None, map(_removal_advice, self._groups())), ""):
-            reason = "SENTINEL RESET would make the Sentinels forget the replicas that they need"
-            raise refusal(ValueError(f"{advice} {reason}."))
+            reason = tr(
+                "SENTINEL RESET would make the Sentinels forget the replicas that they need."
+            )
+            error = ValueError(f"cannot remove {node} until every master works")
+            raise refusal(error, join_sentences([advice, reason]))
         self.watch.sample()
         missed = lab.remove(node)
         self.watch.sample()
         self.update_choices()
-        self.show_message(f"Removed {node}. {missed_remark(missed, 'will remember it')}".strip())
+        remark = missed_remark(missed, tr_noop("No answer from {nodes}, which will remember it."))
+        self.show_message(join_sentences([tr("Removed {node}.", node=node), remark]))
 
 
 def discovery_note(now: SentinelSnapshot) -> str:
@@ -95,12 +107,14 @@ def discovery_note(now: SentinelSnapshot) -> str:
     replicas = sum((each.master, each.link) == (master, "up") for each in now.followers)
     for each in watching if now.master.up else ():
         if each.replicas < replicas:
-            return (
-                f"{each.name} hasn't found every replica of {master} yet. It asks the master for"
-                " them every ten seconds, and can't promote one that it doesn't know."
+            return tr(
+                "{sentinel} hasn't found every replica of {master} yet. It asks the master for"
+                " them every ten seconds, and can't promote one that it doesn't know.",
+                sentinel=each.name,
+                master=master,
             )
         if each.others < len(watching) - 1:
-            return f"{each.name} hasn't heard from every other Sentinel yet."
+            return tr("{sentinel} hasn't heard from every other Sentinel yet.", sentinel=each.name)
     return ""
 
 
@@ -111,6 +125,9 @@ def _removal_advice(now: SentinelSnapshot) -> str:
         return ""
     # A Sentinel that started while the old master was down never hears of the new one.
     if now.master.up and all(each.master != now.master_name for each in uneasy):
-        name, old = uneasy[0].name, uneasy[0].master
-        return f"{name} still takes {old} for the master. Bring {old} back, or kill {name}."
-    return "Wait until every master works again."
+        return tr(
+            "{sentinel} still takes {old} for the master. Bring {old} back, or kill {sentinel}.",
+            sentinel=uneasy[0].name,
+            old=uneasy[0].master,
+        )
+    return tr("Wait until every master works again.")

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
+from redislab.i18n import join_list, join_sentences, tr, tr_noop, trn
 from redislab.labs.core.snapshot import NodeSnapshot
 from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus
 from redislab.worlds.base import Event
@@ -45,8 +46,12 @@ def failover_obstacle(now: SentinelSnapshot, log_events: Callable[[], Sequence[E
     if not obstacle:
         return ""
     if now.master.up:
-        return f"{master} stays the master, although not every Sentinel can reach it. {obstacle}"
-    return f"{master} is down, and the failover is stuck. {obstacle}"
+        summary = tr(
+            "{master} stays the master, although not every Sentinel can reach it.", master=master
+        )
+    else:
+        summary = tr("{master} is down, and the failover is stuck.", master=master)
+    return join_sentences([summary, obstacle])
 
 
 def chosen_replica(now: SentinelSnapshot, events: Sequence[Event]) -> str:
@@ -67,14 +72,18 @@ def _unmonitored(now: SentinelSnapshot) -> str:
     names = [each.name for each in now.sentinels if each.unmonitored]
     if not names:
         return ""
-    verbs = (
-        "answers, but no longer monitors" if len(names) == 1 else "answer, but no longer monitor"
+    summary = trn(
+        "{sentinels} answers, but no longer monitors this master.",
+        "{sentinels} answer, but no longer monitor this master.",
+        len(names),
+        sentinels=join_list(names),
     )
-    others = "" if len(names) == len(now.sentinels) else " No other Sentinel answers."
-    return (
-        f"{_listed(names)} {verbs} this master.{others} So nobody can replace the master, or tell a"
-        " client where it is. SENTINEL MONITOR adds it again."
+    others = "" if len(names) == len(now.sentinels) else tr("No other Sentinel answers.")
+    outlook = tr(
+        "So nobody can replace the master, or tell a client where it is. SENTINEL MONITOR adds it"
+        " again."
     )
+    return join_sentences([summary, others, outlook])
 
 
 def _obstacle_for(sentinel: SentinelStatus, now: SentinelSnapshot) -> tuple[int, str]:
@@ -89,18 +98,28 @@ def _obstacle_for(sentinel: SentinelStatus, now: SentinelSnapshot) -> tuple[int,
     voters = sentinel.others + 1
     votes = max(sentinel.quorum, voters // 2 + 1)
     if len(witnesses) < sentinel.quorum:
-        return 3, (
-            f"It takes {sentinel.quorum} Sentinels to agree that it's down, and {sentinel.name}"
-            f" can count on only {len(witnesses)}."
+        return 3, tr(
+            "It takes {quorum} Sentinels to agree that it's down, and {sentinel} can count on only"
+            " {count}.",
+            quorum=sentinel.quorum,
+            sentinel=sentinel.name,
+            count=len(witnesses),
         )
     if len(peers) < votes:
-        known = "" if voters == len(now.sentinels) else " that it knows"
-        return 2, (
-            f"A leader needs the votes of {votes} of the {voters} Sentinels{known}, and"
-            f" {sentinel.name} can count on only {len(peers)}."
+        values = {"votes": votes, "voters": voters, "sentinel": sentinel.name, "count": len(peers)}
+        if voters == len(now.sentinels):
+            return 2, tr(
+                "A leader needs the votes of {votes} of the {voters} Sentinels, and {sentinel} can"
+                " count on only {count}.",
+                **values,
+            )
+        return 2, tr(
+            "A leader needs the votes of {votes} of the {voters} Sentinels that it knows, and"
+            " {sentinel} can count on only {count}.",
+            **values,
         )
     if all(is_cut(now, sentinel.name, each.name) for each in now.followers):
-        return 1, "The Sentinels that could elect a leader can't reach a replica to promote."
+        return 1, tr("The Sentinels that could elect a leader can't reach a replica to promote.")
     return 0, ""
 
 
@@ -111,7 +130,11 @@ def _lost_candidate(leader: SentinelStatus, now: SentinelSnapshot, events: Seque
         return ""
     if now.node(name).up and not is_cut(now, leader.name, name):
         return ""
-    return f"{leader.name} has chosen {name} but can't reach it, and waits for failover-timeout."
+    return tr(
+        "{leader} has chosen {replica} but can't reach it, and waits for failover-timeout.",
+        leader=leader.name,
+        replica=name,
+    )
 
 
 def _failed_attempt(now: SentinelSnapshot, events: Sequence[Event]) -> str:
@@ -126,10 +149,11 @@ def _failed_attempt(now: SentinelSnapshot, events: Sequence[Event]) -> str:
     if last.kind == "-failover-abort-no-good-slave":
         return _no_fit_replica(now.sentinel(last.node), now, events)
     outcome = {
-        "+try-failover": "was interrupted during its attempt",
-        "-failover-abort-not-elected": "didn't get enough votes",
-    }.get(last.kind, "couldn't promote the replica that it chose")
-    return f"{last.node} {outcome}, and attempts are twice the failover-timeout apart."
+        "+try-failover": tr_noop("{sentinel} was interrupted during its attempt"),
+        "-failover-abort-not-elected": tr_noop("{sentinel} didn't get enough votes"),
+    }.get(last.kind, tr_noop("{sentinel} couldn't promote the replica that it chose"))
+    failure = tr(outcome, sentinel=last.node)
+    return tr("{failure}, and attempts are twice the failover-timeout apart.", failure=failure)
 
 
 def _no_fit_replica(leader: SentinelStatus, now: SentinelSnapshot, events: Sequence[Event]) -> str:
@@ -139,35 +163,43 @@ def _no_fit_replica(leader: SentinelStatus, now: SentinelSnapshot, events: Seque
     for replica in replicas if leader.up else ():
         if flaw := _flaw(replica, leader, now, events):
             by_flaw.setdefault(flaw, []).append(replica.name)
-    flaws = "".join(f" It rules out {_listed(names)}: {flaw}." for flaw, names in by_flaw.items())
-    found = f"{leader.name} found no replica that was fit for promotion.{flaws}"
+    found = [tr("{leader} found no replica that was fit for promotion.", leader=leader.name)]
+    for flaw, names in by_flaw.items():
+        why = tr(flaw, seconds=_link_down_margin(leader))
+        found.append(tr("It rules out {replicas}: {flaw}.", replicas=join_list(names), flaw=why))
     for sentinel in (each for each in now.sentinels if each.s_down):
         fit = [each.name for each in replicas if not _flaw(each, sentinel, now, events)]
         if fit and not _obstacle_for(sentinel, now)[0]:
-            return (
-                f"{found} {sentinel.name} would accept {fit[0]} now, but attempts are"
-                f" {2 * sentinel.failover_timeout_ms / 1000:g} seconds apart."
+            outlook = tr(
+                "{sentinel} would accept {replica} now, but attempts are {seconds:g} seconds"
+                " apart.",
+                sentinel=sentinel.name,
+                replica=fit[0],
+                seconds=2 * sentinel.failover_timeout_ms / 1000,
             )
-    return f"{found} Waiting won't help."
+            return join_sentences([*found, outlook])
+    return join_sentences([*found, tr("Waiting won't help.")])
 
 
 def _flaw(
     replica: NodeSnapshot, sentinel: SentinelStatus, now: SentinelSnapshot, events: Sequence[Event]
 ) -> str:
-    """Return why a Sentinel would not promote a server now; "" if it would."""
+    """Return why a Sentinel would not promote a server now, untranslated; "" if it would."""
     if not sentinel.replicas:
-        return "not in its list of replicas"
+        return tr_noop("not in its list of replicas")
     if not replica.up or is_cut(now, sentinel.name, replica.name):
-        return "out of reach"
+        return tr_noop("out of reach")
     if replica.info.get("slave_priority") == 0:
-        return "replica-priority is 0"
+        return tr_noop("replica-priority is 0")
     suspicions = (x for x in events if (x.node, x.kind) == (sentinel.name, "+sdown"))
     noticed = max((x.time for x in suspicions if x.detail.startswith("master ")), default=now.time)
-    margin = _LINK_DOWN_FACTOR * sentinel.down_after_ms / 1000
+    margin = _link_down_margin(sentinel)
     if replica.info.get("master_link_down_since_seconds", 0) > now.time - noticed + margin:
-        return f"replication had stopped over {margin:g} seconds before it noticed the failure"
+        return tr_noop(
+            "replication had stopped over {seconds:g} seconds before it noticed the failure"
+        )
     return ""
 
 
-def _listed(names: Sequence[str]) -> str:
-    return names[0] if len(names) == 1 else f"{', '.join(names[:-1])} and {names[-1]}"
+def _link_down_margin(sentinel: SentinelStatus) -> float:
+    return _LINK_DOWN_FACTOR * sentinel.down_after_ms / 1000

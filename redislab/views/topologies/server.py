@@ -14,7 +14,8 @@ from dataclasses import asdict, dataclass
 from threading import Lock, Thread
 from typing import Any, Self
 
-from redislab.labs.core.refusals import refusal
+from redislab.i18n import tr, tr_noop
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.labs.single import SingleLab
 from redislab.views.core.controls import Control
@@ -134,7 +135,7 @@ class ServerWatch(Rewindable):
         name = str(lab.node)
         self.recorder = Recorder(
             "server",
-            f"One Redis node: {name}",
+            tr("One Redis node: {name}", name=name),
             now=lambda: self.lab.now,
             sample=self._sample,
             meta={"node": name, "port": int(lab.node.port)},
@@ -282,11 +283,21 @@ class ServerView(FaultView):
         """Return a button for each action on the node, and its settings."""
         watch = self.watch
         row = [
-            self.button("write 1,000 keys", watch.write_keys, "SET a thousand keys of 100 bytes"),
-            self.button("start a client", self._start_writer, f"{WRITE_RATE:g} new keys a second"),
+            self.button(
+                tr_noop("write 1,000 keys"),
+                watch.write_keys,
+                tr("SET a thousand keys of 100 bytes"),
+            ),
+            self.button(
+                tr_noop("start a client"),
+                self._start_writer,
+                tr("{rate:g} new keys a second", rate=WRITE_RATE),
+            ),
             *self._node_buttons(),
-            self.button("cut", watch.cut, "Block all traffic between client and server"),
-            self.button("heal", watch.heal, "Undo the cut"),
+            self.button(
+                tr_noop("cut"), watch.cut, tr("Block all traffic between client and server")
+            ),
+            self.button(tr_noop("heal"), watch.heal, tr("Undo the cut")),
         ]
         row += [*(self.run_buttons() if self._steps_time else ()), *self.time_controls()]
         if not isinstance(watch.lab, SingleLab):
@@ -301,7 +312,7 @@ class ServerView(FaultView):
     def _start_writer(self) -> None:
         lab = self.watch.lab
         if any(each.is_running for each in lab.writers):
-            raise refusal(ValueError("A client is already writing."))
+            raise translated_refusal(ValueError, tr_noop("A client is already writing."))
         lab.writer(rate=WRITE_RATE)
         self.watch.sample()
 
@@ -331,9 +342,13 @@ def _server_fallback(recording: Recording) -> str:
     top = max((value for _, value in points), default=0.0)
     chart = line_chart_svg(
         points,
-        alt=f"The number of keys over {recording.seconds:g} seconds, at most {top:,.0f}",
+        alt=tr(
+            "The number of keys over {seconds:g} seconds, at most {count:,.0f}",
+            seconds=recording.seconds,
+            count=top,
+        ),
         low=f"{recording.seconds:g} s",
-        high=f"{top:,.0f} keys",
+        high=tr("{count:,.0f} keys", count=top),
     )
     return chart + last_frame_table(recording)
 

@@ -10,7 +10,8 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from redislab.labs.core.refusals import refusal
+from redislab.i18n import join_list, tr, tr_label, tr_noop
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.recorded import RecordedLab
 from redislab.views.core.controls import Control, Option, Value
 from redislab.views.core.display import View
@@ -29,8 +30,8 @@ class Setting:
     Attributes:
         key: The name of the argument or the directive.
         label: What readers see, and the name of the control.
-        options: The (label, value) pairs, in ascending order.
-        hint: A sentence that says what it does.
+        options: The (label, value) pairs, in ascending order, with English labels.
+        hint: An English sentence that says what it does, marked with `tr_noop`.
         redis_default: For a directive, its value if `config` doesn't set it. None for an argument.
     """
 
@@ -78,92 +79,92 @@ QUORUM = Setting(
     "quorum",
     "quorum",
     numbers(1, SENTINELS_MAX),
-    "How many Sentinels must agree that the master is down",
+    tr_noop("How many Sentinels must agree that the master is down"),
 )
 DOWN_AFTER = Setting(
     "down_after_ms",
     "down-after",
     milliseconds(1, 2, 5, 10, 30),
-    "How long a server may be silent before a Sentinel considers it down",
+    tr_noop("How long a server may be silent before a Sentinel considers it down"),
 )
 FAILOVER_TIMEOUT = Setting(
     "failover_timeout_ms",
     "failover-timeout",
     milliseconds(5, 10, 30, 60, 180),
-    "How long a step of a failover may take. Attempts are twice as far apart",
+    tr_noop("How long a step of a failover may take. Attempts are twice as far apart"),
 )
 MIN_REPLICAS = Setting(
     "min-replicas-to-write",
     "min-replicas-to-write",
     numbers(0, 3),
-    "A master refuses writes while fewer replicas keep up",
+    tr_noop("A master refuses writes while fewer replicas keep up"),
     redis_default=0,
 )
 MAX_LAG = Setting(
     "min-replicas-max-lag",
     "min-replicas-max-lag",
     tuple((f"{each} s", each) for each in (2, 5, 10)),
-    "A replica that has been silent for longer no longer counts as keeping up",
+    tr_noop("A replica that has been silent for longer no longer counts as keeping up"),
     redis_default=10,
 )
 BACKLOG = Setting(
     "repl-backlog-size",
     "repl-backlog-size",
     words("16kb", "64kb", "256kb", "1mb", "4mb"),
-    "A replica that has missed more than this needs a full resync",
+    tr_noop("A replica that has missed more than this needs a full resync"),
     redis_default="1mb",
 )
 REPL_TIMEOUT = Setting(
     "repl-timeout",
     "repl-timeout",
     tuple((f"{each} s", each) for each in (15, 30, 60)),  # the master pings every ten seconds
-    "How long a replication link may be silent before it is dropped",
+    tr_noop("How long a replication link may be silent before it is dropped"),
     redis_default=60,
 )
 MAXMEMORY = Setting(
     "maxmemory",
     "maxmemory",
-    (*words("1mb", "2mb", "4mb"), ("no limit", "0")),
-    "Beyond this, the server evicts keys or refuses writes",
+    (*words("1mb", "2mb", "4mb"), (tr_noop("no limit"), "0")),
+    tr_noop("Beyond this, the server evicts keys or refuses writes"),
     redis_default="0",
 )
 POLICY = Setting(
     "maxmemory-policy",
     "maxmemory-policy",
     words("noeviction", "allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru"),
-    "Which keys the server evicts when it reaches maxmemory",
+    tr_noop("Which keys the server evicts when it reaches maxmemory"),
     redis_default="noeviction",
 )
 APPENDONLY = Setting(
     "appendonly",
     "appendonly",
     words("no", "yes"),
-    "Log every write to a file, which a restart reads back",
+    tr_noop("Log every write to a file, which a restart reads back"),
     redis_default="no",
 )
 AUTO_EJECT = Setting(
     "auto_eject",
     "auto_eject_hosts",
     (("false", False), ("true", True)),
-    "Take a failing shard off the ring, so that its keys go to the others",
+    tr_noop("Take a failing shard off the ring, so that its keys go to the others"),
 )
 RETRY_TIMEOUT = Setting(
     "server_retry_timeout_ms",
     "server_retry_timeout",
     milliseconds(1, 2, 5, 10, 30),
-    "How long a shard stays ejected",
+    tr_noop("How long a shard stays ejected"),
 )
 DISTRIBUTION = Setting(
     "distribution",
     "distribution",
     words("ketama", "modula", "random"),
-    "How the proxy maps a key to a shard",
+    tr_noop("How the proxy maps a key to a shard"),
 )
 NODE_TIMEOUT = Setting(
     "node_timeout_ms",
     "cluster-node-timeout",
     milliseconds(1, 2, 5, 15),
-    "How long a node may be silent before the others suspect it",
+    tr_noop("How long a node may be silent before the others suspect it"),
 )
 
 SERVER_SETTINGS = (MAXMEMORY, POLICY, APPENDONLY)
@@ -184,8 +185,8 @@ def setting_controls(view: View, settings: Sequence[Setting], method: str) -> li
     controls = []
     for setting in settings:
         choose = partial(_choose, view, setting, method)
-        label = setting.label
-        controls.append(Control("choice", label, choose, hint=setting.hint, caption=label))
+        label, caption = setting.label, tr_label(setting.label)
+        controls.append(Control("choice", label, choose, hint=tr(setting.hint), caption=caption))
         _show(controls[-1], setting, _watch_of(view).lab)
     return controls
 
@@ -198,14 +199,18 @@ def show_settings(view: View, settings: Sequence[Setting]) -> None:
 
 
 def check_room(count: int, limit: int, what: str) -> None:
-    """Raise a refusal if a view already shows as many nodes of a kind as a reader may add."""
+    """Raise a refusal if a view already shows as many nodes of a kind as a reader may add.
+
+    `what` names that kind in the plural. It is translated, or marked with `tr_noop`.
+    """
     if count >= limit:
-        raise refusal(ValueError(f"The picture has room for {limit} {what}. Remove one first."))
+        message = tr_noop("The picture has room for {limit} {nodes}. Remove one first.")
+        raise translated_refusal(ValueError, message, limit=limit, nodes=tr_label(what))
 
 
-def missed_remark(names: Sequence[str], consequence: str) -> str:
-    """Return a sentence about the nodes that a change did not reach; "" if there are none."""
-    return f"No answer from {', '.join(names)}, which {consequence}." if names else ""
+def missed_remark(names: Sequence[str], message: str) -> str:
+    """Translate a message about the {nodes} that a change did not reach; "" if there are none."""
+    return tr(message, nodes=join_list(names, conjunction=False)) if names else ""
 
 
 def _choose(view: View, setting: Setting, method: str) -> None:
@@ -216,7 +221,8 @@ def _choose(view: View, setting: Setting, method: str) -> None:
         watch.sample()
         missed = getattr(watch.lab, method)(**setting.as_arguments(value))
         watch.sample()
-        view.show_message(missed_remark(missed or (), "will keep the old value"))
+        message = tr_noop("No answer from {nodes}, which will keep the old value.")
+        view.show_message(missed_remark(missed or (), message))
 
     view.run_action(setting.label, apply)
     show_settings(view, [setting])

@@ -14,8 +14,9 @@ from collections.abc import Iterable, Mapping
 from itertools import combinations
 from typing import Any
 
+from redislab.i18n import tr, tr_noop
 from redislab.labs.core.lost_writes import LostWrite, explain_proxied_loss, find_restarts
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.core.writer import Write
 from redislab.labs.proxy.load import Load, Request
 from redislab.labs.scenarios.actions import Action
@@ -39,14 +40,13 @@ from redislab.worlds.base import CLIENT
 ADVERTISEMENT_SECONDS = 1.0
 ADVERTISEMENT_LATE_SECONDS = 1.1  # a backup's timer is drawn once an advertisement is overdue
 RECENT_REQUESTS = 25  # of each client; enough to include every shard
-_SHORTAGE = "That lasts while a master has fewer replicas than min-replicas-to-write demands."
 _VRRP_STATE_LOG_PATTERN = re.compile(r"Entering (\w+) STATE")
 _VRRP_LABELS = {
-    Event.STARTED: "keepalived starts",
-    Event.SILENCE: "advertisements stop",
-    Event.BETTER: "higher priority heard",
-    Event.FAILED: "health check fails",
-    Event.RECOVERED: "health check passes",
+    Event.STARTED: tr_noop("keepalived starts"),
+    Event.SILENCE: tr_noop("advertisements stop"),
+    Event.BETTER: tr_noop("higher priority heard"),
+    Event.FAILED: tr_noop("health check fails"),
+    Event.RECOVERED: tr_noop("health check passes"),
 }
 
 
@@ -70,7 +70,7 @@ class StackWatch(ProxyWatch):
     """
 
     lab: Any
-    title = "Clients, proxies, shards and Sentinels"
+    title = tr_noop("Clients, proxies, shards and Sentinels")
 
     def __init__(self, lab: StackLab) -> None:
         given: Any = lab
@@ -83,7 +83,8 @@ class StackWatch(ProxyWatch):
         masters = [lab.members(shard)[0].name for shard in lab.shards]
         rack = [CLIENT, lab.proxies[0].name, lab.sentinels[0].name, *masters]
         if set(lab.nodes) <= set(rack):
-            raise refusal(ValueError("This stack has no spare nodes for a second rack."))
+            message = tr_noop("This stack has no spare nodes for a second rack.")
+            raise translated_refusal(ValueError, message)
         self.do(lambda: lab.partition(rack))
 
     def find_lost(self) -> int:
@@ -170,7 +171,11 @@ class StackWatch(ProxyWatch):
         """Return the sentence about recent writes that a master refused for lack of replicas."""
         recent = (each for load in self.lab.loads for each in load.requests[-RECENT_REQUESTS:])
         error = next((each.error for each in recent if "NOREPLICAS" in each.error), "")
-        return error and f"Writes are refused with “{error.rstrip('.')}”. {_SHORTAGE}"
+        return error and tr(
+            "Writes are refused with “{error}”. That lasts while a master has fewer replicas than"
+            " min-replicas-to-write demands.",
+            error=error.rstrip("."),
+        )
 
 
 class StackView(SentinelChanges, ProxyView):
@@ -190,19 +195,26 @@ class StackView(SentinelChanges, ProxyView):
             [
                 *self.link_row(),
                 self.button(
-                    "split the racks",
+                    tr_noop("split the racks"),
                     self._split_racks,
-                    "Cut the client, proxy-1, sentinel-1 and the first masters off from the rest",
+                    tr(
+                        "Cut the client, proxy-1, sentinel-1 and the first masters off from the"
+                        " rest"
+                    ),
                 ),
             ],
             [
                 *self.time_controls(),
                 *self.run_buttons(),
                 self.button(
-                    "start a client", self._start_load, f"Write {LOAD_RATE:g} new keys a second"
+                    tr_noop("start a client"),
+                    self._start_load,
+                    tr("Write {rate:g} new keys a second", rate=LOAD_RATE),
                 ),
                 self.button(
-                    "find lost writes", self._find_lost, "Read every acknowledged write back"
+                    tr_noop("find lost writes"),
+                    self._find_lost,
+                    tr("Read every acknowledged write back"),
                 ),
             ],
         ]
@@ -219,8 +231,12 @@ class StackView(SentinelChanges, ProxyView):
 
     def _find_lost(self) -> None:
         if not self.watch.lab.writers:
-            where = "" if "start a client" in self.featured else ", under More"
-            raise refusal(ValueError(f"Nothing has been written yet. Start a client first{where}."))
+            message = (
+                tr_noop("Nothing has been written yet. Start a client first.")
+                if "start a client" in self.featured
+                else tr_noop("Nothing has been written yet. Start a client first, under More.")
+            )
+            raise translated_refusal(ValueError, message)
         self.watch.find_lost()
 
     def _node_choices(self) -> list[str]:
@@ -254,8 +270,9 @@ def vrrp(lab: StackLab | None = None, proxy: Any = None) -> StatesView:
         }
         for state, transitions in TRANSITIONS.items()
     }
+    labels = {(state, answer): tr(answer) for state in machine for answer in machine[state]}
     if lab is None:
-        return StatesView(machine, title="VRRP: how hosts share a virtual IP")
+        return StatesView(machine, title=tr("VRRP: how hosts share a virtual IP"), labels=labels)
     name = str(proxy or lab.proxies[0])
     walk, before = [], State.INIT.value
     for event in lab.events:
@@ -267,7 +284,8 @@ def vrrp(lab: StackLab | None = None, proxy: Any = None) -> StatesView:
             answer = next((answer for answer, target in transitions if target == found[1]), "")
             walk.append(StateChange(event.time, found[1], before, answer, event.detail))
             before = found[1]
-    return StatesView(machine, title=f"The VRRP states of {name}", walk=walk)
+    title = tr("The VRRP states of {name}", name=name)
+    return StatesView(machine, title=title, labels=labels, walk=walk)
 
 
 def _state_of(node: Any) -> str:
