@@ -20,7 +20,8 @@ from redislab.benchmark.histogram import Histogram
 from redislab.benchmark.results import Result, Window
 from redislab.benchmark.settings import BenchmarkError, Settings, settings_for
 from redislab.benchmark.virtual import run_async
-from redislab.labs.core.refusals import refusal
+from redislab.i18n import join_list, tr, tr_label, tr_noop, trc, trn
+from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.labs.single import SingleLab
 from redislab.views.core.controls import Control
 from redislab.views.core.errors import describe, require_open
@@ -31,7 +32,7 @@ from redislab.views.core.script import Script, scripted
 from redislab.worlds.sim import Faults, Work
 
 BUCKETS_PER_DECADE = 10
-TITLE = "Benchmark runs side by side"
+TITLE = tr_noop("Benchmark runs side by side")
 LIST_LENGTH = 100  # what LRANGE_100 reads
 TEST_CHOICES = ("SET", "GET", "INCR", "LPUSH", "LRANGE_100", "MSET", "PING_MBULK")
 CLIENT_COUNT_CHOICES = (1, 2, 5, 10, 20, 50, 100, 200, 500)
@@ -48,13 +49,12 @@ SIMULATED_SECONDS_MAX = 0.04
 
 def label_of(settings: Settings) -> str:
     """Return a short label for a run: workload, clients, pipeline depth and offered rate."""
-    clients = "client" if settings.clients == 1 else "clients"
-    parts = [settings.workload.title, f"{settings.clients} {clients}"]
+    parts = [settings.workload.title, trn("{count} client", "{count} clients", settings.clients)]
     if settings.pipeline > 1:
-        parts.append(f"pipeline {settings.pipeline}")
+        parts.append(tr("pipeline {depth}", depth=settings.pipeline))
     if settings.rate is not None:
-        parts.append(f"{settings.rate:,.0f}/s offered")
-    return ", ".join(parts)
+        parts.append(tr("{rate:,.0f}/s offered", rate=settings.rate))
+    return join_list(parts, conjunction=False)
 
 
 def coarse_buckets(histogram: Histogram) -> list[tuple[int, int]]:
@@ -112,7 +112,7 @@ class RunsRecorder:
         self._begun_at = 0.0  # start of the current run on the recording's time axis
         self.recorder = Recorder(
             "benchmark",
-            title,
+            tr_label(title),
             now=lambda: self._begun_at,
             sample=dict,
             meta={"runs": [], "buckets_a_decade": BUCKETS_PER_DECADE},
@@ -137,7 +137,8 @@ class RunsRecorder:
         if self._runs:
             self._begun_at = round(self._begun_at + self._runs[-1].seconds, 6)
         self._runs.append(_RunAccumulator(label))
-        self.recorder.note(f"run {len(self._runs)}", "start", label, time=self._begun_at)
+        name = trc("benchmark", "run {number}", number=len(self._runs))
+        self.recorder.note(name, "start", label, time=self._begun_at)
         self.recorder.set_meta(runs=[{"label": run.label} for run in self._runs])
 
     def add(self, window: Window) -> None:
@@ -303,7 +304,7 @@ class BenchmarkDashboard(ExperimentView):
     ) -> None:
         """Start a run with `payload` in bytes; raise ValueError if a run is in progress."""
         if self._thread is not None and self._thread.is_alive():
-            raise refusal(ValueError("a run is in progress: stop it first"))
+            raise translated_refusal(ValueError, tr_noop("a run is in progress: stop it first"))
         settings = settings_for(
             test,
             payload=payload,
@@ -314,8 +315,8 @@ class BenchmarkDashboard(ExperimentView):
         )
         if self._prepare is not None:
             self._prepare(test, payload)
-        label = label_of(settings) + (f", {payload:,} bytes" if payload != 3 else "")
-        self.runs.begin(label)
+        size = [tr("{size:,} bytes", size=payload)] if payload != 3 else []
+        self.runs.begin(join_list([label_of(settings), *size], conjunction=False))
         self._run = self._start_run(settings)
         if self._background:
             self._thread = Thread(
@@ -342,27 +343,47 @@ class BenchmarkDashboard(ExperimentView):
 
     def rows(self) -> list[list[Control]]:
         """Return controls for test, clients, payload, pipeline, start, stop and progress."""
-        stop = self.button("Stop", self.stop)
-        stop.label = "Stop the load"  # on a page, a cell's own button says "Stop"
+        stop = self.button(tr_noop("Stop"), self.stop)
+        stop.label = tr("Stop the load")  # on a page, a cell's own button says "Stop"
         return [
-            [Control("choice", "test", options=TEST_CHOICES)],
+            [Control("choice", tr_noop("test"), options=TEST_CHOICES)],
             [
                 Control(
-                    "slider", "clients", options=CLIENT_COUNT_CHOICES, value=50, width=SLIDER_WIDTH
+                    "slider",
+                    tr_noop("clients"),
+                    options=CLIENT_COUNT_CHOICES,
+                    value=50,
+                    width=SLIDER_WIDTH,
                 )
             ],
             [
                 Control(
                     "slider",
-                    "payload (bytes)",
+                    tr_noop("payload (bytes)"),
                     options=PAYLOAD_CHOICES,
                     value=3,
                     width=SLIDER_WIDTH,
                 )
             ],
-            [Control("slider", "pipeline", options=PIPELINE_CHOICES, value=1, width=SLIDER_WIDTH)],
-            [self.button("Start", self._start_from_fields), stop],
-            [Control("progress", "progress", value=0.0, maximum=self._seconds, width=SLIDER_WIDTH)],
+            [
+                Control(
+                    "slider",
+                    tr_noop("pipeline"),
+                    options=PIPELINE_CHOICES,
+                    value=1,
+                    width=SLIDER_WIDTH,
+                )
+            ],
+            [self.button(tr_noop("Start"), self._start_from_fields), stop],
+            [
+                Control(
+                    "progress",
+                    tr_noop("progress"),
+                    value=0.0,
+                    maximum=self._seconds,
+                    width=SLIDER_WIDTH,
+                )
+            ],
         ]
 
     def _start_from_fields(self) -> None:
@@ -371,11 +392,13 @@ class BenchmarkDashboard(ExperimentView):
         test, clients, payload, pipeline = (self.panel[name].value for name in names)
         in_flight = clients * pipeline * payload * _VALUES_PER_REQUEST.get(test, 1)
         if test not in _TESTS_WITHOUT_PAYLOAD and in_flight > IN_FLIGHT_BYTES_MAX:
-            reason = (
-                f"This load would keep {in_flight / 1e6:,.0f} MB in flight, and the limit here is"
-                f" {IN_FLIGHT_BYTES_MAX / 1e6:,.0f} MB. Lower the clients, payload or pipeline."
+            reason = tr_noop(
+                "This load would keep {size:,.0f} MB in flight, and the limit here is"
+                " {limit:,.0f} MB. Lower the clients, payload or pipeline."
             )
-            raise refusal(ValueError(reason))
+            raise translated_refusal(
+                ValueError, reason, size=in_flight / 1e6, limit=IN_FLIGHT_BYTES_MAX / 1e6
+            )
         self.start(test, clients=clients, payload=payload, pipeline=pipeline)
 
     def _record_run_windows(self) -> None:
@@ -408,12 +431,23 @@ def _benchmark_fallback(recording: Recording) -> str:
     top = max((rps for _, rps in points), default=0.0)
     chart = line_chart_svg(
         points,
-        alt=f"Requests per second over {len(last)} runs, at most {top:,.0f}",
-        low="time",
-        high=f"{top:,.0f} requests per second",
+        alt=tr(
+            "Requests per second over {runs} runs, at most {rate:,.0f}", runs=len(last), rate=top
+        ),
+        low=tr("time"),
+        high=tr("{rate:,.0f} requests per second", rate=top),
     )
     rows = [_summary_row(run, state, recording.meta["runs"]) for run, state in last.items()]
-    head = ("run", "load", "requests/s", "p50 (ms)", "p95 (ms)", "p99 (ms)", "max (ms)", "errors")
+    head = (
+        trc("run number", "run"),
+        trc("benchmark", "load"),
+        tr("requests/s"),
+        "p50 (ms)",
+        "p95 (ms)",
+        "p99 (ms)",
+        tr("max (ms)"),
+        trc("benchmark", "errors"),
+    )
     return chart + table_html(head, rows, numbers=range(2, 8))
 
 

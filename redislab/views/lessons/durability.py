@@ -18,6 +18,7 @@ from redislab.experiments.durability import (
     PersistenceMode,
     crash_and_restart,
 )
+from redislab.i18n import tr, tr_label, tr_noop
 from redislab.labs.single import SingleLab
 from redislab.views.core.experiment_view import ExperimentView
 from redislab.views.core.fallback import fallback_for, line_chart_svg, table_html
@@ -37,13 +38,17 @@ class DurabilityView(ExperimentView):
         plug: The result of the crash.
     """
 
-    _hint = "The prompt talks to the server after its restart."
+    _hint = tr_noop("The prompt talks to the server after its restart.")
 
     def __init__(self, mode: PersistenceMode, fault: Fault, moment: float, **options: Any) -> None:
+        if fault == "power failure":
+            title = tr("What survives a power failure ({mode})", mode=tr_label(mode.name))
+        else:
+            title = tr("What survives a {fault} ({mode})", fault=fault, mode=tr_label(mode.name))
         super().__init__(
             Recorder(
                 "durability",
-                f"What survives a {fault} ({mode.name})",
+                title,
                 now=lambda: 0.0,
                 sample=dict,
                 meta={"mode": mode.name, "fault": fault},
@@ -98,9 +103,9 @@ def _durability_fallback(recording: Recording) -> str:
     top = max((value for _, value in points), default=0.0)
     chart = line_chart_svg(
         points,
-        alt=f"Acknowledged writes that are not on the disk yet, at most {top:,.0f}",
+        alt=tr("Acknowledged writes that are not on the disk yet, at most {count:,.0f}", count=top),
         low=f"{recording.seconds:g} s",
-        high=f"{top:,.0f} writes not on the disk",
+        high=tr("{count:,.0f} writes not on the disk", count=top),
     )
     rows = []
     for frame in recording.frames[-4:]:
@@ -109,7 +114,13 @@ def _durability_fallback(recording: Recording) -> str:
             f"{_as_float(state[name]):,.0f}" for name in ("acknowledged", "cached", "stored")
         ]
         rows.append((f"{frame.time:.2f}", *numbers, f"{_as_float(state['lost']):,.0f}"))
-    head = ("time (s)", "acknowledged", "in the page cache", "on the disk", "lost")
+    head = (
+        tr("time (s)"),
+        tr("acknowledged"),
+        tr("in the page cache"),
+        tr("on the disk"),
+        tr("lost"),
+    )
     return chart + table_html(head, rows, numbers=range(5))
 
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from redislab.labs.sentinel.snapshot import SentinelSnapshot
+from redislab.i18n import join_sentences, tr, tr_noop, trn
+from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus
 from redislab.views.core.writers import WriteSpan
 from redislab.views.topologies.sentinel_obstacles import chosen_replica, is_cut
 from redislab.worlds.base import CLIENT, Event
@@ -13,17 +14,10 @@ from redislab.worlds.base import CLIENT, Event
 _FAULTS = frozenset({"kill", "stop", "crash", "pause", "cut", "partition", "delay"})
 _IN_FLIGHT_MAX = 2  # writes that may be acknowledged while a snapshot is taken
 
-# Keyed by the number of replicas that receive the master's stream.
-_COPIES = {
-    0: "no replica copies the writes",
-    1: "one replica copies every write",
-    2: "two replicas copy every write",
-}
-
 
 @dataclass(frozen=True)
 class IntroductionStep:
-    """One step of the lab's introduction.
+    """One step of the lab's introduction. Its texts are English, and are translated when recorded.
 
     Attributes:
         name: What the step adds, for the button that leads to it.
@@ -38,13 +32,17 @@ class IntroductionStep:
 
 INTRODUCTION = (
     IntroductionStep(
-        "the master", ("client", "master"), "A client writes to one server: {master}, the master."
+        tr_noop("the master"),
+        ("client", "master"),
+        tr_noop("A client writes to one server: {master}, the master."),
     ),
-    IntroductionStep("the replicas", ("replica",), "Two replicas copy every write."),
     IntroductionStep(
-        "the Sentinels",
+        tr_noop("the replicas"), ("replica",), tr_noop("Two replicas copy every write.")
+    ),
+    IntroductionStep(
+        tr_noop("the Sentinels"),
         ("sentinel",),
-        "Three Sentinels watch the master, ready to replace it. Now kill it.",
+        tr_noop("Three Sentinels watch the master, ready to replace it. Now kill it."),
     ),
 )
 
@@ -114,11 +112,11 @@ def caption(moment: Moment) -> str:
     """Return one or two sentences that say what is happening, and why."""
     now = moment.snapshot
     if not now.master_name:
-        return moment.obstacle or (
+        return moment.obstacle or tr(
             "No Sentinel answers, so nobody can replace a master, or tell a client where it is."
         )
     if not any(each.up for each in now.nodes):
-        return "No server answers. Nobody can take over until you start or resume one."
+        return tr("No server answers. Nobody can take over until you start or resume one.")
     if moment.obstacle:
         return moment.obstacle
     return _failover_caption(moment) or _two_masters_caption(moment) or _steady_caption(moment)
@@ -134,15 +132,24 @@ def verdict(moment: Moment, checked: int, causes: str) -> str:
     """
     lost, refused = moment.count("lost"), moment.count("failed")
     if lost:
-        return (
-            f"Acknowledged writes are gone: we checked {checked:,}, and {lost:,} {_were(lost)}"
-            f" lost. {causes}"
+        losses = trn(
+            "Acknowledged writes are gone: we checked {checked:,}, and {count:,} was lost.",
+            "Acknowledged writes are gone: we checked {checked:,}, and {count:,} were lost.",
+            lost,
+            checked=checked,
         )
-    retry = f" Another {refused:,} {_were(refused)} refused, so the client can retry."
-    return (
-        f"Every acknowledged write is still there: we checked {checked:,} right after the recovery,"
-        f" and 0 were lost.{retry if refused else ''}"
+        return join_sentences([losses, causes])
+    no_losses = tr(
+        "Every acknowledged write is still there: we checked {checked:,} right after the recovery,"
+        " and 0 were lost.",
+        checked=checked,
     )
+    retry = trn(
+        "Another {count:,} was refused, so the client can retry.",
+        "Another {count:,} were refused, so the client can retry.",
+        refused,
+    )
+    return join_sentences([no_losses, retry if refused else ""])
 
 
 def _failover_caption(moment: Moment) -> str:
@@ -152,24 +159,45 @@ def _failover_caption(moment: Moment) -> str:
     watching = [each for each in now.sentinels if each.up and each.master == old]
     leader = next((each for each in watching if each.failover not in {"", "wait_start"}), None)
     if leader is not None:
-        chosen = "" if leader.failover == "select_slave" else chosen_replica(now, moment.events)
-        choice = f"promotes {chosen}" if chosen in now.masters else "picks a replica to promote"
-        role = "has won the vote" if leader.o_down else "leads the failover"  # it may be forced
-        return f"{leader.name} {role}. It {choice}, and then tells the others."
+        return _leader_caption(moment, leader)
     if any(each.s_down for each in watching):
-        silence = f"{_seconds(moment.down_after_seconds)} of silence."
+        silence = trn(
+            "{count:g} second of silence.",
+            "{count:g} seconds of silence.",
+            moment.down_after_seconds,
+        )
         if any(each.o_down for each in watching):
-            return f"{silence} The Sentinels agree that the master is down, and elect a leader."
-        return f"{silence} The Sentinels ask each other: is the master down for you, too?"
+            reaction = tr("The Sentinels agree that the master is down, and elect a leader.")
+        else:
+            reaction = tr("The Sentinels ask each other: is the master down for you, too?")
+        return join_sentences([silence, reaction])
     if not now.master.up:
-        fault = {"paused": "is frozen", "killed": "is killed"}.get(now.master.state, "is silent")
-        writes = "" if moment.writes_to in now.masters else " Writes fail."
-        return f"{old} {fault}.{writes} The Sentinels wait: it may only be slow."
+        fault = {
+            "paused": tr("{master} is frozen.", master=old),
+            "killed": tr("{master} is killed.", master=old),
+        }.get(now.master.state, tr("{master} is silent.", master=old))
+        writes = "" if moment.writes_to in now.masters else tr("Writes fail.")
+        return join_sentences([fault, writes, tr("The Sentinels wait: it may only be slow.")])
     if all(is_cut(now, each.name, old) for each in watching):
         is_alone = moment.writes_to == old and not is_cut(now, CLIENT, old) and not _copying(now)
-        client = " The client still gets OK, but no replica gets a copy." if is_alone else ""
-        return f"{old} is cut off from the Sentinels.{client}"
+        client = tr("The client still gets OK, but no replica gets a copy.") if is_alone else ""
+        return join_sentences([tr("{master} is cut off from the Sentinels.", master=old), client])
     return ""
+
+
+def _leader_caption(moment: Moment, leader: SentinelStatus) -> str:
+    """Describe the Sentinel that runs a failover, which may also have been forced."""
+    now = moment.snapshot
+    if leader.o_down:
+        role = tr("{sentinel} has won the vote.", sentinel=leader.name)
+    else:
+        role = tr("{sentinel} leads the failover.", sentinel=leader.name)
+    chosen = "" if leader.failover == "select_slave" else chosen_replica(now, moment.events)
+    if chosen in now.masters:
+        plan = tr("It promotes {replica}, and then tells the others.", replica=chosen)
+    else:
+        plan = tr("It picks a replica to promote, and then tells the others.")
+    return join_sentences([role, plan])
 
 
 def _two_masters_caption(moment: Moment) -> str:
@@ -184,50 +212,82 @@ def _two_masters_caption(moment: Moment) -> str:
         each.up and each.master == new and not is_cut(now, each.name, old) for each in now.sentinels
     ):
         if moment.writes_to == old:
-            return (
-                f"Now there are two masters. {old} doesn't know about {new}, and keeps saying OK."
+            return tr(
+                "Now there are two masters. {old} doesn't know about {new}, and keeps saying OK.",
+                old=old,
+                new=new,
             )
-        return f"Now there are two masters. The Sentinels that chose {new} can't reach {old}."
+        return tr(
+            "Now there are two masters. The Sentinels that chose {new} can't reach {old}.",
+            new=new,
+            old=old,
+        )
     if moment.writes_to != old:
-        return f"{old} thinks it's a master, too. The Sentinels will soon demote it."
+        return tr("{old} thinks it's a master, too. The Sentinels will soon demote it.", old=old)
     faults = [each.kind for each in moment.events if each.kind in {*_FAULTS, "heal"}]
-    is_healed = faults[-1:] == ["heal"] and not now.cuts
-    lead = "The network has healed" if is_healed else f"The Sentinels have chosen {new}"
-    return (
-        f"{lead}, but {old} still says OK. The Sentinels wait several seconds before they demote"
-        " it. Watch its keys."
-    )
+    if faults[-1:] == ["heal"] and not now.cuts:
+        lead = tr("The network has healed, but {old} still says OK.", old=old)
+    else:
+        lead = tr("The Sentinels have chosen {new}, but {old} still says OK.", new=new, old=old)
+    delay = tr("The Sentinels wait several seconds before they demote it. Watch its keys.")
+    return join_sentences([lead, delay])
 
 
 def _steady_caption(moment: Moment) -> str:
     now, spans = moment.snapshot, moment.spans
     master = now.master_name
     if master not in now.masters:
-        return f"The Sentinels name {master} as the master, but it doesn't act as one."
+        return tr(
+            "The Sentinels name {master} as the master, but it doesn't act as one.", master=master
+        )
     if is_cut(now, CLIENT, master):
-        return f"{master} is the master, but the client is cut off from it."
+        return tr("{master} is the master, but the client is cut off from it.", master=master)
     if moment.refusal:
-        return f"{master} is the master. {moment.refusal}"
+        return join_sentences([tr("{master} is the master.", master=master), moment.refusal])
     if spans and moment.writes_to != master:
         if all(is_cut(now, CLIENT, each.name) for each in now.sentinels if each.up):
-            return (
-                f"{master} is the master, but the client can't reach a Sentinel to find that out."
+            return tr(
+                "{master} is the master, but the client can't reach a Sentinel to find that out.",
+                master=master,
             )
-        has_timed_out = "Timeout" in spans[-1].detail
-        reason = " Its last write timed out." if has_timed_out else ""
-        return f"{master} is the master, but the client has no OK from it yet.{reason}"
+        no_reply = tr(
+            "{master} is the master, but the client has no OK from it yet.", master=master
+        )
+        has_timed_out = "Timeout" in spans[-1].detail  # in the name of the exception's class
+        return join_sentences([no_reply, tr("Its last write timed out.") if has_timed_out else ""])
     before = next((each for each in reversed(spans[:-1]) if each.node), None)
-    copying = _copying(now)
     # The check of the writes ends the story of an interruption.
     if before is not None and before.node != master and moment.is_check_due:
         if _is_following(now, before.node):
-            return f"{before.node} is a replica now, so it replaces its own data with {master}'s."
-        gap = spans[-1].since - before.until
-        return f"{master} is the new master. The client writes again, after {gap:.1f} seconds."
-    copies = _COPIES.get(len(copying), f"{len(copying)} replicas copy every write")
+            return tr(
+                "{old} is a replica now, so it replaces its own data with {master}'s.",
+                old=before.node,
+                master=master,
+            )
+        return tr(
+            "{master} is the new master. The client writes again, after {seconds:.1f} seconds.",
+            master=master,
+            seconds=spans[-1].since - before.until,
+        )
     if moment.is_check_due and now.master.keys < moment.count("acknowledged") - _IN_FLIGHT_MAX:
-        return f"{master} is still the master, but it has fewer keys than the client has written."
-    return f"{master} is the master. A client writes to it, and {copies}."
+        return tr(
+            "{master} is still the master, but it has fewer keys than the client has written.",
+            master=master,
+        )
+    copies = _copies_sentence(len(_copying(now)))
+    return join_sentences([tr("{master} is the master.", master=master), copies])
+
+
+def _copies_sentence(replicas: int) -> str:
+    """Say how many replicas receive the master's stream."""
+    match replicas:
+        case 0:
+            return tr("A client writes to it, and no replica copies the writes.")
+        case 1:
+            return tr("A client writes to it, and one replica copies every write.")
+        case 2:
+            return tr("A client writes to it, and two replicas copy every write.")
+    return tr("A client writes to it, and {count} replicas copy every write.", count=replicas)
 
 
 def _copying(now: SentinelSnapshot) -> list[str]:
@@ -244,11 +304,3 @@ def _is_following(now: SentinelSnapshot, name: str) -> bool:
     """Return whether a server is a replica of the master, and can reach it."""
     masters = {each.name: each.master for each in now.followers}
     return masters.get(name) == now.master_name and not is_cut(now, name, now.master_name)
-
-
-def _seconds(count: float) -> str:
-    return "1 second" if count == 1 else f"{count:g} seconds"
-
-
-def _were(count: int) -> str:
-    return "was" if count == 1 else "were"

@@ -15,8 +15,9 @@ from contextlib import suppress
 
 import redis
 
+from redislab.i18n import join_list, tr, tr_label, tr_noop
 from redislab.labs.core.lost_writes import LostWrite
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.actions import Action
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.labs.sentinel.lab import SentinelLab
@@ -47,10 +48,10 @@ SPLIT_BRAIN_SECONDS = 3.0  # from the promotion until the network heals
 CHECK_AFTER_SECONDS = 2.5  # of successful writes, before the master's data is checked
 PARTITION_SECONDS_MAX = 40.0
 
-TITLE = "Three servers, three Sentinels, and a client that writes"
+TITLE = tr_noop("Three servers, three Sentinels, and a client that writes")
 KILL_BUTTON_LABEL = KILL_MASTER_LABEL
-CUT_BUTTON_LABEL = "cut the network instead"
-RESTART_BUTTON_LABEL = "start what was killed"
+CUT_BUTTON_LABEL = tr_noop("cut the network instead")
+RESTART_BUTTON_LABEL = tr_noop("start what was killed")
 REPLICAS = 2
 
 
@@ -92,8 +93,8 @@ def _introduction(master: str, start: float) -> Json:
         {
             "since": start + number * INTRODUCTION_STEP_SECONDS,
             "roles": list(step.roles),
-            "name": step.name,
-            "words": step.words.format(master=master),
+            "name": tr(step.name),
+            "words": tr(step.words, master=master),
         }
         for number, step in enumerate(INTRODUCTION)
     ]
@@ -103,14 +104,14 @@ def _recorded_kill(master: str, frames: Sequence[Frame], kill_frame: int) -> Jso
     """Return the commands that the recording answers, as `book/static/alive.js` reads them."""
     replaced = (at for at, frame in enumerate(frames) if frame.state["master"] != master)
     return {
-        "label": KILL_BUTTON_LABEL.capitalize(),
+        "label": tr_label(KILL_BUTTON_LABEL).capitalize(),
         "commands": [
             {"type": "press", "control": KILL_BUTTON_LABEL},
             {"type": "act", "target": master, "action": "kill"},
         ],
         "frame": kill_frame,
         "repeatable_from": next(replaced, len(frames)),
-        "refusal": f"{master} has already been killed.",
+        "refusal": tr("{master} has already been killed.", master=master),
     }
 
 
@@ -142,7 +143,7 @@ class FailoverWatch(SentinelWatch):
     def _new_recorder(self) -> Recorder:
         return Recorder(
             "failover",
-            TITLE,
+            tr(TITLE),
             now=lambda: self.lab.now,
             sample=dict,
             meta={"writes": [], "world": self.lab.world, "speed": 1},
@@ -229,7 +230,8 @@ class FailoverWatch(SentinelWatch):
     def cut_network(self) -> None:
         """Cut the master and the client off from the rest, until shortly after the failover."""
         master = self.lab.master.name
-        self.recorder.note("", "partition", f"{master}, {CLIENT} | the others")
+        sides = tr("{master}, {client} | the others", master=master, client=CLIENT)
+        self.recorder.note("", "partition", sides)
         self.do(lambda: self.lab.partition([master, CLIENT]))
         self._is_healing_planned = True
 
@@ -286,16 +288,16 @@ class FailoverView(ScenarioView[SentinelLab]):
 
     def rows(self) -> list[list[Control]]:
         """Return the controls that break and repair the lab, and run time."""
-        cut_hint = "Start over, and cut the master and the client off from the rest"
+        cut_hint = tr("Start over, and cut the master and the client off from the rest")
         return [
             [
-                self.button(KILL_BUTTON_LABEL, self._kill_master, KILL_MASTER_HINT),
+                self.button(KILL_BUTTON_LABEL, self._kill_master, tr(KILL_MASTER_HINT)),
                 self.button(CUT_BUTTON_LABEL, self._cut_network, cut_hint),
                 self.button(
                     RESTART_BUTTON_LABEL,
                     self._restart_down_servers,
-                    "Start every killed server and Sentinel again",
-                    caption="Restart dead servers",
+                    tr("Start every killed server and Sentinel again"),
+                    caption=tr("Restart dead servers"),
                 ),
                 *self.time_controls(),
             ]
@@ -326,7 +328,7 @@ class FailoverView(ScenarioView[SentinelLab]):
         lab = self.watch.lab
         down = [name for name in lab.nodes if lab.backend.state(name) not in {"running", "paused"}]
         if not down:
-            raise refusal(ValueError("No server or Sentinel is dead."))
+            raise translated_refusal(ValueError, tr_noop("No server or Sentinel is dead."))
         for name in down:
             self.watch.restart(name)
 
@@ -339,6 +341,13 @@ def _failover_fallback(recording: Recording) -> str:
         first_shown.setdefault(str(frame.state["words"]), frame.time - recording.frames[0].time)
     last = recording.frames[-1].state
     rows = [[f"{seconds:.1f} s", words] for words, seconds in first_shown.items()]
-    names = {"acknowledged": "acknowledged", "failed": "refused", "lost": "lost"}
-    counts = ", ".join(f"{cell_text(last[key])} {names[key]}" for key in names if key in last)
-    return table_html(("time", "what happens"), rows) + f"<p>Writes: {html.escape(counts)}.</p>"
+    labels = {
+        "acknowledged": tr_noop("{writes} acknowledged"),
+        "failed": tr_noop("{writes} refused"),
+        "lost": tr_noop("{writes} lost"),
+    }
+    counts = [
+        tr(label, writes=cell_text(last[key])) for key, label in labels.items() if key in last
+    ]
+    summary = tr("Writes: {counts}.", counts=join_list(counts, conjunction=False))
+    return table_html((tr("time"), tr("what happens")), rows) + f"<p>{html.escape(summary)}</p>"

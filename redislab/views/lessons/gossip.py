@@ -28,7 +28,8 @@ from redislab.experiments.gossip.model import (
     step,
     wake,
 )
-from redislab.labs.core.refusals import refusal
+from redislab.i18n import tr, tr_label, tr_noop, trc
+from redislab.labs.core.refusals import translated_refusal
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import fallback_for, table_html
 from redislab.views.core.prompt_view import PromptView
@@ -40,9 +41,10 @@ from redislab.worlds import progress
 
 NODES_MIN, NODES_MAX = 3, 16
 NODE_TIMEOUT_CHOICES = (1.0, 2.0, 5.0, DEFAULT_TIMEOUT)
+TITLE = tr_noop("Gossip between cluster nodes")
 FRAME_SECONDS = 0.2
 FRAMES_MAX = 200  # some 200 kB with a dozen nodes
-TRUST_GOSSIP_LABEL = "believe gossip (Redis 4)"
+TRUST_GOSSIP_LABEL = tr_noop("believe gossip (Redis 4)")
 RATE_SECONDS = 1.0  # the window over which the message rate is measured
 
 LETTER_MEANINGS = {
@@ -86,7 +88,7 @@ class GossipView(PromptView, TimedView):
         *,
         trusts: bool = True,
         seed: int = 0,
-        title: str = "Gossip between cluster nodes",
+        title: str = TITLE,
     ) -> None:
         self._title = title
         self._seed = seed
@@ -134,14 +136,22 @@ class GossipView(PromptView, TimedView):
         """
         # The largest initial cluster still has room for one more node.
         if len(self.bus.nodes) > NODES_MAX:
-            raise refusal(ValueError(f"the picture is full at {len(self.bus.nodes)} nodes"))
+            raise translated_refusal(
+                ValueError,
+                tr_noop("the picture is full at {count} nodes"),
+                count=len(self.bus.nodes),
+            )
         talking = [node.number for node in self.bus.nodes if node.number not in self.bus.silent]
         if not talking:
-            raise refusal(ValueError("all nodes are frozen, so none could meet a new node"))
+            raise translated_refusal(
+                ValueError, tr_noop("all nodes are frozen, so none could meet a new node")
+            )
         seed_node = talking[0]
         new = name_of(add_node(self.bus, seed_node))
         self.recorder.set_meta(names=self.names)
-        self._record_action(new, "joins", f"introduced to {name_of(seed_node)} by MEET")
+        self._record_action(
+            new, "joins", tr("introduced to {node} by MEET", node=name_of(seed_node))
+        )
         return new
 
     @scripted
@@ -165,7 +175,7 @@ class GossipView(PromptView, TimedView):
         """Set whether gossip entries count as pongs; before Redis 4.0 they did not."""
         if self.bus.trust_gossip != others:
             self.bus.trust_gossip = others
-            self._record_action("all nodes", "trust gossip" if others else "ignore gossip")
+            self._record_action(tr("all nodes"), "trust gossip" if others else "ignore gossip")
 
     def restart(self, nodes: int, timeout: float) -> None:
         """Start over with a new cluster; raise ValueError for invalid parameters."""
@@ -213,35 +223,52 @@ class GossipView(PromptView, TimedView):
             [
                 Control(
                     "number",
-                    "nodes",
+                    tr_noop("nodes"),
                     value=self.bus.masters,
                     minimum=NODES_MIN,
                     maximum=NODES_MAX,
                     width="190px",
                 ),
                 Control(
-                    "choice", "timeout", options=timeouts, value=self.bus.timeout, width="190px"
+                    "choice",
+                    tr_noop("timeout"),
+                    options=timeouts,
+                    value=self.bus.timeout,
+                    width="190px",
                 ),
-                self.button("new cluster", self._restart, "Start over with these settings"),
+                self.button(
+                    tr_noop("new cluster"), self._restart, tr("Start over with these settings")
+                ),
                 Control(
                     "check",
                     TRUST_GOSSIP_LABEL,
                     self._apply_trust_setting,
-                    caption="Count gossip as a PONG (Redis 4.0+)",
+                    caption=tr("Count gossip as a PONG (Redis 4.0+)"),
                     value=self.bus.trust_gossip,
                 ),
             ],
             [
-                self.button("add a node", self.add, "Introduce a new node with CLUSTER MEET"),
-                Control("choice", "node", options=map(str, self.names), width="190px"),
                 self.button(
-                    "silence", self._silence, "Stop the node from sending", caption="Freeze"
+                    tr_noop("add a node"), self.add, tr("Introduce a new node with CLUSTER MEET")
                 ),
-                self.button("wake", self._wake, "Let the node send again", caption="Resume"),
+                Control("choice", tr_noop("node"), options=map(str, self.names), width="190px"),
+                self.button(
+                    tr_noop("silence"),
+                    self._silence,
+                    tr("Stop the node from sending"),
+                    caption=tr("Freeze"),
+                ),
+                self.button(
+                    tr_noop("wake"), self._wake, tr("Let the node send again"), caption=tr("Resume")
+                ),
             ],
             [
                 *self.time_controls(),
-                self.button("step", lambda: self.run_for(TICK_SECONDS), "Advance by 0.1 seconds"),
+                self.button(
+                    tr_noop("step"),
+                    lambda: self.run_for(TICK_SECONDS),
+                    tr("Advance by 0.1 seconds"),
+                ),
             ],
         ]
 
@@ -263,14 +290,16 @@ class GossipView(PromptView, TimedView):
         return str(self.panel["node"].value)
 
     def _silence(self) -> None:
-        if self._node_index(self._selected_node) in self.bus.silent:
-            raise refusal(ValueError(f"{self._selected_node} is already frozen."))
-        self.silence(self._selected_node)
+        node = self._selected_node
+        if self._node_index(node) in self.bus.silent:
+            raise translated_refusal(ValueError, tr_noop("{node} is already frozen."), node=node)
+        self.silence(node)
 
     def _wake(self) -> None:
-        if self._node_index(self._selected_node) not in self.bus.silent:
-            raise refusal(ValueError(f"{self._selected_node} is not frozen."))
-        self.wake(self._selected_node)
+        node = self._selected_node
+        if self._node_index(node) not in self.bus.silent:
+            raise translated_refusal(ValueError, tr_noop("{node} is not frozen."), node=node)
+        self.wake(node)
 
     def _apply_trust_setting(self) -> None:
         self.trust(others=self.panel[TRUST_GOSSIP_LABEL].value)
@@ -300,7 +329,7 @@ class GossipView(PromptView, TimedView):
         self._recent: deque[tuple[float, int]] = deque()
         recorder = Recorder(
             "gossip",
-            self._title,
+            tr_label(self._title),
             now=lambda: self.now,
             sample=self._sample,
             meta={
@@ -401,15 +430,19 @@ def _status_letter(node: Node, about: int) -> str:
 
 
 def _describe_event(event: BusEvent) -> tuple[str, str]:
-    """Return an event's kind and a detail that says how the node learned of it."""
+    """Return an event's kind, which is an identifier, and a detail that says how it came about."""
     other = name_of(event.about)
     if event.kind == "hears":
-        by = "" if event.source == event.node else f"gossip from {name_of(event.source)}"
+        by = (
+            ""
+            if event.source == event.node
+            else tr("gossip from {node}", node=name_of(event.source))
+        )
         return f"learns about {other}", by
     details = {
-        "fail?": "no PONG for a whole timeout",
-        "fail": "a majority agrees, so it broadcasts FAIL",
-        "well": "the node answers again",
+        "fail?": tr("no PONG for a whole timeout"),
+        "fail": tr("a majority agrees, so it broadcasts FAIL"),
+        "well": tr("the node answers again"),
     }
     return f"{other}: {event.kind}", details[event.kind]
 
@@ -417,12 +450,13 @@ def _describe_event(event: BusEvent) -> tuple[str, str]:
 @fallback_for("gossip")
 def _gossip_fallback(recording: Recording) -> str:
     """Return a table of the last pong ages between all nodes in the final frame."""
+    nothing = f"<p>{tr('Nothing was recorded.')}</p>"
     if not recording.frames:
-        return "<p>Nothing was recorded.</p>"
+        return nothing
     names, state = recording.meta["names"], recording.frames[-1].state
     ages, letter_rows = state["ages"], state["how"]
     if not (isinstance(names, list) and isinstance(ages, list) and isinstance(letter_rows, list)):
-        return "<p>Nothing was recorded.</p>"
+        return nothing
     rows = []
     for name, node_ages, letters in zip(names, ages, letter_rows, strict=False):
         if isinstance(node_ages, list) and isinstance(letters, str):
@@ -430,8 +464,8 @@ def _gossip_fallback(recording: Recording) -> str:
                 _pong_age_cell(age, letter) for age, letter in zip(node_ages, letters, strict=True)
             ]
             rows.append([str(name), *cells])
-    head = ("node", *map(str, names))
-    caption = (
+    head = (tr("node"), *map(str, names))
+    caption = tr(
         "Seconds since each node (row) had news of each other node (column), "
         "in brackets if it learned that through gossip."
     )
@@ -440,6 +474,6 @@ def _gossip_fallback(recording: Recording) -> str:
 
 def _pong_age_cell(age: Json, letter: str) -> str:
     if letter in "-.sx":
-        return {"-": "", ".": "not known"}.get(letter, LETTER_MEANINGS[letter])
-    seconds = f"{age / 10:.1f}" if isinstance(age, int) and age >= 0 else "none yet"
+        return {"-": "", ".": trc("gossip", "not known")}.get(letter, LETTER_MEANINGS[letter])
+    seconds = f"{age / 10:.1f}" if isinstance(age, int) and age >= 0 else tr("none yet")
     return f"({seconds})" if letter == "g" else seconds

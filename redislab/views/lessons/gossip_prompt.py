@@ -13,7 +13,8 @@ from math import isinf
 from typing import TYPE_CHECKING
 
 from redislab.experiments.gossip.model import Bus, Node
-from redislab.labs.core.refusals import refusal
+from redislab.i18n import tr, tr_noop
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.cli_sessions import INTERRUPT, TRANSCRIPT_ENTRIES_MAX, CliEntry
 from redislab.views.core.controls import well_formed
 from redislab.views.core.prompt import Prompt
@@ -24,9 +25,8 @@ if TYPE_CHECKING:
 _SLOT_COUNT = 16_384
 _PORT, _BUS_PORT = 6379, 16_379
 _START_UNIX_MS = 1_700_000_000_000  # Redis reports Unix times, and the model's clock starts at zero
-_UNSUPPORTED = (
-    "(error) This lab models only the cluster bus. "
-    "Try PING, CLUSTER NODES, CLUSTER INFO or CLUSTER MYID."
+_UNSUPPORTED = tr_noop(
+    "This lab models only the cluster bus. Try PING, CLUSTER NODES, CLUSTER INFO or CLUSTER MYID."
 )
 
 
@@ -51,10 +51,10 @@ class GossipPrompt(Prompt):
     def enter(self, node: str, line: str, send: Callable[[str, str], object] | None = None) -> None:
         """Show a command with the node's reply; raise ValueError if there is no such node."""
         if node not in self._nodes():
-            raise refusal(ValueError("The lab has no such node."))
+            raise translated_refusal(ValueError, tr_noop("The lab has no such node."))
         for entry in self._entries:
             if entry.node == node and entry.reply is None:
-                entry.reply = "(interrupted; the connection was closed)"
+                entry.reply = tr("(interrupted; the connection was closed)")
         line = well_formed(line).strip()
         is_local = line.startswith(INTERRUPT) or line.upper() == "CLEAR"
         self._entries.append(CliEntry(node, line, "" if is_local else None))
@@ -85,7 +85,7 @@ def _reply(bus: Bus, node: Node, line: str) -> str:
             return _cluster_info(bus, node)
         case ["CLUSTER", "MYID"]:
             return f'"{_node_id(node.number)}"'
-    return _UNSUPPORTED
+    return f"(error) {tr(_UNSUPPORTED)}"
 
 
 def _node_id(number: int) -> str:

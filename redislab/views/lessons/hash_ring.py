@@ -12,7 +12,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from redislab.labs.core.refusals import refusal
+from redislab.i18n import tr, tr_label, tr_noop, trc, trn
+from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.ring.alternatives import Modulo
 from redislab.ring.distributions import CIRCLE_SIZE, points_of
 from redislab.ring.ring import Ring
@@ -33,6 +34,7 @@ WEIGHT_MAX = 10
 NAME_LENGTH_MAX = 64  # characters
 NODES_MAX = 64
 FRAMES_MAX = 120
+TITLE = tr_noop("A hash ring compared with modulo hashing")
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,7 +94,7 @@ class RingView(View):
         places: Mapping[str, float] | None = None,
         keys: Sequence[str] | int = KEYS_DRAWN,
         sample: int = KEYS_COUNTED,
-        title: str = "A hash ring compared with modulo hashing",
+        title: str = TITLE,
     ) -> None:
         self._places = dict(places or {})
         self._is_custom_ring = isinstance(nodes, Ring)
@@ -130,9 +132,9 @@ class RingView(View):
             "pace": "steps",
             "speed": 0.25,  # four seconds to read each step's caption
         }
-        super().__init__(self._new_recorder(title, meta))
+        super().__init__(self._new_recorder(tr_label(title), meta))
         self._first = self.ring, self.modulo, meta
-        self._record("at first")
+        self._record(tr("at first"))
 
     def _abilities(self, *, live: bool) -> dict[str, Json]:
         return super()._abilities(live=live) | {"forks": live}
@@ -152,7 +154,7 @@ class RingView(View):
         # Front ends cannot draw a run without frames, so they get the new one when it is complete.
         self.recorder.forget(self._send)
         self.recorder = self._new_recorder(self.recorder.recording.title, meta)
-        self._record("at first")
+        self._record(tr("at first"))
         replay_script(self, script_data, time)
         self.recorder.listen(self._send)
         self.show(self.recorder)
@@ -201,16 +203,19 @@ class RingView(View):
         """
         name = node.strip()
         if not name:
-            raise refusal(ValueError("a node needs a name"), "Type a name for the node first.")
+            raise refusal(ValueError("a node needs a name"), tr("Type a name for the node first."))
         if len(name) > NAME_LENGTH_MAX:
-            raise refusal(
-                ValueError(f"a name is limited to {NAME_LENGTH_MAX} characters, not {len(name)}")
-            )
+            reason = tr_noop("a name is limited to {limit} characters, not {length}")
+            raise translated_refusal(ValueError, reason, limit=NAME_LENGTH_MAX, length=len(name))
         if len(self.ring.nodes) >= NODES_MAX:
-            raise refusal(ValueError(f"there is room for {NODES_MAX} nodes"))
+            raise translated_refusal(
+                ValueError, tr_noop("there is room for {count} nodes"), count=NODES_MAX
+            )
         ring = self.ring.add(name, _checked_weight(weight))
         return self._step(
-            f"add {name}", ring if self._is_custom_ring else self._build_ring(ring.weights)
+            trc("hash ring", "add {node}", node=name),
+            {"kind": "add", "node": name},
+            ring if self._is_custom_ring else self._build_ring(ring.weights),
         )
 
     @scripted
@@ -223,10 +228,14 @@ class RingView(View):
         self._require_node(node)
         if len(self.ring.nodes) == 1:
             error = ValueError(f"{node} is the last node: no node would be left to hold the keys")
-            raise refusal(error, f'"{node}" is the last node, so it can\'t be removed.')
+            raise refusal(
+                error, tr('"{node}" is the last node, so it can\'t be removed.', node=node)
+            )
         ring = self.ring.remove(node)
         return self._step(
-            f"remove {node}", ring if self._is_custom_ring else self._build_ring(ring.weights)
+            trc("hash ring", "remove {node}", node=node),
+            {"kind": "remove", "node": node},
+            ring if self._is_custom_ring else self._build_ring(ring.weights),
         )
 
     @scripted
@@ -235,24 +244,37 @@ class RingView(View):
         self._require_node(node)
         weights = {**self.ring.weights, node: _checked_weight(weight)}
         self._is_custom_ring = False
-        return self._step(f"weight of {node}: {weight}", self._build_ring(weights))
+        return self._step(
+            tr("weight of {node}: {weight}", node=node, weight=weight),
+            {"kind": "weight", "node": node, "count": weight},
+            self._build_ring(weights),
+        )
 
     @scripted
     def set_points(self, points_per_weight: int) -> RingStep:
         """Set the number of points per unit of weight; raise ValueError if it is out of range."""
         ring = self._build_ring(self.ring.weights, _checked_points(points_per_weight))
         self._is_custom_ring = False
-        points = "1 point" if points_per_weight == 1 else f"{points_per_weight} points"
-        each = "node" if set(ring.weights.values()) == {1} else "unit of weight"
-        return self._step(f"{points} for each {each}", ring)
+        count = points_per_weight
+        if set(ring.weights.values()) == {1}:
+            kind = "points_per_node"
+            description = trn("{count} point for each node", "{count} points for each node", count)
+        else:
+            kind = "points_per_weight"
+            description = trn(
+                "{count} point for each unit of weight",
+                "{count} points for each unit of weight",
+                count,
+            )
+        return self._step(description, {"kind": kind, "count": count}, ring)
 
     @scripted
     def find(self, key: str) -> str:
         """Show where a key is placed and return its owner; raise ValueError for an empty key."""
         if not key:
-            raise refusal(ValueError("a key needs at least one character"))
+            raise translated_refusal(ValueError, tr_noop("a key needs at least one character"))
         self._lookup_key = key
-        self._record(f"find {key}")
+        self._record(tr("find {key}", key=key))
         return self.ring.owner(key)
 
     @property
@@ -267,8 +289,13 @@ class RingView(View):
             )
             for each in self.steps
         )
-        head = ("step", "nodes afterward", "moved on the ring", "moved by modulo")
-        return Table(head, rows, caption="Keys that moved")
+        head = (
+            trc("hash ring", "step"),
+            tr("nodes afterward"),
+            tr("moved on the ring"),
+            tr("moved by modulo"),
+        )
+        return Table(head, rows, caption=tr("Keys that moved"))
 
     # -- in a notebook ---------------------------------------------------------------------------
 
@@ -279,34 +306,57 @@ class RingView(View):
             [
                 Control(
                     "text",
-                    "node",
-                    caption="New node's name",
+                    tr_noop("node"),
+                    caption=tr("New node's name"),
                     value=self._unused_name(),
                     width="190px",
                 ),
-                self.button("add", self._add, "Put a new node on the ring", caption="Add a node"),
-                Control("choice", "chosen", caption="Node", options=self.ring.nodes, width="190px"),
-                self.button("remove", self._remove, "Take the selected node off the ring"),
-                Control("number", "weight", value=1, minimum=1, maximum=WEIGHT_MAX, width="190px"),
                 self.button(
-                    "weigh",
+                    tr_noop("add"),
+                    self._add,
+                    tr("Put a new node on the ring"),
+                    caption=tr("Add a node"),
+                ),
+                Control(
+                    "choice",
+                    tr_noop("chosen"),
+                    caption=tr("Node"),
+                    options=self.ring.nodes,
+                    width="190px",
+                ),
+                self.button(
+                    tr_noop("remove"), self._remove, tr("Take the selected node off the ring")
+                ),
+                Control(
+                    "number",
+                    tr_noop("weight"),
+                    value=1,
+                    minimum=1,
+                    maximum=WEIGHT_MAX,
+                    width="190px",
+                ),
+                self.button(
+                    tr_noop("weigh"),
                     self._set_selected_weight,
-                    "Give the selected node this weight",
-                    caption="Set weight",
+                    tr("Give the selected node this weight"),
+                    caption=tr("Set weight"),
                 ),
             ],
             [
                 Control(
                     "slider",
-                    "points",
+                    tr_noop("points"),
                     self._apply_points_slider,
-                    caption="Points per node",
+                    caption=tr("Points per node"),
                     options=sorted({*POINTS_CHOICES, points}),
                     value=points,
                 ),
-                Control("text", "key", value="user:7", width="190px"),
+                Control("text", tr_noop("key"), value="user:7", width="190px"),
                 self.button(
-                    "find", self._look_up_key, "Show which node owns this key", caption="Find key"
+                    tr_noop("find"),
+                    self._look_up_key,
+                    tr("Show which node owns this key"),
+                    caption=tr("Find key"),
                 ),
             ],
         ]
@@ -314,7 +364,8 @@ class RingView(View):
     def _add(self) -> None:
         name = self.panel["node"].value.strip()
         if name in self.ring.nodes:
-            raise refusal(ValueError(f'There is already a node "{name}". Type another name.'))
+            reason = tr_noop('There is already a node "{name}". Type another name.')
+            raise translated_refusal(ValueError, reason, name=name)
         self.add(name)
 
     def _remove(self) -> None:
@@ -362,8 +413,8 @@ class RingView(View):
             )
         return Ring(weights, hash=self.ring.hash, points_per_weight=points)
 
-    def _step(self, description: str, ring: Ring) -> RingStep:
-        """Replace the ring, and record how many keys moved."""
+    def _step(self, description: str, change: Json, ring: Ring) -> RingStep:
+        """Replace the ring, and record how many keys moved. The caption is made from `change`."""
         before, self.ring = (self.ring, self.modulo), ring
         self.modulo = Modulo(ring.weights, hash=ring.hash)
         moved = before[0].moved(ring, self._sample)
@@ -375,6 +426,7 @@ class RingView(View):
         self.steps.append(step)
         flows = list(moved.flows)
         movement: dict[str, Json] = {
+            "change": change,
             "ring": moved.moved,
             "modulo": None if only_points else by_modulo.moved,
             "from": list(dict.fromkeys(source for source, _ in flows)),
@@ -478,7 +530,7 @@ def _checked_points(count: int) -> int:
 @fallback_for("ring")
 def _ring_fallback(recording: Recording) -> str:
     if not recording.frames:
-        return "<p>Nothing was recorded.</p>"
+        return f"<p>{tr('Nothing was recorded.')}</p>"
     sample = recording.meta["sample"]
     total = sample if isinstance(sample, int) else 0
     steps = []
@@ -499,8 +551,8 @@ def _ring_fallback(recording: Recording) -> str:
         for node in listed
         if isinstance(node, dict)
     ]
-    head = ("node", "weight", "keys on the ring", "keys by modulo")
-    moves = ("step", "moved on the ring", "moved by modulo")
+    head = (tr("node"), tr("weight"), tr("keys on the ring"), tr("keys by modulo"))
+    moves = (trc("hash ring", "step"), tr("moved on the ring"), tr("moved by modulo"))
     return (table_html(moves, steps, numbers=(1, 2)) if steps else "") + table_html(
         head, rows, numbers=(1, 2, 3)
     )

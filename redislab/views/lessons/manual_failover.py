@@ -13,10 +13,11 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any
 
-from redislab.labs.core.refusals import refusal
+from redislab.i18n import tr, tr_noop
+from redislab.labs.core.refusals import translated_refusal
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
-from redislab.views.core.recording import Json, Recording
+from redislab.views.core.recording import Recording
 from redislab.views.core.script import lab_of, replay_script
 from redislab.views.core.scripted_lab import ScriptedLabView
 from redislab.views.lessons.manual_failover_watch import (
@@ -26,7 +27,9 @@ from redislab.views.lessons.manual_failover_watch import (
     QUIET_SECONDS,
     Incident,
     ManualFailoverWatch,
+    scoreboard_head,
 )
+from redislab.views.topologies.node_rows import node_rows
 
 __all__ = [
     "AFTER_STEP_SECONDS",
@@ -57,7 +60,9 @@ class ManualFailoverView(ScriptedLabView):
 
     watch: ManualFailoverWatch
     featured = ("let the master die", "look", "count the losses")
-    hint = "Click a server to promote it or point the client at it, or type commands below."
+    hint = tr_noop(
+        "Click a server to promote it or point the client at it, or type commands below."
+    )
 
     def __init__(
         self, watch: ManualFailoverWatch, *, clock: Callable[[], float] = time.monotonic
@@ -84,26 +89,43 @@ class ManualFailoverView(ScriptedLabView):
         return [
             [
                 self.button(
-                    "let the master die", self._begin_incident, "Start a run and its clock"
+                    tr_noop("let the master die"),
+                    self._begin_incident,
+                    tr("Start a run and its clock"),
                 ),
                 step(
-                    "look", self.watch.look, "INFO replication on every server", "Look at offsets"
+                    tr_noop("look"),
+                    self.watch.look,
+                    tr("INFO replication on every server"),
+                    tr("Look at offsets"),
                 ),
-                step("count the losses", self.watch.finish, "End the run and check every write"),
-            ],
-            [
-                Control("choice", "server", options=names, width="14rem"),
-                step("replicaof no one", self._promote, "Promote it", "REPLICAOF NO ONE"),
-                step("point the client at it", self._point_client, "Give the client its address"),
-                step("start it again", self._restart, "Restart it and heal the network"),
-            ],
-            [
-                Control("choice", "its master", options=names, value=names[-1], width="14rem"),
                 step(
-                    "replicaof its master",
+                    tr_noop("count the losses"),
+                    self.watch.finish,
+                    tr("End the run and check every write"),
+                ),
+            ],
+            [
+                Control("choice", tr_noop("server"), options=names, width="14rem"),
+                step("replicaof no one", self._promote, tr("Promote it"), "REPLICAOF NO ONE"),
+                step(
+                    tr_noop("point the client at it"),
+                    self._point_client,
+                    tr("Give the client its address"),
+                ),
+                step(
+                    tr_noop("start it again"), self._restart, tr("Restart it and heal the network")
+                ),
+            ],
+            [
+                Control(
+                    "choice", tr_noop("its master"), options=names, value=names[-1], width="14rem"
+                ),
+                step(
+                    tr_noop("replicaof its master"),
                     self._follow_master,
-                    "Make the selected server a replica of this master",
-                    "REPLICAOF its master",
+                    tr("Make the selected server a replica of this master"),
+                    tr("REPLICAOF its master"),
                 ),
             ],
             self.time_controls(),
@@ -144,7 +166,7 @@ class ManualFailoverView(ScriptedLabView):
             "restart": lambda: watch.restart(target),
         }
         if action in steps and target not in watch.lab.nodes:
-            raise refusal(ValueError("The lab has no such server."))
+            raise translated_refusal(ValueError, tr_noop("The lab has no such server."))
         if action == "restart" and not watch.in_incident:
             watch.restart_server(target)
         else:
@@ -155,9 +177,15 @@ class ManualFailoverView(ScriptedLabView):
         steps = self.watch.incidents[-1].steps if self.watch.in_incident else []
         promoted = [step.node for step in steps if step.what == "promote"]
         if not promoted:
-            raise refusal(ValueError("There is no new master yet. Promote a replica first."))
+            raise translated_refusal(
+                ValueError, tr_noop("There is no new master yet. Promote a replica first.")
+            )
         if promoted[-1] == replica:
-            raise refusal(ValueError(f"{replica} is the new master. Choose another server."))
+            raise translated_refusal(
+                ValueError,
+                tr_noop("{server} is the new master. Choose another server."),
+                server=replica,
+            )
         return promoted[-1]
 
     def _enter(self, node: str, line: str) -> None:
@@ -212,26 +240,17 @@ class ManualFailoverView(ScriptedLabView):
 @fallback_for("byhand")
 def _manual_failover_fallback(recording: Recording) -> str:
     if not recording.frames:
-        return "<p>Nothing was recorded.</p>"
+        return f"<p>{tr('Nothing was recorded.')}</p>"
     state = recording.frames[-1].state
-    summary = (
-        f"<p>The client writes to {html.escape(str(state['client'])) or 'no server yet'}. Writes:"
-        f" {cell_text(state['acknowledged'])} acknowledged, {cell_text(state['failed'])} failed,"
-        f" {cell_text(state['lost'])} acknowledged and lost. Downtime:"
-        f" {cell_text(state['downtime'])} s.</p>"
+    summary = tr(
+        "The client writes to {server}. Writes: {acknowledged} acknowledged, {failed} failed,"
+        " {lost} acknowledged and lost. Downtime: {downtime} s.",
+        server=state["client"] or tr("no server yet"),
+        **{name: cell_text(state[name]) for name in ("acknowledged", "failed", "lost", "downtime")},
     )
-    shown = ("name", "state", "role", "follows")
-    nodes = table_html(("server", *shown[1:]), _table_rows(state["nodes"], shown))
+    servers = node_rows(state["nodes"], ("name", "state", "role", "follows"))
+    nodes = table_html((tr("server"), tr("state"), tr("role"), tr("follows")), servers)
     names = ("number", "heir", "downtime", "failed", "lost")
-    head = ("run", "promoted", "downtime (s)", "failed", "lost")
-    runs = table_html(head, _table_rows(recording.meta["runs"], names), numbers=(0, 2, 3, 4))
-    return summary + nodes + runs
-
-
-def _table_rows(listed: Json, names: tuple[str, ...]) -> list[list[str]]:
-    """Convert a JSON list of objects to rows of text, with one cell per key in `names`."""
-    if not isinstance(listed, list | tuple):
-        return []
-    return [
-        [cell_text(each[name]) for name in names] for each in listed if isinstance(each, Mapping)
-    ]
+    rows = node_rows(recording.meta["runs"], names)
+    runs = table_html(scoreboard_head(), rows, numbers=(0, 2, 3, 4))
+    return f"<p>{html.escape(summary)}</p>{nodes}{runs}"

@@ -24,8 +24,9 @@ from redislab.experiments.manual_failover import (
     summarize_failover,
     wait_for_replication,
 )
+from redislab.i18n import tr, tr_noop, trc
 from redislab.labs.core.lab import NodeRef
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.labs.replication.lab import ReplicationLab, ReplicationSnapshot
 from redislab.labs.replication.writer import FixedWriter, count_failures
 from redislab.labs.scenarios.cli_sessions import CliEntry, command_words
@@ -115,7 +116,7 @@ class ManualFailoverWatch(ScriptedLabWatch):
         self._drawn_until = began  # the refused writes up to this time are in the traffic
         self.recorder = Recorder(
             "byhand",
-            "A manual failover",
+            tr("A manual failover"),
             now=lambda: self.lab.now,
             sample=dict,
             meta={"writes": [], "runs": [], "boot_seconds": boot_seconds, "speed": 1},
@@ -144,8 +145,7 @@ class ManualFailoverWatch(ScriptedLabWatch):
             (number, run.heir, round(run.downtime, 1), run.failed, len(run.lost))
             for number, run in enumerate(self.runs, 1)
         )
-        head = ("run", "promoted", "downtime (s)", "failed", "lost")
-        return Table(head, rows, caption="Your runs")
+        return Table(scoreboard_head(), rows, caption=tr("Your runs"))
 
     # -- faults --------------------------------------------------------------------------------
 
@@ -162,7 +162,9 @@ class ManualFailoverWatch(ScriptedLabWatch):
             TimeoutError: The servers did not get in sync.
         """
         if self.in_incident:
-            raise refusal(RuntimeError("this run is not over yet: count the losses first"))
+            raise translated_refusal(
+                RuntimeError, tr_noop("this run is not over yet: count the losses first")
+            )
         master = self._resync_all()
         number = len(self.incidents) + 1
         rng = Random(f"incident/{self.lab.seed}/{number}")
@@ -269,7 +271,8 @@ class ManualFailoverWatch(ScriptedLabWatch):
         incident = self._current_incident()
         left = (incident.fault or 0.0) + self.boot_seconds - self.lab.now
         if str(node) == incident.master and left > 0:
-            raise refusal(RuntimeError(f"the machine is still starting, for {left:.0f} s more"))
+            reason = tr_noop("the machine is still starting, for {seconds:.0f} s more")
+            raise translated_refusal(RuntimeError, reason, seconds=left)
 
         def heal_and_restart() -> None:
             self.lab.heal()
@@ -298,7 +301,8 @@ class ManualFailoverWatch(ScriptedLabWatch):
         incident.writer.stop()
         with self._lock:
             incident.ended = self.lab.now
-            incident.lost = dict.fromkeys(run.lost, (incident.ended, f"not at {run.heir}"))
+            reason = tr("not at {server}", server=run.heir)
+            incident.lost = dict.fromkeys(run.lost, (incident.ended, reason))
             nodes = self.lab.snapshot().nodes
             incident.masters = {each.name: each.keys for each in nodes if each.role == "master"}
             incident.run = run
@@ -328,7 +332,7 @@ class ManualFailoverWatch(ScriptedLabWatch):
     def _current_incident(self) -> Incident:
         if self.incident is None or self.incident.run is not None:
             error = RuntimeError("no incident is under way: start one")
-            raise refusal(error, 'Nothing has failed yet. Press "let the master die" first.')
+            raise refusal(error, tr('Nothing has failed yet. Press "let the master die" first.'))
         return self.incident
 
     def _step(
@@ -427,7 +431,12 @@ class ManualFailoverWatch(ScriptedLabWatch):
         begun = self.incidents[0].began if self.incidents else self.lab.now
         lab_events = [event for event in self.lab.events if event.time >= begun]
         step_events = [
-            Event(step.time, step.node, step.what, step.detail and f"to {step.detail}")
+            Event(
+                step.time,
+                step.node,
+                step.what,
+                step.detail and trc("follow", "to {master}", master=step.detail),
+            )
             for each in self.incidents
             for step in each.steps
             if step.what not in _LOGGED_BY_LAB
@@ -440,6 +449,17 @@ class ManualFailoverWatch(ScriptedLabWatch):
         for each in node_states(snapshot, {}):
             if each.state == "running" and only in {None, each.name}:
                 self._last_info[each.name] = _info_summary(each, snapshot.time)
+
+
+def scoreboard_head() -> tuple[str, ...]:
+    """Return the column headings of a table of finished incidents."""
+    return (
+        trc("run number", "run"),
+        trc("scoreboard", "promoted"),
+        tr("downtime (s)"),
+        tr("failed"),
+        tr("lost"),
+    )
 
 
 def _info_summary(node: NodeState, now: float) -> dict[str, Json]:

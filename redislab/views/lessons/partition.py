@@ -15,7 +15,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any, Self
 
-from redislab.labs.core.refusals import refusal
+from redislab.i18n import join_list, tr, tr_noop, trc
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.views.core.controls import Control
@@ -93,7 +94,7 @@ class PartitionView(ScriptedLabView):
 
     watch: PartitionWatch
     featured = ("cut", "heal")
-    hint = "Click a node to move it to the other side, or to break it."
+    hint = tr_noop("Click a node to move it to the other side, or to break it.")
 
     def __init__(self, lab: SentinelLab, watch: PartitionWatch | None = None) -> None:
         watch = PartitionWatch(lab) if watch is None else watch
@@ -121,12 +122,17 @@ class PartitionView(ScriptedLabView):
         return [
             [self._side_toggle(host) for host in self.watch.hosts],
             [
-                self.button("cut", self._cut, "Separate the two sides", caption="Cut the network"),
                 self.button(
-                    "heal",
+                    tr_noop("cut"),
+                    self._cut,
+                    tr("Separate the two sides"),
+                    caption=tr("Cut the network"),
+                ),
+                self.button(
+                    tr_noop("heal"),
                     self._heal,
-                    "Repair everything, wait for recovery, and look for lost writes",
-                    caption="Heal and count losses",
+                    tr("Repair everything, wait for recovery, and look for lost writes"),
+                    caption=tr("Heal and count losses"),
                 ),
                 *self.time_controls(),
             ],
@@ -183,7 +189,9 @@ class PartitionView(ScriptedLabView):
         if self.watch.rounds[-1].lost is not None:
             self.watch.put("A")  # starts a new round with the same sides
         if self.watch.rounds[-1].answers is None and not self.watch.is_cut:
-            raise refusal(ValueError("first answer the four questions under the picture"))
+            raise translated_refusal(
+                ValueError, tr_noop("first answer the four questions under the picture")
+            )
         if self._steps_time:
             self.watch.start_split()  # the player runs the simulation from here
         else:
@@ -210,32 +218,38 @@ def _partition_fallback(recording: Recording) -> str:
     questions = dict(_as_text_pairs(recording.meta["questions"]))
     parts = []
     for number, each in enumerate(_as_dict_list(rounds), 1):
-        sides = [
-            ", ".join(host for host, at in _as_text_items(each["sides"]) if at == side) or "empty"
-            for side in SIDES
-        ]
-        where = "".join(
-            f"<br>Side {side}: {html.escape(hosts)}"
-            for side, hosts in zip(SIDES, sides, strict=True)
-        )
-        foretold, outcome = (
-            dict(_as_text_items(each["foretold"])),
-            dict(_as_text_items(each["outcome"])),
-        )
+        where = "".join(f"<br>{html.escape(_side_text(side, each['sides']))}" for side in SIDES)
+        foretold, outcome = _answer_labels(each["foretold"]), _answer_labels(each["outcome"])
         rows = [
             (text, foretold.get(key, ""), outcome.get(key, "")) for key, text in questions.items()
         ]
-        lost = each["lost"]
-        lost_writes_html = (
-            f"<p>Acknowledged writes lost: {each['total']}.</p>" if lost is not None else ""
-        )
+        heading = tr("Partition {number}", number=number)
+        losses = tr("Acknowledged writes lost: {count}.", count=each["total"])
         parts.append(
-            f"<p><b>Partition {number}</b>{where}</p><details><summary>Outcome</summary>"
-            + table_html(("question", "expected", "observed"), rows)
-            + lost_writes_html
+            f"<p><b>{heading}</b>{where}</p><details><summary>{tr('Outcome')}</summary>"
+            + table_html((tr("question"), tr("expected"), tr("observed")), rows)
+            + (f"<p>{losses}</p>" if each["lost"] is not None else "")
             + "</details>"
         )
     return "".join(parts)
+
+
+def _side_text(side: str, sides: Json) -> str:
+    """Return a side's name and its hosts."""
+    hosts = [host for host, at in _as_text_items(sides) if at == side]
+    listed = join_list(hosts, conjunction=False) or trc("partition", "empty")
+    return tr("Side {side}: {hosts}", side=side, hosts=listed)
+
+
+def _answer_labels(answers: Json) -> dict[str, str]:
+    """Return each question's answer, one of `SIDE_CHOICES`, in the reader's language."""
+    labels = {
+        "side A": trc("partition", "side A"),
+        "side B": trc("partition", "side B"),
+        "both": trc("partition", "both"),
+        "neither": trc("partition", "neither"),
+    }
+    return {key: labels.get(choice, choice) for key, choice in _as_text_items(answers)}
 
 
 def _as_dict_list(listed: Json) -> list[dict[str, Json]]:

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from redislab.i18n import tr_noop
+
 SIDES = ("A", "B")
 SIDE_CHOICES = ("side A", "side B", "both", "neither")
 QUESTIONS = {
-    "quorum": "Which side has a quorum of Sentinels?",
-    "majority": "Which side can elect a leader?",
-    "failover": "Which side promotes a replica?",
-    "writes": "Where do writes succeed 10\N{NO-BREAK SPACE}s later?",
+    "quorum": tr_noop("Which side has a quorum of Sentinels?"),
+    "majority": tr_noop("Which side can elect a leader?"),
+    "failover": tr_noop("Which side promotes a replica?"),
+    "writes": tr_noop("Where do writes succeed 10\N{NO-BREAK SPACE}s later?"),
 }
 
 

@@ -12,8 +12,9 @@ from typing import Any
 
 import redis
 
+from redislab.i18n import tr, tr_noop
 from redislab.labs.core.lost_writes import LostWrite
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus
 from redislab.labs.sentinel.writer import SentinelWriter
@@ -118,7 +119,7 @@ class PartitionWatch(ScriptedLabWatch):
         self._reported_lost: set[str] = set()  # keys that an earlier round reported as lost
         self._cut_at = 0.0
         meta: dict[str, Json] = {
-            "questions": [list(pair) for pair in QUESTIONS.items()],
+            "questions": [[key, tr(question)] for key, question in QUESTIONS.items()],
             "choices": list(SIDE_CHOICES),
             "cut_seconds": CUT_SECONDS,
             "speed": 2,
@@ -126,7 +127,7 @@ class PartitionWatch(ScriptedLabWatch):
         }
         self.recorder = Recorder(
             "partition",
-            "A network partition: what does each side do?",
+            tr("A network partition: what does each side do?"),
             now=lambda: self.lab.now,
             sample=dict,
             meta=meta,
@@ -152,11 +153,12 @@ class PartitionWatch(ScriptedLabWatch):
             raise ValueError(f"no host {unknown[0]!r}; there are {', '.join(self.hosts)}")
         last = self.rounds[-1]
         if self.is_cut:
-            raise refusal(ValueError("the network is cut: heal it before you move a host"))
-        if last.lost is None and last.answers is not None:
-            raise refusal(
-                ValueError("you have already answered for these sides: cut the network now")
+            raise translated_refusal(
+                ValueError, tr_noop("the network is cut: heal it before you move a host")
             )
+        if last.lost is None and last.answers is not None:
+            reason = tr_noop("you have already answered for these sides: cut the network now")
+            raise translated_refusal(ValueError, reason)
         if last.lost is not None:
             self._begin_round(dict(last.sides))
         self.rounds[-1].sides.update(dict.fromkeys(map(str, hosts), side))
@@ -171,13 +173,15 @@ class PartitionWatch(ScriptedLabWatch):
         """
         last = self.rounds[-1]
         if last.answers is not None:
-            raise refusal(ValueError("you have already answered for these sides"))
+            raise translated_refusal(
+                ValueError, tr_noop("you have already answered for these sides")
+            )
         for key in QUESTIONS:
             if answers.get(key) not in SIDE_CHOICES:
                 error = ValueError(
                     f"{key}: one of {', '.join(SIDE_CHOICES)}, not {answers.get(key)!r}"
                 )
-                raise refusal(error, "Answer all four questions first.")
+                raise refusal(error, tr("Answer all four questions first."))
         last.answers = {key: answers[key] for key in QUESTIONS}
         self._publish_rounds()
 
@@ -202,7 +206,9 @@ class PartitionWatch(ScriptedLabWatch):
             ValueError: The network is already cut.
         """
         if self.is_cut:
-            raise refusal(ValueError("the network is cut already: heal it first"))
+            raise translated_refusal(
+                ValueError, tr_noop("the network is cut already: heal it first")
+            )
         if self.rounds[-1].lost is not None:
             self._begin_round(dict(self.rounds[-1].sides))
         self._update_expected()
@@ -246,8 +252,8 @@ class PartitionWatch(ScriptedLabWatch):
         ends = self.lab.now + SETTLE_SECONDS
         while not self.lab.snapshot().settled:
             if self.lab.now >= ends:
-                text = f"the lab had not recovered {SETTLE_SECONDS:g} s after the cut was healed"
-                raise refusal(TimeoutError(text))
+                reason = tr_noop("the lab had not recovered {seconds:g} s after the cut was healed")
+                raise translated_refusal(TimeoutError, reason, seconds=SETTLE_SECONDS)
             self.advance_time(STEP_SECONDS)
         last = self.rounds[-1]
         if last.outcome is None:
@@ -291,6 +297,7 @@ class PartitionWatch(ScriptedLabWatch):
                 self.recorder.add(Frame(snapshot.time, state))
 
     def _host_state(self, name: str, snapshot: SentinelSnapshot) -> dict[str, Json]:
+        """Return a host's entry. `word` stays English: only old recordings are drawn from it."""
         if name in self.writers:
             kind, (word, tone) = "client", client_status(self.writers[name], self.lab.now)
         elif any(each.name == name for each in snapshot.sentinels):

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from typing import Any, Literal
 
 from redislab import redis_adapter
+from redislab.i18n import join_sentences, tr, tr_noop, trc, trn
 from redislab.labs.core.refusals import refusal
 from redislab.views.core.controls import well_formed
 from redislab.views.core.display import View
@@ -33,28 +34,36 @@ SHOWN_MAX = 64  # bytes shown per segment; the full size is given separately
 REPLY_TIMEOUT = 5.0  # seconds to wait for a reply, on the lab's clock
 
 # Descriptions by type byte, for types whose value is on the same line.
-_LINE_TYPES: dict[bytes, tuple[str, str]] = {
-    b"+": ("a simple string follows, up to the end of the line", "the text"),
-    b"-": ("an error follows, up to the end of the line", "the error: a code, then a message"),
-    b":": ("an integer follows, in decimal digits", "the integer"),
-    b"_": ("null (RESP3): there is no value", "nothing"),
-    b",": ("a floating-point number follows (RESP3)", "the number"),
-    b"#": ("a boolean follows (RESP3): t or f", "true or false"),
-    b"(": ("a big number follows (RESP3)", "the number"),
+_LINE_TYPES: dict[bytes, str] = {
+    b"+": tr_noop("a simple string follows, up to the end of the line"),
+    b"-": tr_noop("an error follows, up to the end of the line"),
+    b":": tr_noop("an integer follows, in decimal digits"),
+    b"_": tr_noop("null (RESP3): there is no value"),
+    b",": tr_noop("a floating-point number follows (RESP3)"),
+    b"#": tr_noop("a boolean follows (RESP3): t or f"),
+    b"(": tr_noop("a big number follows (RESP3)"),
 }
 # Types that start with a length in bytes.
 _BULK_TYPES: dict[bytes, tuple[str, str]] = {
-    b"$": ("a bulk string: its length, then its bytes", "bytes of the string"),
-    b"!": ("a bulk error (RESP3), starting with its length", "bytes of the error"),
-    b"=": ("a verbatim string (RESP3), starting with its length", "bytes: format, colon, text"),
+    b"$": (tr_noop("a bulk string: its length, then its bytes"), tr_noop("bytes of the string")),
+    b"!": (
+        tr_noop("a bulk error (RESP3), starting with its length"),
+        tr_noop("bytes of the error"),
+    ),
+    b"=": (
+        tr_noop("a verbatim string (RESP3), starting with its length"),
+        tr_noop("bytes: format, colon, text"),
+    ),
 }
+# What a length counts.
+_Unit = Literal["byte", "element", "member", "pair"]
 # Types that start with a member count, and the number of values per member.
-_AGGREGATE_TYPES: dict[bytes, tuple[str, str, int]] = {
-    b"*": ("an array, starting with its number of elements", "element", 1),
-    b"~": ("a set (RESP3), starting with its number of members", "member", 1),
-    b">": ("a push message follows (RESP3), sent without a request", "element", 1),
-    b"%": ("a map (RESP3), starting with its number of pairs", "pair", 2),
-    b"|": ("attributes that describe the next value (RESP3)", "pair", 2),
+_AGGREGATE_TYPES: dict[bytes, tuple[str, _Unit, int]] = {
+    b"*": (tr_noop("an array, starting with its number of elements"), "element", 1),
+    b"~": (tr_noop("a set (RESP3), starting with its number of members"), "member", 1),
+    b">": (tr_noop("a push message follows (RESP3), sent without a request"), "element", 1),
+    b"%": (tr_noop("a map (RESP3), starting with its number of pairs"), "pair", 2),
+    b"|": (tr_noop("attributes that describe the next value (RESP3)"), "pair", 2),
 }
 
 
@@ -91,7 +100,7 @@ class _Scanner:
         self.request = request
         self.at = 0
         self.segments: list[Segment] = []
-        self.open: list[tuple[str, int, int]] = []  # (member name, total values, values done)
+        self.open: list[tuple[_Unit, int, int]] = []  # (kind of member, total values, values done)
 
     def run(self) -> list[Segment]:
         """Scan all the data and return its segments."""
@@ -112,42 +121,39 @@ class _Scanner:
         if self.request and not self.open and kind != b"*":
             return self._scan_inline()
         if kind in _LINE_TYPES:
-            about, name = _LINE_TYPES[kind]
-            return self._scan_line(kind, about, "error" if kind == b"-" else "value", name)
+            return self._scan_line(kind)
         if kind in _BULK_TYPES:
             return self._scan_bulk(kind)
         if kind in _AGGREGATE_TYPES:
             return self._scan_aggregate(kind)
         return False
 
-    def _scan_line(self, kind: bytes, about: str, role: Role, name: str) -> bool:
+    def _scan_line(self, kind: bytes) -> bool:
         end = self.data.find(CRLF, self.at)
         if end < 0:
             return False
-        self._add_segment(kind, "type", f"{kind.decode()}  {about}{self._position_suffix()}")
+        self._scan_type(kind, tr(_LINE_TYPES[kind]))
         if end > self.at:
-            self._add_segment(self.data[self.at : end], role, name)
-        self._scan_crlf("ends the line")
+            role: Role = "error" if kind == b"-" else "value"
+            self._add_segment(self.data[self.at : end], role, _describe_line(kind))
+        self._scan_crlf(tr("CR LF (0d 0a): ends the line"))
         return True
 
-    def _scan_length(self, kind: bytes, about: str, unit: str) -> int | None:
+    def _scan_length(self, kind: bytes, about: str, unit: _Unit) -> int | None:
         """Consume the type byte, the length and its CRLF; return None if there is no length."""
         end = self.data.find(CRLF, self.at)
         digits = self.data[self.at + 1 : end] if end > 0 else b""
         if not digits.removeprefix(b"-").isdigit():
             return None
         number = int(digits)
-        if number == 1:
-            unit = unit.replace("s follow", " follows")
-        self._add_segment(kind, "type", f"{kind.decode()}  {about}{self._position_suffix()}")
-        null = "a length of -1 means null in RESP2: there is no value"
-        self._add_segment(digits, "length", null if number < 0 else f"{number:,} {unit}")
-        self._scan_crlf("ends the length")
+        self._scan_type(kind, about)
+        self._add_segment(digits, "length", _describe_length(number, unit))
+        self._scan_crlf(tr("CR LF (0d 0a): ends the length"))
         return number
 
     def _scan_bulk(self, kind: bytes) -> bool:
         about, name = _BULK_TYPES[kind]
-        number = self._scan_length(kind, about, "bytes follow after the CRLF")
+        number = self._scan_length(kind, tr(about), "byte")
         if number is None:
             return False
         if number < 0:
@@ -156,17 +162,15 @@ class _Scanner:
         if len(value) < number or self.data[self.at + number : self.at + number + 2] != CRLF:
             return False
         if value:
-            description = self._describe_position() or name
-            role: Role = "error" if kind == b"!" else "value"
-            self._add_segment(
-                value, role, f"{description}: {number:,} byte{'' if number == 1 else 's'}"
-            )
-        self._scan_crlf("ends the value, and doesn't count toward its length")
+            what = self._describe_position() or tr(name)
+            text = trn("{what}: {count:,} byte", "{what}: {count:,} bytes", number, what=what)
+            self._add_segment(value, "error" if kind == b"!" else "value", text)
+        self._scan_crlf(tr("CR LF (0d 0a): ends the value, and doesn't count toward its length"))
         return True
 
     def _scan_aggregate(self, kind: bytes) -> bool:
         about, member, values = _AGGREGATE_TYPES[kind]
-        number = self._scan_length(kind, about, f"{member}s follow")
+        number = self._scan_length(kind, tr(about), member)
         if number is None:
             return False
         if number > 0:
@@ -180,10 +184,10 @@ class _Scanner:
             return False
         line = self.data[self.at : end].removesuffix(b"\r")
         if line:
-            about = "an inline command: words separated by spaces, as you would type them"
+            about = tr("an inline command: words separated by spaces, as you would type them")
             self._add_segment(line, "value", about)
         self._add_segment(
-            self.data[self.at : end + 1], "crlf", "the end of the line ends the command"
+            self.data[self.at : end + 1], "crlf", tr("the end of the line ends the command")
         )
         return True
 
@@ -191,8 +195,14 @@ class _Scanner:
         self.segments.append(Segment(self.at, data, role, text, len(self.open)))
         self.at += len(data)
 
+    def _scan_type(self, kind: bytes, about: str) -> None:
+        """Consume a type byte. Inside an aggregate, its description includes the position."""
+        if position := self._describe_position():
+            about = tr("{type} ({position})", type=about, position=position)
+        self._add_segment(kind, "type", f"{kind.decode()}  {about}")
+
     def _scan_crlf(self, text: str) -> None:
-        self._add_segment(self.data[self.at : self.at + 2], "crlf", f"CR LF (0d 0a): {text}")
+        self._add_segment(self.data[self.at : self.at + 2], "crlf", text)
 
     def _describe_position(self) -> str:
         """Describe the current value's position in its enclosing aggregate."""
@@ -200,15 +210,17 @@ class _Scanner:
             return ""
         member, total, done = self.open[-1]
         if self.request and len(self.open) == 1:
-            return "the command's name" if done == 0 else f"argument {done} of {total - 1}"
+            if done == 0:
+                return tr("the command's name")
+            return tr("argument {number} of {total}", number=done, total=total - 1)
         if member == "pair":
-            return f"{'value' if done % 2 else 'key'} of pair {done // 2 + 1} of {total // 2}"
-        return f"{member} {done + 1} of {total}"
-
-    def _position_suffix(self) -> str:
-        """Return the value's position in its aggregate in parentheses, or "" at the top level."""
-        member = self._describe_position()
-        return f" ({member})" if member else ""
+            pair = {"number": done // 2 + 1, "total": total // 2}
+            if done % 2:
+                return tr("value of pair {number} of {total}", **pair)
+            return tr("key of pair {number} of {total}", **pair)
+        if member == "member":
+            return tr("member {number} of {total}", number=done + 1, total=total)
+        return tr("element {number} of {total}", number=done + 1, total=total)
 
     def _close_members(self) -> None:
         """Count the value just taken, and close every aggregate that is complete with it."""
@@ -223,8 +235,46 @@ class _Scanner:
     def _unparsed_segments(self, rest: bytes) -> list[Segment]:
         """Return a single segment for trailing bytes that are incomplete or not RESP."""
         known = rest[:1] in {**_LINE_TYPES, **_BULK_TYPES, **_AGGREGATE_TYPES} or self.request
-        text = "the rest has not arrived yet" if known else "no RESP type begins with this byte"
+        text = (
+            tr("the rest has not arrived yet")
+            if known
+            else tr("no RESP type begins with this byte")
+        )
         return [Segment(self.at, rest, "rest", text, len(self.open))]
+
+
+def _describe_line(kind: bytes) -> str:
+    """Describe the value that follows a type byte on the same line."""
+    match kind:
+        case b"+":
+            return trc("RESP", "the text")
+        case b"-":
+            return trc("RESP", "the error: a code, then a message")
+        case b":":
+            return trc("RESP", "the integer")
+        case b"_":
+            return trc("RESP", "nothing")
+        case b"#":
+            return trc("RESP", "true or false")
+    return trc("RESP", "the number")
+
+
+def _describe_length(count: int, unit: _Unit) -> str:
+    if count < 0:
+        return tr("a length of -1 means null in RESP2: there is no value")
+    match unit:
+        case "byte":
+            return trn(
+                "{count:,} byte follows after the CRLF",
+                "{count:,} bytes follow after the CRLF",
+                count,
+            )
+        case "element":
+            return trn("{count:,} element follows", "{count:,} elements follow", count)
+        case "member":
+            return trn("{count:,} member follows", "{count:,} members follow", count)
+        case "pair":
+            return trn("{count:,} pair follows", "{count:,} pairs follow", count)
 
 
 def printable(data: bytes) -> str:
@@ -270,7 +320,7 @@ class Conversation:
         self._now = now
         self.recorder = Recorder(
             "wire",
-            f"A conversation with {node}, byte for byte",
+            tr("A conversation with {node}, byte for byte", node=node),
             now=now,
             sample=dict,
             meta={"node": node, "pace": "steps"},
@@ -290,9 +340,9 @@ class Conversation:
             words = [one.encode() if isinstance(one, str) else one for one in command]
             label = " ".join(printable(word) for word in words)
         if words is None:
-            raise refusal(ValueError("Invalid argument(s)"))
+            raise refusal(ValueError("Invalid argument(s)"))  # as redis-cli words it
         if not words:
-            raise refusal(ValueError("an empty command"))
+            raise refusal(ValueError("an empty command"), tr("An empty command."))
         return self.say_bytes(bulks(words), label)
 
     def say_bytes(self, data: bytes, label: str = "") -> bytes:
@@ -313,7 +363,7 @@ class Conversation:
         self.recorder.add(Frame(round(self._now(), 6), state))
 
 
-_RECONNECT_NOTE = "The next command opens a new connection."
+_RECONNECT_NOTE = tr_noop("The next command opens a new connection.")
 
 
 def raw_exchange(client: Any) -> ByteExchange:
@@ -332,7 +382,8 @@ def raw_exchange(client: Any) -> ByteExchange:
             return exchange(data)
         except ConnectionError as error:
             connection.disconnect()  # or every later command would fail on it as well
-            refusal(error, f"The server closed the connection. {_RECONNECT_NOTE}")
+            reason = tr("The server closed the connection.")
+            refusal(error, join_sentences([reason, tr(_RECONNECT_NOTE)]))
             raise
 
     def exchange(data: bytes) -> bytes:
@@ -354,8 +405,8 @@ def raw_exchange(client: Any) -> ByteExchange:
                 complete += len(parser.feed(part))
             except ValueError as error:
                 connection.disconnect()
-                reason = "The server sent bytes that are not a reply, as it does after SYNC."
-                refusal(error, f"{reason} {_RECONNECT_NOTE}")
+                reason = tr("The server sent bytes that are not a reply, as it does after SYNC.")
+                refusal(error, join_sentences([reason, tr(_RECONNECT_NOTE)]))
                 raise
         return reply
 
@@ -391,7 +442,7 @@ class WireView(View):
     def receive(self, message: dict[str, Any]) -> None:
         """Send the command that the reader typed, and show any error under the field."""
         if self._lab.closed:
-            self.show_message("The lab is closed: run its cell again.")
+            self.show_message(tr("The lab is closed: run its cell again."))
             return
         try:
             self.say(well_formed(str(message.get("command", ""))))
@@ -408,8 +459,9 @@ def _wire_fallback(recording: Recording) -> str:
         segments = frame.state.get("segments")
         parts = segments if isinstance(segments, list | tuple) else ()
         text = "".join(_segment_text(one) for one in parts if isinstance(one, dict))
-        rows.append((str(frame.state["side"]), text, f"{frame.state['size']}"))
-    return table_html(("message", "bytes", "size"), rows, numbers=(2,))
+        side = trc("RESP", "request") if frame.state["side"] == "request" else trc("RESP", "reply")
+        rows.append((side, text, f"{frame.state['size']}"))
+    return table_html((tr("message"), trc("RESP", "bytes"), tr("size")), rows, numbers=(2,))
 
 
 def _segment_text(segment: dict[str, Json]) -> str:

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import Any, Self
 
 from redislab.experiments.stale_reads import ReadStats, expected_stale_fraction, stale_reads
+from redislab.i18n import tr, tr_noop
 from redislab.labs.core.lab import NodeRef
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.views.core.controls import Control
@@ -76,7 +77,7 @@ class StaleReadMeter(ExperimentView):
         super().__init__(
             Recorder(
                 "stale",
-                f"Stale reads from {self.replica.name}",
+                tr("Stale reads from {replica}", replica=self.replica.name),
                 now=lambda: self._began,
                 sample=dict,
                 meta={"replica": self.replica.name},
@@ -132,11 +133,21 @@ class StaleReadMeter(ExperimentView):
     def rows(self) -> list[list[Control]]:
         """Return the sliders for lag and write rate, and the measure button."""
         lags = [(f"{lag} ms", lag / 1000) for lag in LAG_CHOICES_MS]
-        rates = [(f"{rate} per second", float(rate)) for rate in WRITE_RATE_CHOICES]
+        rates = [(tr("{rate} per second", rate=rate), float(rate)) for rate in WRITE_RATE_CHOICES]
+        measure = self.button(self._button_name, self._measure)
+        measure.label = tr("Measure {seconds:g} s", seconds=self.seconds)
         return [
-            [Control("slider", "lag", options=lags, value=0.05, width=SLIDER_WIDTH)],
-            [Control("slider", "writes to a key", options=rates, value=10.0, width=SLIDER_WIDTH)],
-            [self.button(self._button_name, self._measure)],
+            [Control("slider", tr_noop("lag"), options=lags, value=0.05, width=SLIDER_WIDTH)],
+            [
+                Control(
+                    "slider",
+                    tr_noop("writes to a key"),
+                    options=rates,
+                    value=10.0,
+                    width=SLIDER_WIDTH,
+                )
+            ],
+            [measure],
         ]
 
     def _measure(self) -> None:
@@ -170,9 +181,9 @@ def _stale_fallback(recording: Recording) -> str:
     top = max((value for _, value in points), default=0.0)
     chart = line_chart_svg(
         points,
-        alt=f"The share of stale reads over time, at most {top:.0f}%",
-        low="time",
-        high=f"{top:.0f}% stale",
+        alt=tr("The share of stale reads over time, at most {percent:.0f}%", percent=top),
+        low=tr("time"),
+        high=tr("{percent:.0f}% stale", percent=top),
     )
     last: dict[tuple[float, float], Frame] = {}
     for frame in recording.frames:
@@ -187,7 +198,13 @@ def _stale_fallback(recording: Recording) -> str:
         )
         for (lag, rate), frame in last.items()
     ]
-    head = ("lag (ms)", "writes per second to a key", "reads", "stale (%)", "predicted (%)")
+    head = (
+        tr("lag (ms)"),
+        tr("writes per second to a key"),
+        tr("reads"),
+        tr("stale (%)"),
+        tr("predicted (%)"),
+    )
     return chart + table_html(head, rows, numbers=range(5))
 
 

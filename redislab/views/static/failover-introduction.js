@@ -13,7 +13,7 @@ export const uses = ["network-layout.js"];
 const STILL_SECONDS = 1.5; // a paused picture shows this moment of a step, when its messages are under way
 
 /** @param {import("./network.js").Kit & ReturnType<typeof import("./network-layout.js").default>} kit */
-export default function create({ html, tiers }) {
+export default function create({ html, setText, tiers, tr }) {
   /**
    * Leave out the nodes that come later. The others stand where they will stay.
    *
@@ -87,7 +87,7 @@ export default function create({ html, tiers }) {
           stage.focus({ preventScroll: true });
         }
         button.hidden = !next;
-        if (next && button.textContent !== `Add ${next.name}`) button.textContent = `Add ${next.name}`;
+        if (next) setText(button, tr("Add {nodes}", { nodes: next.name }));
         stage.dataset.introduction = !shown ? "over" : next ? "partial" : "complete";
         return shown ? limitedTo(model, shown) : model;
       },

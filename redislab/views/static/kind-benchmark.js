@@ -11,7 +11,8 @@ const COLORS = ["blue", "teal", "amber", "violet"];
 const PERCENTILES = [["p50", null], ["p95", "6 3"], ["p99", "2 3"]]; // dash patterns, because a color means a run
 const LETTER_WIDTH = 7; // px, with some to spare
 
-export default function create({ svg, html, format, ticks, path, figure }) {
+export default function create({ svg, html, format, ticks, path, figure, tr, trc, joinSentences, columns }) {
+  const runLabel = (run) => trc("benchmark", "run {number}", { number: run + 1 });
   const color = (run) => `var(--rl-${COLORS[run % COLORS.length]})`;
   const ms = (value) => format.seconds(value / 1000);
 
@@ -42,7 +43,7 @@ export default function create({ svg, html, format, ticks, path, figure }) {
     const top = Math.max(...all.map((state) => state.rps), 1) * 1.08;
     const px = (elapsed) => box.x + (elapsed / longest) * box.width;
     const py = (rps) => box.y + box.height - (rps / top) * box.height;
-    const parts = [heading(box, "Requests per second"),
+    const parts = [heading(box, tr("Requests per second")),
       ...axes(box, px, py, ticks(longest, 5), ticks(top, 4), (s) => `${Number(s.toFixed(3))} s`, format.count)];
     // Each label goes at the end of its curve, and moves up if it would overlap another.
     let above = Infinity;
@@ -56,7 +57,7 @@ export default function create({ svg, html, format, ticks, path, figure }) {
           d: path([[px(0), py(states[0].rps)], ...states.map((state) => [px(state.elapsed), py(state.rps)])]),
         }),
         svg("circle", { cx: px(last.elapsed), cy: py(last.rps), r: 3, style: `fill: ${color(run)}` }),
-        svg("text", { x: px(last.elapsed) + 7, y: above, class: "rl-small", style: `fill: ${color(run)}` }, `run ${run + 1}`),
+        svg("text", { x: px(last.elapsed) + 7, y: above, class: "rl-small", style: `fill: ${color(run)}` }, runLabel(run)),
       );
     }
     return parts;
@@ -76,7 +77,7 @@ export default function create({ svg, html, format, ticks, path, figure }) {
     const longest = Math.max(...all.map((state) => state.elapsed), 0.01);
     const px = (elapsed) => box.x + (elapsed / longest) * box.width;
     const py = (value) => box.y + box.height - ((Math.log10(Math.max(value, marks[0])) - low) / (high - low || 1)) * box.height;
-    const parts = [heading(box, `Latency during run ${states[0].run + 1}`),
+    const parts = [heading(box, tr("Latency during run {number}", { number: states[0].run + 1 })),
       ...axes(box, px, py, ticks(longest, 3), marks, (s) => `${Number(s.toFixed(3))} s`, ms)];
     let above = Infinity;
     for (const [name, dashes] of PERCENTILES) {
@@ -101,13 +102,13 @@ export default function create({ svg, html, format, ticks, path, figure }) {
     const px = (bucket) => box.x + (bucket - first) * slot;
     const marks = [];
     for (let bucket = first; bucket <= last; bucket += perDecade) marks.push(bucket);
-    const parts = [heading(box, `Latency histogram of run ${run + 1}`),
+    const parts = [heading(box, tr("Latency histogram of run {number}", { number: run + 1 })),
       ...axes(box, px, () => 0, marks, [], (bucket) => ms(10 ** (bucket / perDecade) / 1000))];
     for (const [bucket, count] of state.histogram) {
       const height = Math.max((count / top) * (box.height - 18), 1);
       parts.push(svg("rect", {
         x: px(bucket) + 0.5, y: box.y + box.height - height, width: Math.max(slot - 1, 1), height, style: `fill: ${color(run)}`,
-      }, svg("title", {}, `${count.toLocaleString("en-US")} requests from ${ms(10 ** (bucket / perDecade) / 1000)}`)));
+      }, svg("title", {}, tr("{count} requests from {latency}", { count: format.exact(count), latency: ms(10 ** (bucket / perDecade) / 1000) }))));
     }
     const [median, tail] = ["p50", "p99"].map((name) => {
       const text = `${name} ${ms(state.total[name])}`;
@@ -125,13 +126,17 @@ export default function create({ svg, html, format, ticks, path, figure }) {
     return parts;
   }
 
-  function comparison(runs, state) {
+  function captionOf(runs, { run, total }, meta) {
     const first = runs.get(0)?.at(-1).total.rps;
-    return state.run && first ? `, ${(state.total.rps / first).toFixed(1)} times as many as run 1` : "";
+    const values = { number: run + 1, load: meta.runs[run]?.label, rate: format.count(total.rps) };
+    const speed = run && first
+      ? tr("Run {number} ({load}) handles {rate} requests per second, {ratio} times as many as run 1.", { ...values, ratio: (total.rps / first).toFixed(1) })
+      : tr("Run {number} ({load}) handles {rate} requests per second.", values);
+    return joinSentences([speed, tr("Median latency is {latency}.", { latency: ms(total.p50) })]);
   }
 
   function table(runs, meta, current) {
-    const head = ["run", "load", "requests/s", "p50", "p95", "p99", "max", "errors"];
+    const head = [trc("run number", "run"), trc("benchmark", "load"), tr("requests/s"), "p50", "p95", "p99", trc("benchmark", "max"), trc("benchmark", "errors")];
     const rows = [...runs].map(([run, states]) => {
       const { total, errors } = states.at(-1);
       const cells = [total.rps, total.p50, total.p95, total.p99, total.max];
@@ -154,8 +159,8 @@ export default function create({ svg, html, format, ticks, path, figure }) {
     mount(stage, recording) {
       let { frames, meta } = recording;
       const drawing = figure(stage, draw);
-      const side = html("div", { class: "rl-scroll", tabindex: "0", role: "region", "aria-label": "Runs side by side" });
-      const empty = html("p", { class: "rl-quiet" }, "No run yet.");
+      const side = html("div", { class: "rl-scroll", tabindex: "0", role: "region", "aria-label": tr("Runs side by side") });
+      const empty = html("p", { class: "rl-quiet" }, tr("No run yet."));
       stage.append(side);
       if (!frames.length) stage.append(empty);
 
@@ -166,12 +171,10 @@ export default function create({ svg, html, format, ticks, path, figure }) {
         const states = runs.get(state.run);
         const half = wide ? (width - 150) / 2 : width - 92;
         const boxes = {
-          throughput: { x: 52, y: 28, width: width - 96, height: 84 },
+          throughput: { x: 52, y: 28, width: width - 61 - columns(runLabel(0)) * LETTER_WIDTH, height: 84 },
           percentiles: { x: 52, y: 168, width: half, height: 76 },
           histogram: { x: wide ? 52 + half + 80 : 52, y: wide ? 168 : 300, width: half - 10, height: 76 },
         };
-        const caption = `Run ${state.run + 1} (${meta.runs[state.run]?.label}) handles ${format.count(state.total.rps)} requests per second`
-          + `${comparison(runs, state)}. Median latency is ${ms(state.total.p50)}.`;
         side.replaceChildren(table(runs, meta, state.run));
         return {
           parts: [
@@ -180,9 +183,11 @@ export default function create({ svg, html, format, ticks, path, figure }) {
             ...histogram(boxes.histogram, state, all, meta.buckets_a_decade, state.run, width),
           ],
           height: wide ? 266 : 398,
-          caption,
-          words: `Run ${state.run + 1}, ${format.seconds(state.elapsed)} in: ${format.count(state.total.rps)} requests per second, `
-            + `median ${ms(state.total.p50)}, 99th percentile ${ms(state.total.p99)}, ${state.errors} errors`,
+          caption: captionOf(runs, state, meta),
+          words: tr("Run {number}, {elapsed} in: {rate} requests per second, median {p50}, 99th percentile {p99}, {errors} errors", {
+            number: state.run + 1, elapsed: format.seconds(state.elapsed), rate: format.count(state.total.rps),
+            p50: ms(state.total.p50), p99: ms(state.total.p99), errors: state.errors,
+          }),
         };
       }
       return {

@@ -1,7 +1,7 @@
 // A manual failover: the servers and a client with a fixed address, above a timeline of the current
 // run. A server shows its offset only after the operator has read its INFO.
 
-export const uses = ["network.js", "network-layout.js", "timeline.js"];
+export const uses = ["network.js", "network-layout.js", "node-labels.js", "timeline.js"];
 
 /**
  * The frames of views/lessons/manual_failover_watch.py. Times are in seconds of the lab's clock.
@@ -32,117 +32,139 @@ export const uses = ["network.js", "network-layout.js", "timeline.js"];
  * @typedef {import("./network-nodes.js").NetworkLink} NetworkLink
  * @typedef {import("./network.js").Kit & ReturnType<typeof import("./network.js").default>
  *   & ReturnType<typeof import("./network-layout.js").default>
+ *   & ReturnType<typeof import("./node-labels.js").default>
  *   & ReturnType<typeof import("./timeline.js").default>} FailoverKit
  */
-
-/** @type {Record<string, [label: string, tone: string]>} */
-const MARKS = {
-  cut: ["cut", "red"], kill: ["kill", "red"], pause: ["freeze", "red"], start: ["restart", "teal"],
-  look: ["INFO", "blue"], promote: ["promote", "blue"], point: ["repoint client", "blue"], follow: ["follow", "blue"],
-};
 
 const SENTINEL_ROW_HEIGHT = 90;
 const [DETOUR_ABOVE, DETOUR_BELOW] = [22, 42]; // px; the master's label is below it
 
 const seconds = (/** @type {number} */ value) => `${Math.max(value, 0).toFixed(1)} s`;
-const listed = (/** @type {string[]} */ names) => [names.slice(0, -1).join(", "), names.at(-1)].filter(Boolean).join(" and ");
-const areMasters = (/** @type {Server[]} */ servers) => `${listed(servers.map(({ name }) => name))} ${servers.length > 1 ? "are masters" : "is a master"}`;
 const isMaster = (/** @type {Server} */ { role, state }) => role === "master" && state === "running";
 
 /** @type {(server: Server, state: State) => Info | null} What the operator has read since the failure. */
 const infoOf = ({ seen }, { fault }) => (seen && fault !== null && seen.at > fault ? seen : null);
 
-/** @type {(state: State) => string} */
-function outageCaption(state) {
-  const { nodes, client } = state;
-  const promoted = nodes.filter((server) => isMaster(server) && server.name !== client);
-  const target = nodes.find(({ name }) => name === client);
-  if (target && isMaster(target)) return `${client} is a master, but the client gets no OK from it.${state.error ? ` Its last write failed with “${state.error}”.` : ""}`;
-  if (promoted.length) return `${areMasters(promoted)} now, but the client still has the address of ${client}, so its writes keep failing.`;
-  if (target?.state === "running") return `${client} is still a replica, so it rejects every write with READONLY.`;
-  const replicas = nodes.filter((server) => server.state === "running");
-  if (!replicas.length) return "No server is running, so there is nothing to promote.";
-  if (replicas.every((server) => infoOf(server, state))) return "INFO replication shows how far each replica got. One of them has to be promoted with REPLICAOF NO ONE.";
-  return `${client} is down and every write fails. Nothing will change until the operator steps in.`;
-}
-
-/** @type {(recording: Recording, began: number) => import("./timeline.js").Run} */
-function runOf({ frames, events, meta }, began) {
-  const end = frames.findLast(({ state }) => state.began === began)?.time ?? began;
-  const inRun = events.filter(({ time, kind }) => time >= began && time <= end + 1e-6 && kind in MARKS);
-  // A cut has an event for each direction.
-  const marks = inRun.filter(({ kind, time }, index) => kind !== inRun[index - 1]?.kind || time !== inRun[index - 1].time)
-    .map(({ time, node, kind, detail }) => ({
-      time, label: MARKS[kind][0], tone: MARKS[kind][1], title: [seconds(time), node, kind, detail].filter(Boolean).join(" · "),
-    }));
-  /** @type {import("./timeline.js").Span[]} */
-  const spans = meta.writes ?? [];
-  return { start: began, end, marks, spans: spans.filter(({ since }) => since >= began - 1e-6 && since <= end) };
-}
-
 /** @param {FailoverKit} kit */
 export default function create(kit) {
-  const { html } = kit;
+  const { html, tr, trc, trn, joinList, joinSentences } = kit;
   const { exact } = kit.format;
+  const namesOf = (/** @type {Server[]} */ servers) => joinList(servers.map(({ name }) => name));
+
+  /** @type {(state: State) => string} */
+  function outageCaption(state) {
+    const { nodes, client: server, error } = state;
+    const promoted = nodes.filter((each) => isMaster(each) && each.name !== server);
+    const target = nodes.find(({ name }) => name === server);
+    if (target && isMaster(target)) {
+      return joinSentences([tr("{server} is a master, but the client gets no OK from it.", { server }), error && tr("Its last write failed with “{error}”.", { error })]);
+    }
+    if (promoted.length) {
+      return trn("{promoted} is a master now, but the client still has the address of {server}, so its writes keep failing.",
+        "{promoted} are masters now, but the client still has the address of {server}, so its writes keep failing.", promoted.length, { promoted: namesOf(promoted), server });
+    }
+    if (target?.state === "running") return tr("{server} is still a replica, so it rejects every write with READONLY.", { server });
+    const replicas = nodes.filter((each) => each.state === "running");
+    if (!replicas.length) return tr("No server is running, so there is nothing to promote.");
+    if (replicas.every((each) => infoOf(each, state))) return tr("INFO replication shows how far each replica got. One of them has to be promoted with REPLICAOF NO ONE.");
+    return tr("{server} is down and every write fails. Nothing will change until the operator steps in.", { server });
+  }
+
+  /** @type {(recording: Recording, began: number) => import("./timeline.js").Run} */
+  function runOf({ frames, events, meta }, began) {
+    /** @type {Record<string, [label: string, tone: string]>} */
+    const styles = {
+      cut: [kit.faultLabel("cut"), "red"], kill: [kit.faultLabel("kill"), "red"], pause: [kit.faultLabel("freeze"), "red"],
+      start: [trc("operator's step", "restart"), "teal"], look: ["INFO", "blue"], promote: [trc("operator's step", "promote"), "blue"],
+      point: [trc("operator's step", "repoint client"), "blue"], follow: [trc("operator's step", "follow"), "blue"],
+    };
+    const end = frames.findLast(({ state }) => state.began === began)?.time ?? began;
+    const inRun = events.filter(({ time, kind }) => time >= began && time <= end + 1e-6 && kind in styles);
+    // A cut has an event for each direction.
+    const marks = inRun.filter(({ kind, time }, index) => kind !== inRun[index - 1]?.kind || time !== inRun[index - 1].time)
+      .map(({ time, node, kind, detail }) => ({
+        time, label: styles[kind][0], tone: styles[kind][1], title: [seconds(time), node, kind, detail].filter(Boolean).join(" · "),
+      }));
+    /** @type {import("./timeline.js").Span[]} */
+    const spans = meta.writes ?? [];
+    return { start: began, end, marks, spans: spans.filter(({ since }) => since >= began - 1e-6 && since <= end) };
+  }
+
+  /** @type {(info: Info) => string} */
+  function describeInfo({ at, offset, keys, link }) {
+    const values = { time: seconds(at), offset: exact(offset), keys: exact(keys) };
+    return link
+      ? tr("INFO at {time}: offset {offset}, {keys} keys, link {link}", { ...values, link: kit.linkLabel(link) })
+      : tr("INFO at {time}: offset {offset}, {keys} keys", values);
+  }
 
   /** @type {(server: Server, state: State, now: number, boot: {name?: string, seconds: number}) => NetworkNode} */
   function serverNode(server, state, now, boot) {
     const { name } = server;
     const role = server.role === "master" ? "master" : "replica";
-    if (server.state === "paused") return { name, role, state: "paused", status: "frozen", tone: "amber" };
+    if (server.state === "paused") return { name, role, state: "paused", status: kit.outageLabel(server.state), tone: "amber" };
     if (server.state !== "running") {
       const since = state.fault ?? -Infinity;
       const isBooting = name === boot.name && !state.over && now < since + boot.seconds;
       return {
-        name, role: name === boot.name ? "master" : role, state: "down", status: server.state, tone: "red",
-        timer: isBooting ? { since, seconds: boot.seconds, label: "host up in" } : undefined,
+        name, role: name === boot.name ? "master" : role, state: "down", status: kit.stateLabel(server.state), tone: "red",
+        timer: isBooting ? { since, seconds: boot.seconds, label: tr("host up in") } : undefined,
       };
     }
     const info = infoOf(server, state);
     const isCompared = info && state.silent !== null;
-    const detail = [
-      server.follows && `Follows ${server.follows}`,
-      info && `INFO at ${seconds(info.at)}: offset ${exact(info.offset)}, ${exact(info.keys)} keys${info.link ? `, link ${info.link}` : ""}`,
-    ].filter(Boolean).join(". ");
-    return {
-      name, role, state: "running", detail, tone: role === "master" ? "blue" : "muted",
-      status: `${server.role || "starting"}${isCompared ? ` · offset ${exact(info.offset)}` : ""}`,
-    };
+    const detail = kit.joinPhrases([server.follows && tr("Follows {master}", { master: server.follows }), info && describeInfo(info)]);
+    const offset = isCompared ? ` · ${tr("offset {offset}", { offset: exact(info.offset) })}` : "";
+    return { name, role, state: "running", detail, tone: role === "master" ? "blue" : "muted", status: kit.stateLabel(server.role || "starting") + offset };
   }
 
   /** @type {(state: State, results: Result[]) => Pick<import("./network.js").Model, "caption" | "verdict">} */
   function verdictOf({ downtime, failed, lost, client, recovered = true, masters = {} }, [first, ...later]) {
-    const losses = lost ? `${exact(lost)} acknowledged ${lost === 1 ? "write is" : "writes are"} missing from ${client}.` : "No acknowledged write was lost.";
-    const facts = `The client couldn't write for ${seconds(downtime)}, and got ${exact(failed)} errors. ${losses}`;
-    if (!recovered) return { caption: `You didn't win, because the client still couldn't write at the end. ${losses}`, verdict: "bad" };
-    const sizes = Object.entries(masters).map(([name, keys]) => `${name} with ${kit.format.counted(keys, "key")}`);
+    const losses = lost
+      ? trn("{count} acknowledged write is missing from {server}.", "{count} acknowledged writes are missing from {server}.", lost, { server: client })
+      : tr("No acknowledged write was lost.");
+    if (!recovered) return { caption: joinSentences([tr("You didn't win, because the client still couldn't write at the end."), losses]), verdict: "bad" };
+    const sizes = Object.entries(masters).map(([server, keys]) => trn("{server} with {count} key", "{server} with {count} keys", keys, { server }));
     if (sizes.length > 1) {
-      return { caption: `You didn't win, because the run ended with ${sizes.length} masters: ${listed(sizes)}. Only ${client} got the client's last writes. ${losses}`, verdict: "bad" };
+      const split = tr("You didn't win, because the run ended with {count} masters: {masters}. Only {server} got the client's last writes.", {
+        count: sizes.length, masters: joinList(sizes), server: client,
+      });
+      return { caption: joinSentences([split, losses]), verdict: "bad" };
     }
-    if (lost) return { caption: `${facts} It takes a run without losses to win.`, verdict: "bad" };
-    if (!later.length) return { caption: `${facts} That's a win, and the time to beat in the next run.`, verdict: "good" };
+    const outage = tr("The client couldn't write for {downtime}, and got {count} errors.", { downtime: seconds(downtime), count: exact(failed) });
+    const afterFacts = (/** @type {string} */ conclusion) => joinSentences([outage, losses, conclusion]);
+    if (lost) return { caption: afterFacts(tr("It takes a run without losses to win.")), verdict: "bad" };
+    if (!later.length) return { caption: afterFacts(tr("That's a win, and the time to beat in the next run.")), verdict: "good" };
     return downtime < first.downtime
-      ? { caption: `${facts} You win: run 1 took ${seconds(first.downtime)}.`, verdict: "good" }
-      : { caption: `${facts} You didn't win, because run 1 took only ${seconds(first.downtime)}.` };
+      ? { caption: afterFacts(tr("You win: run 1 took {downtime}.", { downtime: seconds(first.downtime) })), verdict: "good" }
+      : { caption: afterFacts(tr("You didn't win, because run 1 took only {downtime}.", { downtime: seconds(first.downtime) })) };
+  }
+
+  /** @type {(state: State) => string} Say what remains to be done once writes succeed. */
+  function remainingWork({ nodes, client: master }) {
+    const others = nodes.filter(({ name, state }) => name !== master && state === "running");
+    const rivals = others.filter(isMaster);
+    if (rivals.length) {
+      return trn("But {rivals} is a master too, until it's told to follow {master}.", "But {rivals} are masters too, until they're told to follow {master}.",
+        rivals.length, { rivals: namesOf(rivals), master });
+    }
+    const strays = others.filter(({ follows }) => follows !== master).map(({ name, follows }) => tr("{replica} still follows {master}", { replica: name, master: follows }));
+    return strays.length ? tr("But {clauses}.", { clauses: joinList(strays) }) : tr("Every running replica follows {master}.", { master });
   }
 
   /** @type {(state: State, results: Result[]) => Pick<import("./network.js").Model, "caption" | "verdict">} */
   function narrate(state, results) {
     const { nodes, client } = state;
-    if (!client) return { caption: "A master and its replicas, with no Sentinel to watch them. Let the master die, and the failover is up to you." };
+    if (!client) return { caption: tr("A master and its replicas, with no Sentinel to watch them. Let the master die, and the failover is up to you.") };
     if (state.over) return verdictOf(state, results);
     const isDown = nodes.some(({ name, state: process }) => name === client && process !== "running");
     if (state.silent !== null || isDown) return { caption: outageCaption(state) };
     if (state.fault === null || !state.downtime) {
       return { caption: state.cuts?.length
-        ? "One replica is cut off and falls behind. The client doesn't notice, because the master doesn't wait for replicas."
-        : `The client writes to ${client}, the only address it knows, and the master streams each write to its replicas.` };
+        ? tr("One replica is cut off and falls behind. The client doesn't notice, because the master doesn't wait for replicas.")
+        : tr("The client writes to {master}, the only address it knows, and the master streams each write to its replicas.", { master: client }) };
     }
-    const others = nodes.filter(({ name, state: process }) => name !== client && process === "running");
-    const [rivals, strays] = [others.filter(isMaster), others.filter(({ follows }) => follows !== client)];
-    const next = rivals.length ? `But ${areMasters(rivals)} too, until ${rivals.length > 1 ? "they're" : "it's"} told to follow ${client}.`
-      : strays.length ? `But ${listed(strays.map(({ name, follows }) => `${name} still follows ${follows}`))}.` : `Every running replica follows ${client}.`;
-    return { caption: `Writes succeed again after ${seconds(state.downtime)}. ${next}` };
+    return { caption: joinSentences([tr("Writes succeed again after {downtime}.", { downtime: seconds(state.downtime) }), remainingWork(state)]) };
   }
 
   /** @type {(state: State, nodes: NetworkNode[]) => NetworkLink[]} */
@@ -181,8 +203,9 @@ export default function create(kit) {
   /** @param {Result[]} results */
   function scoreboard(results) {
     const row = (/** @type {string} */ tag, /** @type {string[]} */ cells) => html("tr", {}, cells.map((text) => html(tag, {}, text)));
+    const head = [trc("scoreboard", "Run"), trc("scoreboard", "Promoted"), trc("scoreboard", "Downtime"), trc("scoreboard", "Failed"), trc("scoreboard", "Lost")];
     return html("table", {},
-      html("thead", {}, row("th", ["Run", "Promoted", "Downtime", "Failed", "Lost"])),
+      html("thead", {}, row("th", head)),
       html("tbody", {}, results.map((run) => row("td", [String(run.number), run.heir, seconds(run.downtime), exact(run.failed), exact(run.lost)]))));
   }
 
@@ -222,7 +245,7 @@ export default function create(kit) {
           const boot = { name: victim?.node, seconds: meta.boot_seconds ?? 0 };
           // The first master keeps the place beside the client, so that no server moves in a failover.
           const home = frames[0].state.client || frames[0].state.nodes.find(isMaster)?.name;
-          const status = state.silent !== null ? `failing ${seconds(now - state.silent)}` : state.over ? "idle" : "writing";
+          const status = state.silent !== null ? tr("failing {duration}", { duration: seconds(now - state.silent) }) : state.over ? tr("idle") : tr("writing");
           /** @type {NetworkNode[]} */
           const nodes = [
             { name: "client", role: "client", state: "running", status, tone: state.silent === null ? "muted" : "red" },

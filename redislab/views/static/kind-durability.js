@@ -11,29 +11,43 @@ export const uses = ["run-chart.js"];
  * @typedef {import("./run-chart.js").Recording} Recording
  */
 
-const PLACES = /** @type {const} */ ([
-  ["acknowledged", "In Redis's memory", "blue"],
-  ["cached", "In the page cache", "violet"],
-  ["stored", "On disk", "teal"],
-]);
 const BAR_PITCH = 42;
 const CHART_HEIGHT = 140;
 
 /** @param {import("./run-chart.js").Kit & ReturnType<typeof import("./run-chart.js").default>} kit */
 export default function create(kit) {
-  const { svg, note } = kit;
-  const { exact, counted } = kit.format;
+  const { svg, note, tr, trn, trNoop, joinSentences } = kit;
+  const { exact } = kit.format;
+  const PLACES = /** @type {const} */ ([
+    ["acknowledged", trNoop("In Redis's memory: {count}"), "blue"],
+    ["cached", trNoop("In the page cache: {count}"), "violet"],
+    ["stored", trNoop("On disk: {count}"), "teal"],
+  ]);
+
+  /** @type {(fault: string) => string} The other fault is a command, kill -9. */
+  const faultName = (fault) => (fault === "power failure" ? tr("power failure") : fault);
+
+  /** @type {(toPower: number, toKill: number) => string} Say how many writes each fault would lose. */
+  function riskOf(toPower, toKill) {
+    const counts = { toPower: exact(toPower), toKill: exact(toKill) };
+    // Saying that kill -9 would lose nothing would give away a prediction of lesson 2.3.
+    if (!toKill) return toPower ? tr("A power failure now would lose up to {toPower} of them.", counts) : tr("All of them are on disk.");
+    return toPower
+      ? tr("A power failure now would lose up to {toPower} of them, and even kill -9 would lose {toKill}.", counts)
+      : tr("All of them are on disk, and even kill -9 would lose {toKill}.", counts);
+  }
 
   /** @type {(state: State, fault: string) => string} */
   function captionOf({ acknowledged, cached, stored, over, lost }, fault) {
     if (over) {
-      const outcome = lost ? `${counted(lost, "acknowledged write")} didn't survive.` : "No acknowledged write was lost.";
-      return `After the ${fault}, the server came back with ${exact(acknowledged)} of its ${counted(acknowledged + lost, "write")}. ${outcome}`;
+      return joinSentences([
+        trn("After the {fault}, the server came back with {recovered} of its {count} write.", "After the {fault}, the server came back with {recovered} of its {count} writes.",
+          acknowledged + lost, { fault: faultName(fault), recovered: exact(acknowledged) }),
+        lost ? trn("{count} acknowledged write didn't survive.", "{count} acknowledged writes didn't survive.", lost) : tr("No acknowledged write was lost."),
+      ]);
     }
     const [toKill, toPower] = [cached, stored].map((count) => Math.max(acknowledged - count, 0));
-    // Saying that kill -9 would lose nothing would give away a prediction of lesson 2.3.
-    const risk = toPower ? `A power failure now would lose up to ${exact(toPower)} of them` : "All of them are on disk";
-    return `The client has received OK for ${counted(acknowledged, "write")}. ${risk}${toKill ? `, and even kill -9 would lose ${exact(toKill)}` : ""}.`;
+    return joinSentences([trn("The client has received OK for {count} write.", "The client has received OK for {count} writes.", acknowledged), riskOf(toPower, toKill)]);
   }
 
   /** @type {(state: State, most: number, width: number) => SVGElement[]} */
@@ -42,9 +56,10 @@ export default function create(kit) {
     return PLACES.flatMap(([field, label, tone], row) => {
       const y = 26 + row * BAR_PITCH;
       const missing = state.over ? state.lost : state.acknowledged - state[field];
+      const shortfall = state.over ? tr("{count} lost", { count: exact(missing) }) : tr("{count} not here yet", { count: exact(missing) });
       return [
-        svg("text", { x: 0, y: y - 6, class: "rl-chart-title" }, `${label}: ${exact(state[field])}`),
-        note(width, y - 6, missing > 0 ? `${exact(missing)} ${state.over ? "lost" : "not here yet"}` : "", state.over ? "red" : "amber", "end"),
+        svg("text", { x: 0, y: y - 6, class: "rl-chart-title" }, tr(label, { count: exact(state[field]) })),
+        note(width, y - 6, missing > 0 ? shortfall : "", state.over ? "red" : "amber", "end"),
         svg("rect", { y, width, height: 16, rx: 3, class: "rl-chart-track" }),
         svg("rect", { x: widthOf(state[field]), y, width: widthOf(missing), height: 16, "data-tone": state.over ? "red" : "amber", opacity: state.over ? 1 : 0.45 }),
         svg("rect", { y, width: widthOf(state[field]), height: 16, rx: 3, "data-tone": tone }),
@@ -73,9 +88,9 @@ export default function create(kit) {
           const most = Math.max(1, ...frames.map((frame) => frame.state.acknowledged));
           const y = PLACES.length * BAR_PITCH + 14;
           canvas.draw(width, y + CHART_HEIGHT, caption, [...bars(state, most, width), ...kit.runChart({
-            frames, index, box: { x: 0, y, width, height: CHART_HEIGHT }, title: "Writes in each place", formatValue: kit.format.count, isStepped: true,
+            frames, index, box: { x: 0, y, width, height: CHART_HEIGHT }, title: tr("Writes in each place"), formatValue: kit.format.count, isStepped: true,
             series: PLACES.map(([field, , tone]) => ({ name: "", tone, valueOf: (each) => each[field] })),
-            marks: events.filter(({ kind }) => kind === "kill" || kind === "crash").map(({ time }) => ({ time, label: meta.fault, tone: "red" })),
+            marks: events.filter(({ kind }) => kind === "kill" || kind === "crash").map(({ time }) => ({ time, label: faultName(meta.fault), tone: "red" })),
           })]);
         },
       };

@@ -8,7 +8,6 @@ export const uses = ["network.js", "sentinel-model.js", "timeline.js", "failover
 
 /** @typedef {import("./kind-sentinel.js").Recording} Recording */
 
-const WORDS = { timer: "waits", sdown: "master down?", odown: "master down!" };
 const CUT_CONTROL = "cut the network instead"; // CUT_BUTTON_LABEL in failover_demo.py
 /** @type {import("./timeline.js").Span} */
 const FAILING = { writer: "write-1", since: 0, until: 0, outcome: "failed", count: 1, node: "", detail: "", found: null };
@@ -38,6 +37,8 @@ function upgrade(state) {
 
 /** @param {import("./kind-sentinel.js").SentinelKit & ReturnType<typeof import("./failover-introduction.js").default>} kit */
 export default function create(kit) {
+  const { tr, trc } = kit;
+
   /**
    * Return the button that starts the other act: in the lab if it is live, and otherwise by
    * showing the page's other recording.
@@ -48,7 +49,7 @@ export default function create(kit) {
   function otherActButton(stage, { live, send, player }) {
     const act = /** @type {HTMLElement | null} */ (stage.closest("[data-act]"));
     const other = /** @type {HTMLElement | null | undefined} */ (act?.parentElement?.querySelector(`[data-act]:not([data-act="${act.dataset.act}"])`));
-    const label = live || act?.dataset.act === "crash" ? "Cut the network instead" : "Watch the crash again";
+    const label = live || act?.dataset.act === "crash" ? tr("Cut the network instead") : tr("Watch the crash again");
     const button = kit.html("button", { type: "button", class: "rl-next-act", hidden: true }, label);
     if (live) {
       button.addEventListener("click", () => send?.({ type: "press", control: CUT_CONTROL }));
@@ -76,6 +77,7 @@ export default function create(kit) {
     events: false,
     /** @type {(stage: HTMLElement, first: Recording, context: import("./network.js").Context) => object} */
     mount(stage, first, context) {
+      const words = { timer: trc("Sentinel's timer", "waits"), sdown: tr("master down?"), odown: tr("master down!") };
       const picture = kit.networkPicture(stage, context);
       const timeline = kit.writesTimeline(stage);
       const button = otherActButton(stage, context);
@@ -128,7 +130,7 @@ export default function create(kit) {
           // A frame of the first release has no spans, but says whether the last write failed.
           const writes = recorded.writes === false && counts.refused ? [FAILING] : spans;
           /** @type {import("./network.js").Model} */
-          const model = { ...kit.sentinelNetwork(state, writes, now, WORDS, home), caption: recorded.words, verdict, hasShortLegend: true };
+          const model = { ...kit.sentinelNetwork(state, writes, now, words, home), caption: recorded.words, verdict, hasShortLegend: true };
           picture.show(introduction?.apply(model) ?? model);
           shown = [now, counts];
           timeline.show(...shown);

@@ -12,26 +12,48 @@
 
 export const uses = ["figure.js", "network-messages.js"];
 
-// Why a message was sent, as [message category, description].
-const REASONS = { r: ["gossip", "to a random node"], d: ["ping", "no PONG for half a timeout"], f: ["fail", "broadcast"] };
+// The message category for each reason to send one.
+const CATEGORIES = { r: "gossip", d: "ping", f: "fail" };
 const SIDE_BY_SIDE = 620; // px: from this width on, the matrix is beside the circle
 const CHART_HEIGHT = 44; // px
 const LETTER = 6.7; // px
 // Event kinds of older recordings, and their current names.
 const OLD_KINDS = { "falls silent": "freezes", "talks again": "resumes", "believe others": "trust gossip", "believe nobody": "ignore gossip" };
 
-export default function create({ svg, format, ticks, path, figure, legendEntry, messageCategories }) {
+export default function create({ svg, format, ticks, path, figure, legendEntry, messageCategories, tr, trc, trn, trNoop, joinList, joinSentences, columns }) {
+  // The kinds of event that the chart marks, as [label, color]. The kind of a verdict is "n4: fail".
+  const MARKS = {
+    joins: [trNoop("{node} joins"), "teal"], freezes: [trNoop("{node} freezes"), "red"], resumes: [trNoop("{node} resumes"), "teal"],
+    "trust gossip": [trNoop("{node} trust gossip"), "teal"], "ignore gossip": [trNoop("{node} ignore gossip"), "teal"],
+  };
+
   const color = (name) => `var(--rl-${name})`;
-  const listed = (names) => (names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`);
   const mixed = (name, share) => `color-mix(in srgb, ${color(name)} ${Math.round(100 * share)}%, var(--rl-panel))`;
 
-  // A node's status and its color.
-  function standing(state, number) {
+  // A node's tooltip and its color.
+  function standing(state, number, node) {
     const letters = state.how[number];
-    if (state.silent.includes(number)) return ["frozen", "amber"];
-    if (state.how.some((row) => row[number] === "x")) return ["FAIL", "red"];
-    if (letters.includes(".")) return ["doesn't know every node yet", "violet"];
-    return ["", "blue"];
+    if (state.silent.includes(number)) return [tr("{node}: frozen", { node }), "amber"];
+    if (state.how.some((row) => row[number] === "x")) return [`${node}: FAIL`, "red"];
+    if (letters.includes(".")) return [tr("{node}: doesn't know every node yet", { node }), "violet"];
+    return [node, "blue"];
+  }
+
+  // An event's label and color on the chart, or null if it isn't marked there.
+  function markOf({ node, kind }) {
+    const [about, verdict] = kind.split(": ");
+    if (verdict === "fail") return [`${about}: FAIL`, "red"];
+    const mark = MARKS[OLD_KINDS[kind] ?? kind];
+    return mark ? [tr(mark[0], { node }), mark[1]] : null;
+  }
+
+  function messageTitle([from, to, why, answered], names) {
+    const route = { sender: names[from], receiver: names[to] };
+    if (why === "f") return tr("{sender} to {receiver}: FAIL (broadcast)", route);
+    const reason = why === "r" ? tr("to a random node") : tr("no PONG for half a timeout");
+    return answered
+      ? tr("{sender} to {receiver}: PING, answered ({reason})", { ...route, reason })
+      : tr("{sender} to {receiver}: PING, unanswered ({reason})", { ...route, reason });
   }
 
   // Who is new, suspected or given up, and for how many: what a reader looks for.
@@ -40,11 +62,11 @@ export default function create({ svg, format, ticks, path, figure, legendEntry, 
     return names.slice(0, state.how.length).flatMap((name, about) => {
       const letters = others.filter((number) => number !== about).map((number) => state.how[number][about]);
       const count = (letter) => letters.filter((one) => one === letter).length;
-      const share = (number, singular, plural) => `${number} of ${letters.length} nodes ${number === 1 ? singular : plural}`;
+      const values = { total: letters.length, node: name };
       return [
-        about >= founders && count(".") ? `${share(letters.length - count("."), "knows", "know")} about ${name} so far` : "",
-        count("s") ? `${share(count("s"), "suspects", "suspect")} ${name} (PFAIL)` : "",
-        count("x") ? `${share(count("x"), "has", "have")} marked ${name} as FAIL` : "",
+        about >= founders && count(".") && trn("{count} of {total} nodes knows about {node} so far.", "{count} of {total} nodes know about {node} so far.", letters.length - count("."), values),
+        count("s") && trn("{count} of {total} nodes suspects {node} (PFAIL).", "{count} of {total} nodes suspect {node} (PFAIL).", count("s"), values),
+        count("x") && trn("{count} of {total} nodes has marked {node} as FAIL.", "{count} of {total} nodes have marked {node} as FAIL.", count("x"), values),
       ].filter(Boolean);
     });
   }
@@ -55,21 +77,27 @@ export default function create({ svg, format, ticks, path, figure, legendEntry, 
     const news = talkedOf(state, meta);
     const frozen = state.silent.map((number) => names[number]);
     const parts = [
-      frozen.length && `${listed(frozen)} ${frozen.length > 1 ? "are" : "is"} frozen`,
-      broadcast && `${names[broadcast[0]]} sees that a majority agrees, and broadcasts FAIL`,
+      frozen.length && trn("{nodes} is frozen.", "{nodes} are frozen.", frozen.length, { nodes: joinList(frozen) }),
+      broadcast && tr("{node} sees that a majority agrees, and broadcasts FAIL.", { node: names[broadcast[0]] }),
       ...news.slice(0, 2),
     ].filter(Boolean);
-    if (frozen.length && !news.length) parts.push(`A node becomes a suspect once a PING has gone unanswered for ${format.seconds(meta.timeout)}`);
-    if (!parts.length) parts.push(`All ${state.how.length} nodes know each other. Each pings a random node once a second, plus any node it hasn't heard about for ${format.seconds(meta.timeout / 2)}`);
-    return `${parts.join(". ")}.`;
+    if (frozen.length && !news.length) parts.push(tr("A node becomes a suspect once a PING has gone unanswered for {timeout}.", { timeout: format.seconds(meta.timeout) }));
+    if (parts.length) return joinSentences(parts);
+    return tr("All {count} nodes know each other. Each pings a random node once a second, plus any node it hasn't heard about for {time}.", {
+      count: state.how.length, time: format.seconds(meta.timeout / 2),
+    });
   }
 
   function words(state, meta) {
     const gossiped = state.how.join("").split("").filter((letter) => letter === "g").length;
     const known = state.how.join("").split("").filter((letter) => "pg".includes(letter)).length;
-    const rate = state.rate === null ? "" : ` Each node sends ${state.rate.toFixed(1)} messages per second.`;
-    return `${state.how.length} nodes, timeout ${format.seconds(meta.timeout)}, gossip is ${state.trusts ? "" : "not "}trusted. `
-      + `${sentence(state, meta)} ${gossiped} of the ${known} latest PONGs were learned through gossip.${rate}`;
+    const settings = { count: state.how.length, timeout: format.seconds(meta.timeout) };
+    return joinSentences([
+      state.trusts ? tr("{count} nodes, timeout {timeout}, gossip is trusted.", settings) : tr("{count} nodes, timeout {timeout}, gossip is not trusted.", settings),
+      sentence(state, meta),
+      tr("{gossiped} of the {known} latest PONGs were learned through gossip.", { gossiped, known }),
+      state.rate !== null && tr("Each node sends {rate} messages per second.", { rate: state.rate.toFixed(1) }),
+    ]);
   }
 
   return {
@@ -87,16 +115,16 @@ export default function create({ svg, format, ticks, path, figure, legendEntry, 
           const angle = (2 * Math.PI * number) / count - Math.PI / 2;
           return [cx + around * Math.cos(angle), cy + around * Math.sin(angle)];
         };
-        const lines = state.sent.map(([from, to, why, answered]) => {
+        const lines = state.sent.map((message) => {
+          const [from, to, why, answered] = message;
           const [[x1, y1], [x2, y2]] = [at(from), at(to)];
           const far = Math.hypot(x2 - x1, y2 - y1) || 1;
           const [ux, uy] = [(x2 - x1) / far, (y2 - y1) / far];
           const [bx, by, ex, ey] = [x1 + ux * r, y1 + uy * r, x2 - ux * (r + 2), y2 - uy * (r + 2)];
-          const { tone: hue, shape } = messageCategories[REASONS[why][0]];
+          const { tone: hue, shape } = messageCategories[CATEGORIES[why]];
           const tone = color(hue);
           const lost = why !== "f" && !answered;
-          const said = why === "f" ? "FAIL" : answered ? "PING, answered" : "PING, unanswered";
-          const title = svg("title", {}, `${meta.names[from]} to ${meta.names[to]}: ${said} (${REASONS[why][1]})`);
+          const title = svg("title", {}, messageTitle(message, meta.names));
           const head = `M${ex},${ey}L${ex - ux * 8 - uy * 4},${ey - uy * 8 + ux * 4}L${ex - ux * 8 + uy * 4},${ey - uy * 8 - ux * 4}Z`;
           return svg("g", {}, title,
             svg("path", { d: `M${bx},${by}L${ex},${ey}`, style: `stroke: ${tone}; stroke-width: ${why === "f" ? 2 : 1.25}; fill: none${lost ? "; stroke-dasharray: 4 4" : ""}` }),
@@ -105,9 +133,9 @@ export default function create({ svg, format, ticks, path, figure, legendEntry, 
         });
         const nodes = state.how.map((letters, number) => {
           const [nx, ny] = at(number);
-          const [word, tone] = standing(state, number);
           const name = meta.names[number];
-          const isFrozen = word === "frozen";
+          const [tooltip, tone] = standing(state, number, name);
+          const isFrozen = state.silent.includes(number);
           const open = () => pick(name, { anchor: group, state: isFrozen ? "paused" : "running" });
           const onkeydown = (event) => {
             if (event.key !== "Enter" && event.key !== " ") return;
@@ -117,7 +145,7 @@ export default function create({ svg, format, ticks, path, figure, legendEntry, 
           };
           const asButton = { class: "rl-pick", role: "button", tabindex: 0, "aria-haspopup": "menu", "data-focus": name, onclick: open, onkeydown };
           const group = svg("g", pick ? asButton : {},
-            svg("title", {}, `${name}${word && `: ${word}`}`),
+            svg("title", {}, tooltip),
             svg("circle", { cx: nx, cy: ny, r, style: `fill: ${isFrozen ? "var(--rl-line)" : mixed(tone, 0.14)}; stroke: ${color(tone)}; stroke-width: ${tone === "blue" ? 1.5 : 2.5}` }),
             svg("text", { x: nx, y: ny + 4, "text-anchor": "middle", style: "font-weight: 600" }, name));
           return group;
@@ -137,12 +165,12 @@ export default function create({ svg, format, ticks, path, figure, legendEntry, 
         return [mixed(letter === "g" ? "violet" : "blue", 0.1 + 0.3 * (1 - Math.min(1, age / half))), text];
       }
 
-      function title(age, letter, who, about) {
-        if (letter === "-") return `${who} itself`;
-        if (letter === ".") return `${who} does not know ${about}`;
-        const pong = age < 0 ? "no PONG yet" : `latest PONG ${(age / 10).toFixed(1)} s ago`;
-        const source = { p: "received directly", g: "learned through gossip", s: "suspected (PFAIL)", x: "marked as FAIL" }[letter];
-        return `${who}'s view of ${about}: ${pong}, ${source}`;
+      function title(age, letter, node, other) {
+        if (letter === "-") return tr("{node} itself", { node });
+        if (letter === ".") return tr("{node} does not know {other}", { node, other });
+        const pong = age < 0 ? tr("no PONG yet") : tr("latest PONG {seconds} s ago", { seconds: (age / 10).toFixed(1) });
+        const source = { p: trNoop("received directly"), g: trNoop("learned through gossip"), s: trNoop("suspected (PFAIL)"), x: trNoop("marked as FAIL") }[letter];
+        return tr("{node}'s view of {other}: {pong}, {source}", { node, other, pong, source: tr(source) });
       }
 
       function matrix(state, x, top, room) {
@@ -151,7 +179,7 @@ export default function create({ svg, format, ticks, path, figure, legendEntry, 
         const cell = Math.min(34, (room - label) / count);
         const row = Math.max(16, Math.min(cell, 192 / count));
         const begin = top + 34;
-        const parts = [svg("text", { x, y: top + 12, style: "font-weight: 600" }, "Age of each node's latest news, in seconds")];
+        const parts = [svg("text", { x, y: top + 12, style: "font-weight: 600" }, tr("Age of each node's latest news, in seconds"))];
         for (let number = 0; number < count; number += 1) {
           const name = meta.names[number];
           const isFrozen = state.silent.includes(number);
@@ -183,9 +211,9 @@ export default function create({ svg, format, ticks, path, figure, legendEntry, 
           svg("rect", { x: -7, y: -7, width: 14, height: 14, rx: 2, style: cellStyle(fill, fill === "none") }),
           svg("text", { y: 4, "text-anchor": "middle", style: "font-weight: 700" }, sign));
         return [
-          mark("random PING", "gossip"), mark("overdue PING", "ping"), mark("broadcast", "fail"),
-          box("direct", mixed("blue", 0.4)), box("gossip", mixed("violet", 0.4)), box("overdue", mixed("amber", 0.2)),
-          box("unknown", "none"), box("PFAIL", mixed("amber", 0.42), "?"), box("FAIL", mixed("red", 0.42), "×"),
+          mark(tr("random PING"), "gossip"), mark(tr("overdue PING"), "ping"), mark(tr("broadcast"), "fail"),
+          box(trc("PONG", "direct"), mixed("blue", 0.4)), box(trc("PONG", "gossip"), mixed("violet", 0.4)), box(trc("PONG", "overdue"), mixed("amber", 0.2)),
+          box(trc("PONG", "unknown"), "none"), box("PFAIL", mixed("amber", 0.42), "?"), box("FAIL", mixed("red", 0.42), "×"),
         ];
       }
 
@@ -203,9 +231,9 @@ export default function create({ svg, format, ticks, path, figure, legendEntry, 
         const dashed = (d) => svg("path", { d, style: "stroke: var(--rl-muted); stroke-width: 1.5; stroke-dasharray: 3 4" });
         const [keyX, keyY] = isNarrow ? [0, top + 20] : [width - 215, top + 4];
         const parts = [
-          svg("text", { x: 0, y: top + 4, style: "font-weight: 600" }, "Messages per node per second"),
+          svg("text", { x: 0, y: top + 4, style: "font-weight: 600" }, tr("Messages per node per second")),
           dashed(`M${left},${py(meta.most)}H${right}`), dashed(`M${keyX},${keyY - 4}h18`),
-          svg("text", { x: keyX + 24, y: keyY, class: "rl-small" }, "average before Redis 4.0"),
+          svg("text", { x: keyX + 24, y: keyY, class: "rl-small" }, tr("average before Redis 4.0")),
         ];
         for (const value of ticks(high, 2)) {
           parts.push(svg("path", { class: "rl-axis", d: `M${left},${py(value)}H${right}` }),
@@ -216,15 +244,14 @@ export default function create({ svg, format, ticks, path, figure, legendEntry, 
             svg("text", { x: px(zero + offset), y: floor + 17, "text-anchor": "middle", class: "rl-small" }, `${Number((zero + offset).toFixed(1))} s`));
         }
         let free = 0;
-        for (const { time, node, kind: recorded } of events) {
-          const kind = OLD_KINDS[recorded] ?? recorded;
-          if (time > frames[index].time + 1e-6 || !/^(joins|freezes|resumes|\w+ gossip)$|: fail$/.test(kind)) continue;
-          const text = kind.endsWith(": fail") ? kind.replace(/fail$/, "FAIL") : `${node} ${kind}`;
-          const tone = color(/freezes|fail/.test(kind) ? "red" : "teal");
-          const from = Math.max(0, Math.min(px(time) - 3, width - text.length * LETTER));
+        for (const { time, ...event } of events) {
+          const mark = time <= frames[index].time + 1e-6 && markOf(event);
+          if (!mark) continue;
+          const [text, tone] = [mark[0], color(mark[1])];
+          const from = Math.max(0, Math.min(px(time) - 3, width - columns(text) * LETTER));
           parts.push(svg("path", { d: `M${px(time)},${begin}V${floor}`, style: `stroke: ${tone}` }, svg("title", {}, text)));
           if (from < free) continue;
-          free = from + text.length * LETTER + 8;
+          free = from + columns(text) * LETTER + 8;
           parts.push(svg("text", { x: from, y: begin - 4, style: `fill: ${tone}` }, text));
         }
         const line = (list) => path(list.filter(({ state }) => state.rate !== null).map(({ time, state }) => [px(time), py(state.rate)]));

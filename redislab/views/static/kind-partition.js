@@ -39,31 +39,41 @@ export function expectedAnswers(hosts, sides, master, { voters, quorum, min_repl
 
 /** @param {PartitionKit} kit */
 export default function create(kit) {
-  const { html } = kit;
+  const { html, tr, trc } = kit;
+
+  /** @type {(choice: string) => string} An answer in the reader's language. */
+  const choiceLabel = (choice) => ({
+    "side A": trc("partition", "side A"), "side B": trc("partition", "side B"), both: trc("partition", "both"), neither: trc("partition", "neither"),
+  })[choice] ?? choice;
+
+  /** @type {(guess?: string, actual?: string) => string} */
+  function resultOf(guess, actual) {
+    if (!actual) return guess ? tr("You said {guess}", { guess: choiceLabel(guess) }) : "…";
+    if (!guess) return choiceLabel(actual);
+    return guess === actual ? `✓ ${choiceLabel(actual)}` : `✗ ${tr("{actual}, not {guess}", { actual: choiceLabel(actual), guess: choiceLabel(guess) })}`;
+  }
 
   /** @type {(meta: Recording["meta"], round: Round, answers: Answers | null, isOpen: boolean, hasEnded: boolean) => HTMLElement[]} */
   function questionCells(meta, { outcome }, answers, isOpen, hasEnded) {
     /** @type {[string, string][]} */
     const questions = meta.questions;
     if (isOpen) {
-      const options = () => [new Option("choose", ""), ...meta.choices.map((/** @type {string} */ choice) => new Option(choice))];
+      const options = () => [new Option(tr("choose"), ""), ...meta.choices.map((/** @type {string} */ choice) => new Option(choiceLabel(choice), choice))];
       return [
         ...questions.map(([name, text]) => html("label", {}, html("span", {}, text), html("select", { name, required: true }, options()))),
-        html("button", { type: "submit", class: "rl-commit" }, "Lock in"),
+        html("button", { type: "submit", class: "rl-commit" }, tr("Lock in")),
       ];
     }
     return questions.map(([name, text]) => {
       const [guess, actual] = [answers?.[name], hasEnded ? outcome?.[name] : undefined];
-      const result = !actual ? guess && `You said ${guess}`
-        : !guess ? actual : guess === actual ? `✓ ${actual}` : `✗ ${actual}, not ${guess}`;
-      return html("div", {}, html("span", {}, text), html("b", { class: !actual || !guess ? null : guess === actual ? "rl-right" : "rl-wrong" }, result ?? "…"));
+      return html("div", {}, html("span", {}, text), html("b", { class: !actual || !guess ? null : guess === actual ? "rl-right" : "rl-wrong" }, resultOf(guess, actual)));
     });
   }
 
   /** @type {(round: Round) => HTMLElement[]} */
   const evidence = ({ said, lost, total }) => [
-    ...SIDES.map((side) => html("p", {}, `SENTINEL CKQUORUM on side ${side}: `, said[side] ? html("code", {}, said[side]) : "no Sentinel to ask")),
-    html("ul", {}, (lost ?? []).map((text) => html("li", {}, text)), lost && total > lost.length ? html("li", {}, `and ${total - lost.length} more`) : null),
+    ...SIDES.map((side) => html("p", {}, tr("SENTINEL CKQUORUM on side {side}: ", { side }), said[side] ? html("code", {}, said[side]) : tr("no Sentinel to ask"))),
+    html("ul", {}, (lost ?? []).map((text) => html("li", {}, text)), lost && total > lost.length ? html("li", {}, trc("lost writes", "and {count} more", { count: total - lost.length })) : null),
   ];
 
   /**
@@ -82,12 +92,15 @@ export default function create(kit) {
       },
     }));
     function refresh() {
-      hosts.forEach(({ name }, index) => { buttons[index].textContent = `${name}${name === round.master ? " (master)" : ""}: ${sides[name]}`; });
+      hosts.forEach(({ name }, index) => {
+        const values = { host: name, side: sides[name] };
+        buttons[index].textContent = name === round.master ? tr("{host} (master): {side}", values) : tr("{host}: {side}", values);
+      });
       const expected = expectedAnswers(hosts, sides, round.master, /** @type {any} */ (meta));
-      result.replaceChildren(...meta.questions.map((/** @type {string[]} */ [name, text]) => html("li", {}, `${text} `, html("b", {}, expected[name]))));
+      result.replaceChildren(...meta.questions.map((/** @type {string[]} */ [name, text]) => html("li", {}, `${text} `, html("b", {}, choiceLabel(expected[name])))));
     }
     refresh();
-    return [html("p", {}, "Press a host to move it, and see what the rules predict:"), html("div", { class: "rl-tabs" }, buttons), result];
+    return [html("p", {}, tr("Press a host to move it, and see what the rules predict:")), html("div", { class: "rl-tabs" }, buttons), result];
   }
 
   return {
@@ -96,12 +109,12 @@ export default function create(kit) {
     /** @type {(stage: HTMLElement, first: Recording, context: import("./network.js").Context) => object} */
     mount(stage, first, context) {
       const { player } = context;
-      const tabs = stage.appendChild(html("div", { class: "rl-tabs", role: "group", "aria-label": "Partitions" }));
+      const tabs = stage.appendChild(html("div", { class: "rl-tabs", role: "group", "aria-label": tr("Partitions") }));
       const picture = kit.networkPicture(stage, context);
-      const headings = SIDES.map((side) => html("b", { class: "rl-side-name" }, `Side ${side}`));
+      const headings = SIDES.map((side) => html("b", { class: "rl-side-name" }, tr("Side {side}", { side })));
       stage.querySelector(".rl-net")?.prepend(...headings);
       const form = /** @type {HTMLFormElement} */ (html("form", { class: "rl-questions" }));
-      const summary = html("summary", {}, "See the evidence, or try other sides");
+      const summary = html("summary", {}, tr("See the evidence, or try other sides"));
       const details = html("details", { class: "rl-evidence" }, summary);
       const note = html("p", { class: "rl-quiet", role: "status" });
       stage.append(form, details, note);
@@ -157,7 +170,7 @@ export default function create(kit) {
         tabs.hidden = meta.rounds.length < 2;
         while (tabs.children.length < meta.rounds.length) {
           const number = tabs.children.length + 1;
-          tabs.append(html("button", { type: "button", onclick() { player.pause(); player.seek(firstFrame(number)); } }, `Partition ${number}`));
+          tabs.append(html("button", { type: "button", onclick() { player.pause(); player.seek(firstFrame(number)); } }, tr("Partition {number}", { number })));
         }
         [...tabs.children].forEach((tab, index) => tab.setAttribute("aria-pressed", String(index + 1 === shown)));
         form.replaceChildren(...questionCells(meta, round, answers, isOpen, hasEnded));
@@ -176,14 +189,18 @@ export default function create(kit) {
       function narrate(state, nodes, index, wasCut) {
         const { voters, quorum, min_replicas } = recording.meta;
         const round = roundOf(shown);
-        if (state.cut) return { caption: kit.cutCaption(nodes, round, { voters, quorum, min_replicas }) };
+        if (state.cut) return { caption: kit.cutCaption(state, nodes, round, { voters, quorum, min_replicas }) };
         if (wasCut && round.lost && (state.counted ?? index >= lastFrame(shown))) return kit.partitionVerdict(round, state.master);
         if (wasCut) {
           const isSplit = nodes.filter(({ role }) => role === "master").length > 1;
-          return { caption: `The network is healed${isSplit ? `, but ${round.master} stays a master until a Sentinel demotes it` : ", and the nodes are reconnecting"}.` };
+          return { caption: isSplit
+            ? tr("The network is healed, but {master} stays a master until a Sentinel demotes it.", { master: round.master })
+            : tr("The network is healed, and the nodes are reconnecting.") };
         }
-        const rules = `${voters} Sentinels, quorum ${quorum}${min_replicas ? `, min-replicas-to-write ${min_replicas}` : ""}`;
-        return { caption: `${rules}. The network is about to be cut between side A and side B. What will each side do?` };
+        const rules = min_replicas
+          ? tr("{voters} Sentinels, quorum {quorum}, min-replicas-to-write {replicas}.", { voters, quorum, replicas: min_replicas })
+          : tr("{voters} Sentinels, quorum {quorum}.", { voters, quorum });
+        return { caption: kit.joinSentences([rules, tr("The network is about to be cut between side A and side B. What will each side do?")]) };
       }
 
       return {
@@ -202,7 +219,7 @@ export default function create(kit) {
           if (stop >= 0) {
             player.playing = false;
             player.seek(stop);
-            if (isHidden(shown)) note.textContent = "Answer the questions first, and then watch what happens.";
+            if (isHidden(shown)) note.textContent = tr("Answer the questions first, and then watch what happens.");
             return;
           }
           if (picture.slowDown()) return;

@@ -7,10 +7,10 @@
 // meta: {names: [every node that there ever was], points: {"A 4": [hash]}, keys: [[key, hash]], sample:
 // how many keys are counted, hash}. state: {step, nodes: [{name, weight, points: "A 4", share, keys,
 // modulo, fair}], before: [[name, "A 4"]], owners: [name of each drawn key's node], modulo: [likewise], ring_moved:
-// [place of a drawn key], modulo_moved: [likewise], moved: {ring, modulo: null where only points changed, from: [name], to: [name]} or null, looked:
-// {key, hash, point, node, modulo} or null, control_values: {points}, which shell.js shows on the slider}.
+// [place of a drawn key], modulo_moved: [likewise], moved: {change: {kind, node, count}, ring, modulo: null where only points changed,
+// from: [name], to: [name]} or null, looked: {key, hash, point, node, modulo} or null, control_values: {points}, which shell.js shows on the slider}.
 
-export const uses = ["figure.js"];
+export const uses = ["figure.js", "node-labels.js"];
 
 const WHOLE = 2 ** 32;
 const COLORS = [
@@ -24,9 +24,19 @@ const MARGIN = 44; // px around the circle, for names
 const POINT_LEAST = 2.5; // px of the circle for each point: with less, what parts the arcs would cover them
 const LETTER = 7.2; // px: as wide as most letters are at most
 
-export default function create({ svg, html, fit: shorten, format: { exact, counted }, figure, legendEntry }) {
+// Older recordings have no `change`, only the step's description, which is always in English.
+function upgradedChange(step) {
+  const added = /^(?<kind>add|remove) (?<node>.*)/s.exec(step);
+  const weighed = /^weight of (.*): (\d+)$/s.exec(step);
+  const points = /^(\d+) points? for each (node|unit of weight)$/.exec(step);
+  if (weighed) return { kind: "weight", node: weighed[1], count: Number(weighed[2]) };
+  if (points) return { kind: points[2] === "node" ? "points_per_node" : "points_per_weight", count: Number(points[1]) };
+  return added?.groups ?? {};
+}
+
+export default function create({ svg, html, fit: shorten, format: { exact }, figure, legendEntry, tr, trc, trn, joinList, joinPhrases, joinSentences, columns }) {
   const percent = (share) => `${(100 * share).toFixed(1)}%`;
-  const listed = (names) => (names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`);
+  const pointCount = (count) => trn("{count} point", "{count} points", count);
   const fit = (text, room) => shorten(text, room, LETTER);
 
   // The points of nodes as [hash, name], around the circle. Where two are the same, the first one's counts.
@@ -88,33 +98,52 @@ export default function create({ svg, html, fit: shorten, format: { exact, count
 
   const anchor = (x, cx) => (Math.abs(x - cx) < 14 ? "middle" : x > cx ? "start" : "end");
 
-
   function words(state, meta) {
-    const nodes = state.nodes.map((node) => `${node.name}: ${counted(meta.points[node.points]?.length ?? 0, "point")}, `
-      + `${percent(node.keys / meta.sample)} of the keys on the ring and ${percent(node.modulo / meta.sample)} by modulo`);
-    return [sentence(state, meta).replace(/\.$/, ""), ...nodes, looked(state)].filter(Boolean).join(". ");
+    const nodes = state.nodes.map((node) => tr("{node}: {points}, {ring} of the keys on the ring and {modulo} by modulo", {
+      node: node.name, points: pointCount(meta.points[node.points]?.length ?? 0), ring: percent(node.keys / meta.sample), modulo: percent(node.modulo / meta.sample),
+    }));
+    return joinSentences([sentence(state, meta), joinPhrases([...nodes, looked(state).replace(/\.$/, "")])]);
   }
 
   function looked({ looked: found }) {
-    return found ? `${found.key} hashes to ${exact(found.hash)}, and the next point clockwise belongs to ${found.node}. Modulo puts it on ${found.modulo}` : "";
+    if (!found) return "";
+    return tr("{key} hashes to {hash}, and the next point clockwise belongs to {node}. Modulo puts it on {modulo}.", { ...found, hash: exact(found.hash) });
   }
 
-  const describeStep = (step) => step
-    .replace(/^add (.*)/s, "$1 joins").replace(/^remove (.*)/s, "$1 leaves")
-    .replace(/^weight of (.*): (\d+)$/s, "$1 now has a weight of $2").replace(/^(\d+ points?) for each (.*)/, "Each $2 now has $1");
+  function describeStep({ step, moved }) {
+    const { kind, node, count } = moved.change ?? upgradedChange(step);
+    switch (kind) {
+      case "add": return tr("{node} joins.", { node });
+      case "remove": return tr("{node} leaves.", { node });
+      case "weight": return tr("{node} now has a weight of {weight}.", { node, weight: count });
+      case "points_per_node": return trn("Each node now has {count} point.", "Each node now has {count} points.", count, { count });
+      case "points_per_weight": return trn("Each unit of weight now has {count} point.", "Each unit of weight now has {count} points.", count, { count });
+      case "own": return tr("You changed the ring.");
+      default: return `${step}.`;
+    }
+  }
+
+  function describeMovement({ from, to, ring }, sample) {
+    const values = { share: percent(ring / sample), source: from[0], target: to[0] };
+    if (from.length === 1 && to.length === 1) return tr("The ring moves {share} of the keys, all from {source} to {target}.", values);
+    if (from.length === 1) return tr("The ring moves {share} of the keys, all from {source}.", values);
+    return to.length === 1 ? tr("The ring moves {share} of the keys, all to {target}.", values) : tr("The ring moves {share} of the keys.", values);
+  }
+
+  function describeOwners(names) {
+    if (names.length === 1) return tr("{node} has all the keys.", { node: names[0] });
+    return names.length > 8 ? tr("{count} nodes share the keys.", { count: names.length }) : tr("{nodes} share the keys.", { nodes: joinList(names) });
+  }
 
   function sentence(state, meta) {
     if (state.looked && !state.moved) return "";
-    const names = state.nodes.map((node) => node.name);
-    if (!state.moved) {
-      const who = names.length === 1 ? `${names[0]} has all` : `${names.length > 8 ? `${names.length} nodes` : listed(names)} share`;
-      return `${who} the keys. On the ring, each key belongs to the next point clockwise.`;
-    }
-    const { from, to, ring, modulo } = state.moved;
-    const route = (from.length === 1 ? ` from ${from[0]}` : "") + (to.length === 1 ? ` to ${to[0]}` : "");
+    if (!state.moved) return joinSentences([describeOwners(state.nodes.map((node) => node.name)), tr("On the ring, each key belongs to the next point clockwise.")]);
+    const { modulo } = state.moved;
     const largest = state.nodes.reduce((one, other) => (other.keys > one.keys ? other : one));
-    const contrast = modulo === null ? `The busiest node, ${largest.name}, has ${percent(largest.keys / meta.sample)}.` : `Modulo moves ${percent(modulo / meta.sample)}.`;
-    return `${describeStep(state.step)}. The ring moves ${percent(ring / meta.sample)} of the keys${route && `, all${route}`}. ${contrast}`;
+    const contrast = modulo === null
+      ? tr("The busiest node, {node}, has {share}.", { node: largest.name, share: percent(largest.keys / meta.sample) })
+      : tr("Modulo moves {share}.", { share: percent(modulo / meta.sample) });
+    return joinSentences([describeStep(state), describeMovement(state.moved, meta.sample), contrast]);
   }
 
   return {
@@ -135,11 +164,11 @@ export default function create({ svg, html, fit: shorten, format: { exact, count
         // Arcs by owner: one path for each node.
         const mine = new Map();
         for (const [from, to, name] of arcs(now)) mine.set(name, (mine.get(name) ?? "") + arcPath(cx, cy, r, from, to));
-        for (const [name, d] of mine) parts.push(svg("path", { d, style: `fill: none; stroke: ${tone(name)}; stroke-width: ${BAND}` }, svg("title", {}, `the keys of ${name}`)));
+        for (const [name, d] of mine) parts.push(svg("path", { d, style: `fill: none; stroke: ${tone(name)}; stroke-width: ${BAND}` }, svg("title", {}, tr("the keys of {node}", { node: name }))));
 
         if (state.moved) {
           const d = changed(before, now).map(([from, to]) => arcPath(cx, cy, r + BAND / 2 + 6, from, to)).join("");
-          if (d) parts.push(svg("path", { d, style: "fill: none; stroke: var(--rl-red); stroke-width: 4" }, svg("title", {}, "these hashes changed owner")));
+          if (d) parts.push(svg("path", { d, style: "fill: none; stroke: var(--rl-red); stroke-width: 4" }, svg("title", {}, tr("these hashes changed owner"))));
         }
 
         // Zero, where the circle closes.
@@ -153,11 +182,11 @@ export default function create({ svg, html, fit: shorten, format: { exact, count
             const [tx, ty] = at(hash, r + BAND / 2 + 16);
             parts.push(
               svg("circle", {
-                cx: x, cy: y, r: 8, class: "rl-drag", tabindex: 0, role: "slider", "aria-label": `Point of ${name}`,
-                "aria-valuenow": Math.round((100 * hash) / WHOLE), "aria-valuetext": `${percent(hash / WHOLE)} of the circle`,
+                cx: x, cy: y, r: 8, class: "rl-drag", tabindex: 0, role: "slider", "aria-label": tr("Point of {node}", { node: name }),
+                "aria-valuenow": Math.round((100 * hash) / WHOLE), "aria-valuetext": tr("{share} of the circle", { share: percent(hash / WHOLE) }),
                 style: `fill: var(--rl-surface); stroke: ${tone(name)}; stroke-width: 3.5`,
                 onpointerdown: (event) => own.drag(event, name, hash), onkeydown: (event) => own.key(event, name, hash),
-              }, svg("title", {}, `${name} at ${exact(hash)}. Drag it, or use the arrow keys.`)),
+              }, svg("title", {}, tr("{node} at {hash}. Drag it, or use the arrow keys.", { node: name, hash: exact(hash) }))),
               svg("text", { x: tx, y: ty + 4, "text-anchor": anchor(tx, cx), class: "rl-halo", style: `font-weight: 600; fill: ${tone(name)}` }, fit(name, MARGIN + 8)),
             );
           }
@@ -177,7 +206,8 @@ export default function create({ svg, html, fit: shorten, format: { exact, count
         const isFree = ([left, top, right, bottom]) => !taken.some((one) => left < one[2] && right > one[0] && top < one[3] && bottom > one[1]);
         meta.keys.forEach(([key, hash], place) => {
           const [x, y] = at(hash, inner);
-          const said = svg("title", {}, `${key}: hash ${exact(hash)}, on ${state.owners[place]}${moved.has(place) ? ", moved" : ""}`);
+          const values = { key, hash: exact(hash), node: state.owners[place] };
+          const said = svg("title", {}, moved.has(place) ? tr("{key}: hash {hash}, on {node}, moved", values) : tr("{key}: hash {hash}, on {node}", values));
           parts.push(svg("circle", {
             cx: x, cy: y, r: moved.has(place) ? 6 : 4.5,
             style: `fill: ${tone(state.owners[place])}; stroke: ${moved.has(place) ? "var(--rl-red)" : "none"}; stroke-width: 2.5`,
@@ -186,7 +216,7 @@ export default function create({ svg, html, fit: shorten, format: { exact, count
           const [tx, ty] = at(hash, inner - 12);
           const inward = { start: "end", end: "start", middle: "middle" }[anchor(tx, cx)];
           const text = fit(key, inner * 0.7);
-          const room = text.length * 6.6;
+          const room = columns(text) * 6.6;
           const left = { start: tx, end: tx - room, middle: tx - room / 2 }[inward];
           const box = [left, ty - 6, left + room, ty + 6];
           if (!isFree(box)) return; // its name is in its tooltip
@@ -210,10 +240,10 @@ export default function create({ svg, html, fit: shorten, format: { exact, count
         if (state.moved) {
           parts.push(
             svg("text", { x: cx, y: cy + 2, "text-anchor": "middle", class: "rl-big rl-halo", style: `fill: var(--rl-${state.moved.ring ? "red" : "muted"})` }, percent(state.moved.ring / meta.sample)),
-            svg("text", { x: cx, y: cy + 18, "text-anchor": "middle", class: "rl-small" }, "of the keys moved"),
+            svg("text", { x: cx, y: cy + 18, "text-anchor": "middle", class: "rl-small" }, tr("of the keys moved")),
           );
         } else {
-          parts.push(svg("text", { x: cx, y: cy + 4, "text-anchor": "middle", class: "rl-small" }, counted(now.length, "point")));
+          parts.push(svg("text", { x: cx, y: cy + 4, "text-anchor": "middle", class: "rl-small" }, pointCount(now.length)));
         }
         return parts;
       }
@@ -292,13 +322,16 @@ export default function create({ svg, html, fit: shorten, format: { exact, count
         const moved = changed(around(before, meta.points), circle).reduce((sum, [from, to]) => sum + to - from, 0) / WHOLE;
         const byModulo = differ(modulo, state.modulo);
         return {
-          step: "You changed the ring", before, owners, modulo, looked: null,
+          before, owners, modulo, looked: null,
           ring_moved: differ(owners, state.owners), modulo_moved: byModulo,
           nodes: names.map((name) => ({
             name, weight: 1, points: `own ${name}`, fair: 1 / names.length, keys: (shares.get(name) ?? 0) * meta.sample,
             modulo: (modulo.filter((one) => one === name).length / modulo.length) * meta.sample,
           })),
-          moved: { ring: moved * meta.sample, modulo: byModulo.length ? (byModulo.length / modulo.length) * meta.sample : null, from: [], to: [] },
+          moved: {
+            change: { kind: "own" }, ring: moved * meta.sample, from: [], to: [],
+            modulo: byModulo.length ? (byModulo.length / modulo.length) * meta.sample : null,
+          },
         };
       }
 
@@ -309,7 +342,7 @@ export default function create({ svg, html, fit: shorten, format: { exact, count
         return [
           svg("rect", { x, y, width: most, height: 12, rx: 2, style: "fill: var(--rl-panel)" }),
           svg("rect", { class: "rl-ease", x, y, width: Math.max(most * Math.min(share, 1), share > 0 ? 1 : 0), height: 12, rx: 2, style: `fill: ${color}` }),
-          mark === null ? null : svg("path", { d: `M${x + most * mark},${y - 2}v16`, style: "stroke: var(--rl-ink); stroke-width: 1.5" }, svg("title", {}, `fair share: ${percent(mark)}`)),
+          mark === null ? null : svg("path", { d: `M${x + most * mark},${y - 2}v16`, style: "stroke: var(--rl-ink); stroke-width: 1.5" }, svg("title", {}, tr("fair share: {share}", { share: percent(mark) }))),
           svg("text", { x: x + room, y: y + 10, "text-anchor": "end" }, label),
         ];
       }
@@ -317,20 +350,20 @@ export default function create({ svg, html, fit: shorten, format: { exact, count
       // The figures beside the circle, or under it; returns parts and where they end.
       function panel(state, x, top, room) {
         const parts = [];
-        const label = Math.min(86, Math.max(54, ...state.nodes.map(({ name }) => name.length * LETTER + 20)));
+        const label = Math.min(86, Math.max(54, ...state.nodes.map(({ name }) => columns(name) * LETTER + 20)));
         const named = (name, y) => [
           svg("circle", { cx: x + 5, cy: y + 6, r: 5, style: `fill: ${tone(name)}` }),
           svg("text", { x: x + 15, y: y + 10 }, fit(name, label - 16)),
         ];
         let y = top + 12;
-        parts.push(heading("Keys that moved in this step", x, y));
+        parts.push(heading(tr("Keys that moved in this step"), x, y));
         y += 10;
-        for (const [name, count] of [["ring", state.moved?.ring ?? null], ["modulo", state.moved?.modulo ?? null]]) {
+        for (const [name, count] of [[trc("hash ring", "ring"), state.moved?.ring ?? null], [trc("hash ring", "modulo"), state.moved?.modulo ?? null]]) {
           parts.push(svg("text", { x, y: y + 10 }, name), ...bar(x + label, y, room - label, (count ?? 0) / meta.sample, "var(--rl-red)", null, count === null ? "–" : percent(count / meta.sample)));
           y += 19;
         }
         y += 16;
-        parts.push(heading("Shares on the ring", x, y), svg("text", { x: x + room, y, "text-anchor": "end", class: "rl-small" }, "| fair share"));
+        parts.push(heading(tr("Shares on the ring"), x, y), svg("text", { x: x + room, y, "text-anchor": "end", class: "rl-small" }, `| ${tr("fair share")}`));
         y += 10;
         for (const node of state.nodes) {
           parts.push(...named(node.name, y), ...bar(x + label, y, room - label, node.keys / meta.sample, tone(node.name), node.fair, percent(node.keys / meta.sample)));
@@ -338,7 +371,7 @@ export default function create({ svg, html, fit: shorten, format: { exact, count
         }
         y += 16;
         const total = state.nodes.reduce((sum, node) => sum + node.weight, 0);
-        parts.push(heading(`The ${meta.keys.length} example keys by hash mod ${total}`, x, y));
+        parts.push(heading(tr("The {count} example keys by hash mod {divisor}", { count: meta.keys.length, divisor: total }), x, y));
         y += 10;
         const moved = new Set(state.moved ? state.modulo_moved : []);
         const across = Math.max(1, Math.floor((room - label) / 14));
@@ -348,7 +381,7 @@ export default function create({ svg, html, fit: shorten, format: { exact, count
           here.forEach(([key, place], at) => parts.push(svg("circle", {
             cx: x + label + 6 + (at % across) * 14, cy: y + 6 + Math.floor(at / across) * 14, r: 4.5,
             style: `fill: ${tone(name)}; stroke: ${moved.has(place) ? "var(--rl-red)" : "none"}; stroke-width: 2.5`,
-          }, svg("title", {}, `${key}: on ${name}${moved.has(place) ? ", moved" : ""}`))));
+          }, svg("title", {}, moved.has(place) ? tr("{key}: on {node}, moved", { key, node: name }) : tr("{key}: on {node}", { key, node: name })))));
           y += 5 + 14 * Math.max(1, Math.ceil(here.length / across));
         }
         return { parts, end: y + 8 };
@@ -366,11 +399,11 @@ export default function create({ svg, html, fit: shorten, format: { exact, count
           parts: [svg("g", { transform: `translate(${left},0)` }, ...circle(state, size)), ...beside.parts.filter(Boolean)],
           height: Math.max(size, beside.end),
           words: words(state, meta),
-          caption: sentence(state, meta) || `${looked(state)}.`,
+          caption: sentence(state, meta) || looked(state),
           legend: [
-            legendEntry(`one of ${meta.keys.length} example keys`, svg("circle", { r: 4.5, style: "fill: var(--rl-muted)" })),
-            legendEntry("moved", svg("circle", { r: 5, style: "fill: none; stroke: var(--rl-red); stroke-width: 2.5" })),
-            html("span", {}, own.points ? "Ring percentages are shares of the circle." : `Percentages are measured on ${exact(meta.sample)} keys.`),
+            legendEntry(tr("one of {count} example keys", { count: meta.keys.length }), svg("circle", { r: 4.5, style: "fill: var(--rl-muted)" })),
+            legendEntry(trc("hash ring", "moved"), svg("circle", { r: 5, style: "fill: none; stroke: var(--rl-red); stroke-width: 2.5" })),
+            html("span", {}, own.points ? tr("Ring percentages are shares of the circle.") : tr("Percentages are measured on {count} keys.", { count: exact(meta.sample) })),
           ],
         };
       }
@@ -382,13 +415,13 @@ export default function create({ svg, html, fit: shorten, format: { exact, count
         drawing.show(last);
       };
       const button = (label, title, onclick) => html("button", { type: "button", title, onclick }, label);
-      const reset = button("Reset", "Undo your changes", back);
+      const reset = button(tr("Reset"), tr("Undo your changes"), back);
       // Where Python can run, the view's own controls add and remove nodes.
       const editors = pick ? [] : [
-        button("Add a node", "Put a new node in the widest arc", own.add),
-        button("Remove a node", "Remove the newest node", () => own.remove([...own.now().keys()].at(-1))),
+        button(tr("Add a node"), tr("Put a new node in the widest arc"), own.add),
+        button(tr("Remove a node"), tr("Remove the newest node"), () => own.remove([...own.now().keys()].at(-1))),
       ];
-      const tools = html("div", { class: "rl-tools" }, html("span", { class: "rl-quiet" }, "Drag a point along the ring."), editors, reset);
+      const tools = html("div", { class: "rl-tools" }, html("span", { class: "rl-quiet" }, tr("Drag a point along the ring.")), editors, reset);
       stage.append(tools);
       return {
         show(frame, index) {

@@ -22,14 +22,18 @@ const percent = (share) => `${(share * 100).toFixed(share > 0 && share < 0.1 ? 1
 
 /** @param {import("./run-chart.js").Kit & ReturnType<typeof import("./run-chart.js").default>} kit */
 export default function create(kit) {
-  const { svg, format, note } = kit;
-  const { exact, counted } = format;
+  const { svg, format, note, tr, trc, trn, joinSentences } = kit;
+  const { exact } = format;
 
   /** @type {(state: State, replica: string) => string} */
   function captionOf({ lag, rate, stale, reads, total, expected, age }, replica) {
-    const staleness = stale ? ` The median stale value was ${format.seconds(age)} out of date.` : "";
-    return `With ${format.seconds(lag)} of lag and ${counted(rate, "write")} per second to each key, ${exact(stale)} of ${counted(reads, "read")} from ${replica} `
-      + `were stale: ${percent(total)}, where the formula predicts ${percent(expected)}.${staleness}`;
+    return joinSentences([
+      tr("With {lag} of lag and {writes} per second to each key, {stale} of {reads} from {replica} were stale: {measured}, where the formula predicts {predicted}.", {
+        lag: format.seconds(lag), writes: trn("{count} write", "{count} writes", rate, { count: exact(rate) }), stale: exact(stale),
+        reads: trn("{count} read", "{count} reads", reads), replica, measured: percent(total), predicted: percent(expected),
+      }),
+      stale > 0 && tr("The median stale value was {age} out of date.", { age: format.seconds(age) }),
+    ]);
   }
 
   /** @type {(state: State, cx: number, cy: number) => SVGElement[]} A half circle from 0 to 100%. */
@@ -43,8 +47,8 @@ export default function create(kit) {
     return [
       arc(1, "muted", 0.14), arc(total, "amber", 1),
       svg("path", { d: `M${point(expected, RADIUS - 14)}L${point(expected, RADIUS + 14)}`, class: "rl-chart-line", "data-tone": "ink" }),
-      svg("text", { x: cx, y: cy - 20, "text-anchor": "middle", class: "rl-big" }, `${percent(total)} stale`),
-      note(cx, cy - 2, `${percent(expected)} predicted`, "muted", "middle"),
+      svg("text", { x: cx, y: cy - 20, "text-anchor": "middle", class: "rl-big" }, tr("{percent} stale", { percent: percent(total) })),
+      note(cx, cy - 2, tr("{percent} predicted", { percent: percent(expected) }), "muted", "middle"),
       note(cx - RADIUS, cy + 15, "0%", "muted", "middle"), note(cx + RADIUS, cy + 15, "100%", "muted", "middle"),
     ];
   }
@@ -57,7 +61,9 @@ export default function create(kit) {
     const perRow = Math.floor((GAUGE_WIDTH - 16) / MARK_PITCH);
     return [
       ...[...recent.slice(-2 * perRow)].map((read, at) => readMark(read === "1", x + (at % perRow) * MARK_PITCH, y + Math.floor(at / perRow) * 13)),
-      note(x, y + 32, "Latest reads:"), readMark(true, x + 96, y + 32), note(x + 105, y + 32, "stale"), readMark(false, x + 146, y + 32), note(x + 155, y + 32, "fresh"),
+      note(x, y + 32, tr("Latest reads:")),
+      readMark(true, x + 96, y + 32), note(x + 105, y + 32, trc("read", "stale")),
+      readMark(false, x + 146, y + 32), note(x + 155, y + 32, trc("read", "fresh")),
     ];
   }
 
@@ -68,7 +74,7 @@ export default function create(kit) {
     mount(stage, first) {
       const setCaption = kit.captionLine(stage);
       const canvas = kit.chartCanvas(stage);
-      canvas.empty.textContent = "Nothing measured yet. Choose a lag, and press Measure.";
+      canvas.empty.textContent = tr("Nothing measured yet. Choose a lag, and press Measure.");
       let recording = first;
       let width = 640;
       return {
@@ -86,8 +92,11 @@ export default function create(kit) {
           canvas.draw(width, box.y + box.height, caption, [
             ...gauge(state, left + GAUGE_WIDTH / 2, RADIUS + 22), ...latestReads(state.recent, left + 10, RADIUS + 62),
             ...kit.runChart({
-              frames, index, box, title: "Stale reads by lag", formatValue: percent, top: 1, isRate: true,
-              series: [{ name: "measured", tone: "amber", valueOf: (each) => each.share }, { name: "predicted", tone: "ink", isDashed: true, valueOf: (each) => each.expected }],
+              frames, index, box, title: tr("Stale reads by lag"), formatValue: percent, top: 1, isRate: true,
+              series: [
+                { name: tr("measured"), tone: "amber", valueOf: (each) => each.share },
+                { name: tr("predicted"), tone: "ink", isDashed: true, valueOf: (each) => each.expected },
+              ],
               marks: events.map(({ time, detail }) => ({ time, label: detail, tone: "muted" })),
             }),
           ]);

@@ -5,10 +5,7 @@
 // depth}]}. The player highlights one message after another. With a kernel the reader's command goes to the
 // node; on a page without one we can still show what the client would send.
 
-const LEGEND = [["type", "*"], ["length", "3"], ["value", "SET"], ["crlf", "\\r\\n"]];
-const NAMES = { type: "type", length: "length", value: "value", crlf: "end of line" };
-
-export default function create({ html, format }) {
+export default function create({ html, format, tr, trc, trn }) {
   const visible = (segment) => {
     const shown = segment.hex ? segment.hex.split(" ").length : 0;
     return segment.size > shown ? `${segment.text} …` : segment.text;
@@ -16,7 +13,7 @@ export default function create({ html, format }) {
 
   const where = (segment) => {
     const last = segment.start + segment.size - 1;
-    return segment.size === 1 ? `byte ${segment.start}` : `bytes ${segment.start} to ${last}`;
+    return segment.size === 1 ? tr("byte {offset}", { offset: segment.start }) : tr("bytes {first} to {last}", { first: segment.start, last });
   };
 
   // One tab stop a message: the arrow keys walk along its chips.
@@ -33,7 +30,7 @@ export default function create({ html, format }) {
       visible(segment), hex ? html("small", {}, segment.hex) : null,
     ));
     return html("div", {
-      class: "rl-bytes", role: "group", "aria-label": "Bytes; use the arrow keys to move between them",
+      class: "rl-bytes", role: "group", "aria-label": tr("Bytes; use the arrow keys to move between them"),
       onkeydown: (event) => {
         const by = { ArrowRight: 1, ArrowLeft: -1 }[event.key];
         const at = chips.indexOf(event.target);
@@ -61,17 +58,17 @@ export default function create({ html, format }) {
       segments.push({ text: shown, hex, size: bytes.length, start, role, about, depth: 0 });
       start += bytes.length;
     };
-    take("*", "type", "*  an array, starting with its number of elements");
-    take(String(words.length), "length", words.length === 1 ? "1 element follows" : `${words.length} elements follow`);
-    take("\r\n", "crlf", "CR LF (0d 0a): ends the length");
+    take("*", "type", `*  ${tr("an array, starting with its number of elements")}`);
+    take(String(words.length), "length", trn("{count} element follows", "{count} elements follow", words.length, { count: words.length }));
+    take("\r\n", "crlf", tr("CR LF (0d 0a): ends the length"));
     words.forEach((word, at) => {
-      const name = at ? `argument ${at} of ${words.length - 1}` : "the command's name";
-      const size = new TextEncoder().encode(word).length;
-      take("$", "type", `$  a bulk string: its length, then its bytes (${name})`);
-      take(String(size), "length", `${size} byte${size === 1 ? " follows" : "s follow"} after the CRLF`);
-      take("\r\n", "crlf", "CR LF (0d 0a): ends the length");
-      if (size) take(word, "value", `${name}: ${size} byte${size === 1 ? "" : "s"}`);
-      take("\r\n", "crlf", "CR LF (0d 0a): ends the value, and doesn't count toward its length");
+      const position = at ? tr("argument {number} of {total}", { number: at, total: words.length - 1 }) : tr("the command's name");
+      const count = new TextEncoder().encode(word).length;
+      take("$", "type", `$  ${tr("a bulk string: its length, then its bytes ({position})", { position })}`);
+      take(String(count), "length", trn("{count} byte follows after the CRLF", "{count} bytes follow after the CRLF", count, { count }));
+      take("\r\n", "crlf", tr("CR LF (0d 0a): ends the length"));
+      if (count) take(word, "value", trn("{position}: {count} byte", "{position}: {count} bytes", count, { position, count }));
+      take("\r\n", "crlf", tr("CR LF (0d 0a): ends the value, and doesn't count toward its length"));
     });
     return { segments, size: start };
   }
@@ -83,22 +80,22 @@ export default function create({ html, format }) {
       const { player } = context;
       let hex = false;
       let typed = null; // on a page without a kernel: the reader's own command
-      const talk = html("div", { class: "rl-talk", role: "group", "aria-label": "Conversation" });
+      const talk = html("div", { class: "rl-talk", role: "group", "aria-label": tr("Conversation") });
       const note = html("div", { class: "rl-explain", "aria-live": "polite" });
-      const quiet = "Point at any bytes to see what they mean, or tab to them and use the arrow keys.";
+      const quiet = tr("Point at any bytes to see what they mean, or tab to them and use the arrow keys.");
       const rest = () => note.replaceChildren(html("span", { class: "rl-quiet" }, quiet));
       const explain = (segment) => note.replaceChildren(
         html("b", {}, visible(segment)), "  ", segment.about, html("br"),
-        html("span", { class: "rl-quiet" }, `${where(segment)} · hex ${segment.hex}`),
+        html("span", { class: "rl-quiet" }, `${where(segment)} · ${tr("hex {digits}", { digits: segment.hex })}`),
       );
 
       function message(state, current) {
-        const who = state.side === "request" ? "client → server" : "server → client";
+        const who = state.side === "request" ? tr("client → server") : tr("server → client");
         return html(
           "div", { class: `rl-message rl-${state.side}${current ? "" : " rl-past"}` },
           html("p", { class: "rl-message-head" }, html("span", {}, who),
             state.label ? html("b", {}, state.label) : null,
-            html("span", {}, `${format.count(state.size)} byte${state.size === 1 ? "" : "s"}`)),
+            html("span", {}, trn("{count} byte", "{count} bytes", state.size, { count: format.count(state.size) }))),
           row(state.segments, explain, hex),
         );
       }
@@ -107,14 +104,14 @@ export default function create({ html, format }) {
         const { frames } = player.recording;
         const shown = frames.map((frame, at) => message(frame.state, at === player.index && !typed));
         if (typed) shown.push(message(typed, true));
-        if (!shown.length) shown.push(html("p", { class: "rl-quiet" }, "No commands yet."));
+        if (!shown.length) shown.push(html("p", { class: "rl-quiet" }, tr("No commands yet.")));
         talk.replaceChildren(...shown);
         const current = typed ? shown.at(-1) : shown[Math.max(player.index, 0)];
         talk.scrollTop = current.offsetTop + current.offsetHeight + 8 - talk.clientHeight;
       }
 
       const input = html("input", {
-        type: "text", "aria-label": "Command", placeholder: 'SET greeting "hello"',
+        type: "text", "aria-label": tr("Command"), placeholder: 'SET greeting "hello"',
         autocomplete: "off", autocapitalize: "off", spellcheck: "false",
       });
       const status = html("p", { class: "rl-quiet", role: "status" });
@@ -126,7 +123,7 @@ export default function create({ html, format }) {
             event.preventDefault();
             const line = input.value.trim();
             if (!line) {
-              status.textContent = "Type a command first, such as GET greeting.";
+              status.textContent = tr("Type a command first, such as GET greeting.");
               input.focus();
               return;
             }
@@ -135,14 +132,13 @@ export default function create({ html, format }) {
               player.pause();
               const { segments, size } = request(line);
               typed = { side: "request", label: line, size, segments };
-              status.textContent = "These are the bytes that a client sends. "
-                + "To get a reply from a server, run the lesson's code.";
+              status.textContent = tr("These are the bytes that a client sends. To get a reply from a server, run the lesson's code.");
               draw();
             }
             input.select();
           },
         },
-        input, html("button", { type: "submit" }, context.live ? "Send" : "Show the bytes"),
+        input, html("button", { type: "submit" }, context.live ? tr("Send") : tr("Show the bytes")),
         html("button", {
           type: "button", "aria-pressed": "false",
           onclick: (event) => {
@@ -150,10 +146,14 @@ export default function create({ html, format }) {
             event.currentTarget.setAttribute("aria-pressed", String(hex));
             draw();
           },
-        }, "Hex"),
+        }, tr("Hex")),
       );
-      const legend = html("p", { class: "rl-legend" }, LEGEND.map(([role, text]) => html(
-        "span", {}, html("span", { class: `rl-byte rl-${role}` }, text), ` ${NAMES[role]}`,
+      const examples = [
+        ["type", "*", trc("RESP", "type")], ["length", "3", trc("RESP", "length")],
+        ["value", "SET", trc("RESP", "value")], ["crlf", "\\r\\n", trc("RESP", "end of line")],
+      ];
+      const legend = html("p", { class: "rl-legend" }, examples.map(([role, text, name]) => html(
+        "span", {}, html("span", { class: `rl-byte rl-${role}` }, text), ` ${name}`,
       )));
       stage.append(legend, talk, note, form, status);
       rest();

@@ -23,7 +23,6 @@ export const uses = ["network-layout.js", "sentinel-model.js"];
  */
 
 const SIDES = ["A", "B"];
-const WORDS = { timer: "SDOWN in", sdown: "SDOWN", odown: "ODOWN" };
 const CROSSING_BEND = -46; // px
 const HEADING_HEIGHT = 20; // px at the top of each side, for its name
 
@@ -36,34 +35,45 @@ function hostNode({ name, kind, word, tone }, master, home) {
   return { name, role, tier, status, tone, detail: word, state: word === "no answer" ? "down" : "running" };
 }
 
-/** @type {(nodes: NetworkNode[], round: Round, rules: Rules) => string} */
-function cutCaption(nodes, { sides, master }, { voters, quorum }) {
-  const home = sides[master];
-  const away = home === "A" ? "B" : "A";
-  const across = nodes.filter(({ name, state }) => sides[name] === away && state === "running");
-  const sentinels = across.filter(({ role }) => role === "sentinel");
-  const promoted = across.find(({ role }) => role === "master");
-  if (promoted) {
-    const isWritten = nodes.some(({ name, role, tone }) => role === "client" && sides[name] === home && tone !== "red" && tone !== "amber");
-    return `Side ${away} has promoted ${promoted.name}, but ${master} on side ${home} doesn't know${isWritten ? " and keeps answering OK. That's a split brain." : "."}`;
-  }
-  if (!sentinels.length) return `No Sentinel is running on side ${away}, so none has lost sight of ${master}.`;
-  if (sentinels.every(({ status }) => /^(watching|master up)$/.test(status))) {
-    return `The network is cut. The Sentinels on side ${away} get no reply from ${master}, and wait for down-after-milliseconds.`;
-  }
-  const count = `Side ${away} has ${sentinels.length} of ${voters} Sentinels`;
-  if (sentinels.length < quorum) return `${count}, short of the quorum of ${quorum}, so ${master} is only SDOWN there and stays the master.`;
-  if (sentinels.length <= voters / 2) return `${count}: a quorum, but not the majority that it takes to elect a leader.`;
-  if (!across.some(({ role }) => role === "replica")) return `${count}, enough to elect a leader, but it has no replica to promote.`;
-  return `${count}, enough to agree that ${master} is down and to elect a leader, which promotes a replica.`;
+/** @type {(state: State, name: string) => boolean} Whether a running Sentinel has nothing against the master yet. */
+function isWatching({ sentinels, hosts }, name) {
+  const sentinel = sentinels?.find((each) => each.name === name);
+  if (!sentinel) return hosts.some((host) => host.name === name && host.word.endsWith(" is up")); // the first release
+  return sentinel.state === "running" && !(sentinel.tilt || sentinel.failover || sentinel.s_down || sentinel.o_down);
 }
 
-/** @param {ReturnType<typeof import("./network-layout.js").default> & ReturnType<typeof import("./sentinel-model.js").default>} kit */
+/** @param {Translator & ReturnType<typeof import("./network-layout.js").default> & ReturnType<typeof import("./sentinel-model.js").default>} kit */
 export default function create(kit) {
+  const { tr, trn } = kit;
+
+  /** @type {(state: State, nodes: NetworkNode[], round: Round, rules: Rules) => string} */
+  function cutCaption(state, nodes, { sides, master }, { voters, quorum }) {
+    const home = sides[master];
+    const away = home === "A" ? "B" : "A";
+    const across = nodes.filter((node) => sides[node.name] === away && node.state === "running");
+    const sentinels = across.filter(({ role }) => role === "sentinel");
+    const promoted = across.find(({ role }) => role === "master")?.name;
+    const values = { home, away, master, promoted, count: sentinels.length, voters, quorum };
+    if (promoted) {
+      const isWritten = nodes.some(({ name, role, tone }) => role === "client" && sides[name] === home && tone !== "red" && tone !== "amber");
+      return isWritten
+        ? tr("Side {away} has promoted {promoted}, but {master} on side {home} doesn't know and keeps answering OK. That's a split brain.", values)
+        : tr("Side {away} has promoted {promoted}, but {master} on side {home} doesn't know.", values);
+    }
+    if (!sentinels.length) return tr("No Sentinel is running on side {away}, so none has lost sight of {master}.", values);
+    if (sentinels.every(({ name }) => isWatching(state, name))) {
+      return tr("The network is cut. The Sentinels on side {away} get no reply from {master}, and wait for down-after-milliseconds.", values);
+    }
+    if (sentinels.length < quorum) return tr("Side {away} has {count} of {voters} Sentinels, short of the quorum of {quorum}, so {master} is only SDOWN there and stays the master.", values);
+    if (sentinels.length <= voters / 2) return tr("Side {away} has {count} of {voters} Sentinels: a quorum, but not the majority that it takes to elect a leader.", values);
+    if (!across.some(({ role }) => role === "replica")) return tr("Side {away} has {count} of {voters} Sentinels, enough to elect a leader, but it has no replica to promote.", values);
+    return tr("Side {away} has {count} of {voters} Sentinels, enough to agree that {master} is down and to elect a leader, which promotes a replica.", values);
+  }
+
   /** @type {(state: State, round: Round, spans: import("./timeline.js").Span[], now: number) => Pick<import("./network.js").Model, "nodes" | "links" | "cuts">} */
   function partitionNetwork(state, { sides, master }, spans, now) {
     if (!state.nodes) return { nodes: state.hosts.map((host) => hostNode(host, state.master, master)), links: [], cuts: [] };
-    const network = kit.sentinelNetwork(state, spans, now, WORDS, master);
+    const network = kit.sentinelNetwork(state, spans, now, { timer: tr("SDOWN in"), sdown: "SDOWN", odown: "ODOWN" }, master);
     // A straight link to the other side would run through the nodes in between, so data links bend,
     // and the many monitoring links appear only as the stubs of a cut.
     const links = network.links.flatMap((link) => {
@@ -91,9 +101,11 @@ export default function create(kit) {
 
   /** @type {(round: Round, master: string) => Pick<import("./network.js").Model, "caption" | "verdict">} */
   function partitionVerdict({ total, master: before }, master) {
-    const fate = master === before ? `${master} is still the master` : `${master} has replaced ${before}`;
-    const losses = total ? `${total} acknowledged ${total === 1 ? "write was" : "writes were"} lost` : "no acknowledged write was lost";
-    return { caption: `The network is healed. ${fate}, and ${losses}.`, verdict: total ? "bad" : "good" };
+    const fate = master === before ? tr("{master} is still the master", { master }) : tr("{master} has replaced {old}", { master, old: before });
+    const caption = total
+      ? trn("The network is healed. {fate}, and {count} acknowledged write was lost.", "The network is healed. {fate}, and {count} acknowledged writes were lost.", total, { fate, count: total })
+      : tr("The network is healed. {fate}, and no acknowledged write was lost.", { fate });
+    return { caption, verdict: total ? "bad" : "good" };
   }
 
   return { partitionNetwork, twoSides, cutCaption, partitionVerdict };

@@ -2,9 +2,11 @@
 
 import shutil
 from bisect import bisect_left
+from types import SimpleNamespace
 
 import pytest
 
+from redislab.i18n import use_language
 from redislab.ring.distributions import points_of
 from redislab.ring.hashes import get_hash_function
 from redislab.ring.ring import Ring
@@ -242,3 +244,29 @@ def test_explicit_places_apply_while_each_node_has_one_point():
     assert view.recording.meta["points"]["Z 1"] == list(points_of(b"Z", 1))
     with pytest.raises(ValueError, match=r"positions in \[0, 1\), not"):
         RingView("AB", places={"A": 1.0})
+
+
+@pytest.mark.node
+@pytest.mark.parametrize(
+    ("change", "expected"),
+    [
+        (lambda view: view.add("D"), "D joins."),
+        (lambda view: view.remove("B"), "B leaves."),
+        (lambda view: view.weigh("A", 3), "A now has a weight of 3."),
+        (lambda view: view.set_points(1), "Each node now has 1 point."),
+        (
+            lambda view: (view.weigh("A", 2), view.set_points(4)),
+            "Each unit of weight now has 4 points.",
+        ),
+    ],
+)
+def test_caption_names_the_change_in_translated_and_older_recordings(captions, change, expected):
+    with use_language("zh"):
+        translated = RingView(sample=100)
+        change(translated)
+    view = RingView(sample=100)
+    change(view)
+    older = SimpleNamespace(recording=Recording.from_json(view.recording.to_json()))
+    del last_frame_state(older)["moved"]["change"]
+    for each in (view, translated, older):
+        assert captions.read(each)[0].startswith(expected)
