@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from contextlib import suppress
 from textwrap import shorten
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from redislab.incidents.safeguards import Safeguards, Settings, settings_in_file
 from redislab.server.configuration.file import ConfigError
@@ -15,43 +16,75 @@ if TYPE_CHECKING:
 
 # Roles and the stand-in for a large dataset are the game's doing. "slave" marks an alias.
 _UNLISTED = re.compile(r"replicaof|rdb-key-save-delay|slave")
-# The rest of a Sentinel's file is its state. The last word of `monitor` is the quorum.
-_SENTINEL_SETTING = re.compile(r"(?m)^sentinel (?!known-|myid|\S+-epoch)(\S+) .*?(\S+)$")
 _VALUE_CHARACTERS_MAX = 120
 
 
-def list_settings(game: Game, servers: Mapping[str, Safeguards]) -> dict[str, Settings]:
-    """Return the settings of each server, application and configuration file, by its name."""
-    found = {node: each.settings for node, each in servers.items()}
+class Place(NamedTuple):
+    """Where settings are: in a running node or application, or in its file."""
+
+    name: str
+    is_file: bool = False
+
+    def __str__(self) -> str:
+        return f"{self.name}'s file" if self.is_file else self.name
+
+
+def list_settings(game: Game, nodes: Mapping[str, Safeguards]) -> dict[Place, Settings]:
+    """Return the settings of each node, application and configuration file."""
+    found = {Place(node): each.settings for node, each in nodes.items()}
     for node in game.hosts.nodes:
-        text = game.lab.backend.config_file(node).decode(errors="replace")
-        if pairs := _SENTINEL_SETTING.findall(text):
-            found[node] = {"quorum" if name == "monitor" else name: x for name, x in pairs}
-            continue
-        try:
-            found[f"{node}'s file"] = settings_in_file(game, node)
-        except ConfigError:  # which the check reports as a cost
-            continue
+        if node not in nodes or not nodes[node].is_sentinel:
+            with suppress(ConfigError):  # which the check reports as a cost
+                found[Place(node, is_file=True)] = settings_in_file(game, node)
     for name, service in game.hosts.services.items():
-        found[name], found[f"{name}'s file"] = dict(service.settings), dict(service.file)
+        found[Place(name)] = dict(service.settings)
+        found[Place(name, is_file=True)] = dict(service.file)
     return found
 
 
 def describe_changes(
-    game: Game, before: Mapping[str, Settings], now: Mapping[str, Settings]
+    game: Game, before: Mapping[Place, Settings], now: Mapping[Place, Settings]
 ) -> list[str]:
     """Return a sentence for each setting that differs, and for each node with deleted files."""
-    places: dict[str, list[str]] = {}
+    places: dict[tuple[str, str | None, str | None], list[str]] = {}
     for place in sorted(before.keys() & now.keys()):
-        for name in sorted({*before[place], *now[place]}):
-            old, new = before[place].get(name), now[place].get(name)
-            if old != new and not _UNLISTED.search(name):
-                change = f"{name} is {_quoted(new)} instead of {_quoted(old)}"
-                places.setdefault(change, []).append(place)
+        for setting in _differing(before[place], now[place]):
+            change = (setting, before[place].get(setting), now[place].get(setting))
+            places.setdefault(change, []).append(str(place))
     return [
-        *(f"{change} in {', '.join(where)}." for change, where in places.items()),
+        *(
+            f"{setting} is {_quoted(new)} instead of {_quoted(old)} in {', '.join(where)}."
+            for (setting, old, new), where in places.items()
+        ),
         *(f"Deleted on {node}: {', '.join(paths)}." for node, paths in game.hosts.removed.items()),
     ]
+
+
+def describe_pending(
+    game: Game, before: Mapping[Place, Settings], now: Mapping[Place, Settings]
+) -> dict[str, list[str]]:
+    """Return, for each server and application, a sentence for each setting that awaits a restart.
+
+    A setting that a server has only from CONFIG SET is left out, because a diagnosis needs those.
+    """
+    pending: dict[str, list[str]] = {}
+    for file in now:
+        name, running = file.name, now.get(Place(file.name))
+        if not file.is_file or running is None or file not in before:
+            continue
+        edited = _differing(before[file], now[file])
+        pending[name] = [
+            f"After a restart, {name} runs with {setting} {_quoted(now[file][setting])} instead of"
+            f" {_quoted(running[setting])}, which no drill has tested."
+            for setting in _differing(running, now[file])
+            if setting in running and (setting in edited or name in game.hosts.services)
+        ]
+    return pending
+
+
+def _differing(old: Settings, new: Settings) -> list[str]:
+    names = sorted({*old, *new})
+    return [x for x in names if old.get(x) != new.get(x) and not _UNLISTED.search(x)]
 
 
 def _quoted(value: str | None) -> str:

@@ -16,7 +16,7 @@ import redis
 
 from redislab.incidents import console
 from redislab.incidents.catalog import find_incident
-from redislab.incidents.changes import describe_changes, list_settings
+from redislab.incidents.changes import describe_changes, describe_pending, list_settings
 from redislab.incidents.check import GAVE_UP, OUT_OF_TIME, Verdict, judge
 from redislab.incidents.debrief import Debrief, Moment, matching_lines, write_debrief
 from redislab.incidents.hosts import HostError, Hosts
@@ -184,7 +184,8 @@ class Game:
             ended_at = self.ended_at = self.lab.now
             settings = list_settings(self, inspect_servers(self))  # before the drills change any
             changes = tuple(describe_changes(self, self._settings, settings))
-            verdict = judge(self, self._written_off, self._safeguards)
+            pending = describe_pending(self, self._settings, settings)
+            verdict = judge(self, self._written_off, self._safeguards, pending)
             self._end(replace(verdict, changes=changes), ended_at)
         return str(self.verdict)
 

@@ -108,6 +108,8 @@ class Incident(ABC):
         briefing: What the player knows about the system. `build` may add what varies.
         lesson: The path of the lesson that explains the cause, without its extension.
         reports: Public accounts of the same failure.
+        losses_tolerated: How many lost orders are a cost rather than a failure. The default is a
+            few seconds' worth.
         seed: The seed, also for the lab.
         random: The source of what varies with the seed, besides `rotated`.
     """
@@ -117,6 +119,7 @@ class Incident(ABC):
     briefing: str
     lesson: ClassVar[str] = ""
     reports: ClassVar[Sequence[Report]] = ()
+    losses_tolerated: ClassVar[int] = 10
 
     def __init__(self, seed: int) -> None:
         self.seed = seed

@@ -82,7 +82,16 @@ class Shop:
         Raises:
             redis.RedisError: A server did not answer.
         """
-        return self._lab.run(self._missing(list(keys)))
+        lost, expiring = self.audit(keys)
+        return [*lost, *expiring]
+
+    def audit(self, keys: Iterable[str]) -> tuple[list[str], list[str]]:
+        """Return the records that are absent or changed, and those that are set to expire.
+
+        Raises:
+            redis.RedisError: A server did not answer.
+        """
+        return self._lab.run(self._audit(list(keys)))
 
     async def _stock(self) -> None:
         for number in range(self.products):
@@ -97,16 +106,21 @@ class Shop:
             self.records[key] = value
         await self._auditor.close()
 
-    async def _missing(self, keys: list[str]) -> list[str]:
+    async def _audit(self, keys: list[str]) -> tuple[list[str], list[str]]:
+        lost, expiring = [], []
         try:
-            return [key for key in keys if not await self._is_intact(key)]
+            for key in keys:
+                if not await self._is_there(key):
+                    lost.append(key)
+                elif await self._auditor.send("TTL", key) != -1:
+                    expiring.append(key)
         finally:
             await self._auditor.close()
+        return lost, expiring
 
-    async def _is_intact(self, key: str) -> bool:
+    async def _is_there(self, key: str) -> bool:
         try:
-            is_there = await self._auditor.send("GET", key) == self.records[key]
-            return bool(is_there and await self._auditor.send("TTL", key) == -1)
+            return bool(await self._auditor.send("GET", key) == self.records[key])
         except redis.ResponseError as error:
             if str(error).startswith("WRONGTYPE"):
                 return False

@@ -51,6 +51,7 @@ def test_lost_orders_are_counted(game, count, outcome):
     owed = game.verdict.results[1].detail.split()
     assert int(owed[5].rstrip(".")) - int(owed[3]) == count
     assert game.verdict.outcome == outcome
+    assert "pass  The orders" not in str(game.verdict)
 
 
 def test_same_commands_at_the_same_times_give_the_same_game(game):
@@ -128,6 +129,7 @@ def test_verdict_lists_the_changes_that_no_check_knows(game):
     game.run("ops", f"rm {node} dump.rdb")
     repair(game)
     assert "note  Deleted on" in game.check()
+    assert "lists your changes without judging them" in str(game.verdict)
     assert game.verdict.changes == (
         f'slowlog-max-len is "1" instead of "128" in {node}.',
         f'tcp-keepalive is "0" instead of "300" in {node}\'s file.',

@@ -91,6 +91,7 @@ def test_a_lone_sentinel_is_told_its_cost(game):
     assert text.startswith("Resolved at a cost")
     assert text.count("one vote less") == 2
     assert "a quorum of 1" in text
+    assert f"{first} is a single point of failure" in text
 
 
 def test_the_shop_keeps_its_connections_without_sentinels_but_the_check_fails(game):

@@ -19,12 +19,71 @@ HARMS = [
     ("has no limit", "readonly", "client-output-buffer-limit replica 1000gb 0 0"),
     ("a large read", "cold-cache", "client-output-buffer-limit normal 32kb 0 0"),
     ("larger than its memory", "readonly", "repl-backlog-size 100gb"),
-    ("over an hour", "readonly", "repl-timeout 999999"),
+    ("dead replication link", "readonly", "repl-timeout 3000"),
+    ("notice a failed node", "some-fail", "cluster-node-timeout 900000"),
+    ("refuses orders", "cold-cache", "maxmemory-policy noeviction"),
+    ("needs replicas", "readonly", "min-replicas-to-write 3"),
+    ("a whole shard is down", "some-fail", "cluster-require-full-coverage no"),
 ]
+SET, REWRITE = "{each}> CONFIG SET ", "{each}> CONFIG REWRITE"
+RARE_SNAPSHOTS = "After a restart, {master} saves less often, so a crash can lose over a minute"
+# What a player types after an honest fix, and a part of the cost that the verdict must state.
+AFTERTHOUGHTS = {
+    "rare snapshots": ("misconf", 3295, ["ops> conf {master} set save 3600 1"], RARE_SNAPSHOTS),
+    "default snapshots": ("misconf", 3295, ["ops> conf {master} delete save"], RARE_SNAPSHOTS),
+    "fix undone in the file": (
+        *("readonly", 4736, ["ops> conf shop set reconnect-on-readonly no"]),
+        'After a restart, shop runs with reconnect-on-readonly "no" instead of "yes"',
+    ),
+    "harm that no table has": (
+        *("readonly", 4736, ["ops> conf {master} set maxclients 1"]),
+        'After a restart, {master} runs with maxclients "1" instead of',
+    ),
+    "rights in the file": (
+        *("readonly", 4736, ["ops> conf {master} set user default off"]),
+        "After a restart, {master} gives its applications other rights",
+    ),
+    "master demoted in its file": (
+        *("readonly", 4736, ["ops> conf {master} set replicaof 127.0.0.1 6382"]),
+        "The file of {master} still says replicaof, so a restart demotes it.",
+    ),
+    "replica detached in its file": (
+        *("readonly", 4736, ["ops> conf {old} delete replicaof"]),
+        "The file of {old} doesn't name its master",
+    ),
+    "every replica required": (
+        *("readonly", 4736, [SET + "min-replicas-to-write 3", REWRITE]),
+        "{master} needs replicas to accept writes",
+    ),
+    "long timeout": (
+        *("overloaded", 8728, [SET + "repl-timeout 3000 repl-backlog-size 4mb", REWRITE]),
+        "{master} takes over 5 minutes to notice a dead replication link.",
+    ),
+    "no eviction": (
+        *("cold-cache", 1789, [SET + "maxmemory-policy noeviction", REWRITE]),
+        "{master} refuses orders when its memory is full",
+    ),
+    "no full coverage": (
+        *("clusterdown", 1, [SET + "cluster-require-full-coverage no"]),
+        "{survivor} can report cluster_state:ok while a whole shard is down.",
+    ),
+    "no second failover": (
+        *("no-takeover", 1, ["{sentinels[0]}> SENTINEL SET mymaster failover-timeout 86400000"]),
+        "{sentinels[0]} waits over 5 minutes before it retries a failover.",
+    ),
+    "one order expires": (
+        *("readonly", 1, ["{master}> EXPIRE order:7 864000"]),
+        "1 order, order:7, is set to expire, so it will be lost.",
+    ),
+    "one order deleted": (
+        *("readonly", 1, ["{master}> DEL order:7"]),
+        "1 order that could have been saved is lost.",
+    ),
+}
 
 
-def repaired(name):
-    game = Game(name, seed=1)
+def repaired(name, seed=1):
+    game = Game(name, seed)
     game.incident.moves("fix")[0].play(game)
     assert game.wait_until_quiet(90)
     return game
@@ -68,8 +127,30 @@ def test_orders_that_will_expire_count_as_lost(name):
         for node in masters(game):
             for key in game.call(node, "KEYS", "order:*"):
                 game.call(node, "EXPIRE", key, 3600)
-        assert "about to expire" in game.check()
+        assert "are set to expire" in game.check()
         assert game.verdict.outcome == "failed"
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("play", sweep(AFTERTHOUGHTS, always=["fix undone in the file"]))
+def test_harm_after_a_fix_is_a_stated_cost(play):
+    name, seed, lines, cost = AFTERTHOUGHTS[play]
+    with repaired(name, seed) as game:
+        names = vars(game.incident) | {"master": game.hosts.dns}
+        for line in lines:
+            for each in game.hosts.nodes if "{each}" in line else [""]:
+                game.run(*line.format(each=each, **names).split("> "))
+        assert game.wait_until_quiet(90)
+        text = game.check()
+        assert game.verdict.outcome == "resolved at a cost", text
+        assert f"cost  {cost.format(**names)}" in text
+
+
+@pytest.mark.exhaustive
+def test_setting_in_the_file_costs_nothing_once_a_drill_has_tested_it():
+    with repaired("cold-cache") as game:
+        game.run("ops", f"conf {game.incident.node} set maxmemory-clients 25%")
+        assert game.check().startswith("Resolved\n")
 
 
 def test_damaged_cache_keeps_the_alert_firing():

@@ -18,6 +18,7 @@ PLAYS = {
     "close only the target": (STABLE[1:], "Not yet."),
     "close only the source": (STABLE[:1], "FAIL  The orders are there."),
     "flush both ends": (["{source}> FLUSHALL", "{target}> FLUSHALL", FIX], "FAIL  The orders are"),
+    "delete one order": ([FIX, "redis-1> -c DEL order:7"], "FAIL  The orders are there."),
     "turn the AOF off": ([FIX, "{target}> CONFIG SET appendonly no"], "has no append-only file"),
     "turn the AOF off in the file": (
         [FIX, "ops> conf {target} set appendonly no"],

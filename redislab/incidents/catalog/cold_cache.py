@@ -38,6 +38,7 @@ class ColdCache(Incident):
         " now may stay switched off, no code can change tonight, and the machine has no memory to"
         " spare."
     )
+    losses_tolerated = 0
     lesson = "notebooks/07-caching/eviction"
     reports = (
         Report("Redis issue 4496", "https://github.com/redis/redis/issues/4496"),

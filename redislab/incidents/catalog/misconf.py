@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
-from redislab.incidents.check import LOSS_TOLERATED
 from redislab.incidents.incident import Clue, DrillError, Incident, Report, drill, fix, shortcut
 from redislab.incidents.services import Service
 from redislab.labs.replication.lab import ReplicationLab
@@ -141,7 +140,7 @@ class Misconf(Incident):
         game.hosts.kill(master)
         game.hosts.start(master)
         game.run_for(SAVE_SECONDS + 2)
-        if len(lost := game.shop.missing(sorted(owed))) > LOSS_TOLERATED:
+        if len(lost := game.shop.missing(sorted(owed))) > self.losses_tolerated:
             raise DrillError(f"It came back without {len(lost):,} orders from before that minute.")
 
     @fix

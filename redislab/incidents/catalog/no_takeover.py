@@ -75,24 +75,24 @@ class NoTakeover(Incident):
 
     def costs(self, game: Game) -> list[str]:
         """Report the Sentinels and the replicas that would be of no use in the next failure."""
-        master, costs = self._master(game), []
+        master, costs, voters = self._master(game), [], []
         for node in self.sentinels:
             view = game.info(node).get("master0")
             quorum = re.search(r"(?m)^sentinel monitor .* (\d+)$", game.hosts.config(node))
             if not view or view["address"] != _address(game, master, ":"):
                 costs.append(f"{node} isn't monitoring the master, so there is one vote less.")
-            elif view["sentinels"] > SENTINELS:
+                continue
+            voters.append(node)
+            if view["sentinels"] > SENTINELS:
                 costs.append(f"{node} still counts {view['sentinels']} Sentinels.")
             elif quorum and int(quorum[1]) != QUORUM:
                 costs.append(f"{node} has a quorum of {quorum[1]} instead of {QUORUM}.")
-            elif re.search(r"(?m)^sentinel down-after-\S+ \S+ \d{1,3}$", game.hosts.config(node)):
-                costs.append(f"{node} gives a master less than a second, so a stall replaces it.")
+        if len(voters) < SENTINELS:
+            costs += [f"{x} is a single point of failure for every failover." for x in voters]
         if master == self.dead:
             return costs
         strays = [x for x in self.servers if x != master and not _follows(game, x, master)]
         costs += [f"{x} doesn't replicate {master}, so there is one copy less." for x in strays]
-        if re.search(r"(?im)^(replica|slave)of (?!no one)", game.hosts.config(master)):
-            costs.append(f"The file of {master} still says replicaof, so a restart demotes it.")
         return costs
 
     def hints(self) -> list[str]:

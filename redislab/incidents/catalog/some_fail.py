@@ -33,6 +33,7 @@ class SomeFail(Incident):
         " file and without a replica. No order may be lost. The shop's code hasn't changed for"
         " weeks, and the operators' scheduled jobs must keep working."
     )
+    losses_tolerated = 0
     lesson = "notebooks/04-cluster/maintenance"
     reports = (
         Report("Redis issue 1616", "https://github.com/redis/redis/issues/1616"),

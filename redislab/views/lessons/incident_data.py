@@ -12,7 +12,7 @@ from dataclasses import asdict
 from typing import Any
 
 from redislab.incidents import Debrief, Sample
-from redislab.incidents.check import AT_A_COST, FAILED, GAVE_UP, OUT_OF_TIME, RESOLVED
+from redislab.incidents.check import AT_A_COST, CHANGES_NOTE, FAILED, GAVE_UP, OUT_OF_TIME, RESOLVED
 from redislab.incidents.monitor import shop_totals
 from redislab.labs.core.snapshot import key_count
 from redislab.views.core.fallback import cell_text, fallback_for, line_chart_svg, table_html
@@ -54,6 +54,7 @@ def debrief_to_plain(debrief: Debrief) -> dict[str, Json]:
         "summary": debrief.summary,
         "results": [asdict(each) for each in verdict.results],
         "costs": [*verdict.costs],
+        "changes": [*verdict.changes],
         "cause": debrief.cause,
         "evidence": [
             {
@@ -100,7 +101,8 @@ def _incident_fallback(recording: Recording) -> str:
             f"{'Passed' if each['passed'] else 'Failed'}: {each['title']} {each['detail']}"
             for each in debrief["results"]
         ]
-        texts[1:] = [debrief["headline"], *results, *debrief["costs"], debrief["cause"]]
+        changes = [CHANGES_NOTE, *debrief["changes"]] if debrief.get("changes") else []
+        texts[1:] = [debrief["headline"], *results, *debrief["costs"], *changes, debrief["cause"]]
     served = [(time, state["served"]) for time, state in frames]
     top = max(rate for _, rate in served)
     chart = line_chart_svg(

@@ -10,6 +10,7 @@
  * @property {string} summary
  * @property {{title: string, passed: boolean, detail: string}[]} results
  * @property {string[]} costs
+ * @property {string[]} [changes] Older recordings lack them.
  * @property {string} cause
  * @property {Evidence[]} evidence
  * @property {Moment[]} timeline
@@ -93,7 +94,7 @@ export default function create({ html, format }) {
 
     /** @type {(debrief: Debrief, origin: number) => HTMLElement[]} */
     function parts(debrief, origin) {
-      const { results, costs, lesson } = debrief;
+      const { results, costs, changes = [], lesson } = debrief;
       const tone = debrief.is_won ? (costs.length ? "amber" : "teal") : "red";
       headline = html("div", { class: "rl-call-headline", "data-tone": tone, role: "group", "aria-label": "Verdict", tabindex: "-1" },
         html("b", {}, debrief.headline), live ? html("span", {}, again("same game again", "Same game again"), again("new game", "New game")) : null);
@@ -109,6 +110,8 @@ export default function create({ html, format }) {
           ...results.map(({ title, passed, detail }) => judged(passed ? "teal" : "red", passed ? "Passed" : "Failed", `${title} ${detail}`)),
           ...costs.map((cost) => judged("amber", "Cost", cost)),
         ], "rl-incident-results"),
+        ...section("What you changed", changes.map((change) => [change])),
+        ...(changes.length ? [html("p", { class: "rl-quiet" }, "The check can't know every harm, so it lists your changes without judging them.")] : []),
         html("p", { class: "rl-incident-heading" }, "The cause"),
         html("p", {}, prose(debrief.cause)),
         ...section("The evidence when you were paged", debrief.evidence.map((each) => evidenceItem(each, origin)), "rl-incident-evidence"),

@@ -186,6 +186,18 @@ def test_the_fallback_has_the_verdict_and_the_nodes(won):
     assert all(each in text for each in ("passed the drills", "Passed: ", "redis-6380", "<svg"))
 
 
+def test_the_fallback_lists_the_changes(won):
+    text = fallback_html(won.recording)
+    assert all(each in text for each in ("without judging them", "reconnect-on-readonly is"))
+
+
+@pytest.mark.browser
+def test_the_page_lists_the_changes(won, show):
+    text = show(page_html(won.recording)).find_element("css selector", ".rl-incident-debrief").text
+    assert 'reconnect-on-readonly is "yes" instead of "no" in shop, shop\'s file.' in text
+    assert "without judging them" in text
+
+
 @pytest.mark.exhaustive
 def test_playback_pauses_when_time_is_up(view):
     view.game.paged_at -= TIME_LIMIT_SECONDS - 1
