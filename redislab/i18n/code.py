@@ -100,7 +100,7 @@ def translate_code(source: str, translate: Translate, *, comments: bool = True) 
             if new := _translate_literal(node, context, translate, source[start:end], column):
                 edits.append((start, end, new))
     for (row, column), (end_row, end_column), text in _comments(python) if comments else ():
-        if (new := translate(text, COMMENT)) and new != text:
+        if (new := translate(text, COMMENT) or text) != text:
             is_alone = not lines[row - 1][:column].strip()
             parts = wrap(new, LINE_WIDTH - column - 2) if is_alone else [new]
             comment = ("\n" + " " * column).join(f"# {part.strip()}" for part in parts)

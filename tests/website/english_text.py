@@ -11,7 +11,8 @@ from tests.conventions.source_files import ROOT
 # Code, and what Redis itself replies and logs.
 STAYS_ENGLISH = (
     "script, style, code, kbd, math, [lang=en], .cell_input, .highlight-default, .cm-editor,"
-    " div[class*=highlight-]:not(.output), .lab-source, .rl-cli-reply, .rl-cli-error"
+    " div[class*=highlight-]:not(.output), .lab-source, .rl-cli-reply, .rl-cli-error,"
+    " .rl-event-list"
 )
 
 # Collects into the set `seenTexts`, now and whenever the page changes, so that no caption escapes.

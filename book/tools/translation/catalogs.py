@@ -80,7 +80,7 @@ def updated(path: Path, messages: Iterable[Message], locale: str) -> BabelCatalo
         template.add(
             (message.text, message.plural) if message.plural else message.text,
             context=(message.context if has_own_entry else shared_context(message)) or None,
-            locations=[(message.file, None)] if message.kind == "message" else [],
+            locations=[(message.file, 0)] if message.kind == "message" else [],
         )
     # Looking for similar texts takes quadratic time, so only those that went away are candidates.
     gone = BabelCatalog(locale)
