@@ -4,6 +4,10 @@ from __future__ import annotations
 
 import re
 
+from redislab.i18n import (
+    tr,
+)
+
 # Directives that depend on the host, which the lab sets itself.
 _HOST_DIRECTIVES = frozenset({"port", "bind", "dir", "daemonize", "pidfile", "logfile"})
 # These would make the grader's own process read or create files that a student names.
@@ -24,7 +28,7 @@ def directives(text: str) -> dict[str, str | tuple[str, ...]]:
             continue
         # Redis would also accept a quoted name, or one that ends with other whitespace.
         if not re.fullmatch(r"[\w-]+", word):
-            raise ValueError(f"{name[:40]!r} is not the name of a directive")
+            raise ValueError(tr("{name!r} is not the name of a directive", name=name[:40]))
         found.setdefault(word, []).append(rest.strip())
     return {name: tuple(values) if values[1:] else values[0] for name, values in found.items()}
 

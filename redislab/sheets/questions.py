@@ -161,7 +161,7 @@ class Question:
         """
         read = self.form.read(answer)
         if self.names is not None and read not in (names := self.names(numbers)):
-            listed = join_list(names, conjunction=False)
+            listed = join_list(dict.fromkeys(map(self.form.show, names)), conjunction=False)
             raise FormError(
                 tr("expected one of {names}, not {answer!r}", names=listed, answer=read[:40])
             )
