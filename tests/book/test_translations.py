@@ -48,6 +48,8 @@ def test_numbers_placeholders_links_and_code_agree_in_every_entry(path):
     [
         ("It takes 30 s.", "需要 3 秒。", "markdown", "lacks the number 30"),
         ("It takes 1,000 s.", "需要 1,000 秒或 5 天。", "code", "adds the number 5"),
+        ("1.2 million keys", "12 万个 key", "code", "lacks the number 1,200,000"),
+        ("1.2 million keys", "120 万个 key", "code", None),
         ("Use `GET`.", "使用 `SET`。", "markdown", "lacks the code `GET`"),
         ("[One](a.md#x)", "[一](a.md#y)", "markdown", "lacks the link a.md#x"),
         ("A {term}`slot`.", "{term}`槽`。", "markdown", "lacks the link target slot"),

@@ -15,6 +15,8 @@ _MATH = re.compile(r"(?<![\w$])\$[^$\s](?:[^$]*[^$\s])?\$(?![A-Za-z0-9])", re.AS
 _LINK = re.compile(r"\]\(((?:[^()\s]|\([^()\s]*\))*)\)")
 _TAG = re.compile(r"<!--.*?-->|</?[a-z]+(?: [^<>]*)?>")
 _NUMBER = re.compile(r"\d+(?:[.,]\d+)*")
+_SCALES = {"million": 1e6, "billion": 1e9, "万": 1e4, "亿": 1e8}
+_SCALED_NUMBER = re.compile(rf"(?<![\d.,])(\d+(?:\.\d+)?) ?({'|'.join(_SCALES)})")
 _NUMBER_WORDS = {
     word: str(value)
     for words in (
@@ -75,6 +77,8 @@ def _parts(text: str, kind: str) -> dict[str, Counter[str]]:
         parts["brace"] = Counter(re.findall("[{}]", text))
         take("code", _CODE)
         take("link", _LINK, repeats=True)
+    # Chinese counts in ten thousands, so 1.2 million is 120 万.
+    text = _SCALED_NUMBER.sub(lambda found: f" {float(found[1]) * _SCALES[found[2]]:,.0f} ", text)
     take("number", _NUMBER)
     return parts
 
