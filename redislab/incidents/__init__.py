@@ -9,7 +9,7 @@ book's incidents is one file in `catalog/`. A `Game` (`game.py`) runs one: it st
 (`shop.py`), samples the dashboards every second (`monitor.py`), and takes the player's commands,
 for redis-cli or for the hosts (`console.py`). The check (`check.py`) looks only at the state of the
 system, never at what was typed, and `safeguards.py` lists the settings that a repair must keep.
-`trials.py` plays an incident to test it.
+`trials.py` plays an incident to test it. Texts are in the language that is set when they are made.
 """
 
 from redislab.incidents.catalog import find_incident, incidents

@@ -8,6 +8,7 @@ from contextlib import suppress
 from textwrap import shorten
 from typing import TYPE_CHECKING, NamedTuple
 
+from redislab.i18n import join_list, tr, trc
 from redislab.incidents.safeguards import Safeguards, Settings, settings_in_file
 from redislab.server.configuration.file import ConfigError
 
@@ -26,7 +27,7 @@ class Place(NamedTuple):
     is_file: bool = False
 
     def __str__(self) -> str:
-        return f"{self.name}'s file" if self.is_file else self.name
+        return tr("{name}'s file", name=self.name) if self.is_file else self.name
 
 
 def list_settings(game: Game, nodes: Mapping[str, Safeguards]) -> dict[Place, Settings]:
@@ -51,13 +52,21 @@ def describe_changes(
         for setting in _differing(before[place], now[place]):
             change = (setting, before[place].get(setting), now[place].get(setting))
             places.setdefault(change, []).append(str(place))
-    return [
-        *(
-            f"{setting} is {_quoted(new)} instead of {_quoted(old)} in {', '.join(where)}."
-            for (setting, old, new), where in places.items()
-        ),
-        *(f"Deleted on {node}: {', '.join(paths)}." for node, paths in game.hosts.removed.items()),
+    changed = [
+        tr(
+            "{setting} is {new} instead of {old} in {places}.",
+            setting=setting,
+            new=_quoted(new),
+            old=_quoted(old),
+            places=join_list(where, conjunction=False),
+        )
+        for (setting, old, new), where in places.items()
     ]
+    deleted = [
+        tr("Deleted on {node}: {files}.", node=node, files=join_list(paths, conjunction=False))
+        for node, paths in game.hosts.removed.items()
+    ]
+    return changed + deleted
 
 
 def describe_pending(
@@ -74,8 +83,14 @@ def describe_pending(
             continue
         edited = _differing(before[file], now[file])
         pending[name] = [
-            f"After a restart, {name} runs with {setting} {_quoted(now[file][setting])} instead of"
-            f" {_quoted(running[setting])}, which no drill has tested."
+            tr(
+                "After a restart, {name} runs with {setting} {new} instead of {old}, which no drill"
+                " has tested.",
+                name=name,
+                setting=setting,
+                new=_quoted(now[file][setting]),
+                old=_quoted(running[setting]),
+            )
             for setting in _differing(running, now[file])
             if setting in running and (setting in edited or name in game.hosts.services)
         ]
@@ -88,4 +103,8 @@ def _differing(old: Settings, new: Settings) -> list[str]:
 
 
 def _quoted(value: str | None) -> str:
-    return "the default" if value is None else f'"{shorten(value, _VALUE_CHARACTERS_MAX)}"'
+    return (
+        trc("value of a setting", "the default")
+        if value is None
+        else f'"{shorten(value, _VALUE_CHARACTERS_MAX)}"'
+    )

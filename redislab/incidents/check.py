@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING
 
 import redis
 
+from redislab.i18n import join_sentences, tr, tr_noop, trc, trn
+from redislab.i18n.spacing import columns
 from redislab.incidents.hosts import HostError
 from redislab.incidents.incident import DrillError, Move
 from redislab.incidents.safeguards import Safeguards, lost_safeguards
@@ -19,7 +21,9 @@ RESOLVED, AT_A_COST, FAILED = "resolved", "resolved at a cost", "failed"
 GAVE_UP, OUT_OF_TIME = "gave up", "out of time"
 RECOVERY_SECONDS = 90
 """How long the system may take to get over a drill by itself."""
-CHANGES_NOTE = "The check can't know every harm, so it lists your changes without judging them."
+CHANGES_NOTE = tr_noop(
+    "The check can't know every harm, so it lists your changes without judging them."
+)
 
 
 @dataclass(frozen=True)
@@ -60,14 +64,23 @@ class Verdict:
         return self.outcome in {RESOLVED, AT_A_COST}
 
     def __str__(self) -> str:
-        results = [
-            f"{'pass' if each.passed else 'FAIL'}  {each.title} {each.detail}".rstrip()
-            for each in self.results
+        outcomes = {
+            RESOLVED: trc("verdict", "Resolved"),
+            AT_A_COST: trc("verdict", "Resolved at a cost"),
+            FAILED: trc("verdict", "Failed"),
+            GAVE_UP: trc("verdict", "Gave up"),
+            OUT_OF_TIME: trc("verdict", "Out of time"),
+        }
+        marks = {True: trc("verdict", "pass"), False: trc("verdict", "FAIL")}
+        notes = [tr(CHANGES_NOTE), *self.changes] if self.changes else []
+        rows = [
+            *((marks[x.passed], join_sentences([x.title, x.detail])) for x in self.results),
+            *((trc("verdict", "cost"), each) for each in self.costs),
+            *((trc("verdict", "note"), each) for each in notes),
         ]
-        costs = [f"cost  {each}" for each in self.costs]
-        notes = [CHANGES_NOTE, *self.changes] if self.changes else []
-        changes = [f"note  {each}" for each in notes]
-        return "\n".join([self.outcome.capitalize(), *results, *costs, *changes])
+        width = max((columns(mark) for mark, _ in rows), default=0)
+        lines = [f"{mark}{' ' * (width - columns(mark))}  {text}".rstrip() for mark, text in rows]
+        return "\n".join([outcomes[self.outcome], *lines])
 
 
 def judge(
@@ -86,11 +99,13 @@ def judge(
     """
     # What a drill loses of the orders placed during it is not the player's doing.
     owed = [key for key in game.shop.records.copy() if key not in written_off]
-    results = [Result("The service is back.", True)]
+    results = [Result(tr("The service is back."), True)]
     try:
         costs = [*game.incident.costs(game), *lost_safeguards(game, safeguards)]
     except (redis.RedisError, HostError) as error:
-        return Verdict(FAILED, (*results, Result("The nodes can be inspected.", False, str(error))))
+        return Verdict(
+            FAILED, (*results, Result(tr("The nodes can be inspected."), False, str(error)))
+        )
     run_ids = {name: game.info(name).get("run_id") for name in pending}
     audit, losses = _audit(game, owed, is_after_drill=False)
     results.append(audit)
@@ -122,48 +137,58 @@ def _has_restarted(game: Game, name: str, run_id: str | None) -> bool:
 
 def _run_drill(game: Game, move: Move) -> Result:
     game.drill = move.text
-    game.note(f"Drill: {move.text}")
+    game.note(tr("Drill: {drill}", drill=move.text))
     try:
         move.play(game)
     except DrillError as error:
         return Result(move.text, False, str(error))
     except (redis.RedisError, HostError) as error:
-        return Result(move.text, False, f"That failed: {error}")
+        return Result(move.text, False, tr("That failed: {error}", error=error))
     if game.wait_until_quiet(RECOVERY_SECONDS):
         return Result(move.text, True)
-    symptoms = " ".join(game.symptoms) or "The alert keeps coming back."
-    return Result(move.text, False, f"{RECOVERY_SECONDS} seconds later: {symptoms}")
+    symptoms = join_sentences(game.symptoms) or tr("The alert keeps coming back.")
+    detail = tr("{seconds} seconds later: {alert}", seconds=RECOVERY_SECONDS, alert=symptoms)
+    return Result(move.text, False, detail)
 
 
 def _audit(game: Game, owed: list[str], *, is_after_drill: bool) -> tuple[Result, list[str]]:
     """Return whether the shop has enough of its records, and a cost for each kind of loss."""
-    title = "The orders have survived the drills." if is_after_drill else "The orders are there."
+    title = (
+        tr("The orders have survived the drills.")
+        if is_after_drill
+        else tr("The orders are there.")
+    )
     try:
         lost, expiring = game.shop.audit(owed)
     except (redis.RedisError, OSError) as error:
-        return Result(title, False, f"They can't be read: {error}"), []
+        return Result(title, False, tr("They can't be read: {error}", error=error)), []
     has_passed = len(lost) + len(expiring) <= game.incident.losses_tolerated
-    details, costs = [f"The shop finds {len(owed) - len(lost):,} of {len(owed):,}."], []
+    found = len(owed) - len(lost)
+    details, costs = [tr("The shop finds {found:,} of {owed:,}.", found=found, owed=len(owed))], []
     if lost:
-        details.append(f"For example, {lost[0]} is missing or changed.")
+        details.append(tr("For example, {key} is missing or changed.", key=lost[0]))
         costs.append(
-            "1 order that could have been saved is lost."
-            if len(lost) == 1
-            else f"{len(lost):,} orders that could have been saved are lost."
+            trn(
+                "{count:,} order that could have been saved is lost.",
+                "{count:,} orders that could have been saved are lost.",
+                len(lost),
+            )
         )
     if expiring:
         costs.append(
-            f"1 order, {expiring[0]}, is set to expire, so it will be lost."
-            if len(expiring) == 1
-            else f"{len(expiring):,} orders, such as {expiring[0]}, are set to expire, so they"
-            " will be lost."
+            trn(
+                "{count:,} order, {key}, is set to expire, so it will be lost.",
+                "{count:,} orders, such as {key}, are set to expire, so they will be lost.",
+                len(expiring),
+                key=expiring[0],
+            )
         )
         if not has_passed:
             details.append(costs[-1])
     if lost and has_passed:
         title = (
-            "Almost all orders have survived the drills."
+            tr("Almost all orders have survived the drills.")
             if is_after_drill
-            else "Almost all orders are there."
+            else tr("Almost all orders are there.")
         )
-    return Result(title, has_passed, " ".join(details)), costs
+    return Result(title, has_passed, join_sentences(details)), costs

@@ -7,7 +7,10 @@ from dataclasses import dataclass
 from textwrap import fill, indent
 from typing import TYPE_CHECKING
 
+from redislab.i18n import join_sentences, tr, tr_label
+from redislab.i18n.spacing import columns, wrap
 from redislab.incidents.check import Verdict
+from redislab.incidents.console import Output
 from redislab.incidents.incident import Clue, Report
 from redislab.incidents.monitor import shop_totals
 
@@ -80,13 +83,15 @@ class Debrief:
 
     def __str__(self) -> str:
         sections = {
-            "The cause": [fill(self.cause, _COLUMNS)],
-            "The evidence, when you were paged": [self._describe(each) for each in self.evidence],
-            "Your run": [f"{self._clock(x.time):>6}  {x.text}" for x in self.timeline],
-            "Ways out": [fill(each, _COLUMNS) for each in self.fixes],
-            "Tempting, but": [fill(each, _COLUMNS) for each in self.shortcuts],
-            "Read on": [
-                self.lesson and f"The lesson {self.lesson}.ipynb",
+            tr("The cause"): [_fill(self.cause)],
+            tr("The evidence, when you were paged"): [
+                self._describe(each) for each in self.evidence
+            ],
+            tr("Your run"): [f"{self._clock(x.time):>6}  {x.text}" for x in self.timeline],
+            tr("Ways out"): [_fill(each) for each in self.fixes],
+            tr("Tempting, but"): [_fill(each) for each in self.shortcuts],
+            tr("Read on"): [
+                self.lesson and tr("The lesson {path}.ipynb", path=self.lesson),
                 *(f"{x.title}: {x.url}" for x in self.reports),
             ],
         }
@@ -96,8 +101,10 @@ class Debrief:
 
     def _describe(self, evidence: Evidence) -> str:
         clue, seen_at = evidence.clue, evidence.seen_at
-        seen = "" if seen_at is None else f" You looked here at {self._clock(seen_at)}."
-        quoted = [*evidence.lines, fill(clue.meaning + seen, _COLUMNS)]
+        seen = (
+            "" if seen_at is None else tr("You looked here at {time}.", time=self._clock(seen_at))
+        )
+        quoted = [*evidence.lines, _fill(join_sentences([clue.meaning, seen]))]
         return f"{clue.node}> {clue.line}\n" + indent("\n".join(quoted), "  ")
 
     def _clock(self, time: float) -> str:
@@ -112,8 +119,16 @@ def clock_text(seconds: float) -> str:
 
 def matching_lines(clue: Clue, output: str) -> tuple[str, ...]:
     """Return the last lines of a command's output that a clue's pattern finds."""
-    lines = [line.strip() for line in output.splitlines() if re.search(clue.pattern, line)]
+    english = output.english if isinstance(output, Output) else output
+    pairs = zip(output.splitlines(), english.splitlines(), strict=False)
+    lines = [shown.strip() for shown, searched in pairs if re.search(clue.pattern, searched)]
     return tuple(lines[-_QUOTED_LINES_MAX:])
+
+
+def _fill(text: str) -> str:
+    if columns(text) == len(text):
+        return fill(text, _COLUMNS)
+    return "\n".join(line.rstrip() for line in wrap(text, _COLUMNS))
 
 
 def _shows(entry: CliEntry, clue: Clue) -> bool:
@@ -141,10 +156,14 @@ def write_debrief(
     incident = game.incident
     typed = [Moment(time, "command", f"{x.node}> {x.line}") for time, x in game.commands]
     totals = shop_totals([x for x in game.samples if game.paged_at < x.time <= ended_at])
-    summary = (
-        f"You were on call for {clock_text(ended_at - game.paged_at)}. In that time,"
-        f" {totals['failed']:,} of {totals['failed'] + totals['served']:,} requests failed."
-        f" You took {game.hints_taken} of {len(incident.hints())} hints."
+    summary = tr(
+        "You were on call for {duration}. In that time, {failed:,} of {requests:,} requests failed."
+        " You took {taken} of {hints} hints.",
+        duration=clock_text(ended_at - game.paged_at),
+        failed=totals["failed"],
+        requests=totals["failed"] + totals["served"],
+        taken=game.hints_taken,
+        hints=len(incident.hints()),
     )
     return Debrief(
         verdict,
@@ -156,5 +175,5 @@ def write_debrief(
         tuple(each.text for each in incident.moves("fix")),
         tuple(each.text for each in incident.moves("shortcut")),
         incident.lesson,
-        tuple(incident.reports),
+        tuple(Report(tr_label(each.title), each.url) for each in incident.reports),
     )

@@ -14,19 +14,21 @@ from typing import TYPE_CHECKING, Any, Self
 
 import redis
 
+from redislab.i18n import join_sentences, tr, tr_noop
 from redislab.incidents import console
 from redislab.incidents.catalog import find_incident
 from redislab.incidents.changes import describe_changes, describe_pending, list_settings
 from redislab.incidents.check import GAVE_UP, OUT_OF_TIME, Verdict, judge
 from redislab.incidents.debrief import Debrief, Moment, matching_lines, write_debrief
 from redislab.incidents.hosts import HostError, Hosts
-from redislab.incidents.incident import Clue, Incident
+from redislab.incidents.incident import Clue, Incident, translate
 from redislab.incidents.monitor import Monitor, Sample, shop_totals
 from redislab.incidents.safeguards import inspect_servers
 from redislab.incidents.shop import Shop
+from redislab.labs.core.cli_line import error_line
 from redislab.labs.core.lab import Lab
 from redislab.labs.core.limits import check_duration
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.cli_sessions import CliEntry, CliSessions
 
 if TYPE_CHECKING:
@@ -118,13 +120,28 @@ class Game:
     # -- for the player --------------------------------------------------------------------------
 
     @property
+    def title(self) -> str:
+        """The incident's title, in the player's language."""
+        return translate(type(self.incident), self.incident.title)
+
+    @property
+    def briefing(self) -> str:
+        """The incident's briefing, in the player's language."""
+        kind, text = type(self.incident), self.incident.briefing
+        # An incident that has added to its briefing has translated it too.
+        return text if "briefing" in vars(self.incident) else translate(kind, text)
+
+    @property
     def alert(self) -> str:
         """What the monitoring says, which is only symptoms."""
         if self.symptoms:
-            return " ".join(self.symptoms)
+            return join_sentences(self.symptoms)
         if self.is_firing:
-            return f"No symptoms now. The alert clears after {QUIET_SECONDS} quiet seconds."
-        return "The alert has cleared." if self.paged_at < math.inf else "All is quiet."
+            return tr(
+                "No symptoms now. The alert clears after {seconds} quiet seconds.",
+                seconds=QUIET_SECONDS,
+            )
+        return tr("The alert has cleared.") if self.paged_at < math.inf else tr("All is quiet.")
 
     @property
     def verdict(self) -> Verdict | None:
@@ -138,10 +155,12 @@ class Game:
             ValueError: There is no such prompt, or the line is too long.
         """
         if node != OPS and node not in self.hosts.nodes:
-            available = ", ".join([OPS, *self.hosts.nodes])
-            raise refusal(ValueError(f"there is no prompt {node!r}; available: {available}"))
+            message = tr_noop("there is no prompt {name!r}; available: {names}")
+            names = ", ".join([OPS, *self.hosts.nodes])
+            raise translated_refusal(ValueError, message, name=node, names=names)
         if len(line) > LINE_CHARACTERS_MAX:
-            raise refusal(ValueError(f"a line has at most {LINE_CHARACTERS_MAX:,} characters"))
+            message = tr_noop("a line has at most {limit:,} characters")
+            raise translated_refusal(ValueError, message, limit=LINE_CHARACTERS_MAX)
         self.advance_to(self.lab.now)
         sessions, now = CliSessions.of(self.lab), self.lab.now
         if node == OPS:
@@ -151,7 +170,7 @@ class Game:
             try:
                 entry.reply = self._operate(line)
             except HostError as error:
-                entry.reply = f"Error: {error}"
+                entry.reply = error_line(str(error))
         else:
             entry = sessions.send(node, line)
             self.commands.append((now, entry))
@@ -170,9 +189,10 @@ class Game:
         """Return the next hint, or the last one again."""
         hints = self.incident.hints()
         if not hints:
-            return "This incident has no hints."
+            return tr("This incident has no hints.")
         self.hints_taken = min(self.hints_taken + 1, len(hints))
-        return f"Hint {self.hints_taken} of {len(hints)}: {hints[self.hints_taken - 1]}"
+        number, hint = self.hints_taken, hints[self.hints_taken - 1]
+        return tr("Hint {number} of {total}: {hint}", number=number, total=len(hints), hint=hint)
 
     def check(self) -> str:
         """Judge the repair and end the game, unless the alert is still firing."""
@@ -180,7 +200,7 @@ class Game:
             self.run_for(1)  # a command may have broken something since the last sample
         if self.debrief is None:
             if self.is_firing:
-                return f"Not yet. {self.alert}"
+                return tr("Not yet. {alert}", alert=self.alert)
             ended_at = self.ended_at = self.lab.now
             settings = list_settings(self, inspect_servers(self))  # before the drills change any
             changes = tuple(describe_changes(self, self._settings, settings))
@@ -259,7 +279,7 @@ class Game:
         self._written_off = self._records_on_no_server()
         self._evidence = {clue: self._collect(clue) for clue in self.incident.clues()}
         self.paged_at = self.lab.now
-        self.moments.append(Moment(self.paged_at, "alert", "You are paged."))
+        self.moments.append(Moment(self.paged_at, "alert", tr("You are paged.")))
 
     def _records_on_no_server(self) -> frozenset[str]:
         absent = set(self.shop.records.copy())
@@ -284,7 +304,8 @@ class Game:
         self._quiet_samples = 0 if self.symptoms else self._quiet_samples + 1
         was_firing, self.is_firing = self.is_firing, self._quiet_samples < QUIET_SECONDS
         if was_firing != self.is_firing:
-            text = f"The alert fires. {self.alert}" if self.is_firing else "The alert clears."
+            fires = tr("The alert fires. {alert}", alert=self.alert)
+            text = fires if self.is_firing else tr("The alert clears.")
             self.moments.append(Moment(self.lab.now, "alert", text))
         if self.ended_at is None and self.lab.now >= self.paged_at + TIME_LIMIT_SECONDS:
             self._end(Verdict(OUT_OF_TIME), self.lab.now)
@@ -294,11 +315,11 @@ class Game:
     def _shop_symptoms(self) -> list[str]:
         totals = shop_totals(self.samples[-_WINDOW_SAMPLES:])
         if not totals["served"] or not self.shop.service.is_running:
-            return ["The shop serves no requests."]
+            return [tr("The shop serves no requests.")]
         if not totals["failed"]:
             return []
         share = totals["failed"] / (totals["failed"] + totals["served"])
-        return [f"{share:.0%} of the shop's requests fail."]
+        return [tr("{share:.0%} of the shop's requests fail.", share=share)]
 
     def _end(self, verdict: Verdict, ended_at: float) -> None:
         self.ended_at = ended_at

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import redis
 
+from redislab.i18n import tr
 from redislab.server.configuration.file import ConfigError
 from redislab.worlds.base import NodeHandle, WorldError
 
@@ -81,7 +82,8 @@ class Hosts:
             try:
                 self._lab.restart(name)
             except (ConfigError, WorldError, OSError) as error:
-                raise HostError(f"{name} failed to start: {error}") from error
+                message = tr("{name} failed to start: {error}", name=name, error=error)
+                raise HostError(message) from error
 
     def stop(self, name: str) -> bool:
         """Stop a node or a service as systemd does: ask it to exit, and kill it if it doesn't.
@@ -159,7 +161,9 @@ class Hosts:
     def remove_file(self, node: str, path: str) -> None:
         """Delete one of the files that `file_sizes` lists."""
         if path not in self.file_sizes(node):
-            raise HostError(f"{node} has no file {path}. `ls {node}` lists its files.")
+            raise HostError(
+                tr("{node} has no file {path}. `ls {node}` lists its files.", node=node, path=path)
+            )
         self._lab.backend.remove_file(node, path)
         self.removed.setdefault(node, []).append(path)
 

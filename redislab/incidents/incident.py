@@ -11,6 +11,8 @@ from random import Random
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, ClassVar, TypeVar
 
+from redislab.i18n import tr, tr_label
+
 if TYPE_CHECKING:
     from redislab.incidents.game import Game
     from redislab.labs.core.arguments import WorldName
@@ -19,6 +21,7 @@ if TYPE_CHECKING:
 MethodT = TypeVar("MethodT", bound=Callable[..., None])
 ItemT = TypeVar("ItemT")
 _ROLE = "incident_role"
+_CATALOG = "redislab.incidents.catalog."
 
 
 class DrillError(Exception):
@@ -72,7 +75,7 @@ class Move:
 
     Attributes:
         name: The name of its method.
-        text: Its docstring, which the player reads.
+        text: Its docstring, in the player's language.
         play: The method.
     """
 
@@ -168,9 +171,14 @@ class Incident(ABC):
         marked = [name for name in names if _role_of(getattr(type(self), name, None)) == role]
         methods = {name: getattr(self, name) for name in marked}
         return [
-            Move(name, " ".join(str(method.__doc__).split()), method)
+            Move(name, translate(type(self), " ".join(str(method.__doc__).split())), method)
             for name, method in methods.items()
         ]
+
+
+def translate(incident: type[Incident], text: str) -> str:
+    """Translate a title, a briefing or a docstring. An instructor's own text stays as it is."""
+    return tr(text) if incident.__module__.startswith(_CATALOG) else tr_label(text)
 
 
 def incident_in(module: ModuleType) -> type[Incident]:

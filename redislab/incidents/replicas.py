@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import redis
 
+from redislab.i18n import join_list, tr, tr_noop
 from redislab.labs.core.snapshot import key_count
 
 if TYPE_CHECKING:
@@ -16,6 +17,11 @@ if TYPE_CHECKING:
     from redislab.labs.core.lab import Lab
 
 _SYNC_SECONDS_MAX = 30
+_SYMPTOM_BY_ROLE = {
+    "slave": tr_noop("Not in sync: {nodes}."),
+    "master": tr_noop("Not a replica: {nodes}."),
+}
+_NO_ANSWER = tr_noop("No answer to INFO: {nodes}.")
 
 
 def appoint_master(lab: Lab, master: str, replicas: Sequence[str]) -> None:
@@ -39,9 +45,9 @@ def replica_symptoms(game: Game) -> list[str]:
     for node in game.lab.nodes:
         info = game.info(node)
         if node != game.hosts.dns and info.get("master_link_status") != "up":
-            state = {"slave": "Not in sync", "master": "Not a replica"}.get(info.get("role", ""))
-            states.setdefault(state or "No answer to INFO", []).append(node)
-    return [f"{state}: {', '.join(nodes)}." for state, nodes in states.items()]
+            state = _SYMPTOM_BY_ROLE.get(info.get("role", ""), _NO_ANSWER)
+            states.setdefault(state, []).append(node)
+    return [tr(x, nodes=join_list(nodes, conjunction=False)) for x, nodes in states.items()]
 
 
 def slow_down_snapshots(game: Game, seconds: float) -> None:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 import redis
 
+from redislab.i18n import tr, tr_noop
 from redislab.server.configuration.config import Config
 from redislab.server.configuration.file import ConfigError
 
@@ -51,70 +52,70 @@ def _seconds(settings: Settings, name: str) -> float:
 
 
 RISKS: dict[str, Callable[[Settings], bool]] = {
-    "{node} has no append-only file anymore, so a crash loses its latest writes.": (
+    tr_noop("{node} has no append-only file anymore, so a crash loses its latest writes."): (
         lambda x: x["appendonly"] == "no"
     ),
-    "{node} saves nothing anymore, so it restarts without its latest data.": (
+    tr_noop("{node} saves nothing anymore, so it restarts without its latest data."): (
         lambda x: x["appendonly"] == "no" and not x["save"]
     ),
-    "{node} no longer syncs its AOF, so a power failure loses more writes.": (
+    tr_noop("{node} no longer syncs its AOF, so a power failure loses more writes."): (
         lambda x: x["appendonly"] == "yes" and x["appendfsync"] == "no"
     ),
-    "{node} accepts orders that it can't save when its snapshots fail.": (
+    tr_noop("{node} accepts orders that it can't save when its snapshots fail."): (
         lambda x: x["stop-writes-on-bgsave-error"] == "no"
     ),
-    "{node} may evict orders when its memory is full.": (
+    tr_noop("{node} may evict orders when its memory is full."): (
         lambda x: x["maxmemory"] != "0" and x["maxmemory-policy"].startswith("allkeys")
     ),
-    "{node} refuses orders when its memory is full, instead of evicting cached pages.": (
+    tr_noop("{node} refuses orders when its memory is full, instead of evicting cached pages."): (
         lambda x: x["maxmemory"] != "0" and x["maxmemory-policy"] == "noeviction"
     ),
-    "{node} needs replicas to accept writes, so losing them can stop the shop.": (
+    tr_noop("{node} needs replicas to accept writes, so losing them can stop the shop."): (
         lambda x: "0" not in {x["min-replicas-to-write"], x["min-replicas-max-lag"]}
     ),
-    "{node} accepts writes as a replica, which no other server gets.": (
+    tr_noop("{node} accepts writes as a replica, which no other server gets."): (
         lambda x: x["replica-read-only"] == "no"
     ),
-    "{node} never takes over from a failed master.": (
+    tr_noop("{node} never takes over from a failed master."): (
         lambda x: x["replica-priority"] == "0" or x["cluster-replica-no-failover"] == "yes"
     ),
-    "{node} is no cluster node anymore.": lambda x: x["cluster-enabled"] == "no",
-    "{node} can report cluster_state:ok while a whole shard is down.": (
+    tr_noop("{node} is no cluster node anymore."): lambda x: x["cluster-enabled"] == "no",
+    tr_noop("{node} can report cluster_state:ok while a whole shard is down."): (
         lambda x: x["cluster-enabled"] == "yes" and x["cluster-require-full-coverage"] == "no"
     ),
-    "{node} has no limit that keeps a stalled replica from using up its memory.": (
+    tr_noop("{node} has no limit that keeps a stalled replica from using up its memory."): (
         _has_no_replica_limit
     ),
-    "{node} allows a client under {kb} KB of replies, so a large read can disconnect it.": (
-        _has_tight_client_limit
-    ),
-    "{node} has a backlog that is larger than its memory.": (
+    tr_noop(
+        "{node} allows a client under {kb} KB of replies, so a large read can disconnect it."
+    ): (_has_tight_client_limit),
+    tr_noop("{node} has a backlog that is larger than its memory."): (
         lambda x: int(x["repl-backlog-size"]) > BUFFER_BYTES_MAX
     ),
-    "{node} takes over {minutes} minutes to notice a dead replication link.": (
+    tr_noop("{node} takes over {minutes} minutes to notice a dead replication link."): (
         lambda x: int(x["repl-timeout"]) > TIMEOUT_SECONDS_MAX
     ),
-    "{node} takes over {minutes} minutes to notice a failed node.": (
+    tr_noop("{node} takes over {minutes} minutes to notice a failed node."): (
         lambda x: _seconds(x, "cluster-node-timeout") > TIMEOUT_SECONDS_MAX
     ),
 }
 """What can be said of a server, and the test of its settings that decides whether it is true."""
 
 SENTINEL_RISKS: dict[str, Callable[[Settings], bool]] = {
-    "{node} gives a master less than a second, so a stall replaces it.": (
+    tr_noop("{node} gives a master less than a second, so a stall replaces it."): (
         lambda x: _seconds(x, "down-after-milliseconds") < 1
     ),
-    "{node} takes over {minutes} minutes to notice a failed node.": (
+    tr_noop("{node} takes over {minutes} minutes to notice a failed node."): (
         lambda x: _seconds(x, "down-after-milliseconds") > TIMEOUT_SECONDS_MAX
     ),
-    "{node} waits over {minutes} minutes before it retries a failover.": (
+    tr_noop("{node} waits over {minutes} minutes before it retries a failover."): (
         lambda x: _seconds(x, "failover-timeout") > TIMEOUT_SECONDS_MAX
     ),
 }
 """The same for a Sentinel, which keeps its settings in its file."""
 
-_RARE_SNAPSHOTS = "{node} saves less often, so a crash can lose over a minute of orders."
-_OTHER_RIGHTS = "{node} gives its applications other rights, which can lock them out."
+_RARE_SNAPSHOTS = tr_noop("{node} saves less often, so a crash can lose over a minute of orders.")
+_OTHER_RIGHTS = tr_noop("{node} gives its applications other rights, which can lock them out.")
 
 
 @dataclass(frozen=True)
@@ -155,7 +156,9 @@ def lost_safeguards(game: Game, before: Mapping[str, Safeguards]) -> list[str]:
             if not earlier.is_sentinel:
                 costs += _lost_by_restart(game, node, earlier, now[node])
         elif game.info(node) and not earlier.is_sentinel:
-            costs.append(f"{node} refuses CONFIG GET or ACL LIST, so nobody can inspect it.")
+            costs.append(
+                tr("{node} refuses CONFIG GET or ACL LIST, so nobody can inspect it.", node=node)
+            )
     return costs
 
 
@@ -170,18 +173,24 @@ def _lost_by_restart(game: Game, node: str, earlier: Safeguards, now: Safeguards
     try:
         settings = settings_in_file(game, node)
     except ConfigError:
-        return [f"The file of {node} is invalid, so it can't restart."]
+        return [tr("The file of {node} is invalid, so it can't restart.", node=node)]
     restarted = Safeguards(settings, _rights(_file(game, node).splitlines()) or earlier.rights)
     known = _new_risks(earlier, now)
     risks = [risk for risk in _new_risks(earlier, restarted) if risk not in known]
-    costs = [f"After a restart, {_describe(risk, node)}" for risk in risks]
+    costs = [tr("After a restart, {risk}", risk=_describe(risk, node)) for risk in risks]
     # A cluster node keeps its role in nodes.conf.
     master = now.settings.get("replicaof", "")
     if now.settings.get("cluster-enabled") == "yes" or settings["replicaof"] == master:
         return costs
     if master:
-        return [*costs, f"The file of {node} doesn't name its master, so a restart detaches it."]
-    return [*costs, f"The file of {node} still says replicaof, so a restart demotes it."]
+        return [
+            *costs,
+            tr("The file of {node} doesn't name its master, so a restart detaches it.", node=node),
+        ]
+    return [
+        *costs,
+        tr("The file of {node} still says replicaof, so a restart demotes it.", node=node),
+    ]
 
 
 def _new_risks(earlier: Safeguards, later: Safeguards) -> list[str]:
@@ -197,7 +206,7 @@ def _new_risks(earlier: Safeguards, later: Safeguards) -> list[str]:
 
 
 def _describe(risk: str, node: str) -> str:
-    return risk.format(node=node, kb=REPLY_KB, minutes=TIMEOUT_SECONDS_MAX // 60)
+    return tr(risk, node=node, kb=REPLY_KB, minutes=TIMEOUT_SECONDS_MAX // 60)
 
 
 def _snapshot_seconds(settings: Settings) -> float:

@@ -8,6 +8,7 @@ from functools import partial
 from random import Random
 from typing import TYPE_CHECKING
 
+from redislab.i18n import ENGLISH, use_language
 from redislab.incidents.check import RECOVERY_SECONDS, RESOLVED
 from redislab.incidents.game import OPS, Game
 from redislab.incidents.incident import Incident
@@ -49,7 +50,9 @@ class Trial:
 
     def run(self, incident: type[Incident], seed: int, world: WorldName = "sim") -> str:
         """Play a new game, and return what is wrong with the outcome, or ""."""
-        with (_SlowGame if self.is_slow else Game)(incident, seed, world) as game:
+        kind = _SlowGame if self.is_slow else Game
+        # A fix may read the ops prompt's replies, and the report is for the command line.
+        with use_language(ENGLISH), kind(incident, seed, world) as game:
             if self.is_slow:
                 game.run_for(SLOW_START_SECONDS)
             return self.play(game)

@@ -1,12 +1,17 @@
-"""The book's incidents, one in each file of this package."""
+"""The book's incidents, one in each file of this package.
+
+Their texts go through `tr`, except for the docstrings of drills, fixes and shortcuts, which
+`book/tools/incidents.py` lists for the catalogs.
+"""
 
 from __future__ import annotations
 
 import pkgutil
 from importlib import import_module
 
+from redislab.i18n import tr_noop
 from redislab.incidents.incident import Incident, incident_in
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import translated_refusal
 
 
 def incidents() -> dict[str, type[Incident]]:
@@ -24,5 +29,6 @@ def find_incident(name: str) -> type[Incident]:
     """
     available = incidents()
     if name not in available:
-        raise refusal(ValueError(f"no incident {name!r}; available: {', '.join(available)}"))
+        message = tr_noop("no incident {name!r}; available: {names}")
+        raise translated_refusal(ValueError, message, name=name, names=", ".join(available))
     return available[name]

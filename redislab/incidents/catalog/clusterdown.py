@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
+from redislab.i18n import join_list, join_sentences, tr, tr_label, tr_noop
 from redislab.incidents.incident import Clue, DrillError, Incident, Report, drill, fix, shortcut
 from redislab.labs.cluster.lab import ClusterLab
 
@@ -23,8 +24,8 @@ class Clusterdown(Incident):
     """Only TAKEOVER promotes a replica without a majority, and it doesn't compare offsets."""
 
     name = "clusterdown"
-    title = "CLUSTERDOWN after a zone is lost"
-    briefing = (
+    title = tr_noop("CLUSTERDOWN after a zone is lost")
+    briefing = tr_noop(
         "The shop keeps its orders in a Redis Cluster of three shards, in three zones. Zone a has"
         " lost power, and won't be back for hours. The shop can't wait that long, and needs every"
         " order that can still be saved."
@@ -44,24 +45,32 @@ class Clusterdown(Incident):
         self.only_replica = SHARDS[self.other_master]
         self.replicas = (SHARDS[self.master], lab.add_replica(self.master).name)
         self.fresh, self.stale = self.random.sample(self.replicas, 2)
-        self.briefing += (
-            f" Zone a has {', '.join(self.zone_a[:2])} and {self.zone_a[2]}, zone b has"
-            f" {self.survivor} and {self.replicas[1]}, and zone c has"
-            f" {' and '.join(sorted(SHARDS[node] for node in lost))}."
+        zones = tr(
+            "Zone a has {a}, zone b has {b}, and zone c has {c}.",
+            a=join_list(self.zone_a),
+            b=join_list([self.survivor, self.replicas[1]]),
+            c=join_list(sorted(SHARDS[node] for node in lost)),
         )
+        self.briefing = join_sentences([tr_label(self.briefing), zones])
         return lab
 
     def strike(self, game: Game) -> None:
         """Let a replica miss a burst of orders, and then lose the zone."""
-        game.note(f"The network in zone a begins to fail: {self.stale} can't reach {self.master}.")
+        game.note(
+            tr(
+                "The network in zone a begins to fail: {stale} can't reach {master}.",
+                stale=self.stale,
+                master=self.master,
+            )
+        )
         game.lab.cut(self.master, self.stale)
         game.call(self.stale, "CLIENT", "KILL", "TYPE", "master")
         numbers = range(self.random.randint(90, 150))
-        game.note(f"A wholesale customer places {len(numbers)} orders.")
+        game.note(tr("A wholesale customer places {count} orders.", count=len(numbers)))
         game.shop.store({f"order:wholesale-{n}": self.random.randbytes(6).hex() for n in numbers})
         game.run_for(self.random.randint(2, 4))
         self.missed = self._count_orders(game, self.fresh) - self._count_orders(game, self.stale)
-        game.note("Zone a loses power.")
+        game.note(tr("Zone a loses power."))
         for node in self.zone_a:
             game.hosts.lose(node)
         game.lab.heal(self.master, self.stale)
@@ -73,28 +82,33 @@ class Clusterdown(Incident):
         """Report surviving nodes that have no part in the cluster, and shards that were merged."""
         masters = game.lab.topology().claims()
         costs = [
-            f"{node} neither serves slots nor replicates, so the cluster has one node less."
+            tr(
+                "{node} neither serves slots nor replicates, so the cluster has one node less.",
+                node=node,
+            )
             for node in game.lab.nodes
             if node not in {*self.zone_a, *masters} and game.info(node).get("role") != "slave"
         ]
         if len(masters) < MASTERS:
-            costs.append("With fewer than three masters, no replica can be elected.")
+            costs.append(tr("With fewer than three masters, no replica can be elected."))
         return costs
 
     def hints(self) -> list[str]:
         """Return the hints."""
         return [
-            (
+            tr(
                 "Every shard still has a node. Who has to agree before a replica takes over? Count"
-                f" them in CLUSTER NODES on {self.survivor}."
+                " them in CLUSTER NODES on {survivor}.",
+                survivor=self.survivor,
             ),
-            (
+            tr(
                 "CLUSTER FAILOVER has an option that needs no votes. It also skips the ranking that"
                 " lets the replica with the most data go first."
             ),
-            (
-                f"Compare slave_repl_offset in INFO replication on {' and '.join(self.replicas)}."
-                " Then send CLUSTER FAILOVER TAKEOVER to the best replica of each lost master."
+            tr(
+                "Compare slave_repl_offset in INFO replication on {replicas}. Then send CLUSTER"
+                " FAILOVER TAKEOVER to the best replica of each lost master.",
+                replicas=join_list(self.replicas),
             ),
         ]
 
@@ -106,28 +120,41 @@ class Clusterdown(Incident):
                 self.survivor,
                 "CLUSTER NODES",
                 r"master,fail\?",
-                "Two of the three masters are suspected (fail?). Declaring them failed takes a"
-                " majority of the masters, and so does an election.",
+                tr(
+                    "Two of the three masters are suspected (fail?). Declaring them failed takes a"
+                    " majority of the masters, and so does an election."
+                ),
             ),
             Clue(
                 self.stale,
                 "INFO replication",
                 offset,
-                f"This is how far {self.stale} got in the replication stream of {self.master}.",
+                tr(
+                    "This is how far {stale} got in the replication stream of {master}.",
+                    stale=self.stale,
+                    master=self.master,
+                ),
             ),
-            Clue(self.fresh, "INFO replication", offset, f"{self.fresh} got further."),
+            Clue(
+                self.fresh, "INFO replication", offset, tr("{node} got further.", node=self.fresh)
+            ),
         ]
 
     def cause(self) -> str:
         """Return the cause."""
-        return (
-            f"Two of the three masters, {' and '.join(self.zone_a[:2])}, were in zone a. Their"
-            f" replicas survived, but only masters vote, and {self.survivor} is no majority, so"
-            " no replica could be elected. With one master in each zone, the cluster would have"
-            f" recovered by itself. It also mattered which replica replaced {self.master}:"
-            f" {self.stale} had lost its link first, and lacked about {self.missed} orders that"
-            f" {self.fresh} had. Once zone a is back, give each zone one master again, or the next"
-            " lost zone can do the same."
+        return tr(
+            "Two of the three masters, {masters}, were in zone a. Their replicas survived, but"
+            " only masters vote, and {survivor} is no majority, so no replica could be elected."
+            " With one master in each zone, the cluster would have recovered by itself. It also"
+            " mattered which replica replaced {master}: {stale} had lost its link first, and"
+            " lacked about {missed} orders that {fresh} had. Once zone a is back, give each zone"
+            " one master again, or the next lost zone can do the same.",
+            masters=join_list(self.zone_a[:2]),
+            survivor=self.survivor,
+            master=self.master,
+            stale=self.stale,
+            missed=self.missed,
+            fresh=self.fresh,
         )
 
     @drill
@@ -142,22 +169,24 @@ class Clusterdown(Incident):
                 if member.node.name in cluster.claims() and node.name not in member.sights:
                     game.call(member.node.name, "CLUSTER", "MEET", node.host, node.port)
         if not game.wait_until(lambda: not self._out_of_sync(game), SETTLE_SECONDS_MAX):
-            raise DrillError(f"{self._out_of_sync(game)[0]} has not become a replica in sync.")
+            first = self._out_of_sync(game)[0]
+            raise DrillError(tr("{node} has not become a replica in sync.", node=first))
 
     @drill
     def master_crashes(self, game: Game) -> None:
         """A master crashes, and the cluster must replace it without help."""
         masters = [master.name for master in game.lab.masters]
         if not masters:
-            raise DrillError("No master serves slots.")
+            raise DrillError(tr("No master serves slots."))
         master = self.random.choice(masters)
         replicas = game.lab.replicas_of(master)
-        game.note(f"{master} crashes.")
+        game.note(tr("{master} crashes.", master=master))
         game.hosts.kill(master)
         if not game.wait_until(
-            lambda: any(game.info(x).get("role") == "master" for x in replicas), SETTLE_SECONDS_MAX
+            lambda: any(game.info(x).get("role") == "master" for x in replicas),
+            SETTLE_SECONDS_MAX,
         ):
-            raise DrillError(f"No replica has taken over from {master}.")
+            raise DrillError(tr("No replica has taken over from {master}.", master=master))
         game.hosts.start(master)
 
     @fix

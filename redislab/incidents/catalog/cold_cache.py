@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import redis
 
+from redislab.i18n import tr, tr_noop
 from redislab.incidents.incident import Clue, DrillError, Incident, Report, drill, fix, shortcut
 from redislab.incidents.monitor import shop_totals
 from redislab.incidents.routes import client_options, open_route
@@ -31,11 +32,11 @@ class ColdCache(Incident):
     """Unread replies count toward `maxmemory`, so Redis evicts keys to make room for them."""
 
     name = "cold-cache"
-    title = "The hit rate falls to zero, and Redis never restarted"
-    briefing = (
+    title = tr_noop("The hit rate falls to zero, and Redis never restarted")
+    briefing = tr_noop(
         "One Redis server holds the shop's cached product pages, which expire, and its orders,"
-        " which must not be lost. Prices are imported several times a day. Nothing that runs"
-        " now may stay switched off, no code can change tonight, and the machine has no memory to"
+        " which must not be lost. Prices are imported several times a day. Nothing that runs now"
+        " may stay switched off, no code can change tonight, and the machine has no memory to"
         " spare."
     )
     losses_tolerated = 0
@@ -72,7 +73,8 @@ class ColdCache(Incident):
 
     def strike(self, game: Game) -> None:
         """Stall the reader during a price import."""
-        game.note(f"{self.reader} stops reading from its connection, and a price import begins.")
+        story = tr_noop("{name} stops reading from its connection, and a price import begins.")
+        game.note(tr(story, name=self.reader))
         self._stall_and_import(game)
 
     def symptoms(self, game: Game) -> list[str]:
@@ -81,52 +83,60 @@ class ColdCache(Incident):
         reads = totals["hits"] + totals["misses"]
         if totals["hits"] >= HIT_RATE_MIN * reads:
             return []
-        return [f"The cache's hit rate is {totals['hits'] / reads:.0%}."]
+        return [tr("The cache's hit rate is {share:.0%}.", share=totals["hits"] / reads)]
 
     def costs(self, game: Game) -> list[str]:
         """Report what goes against the briefing."""
-        info, costs = game.call(self.node, "INFO"), []
-        if not 0 < info["maxmemory"] <= self.megabytes * MB:
-            costs.append(f"Redis may use more than the {self.megabytes} MB that its machine has.")
-        if self._is_refused or not game.hosts.is_running(self.reader):
-            costs.append(f"{self.reader} is stopped or locked out, so the other team has no data.")
-        return costs
+        limit, mb, name = game.call(self.node, "INFO")["maxmemory"], self.megabytes, self.reader
+        memory = tr("Redis may use more than the {mb} MB that its machine has.", mb=mb)
+        reader = tr("{name} is stopped or locked out, so the other team has no data.", name=name)
+        costs = [] if 0 < limit <= mb * MB else [memory]
+        return [*costs, reader] if self._is_refused or not game.hosts.is_running(name) else costs
 
     def hints(self) -> list[str]:
         """Return the hints."""
         return [
-            "Where did the keys go? Compare evicted_keys, used_memory and DBSIZE.",
-            "If the keys don't use the memory, what does? See INFO memory and CLIENT LIST.",
-            f"{self.reader} will stall again. Can Redis disconnect it before the memory is full?",
-            "Set client-output-buffer-limit or maxmemory-clients, and make it survive a restart.",
+            tr("Where did the keys go? Compare evicted_keys, used_memory and DBSIZE."),
+            tr("If the keys don't use the memory, what does? See INFO memory and CLIENT LIST."),
+            tr(
+                "{reader} will stall again. Can Redis disconnect it before the memory is full?",
+                reader=self.reader,
+            ),
+            tr(
+                "Set client-output-buffer-limit or maxmemory-clients, and make it survive a"
+                " restart."
+            ),
         ]
 
     def clues(self) -> list[Clue]:
         """Return the evidence."""
         return [
-            Clue(self.node, "INFO stats", "evicted_keys:[1-9]", "The pages were evicted."),
+            Clue(self.node, "INFO stats", "evicted_keys:[1-9]", tr("The pages were evicted.")),
             Clue(
                 self.node,
                 "INFO memory",
                 r"mem_clients_normal:\d{7}",
-                "Most of the memory belongs to clients, not to keys.",
+                tr("Most of the memory belongs to clients, not to keys."),
             ),
             Clue(
                 self.node,
                 "CLIENT LIST",
                 r"omem=\d{7}",
-                "One client has megabytes of unread output (omem). The flag O means MONITOR.",
+                tr("One client has megabytes of unread output (omem). The flag O means MONITOR."),
             ),
         ]
 
     def cause(self) -> str:
         """Return the cause."""
-        return (
-            f"{self.reader} runs MONITOR, so it gets a copy of every command, and it stopped"
-            " reading. Redis kept the price import in that client's output buffer, which has no"
-            f" limit by default and counts toward the {self.megabytes} MB of maxmemory. To make"
-            f" room, {self.node} evicted every cached page, and then it refused writes. The orders"
-            " survived because volatile-lru evicts only keys that expire."
+        return tr(
+            "{reader} runs MONITOR, so it gets a copy of every command, and it stopped reading."
+            " Redis kept the price import in that client's output buffer, which has no limit by"
+            " default and counts toward the {megabytes} MB of maxmemory. To make room, {node}"
+            " evicted every cached page, and then it refused writes. The orders survived because"
+            " volatile-lru evicts only keys that expire.",
+            reader=self.reader,
+            megabytes=self.megabytes,
+            node=self.node,
         )
 
     @drill
@@ -138,13 +148,18 @@ class ColdCache(Incident):
         is_complete = self._stall_and_import(game)
         info = game.call(self.node, "INFO")
         if evicted := info["evicted_keys"] - before:
-            raise DrillError(f"Redis evicted {evicted} keys to make room for unread output.")
+            text = tr("Redis evicted {count} keys to make room for unread output.", count=evicted)
+            raise DrillError(text)
         if not is_complete:
-            raise DrillError("Redis ran out of memory, and refused writes.")
+            raise DrillError(tr("Redis ran out of memory, and refused writes."))
         if self._is_stalled:
             raise DrillError(
-                f"Nothing disconnected it, and Redis grew to {info['used_memory'] / MB:.0f} MB on"
-                f" a machine that has {self.megabytes} MB for it."
+                tr(
+                    "Nothing disconnected it, and Redis grew to {used:.0f} MB on a machine that"
+                    " has {megabytes} MB for it.",
+                    used=info["used_memory"] / MB,
+                    megabytes=self.megabytes,
+                )
             )
 
     @drill
@@ -155,7 +170,7 @@ class ColdCache(Incident):
         game.wait_until(lambda: game.info(self.node).get("loading") == 0, 30)
         game.run_for(3)
         if added := [cost for cost in self.costs(game) if cost not in before]:
-            raise DrillError(f"The configuration file has other settings. {added[0]}")
+            raise DrillError(tr("The configuration file has other settings. {cost}", cost=added[0]))
         self.next_stall(game)
 
     @fix

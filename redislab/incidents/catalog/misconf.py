@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
+from redislab.i18n import tr, tr_noop
 from redislab.incidents.incident import Clue, DrillError, Incident, Report, drill, fix, shortcut
 from redislab.incidents.services import Service
 from redislab.labs.replication.lab import ReplicationLab
@@ -23,8 +24,8 @@ class Misconf(Incident):
     """A snapshot is written beside the previous one, so it fails before the disk is quite full."""
 
     name = "misconf"
-    title = "Every write fails with MISCONF"
-    briefing = (
+    title = tr_noop("Every write fails with MISCONF")
+    briefing = tr_noop(
         "The shop keeps its orders on redis.internal, a master with a replica. A crash of the"
         " master may cost a minute of orders, but no more, and the backup job has to keep running."
         " Last year's orders are in an archive, of which there is only one copy."
@@ -71,61 +72,79 @@ class Misconf(Incident):
         size = game.hosts.used_bytes(self.master) + self.snapshot_bytes * 3 // 2
         for node in game.lab.nodes:
             game.hosts.limit_disk(node, size)
-        game.note(f"The backup job adds one more copy of the snapshot on {self.master}.")
+        game.note(
+            tr("The backup job adds one more copy of the snapshot on {master}.", master=self.master)
+        )
         self.job.start()
 
     def costs(self, game: Game) -> list[str]:
         """Report what was deleted, and what no longer protects the orders."""
         master, costs = game.hosts.dns, []
         if ARCHIVE not in game.hosts.file_sizes(self.master):
-            costs.append(f"{ARCHIVE} was the only copy of last year's orders.")
+            costs.append(tr("{archive} was the only copy of last year's orders.", archive=ARCHIVE))
         files = [path for node in game.lab.nodes for path in game.hosts.file_sizes(node)]
         if not self.complete & {*files, "object-storage"}:
-            costs.append("There is no complete backup at the moment.")
+            costs.append(tr("There is no complete backup at the moment."))
         if not self._have_aged_out and self.earlier.isdisjoint(files):
-            costs.append("Every earlier backup was deleted, so no earlier state can be restored.")
+            costs.append(
+                tr("Every earlier backup was deleted, so no earlier state can be restored.")
+            )
         if not game.call(master, "CONFIG", "GET", "save")[1]:
-            costs.append("The master takes no snapshots, so the backups get no new orders.")
+            costs.append(tr("The master takes no snapshots, so the backups get no new orders."))
         if not any(game.info(x).get("master_link_status") == "up" for x in game.lab.nodes):
-            costs.append("No replica is in sync, so there is one copy of the data less.")
+            costs.append(tr("No replica is in sync, so there is one copy of the data less."))
         return costs
 
     def hints(self) -> list[str]:
         """Return the hints."""
         return [
-            "Read the whole error in `log shop`. Where does it tell you to look?",
-            f"A snapshot is written beside the previous one. Try `df {self.master}` and `ls`.",
-            "Deleting files helps until they are back. Look at `conf backup`.",
+            tr("Read the whole error in `log shop`. Where does it tell you to look?"),
+            tr(
+                "A snapshot is written beside the previous one. Try `df {master}` and `ls`.",
+                master=self.master,
+            ),
+            tr("Deleting files helps until they are back. Look at `conf backup`."),
         ]
 
     def clues(self) -> list[Clue]:
         """Return the evidence."""
         node = self.master
         return [
-            Clue(node, "INFO persistence", "bgsave_status:err", "The last snapshot has failed."),
-            Clue("ops", f"log {node}", "No space left|File too large", "It could not be written."),
-            Clue("ops", f"df {node}", r"(9\d|100)% full", "What is free is less than a snapshot."),
-            Clue("ops", f"ls {node}", r"^ +[\d,]+  backup-", "Backups take most of the disk."),
-            Clue("ops", "conf backup", "keep all", "The backup job never deletes a copy."),
+            Clue(
+                node, "INFO persistence", "bgsave_status:err", tr("The last snapshot has failed.")
+            ),
+            Clue(
+                "ops", f"log {node}", "No space left|File too large", tr("It could not be written.")
+            ),
+            Clue(
+                "ops", f"df {node}", r"(9\d|100)% full", tr("What is free is less than a snapshot.")
+            ),
+            Clue("ops", f"ls {node}", r"^ +[\d,]+  backup-", tr("Backups take most of the disk.")),
+            Clue("ops", "conf backup", "keep all", tr("The backup job never deletes a copy.")),
         ]
 
     def cause(self) -> str:
         """Return the cause."""
-        return (
-            f"The backup job kept all its copies on the disk of {self.master}, {self.copies} by"
-            f" tonight. Redis writes a snapshot, here {self.snapshot_bytes // 1000} kB, to a new"
-            " file before it replaces the old one, and there was room for only half of it. After a"
-            " failed snapshot, Redis refuses writes rather than accept data that it can't save."
+        return tr(
+            "The backup job kept all its copies on the disk of {master}, {copies} by tonight."
+            " Redis writes a snapshot, here {size} kB, to a new file before it replaces the old"
+            " one, and there was room for only half of it. After a failed snapshot, Redis refuses"
+            " writes rather than accept data that it can't save.",
+            master=self.master,
+            copies=self.copies,
+            size=self.snapshot_bytes // 1000,
         )
 
     @drill
     def more_backups(self, game: Game) -> None:
         """The backup job runs 40 times, with a restart halfway."""
         if not self.job.is_running:
-            raise DrillError("The backup job is stopped, but it has to keep running.")
+            raise DrillError(tr("The backup job is stopped, but it has to keep running."))
         for _ in range(2):
             if not game.wait_until(lambda: self._has_snapshot(game), LOSS_SECONDS_MAX):
-                raise DrillError(f"{game.hosts.dns} has no {SNAPSHOT}, so nothing is backed up.")
+                raise DrillError(
+                    tr("{node} has no dump.rdb, so nothing is backed up.", node=game.hosts.dns)
+                )
             game.lab.run(self._catch_up(game))
             game.hosts.restart(self.job.name)
         game.run_for(SAVE_SECONDS + 2)
@@ -141,7 +160,9 @@ class Misconf(Incident):
         game.hosts.start(master)
         game.run_for(SAVE_SECONDS + 2)
         if len(lost := game.shop.missing(sorted(owed))) > self.losses_tolerated:
-            raise DrillError(f"It came back without {len(lost):,} orders from before that minute.")
+            raise DrillError(
+                tr("It came back without {lost:,} orders from before that minute.", lost=len(lost))
+            )
 
     @fix
     def keep_fewer_backups(self, game: Game) -> None:

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import re
 from typing import TYPE_CHECKING
 
+from redislab.i18n import join_list, tr, tr_noop
 from redislab.incidents.incident import Clue, DrillError, Incident, Report, drill, fix, shortcut
-from redislab.incidents.replicas import appoint_master
+from redislab.incidents.sentinels import move_master, sentinel_costs
 from redislab.labs.sentinel.lab import SentinelLab
 
 if TYPE_CHECKING:
@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 SERVICE = "mymaster"
 SENTINELS, QUORUM = 3, 2
 DOWN_AFTER_MS, FAILOVER_TIMEOUT_MS = 5_000, 30_000
+TIMERS = f"down-after-milliseconds {DOWN_AFTER_MS} failover-timeout {FAILOVER_TIMEOUT_MS}"
 DISCOVERY_SECONDS = 12  # a Sentinel asks the master for its replicas every ten seconds
 TAKEOVER_SECONDS_MAX = 90
 
@@ -24,8 +25,8 @@ class NoTakeover(Incident):
     """The master's machine dies, and the Sentinels that are left are no majority."""
 
     name = "no-takeover"
-    title = "The master is dead, and nobody takes over"
-    briefing = (
+    title = tr_noop("The master is dead, and nobody takes over")
+    briefing = tr_noop(
         "The shop asks Sentinel for the master of mymaster. Three Sentinels are in service, with a"
         " quorum of 2, and the last failover test went well. A machine that is unreachable won't"
         " come back. The next failure must be handled without you."
@@ -34,7 +35,7 @@ class NoTakeover(Incident):
     reports = (
         Report("Kubernetes issue 18193", "https://github.com/kubernetes/kubernetes/issues/18193"),
         Report(
-            "redis-operator issue 1883, on a SENTINEL RESET at the wrong time",
+            tr_noop("redis-operator issue 1883, on a SENTINEL RESET at the wrong time"),
             "https://github.com/OT-CONTAINER-KIT/redis-operator/issues/1883",
         ),
     )
@@ -55,56 +56,55 @@ class NoTakeover(Incident):
         )
         self.dead, *self.servers = self.rotated(map(str, lab.servers))
         if self.dead != lab.servers[0].name:
-            self._move_master(lab)
+            move_master(lab, self.dead, self.servers, SERVICE, QUORUM, f"{TIMERS} parallel-syncs 2")
         self.sentinels = sorted(self.random.sample(list(map(str, lab.sentinels)), SENTINELS))
         self.retired = [x for x in map(str, lab.sentinels) if x not in self.sentinels]
         return lab
 
     def prepare(self, game: Game) -> None:
         """Retire the old Sentinels."""
-        game.note(f"Sentinel has moved to new machines. {', '.join(self.retired)} are retired.")
+        nodes = join_list(self.retired, conjunction=False)
+        game.note(tr("Sentinel has moved to new machines. {nodes} are retired.", nodes=nodes))
         for node in self.retired:
             game.hosts.retire(node)
 
     def strike(self, game: Game) -> None:
         """Lose the master, and leave the Sentinels the time for a failover."""
-        game.note(f"The machine of the master, {self.dead}, dies.")
+        game.note(tr("The machine of the master, {dead}, dies.", dead=self.dead))
         game.hosts.lose(self.dead)
         game.wait_until(lambda: "not-elected" in "".join(map(game.lab.log, self.sentinels)), 40)
         self.candidate = max(self.sentinels, key=lambda x: "not-elected" in game.lab.log(x))
 
     def costs(self, game: Game) -> list[str]:
         """Report the Sentinels and the replicas that would be of no use in the next failure."""
-        master, costs, voters = self._master(game), [], []
-        for node in self.sentinels:
-            view = game.info(node).get("master0")
-            quorum = re.search(r"(?m)^sentinel monitor .* (\d+)$", game.hosts.config(node))
-            if not view or view["address"] != _address(game, master, ":"):
-                costs.append(f"{node} isn't monitoring the master, so there is one vote less.")
-                continue
-            voters.append(node)
-            if view["sentinels"] > SENTINELS:
-                costs.append(f"{node} still counts {view['sentinels']} Sentinels.")
-            elif quorum and int(quorum[1]) != QUORUM:
-                costs.append(f"{node} has a quorum of {quorum[1]} instead of {QUORUM}.")
-        if len(voters) < SENTINELS:
-            costs += [f"{x} is a single point of failure for every failover." for x in voters]
-        if master == self.dead:
-            return costs
-        strays = [x for x in self.servers if x != master and not _follows(game, x, master)]
-        costs += [f"{x} doesn't replicate {master}, so there is one copy less." for x in strays]
-        return costs
+        master = self._master(game)
+        costs = sentinel_costs(game, self.sentinels, master, QUORUM)
+        return costs + [
+            tr(
+                "{node} doesn't replicate {master}, so there is one copy less.",
+                node=x,
+                master=master,
+            )
+            for x in self.servers
+            if master not in {x, self.dead} and not _follows(game, x, master)
+        ]
 
     def hints(self) -> list[str]:
         """Return the hints."""
         return [
-            "Read the Sentinels' logs. Do they notice the failure? How far does the failover get?",
-            f"Try SENTINEL CKQUORUM {SERVICE} on {self.sentinels[0]}. A majority of how many?",
-            (
+            tr(
+                "Read the Sentinels' logs. Do they notice the failure? How far does the failover"
+                " get?"
+            ),
+            tr(
+                "Try SENTINEL CKQUORUM mymaster on {node}. A majority of how many?",
+                node=self.sentinels[0],
+            ),
+            tr(
                 "Get a master first: SENTINEL FAILOVER needs no election. Only then make each"
                 " Sentinel forget the dead ones, because it relearns the replicas from the master."
             ),
-            (
+            tr(
                 "If the Sentinels know no good replica, promote one with REPLICAOF NO ONE, point"
                 " the others to it, and use SENTINEL REMOVE and SENTINEL MONITOR."
             ),
@@ -118,20 +118,26 @@ class NoTakeover(Incident):
                 "ops",
                 f"log {node}",
                 r"\+odown|not-elected",
-                "The quorum agrees that the master is down, but the election fails.",
+                tr("The quorum agrees that the master is down, but the election fails."),
             ),
-            Clue(node, "INFO sentinel", f"sentinels={self.known}", "It counts the retired ones."),
-            Clue(node, f"SENTINEL CKQUORUM {SERVICE}", "NOQUORUM", "Three are no majority."),
+            Clue(
+                node, "INFO sentinel", f"sentinels={self.known}", tr("It counts the retired ones.")
+            ),
+            Clue(node, f"SENTINEL CKQUORUM {SERVICE}", "NOQUORUM", tr("Three are no majority.")),
         ]
 
     def cause(self) -> str:
         """Return the cause."""
-        return (
-            f"When {', '.join(self.retired)} were retired, nobody ran SENTINEL RESET, and a"
-            " Sentinel never forgets another by itself. The quorum only decides that the master is"
-            " down. The failover needs a leader with the votes of a majority of all known"
-            f" Sentinels, which was {self.known // 2 + 1} of {self.known}. Only {SENTINELS} were"
-            f" running, so nobody replaced {self.dead}."
+        return tr(
+            "When {retired} were retired, nobody ran SENTINEL RESET, and a Sentinel never forgets"
+            " another by itself. The quorum only decides that the master is down. The failover"
+            " needs a leader with the votes of a majority of all known Sentinels, which was"
+            " {majority} of {known}. Only {sentinels} were running, so nobody replaced {dead}.",
+            retired=join_list(self.retired, conjunction=False),
+            majority=self.known // 2 + 1,
+            known=self.known,
+            sentinels=SENTINELS,
+            dead=self.dead,
         )
 
     @drill
@@ -140,13 +146,14 @@ class NoTakeover(Incident):
         game.run_for(DISCOVERY_SECONDS)
         master = self._master(game)
         if master == self.dead:
-            raise DrillError("The Sentinels aren't monitoring it.")
+            raise DrillError(tr("The Sentinels aren't monitoring it."))
         if not any(_follows(game, node, master) for node in self.servers):
-            raise DrillError(f"{master} has no replica that could take over.")
+            raise DrillError(tr("{master} has no replica that could take over.", master=master))
         game.hosts.lose(master)
         if not game.wait_until(lambda: self._master(game) != master, TAKEOVER_SECONDS_MAX):
             reply = game.lab.cli(f"SENTINEL CKQUORUM {SERVICE}", self._running(game)[0])
-            raise DrillError(f"Nobody took over in {TAKEOVER_SECONDS_MAX} s. CKQUORUM: {reply}")
+            text = tr_noop("Nobody took over in {seconds} s. CKQUORUM: {reply}")
+            raise DrillError(tr(text, seconds=TAKEOVER_SECONDS_MAX, reply=reply))
 
     @drill
     def restart_sentinels(self, game: Game) -> None:
@@ -155,9 +162,11 @@ class NoTakeover(Incident):
             game.hosts.restart(node)
             game.run_for(2)
             if game.info(node).get("master0", {}).get("sentinels", 0) > SENTINELS:
-                raise DrillError(f"{node} still counts retired ones, so it can't win an election.")
+                raise DrillError(
+                    tr("{node} still counts retired ones, so it can't win an election.", node=node)
+                )
         if self._master(game) == self.dead:
-            raise DrillError("Their files don't name the master.")
+            raise DrillError(tr("Their files don't name the master."))
 
     @fix
     def force_failover_then_reset(self, game: Game) -> None:
@@ -200,18 +209,6 @@ class NoTakeover(Incident):
                 break
             game.run_for(0.3)
         game.run_for(DISCOVERY_SECONDS)
-
-    def _move_master(self, lab: SentinelLab) -> None:
-        """Do it without a failover, which would delay the next election."""
-        master = lab.nodes[self.dead]
-        for node in lab.sentinels:
-            lab.cli(f"SENTINEL REMOVE {SERVICE}", node)
-        appoint_master(lab, self.dead, self.servers)
-        for node in lab.sentinels:
-            lab.cli(f"SENTINEL MONITOR {SERVICE} {master.host} {master.port} {QUORUM}", node)
-            timers = f"{DOWN_AFTER_MS} failover-timeout {FAILOVER_TIMEOUT_MS} parallel-syncs 2"
-            lab.cli(f"SENTINEL SET {SERVICE} down-after-milliseconds {timers}", node)
-        lab.wait_until(lambda now: now.settled, TAKEOVER_SECONDS_MAX, every=1)
 
     def _running(self, game: Game) -> list[str]:
         return [node for node in self.sentinels if game.hosts.is_running(node)]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from redislab.i18n import join_sentences, tr, tr_noop
 from redislab.incidents.incident import Clue, DrillError, Incident, Report, drill, fix, shortcut
 from redislab.incidents.replicas import (
     ForkStalls,
@@ -26,29 +27,34 @@ STALL_SECONDS = 5  # Redis can notice a timeout up to two seconds late
 SESSION_BYTES = 4000
 SETTLE_SECONDS = 60
 RECENT_SAMPLES = 10
+BAD_RESTARTS = {  # by whether the master is empty, and whether it is a replica
+    (True, False): tr_noop("{node} came back empty."),
+    (False, True): tr_noop("{node} came back as a replica."),
+    (True, True): tr_noop("{node} came back empty and as a replica."),
+}
 
 
 class Overloaded(Incident):
     """Each full sync stalls the master for so long that the replicas give up and ask again."""
 
     name = "overloaded"
-    title = "The master is overloaded after a network blip"
-    briefing = (
+    title = tr_noop("The master is overloaded after a network blip")
+    briefing = tr_noop(
         "The shop keeps its orders and sessions on redis.internal, a master that has been up for"
         " months. Its replicas are in other data centers. The links to them fail for about ten"
         " seconds now and then, which the shop must not notice. The runbook says to restart a"
         " server that hangs. The data stands in for many gigabytes, so sizes and timeouts are"
-        " scaled down, and the game slows a server (with rdb-key-save-delay, and by suspending"
-        " it) where that much data would."
+        " scaled down, and the game slows a server (with rdb-key-save-delay, and by suspending it)"
+        " where that much data would."
     )
     lesson = "notebooks/02-replication/persistence"
     reports = (
         Report(
-            "Twilio's billing incident of July 18, 2013",
+            tr_noop("Twilio's billing incident of July 18, 2013"),
             "https://www.twilio.com/blog/2013/07/"
             "billing-incident-post-mortem-breakdown-analysis-and-root-cause.html",
         ),
-        Report("antirez: Twilio incident and Redis", "https://antirez.com/news/60"),
+        Report(tr_noop("antirez: Twilio incident and Redis"), "https://antirez.com/news/60"),
     )
 
     def build(self, world: WorldName) -> ReplicationLab:
@@ -92,23 +98,25 @@ class Overloaded(Incident):
         """Report a master that doesn't answer, and the replicas that are not in sync."""
         master, recent = game.hosts.dns, game.samples[-RECENT_SAMPLES:]
         missed = sum(not sample.nodes.get(master) for sample in recent)
-        silence = f"{master} missed {missed} of the last {len(recent)} health checks."
+        text = tr_noop("{master} missed {missed} of the last {total} health checks.")
+        silence = tr(text, master=master, missed=missed, total=len(recent))
         return ([silence] if missed else []) + replica_symptoms(game)
 
     def hints(self) -> list[str]:
         """Return the hints."""
         return [
-            (
+            tr(
                 "The network is fine again. What do the replicas keep asking for, and why again?"
                 " Read their logs and the master's."
             ),
-            (
+            tr(
                 "A replica gives up after repl-timeout, and it needs a full sync only if the"
                 " backlog no longer has what it missed. CONFIG SET changes both without a restart."
             ),
-            (
-                f"Before anything restarts {self.master}, compare `conf {self.master}` with its"
-                " ROLE and with CONFIG GET appendonly. CONFIG REWRITE makes the file match."
+            tr(
+                "Before anything restarts {master}, compare `conf {master}` with its ROLE and with"
+                " CONFIG GET appendonly. CONFIG REWRITE makes the file match.",
+                master=self.master,
             ),
         ]
 
@@ -116,27 +124,40 @@ class Overloaded(Incident):
         """Return the evidence."""
         log, conf = f"log {self.master}", f"conf {self.master}"
         return [
-            Clue("ops", log, "lack of backlog", "The replicas missed more than the backlog holds."),
+            Clue(
+                "ops",
+                log,
+                "lack of backlog",
+                tr("The replicas missed more than the backlog holds."),
+            ),
             Clue(
                 "ops",
                 f"log {self.replicas[0]}",
                 "Timeout receiving bulk data",
-                "They give up on the full sync, and ask for another.",
+                tr("They give up on the full sync, and ask for another."),
             ),
-            Clue("ops", conf, "^(appendonly yes|replicaof )", "This is not how the master runs."),
-            Clue("ops", f"ls {self.master}", r"dump\.rdb", "There is a snapshot, but no AOF."),
+            Clue(
+                "ops", conf, "^(appendonly yes|replicaof )", tr("This is not how the master runs.")
+            ),
+            Clue("ops", f"ls {self.master}", r"dump\.rdb", tr("There is a snapshot, but no AOF.")),
         ]
 
     def cause(self) -> str:
         """Return the cause."""
-        return (
-            f"In {self.blip_seconds} seconds without a network, the replicas missed more than the"
-            f" {BACKLOG_KB} KB of the backlog, so they all asked for a full sync."
-            f" Starting one stalls {self.master} for {STALL_SECONDS} seconds, as a fork can with"
-            f" a large dataset. With repl-timeout {TIMEOUT_SECONDS}, the replicas gave up and asked"
-            " again, over and over. The master's file held a second fault: with `appendonly yes`"
-            " and no AOF, a restart ignores dump.rdb and comes back empty, and a leftover"
-            f" `replicaof` makes it a read-only replica of {self.former.name}."
+        return tr(
+            "In {blip_seconds} seconds without a network, the replicas missed more than the"
+            " {backlog_kb} KB of the backlog, so they all asked for a full sync. Starting one"
+            " stalls {master} for {stall_seconds} seconds, as a fork can with a large dataset."
+            " With repl-timeout {timeout_seconds}, the replicas gave up and asked again, over and"
+            " over. The master's file held a second fault: with `appendonly yes` and no AOF, a"
+            " restart ignores dump.rdb and comes back empty, and a leftover `replicaof` makes it a"
+            " read-only replica of {former}.",
+            blip_seconds=self.blip_seconds,
+            backlog_kb=BACKLOG_KB,
+            master=self.master,
+            stall_seconds=STALL_SECONDS,
+            timeout_seconds=TIMEOUT_SECONDS,
+            former=self.former.name,
         )
 
     @drill
@@ -147,10 +168,9 @@ class Overloaded(Incident):
         game.hosts.restart(master)
         game.run_for(1)
         game.wait_until(lambda: game.info(master).get("loading") == 0, SETTLE_SECONDS)
-        faults = ["empty"] * (key_count(game.info(master)) < keys / 2)
-        faults += ["as a replica"] * (game.info(master).get("role") == "slave")
-        if faults:
-            raise DrillError(f"{master} came back {' and '.join(faults)}.")
+        is_empty = key_count(game.info(master)) < keys / 2
+        if fault := BAD_RESTARTS.get((is_empty, game.info(master).get("role") == "slave")):
+            raise DrillError(tr(fault, node=master))
         for node in game.lab.nodes:
             if node != master and game.wait_until_quiet(SETTLE_SECONDS):
                 game.hosts.restart(node)
@@ -163,8 +183,9 @@ class Overloaded(Incident):
         game.wait_until_quiet(SETTLE_SECONDS)
         if failed := sum(sample.shop["failed"] for sample in game.samples[first:]):
             has_synced = game.info(game.hosts.dns).get("sync_full") != syncs
-            reason = " The replicas needed a full sync again." if has_synced else ""
-            raise DrillError(f"{failed} of its requests failed.{reason}")
+            harm = tr("{count} of its requests failed.", count=failed)
+            reason = tr("The replicas needed a full sync again.") if has_synced else ""
+            raise DrillError(join_sentences([harm, reason]))
 
     @drill
     def full_sync(self, game: Game) -> None:
@@ -216,11 +237,11 @@ class Overloaded(Incident):
 
     def _blip(self, game: Game) -> None:
         master = game.hosts.dns
-        game.note(f"The links between {master} and its replicas fail.")
+        game.note(tr("The links between {master} and its replicas fail.", master=master))
         for node in game.lab.nodes:
             if node != master:
                 game.lab.drop(master, node)
                 game.lab.cut(master, node)
         game.run_for(self.blip_seconds)
         game.lab.heal()
-        game.note("The network is back.")
+        game.note(tr("The network is back."))

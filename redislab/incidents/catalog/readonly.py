@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from redislab.i18n import tr, tr_noop
 from redislab.incidents.incident import Clue, DrillError, Incident, Report, drill, fix, shortcut
 from redislab.incidents.replicas import appoint_master
 from redislab.labs.replication.lab import ReplicationLab
@@ -19,8 +20,8 @@ class Readonly(Incident):
     """A planned switchover moves the DNS name, but not the shop's open connections."""
 
     name = "readonly"
-    title = "READONLY after maintenance"
-    briefing = (
+    title = tr_noop("READONLY after maintenance")
+    briefing = tr_noop(
         "The shop connects to redis.internal, a DNS name for a master with replicas. Maintenance"
         " runs unattended every night, and tonight's has just reported success."
     )
@@ -54,43 +55,58 @@ class Readonly(Incident):
         costs = []
         for node in game.lab.nodes:
             if not game.info(node):
-                costs.append(f"{node} is down, so there is one copy of the data less.")
+                costs.append(
+                    tr("{node} is down, so there is one copy of the data less.", node=node)
+                )
             elif game.info(node)["role"] == "master" and node != game.hosts.dns:
-                costs.append(f"{node} is a second master, whose data gets older every second.")
+                costs.append(
+                    tr("{node} is a second master, whose data gets older every second.", node=node)
+                )
         settings = game.shop.service.settings
         age = settings["max-connection-age"]
         if settings["reconnect-on-readonly"] == "no" and age in {"30s", "60s"}:
-            costs.append(f"After every switchover, writes can fail for {age[:-1]} seconds.")
+            costs.append(
+                tr(
+                    "After every switchover, writes can fail for {seconds} seconds.",
+                    seconds=age[:-1],
+                )
+            )
         return costs
 
     def hints(self) -> list[str]:
         """Return the hints."""
         return [
-            "Only a replica says READONLY. Which server is the shop talking to?",
-            f"Compare `dns` with CLIENT LIST on {self.old}. When does a client look a name up?",
-            "New connections end tonight's errors, but not tomorrow's. Look at `conf shop`.",
+            tr("Only a replica says READONLY. Which server is the shop talking to?"),
+            tr(
+                "Compare `dns` with CLIENT LIST on {old}. When does a client look a name up?",
+                old=self.old,
+            ),
+            tr("New connections end tonight's errors, but not tomorrow's. Look at `conf shop`."),
         ]
 
     def clues(self) -> list[Clue]:
         """Return the evidence."""
         return [
-            Clue("ops", "log shop", "ReadOnlyError", "The shop is writing to a replica."),
-            Clue("ops", "dns", f"points to {self.new}", "The name points to the new master."),
+            Clue("ops", "log shop", "ReadOnlyError", tr("The shop is writing to a replica.")),
+            Clue("ops", "dns", f"points to {self.new}", tr("The name points to the new master.")),
             Clue(
                 self.old,
                 "CLIENT LIST",
                 "name=shop",
-                "The shop's connections are older than the maintenance.",
+                tr("The shop's connections are older than the maintenance."),
             ),
         ]
 
     def cause(self) -> str:
         """Return the cause."""
-        return (
-            f"The maintenance made {self.new}, one of {len(self.replicas)} replicas, the master"
-            " and moved redis.internal to it. A client looks a name up only when it connects, and"
-            " nothing closed the shop's connections, so it kept sending its writes to"
-            f" {self.old}, which had become a replica."
+        return tr(
+            "The maintenance made {new}, one of {replicas} replicas, the master and moved"
+            " redis.internal to it. A client looks a name up only when it connects, and nothing"
+            " closed the shop's connections, so it kept sending its writes to {old}, which had"
+            " become a replica.",
+            new=self.new,
+            replicas=len(self.replicas),
+            old=self.old,
         )
 
     @drill
@@ -98,7 +114,7 @@ class Readonly(Incident):
         """The next maintenance switches to another master."""
         replicas = [x for x in game.lab.nodes if game.info(x).get("master_link_status") == "up"]
         if not replicas:
-            raise DrillError("No replica is in sync, so there is nothing to switch to.")
+            raise DrillError(tr("No replica is in sync, so there is nothing to switch to."))
         self._switch_over(game, self.random.choice(replicas))
 
     @fix
@@ -125,13 +141,19 @@ class Readonly(Incident):
 
     def _switch_over(self, game: Game, target: str) -> None:
         old, new = game.hosts.dns, game.lab.nodes[target]
-        game.note(f"Maintenance makes {target} the master instead of {old}, and moves the name.")
+        game.note(
+            tr(
+                "Maintenance makes {target} the master instead of {old}, and moves the name.",
+                target=target,
+                old=old,
+            )
+        )
         # Without a timeout, the master's own PINGs can keep the replica from ever catching up.
         game.call(old, "FAILOVER", "TO", new.host, new.port, "TIMEOUT", SWITCH_SECONDS_MAX * 1000)
         if not game.wait_until(
             lambda: game.info(target).get("role") == "master", SWITCH_SECONDS_MAX
         ):
-            raise DrillError(f"{target} did not take over from {old}.")
+            raise DrillError(tr("{target} did not take over from {old}.", target=target, old=old))
         game.hosts.dns = target
         for node in game.lab.nodes:
             if game.info(node):

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import redis
 
 from redislab.cluster.slots import key_slot
+from redislab.i18n import tr, tr_noop
 from redislab.incidents.incident import Clue, DrillError, Incident, Report, drill, fix, shortcut
 from redislab.labs.cluster.lab import ClusterLab
 
@@ -27,8 +28,8 @@ class SomeFail(Incident):
     """Single keys of an open slot are found through ASK, but a command on several gets TRYAGAIN."""
 
     name = "some-fail"
-    title = "Some requests fail, and the cluster says ok"
-    briefing = (
+    title = tr_noop("Some requests fail, and the cluster says ok")
+    briefing = tr_noop(
         "The shop keeps its orders in a Redis Cluster of three masters, each with an append-only"
         " file and without a replica. No order may be lost. The shop's code hasn't changed for"
         " weeks, and the operators' scheduled jobs must keep working."
@@ -59,70 +60,94 @@ class SomeFail(Incident):
     def strike(self, game: Game) -> None:
         """Open the slot, and migrate half of the customer's orders."""
         lab, target = game.lab, game.lab.nodes[self.target]
-        game.note(f"A reshard begins to move slot {self.slot} from {self.source} to {self.target}.")
+        game.note(
+            tr(
+                "A reshard begins to move slot {slot} from {source} to {target}.",
+                slot=self.slot,
+                source=self.source,
+                target=self.target,
+            )
+        )
         game.call(self.target, "CLUSTER", "SETSLOT", self.slot, "IMPORTING", lab.id_of(self.source))
         game.call(self.source, "CLUSTER", "SETSLOT", self.slot, "MIGRATING", lab.id_of(self.target))
         moved = self.random.sample(self.keys, len(self.keys) // 2)
         options = (target.host, target.port, "", 0, MIGRATE_TIMEOUT_MS)
         game.call(self.source, "MIGRATE", *options, "KEYS", *moved)
-        game.note(f"The reshard's process dies after {len(moved)} keys.")
+        game.note(tr("The reshard's process dies after {moved} keys.", moved=len(moved)))
 
     def costs(self, game: Game) -> list[str]:
         """Report masters that were given up, and keys that no client can reach."""
         cluster = game.lab.topology()
         masters, owner = cluster.claims(), cluster.owner(self.slot)
         costs = [
-            f"{node} serves no slots, so the other masters carry its load."
+            tr("{node} serves no slots, so the other masters carry its load.", node=node)
             for node in game.lab.nodes
             if node not in masters
         ]
         for node in masters:
             count = game.call(node, "CLUSTER", "COUNTKEYSINSLOT", self.slot)
             if count and node != owner and not cluster.migrations():
-                costs.append(f"{node} holds keys of slot {self.slot} that no client can reach.")
+                costs.append(
+                    tr(
+                        "{node} holds keys of slot {slot} that no client can reach.",
+                        node=node,
+                        slot=self.slot,
+                    )
+                )
         return costs
 
     def hints(self) -> list[str]:
         """Return the hints."""
         return [
-            "Which requests fail, and what do their keys have in common? Send one yourself.",
-            (
+            tr("Which requests fail, and what do their keys have in common? Send one yourself."),
+            tr(
                 "`cluster_state:ok` means that every slot has an owner, not that the owner has all"
                 " of the slot's keys. Try `--cluster check redis-1` at a node's prompt."
             ),
-            (
-                f"CLUSTER COUNTKEYSINSLOT {self.slot} finds keys on two masters. Bring them"
-                " together before you close the slot, with MIGRATE or with `--cluster fix`."
+            tr(
+                "CLUSTER COUNTKEYSINSLOT {slot} finds keys on two masters. Bring them together"
+                " before you close the slot, with MIGRATE or with `--cluster fix`.",
+                slot=self.slot,
             ),
         ]
 
     def clues(self) -> list[Clue]:
         """Return the evidence."""
         return [
-            Clue("ops", "log shop", "MGET", "Only a command on several keys with one tag fails."),
+            Clue(
+                "ops", "log shop", "MGET", tr("Only a command on several keys with one tag fails.")
+            ),
             Clue(
                 self.source,
                 "INFO errorstats",
                 "errorstat_(TRYAGAIN|ASK)",
-                f"{self.source} turns requests away, as a master does while it migrates a slot.",
+                tr(
+                    "{source} turns requests away, as a master does while it migrates a slot.",
+                    source=self.source,
+                ),
             ),
             Clue(
                 self.source,
                 f"--cluster check {self.source}",
                 "(migrating|importing) state",
-                "The slot is open on two masters. CLUSTER INFO doesn't show that.",
+                tr("The slot is open on two masters. CLUSTER INFO doesn't show that."),
             ),
         ]
 
     def cause(self) -> str:
         """Return the cause."""
-        return (
-            f"A reshard died while it was moving slot {self.slot} from {self.source} to"
-            f" {self.target}, after {len(self.keys) // 2} of the {len(self.keys)} orders of"
-            f" {self.tag}. Clients still found each single key, through an ASK redirect if it had"
-            " moved, but an MGET needs all of its keys on one node, so it got TRYAGAIN. Redis"
-            " neither finishes nor cancels a migration by itself, and because the slot still had"
-            " an owner, the cluster's state stayed ok."
+        return tr(
+            "A reshard died while it was moving slot {slot} from {source} to {target}, after"
+            " {moved} of the {total} orders of {tag}. Clients still found each single key, through"
+            " an ASK redirect if it had moved, but an MGET needs all of its keys on one node, so"
+            " it got TRYAGAIN. Redis neither finishes nor cancels a migration by itself, and"
+            " because the slot still had an owner, the cluster's state stayed ok.",
+            slot=self.slot,
+            source=self.source,
+            target=self.target,
+            moved=len(self.keys) // 2,
+            total=len(self.keys),
+            tag=self.tag,
         )
 
     @drill
@@ -130,14 +155,16 @@ class SomeFail(Incident):
         """The next reshard checks the cluster, as redis-cli does, and moves a slot."""
         masters = list(game.lab.topology().claims())
         if len(masters) < 2:
-            raise DrillError("There are no two masters to move a slot between.")
+            raise DrillError(tr("There are no two masters to move a slot between."))
         if not game.wait_until(lambda: not _problem(game, masters[0]), AGREEMENT_SECONDS):
-            raise DrillError(f"It refuses to start: {_problem(game, masters[0])}")
+            raise DrillError(
+                tr("It refuses to start: {problem}", problem=_problem(game, masters[0]))
+            )
         try:
             owner = game.lab.owner(self.slot).name
             game.lab.reshard(next(node for node in masters if node != owner), [self.slot])
         except (LookupError, ValueError) as error:
-            raise DrillError(f"It refuses to start: {error}.") from error
+            raise DrillError(tr("It refuses to start: {error}.", error=error)) from error
 
     @drill
     def crash_masters(self, game: Game) -> None:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import redis
 
+from redislab.i18n import tr, tr_noop
 from redislab.incidents.incident import Clue, DrillError, Incident, Report, drill, fix, shortcut
 from redislab.incidents.replicas import appoint_master, replica_symptoms, slow_down_snapshots
 from redislab.incidents.routes import open_route
@@ -30,8 +31,8 @@ class StuckReplica(Incident):
     """A limit that is ample for a replica in sync is too low for one that needs a snapshot."""
 
     name = "stuck-replica"
-    title = "The replica never finishes its sync"
-    briefing = (
+    title = tr_noop("The replica never finishes its sync")
+    briefing = tr_noop(
         "The shop and an importer of price lists write to redis.internal, a master with two"
         " replicas. Both have to run around the clock, and any of the three servers may be the"
         " master tomorrow. One replica's machine has just been replaced. The data stands in for"
@@ -99,16 +100,20 @@ class StuckReplica(Incident):
         """Report an importer that is stopped or can't write."""
         if game.hosts.is_running("importer") and self._is_importing:
             return []
-        return ["The importer isn't writing, so the shop's prices are out of date."]
+        return [tr("The importer isn't writing, so the shop's prices are out of date.")]
 
     def hints(self) -> list[str]:
         """Return the hints."""
         return [
-            "Is it one slow sync, or many? Watch sync_full in INFO stats on the master.",
-            f"The replica only sees its connection close. `log {self.master}` says who closed it.",
-            (
-                f"The writes during a sync have to fit into the master's {LIMIT} for replicas."
-                " Raise it wherever it may matter, and so that it survives a restart."
+            tr("Is it one slow sync, or many? Watch sync_full in INFO stats on the master."),
+            tr(
+                "The replica only sees its connection close. `log {master}` says who closed it.",
+                master=self.master,
+            ),
+            tr(
+                "The writes during a sync have to fit into the master's {limit} for replicas."
+                " Raise it wherever it may matter, and so that it survives a restart.",
+                limit=LIMIT,
             ),
         ]
 
@@ -119,25 +124,31 @@ class StuckReplica(Incident):
                 "ops",
                 f"log {self.master}",
                 "overcoming of output buffer limits",
-                "The master itself disconnects the replica, because omem has reached a limit.",
+                tr("The master itself disconnects the replica, because omem has reached a limit."),
             ),
             Clue(
                 self.master,
                 f"CONFIG GET {LIMIT}",
                 f"slave {self.limit_kb * 1024} ",
-                f"A replica's buffer may hold {self.limit_kb} KB.",
+                tr("A replica's buffer may hold {limit_kb} KB.", limit_kb=self.limit_kb),
             ),
-            Clue("ops", "log importer", "KB per second", "That fills it in a few seconds."),
+            Clue("ops", "log importer", "KB per second", tr("That fills it in a few seconds.")),
         ]
 
     def cause(self) -> str:
         """Return the cause."""
-        return (
-            f"{self.stuck} came back empty and needed a full sync. While {self.master} writes the"
-            f" snapshot, which takes {SNAPSHOT_SECONDS} seconds, it keeps all new writes in the"
-            f" replica's output buffer. The importer writes {self.kb_per_second} KB per second,"
-            f" and {LIMIT} allowed {self.limit_kb} KB. So the master closed the connection before"
-            " the snapshot was done, and the replica started over, with the same result."
+        return tr(
+            "{stuck} came back empty and needed a full sync. While {master} writes the snapshot,"
+            " which takes {snapshot_seconds} seconds, it keeps all new writes in the replica's"
+            " output buffer. The importer writes {kb_per_second} KB per second, and {limit}"
+            " allowed {limit_kb} KB. So the master closed the connection before the snapshot was"
+            " done, and the replica started over, with the same result.",
+            stuck=self.stuck,
+            master=self.master,
+            snapshot_seconds=SNAPSHOT_SECONDS,
+            kb_per_second=self.kb_per_second,
+            limit=LIMIT,
+            limit_kb=self.limit_kb,
         )
 
     @drill
@@ -147,7 +158,7 @@ class StuckReplica(Incident):
         game.hosts.restart(game.hosts.dns)
         self._rebuild(game, self._successor(game))
         if not self._is_importing:
-            raise DrillError("The importer can't write, so this sync proves nothing.")
+            raise DrillError(tr("The importer can't write, so this sync proves nothing."))
 
     @drill
     def fail_over_and_rebuild(self, game: Game) -> None:
@@ -199,7 +210,7 @@ class StuckReplica(Incident):
         return self.stuck if game.hosts.dns != self.stuck else self.master
 
     def _replace_machine(self, game: Game, node: str) -> None:
-        game.note(f"{node} moves to a new machine, with an empty disk.")
+        game.note(tr("{node} moves to a new machine, with an empty disk.", node=node))
         game.hosts.kill(node)
         game.run_for(2)  # a master that has just started gets its slow snapshots back
         game.lab.restart(node, wipe=True)
@@ -208,5 +219,10 @@ class StuckReplica(Incident):
         self._replace_machine(game, node)
         if not game.wait_until_quiet(SYNC_SECONDS_MAX):
             raise DrillError(
-                f"{game.hosts.dns} is the master. After {SYNC_SECONDS_MAX} seconds: {game.alert}"
+                tr(
+                    "{master} is the master. After {seconds} seconds: {alert}",
+                    master=game.hosts.dns,
+                    seconds=SYNC_SECONDS_MAX,
+                    alert=game.alert,
+                )
             )

@@ -12,11 +12,12 @@ import random
 from collections.abc import Mapping
 from typing import Any, Self
 
+from redislab.i18n import tr, tr_noop
 from redislab.incidents import Game, Incident, incidents
 from redislab.incidents.console import COMMANDS
 from redislab.incidents.game import OPS, TIME_LIMIT_SECONDS
 from redislab.labs.core import registry
-from redislab.labs.core.refusals import refusal
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.cli_sessions import CliEntry
 from redislab.views.core.controls import Control
 from redislab.views.core.lab_view import LabView, LabWatch
@@ -27,7 +28,7 @@ from redislab.views.lessons.incident_data import WINDOW_SAMPLES, dashboard, debr
 
 SEEDS = 10_000
 """A random seed is below this. `book/alive/incidents.mjs` has the same number."""
-_CHECK_HINT = (
+_CHECK_HINT = tr_noop(
     "Check ends the game: it runs drills, such as a restart, to test if your repair lasts."
 )
 
@@ -53,13 +54,13 @@ class IncidentWatch(LabWatch):
         self.script = Script(lambda: self.lab.now, {"name": incident.name, "seed": incident.seed})
         self.recorder = Recorder(
             "incident",
-            incident.title,
+            game.title,
             now=lambda: self.lab.now,
             sample=self._state,
             meta={
                 "name": incident.name,
                 "seed": incident.seed,
-                "briefing": incident.briefing,
+                "briefing": game.briefing,
                 "origin": round(game.paged_at, TIME_DIGITS),
             },
             late_meta=self._scenario,
@@ -130,10 +131,13 @@ class IncidentWatch(LabWatch):
         """Return the frame of the first `count` samples, whose alert nobody has recorded."""
         samples = self.game.samples[max(count - WINDOW_SAMPLES - 1, 0) : count]
         time = samples[-1].time
-        moment = "you were paged" if time <= self.game.paged_at else "this view was opened"
+        if time <= self.game.paged_at:
+            alert = tr("This is before you were paged.")
+        else:
+            alert = tr("This is before this view was opened.")
         state = dashboard(samples) | {
             "phase": "earlier",
-            "alert": f"This is before {moment}.",
+            "alert": alert,
             "left": self._seconds_left(time),
             "services": [{"name": name} for name in self.game.hosts.services],
         }
@@ -209,13 +213,15 @@ class IncidentView(LabView):
 
         rows = [
             [
-                command("check", _CHECK_HINT, "Check and end"),
-                command("hint", "Get the next hint. The debrief counts them."),
-                command("give up", "End the game, and see the cause"),
+                command(tr_noop("check"), tr(_CHECK_HINT), tr("Check and end")),
+                command(tr_noop("hint"), tr("Get the next hint. The debrief counts them.")),
+                command(tr_noop("give up"), tr("End the game, and see the cause")),
             ],
             [
-                another("same game again", 0, "Start over with the same nodes and numbers"),
-                another("new game", 1, "Start this incident over with another seed"),
+                another(
+                    tr_noop("same game again"), 0, tr("Start over with the same nodes and numbers")
+                ),
+                another(tr_noop("new game"), 1, tr("Start this incident over with another seed")),
             ],
         ]
         return [*rows, [*self.run_buttons(), *self.time_controls()]] if self._steps_time else rows
@@ -234,7 +240,7 @@ class IncidentView(LabView):
         return ()
 
     def _abilities(self, *, live: bool) -> dict[str, Json]:
-        return {**super()._abilities(live=live), "hint": _CHECK_HINT}
+        return {**super()._abilities(live=live), "hint": tr(_CHECK_HINT)}
 
     def _node_choices(self) -> list[str]:
         return [OPS, *self.game.hosts.nodes]
@@ -244,7 +250,8 @@ class IncidentView(LabView):
 
     def _type_while_on(self, line: str) -> None:
         if self.game.debrief is not None:
-            raise refusal(ValueError("The game is over. You can start another one under More."))
+            message = tr_noop("The game is over. You can start another one under More.")
+            raise translated_refusal(ValueError, message)
         self._enter(OPS, line)
 
     def _start(self, seed: int) -> None:
@@ -287,5 +294,6 @@ def _game_of(incident: object, seed: object) -> Game:
 
 def _checked_seed(seed: object) -> int:
     if not isinstance(seed, int) or isinstance(seed, bool):
-        raise refusal(TypeError(f"the seed must be a whole number, not {seed!r:.60}"))
+        message = tr_noop("the seed must be a whole number, not {seed!r:.60}")
+        raise translated_refusal(TypeError, message, seed=seed)
     return seed

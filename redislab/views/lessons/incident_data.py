@@ -11,6 +11,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 from typing import Any
 
+from redislab.i18n import join_sentences, tr, tr_noop, trc
 from redislab.incidents import Debrief, Sample
 from redislab.incidents.check import AT_A_COST, CHANGES_NOTE, FAILED, GAVE_UP, OUT_OF_TIME, RESOLVED
 from redislab.incidents.monitor import shop_totals
@@ -21,13 +22,12 @@ from redislab.views.core.recording import TIME_DIGITS, Json, Recording
 WINDOW_SAMPLES = 3
 """The charts average so many samples, because one has only about ten requests."""
 HEADLINES = {
-    RESOLVED: "Resolved. Your repair passed the drills.",
-    AT_A_COST: "Resolved, at a cost.",
-    FAILED: "The alert cleared, but your repair failed the check.",
-    GAVE_UP: "You handed over the pager.",
-    OUT_OF_TIME: "Time is up.",
+    RESOLVED: tr_noop("Resolved. Your repair passed the drills."),
+    AT_A_COST: tr_noop("Resolved, at a cost."),
+    FAILED: tr_noop("The alert cleared, but your repair failed the check."),
+    GAVE_UP: tr_noop("You handed over the pager."),
+    OUT_OF_TIME: tr_noop("Time is up."),
 }
-_NODE_COLUMNS = ("name", "role", "keys", "memory", "clients", "replicas")
 
 
 def dashboard(samples: Sequence[Sample]) -> dict[str, Json]:
@@ -50,7 +50,7 @@ def debrief_to_plain(debrief: Debrief) -> dict[str, Json]:
     return {
         "outcome": verdict.outcome,
         "is_won": verdict.is_won,
-        "headline": HEADLINES[verdict.outcome],
+        "headline": tr(HEADLINES[verdict.outcome]),
         "summary": debrief.summary,
         "results": [asdict(each) for each in verdict.results],
         "costs": [*verdict.costs],
@@ -97,21 +97,47 @@ def _incident_fallback(recording: Recording) -> str:
     last, debrief = frames[-1][1], meta.get("debrief")
     texts = [meta["briefing"], last["alert"]]
     if debrief:
-        results = [
-            f"{'Passed' if each['passed'] else 'Failed'}: {each['title']} {each['detail']}"
-            for each in debrief["results"]
-        ]
-        changes = [CHANGES_NOTE, *debrief["changes"]] if debrief.get("changes") else []
+        results = [_result_text(each) for each in debrief["results"]]
+        changes = [tr(CHANGES_NOTE), *debrief["changes"]] if debrief.get("changes") else []
         texts[1:] = [debrief["headline"], *results, *debrief["costs"], *changes, debrief["cause"]]
     served = [(time, state["served"]) for time, state in frames]
     top = max(rate for _, rate in served)
     chart = line_chart_svg(
         served,
-        alt=f"Requests served per second over {recording.seconds:.0f} seconds, up to {top:.0f}",
+        alt=tr(
+            "Requests served per second over {seconds:.0f} seconds, up to {top:.0f}",
+            seconds=recording.seconds,
+            top=top,
+        ),
         low=f"{recording.seconds:.0f} s",
-        high=f"{top:.0f} requests served per second",
+        high=tr("{top:.0f} requests served per second", top=top),
     )
-    nodes = [{"role": "no answer"} | each for each in last["nodes"]]
-    rows = [[cell_text(each.get(column)) for column in _NODE_COLUMNS] for each in nodes]
     paragraphs = "".join(f"<p>{html.escape(text)}</p>" for text in texts)
-    return paragraphs + chart + table_html(_NODE_COLUMNS, rows, numbers=range(2, 6))
+    return paragraphs + chart + _node_table(last["nodes"])
+
+
+def _result_text(result: Mapping[str, Any]) -> str:
+    text = join_sentences([result["title"], result["detail"]])
+    if result["passed"]:
+        return tr("Passed: {result}", result=text)
+    return tr("Failed: {result}", result=text)
+
+
+def _node_table(nodes: Sequence[Mapping[str, Any]]) -> str:
+    headings = {
+        "name": trc("table of hosts", "name"),
+        "role": trc("table of hosts", "role"),
+        "keys": trc("table of hosts", "keys"),
+        "memory": trc("table of hosts", "memory"),
+        "clients": trc("table of hosts", "clients"),
+        "replicas": trc("table of hosts", "replicas"),
+    }
+    roles = {
+        "master": trc("table of hosts", "master"),
+        "replica": trc("table of hosts", "replica"),
+        "sentinel": trc("table of hosts", "sentinel"),
+    }
+    silent = trc("table of hosts", "no answer")
+    shown = [{**each, "role": roles.get(each.get("role", ""), silent)} for each in nodes]
+    rows = [[cell_text(each.get(column)) for column in headings] for each in shown]
+    return table_html([*headings.values()], rows, numbers=range(2, 6))

@@ -24,7 +24,7 @@ const PAGE_PATH = /^[a-z0-9-]+(\/[a-z0-9-]+)*$/;
 const LEAD_SECONDS = 1; // a replay begins so long before its moment
 
 /** @param {any} kit */
-export default function create({ html, format }) {
+export default function create({ html, format, tr, trc, joinSentences }) {
   /** @type {(text: string) => (string | HTMLElement)[]} Text, with what stands between backticks as code. */
   const prose = (text) => String(text).split(/`([^`]+)`/).map((part, at) => (at % 2 ? html("code", {}, part) : part));
 
@@ -41,12 +41,13 @@ export default function create({ html, format }) {
 
   /** @param {string} lesson */
   function lessonItem(lesson) {
+    const [before, after] = tr("The lesson {lesson} explains the cause.", { lesson: "\n" }).split("\n");
     const root = document.documentElement.dataset.content_root; // only the website has one
-    if (root === undefined || !PAGE_PATH.test(lesson)) return ["The lesson ", html("code", {}, `${lesson}.ipynb`), " explains the cause."];
+    if (root === undefined || !PAGE_PATH.test(lesson)) return [before, html("code", {}, `${lesson}.ipynb`), after];
     const link = anchor(`${root}${lesson}.html`, lesson);
     const entry = [...document.querySelectorAll(".bd-links a")].find((each) => /** @type {HTMLAnchorElement} */ (each).href === link.href);
     link.textContent = entry?.firstChild?.textContent?.trim() ?? lesson; // the navigation has its title
-    return ["The lesson ", link, " explains the cause."];
+    return [before, link, after];
   }
 
   /**
@@ -55,14 +56,14 @@ export default function create({ html, format }) {
    */
   function reportItem({ title, url }, isLive) {
     if (!isLive || !URL.canParse(url) || new URL(url).protocol !== "https:") return [`${title}: ${url}`];
-    return [anchor(url, title), html("span", { class: "rl-quiet" }, ` on ${new URL(url).hostname}`)];
+    return [anchor(url, title), html("span", { class: "rl-quiet" }, ` ${tr("on {site}", { site: new URL(url).hostname })}`)];
   }
 
   /** @type {(evidence: Evidence, origin: number) => any[]} */
   const evidenceItem = ({ command, lines, meaning, seen_at: seenAt }, origin) => [
     html("p", {}, prose(meaning), " ", seenAt === null
       ? null // another command may have shown the same
-      : html("b", { "data-tone": "teal" }, `You looked here at ${format.clock(seenAt - origin)}.`)),
+      : html("b", { "data-tone": "teal" }, tr("You looked here at {time}.", { time: format.clock(seenAt - origin) }))),
     html("div", { class: "rl-incident-quote" }, html("b", {}, command), lines.map((line) => html("div", {}, line))),
   ];
 
@@ -96,8 +97,8 @@ export default function create({ html, format }) {
     function parts(debrief, origin) {
       const { results, costs, changes = [], lesson } = debrief;
       const tone = debrief.is_won ? (costs.length ? "amber" : "teal") : "red";
-      headline = html("div", { class: "rl-call-headline", "data-tone": tone, role: "group", "aria-label": "Verdict", tabindex: "-1" },
-        html("b", {}, debrief.headline), live ? html("span", {}, again("same game again", "Same game again"), again("new game", "New game")) : null);
+      headline = html("div", { class: "rl-call-headline", "data-tone": tone, role: "group", "aria-label": trc("incident", "Verdict"), tabindex: "-1" },
+        html("b", {}, debrief.headline), live ? html("span", {}, again("same game again", tr("Same game again")), again("new game", tr("New game"))) : null);
       moments = debrief.timeline.map(({ time, kind, text }) => ({
         time,
         button: html("button", { type: "button", "data-kind": kind, onclick: () => replayFrom(time) },
@@ -106,19 +107,19 @@ export default function create({ html, format }) {
       return [
         /** @type {HTMLElement} */ (headline),
         html("p", {}, debrief.summary),
-        ...section("The check", [
-          ...results.map(({ title, passed, detail }) => judged(passed ? "teal" : "red", passed ? "Passed" : "Failed", `${title} ${detail}`)),
-          ...costs.map((cost) => judged("amber", "Cost", cost)),
+        ...section(tr("The check"), [
+          ...results.map(({ title, passed, detail }) => judged(passed ? "teal" : "red", passed ? trc("verdict", "Passed") : trc("verdict", "Failed"), joinSentences([title, detail]))),
+          ...costs.map((cost) => judged("amber", trc("verdict", "Cost"), cost)),
         ], "rl-incident-results"),
-        ...section("What you changed", changes.map((change) => [change])),
-        ...(changes.length ? [html("p", { class: "rl-quiet" }, "The check can't know every harm, so it lists your changes without judging them.")] : []),
-        html("p", { class: "rl-incident-heading" }, "The cause"),
+        ...section(tr("What you changed"), changes.map((change) => [change])),
+        ...(changes.length ? [html("p", { class: "rl-quiet" }, tr("The check can't know every harm, so it lists your changes without judging them."))] : []),
+        html("p", { class: "rl-incident-heading" }, tr("The cause")),
         html("p", {}, prose(debrief.cause)),
-        ...section("The evidence when you were paged", debrief.evidence.map((each) => evidenceItem(each, origin)), "rl-incident-evidence"),
-        ...section("Ways out", debrief.fixes.map(prose)),
-        ...section("Tempting shortcuts", debrief.shortcuts.map(prose)),
-        ...section("Read on", [...(lesson ? [lessonItem(lesson)] : []), ...debrief.reports.map((each) => reportItem(each, live))]),
-        ...section("Your run: click a moment to replay the dashboard from there", moments.map(({ button }) => [button]), "rl-incident-timeline"),
+        ...section(tr("The evidence when you were paged"), debrief.evidence.map((each) => evidenceItem(each, origin)), "rl-incident-evidence"),
+        ...section(tr("Ways out"), debrief.fixes.map(prose)),
+        ...section(tr("Tempting shortcuts"), debrief.shortcuts.map(prose)),
+        ...section(tr("Read on"), [...(lesson ? [lessonItem(lesson)] : []), ...debrief.reports.map((each) => reportItem(each, live))]),
+        ...section(tr("Your run: click a moment to replay the dashboard from there"), moments.map(({ button }) => [button]), "rl-incident-timeline"),
       ];
     }
 

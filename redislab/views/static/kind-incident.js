@@ -11,14 +11,6 @@ export const uses = ["incident-debrief.js", "application-charts.js", "run-chart.
 
 const URGENT_SECONDS = 60;
 const CHART_HEIGHT = 76;
-const COLUMNS = ["Keys", "Memory", "Clients", "Replicas"];
-const READY = "Will your repair last? Check tests that, and ends the game.";
-
-/** @param {any} state */
-function alertText({ phase, alert, drill, is_firing: isFiring }) {
-  if (phase === "checking") return `Checking your repair. ${drill ? `Drill: ${drill} ` : ""}${isFiring ? alert : ""}`.trim();
-  return phase === "on call" && !isFiring ? `${alert} ${READY}` : alert;
-}
 
 /** @param {any} state */
 function alertTone({ phase, has_symptoms: hasSymptoms, is_firing: isFiring }) {
@@ -30,25 +22,35 @@ function alertTone({ phase, has_symptoms: hasSymptoms, is_firing: isFiring }) {
 
 /** @param {any} kit */
 export default function create(kit) {
-  const { html, format, setText, prose } = kit;
+  const { html, format, setText, prose, tr, trc, joinSentences } = kit;
   const rate = (/** @type {number} */ value) => `${value > 0 && value < 1 ? "<1" : format.exact(value)}/s`;
-  /** @type {import("./application-charts.js").Gauge[]} */
-  const gauges = [
-    { title: "Requests served", shortTitle: "Served", field: "served", tone: "blue", text: rate, top: 12 },
-    { title: "Requests failed", shortTitle: "Failed", field: "failed", tone: "red", text: rate, top: 12 },
-    { title: "Hit rate", field: "hit_rate", tone: "teal", text: (share) => `${Math.round(share * 100)}%`, top: 1 },
-    { title: "Latency", field: "latency", tone: "violet", text: (seconds) => format.seconds(Number(seconds.toPrecision(2))), top: 0.01 },
+  /** @type {() => import("./application-charts.js").Gauge[]} */
+  const gauges = () => [
+    { title: tr("Requests served"), shortTitle: trc("requests", "Served"), field: "served", tone: "blue", text: rate, top: 12 },
+    { title: tr("Requests failed"), shortTitle: trc("requests", "Failed"), field: "failed", tone: "red", text: rate, top: 12 },
+    { title: tr("Hit rate"), field: "hit_rate", tone: "teal", text: (share) => `${Math.round(share * 100)}%`, top: 1 },
+    { title: tr("Latency"), field: "latency", tone: "violet", text: (seconds) => format.seconds(Number(seconds.toPrecision(2))), top: 0.01 },
   ];
+
+  /** @param {any} state */
+  function alertText({ phase, alert, drill, is_firing: isFiring }) {
+    if (phase === "checking") return joinSentences([tr("Checking your repair."), drill ? tr("Drill: {drill}", { drill }) : "", isFiring ? alert : ""]);
+    return phase === "on call" && !isFiring ? joinSentences([alert, tr("Will your repair last? Check tests that, and ends the game.")]) : alert;
+  }
 
   /** @type {(node: NodeRow) => {name: string, status: string, isBad: boolean, figures: string[]}} */
   function nodeLine({ name, role, is_link_down: isLinkDown, keys, memory, clients, replicas }) {
     const figures = [keys, memory, clients, replicas].map((value, at) => (typeof value === "number" ? format[at === 1 ? "bytes" : "exact"](value) : ""));
-    return { name, status: `${role ?? "no answer"}${isLinkDown ? ", link down" : ""}`, isBad: !role || Boolean(isLinkDown), figures };
+    /** @type {Record<string, string>} */
+    const roles = { master: trc("table of hosts", "master"), replica: trc("table of hosts", "replica"), sentinel: trc("table of hosts", "sentinel") };
+    const shown = role ? roles[role] ?? role : trc("process", "no answer");
+    return { name, status: isLinkDown ? tr("{role}, link down", { role: shown }) : shown, isBad: !role || Boolean(isLinkDown), figures };
   }
 
   /** @type {(service: ServiceRow) => ReturnType<typeof nodeLine>} */
-  const serviceLine = ({ name, is_running: isRunning }) =>
-    ({ name, status: isRunning === false ? "stopped" : "application", isBad: isRunning === false, figures: COLUMNS.map(() => "") });
+  const serviceLine = ({ name, is_running: isRunning }) => ({
+    name, status: isRunning === false ? trc("process", "stopped") : trc("table of hosts", "application"), isBad: isRunning === false, figures: [],
+  });
 
   /**
    * The nodes and the applications. Rows stay while their figures change, so that a click on a button isn't lost.
@@ -57,27 +59,32 @@ export default function create(kit) {
    */
   function hostTable(perform) {
     const body = html("div", { role: "rowgroup" });
-    const heads = ["Name", "Role", ...COLUMNS, ...(perform ? ["Files"] : [])].map((text) => html("span", { role: "columnheader" }, text));
+    const columns = [trc("table of hosts", "Keys"), trc("table of hosts", "Memory"), trc("table of hosts", "Clients"), trc("table of hosts", "Replicas")];
+    const heads = [trc("table of hosts", "Name"), trc("table of hosts", "Role"), ...columns, ...(perform ? [trc("table of hosts", "Files")] : [])]
+      .map((text) => html("span", { role: "columnheader" }, text));
     const cell = (/** @type {HTMLElement[]} */ ...parts) => html("span", { role: "cell" }, parts);
-    /** @type {(word: string, name: string) => HTMLElement} */
-    const opener = (word, name) => html("button", {
-      type: "button", "aria-label": `${word} of ${name}`, onclick: () => perform?.({ type: "cli", node: "ops", line: `${word} ${name}` }),
-    }, word);
+    /** @type {(line: string, text: string, label: string) => HTMLElement} */
+    const opener = (line, text, label) =>
+      html("button", { type: "button", "aria-label": label, onclick: () => perform?.({ type: "cli", node: "ops", line }) }, text);
+    const files = (/** @type {string} */ name) => cell(
+      opener(`log ${name}`, trc("table of hosts", "log"), tr("log of {name}", { name })),
+      opener(`conf ${name}`, trc("table of hosts", "conf"), tr("conf of {name}", { name })),
+    );
     /** @type {{status: HTMLElement, figures: HTMLElement[]}[]} */
     let rows = [];
     let drawnNames = "";
     return {
-      element: html("div", { class: "rl-incident-hosts", role: "table", "aria-label": "Nodes and applications" }, html("div", { role: "row" }, heads), body),
+      element: html("div", { class: "rl-incident-hosts", role: "table", "aria-label": tr("Nodes and applications") }, html("div", { role: "row" }, heads), body),
       /** @param {{nodes: NodeRow[], services: ServiceRow[]}} state */
       show({ nodes, services }) {
         const lines = [...nodes.map(nodeLine), ...services.map(serviceLine)];
         const names = lines.map(({ name }) => name);
         if (names.join() !== drawnNames) {
           drawnNames = names.join();
-          rows = names.map(() => ({ status: cell(), figures: COLUMNS.map((column) => html("span", { role: "cell", "data-column": column })) }));
+          rows = names.map(() => ({ status: cell(), figures: columns.map((column) => html("span", { role: "cell", "data-column": column })) }));
           body.replaceChildren(...names.map((name, at) => html(
             "div", { role: "row" }, html("span", { role: "rowheader" }, name), rows[at].status, rows[at].figures,
-            perform ? cell(opener("log", name), opener("conf", name)) : null,
+            perform ? files(name) : null,
           )));
         }
         lines.forEach(({ status, isBad, figures }, at) => {
@@ -116,7 +123,7 @@ export default function create(kit) {
 
       function showTexts() {
         const { meta } = recording;
-        if (drawnGame !== `${meta.seed}`) briefing.replaceChildren(...prose(meta.briefing), html("span", { class: "rl-quiet" }, ` Seed ${meta.seed}.`));
+        if (drawnGame !== `${meta.seed}`) briefing.replaceChildren(...prose(meta.briefing), html("span", { class: "rl-quiet" }, ` ${tr("Seed {seed}.", { seed: meta.seed })}`));
         drawnGame = `${meta.seed}`;
         debrief.update(meta);
       }
@@ -150,7 +157,7 @@ export default function create(kit) {
         show({ state }, index) {
           const { frames, meta } = recording;
           const isPaused = state.phase === "on call" && player.following && player.simulation !== null && !player.playing;
-          setText(clockNote, isPaused ? "left, paused" : "left");
+          setText(clockNote, isPaused ? trc("under a clock", "left, paused") : trc("under a clock", "left"));
           debrief.showMoment(player.now);
           if (!canvas.isOutdated(state, frames.at(-1), width)) return;
           // The share of failed requests changes every second, which a screen reader should not keep reading.
@@ -160,7 +167,7 @@ export default function create(kit) {
           banner.dataset.tone = alertTone(state);
           setText(clock, format.clock(state.left));
           clock.dataset.tone = state.left <= URGENT_SECONDS ? "red" : "ink";
-          const { parts, height, description } = kit.dashboard(frames, index, [meta.origin], width, { ownGauges: gauges, height: CHART_HEIGHT });
+          const { parts, height, description } = kit.dashboard(frames, index, [meta.origin], width, { ownGauges: gauges(), height: CHART_HEIGHT });
           canvas.draw(width, height, description, parts);
           hosts.show(state);
         },
