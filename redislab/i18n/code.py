@@ -123,15 +123,20 @@ def _literals(node: ast.AST, context: str) -> Iterator[tuple[ast.Constant | ast.
             is_method = isinstance(function, ast.Attribute)
             takes_names = (is_method and name in _NAME_METHODS) or _NAME_CALLS.fullmatch(name)
             yield from _literals(function, context)
-            for argument in arguments:
-                yield from _literals(argument, "name" if takes_names else name)
+            for index, argument in enumerate(arguments):
+                is_default = name == "get" and index == 1
+                yield from _literals(argument, "name" if takes_names and not is_default else name)
             for keyword in keywords:
                 yield from _literals(
                     keyword.value, "name" if keyword.arg in _NAME_KEYWORDS else name
                 )
-        case ast.Subscript(value=value, slice=index):
+        case ast.Subscript(value=value, slice=subscript):
             yield from _literals(value, context)
-            yield from _literals(index, "subscript")
+            yield from _literals(subscript, "subscript")
+        case ast.Dict(keys=keys, values=values) if not context:
+            for key, value in zip(keys, values, strict=True):
+                yield from _literals(key, "key") if key else ()
+                yield from _literals(value, context)
         case _:
             inner = "comparison" if isinstance(node, ast.Compare) else context
             for child in ast.iter_child_nodes(node):
@@ -142,6 +147,8 @@ def _is_prose(text: str) -> bool:
     words = _PLACEHOLDER.sub("X", text).strip()
     if words in _WORLDS_AND_COLORS or "redis.call" in words:
         return False
+    if words == "X.":  # the period differs between languages
+        return True
     if not re.search(r"\s", words):  # a single word, unless it looks like a key or an identifier
         return bool(re.fullmatch(r"\(?[A-Za-z][a-z]+(?:[-'/][a-z]+)*[.:?!,)]?", words))
     return bool(re.search(r"(?<![\w:-])[A-Za-z][a-z]", words))

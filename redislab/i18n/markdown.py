@@ -31,8 +31,9 @@ _NOT_PROSE = re.compile(r"(?<!\})`[^`]*`|\$[^$]*\$|<[^>]*>|\]\([^)]*\)")
 _ANCHORS = re.compile(r"(?:<a id=[^>]*></a>|<summary>|\| *)*")
 _HTML_TEXT = re.compile(r"(<(?:p|noscript)>)([^<]+)(?=</)")
 _COMMENT_SIGNS = {
-    **dict.fromkeys(("python", "bash", "console", "yaml", "ini"), "#"),
+    **dict.fromkeys(("python", "bash", "console", "yaml", "ini", "text"), "#"),
     **dict.fromkeys(("js", "java"), "//"),
+    "sql": "--",
 }
 
 
@@ -132,7 +133,7 @@ def _fenced(info: str, lines: list[str], translate: Translate) -> Iterator[str]:
         for line in lines:
             yield _HTML_TEXT.sub(lambda found: found[1] + _passage(found[2], translate), line)
     elif sign := _COMMENT_SIGNS.get(info):
-        comment = re.compile(rf"((?:^\s*|\s\s){sign} )(.*)")
+        comment = re.compile(rf"((?:^\s*|\s\s|; ){sign} )(.*)")
         for line in lines:
             yield comment.sub(lambda found: found[1] + _passage(found[2], translate, COMMENT), line)
     else:

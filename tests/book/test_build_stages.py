@@ -14,6 +14,7 @@ import pytest
 from bs4 import BeautifulSoup
 
 from book.tools import build, runner
+from book.tools.editions import Edition
 from book.tools.execute import Run
 from book.tools.lessons import lessons
 from book.tools.site import Site
@@ -31,7 +32,11 @@ class Stages:
     """Stands in for the site and the lessons. Each stage runs until the test finishes it."""
 
     def __init__(self, root: Path) -> None:
-        self.html = root
+        self.edition = Edition(root)
+        self.html = root / "_build" / "html"
+        self.html.mkdir(parents=True)
+        self.lessons = lessons(root)
+        self.worlds = {lesson.name: lesson.world for lesson in self.lessons}
         self.output = StringIO()
         self.published: list[str] = []
         self._started: SimpleQueue[str] = SimpleQueue()
@@ -115,6 +120,7 @@ def start_build(tmp_path, monkeypatch):
         options = argparse.Namespace(
             root=tmp_path, world=None, every_world=False, quick=False, jobs=4, serve=serve, port=0
         )
+        options.editions = []
         arguments = (options, Terminal(stages.output))
         builds.append(threading.Thread(target=build._build, args=arguments, daemon=True))
         builds[-1].start()

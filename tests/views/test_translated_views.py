@@ -70,7 +70,7 @@ def test_lab_takes_the_same_course_in_chinese(name, moves):
 @pytest.mark.parametrize("name", REAL_TIME_VIEWS)
 def test_view_of_real_servers_works_in_chinese(name):
     with use_language("zh"):
-        exercise(FACTORIES[name], 1, MANY_MOVES)
+        assert exercise(FACTORIES[name], 1, MANY_MOVES).sent
 
 
 @pytest.mark.parametrize(("made_in", "opened_in"), [("zh", "en"), ("en", "zh")])

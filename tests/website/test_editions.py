@@ -11,7 +11,6 @@ from redislab.i18n import UNTRANSLATED_MARK
 from redislab.incidents.catalog import incidents
 from tests.book.conftest import PHONE_SIZE, ROOT
 from tests.tiers import sweep
-from tests.waiting import until
 from tests.website.english_text import OBSERVE_SCRIPT, STAYS_ENGLISH, english_in
 from tests.website.lesson_page import RUN_SECONDS, LessonPage
 from tests.website.test_reading_modes import search
@@ -165,8 +164,9 @@ def test_switch_keeps_the_section_that_is_being_read(reader):
         reader.run("document.getElementById(arguments[0]).scrollIntoView()", section)
         reader.run("document.querySelector('.lab-language').click()")
         expected = f"{reader.address}{address}.html#{section}"
-        until(lambda: reader.browser.current_url == expected, lambda: reader.browser.current_url)  # noqa: B023
+        reader.wait(f"return location.pathname === '{address}.html'")
         reader.wait("return document.readyState === 'complete'")
+        assert reader.browser.current_url == expected
 
 
 def test_search_finds_every_topic_and_its_other_names(reader):

@@ -9,7 +9,7 @@ from markdown_it import MarkdownIt
 from redislab.i18n.code import PLURAL_SUFFIX
 
 _PLACEHOLDER = re.compile(r"\{\{|\}\}|(\{[^{}]*\})(?!`)")
-_ROLE = re.compile(r"\{(term|doc)\}`(?:[^`<]*<([^`>]*)>|([^`]*))`")
+_ROLE = re.compile(r"\{(term|doc|py:\w+)\}`(?:[^`<]*<([^`>]*)>|([^`]*))`")
 _CODE = re.compile(r"`+[^`]+`+")
 _MATH = re.compile(r"(?<![\w$])\$[^$\s](?:[^$]*[^$\s])?\$(?![A-Za-z0-9])", re.ASCII)
 _LINK = re.compile(r"\]\(((?:[^()\s]|\([^()\s]*\))*)\)")

@@ -11,6 +11,7 @@ from typing import Any
 
 import yaml
 
+from book.tools.incidents import move_texts
 from book.tools.translation.planner_rules import rule_texts
 from redislab.i18n.markdown import translate_markdown
 from redislab.i18n.notebook import translate_notebook
@@ -97,7 +98,7 @@ def _python_messages(root: Path) -> Iterator[Message]:
         for cell in json.loads(file.read_text(encoding="utf-8"))["cells"]:
             for label in re.findall(rf"\.add_button\(\s*({_LITERAL})", "".join(cell["source"])):
                 yield Message(json.loads(label), "message", file.relative_to(root).as_posix())
-    for name, text in rule_texts(root):
+    for name, text in [*rule_texts(root), *move_texts()]:
         yield Message(text, "message", name)
     yield Message(_read_yaml(root / "_config.yml")["title"], "message", "_config.yml")
     for part in _read_yaml(root / "_toc.yml").get("parts", []):
