@@ -15,7 +15,7 @@ from sphinx.application import Sphinx
 
 
 def setup(app: Sphinx) -> dict[str, bool]:
-    """Register the editions, the lesson layout, the icon subset and the MathML renderer with Sphinx."""
+    """Register the editions, the lesson layout, the icon subset and the MathML renderer."""
     set_up_edition(app)
     app.connect("doctree-read", arrange)
     app.connect("build-finished", subset_built_script)

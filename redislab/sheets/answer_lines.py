@@ -13,9 +13,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
-from redislab.i18n import (
-    tr,
-)
+from redislab.i18n import tr
 from redislab.sheets.forms import Choice, FormError, Name, Number
 from redislab.sheets.sheet import Sheet
 from redislab.sheets.submission import Submission

@@ -19,10 +19,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from redislab.i18n import (
-    join_sentences,
-    tr,
-)
+from redislab.i18n import join_sentences, tr
 from redislab.sheets.forms import Form, FormError
 from redislab.sheets.sandbox import Function, UnsupportedValue, Value
 

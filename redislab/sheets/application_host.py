@@ -26,9 +26,7 @@ from redislab.caching.guard import Failure
 from redislab.caching.requests import Request
 from redislab.caching.tracing import CURRENT_TRACE, take_step
 from redislab.caching.workload import Arrival, Workload
-from redislab.i18n import (
-    tr,
-)
+from redislab.i18n import tr
 from redislab.labs.single import SingleLab
 from redislab.sheets.function_host import run_program
 from redislab.sheets.messages import (

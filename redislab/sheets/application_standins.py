@@ -26,9 +26,7 @@ import redis
 from redislab import redis_adapter
 from redislab.caching.database import DatabaseBusyError
 from redislab.caching.guard import check_coroutine_function
-from redislab.i18n import (
-    tr,
-)
+from redislab.i18n import tr
 from redislab.sheets.messages import LimitExceededError, describe_error
 from redislab.sheets.server_state import with_own_state
 from redislab.worlds.common import stock_async_client

@@ -15,10 +15,7 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from redislab.i18n import (
-    join_sentences,
-    tr,
-)
+from redislab.i18n import join_sentences, tr
 from redislab.labs.proxy.ring_lab import RingLab
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.sheets import cache_trials

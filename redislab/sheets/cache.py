@@ -5,11 +5,7 @@ from __future__ import annotations
 import math
 
 from redislab.caching.eviction.policies import belady_hits, fifo_hits, lru_hits
-from redislab.i18n import (
-    join_list,
-    tr,
-    trc,
-)
+from redislab.i18n import join_list, tr, trc
 from redislab.sheets import cache_trials
 from redislab.sheets.forms import Number, Strategy
 from redislab.sheets.questions import Mistake, Numbers, Question, Solution

@@ -18,12 +18,7 @@ from redislab.caching.interleaving import Interleaving, interleave
 from redislab.caching.requests import Request
 from redislab.caching.wording import WRONG_VALUE, actor_label
 from redislab.caching.workload import Arrival
-from redislab.i18n import (
-    join_sentences,
-    tr,
-    tr_noop,
-    trc,
-)
+from redislab.i18n import join_sentences, tr, tr_noop, trc
 from redislab.sheets.application_host import ApplicationHost, Batch, Script, run_trial
 from redislab.sheets.questions import Numbers, Verdict
 

@@ -11,10 +11,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from importlib import import_module
 
-from redislab.i18n import (
-    tr,
-    trc,
-)
+from redislab.i18n import tr, trc
 from redislab.sheets.questions import Question
 
 

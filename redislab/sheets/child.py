@@ -24,10 +24,7 @@ from pathlib import Path
 from types import FunctionType
 from typing import Any
 
-from redislab.i18n import (
-    set_language,
-    tr,
-)
+from redislab.i18n import set_language, tr
 from redislab.sheets import sheet as sheets
 from redislab.sheets.cellcode import (
     Statement,

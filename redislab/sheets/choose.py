@@ -10,11 +10,7 @@ import re
 from typing import Any
 
 from redislab.choosing import Choice, choose
-from redislab.i18n import (
-    tr,
-    tr_label,
-    tr_noop,
-)
+from redislab.i18n import tr, tr_label, tr_noop
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.sheets.forms import Choice as Letter
 from redislab.sheets.forms import Name, Number

@@ -9,12 +9,7 @@ from typing import Any
 import redis
 
 from redislab.cluster.slots import key_slot
-from redislab.i18n import (
-    join_list,
-    tr,
-    tr_noop,
-    trc,
-)
+from redislab.i18n import join_list, tr, tr_noop, trc
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.single import SingleLab
 from redislab.server.configuration.file import StartupExit

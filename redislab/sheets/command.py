@@ -8,10 +8,7 @@ import sys
 from pathlib import Path
 
 from redislab import redis_adapter
-from redislab.i18n import (
-    ENGLISH,
-    languages,
-)
+from redislab.i18n import ENGLISH, languages
 from redislab.sheets.archives import DEPTH_MAX, DOWNLOAD_MAX, UPLOAD_MAX
 from redislab.sheets.command_grade import grade_class
 from redislab.sheets.command_make import answers, list_sheets, make

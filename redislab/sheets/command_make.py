@@ -7,11 +7,7 @@ import json
 from collections.abc import Callable
 from pathlib import Path
 
-from redislab.i18n import (
-    ENGLISH,
-    tr,
-    use_language,
-)
+from redislab.i18n import ENGLISH, tr, use_language
 from redislab.i18n.messages import language_code
 from redislab.sheets import notebooks, printing
 from redislab.sheets.catalog import SHEETS, CatalogEntry, find_sheet

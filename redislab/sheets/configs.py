@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import re
 
-from redislab.i18n import (
-    tr,
-)
+from redislab.i18n import tr
 
 # Directives that depend on the host, which the lab sets itself.
 _HOST_DIRECTIVES = frozenset({"port", "bind", "dir", "daemonize", "pidfile", "logfile"})

@@ -19,13 +19,7 @@ from collections.abc import Callable
 import redis
 
 from redislab.experiments.manual_failover import OperatorStep
-from redislab.i18n import (
-    ENGLISH,
-    current_language,
-    join_sentences,
-    tr,
-    tr_noop,
-)
+from redislab.i18n import ENGLISH, current_language, join_sentences, tr, tr_noop
 from redislab.labs.core.refusals import reason_of
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.sheets.forms import Text

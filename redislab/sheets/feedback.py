@@ -5,10 +5,7 @@ from __future__ import annotations
 import html
 import re
 
-from redislab.i18n import (
-    tr,
-    use_language,
-)
+from redislab.i18n import tr, use_language
 from redislab.sheets.catalog import find_sheet
 from redislab.sheets.notebooks import headings
 from redislab.sheets.records import Grade, Mark

@@ -16,10 +16,7 @@ from decimal import Decimal
 from numbers import Real
 from typing import Any
 
-from redislab.i18n import (
-    tr,
-    trc,
-)
+from redislab.i18n import tr, trc
 from redislab.i18n.spacing import WIDE
 from redislab.sheets.quantities import Bound, parse_quantity, unit_name
 from redislab.sheets.translation import translations_of

@@ -20,9 +20,7 @@ import redis
 from redis.backoff import NoBackoff
 
 from redislab import redis_adapter
-from redislab.i18n import (
-    tr,
-)
+from redislab.i18n import tr
 from redislab.sheets.messages import (
     ChannelError,
     GraderError,

@@ -29,14 +29,7 @@ from multiprocessing import get_context
 from pathlib import Path
 from typing import Any
 
-from redislab.i18n import (
-    ENGLISH,
-    join_list,
-    join_sentences,
-    tr,
-    tr_noop,
-    use_language,
-)
+from redislab.i18n import ENGLISH, join_list, join_sentences, tr, tr_noop, use_language
 from redislab.sheets import notebooks
 from redislab.sheets.answer_lines import repair, stray_line
 from redislab.sheets.answers import (

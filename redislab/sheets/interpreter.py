@@ -18,10 +18,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any, NoReturn
 
-from redislab.i18n import (
-    tr,
-    trc,
-)
+from redislab.i18n import tr, trc
 from redislab.sheets.messages import describe_missing
 
 

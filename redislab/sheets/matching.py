@@ -15,9 +15,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from redislab.i18n import (
-    tr_noop,
-)
+from redislab.i18n import tr_noop
 from redislab.sheets.archives import File, collect
 from redislab.sheets.catalog import find_sheet
 from redislab.sheets.classlist import Student

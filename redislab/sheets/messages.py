@@ -7,11 +7,7 @@ from collections.abc import Callable
 from numbers import Integral, Real
 from typing import Any, BinaryIO
 
-from redislab.i18n import (
-    tr,
-    tr_noop,
-    trc,
-)
+from redislab.i18n import tr, tr_noop, trc
 
 LINE_MAX = 8_000_000
 """The maximum length of a message line, in bytes."""

@@ -26,13 +26,7 @@ from typing import Any
 import yaml
 
 import redislab
-from redislab.i18n import (
-    ENGLISH,
-    join_sentences,
-    tr,
-    trc,
-    use_language,
-)
+from redislab.i18n import ENGLISH, join_sentences, tr, trc, use_language
 from redislab.i18n.catalog import Catalog
 from redislab.i18n.messages import language_code
 from redislab.sheets.catalog import CatalogEntry

@@ -18,11 +18,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
-from redislab.i18n import (
-    tr,
-    tr_noop,
-    use_language,
-)
+from redislab.i18n import tr, tr_noop, use_language
 from redislab.sheets.archives import File, PathParts
 from redislab.sheets.catalog import find_sheet
 from redislab.sheets.classlist import Student

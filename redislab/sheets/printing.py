@@ -9,10 +9,7 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-from redislab.i18n import (
-    trc,
-    use_language,
-)
+from redislab.i18n import trc, use_language
 from redislab.sheets import notebooks
 from redislab.sheets.catalog import CatalogEntry
 from redislab.sheets.forms import Program, Text

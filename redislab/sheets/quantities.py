@@ -8,10 +8,7 @@ from __future__ import annotations
 import re
 from typing import Literal
 
-from redislab.i18n import (
-    tr,
-    trc,
-)
+from redislab.i18n import tr, trc
 from redislab.sheets.number_words import spelled_number
 from redislab.sheets.typed_text import bare_answer
 

@@ -23,12 +23,7 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from redislab.i18n import (
-    join_list,
-    join_sentences,
-    tr,
-    trc,
-)
+from redislab.i18n import join_list, join_sentences, tr, trc
 from redislab.sheets.forms import Data, Form, FormError, Number, Text
 from redislab.sheets.seeds import Draw
 from redislab.sheets.typed_text import full_width_character, unusual_character

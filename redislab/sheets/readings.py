@@ -11,9 +11,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Any
 
-from redislab.i18n import (
-    tr,
-)
+from redislab.i18n import tr
 from redislab.sheets.forms import FormError, Number
 from redislab.sheets.quantities import words_in
 from redislab.sheets.typed_text import half_width

@@ -6,10 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from typing import Literal
 
-from redislab.i18n import (
-    ENGLISH,
-    use_language,
-)
+from redislab.i18n import ENGLISH, use_language
 from redislab.sheets.classlist import Student
 from redislab.sheets.submission import Submission
 

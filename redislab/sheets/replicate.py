@@ -5,9 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from redislab.experiments.replica_outage import outage
-from redislab.i18n import (
-    tr,
-)
+from redislab.i18n import tr
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.single import SingleLab
 from redislab.sheets.forms import Choice, Number, Program

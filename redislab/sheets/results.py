@@ -7,11 +7,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import partial
 
-from redislab.i18n import (
-    join_list,
-    tr,
-    tr_noop,
-)
+from redislab.i18n import join_list, tr, tr_noop
 from redislab.sheets.catalog import find_sheet
 from redislab.sheets.classlist import Student
 from redislab.sheets.grading import NEEDS_REVIEW

@@ -20,10 +20,7 @@ from pathlib import Path
 from typing import Any, BinaryIO, cast
 
 import redislab
-from redislab.i18n import (
-    current_language,
-    tr,
-)
+from redislab.i18n import current_language, tr
 from redislab.sheets.function_host import RemoteFunction
 from redislab.sheets.messages import (
     ChannelError,

@@ -7,10 +7,7 @@ from typing import Any
 import redis
 import yaml
 
-from redislab.i18n import (
-    tr,
-    tr_noop,
-)
+from redislab.i18n import tr, tr_noop
 from redislab.labs.proxy.ring_lab import RingLab
 from redislab.ring import Modulo, Ring
 from redislab.ring.proxy.conf import ConfError, read_conf

@@ -22,9 +22,7 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 from redislab.caching.references import ReaderCode
-from redislab.i18n import (
-    tr,
-)
+from redislab.i18n import tr
 from redislab.sheets.messages import (
     ENDLESS_LOOP_MESSAGE,
     LimitExceededError,

@@ -14,9 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from redislab.i18n import (
-    ENGLISH,
-)
+from redislab.i18n import ENGLISH
 from redislab.sheets.notebooks import question_of, text_of
 
 EXTENSIONS = (".ipynb", ".py", ".txt", ".json")

@@ -11,13 +11,7 @@ import re
 import zlib
 from typing import Any
 
-from redislab.i18n import (
-    ENGLISH,
-    UNTRANSLATED_MARK,
-    languages,
-    tr_label,
-    use_language,
-)
+from redislab.i18n import ENGLISH, UNTRANSLATED_MARK, languages, tr_label, use_language
 from redislab.i18n.catalog import Catalog
 from redislab.i18n.messages import language_code
 

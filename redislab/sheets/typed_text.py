@@ -5,9 +5,7 @@ from __future__ import annotations
 import re
 import unicodedata
 
-from redislab.i18n import (
-    tr,
-)
+from redislab.i18n import tr
 
 _PUNCTUATION = str.maketrans(
     {

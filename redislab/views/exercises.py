@@ -27,11 +27,7 @@ from dataclasses import dataclass
 from types import CodeType
 from typing import Literal, ParamSpec
 
-from redislab.i18n import (
-    join_sentences,
-    tr,
-    tr_noop,
-)
+from redislab.i18n import join_sentences, tr, tr_noop
 
 Arguments = ParamSpec("Arguments")
 Outcome = Literal["right", "wrong", "not answered"]

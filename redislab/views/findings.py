@@ -11,10 +11,7 @@ from __future__ import annotations
 import html
 from dataclasses import dataclass
 
-from redislab.i18n import (
-    tr,
-    tr_label,
-)
+from redislab.i18n import tr, tr_label
 from redislab.views.predictions import DEFAULT_MISMATCH_NOTE
 
 

@@ -24,12 +24,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Literal, TypeAlias
 
-from redislab.i18n import (
-    join_sentences,
-    tr,
-    tr_label,
-    tr_noop,
-)
+from redislab.i18n import join_sentences, tr, tr_label, tr_noop
 from redislab.i18n.spacing import columns
 from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.views.core.display import View

@@ -17,10 +17,7 @@ from dataclasses import replace
 from importlib import import_module
 from typing import Any
 
-from redislab.i18n import (
-    tr,
-    tr_noop,
-)
+from redislab.i18n import tr, tr_noop
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.actions import POLL_ACTIONS
 from redislab.labs.scenarios.scenario import Scenario

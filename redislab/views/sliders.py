@@ -24,10 +24,7 @@ from dataclasses import KW_ONLY, dataclass
 from itertools import product
 from typing import Any, Literal, TypeAlias, get_args
 
-from redislab.i18n import (
-    join_list,
-    tr,
-)
+from redislab.i18n import join_list, tr
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.recording import Json, Recording
 from redislab.views.core.static_html import recording_html

@@ -5,10 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from redislab.choosing import choose
-from redislab.i18n import (
-    tr,
-    tr_noop,
-)
+from redislab.i18n import tr, tr_noop
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.sheets import choose as first
 from redislab.sheets.choose import backup_loss_question, max_lag_question, replica_count_question

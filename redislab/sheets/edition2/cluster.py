@@ -8,10 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 from redislab.cluster.slots import key_slot
-from redislab.i18n import (
-    join_sentences,
-    tr,
-)
+from redislab.i18n import join_sentences, tr
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.sheets import cluster as first
 from redislab.sheets.cluster import node_failures_question

@@ -9,11 +9,7 @@ from typing import Any
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from redislab.i18n import (
-    join_sentences,
-    tr,
-    tr_noop,
-)
+from redislab.i18n import join_sentences, tr, tr_noop
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.single import SingleLab
 from redislab.sheets import final as first

@@ -7,10 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 from redislab.experiments.replica_outage import outage
-from redislab.i18n import (
-    tr,
-    tr_noop,
-)
+from redislab.i18n import tr, tr_noop
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.sheets import replicate as first
 from redislab.sheets.forms import Choice

@@ -9,11 +9,7 @@ from typing import Any
 
 import redis
 
-from redislab.i18n import (
-    join_sentences,
-    tr,
-    tr_label,
-)
+from redislab.i18n import join_sentences, tr, tr_label
 from redislab.labs.single import SingleLab
 from redislab.ring.proxy.conf import ConfError
 from redislab.server.configuration.file import StartupExit

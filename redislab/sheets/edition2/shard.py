@@ -8,10 +8,7 @@ from typing import Any
 
 import redis
 
-from redislab.i18n import (
-    tr,
-    tr_noop,
-)
+from redislab.i18n import tr, tr_noop
 from redislab.labs.proxy.ring_lab import RingLab
 from redislab.ring import Ring
 from redislab.sheets import shard as first

@@ -19,10 +19,7 @@ from itertools import count
 from typing import TYPE_CHECKING, Any
 
 from redislab.compat import HidesOldNames
-from redislab.i18n import (
-    tr,
-    trn,
-)
+from redislab.i18n import tr, trn
 from redislab.labs.core import registry
 from redislab.views.core.controls import Control, Panel
 from redislab.views.core.errors import describe

@@ -12,12 +12,7 @@ import logging
 import re
 from typing import Any
 
-from redislab.i18n import (
-    ENGLISH,
-    current_language,
-    tr,
-    tr_noop,
-)
+from redislab.i18n import ENGLISH, current_language, tr, tr_noop
 from redislab.i18n.spacing import columns
 from redislab.labs.core.refusals import reason_of, translated_refusal
 from redislab.worlds.base import WorldError

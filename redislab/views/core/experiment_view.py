@@ -10,10 +10,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Mapping
 from typing import Any, Self
 
-from redislab.i18n import (
-    tr,
-    tr_noop,
-)
+from redislab.i18n import tr, tr_noop
 from redislab.labs.scenarios.cli_sessions import CliSessions
 from redislab.views.core.errors import require_open
 from redislab.views.core.prompt import owns_its_servers

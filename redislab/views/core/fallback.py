@@ -10,10 +10,7 @@ import html
 from collections.abc import Callable, Iterable, Sequence
 from importlib import import_module
 
-from redislab.i18n import (
-    tr,
-    trc,
-)
+from redislab.i18n import tr, trc
 from redislab.views.core.recording import Json, Recording
 
 Fallback = Callable[[Recording], str]

@@ -11,10 +11,7 @@ from contextlib import suppress
 from threading import Event as Flag
 from typing import Any, Literal, cast
 
-from redislab.i18n import (
-    tr,
-    tr_noop,
-)
+from redislab.i18n import tr, tr_noop
 from redislab.labs.core.refusals import translated_refusal
 from redislab.views.core.controls import Control
 from redislab.views.core.prompt import owns_its_servers

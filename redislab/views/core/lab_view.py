@@ -15,10 +15,7 @@ from collections.abc import Callable, Mapping
 from threading import RLock, Thread
 from typing import Any, ClassVar, Self
 
-from redislab.i18n import (
-    tr,
-    tr_noop,
-)
+from redislab.i18n import tr, tr_noop
 from redislab.labs.core.network import NetworkLab
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.scenario import Scenario

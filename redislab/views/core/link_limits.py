@@ -16,10 +16,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from redislab.i18n import (
-    tr,
-    tr_noop,
-)
+from redislab.i18n import tr, tr_noop
 from redislab.labs.core.refusals import refusal
 from redislab.labs.scenarios.client_traffic import TRAFFIC_BYTES_MAX, decode_traffic
 from redislab.labs.scenarios.kinds import LAB_KIND_BY_NAME

@@ -24,10 +24,7 @@ from dataclasses import dataclass, field
 from typing import Any, Self
 from urllib.parse import unquote
 
-from redislab.i18n import (
-    tr,
-    tr_noop,
-)
+from redislab.i18n import tr, tr_noop
 from redislab.labs.scenarios.validation import read_json
 from redislab.views.core.link_limits import SECONDS_MAX, LinkError, check_run
 from redislab.views.core.recording import TIME_DIGITS, Json, Recording

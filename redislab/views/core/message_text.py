@@ -10,10 +10,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Literal, NamedTuple
 
-from redislab.i18n import (
-    tr,
-    tr_noop,
-)
+from redislab.i18n import tr, tr_noop
 from redislab.wire import bus
 from redislab.wire.replies import Reply, ReplyParser
 from redislab.wire.requests import ProtocolError, RequestParser

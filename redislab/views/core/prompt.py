@@ -11,12 +11,7 @@ from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from redislab.i18n import (
-    ENGLISH,
-    current_language,
-    tr,
-    tr_noop,
-)
+from redislab.i18n import ENGLISH, current_language, tr, tr_noop
 from redislab.labs.core.cli_line import CliError, find_node, parse_line
 from redislab.labs.core.network import NetworkLab
 from redislab.labs.core.refusals import translated_refusal

@@ -15,10 +15,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, Generic, TypeVar
 from weakref import WeakSet
 
-from redislab.i18n import (
-    tr,
-    tr_noop,
-)
+from redislab.i18n import tr, tr_noop
 from redislab.labs.core import registry
 from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.labs.scenarios.actions import Action

@@ -7,11 +7,7 @@ from collections.abc import Iterable
 from dataclasses import asdict, dataclass, is_dataclass
 from typing import Any
 
-from redislab.i18n import (
-    join_list,
-    tr,
-    trc,
-)
+from redislab.i18n import join_list, tr, trc
 from redislab.i18n.spacing import WIDE, columns
 from redislab.views.core.fallback import cell_text, table_html
 

@@ -11,10 +11,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import Any
 
-from redislab.i18n import (
-    tr,
-    tr_noop,
-)
+from redislab.i18n import tr, tr_noop
 from redislab.labs.core.refusals import translated_refusal
 from redislab.views.core.controls import Control
 from redislab.views.core.display import View

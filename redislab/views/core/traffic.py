@@ -28,10 +28,7 @@ import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
-from redislab.i18n import (
-    tr,
-    tr_label,
-)
+from redislab.i18n import tr, tr_label
 from redislab.views.core.message_text import (
     BUS_SIGNATURE,
     Category,

@@ -12,11 +12,7 @@ from functools import cached_property
 from itertools import chain
 from typing import Any
 
-from redislab.i18n import (
-    join_sentences,
-    tr,
-    tr_noop,
-)
+from redislab.i18n import join_sentences, tr, tr_noop
 from redislab.labs.core.lost_writes import LostWrite, MasterTerm, describe_losses
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.core.writer import NumberedWriter, Write

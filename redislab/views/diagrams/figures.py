@@ -19,14 +19,7 @@ import plotly.io
 
 from redislab.benchmark.results import Result
 from redislab.experiments.replica_outage import Outage
-from redislab.i18n import (
-    UNTRANSLATED_MARK,
-    join_list,
-    tr,
-    tr_label,
-    tr_noop,
-    trc,
-)
+from redislab.i18n import UNTRANSLATED_MARK, join_list, tr, tr_label, tr_noop, trc
 
 # Blue, teal, amber, violet, red and gray. Each lies between the light and the dark shade of the
 # views' palette (`redislab-view.css`), because a notebook's chart cannot follow the theme.

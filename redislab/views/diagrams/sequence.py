@@ -12,10 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from redislab.caching.requests import DATABASE
 from redislab.caching.wording import actor_label
-from redislab.i18n import (
-    tr,
-    trc,
-)
+from redislab.i18n import tr, trc
 from redislab.views.core.display import View
 from redislab.views.core.fallback import fallback_for, table_html
 from redislab.views.core.recording import Frame, Json, Recorder, Recording

@@ -10,12 +10,7 @@ from math import sqrt
 from typing import TYPE_CHECKING
 
 from redislab.experiments.gossip.analysis import Traffic, max_messages_per_node
-from redislab.i18n import (
-    join_list,
-    join_sentences,
-    tr,
-    trc,
-)
+from redislab.i18n import join_list, join_sentences, tr, trc
 from redislab.ring.distributions import CIRCLE_SIZE
 from redislab.ring.placement import Placement
 from redislab.views.diagrams.figures import COLORS, TEXT_COLOR, join_clauses, styled_figure

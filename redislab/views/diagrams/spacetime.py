@@ -15,12 +15,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import asdict, dataclass, replace
 from typing import Any, Literal
 
-from redislab.i18n import (
-    tr,
-    tr_label,
-    tr_noop,
-    trc,
-)
+from redislab.i18n import tr, tr_label, tr_noop, trc
 from redislab.views.core.display import View
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.message_text import BUS_SIGNATURE, decode_request

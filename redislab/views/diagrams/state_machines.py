@@ -18,12 +18,7 @@ from redislab.cluster import migration
 from redislab.cluster.election import STATES as ELECTION
 from redislab.cluster.election import Outcome as ElectionOutcome
 from redislab.cluster.migration import SlotState
-from redislab.i18n import (
-    tr,
-    tr_label,
-    tr_noop,
-    trc,
-)
+from redislab.i18n import tr, tr_label, tr_noop, trc
 from redislab.sentinel.failover import STATES as FAILOVER
 from redislab.sentinel.failover import Outcome
 from redislab.sentinel.model import FailoverState

@@ -11,11 +11,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from redislab.i18n import (
-    tr,
-    tr_noop,
-    trc,
-)
+from redislab.i18n import tr, tr_noop, trc
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.views.diagrams.spacetime import Entry, Label, SpaceTimeView, entries
 from redislab.wire.replies import INTEGER, Reply, ReplyParser
