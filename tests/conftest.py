@@ -23,7 +23,13 @@ from tests.waiting import TIMEOUT_SCALE
 _SKIPPED_FRAME_FILES = re.compile(r"redislab.compat|importlib|tests.conftest")
 _STDLIB = sysconfig.get_path("stdlib")
 
-pytest_plugins = ["pytester", "tests.stored_replies", "tests.tiers", "tests.timing"]
+pytest_plugins = [
+    "pytester",
+    "tests.stored_replies",
+    "tests.tiers",
+    "tests.translations",
+    "tests.timing",
+]
 
 # Property-based tests draw the same examples on every run, and a slow machine doesn't fail them.
 # `--hypothesis-profile=thorough` draws many new ones instead.

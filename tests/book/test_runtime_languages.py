@@ -50,6 +50,7 @@ def test_an_english_site_may_be_in_a_folder_that_is_named_like_a_language(tmp_pa
     assert json.loads(manifest(tmp_path / "zh"))["files"] == ["alive/alive.json"]
 
 
+@pytest.mark.translated
 def test_worker_speaks_the_language_of_a_published_catalog(replies):
     files = {}
 

@@ -15,6 +15,7 @@ PROBLEMS = [
 
 
 @pytest.mark.parametrize("problem", PROBLEMS)
+@pytest.mark.translated
 def test_every_problem_is_translated_only_for_display(problem):
     assert wording.problem_text(problem) == problem
     with use_language("zh"):
@@ -29,6 +30,7 @@ def test_unknown_problems_and_actors_are_kept():
         assert wording.actor_label("reader 2") == f"{wording.actor_label('reader')} 2" != "reader 2"
 
 
+@pytest.mark.translated
 def test_timeout_is_recognized_in_chinese():
     async def get(_cache, db, key):
         return await db.read(key)
@@ -42,6 +44,7 @@ def test_timeout_is_recognized_in_chinese():
     assert "timed out" not in reading.cause
 
 
+@pytest.mark.translated
 def test_trace_error_has_an_english_message_and_a_translated_reason():
     with use_language("zh"), pytest.raises(TraceError, match="line 3: expected 2 col") as caught:
         parse_trace("key;x\na;b\nb;c;d\n")

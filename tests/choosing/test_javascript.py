@@ -87,6 +87,7 @@ def test_javascript_parses_the_same_quantities_with_the_same_messages(tmp_path):
 
 
 @pytest.mark.node
+@pytest.mark.translated
 def test_fields_accept_the_chinese_texts_that_they_start_with(tmp_path):
     results = run_javascript(
         tmp_path,

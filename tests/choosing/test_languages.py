@@ -21,6 +21,7 @@ def test_decisions_are_the_same_in_every_language(rules):
             assert decisions(needs) == english
 
 
+@pytest.mark.translated
 def test_reason_is_the_translation_of_ruled_out():
     english = recommend()["cluster"]
     with use_language("zh"):
@@ -39,11 +40,13 @@ def test_reason_is_the_translation_of_ruled_out():
         (570, "s", "9.5 分钟"),
     ],
 )
+@pytest.mark.translated
 def test_large_chinese_numbers_count_in_ten_thousands(value, unit, text):
     with use_language("zh"):
         assert format_figure(value, unit) == text
 
 
+@pytest.mark.translated
 def test_readers_own_texts_are_shown_as_written():
     rules = Rules(RULES.sheet)
     rules.modes["single"].update(name="Our old box", minute="Ann needs {down_s} to fix it.")
@@ -53,6 +56,7 @@ def test_readers_own_texts_are_shown_as_written():
         assert rules.to_plain()["modes"][0]["name"] == "Our old box"
 
 
+@pytest.mark.translated
 def test_chinese_text_is_aligned_and_wrapped():
     with use_language("zh"):
         choice = recommend()

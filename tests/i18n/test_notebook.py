@@ -48,6 +48,7 @@ def test_markdown_keeps_its_structure(english, expected):
         ("f\"{[f'{n} lost']}\"", "['丢了 3']"),
         ('"lost" == keys.get("lost")', False),
         ('keys["lost"] + "lost"', "x丢失"),
+        ('{"kept": "kept", "x": "kept"}', {"kept": "保留", "x": "kept"}),
     ],
 )
 def test_translated_string_evaluates_to_its_translation(expression, expected):
@@ -59,6 +60,8 @@ def test_translated_string_evaluates_to_its_translation(expression, expected):
         "{n} lost": "丢了 {n}",
         "lost": "丢失",
         "subscript\x04lost": "lost",
+        "kept": "kept",
+        "label\x04kept": "保留",
     }
     code = translate_code(f"é = 0; result = {expression}", with_entries(entries))
     names = {"n": 3, "keys": {"lost": "x"}}

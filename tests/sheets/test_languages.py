@@ -60,6 +60,7 @@ def hand_in(folder, notebook, **answers):
 
 
 @pytest.mark.parametrize(("name", "language"), TRANSLATED_SHEETS)
+@pytest.mark.translated
 def test_source_keeps_its_cells_placeholders_and_question_numbers(name, language):
     def skeleton(cell):
         text = notebooks.text_of(cell)
@@ -115,6 +116,7 @@ def test_right_and_wrong_answers_earn_the_same_points(name, language):
 
 
 @pytest.mark.parametrize("language", TRANSLATIONS)
+@pytest.mark.translated
 def test_answer_copied_from_a_translated_sheet_is_read_in_english_too(language):
     for form in FORMS:
         if isinstance(form, Choice | Number):
@@ -143,12 +145,14 @@ def test_answer_copied_from_a_translated_sheet_is_read_in_english_too(language):
         (SHEETS["6"].questions()[0].form, "主从架构", "replicas"),
     ],
 )
+@pytest.mark.translated
 def test_chinese_input_is_read_alike_in_every_language(form, answer, value):
     for language in languages():
         with use_language(language):
             assert form.read(answer) == pytest.approx(value)
 
 
+@pytest.mark.translated
 def test_check_is_translated_but_its_state_is_not():
     note = Sheet("7", language="zh-CN").check("hits", [1, 2, 3])
     assert note.state == "wrong form"
@@ -214,6 +218,7 @@ def test_make_replaces_a_blank_sheet_in_another_language_but_no_answers(tmp_path
     assert main(make) == 1
 
 
+@pytest.mark.translated
 def test_override_is_explained_to_both_readers(tmp_path):
     path = tmp_path / "overrides.csv"
     path.write_text("student,sheet,question,points,reason\n4711,7,1,2,Oral\n", encoding="utf-8")

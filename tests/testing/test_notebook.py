@@ -35,6 +35,7 @@ def test_a_test_sees_an_edit_and_prints_the_same_anywhere(monkeypatch):
     assert first.failed == {"test_double": "assert 4 == 6"}
     place = "test_double() failed in line 16 (`assert double(three) == 6`)"
     assert first.located == {"test_double": f"{place}: assert 4 == 6"}
+    assert first.failed_in == {"test_double": "test_double"}
     assert "pytest test_cell.py::test_double --redislab-seed=0" in first.output
     assert first.output.endswith("\n1 failed")
 

@@ -21,6 +21,7 @@ LESSONS = [lesson.name for lesson in lessons(ROOT)]
 STAMPEDE = "notebooks/07-caching/stampede"
 
 
+@pytest.mark.translated
 def test_every_page_has_the_same_sections_and_links_to_its_other_edition(site):
     for page in pages(ROOT):
         files = [site / f"{page}.html", site / "zh" / f"{page}.html"]
@@ -34,6 +35,7 @@ def test_every_page_has_the_same_sections_and_links_to_its_other_edition(site):
         assert notice in texts[1], page
 
 
+@pytest.mark.translated
 def test_every_lesson_can_be_downloaded_in_chinese(site):
     for lesson in LESSONS:
         notebook = (site / "zh" / "_sources" / f"{lesson}.ipynb").read_text(encoding="utf-8")
@@ -143,6 +145,7 @@ def test_lab_shows_no_english_sentence_after_its_controls_are_pressed(watcher, p
 @pytest.mark.exhaustive
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("lesson", LESSONS)
+@pytest.mark.translated
 def test_lesson_runs_to_its_last_cell_and_its_labs_stay_in_chinese(watcher, lesson):
     watcher.open(f"zh/{lesson}.html")
     page = LessonPage(watcher.browser)
@@ -169,6 +172,7 @@ def test_switch_keeps_the_section_that_is_being_read(reader):
         assert reader.browser.current_url == expected
 
 
+@pytest.mark.translated
 def test_search_finds_every_topic_and_its_other_names(reader):
     terms = yaml.safe_load((ROOT / "book/locale/zh/search.yml").read_text(encoding="utf-8"))
     expected = {

@@ -17,7 +17,12 @@ from tests.website.lesson_page import LessonPage
 from tests.website.sheet_page import SHEET_PAGE, SheetPage
 from tests.website.visitor import HOW_TO_RUN_PAGE, LAB_TIMEOUT_SECONDS, WELCOME_PAGE, Visitor
 
-pytestmark = [pytest.mark.site, pytest.mark.browser, pytest.mark.timeout(300)]
+pytestmark = [
+    pytest.mark.site,
+    pytest.mark.browser,
+    pytest.mark.translated,
+    pytest.mark.timeout(300),
+]
 
 LESSON = "notebooks/04-cluster/slots-and-redirection"
 OLD_RELEASE_STORAGE_FILE = Path(__file__).with_name("storage-c9c7d44.json")
@@ -70,7 +75,8 @@ def test_each_manifest_has_only_its_own_edition(site, labs):
         for folder in ("", "zh")
     )
     assert [name for name in english if name.startswith(("zh/", "alive/zh."))] == []
-    shared = {name.removeprefix("../alive/") for name in chinese if name.startswith("../")}
+    shared = {name.removeprefix("../alive/") for name in chinese if name.startswith("../alive/")}
+    assert "../assets/plotly.min.js" in chinese
     assert shared == {"alive.json", *labs["sizes"]} - {labs["sheetTemplates"]}
     assert not (site / "zh" / "alive").exists()
     assert not (site / "zh" / "offline.js").exists()
@@ -82,7 +88,7 @@ def test_saved_chinese_edition_runs_labs_offline_with_either_start(nginx, new_br
     visitor.press(zh("Keep the book on this device ({size})"))
     visitor.wait_for_text(zh(ALL_OF_IT), ".lab-keep")
     others = {name for name in nginx.downloads() if not name.startswith(("zh/", "alive/"))}
-    assert others <= {"offline.js", "", "index.html"}
+    assert others <= {"offline.js", "", "index.html", "assets/plotly.min.js"}
     scopes = "(await navigator.serviceWorker.getRegistrations()).map(({scope}) => scope)"
     assert visitor.run(f"return (async () => {scopes})()") == [f"{nginx.address()}/"]
 

@@ -19,6 +19,7 @@ LOSSES = [
 ]
 
 
+@pytest.mark.translated
 def test_losses_with_the_same_clause_are_counted_together_in_every_language():
     assert describe_losses(LOSSES) == (
         "2 hadn't reached redis-2 when it took over, 1 stayed behind when a slot moved, and 1 can't"
@@ -29,6 +30,7 @@ def test_losses_with_the_same_clause_are_counted_together_in_every_language():
     assert [word for word in sentence.split() if word.isascii()] == ["2", "redis-2", "1", "1"]
 
 
+@pytest.mark.translated
 def test_only_the_reason_of_a_refusal_is_translated():
     with ReplicationLab(replicas=1) as lab, use_language("zh"):
         with pytest.raises(ValueError, match="is the master, and only a replica") as caught:
@@ -36,6 +38,7 @@ def test_only_the_reason_of_a_refusal_is_translated():
         assert "主节点" in reason_of(caught.value)
 
 
+@pytest.mark.translated
 def test_a_translated_error_at_the_prompt_still_counts_as_a_failure():
     with ReplicationLab(replicas=1) as lab, use_language("zh"):
         reply = lab.cli("help nothing", lab.master)

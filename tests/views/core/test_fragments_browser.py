@@ -38,6 +38,7 @@ def test_fragment_is_drawn_only_after_its_own_files_are_unpacked(show):
     until(lambda: len(browser.find_elements("css selector", ".rl-stage:has(*)")) == 3)
 
 
+@pytest.mark.translated
 def test_each_fragment_of_a_page_keeps_its_own_language(show):
     fragments = []
     for language in ("en", "zh", "en"):

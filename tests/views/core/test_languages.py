@@ -71,6 +71,7 @@ def test_refusal_keeps_its_english_message_and_gets_a_chinese_period():
 
 
 @pytest.mark.parametrize(("language", "tag"), [("en", "en"), ("zh", "zh-CN")])
+@pytest.mark.translated
 def test_page_and_scripts_know_their_language(language, tag):
     with use_language(language):
         page, files = page_html(predict("?").recording), modules("predict")

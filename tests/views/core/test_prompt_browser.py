@@ -88,6 +88,7 @@ def test_the_log_is_one_click_away_at_the_prompt_and_in_the_menu(page):
         assert text.splitlines()[0] == page.view.lab.log(node).splitlines()[0]
 
 
+@pytest.mark.translated
 def test_a_chinese_widget_is_translated_and_explains_escaped_text(open_view):
     with use_language("zh"):
         page = open_view()

@@ -260,6 +260,7 @@ def test_explicit_places_apply_while_each_node_has_one_point():
         ),
     ],
 )
+@pytest.mark.translated
 def test_caption_names_the_change_in_translated_and_older_recordings(captions, change, expected):
     with use_language("zh"):
         translated = RingView(sample=100)
