@@ -2,7 +2,8 @@
 
 An f-string is translated as a template, whose placeholders are named after its expressions. A
 string's context is the call that it is in, so a catalog can translate "master" in a table's heading
-and keep it in a comparison.
+and keep it in a comparison. Where the contexts don't differ, a lesson has a table of labels: in
+`{"pause": "pause"}`, a value that repeats its key has the context "label".
 """
 
 from __future__ import annotations
@@ -136,7 +137,8 @@ def _literals(node: ast.AST, context: str) -> Iterator[tuple[ast.Constant | ast.
         case ast.Dict(keys=keys, values=values) if not context:
             for key, value in zip(keys, values, strict=True):
                 yield from _literals(key, "key") if key else ()
-                yield from _literals(value, context)
+                is_label = key is not None and ast.dump(key) == ast.dump(value)
+                yield from _literals(value, "label" if is_label else context)
         case _:
             inner = "comparison" if isinstance(node, ast.Compare) else context
             for child in ast.iter_child_nodes(node):

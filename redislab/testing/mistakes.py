@@ -9,6 +9,7 @@ from collections.abc import Callable
 from typing import Any
 
 from redislab.caching.guard import Guard
+from redislab.i18n import tr
 from redislab.labs.core.lab import Lab
 
 # Coroutines of the cache, the database and asyncio that caching code calls.
@@ -28,15 +29,17 @@ def call_and_locate(lab: Lab, function: Callable[..., Any], *arguments: object) 
         TypeError: The function doesn't accept the arguments.
     """
     code = getattr(function, "__code__", None)
-    line = f" in line {code.co_firstlineno}" if code else ""
-    place = f"{getattr(function, '__name__', 'function')}(){line}"
+    place = f"{getattr(function, '__name__', 'function')}()"
+    if code:
+        place = tr("{function} in line {line}", function=place, line=code.co_firstlineno)
     try:
         inspect.signature(function).bind(*arguments)
     except TypeError:
-        raise TypeError(f"{place} must take {len(arguments)} arguments") from None
+        problem = tr("{function} must take {count} arguments", function=place, count=len(arguments))
+        raise TypeError(problem) from None
     with Guard(lab, [function]).simulating():
         result = function(*arguments)
-    return result, f"{place} returned {result!r:.60}"
+    return result, tr("{function} returned {value}", function=place, value=f"{result!r:.60}")
 
 
 def missing_await(function: Callable[..., Any]) -> str:
@@ -54,8 +57,11 @@ def missing_await(function: Callable[..., Any]) -> str:
                 case ast.Call(func=ast.Attribute(value=ast.Name(id=owner), attr=method)) if (
                     method in _AWAITED_CALL.get(owner, ())
                 ):
-                    return (
-                        f"{function.__name__}() calls {owner}.{method} without `await` in line"
-                        f" {first + node.lineno - 1} (`{lines[node.lineno - 1].strip()}`)."
+                    return tr(
+                        "{function}() calls {call} without `await` in line {line} (`{source}`).",
+                        function=function.__name__,
+                        call=f"{owner}.{method}",
+                        line=first + node.lineno - 1,
+                        source=lines[node.lineno - 1].strip(),
                     )
     return ""

@@ -25,6 +25,8 @@ from typing import Any
 
 import pytest
 
+from redislab.i18n import tr
+
 _TEST_MODULE = "test_cell"
 _NAMES_MODULE = "_redislab_notebook"
 _COLUMNS = 78
@@ -55,12 +57,14 @@ class PytestRun:
         passed: The names of the tests that passed.
         failed: The error message of each test that failed or had an error, by the test's name.
         located: The same messages, each after the notebook's function and line that it came from.
+        failed_in: The name of that function, for each of these tests.
     """
 
     output: str
     passed: tuple[str, ...]
     failed: Mapping[str, str]
     located: Mapping[str, str] = field(default_factory=dict)
+    failed_in: Mapping[str, str] = field(default_factory=dict)
 
     def __repr__(self) -> str:
         return self.output
@@ -95,7 +99,9 @@ def run_pytest(*arguments: FunctionType | str) -> PytestRun:
     if results.is_interrupted:
         raise KeyboardInterrupt
     text = _DURATION.sub("", text)
-    return PytestRun(text, tuple(results.passed), results.failed, results.located)
+    return PytestRun(
+        text, tuple(results.passed), results.failed, results.located, results.failed_in
+    )
 
 
 def _source_of(test: object) -> str:
@@ -145,6 +151,7 @@ class _Results:
         self._namespace = namespace
         self._first_lines = {each.__name__: _first_line(each) for each in tests}
         self.located: dict[str, str] = {}
+        self.failed_in: dict[str, str] = {}
         self.passed: list[str] = []
         self.failed: dict[str, str] = {}
         self.is_interrupted = False
@@ -168,21 +175,33 @@ class _Results:
                 report.longrepr = "\n".join([*own_lines, *(f"E   {line}" for line in lines)])
             self.failed.setdefault(item.name, message)
             if isinstance(item, pytest.Function):
-                self.located.setdefault(item.name, f"{self._locate(item, places)}: {message}")
+                function = places[-1][0].f_code.co_name if places else item.originalname
+                place = self._locate(item, function, places)
+                self.failed_in.setdefault(item.name, function)
+                self.located.setdefault(
+                    item.name, tr("{failure}: {detail}", failure=place, detail=message)
+                )
         elif report.passed and report.when == "call":
             self.passed.append(item.name)
         return report
 
-    def _locate(self, item: pytest.Function, places: list[tuple[FrameType, int]]) -> str:
+    def _locate(
+        self, item: pytest.Function, function: str, places: list[tuple[FrameType, int]]
+    ) -> str:
         """Name the innermost function and its line, which is counted as in the cell."""
         in_cell = self._first_lines.get(item.originalname, 1)
         if not places:
-            return f"{item.originalname}() in line {in_cell} could not run"
+            return tr("{function}() in line {line} could not run", function=function, line=in_cell)
         frame, line = places[-1]
         source = _source_line(frame, line)
         if frame.f_globals is not self._namespace:
             line += in_cell - _first_line(item.function)
-        return f"{frame.f_code.co_name}() failed in line {line} (`{source}`)"
+        return tr(
+            "{function}() failed in line {line} (`{source}`)",
+            function=function,
+            line=line,
+            source=source,
+        )
 
     def _own_places(self, error: BaseException) -> Iterator[tuple[FrameType, int]]:
         for frame, line in traceback.walk_tb(error.__traceback__):

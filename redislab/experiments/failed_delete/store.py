@@ -11,6 +11,7 @@ from typing import TypeVar
 
 from redislab.caching.requests import DATABASE
 from redislab.caching.tracing import take_step
+from redislab.i18n import tr
 
 T = TypeVar("T")
 
@@ -96,7 +97,7 @@ class Store:
         """Begin a transaction, which commits when the block ends without an exception."""
         yield (made := Transaction())
         parts = [f"{key} {value}" for key, value in made.writes.items()]
-        text = " + ".join(parts + ["outbox row"] * len(made.outbox))
+        text = " + ".join(parts + [tr("outbox row")] * len(made.outbox))
         await _query(f"db.commit {text}", lambda: self._commit(made))
 
     async def outbox(self) -> list[OutboxRow]:

@@ -57,7 +57,7 @@ export default function create(kit) {
     const promoted = nodes.filter((each) => isMaster(each) && each.name !== server);
     const target = nodes.find(({ name }) => name === server);
     if (target && isMaster(target)) {
-      return joinSentences([tr("{server} is a master, but the client gets no OK from it.", { server }), error && tr("Its last write failed with “{error}”.", { error })]);
+      return joinSentences([tr("{server} is a master, but the client gets no OK from it.", { server }), error && tr("Its last write failed with “{error}”.", { error: kit.detailLabel(error) })]);
     }
     if (promoted.length) {
       return trn("{promoted} is a master now, but the client still has the address of {server}, so its writes keep failing.",

@@ -122,17 +122,24 @@ function staircase(marks, xOf, width, toRight, columns) {
 }
 
 /** @param {import("./network.js").Kit} kit */
-export default function create({ svg, html, ticks, fit, format: { exact }, tr, trNoop, joinList, columns }) {
+export default function create({ svg, html, ticks, fit, format: { exact }, tr, trc, trNoop, joinList, columns }) {
   /** @type {string[]} The details of a span that are our own words. Any other is an error reply from Redis. */
   const OWN_DETAILS = [
     trNoop("split brain"), trNoop("asynchronous replication"), trNoop("power failure"), trNoop("process crash"), trNoop("moved slot"),
     trNoop("stale claim"), trNoop("deleted"), trNoop("unexplained"), trNoop("timed out"), trNoop("connection lost"),
+    trNoop("connection refused"), trNoop("connection broken"),
   ];
   const COUNTS = { acknowledged: trNoop("{count} acknowledged"), failed: trNoop("{count} refused"), lost: trNoop("{count} lost") };
 
+  /** @param {string} detail Why a write failed or was lost. */
+  function detailLabel(detail) {
+    if (detail === "timeout") return trc("write error", "timeout");
+    return OWN_DETAILS.includes(detail) ? tr(detail) : detail;
+  }
+
   /** @param {Span} span */
   const describeSpan = ({ outcome, count, node, detail }) =>
-    [tr(COUNTS[outcome], { count }), node, OWN_DETAILS.includes(detail) ? tr(detail) : detail].filter(Boolean).join(" · ");
+    [tr(COUNTS[outcome], { count }), node, detailLabel(detail)].filter(Boolean).join(" · ");
 
   /** @param {HTMLElement} stage */
   function writesTimeline(stage) {
@@ -235,5 +242,5 @@ export default function create({ svg, html, ticks, fit, format: { exact }, tr, t
     };
   }
 
-  return { writesTimeline };
+  return { writesTimeline, detailLabel };
 }
