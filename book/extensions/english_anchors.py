@@ -5,6 +5,7 @@ with its English in a comment (`redislab/i18n/markdown.py`), and the id is deriv
 """
 
 import re
+from html import unescape
 from itertools import chain, count
 from typing import Any
 
@@ -29,7 +30,7 @@ class EnglishAnchors(SphinxTransform):
             comment = section[0][-1] if len(section[0]) else None
             if isinstance(comment, nodes.raw) and comment.astext().startswith("<!-- "):
                 section[0].remove(comment)
-                translated.append((section, _MARKUP.sub("", comment.astext())))
+                translated.append((section, unescape(_MARKUP.sub("", comment.astext()))))
                 del document.ids[section["ids"][0]]
                 slugs.pop(section.get("slug"), None)
         for section, english in translated:

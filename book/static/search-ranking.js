@@ -33,8 +33,8 @@
   };
   const TIER = 1000; // more than any score of Sphinx's own
 
-  /** @type {{topics?: Record<string, string[]>, synonyms?: Record<string, string[]>}} From `search.yml` in a translation. */
-  const { topics: translatedTopics = {}, synonyms = {} } = /** @type {any} */ (window).redislabEdition?.search ?? {};
+  /** @type {{topics?: Record<string, string[]>, synonyms?: Record<string, string[]>, ignored?: string[]}} From `search.yml` in a translation. */
+  const { topics: translatedTopics = {}, synonyms = {}, ignored = [] } = /** @type {any} */ (window).redislabEdition?.search ?? {};
   for (const [page, topics] of Object.entries(translatedTopics)) TOPICS[page] = [...(TOPICS[page] ?? []), ...topics];
 
   /**
@@ -44,10 +44,11 @@
   const normalize = (text) => ` ${(text.toLowerCase().match(/\p{Script=Han}|(?:(?!\p{Script=Han})[\p{L}\p{N}])+/gu) ?? []).join(" ")} `;
 
   const bookTerms = new Map(Object.entries(synonyms).flatMap(([term, others]) => [term, ...others].map((name) => [name, term])));
+  for (const word of ignored) bookTerms.set(word, " ");
   const anyName = new RegExp([...bookTerms.keys()].sort((a, b) => b.length - a.length).join("|"), "g");
 
   /**
-   * Replace the other names of a thing with the one that the book uses.
+   * Replace the other names of a thing with the one that the book uses, and drop the words of a question.
    * @param {string} query
    */
   const inBookTerms = (query) => query.normalize("NFKC").toLowerCase()

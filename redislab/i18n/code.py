@@ -168,6 +168,10 @@ def _translate_literal(
     text, core = template.text, template.text.strip()
     if _is_prose(core) and (new := translate(core, context)):
         text = re.sub(f"(?<=[{FULL_WIDTH_PUNCTUATION}]) $", "", text.replace(core, new, 1))
+        if re.fullmatch(r" [A-Z{].*\.", template.text) and re.search(
+            f"[{FULL_WIDTH_PUNCTUATION}]$", text
+        ):
+            text = text.lstrip()  # the space after the sentence that this one is appended to
     inner = [
         _translate_nested(field.value, translate)
         for name, field in template.fields.items()

@@ -59,8 +59,9 @@ def _translate_lines(lines: list[str], translate: Translate, *, anchors: bool) -
             yield from block
         elif heading := _HEADING.fullmatch(line):
             title = _passage(heading[2], translate)
-            english = f"<!-- {heading[2]} -->" if anchors and title != heading[2] else ""
-            yield heading[1] + title + english
+            english = heading[2].replace("--", "&#45;&#45;")  # which a comment cannot hold
+            anchor = f"<!-- {english} -->" if anchors and title != heading[2] else ""
+            yield heading[1] + title + anchor
         else:
             marker = _marker(line)
             text = " ".join(each[len(_marker(each)) :].strip() for each in block)

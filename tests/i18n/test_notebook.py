@@ -20,6 +20,7 @@ def with_entries(entries):
         ("- One\n  line.\n  1. One line.\n- Two.", "- 一行。\n  1. 一行。\n- [EN] Two."),
         ("Term\n: One\n  line.", "术语\n: 一行。"),
         ("## Term\nOne line.", "## 术语<!-- Term -->\n一行。"),
+        ("## `--x` Term", "## [EN] `--x` Term<!-- `&#45;&#45;x` Term -->"),
         ("| new | `x` |\n| --- | --- |\n| `a` | 1 |",
          "| [EN] new | `x` |\n| --- | --- |\n| `a` | 1 |"),
         ('<a id="x"></a>New.', '<a id="x"></a>[EN] New.'),

@@ -8,11 +8,11 @@ from book.tools.translation.sources import catalog_sources
 from redislab.i18n import UNTRANSLATED_MARK
 from tests.conventions.source_files import ROOT
 
-# Code, and what Redis itself replies and logs.
+# Code, what Redis itself replies and logs, and the titles of other pages, such as the reference.
 STAYS_ENGLISH = (
     "script, style, code, kbd, math, [lang=en], .cell_input, .highlight-default, .cm-editor,"
     " div[class*=highlight-]:not(.output), .lab-source, .rl-cli-reply, .rl-cli-error,"
-    " .rl-event-list"
+    " .rl-event-list, .bd-links a, .prev-next-title"
 )
 
 # Collects into the set `seenTexts`, now and whenever the page changes, so that no caption escapes.

@@ -26,6 +26,9 @@ topics:
   08-on-call/what-to-watch: [监控, 告警]
   08-on-call/changing-a-running-system: [滚动升级]
 
+# Words of a question. A page has to contain every other part of a query.
+ignored: [什么是, 是什么, 为什么, 怎么办, 怎么, 怎样, 如何, 解决方案, 解决, 原理, 的]
+
 # The book's term, and other common names for the same thing.
 synonyms:
   主节点: [主库, 主服务器]
