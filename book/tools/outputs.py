@@ -80,6 +80,14 @@ def make_static(notebook: Any, name: str) -> None:
         where = f"{name}.ipynb, cell {number}"
         outputs = []
         for output in cell.outputs:
+            # A busy kernel can flush in the middle of a line, where myst-nb would break it.
+            if (
+                output.output_type == "stream"
+                and outputs
+                and outputs[-1].get("name") == output.name
+            ):
+                outputs[-1].text += output.text
+                continue
             if output.output_type in {"display_data", "execute_result"}:
                 try:
                     output.data = _static_data(output.data, where)

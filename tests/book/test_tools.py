@@ -227,6 +227,14 @@ def test_chart_is_embedded_as_data_with_alt_text():
     assert page.count("</script>") == 1
 
 
+def test_line_that_was_flushed_in_parts_stays_one_line():
+    book = notebook("print()")
+    parts = [("stdout", "a: "), ("stdout", "1\n"), ("stderr", "oops\n")]
+    book.cells[-1].outputs = [new_output("stream", name=name, text=text) for name, text in parts]
+    make_static(book, "lesson")
+    assert [output.text for output in book.cells[-1].outputs] == ["a: 1\n", "oops\n"]
+
+
 def test_chart_alt_text_can_be_set_explicitly():
     page = chart_html({"layout": {"meta": {"alt": "Latency rises with the number of clients."}}})
     assert 'aria-label="Latency rises with the number of clients."' in page
