@@ -24,7 +24,9 @@ import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
+from typing import TypeVar
 
 from book.tools.editions import Edition, chosen_editions, write_project
 from book.tools.execute import Run
@@ -37,6 +39,8 @@ from book.tools.serve import BuildProgress, address, open_server
 from book.tools.site import Site
 from book.tools.terminal import Terminal, format_duration
 from redislab.i18n import ENGLISH
+
+T = TypeVar("T")
 
 NO_LABS_MESSAGE = (
     "The labs could not be built. Recordings play, but no lab or cell runs on the website."
@@ -98,6 +102,7 @@ def _build(options: argparse.Namespace, terminal: Terminal) -> int:
     node_problem = _provide_node(root, terminal)
     labs = served_site.start_labs(english) if served_site else None
     problems: list[str] = []
+    updates = []
     for site in sites:
         if len(sites) > 1:
             terminal.write_line(f"Edition: {site.edition.name}")
@@ -108,12 +113,15 @@ def _build(options: argparse.Namespace, terminal: Terminal) -> int:
             site.edition.folder, options.jobs, terminal, quick=options.quick, preview=preview
         )
         runs = runner.run(_targets(site, every_world=options.every_world and site is english))
-        # If no reader is waiting, the labs use the core that Sphinx leaves idle.
-        labs = labs or _in_background(english.add_labs)
-        terminal.set_status("Building the pages")
-        problems += [run.error for run in runs if run.error] + site.update(runner.runs)
+        problems += [run.error for run in runs if run.error]
+        updates.append(partial(site.update, runner.runs))
+    # Sphinx uses one core, so the labs and the other editions are built beside it.
+    labs = labs or _in_background(english.add_labs)
+    terminal.set_status("Building the pages")
+    for update in [_in_background(each) for each in updates]:
+        problems += update.result()
+    for site in sites:
         site.close()
-    assert labs is not None
     terminal.set_status("Building the browser labs")
     labs_problem = labs.result()
     for site in sites:
@@ -174,7 +182,7 @@ def _provide_node(root: Path, terminal: Terminal) -> str:
     return ""
 
 
-def _in_background(work: Callable[[], str]) -> Future[str]:
+def _in_background(work: Callable[[], T]) -> Future[T]:
     """Start `work` in a thread of its own."""
     executor = ThreadPoolExecutor(1)
     future = executor.submit(work)

@@ -22,6 +22,8 @@ THEME_LABELS = (
     tr_noop("Download this page"),
     tr_noop("Launch interactive content"),
     tr_noop("Launch on Binder"),
+    tr_noop("Link to this heading"),
+    tr_noop("Link to this term"),
     tr_noop("Open an issue"),
     tr_noop("Open issue"),
     tr_noop("Print to PDF"),

@@ -75,6 +75,8 @@ INDEX_PAGE = """\
 
 # Held while writing to the served folder, since pages and labs are built in parallel.
 _PUBLISHING = threading.Lock()
+# Held while generating a reference page, which all editions take from one cache.
+_GENERATING = threading.Lock()
 
 
 class Site:
@@ -256,12 +258,8 @@ class Site:
         source = file.read_text(encoding="utf-8") if file.exists() else ""
         cached = self._markdown_cache.get(page)
         if cached is None or cached[0] != source:
-            if page == CREDITS:
-                text = credits_page(self._root)
-            elif page in reference.PAGES:
-                text = reference.reference_pages()[page]
-            elif page == command_reference.PAGE:
-                text = command_reference.command_page()
+            if page in _GENERATED_TITLES:
+                text = _generated_page(self._root, page)
             else:
                 text = expand_inserts(source, page, self.lessons, self._build)
             cached = self._markdown_cache[page] = (source, text)
@@ -346,6 +344,16 @@ class Site:
         for name in _files(self._source):
             digest.update(name.encode() + b"\0" + (self._source / name).read_bytes())
         return digest.hexdigest()[:32]
+
+
+def _generated_page(root: Path, page: str) -> str:
+    """Return the credits or a page of the reference, which are in English in every edition."""
+    with _GENERATING, use_language(ENGLISH):
+        if page == CREDITS:
+            return credits_page(root)
+        if page == command_reference.PAGE:
+            return command_reference.command_page()
+        return reference.reference_pages()[page]
 
 
 def _lesson_page(root: Path, lesson: Lesson, run: Run | None) -> tuple[str, list[str]]:

@@ -2,6 +2,9 @@
 
 import re
 from functools import cache
+from pathlib import Path
+
+import redis
 
 from book.tools.translation import catalogs
 from book.tools.translation.sources import catalog_sources
@@ -42,7 +45,17 @@ new MutationObserver((changes) => {
 });
 """
 
-_WORDS = re.compile(r"[A-Za-z][a-z']*(?:,? [A-Za-z][a-z']*){2,}")
+_PROGRAM_OUTPUT = re.compile(
+    r"""
+      \(error\) | -ERR | WRONGTYPE | MISCONF  # Redis's error replies
+    | keys\ in\ the\ keyspace | hot\ key\ found  # redis-cli
+    | \w(Error|Exception):  # Python
+    | =\ FAILURES\ =  # pytest
+    | ^[\d.]+\ s\ ·\ [\w-]+\ ·  # a line of the event log, in a tooltip
+    """,
+    re.VERBOSE,
+)
+_WORDS = re.compile(r"\b[A-Za-z][a-z']*(?:,? [A-Za-z][a-z']*){2,}")
 _FUNCTION_WORD = re.compile(
     r"(?i)\b(the|an?|is|are|was|were|of|to|and|or|in|on|for|with|from|it|its|has|have|no|not|you)\b"
 )
@@ -59,6 +72,7 @@ def english_in(texts, language):
         if re.search(r"(?<!\*)\*\*(?!\*)", text)
         or (
             UNTRANSLATED_MARK not in text
+            and not _PROGRAM_OUTPUT.search(text)
             and any(
                 _FUNCTION_WORD.search(words) and words.lower() not in _excused(language)
                 for words in _WORDS.findall(text)
@@ -69,8 +83,12 @@ def english_in(texts, language):
 
 @cache
 def _excused(language):
-    """Return all translations, with the English that they quote, and all untranslated texts."""
-    texts = []
+    """Return redis-py's errors, all translations with what they quote, and untranslated texts."""
+    texts = [
+        message
+        for file in Path(redis.__file__).parent.glob("*.py")
+        for message in re.findall(r'Error\(\s*f?"(.*?)"', file.read_text(encoding="utf-8"))
+    ]
     for path, find in catalog_sources(ROOT, language).items():
         catalog = catalogs.read(path)
         texts += [form for forms in catalog.messages.values() for form in forms]
