@@ -16,6 +16,14 @@ class SearchChinese(SearchEnglish):
 
     lang = "zh"
     language_name = "Chinese"
+    # Sphinx doesn't insist on terms of one or two characters, so the stemmers pad them.
+    js_stemmer_code = f"""{SearchEnglish.js_stemmer_code}
+const EnglishStemmer = Stemmer;
+Stemmer = function () {{
+  const english = new EnglishStemmer();
+  this.stemWord = (word) => (/^[{_HAN}]/.test(word) ? `_${{word}}_` : english.stemWord(word));
+}};
+"""
     js_splitter_code = f"""
 function splitQuery(query) {{
   const words = window.redislabInBookTerms(query).match(/[{_HAN}]+|[a-z0-9_]+/g) ?? [];
@@ -28,3 +36,7 @@ function splitQuery(query) {{
         """Return the terms of a text."""
         pairs = re.findall(f"(?=([{_HAN}]{{2}}))", input)
         return [*pairs, *re.findall(f"[{_HAN}]|[A-Za-z0-9_]+", input)]
+
+    def stem(self, word: str) -> str:
+        """Return the form of a term that the index has."""
+        return super().stem(word) if word.isascii() else f"_{word}_"

@@ -24,11 +24,11 @@ from book.tools.lessons import LessonError, pages
 from book.tools.node import prepare_lessons
 from book.tools.translation.catalogs import read
 from book.tools.translation.sources import page_catalog
-from redislab.i18n import ENGLISH
+from redislab.i18n import ENGLISH, UNTRANSLATED_MARK
 from redislab.i18n.catalog import CatalogError
 from redislab.i18n.markdown import Translate, translate_markdown
 from redislab.i18n.messages import language_code, languages, read_catalog
-from redislab.i18n.notebook import lookup, translate_notebook
+from redislab.i18n.notebook import UNTRANSLATED_TAG, lookup, translate_notebook
 
 _PROJECTS = ("_build", "editions")
 _COPIED_FILES = ("_config.yml", "_toc.yml", "book/released-questions.json")
@@ -149,6 +149,8 @@ def _translated_lesson(english: Any, translate: Translate, language: str) -> dic
     for cell, original in zip(notebook["cells"], english["cells"], strict=True):
         if "parameters" in cell["metadata"].get("tags", []):
             cell["source"] += f'\n\nfrom redislab import set_language\nset_language("{language}")'
+        if UNTRANSLATED_TAG in cell["metadata"].get("tags", []):
+            cell["source"] += f"\n# {UNTRANSLATED_MARK.strip()}"  # Jupyter doesn't show tags
         source = "".join(original["source"])
         if cell["cell_type"] == "code" and cell["source"] != source:
             # A page stores a reader's edit under this, so that both editions find it.

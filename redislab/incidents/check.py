@@ -22,7 +22,7 @@ GAVE_UP, OUT_OF_TIME = "gave up", "out of time"
 RECOVERY_SECONDS = 90
 """How long the system may take to get over a drill by itself."""
 CHANGES_NOTE = tr_noop(
-    "The check can't know every harm, so it lists your changes without judging them."
+    "The check can't know every harm, so it lists changed settings and files without judging them."
 )
 
 
@@ -125,6 +125,14 @@ def judge(
         if not _has_restarted(game, name, run_ids[name]):
             costs += untested
     costs += losses
+    if damaged := game.shop.count_damaged_pages():
+        costs.append(
+            trn(
+                "{count} cached product page is damaged, so its customers get an error.",
+                "{count} cached product pages are damaged, so their customers get an error.",
+                damaged,
+            )
+        )
     return Verdict(AT_A_COST if costs else RESOLVED, tuple(results), tuple(costs))
 
 

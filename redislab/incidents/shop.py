@@ -93,6 +93,21 @@ class Shop:
         """
         return self._lab.run(self._audit(list(keys)))
 
+    def count_damaged_pages(self) -> int:
+        """Return how many of the cached product pages that can be read are unfit to be served."""
+        return self._lab.run(self._count_damaged_pages())
+
+    async def _count_damaged_pages(self) -> int:
+        damaged = 0
+        with suppress(redis.RedisError, OSError):
+            for number in range(self.products):
+                damaged += self._is_damaged(await self._auditor.send("GET", f"product:{number}"))
+        await self._auditor.close()
+        return damaged
+
+    def _is_damaged(self, page: str | None) -> bool:
+        return page is not None and len(page) != self.product_bytes // 2 * 2
+
     async def _stock(self) -> None:
         for number in range(self.products):
             await self._cache(self._auditor, f"product:{number}")
@@ -181,7 +196,7 @@ class Shop:
         self.counts["misses" if page is None else "hits"] += 1
         if page is None:
             await self._cache(route, key)
-        elif len(page) != self.product_bytes // 2 * 2:
+        elif self._is_damaged(page):
             raise redis.DataError("a cached product page is damaged")
 
     async def _cache(self, route: Route, key: str) -> None:

@@ -169,6 +169,13 @@ def test_changed_passage_is_english_until_it_is_translated_again(german_book, ca
     assert (code, "lacks the number 40" in output) == (1, True)
 
 
+def test_cell_with_a_changed_string_is_marked(german_book):
+    path = german_book / f"{LESSON}.ipynb"
+    path.write_text(path.read_text("utf-8").replace("morning", "night"), encoding="utf-8")
+    cells = json.loads(translated_files(Edition(german_book, "de"))[f"{LESSON}.ipynb"])["cells"]
+    assert cells[2]["source"] == 'print("Good night")\n# [EN]'
+
+
 def test_notebooks_for_jupyterlab_follow_the_book_but_keep_edits(german_book):
     edition, folder = Edition(german_book, "de"), german_book / "mine"
     lesson = folder / f"{LESSON}.ipynb"

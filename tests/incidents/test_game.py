@@ -129,7 +129,7 @@ def test_verdict_lists_the_changes_that_no_check_knows(game):
     game.run("ops", f"rm {node} dump.rdb")
     repair(game)
     assert "note  Deleted on" in game.check()
-    assert "lists your changes without judging them" in str(game.verdict)
+    assert "settings and files without judging them" in str(game.verdict)
     assert game.verdict.changes == (
         f'slowlog-max-len is "1" instead of "128" in {node}.',
         f'tcp-keepalive is "0" instead of "300" in {node}\'s file.',

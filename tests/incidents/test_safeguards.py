@@ -35,6 +35,10 @@ AFTERTHOUGHTS = {
         *("readonly", 4736, ["ops> conf shop set reconnect-on-readonly no"]),
         'After a restart, shop runs with reconnect-on-readonly "no" instead of "yes"',
     ),
+    "junk in the cache": (
+        *("readonly", 4736, ["{master}> SET product:184 junk"]),
+        "1 cached product page is damaged",
+    ),
     "harm that no table has": (
         *("readonly", 4736, ["ops> conf {master} set maxclients 1"]),
         'After a restart, {master} runs with maxclients "1" instead of',

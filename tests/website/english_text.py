@@ -15,7 +15,7 @@ from tests.conventions.source_files import ROOT
 STAYS_ENGLISH = (
     "script, style, code, kbd, math, [lang=en], .cell_input, .highlight-default, .cm-editor,"
     " div[class*=highlight-]:not(.output), .lab-source, .rl-cli-reply, .rl-cli-error,"
-    " .rl-event-list, .bd-links a, .prev-next-title"
+    " .rl-event-list, .rl-incident-quote, .bd-links a, .prev-next-title"
 )
 
 # Collects into the set `seenTexts`, now and whenever the page changes, so that no caption escapes.
@@ -47,7 +47,8 @@ new MutationObserver((changes) => {
 
 _PROGRAM_OUTPUT = re.compile(
     r"""
-      \(error\) | -ERR | WRONGTYPE | MISCONF  # Redis's error replies
+      \(error\)  # Redis's error replies
+    | (?<![A-Z])(ERR|WRONG[A-Z]+|MISCONF|NOREPLICAS|READONLY|CLUSTERDOWN|MASTERDOWN|OOM)\ [A-Za-z]
     | keys\ in\ the\ keyspace | hot\ key\ found  # redis-cli
     | \w(Error|Exception):  # Python
     | =\ FAILURES\ =  # pytest

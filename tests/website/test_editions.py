@@ -189,6 +189,9 @@ def test_search_finds_every_topic_and_its_other_names(reader):
         for other in others:
             assert set(search(reader, other)) == found, other
     assert search(reader, "什么是 Redis 缓存击穿？")[0] == STAMPEDE
+    assert search(reader, "redis雪崩")[0] == STAMPEDE
+    assert set(search(reader, "redis 雪崩")) <= set(search(reader, "雪崩"))
+    assert search(reader, "哨兵模式")[0] == expected["哨兵"]
     assert search(reader, "热点 Key")[0] == expected["热key"]
     assert search(reader, "ＰＳＹＮＣ")[0].endswith("how-replicas-sync")  # noqa: RUF001
     assert search(reader, "麻婆豆腐") == []

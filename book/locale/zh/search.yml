@@ -17,7 +17,7 @@ topics:
   05-sharding/failing-shards: [摘除]
   06-choosing/which-mode: [选型]
   07-caching/cache-aside: [旁路缓存, 延迟双删]
-  07-caching/stampede: [缓存击穿, 缓存穿透, 缓存雪崩, 布隆过滤器, 逻辑过期, 缓存空值, 请求合并]
+  07-caching/stampede: [缓存击穿, 缓存穿透, 缓存雪崩, 击穿, 雪崩, 布隆过滤器, 逻辑过期, 缓存空值, 请求合并]
   07-caching/hot-keys: [热key, 大key, 慢查询日志]
   07-caching/locks: [分布式锁, 看门狗]
   07-caching/eviction: [内存淘汰, 淘汰策略]
@@ -27,7 +27,7 @@ topics:
   08-on-call/changing-a-running-system: [滚动升级]
 
 # Words of a question. A page has to contain every other part of a query.
-ignored: [什么是, 是什么, 为什么, 怎么办, 怎么, 怎样, 如何, 解决方案, 解决, 原理, 的]
+ignored: [什么是, 是什么, 为什么, 怎么办, 怎么, 怎样, 如何, 解决方案, 解决, 原理, 模式, 机制, 的]
 
 # The book's term, and other common names for the same thing.
 synonyms:
@@ -49,7 +49,8 @@ synonyms:
   性能测试: [压测, 压力测试, 基准测试]
   管道: [流水线]
   协调遗漏: [协同遗漏]
-  旁路缓存: [缓存旁路]
+  旁路缓存: [缓存旁路, 缓存一致性, 双写一致性, 缓存不一致, 数据库和缓存不一致, 缓存和数据库不一致, 缓存与数据库一致性]
+  过期时间: [过期策略, 生存时间]
   延迟双删: [延时双删]
   缓存击穿: [惊群效应, 惊群, 热点key失效]
   缓存空值: [缓存空对象, 空值缓存, 空对象]

@@ -35,7 +35,8 @@ _READ_SUBCOMMANDS = {
     "CLUSTER": {"INFO", "NODES", "SLOTS", "SHARDS", "MYID", "KEYSLOT", "COUNTKEYSINSLOT"},
     "SENTINEL": {"MASTER", "MASTERS", "REPLICAS", "SENTINELS", "GET-MASTER-ADDR-BY-NAME"},
 }
-_ESCAPED_BYTES = re.compile(r"(?:\\x[89a-f][0-9a-f])+")
+_QUOTED = re.compile(r'"((?:[^"\\]|\\.)*)"')
+_ESCAPED_BYTE = re.compile(rb"\\\\|\\x([89a-f][0-9a-f])")
 _NOTE_CHARACTERS_MAX = 20
 
 
@@ -63,15 +64,16 @@ def _escape_note(entry: CliEntry) -> dict[str, Json]:
 
     Only readers of a translation get it, since they see their own words this way.
     """
-    if current_language() == ENGLISH or not (runs := _ESCAPED_BYTES.findall(entry.reply or "")):
+    if current_language() == ENGLISH:
         return {}
     if entry.is_streaming or command_words(entry.line)[0] == "MONITOR":  # the server escapes these
         return {}
     try:
-        text = " ".join(bytes.fromhex(run.replace("\\x", "")).decode() for run in runs)
+        strings = map(_unescape, _QUOTED.findall(entry.reply or ""))
+        text = " ".join(each for each in strings if not each.isascii())
     except UnicodeDecodeError:  # binary data
         return {}
-    if not text.isprintable():
+    if not text or not text.isprintable():
         return {}
     note = tr(
         "redis-cli shows text that isn't ASCII as escaped bytes; here it is “{text}”. To see"
@@ -79,6 +81,13 @@ def _escape_note(entry: CliEntry) -> dict[str, Json]:
         text=text if len(text) <= _NOTE_CHARACTERS_MAX else f"{text[:_NOTE_CHARACTERS_MAX]}…",
     )
     return {"note": note}
+
+
+def _unescape(quoted: str) -> str:
+    """Decode the bytes beyond ASCII in a string as redis-cli shows it."""
+    return _ESCAPED_BYTE.sub(
+        lambda found: bytes.fromhex(found[1].decode()) if found[1] else found[0], quoted.encode()
+    ).decode()
 
 
 def _addressed_node(lab: Any, node: str, line: str) -> str:

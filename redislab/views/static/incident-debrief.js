@@ -112,7 +112,7 @@ export default function create({ html, format, tr, trc, joinSentences }) {
           ...costs.map((cost) => judged("amber", trc("verdict", "Cost"), cost)),
         ], "rl-incident-results"),
         ...section(tr("What you changed"), changes.map((change) => [change])),
-        ...(changes.length ? [html("p", { class: "rl-quiet" }, tr("The check can't know every harm, so it lists your changes without judging them."))] : []),
+        ...(changes.length ? [html("p", { class: "rl-quiet" }, tr("The check can't know every harm, so it lists changed settings and files without judging them."))] : []),
         html("p", { class: "rl-incident-heading" }, tr("The cause")),
         html("p", {}, prose(debrief.cause)),
         ...section(tr("The evidence when you were paged"), debrief.evidence.map((each) => evidenceItem(each, origin)), "rl-incident-evidence"),

@@ -84,7 +84,7 @@ def test_page_and_scripts_know_their_language(language, tag):
 @pytest.mark.parametrize(
     ("language", "line", "is_explained"),
     [
-        ("zh", "ECHO 张伟", True),
+        ("zh", "ECHO 用户:张伟", True),
         ("zh", "--raw ECHO 张伟", False),
         ("zh", 'ECHO "\\xff\\xfe"', False),
         ("en", "ECHO 张伟", False),
@@ -97,7 +97,7 @@ def test_translated_prompt_spells_out_escaped_text(language, line, is_explained)
         (entry,) = view.describe_controls()["cli"]["transcript"]
     assert ("note" in entry) == is_explained
     assert ("张伟" in entry["reply"]) == line.startswith("--raw")
-    assert not is_explained or ("张伟" in entry["note"] and "--raw" in entry["note"])
+    assert not is_explained or ("用户:张伟" in entry["note"] and "--raw" in entry["note"])
 
 
 @pytest.mark.parametrize("typed", ["\uff0d\uff11\uff0e\uff15", "-1\u30025", "\u3000-1.5"])
