@@ -51,12 +51,12 @@ _PROGRAM_OUTPUT = re.compile(
     | (?<![A-Z])(ERR|WRONG[A-Z]+|MISCONF|NOREPLICAS|READONLY|CLUSTERDOWN|MASTERDOWN|OOM)\ [A-Za-z]
     | keys\ in\ the\ keyspace | hot\ key\ found  # redis-cli
     | \w(Error|Exception):  # Python
-    | =\ FAILURES\ =  # pytest
+    | =\ FAILURES\ = | --redislab-seed=  # pytest
     | ^[\d.]+\ s\ ·\ [\w-]+\ ·  # a line of the event log, in a tooltip
     """,
     re.VERBOSE,
 )
-_WORDS = re.compile(r"\b[A-Za-z][a-z']*(?:,? [A-Za-z][a-z']*){2,}")
+_WORDS = re.compile(r"\b[A-Za-z][a-z']*(?:,? [A-Za-z][a-z']*){2,}\b")
 _FUNCTION_WORD = re.compile(
     r"(?i)\b(the|an?|is|are|was|were|of|to|and|or|in|on|for|with|from|it|its|has|have|no|not|you)\b"
 )
