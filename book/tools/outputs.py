@@ -78,7 +78,7 @@ def make_static(notebook: Any, name: str) -> None:
         if cell.cell_type != "code":
             continue
         where = f"{name}.ipynb, cell {number}"
-        outputs = []
+        outputs: list[Any] = []
         for output in cell.outputs:
             # A busy kernel can flush in the middle of a line, where myst-nb would break it.
             if (
