@@ -8,6 +8,7 @@ import yaml
 from bs4 import BeautifulSoup
 
 from book.tools.lessons import lessons, pages
+from redislab.i18n.spacing import columns
 from tests.book.conftest import ROOT
 
 pytestmark = pytest.mark.site
@@ -88,7 +89,7 @@ def test_images_charts_and_replays_have_alt_text(soups):
         article = soup.find("article") or soup
         unlabeled += [f"{page}: {img}" for img in article.find_all("img") if img.get("alt") is None]
         for box in article.select(".lab-chart, .redislab-view"):
-            if len(box.get("aria-label", "")) < 10:
+            if columns(box.get("aria-label", "")) < 10:
                 unlabeled.append(f"{page}: {box.get('class')} {box.get('aria-label')!r}")
     assert unlabeled == []
 
@@ -99,7 +100,7 @@ def test_no_page_carries_a_widget_that_needs_a_kernel(soups):
 
 
 def test_site_contains_exactly_one_copy_of_plotly(site):
-    copies = [path for path in site.rglob("*plotly*") if path.parent != site / "licenses"]
+    copies = [path for path in site.rglob("*plotly*") if path.parent.name != "licenses"]
     assert [path.relative_to(site).as_posix() for path in copies] == ["assets/plotly.min.js"]
 
 

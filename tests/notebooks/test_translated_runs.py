@@ -13,6 +13,7 @@ from book.tools.editions import Edition, write_project
 from book.tools.execute import execute, executed_path
 from book.tools.lessons import lessons, read_lesson
 from book.tools.node import prepare_lessons
+from book.tools.translation.agreement import numbers_in
 from redislab.i18n import ENGLISH, languages
 from tests.conventions.source_files import ROOT
 from tests.notebooks.answers import check_results
@@ -43,7 +44,7 @@ def printed_numbers(folder, lesson):
             number
             for output in cell.outputs
             for text in [output.get("text") or output.get("data", {}).get("text/plain", "")]
-            for number in re.findall(r"\d+(?:[.,]\d+)*", text)
+            for number in numbers_in(text)
         }
         for cell in notebook.cells
         if cell.cell_type == "code"

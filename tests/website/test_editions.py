@@ -43,9 +43,7 @@ def test_every_lesson_can_be_downloaded_in_chinese(site):
         assert "## 小结" in notebook
 
 
-@pytest.mark.parametrize(
-    "page", sweep(TRANSLATED, always=["book/incidents", "book/glossary", STAMPEDE])
-)
+@pytest.mark.parametrize("page", sweep(TRANSLATED, always=[STAMPEDE]))
 def test_page_shows_no_english_sentence_and_no_raw_markdown(reader, page):
     reader.open(f"zh/{page}.html", size=PHONE_SIZE)
     reader.run(OBSERVE_SCRIPT, STAYS_ENGLISH)

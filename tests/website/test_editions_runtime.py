@@ -184,6 +184,7 @@ def test_work_carries_over_from_a_release_to_chinese_and_back_to_english(reader)
     assert reader.browser_errors() == []
 
 
+@pytest.mark.exhaustive
 def test_slides_leave_keys_to_an_input_method(reader):
     reader.open(f"zh/{LESSON}.html")
     reader.run("document.querySelector('.lab-present').click()")
@@ -205,6 +206,7 @@ class ChineseSheetPage(SheetPage):
         super().press(zh(label), within)
 
 
+@pytest.mark.exhaustive
 def test_chinese_practice_sheet_is_checked_and_continues_on_the_english_page(reader, tmp_path):
     page = ChineseSheetPage(reader.browser, reader.address, tmp_path)
     try:
@@ -243,6 +245,7 @@ def test_link_to_a_run_opens_in_the_language_of_the_page(reader, edition):
     assert reader.browser_errors() == []
 
 
+@pytest.mark.exhaustive
 def test_incident_opens_in_chinese_with_the_wins_of_the_english_page(reader):
     reader.open("book/incidents.html")
     wins = json.dumps({"readonly": "resolved"})

@@ -55,6 +55,12 @@ def disagreements(english: str, translation: str, kind: str) -> Iterator[str]:
             yield "has a line break"
 
 
+def numbers_in(text: str) -> set[str]:
+    """Return a text's numbers. Chinese counts in ten thousands, so 1.2 million equals 120 万."""
+    text = _SCALED_NUMBER.sub(lambda found: f" {float(found[1]) * _SCALES[found[2]]:,.0f} ", text)
+    return set(_NUMBER.findall(text))
+
+
 def _parts(text: str, kind: str) -> dict[str, Counter[str]]:
     """Return the parts of a text that a translation must keep, by what they are."""
     parts: dict[str, Counter[str]] = {}
@@ -77,9 +83,7 @@ def _parts(text: str, kind: str) -> dict[str, Counter[str]]:
         parts["brace"] = Counter(re.findall("[{}]", text))
         take("code", _CODE)
         take("link", _LINK, repeats=True)
-    # Chinese counts in ten thousands, so 1.2 million is 120 万.
-    text = _SCALED_NUMBER.sub(lambda found: f" {float(found[1]) * _SCALES[found[2]]:,.0f} ", text)
-    take("number", _NUMBER)
+    parts["number"] = Counter(numbers_in(text))
     return parts
 
 

@@ -70,6 +70,8 @@ def test_fixed_address_client_resumes_writing_after_being_repointed(world):
         lab.run_for(0.3)
         began = lab.now
         lab.kill(master)
+        # The writer may read the master's last reply after the kill.
+        lab.wait_until(lambda _: writer.failures, timeout=20)
         dead = lab.now
         lab.run_for(0.2)
         writer.point_at(copy)
