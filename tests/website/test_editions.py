@@ -62,20 +62,20 @@ def test_the_search_for_english_finds_some():
     assert english_in(texts, "zh") == ["**注意：**锁", "redis-7 ran out of ink."]
 
 
-# Defines `workerIsIdle`. A worker answers in order, so a request that fails serves as a barrier.
+# Defines `workerIsIdle`. A worker answers in order, so a question about no code is a barrier.
 BARRIER_SCRIPT = """
 window.Worker = class extends Worker {
   constructor(...options) {
     super(...options);
     let answered;
     this.addEventListener("message", (event) => {
-      if (!String(event.data).includes('"view":"barrier"')) return;
+      if (!String(event.data).includes('"number":"barrier"')) return;
       event.stopImmediatePropagation();
       requestAnimationFrame(() => answered());
     });
     window.workerIsIdle = () => new Promise((resolve) => {
       answered = resolve;
-      this.postMessage(JSON.stringify({ do: "none", view: "barrier" }));
+      this.postMessage(JSON.stringify({ do: "needs", source: "", before: [], number: "barrier" }));
     });
   }
 };
