@@ -4,6 +4,7 @@ import shutil
 
 import pytest
 
+from redislab.i18n import languages, use_language
 from redislab.worlds.real.ports import free_port
 from tests.book.conftest import CHROMIUM_FLAGS
 from tests.views.captions import CaptionReader
@@ -73,3 +74,9 @@ def leave_page(browser):
     errors = [entry for entry in browser.get_log("browser") if entry["level"] == "SEVERE"]
     browser.get("about:blank")
     return errors
+
+
+@pytest.fixture(params=languages())
+def each_language(request):
+    with use_language(request.param):
+        yield

@@ -40,6 +40,7 @@ def overlap(a, b):
     return min(min(a[end], b[end]) - max(a[start], b[start]) for start, end in sides) > TOUCHING_PX
 
 
+@pytest.mark.usefixtures("each_language")
 @pytest.mark.parametrize("topology", TOPOLOGIES, ids=BY_TITLE)
 def test_nothing_overlaps(show, topology):
     counts = {key: value for key, value in extremes(topology, HIGHEST).items() if key in COUNTS}
@@ -54,6 +55,7 @@ def test_nothing_overlaps(show, topology):
         assert [name for name, box in boxes if box["left"] < 0 or box["right"] > width] == []
 
 
+@pytest.mark.usefixtures("each_language")
 @pytest.mark.parametrize("title", ["Sentinel", "Cluster"])
 def test_links_and_routine_messages_pass_behind_the_labels(show, title):
     with opened(BY_TITLE[title], sentinels=5, masters=5) as view:

@@ -5,7 +5,6 @@ from itertools import combinations
 
 import pytest
 
-from redislab.i18n import use_language
 from redislab.views import StatesView, election, failover, handshake, slot_migration
 from redislab.views.core.static_html import page_html
 from redislab.views.topologies.stack import vrrp
@@ -28,12 +27,6 @@ def fully_connected():
     """Return a diagram in which states have several arrows on the same side."""
     machine = {a: {f"something leads from {a} to {b}": b for b in "ABCD" if b != a} for a in "ABCD"}
     return StatesView(machine, title="Every transition")
-
-
-@pytest.fixture(params=["en", "zh"])
-def each_language(request):
-    with use_language(request.param):
-        yield
 
 
 @pytest.mark.usefixtures("each_language")
