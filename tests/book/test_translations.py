@@ -21,7 +21,7 @@ from book.tools.lessons import lessons
 from book.tools.translation import catalogs
 from book.tools.translation.__main__ import main
 from book.tools.translation.agreement import disagreements
-from book.tools.translation.sources import catalog_sources
+from book.tools.translation.sources import Message, catalog_sources
 from redislab.i18n import ENGLISH, languages
 from tests.book.minimal_book import notebook, write_book
 from tests.conventions.source_files import ROOT
@@ -167,6 +167,15 @@ def test_changed_passage_is_english_until_it_is_translated_again(german_book, ca
     catalog.write_text(catalog.read_text("utf-8").replace("#, fuzzy\n", ""), encoding="utf-8")
     code, output = run("check")
     assert (code, "lacks the number 40" in output) == (1, True)
+
+
+def test_update_keeps_a_long_previous_text_on_one_line(tmp_path):
+    """gettext and its editors refuse a file with a line break inside a string."""
+    path, text = tmp_path / "page.po", "It takes a long time. " * 5
+    path.write_text(f'msgid "{text}"\nmsgstr "Es dauert."\n', encoding="utf-8")
+    changed = Message(f"{text}Wait.", "markdown", "page.md")
+    catalogs.write(path, catalogs.updated(path, [changed], "de"))
+    assert f'#| msgid "{text}"' in path.read_text(encoding="utf-8").splitlines()
 
 
 def test_cell_with_a_changed_string_is_marked(german_book):

@@ -1,5 +1,6 @@
 """Compare a catalog with the English texts that it is for, and bring it up to date."""
 
+import sys
 from collections.abc import Iterable, Iterator
 from io import BytesIO
 from pathlib import Path
@@ -102,7 +103,9 @@ def write(path: Path, catalog: BabelCatalog) -> None:
     for entry in catalog:
         entry.flags &= {"fuzzy"}  # Babel takes "99% of" for a format
     body = BytesIO()
-    write_po(body, catalog, width=0, omit_header=True, ignore_obsolete=True, include_previous=True)
+    # With no width, Babel still wraps an entry's previous text, inside its quotes.
+    width = sys.maxsize
+    write_po(body, catalog, width, omit_header=True, ignore_obsolete=True, include_previous=True)
     header = _HEADER.format(locale=catalog.locale_identifier, plural_forms=catalog.plural_forms)
     path.parent.mkdir(parents=True, exist_ok=True)
     temporary = path.with_name(f".{path.name}.new")
