@@ -27,10 +27,10 @@ PLURAL_SUFFIX = "plural"
 _NAME_METHODS = frozenset({
     "add_button", "check", "cli", "client", "cluster_command", "config_get", "config_set", "cut",
     "delay", "deploy", "eval", "execute", "execute_command", "feature", "get", "given", "grade",
-    "hget", "hset", "info", "kill", "object", "restart", "rpush", "sadd", "set", "start", "suggest",
-    "which",
+    "hget", "hset", "info", "kill", "object", "restart", "rpush", "sadd", "set", "split", "start",
+    "suggest", "which",
 })  # fmt: skip
-"""Methods whose positional arguments are commands, keys or the names of controls."""
+"""Methods whose positional arguments are commands, keys, separators or the names of controls."""
 
 _NAME_CALLS = re.compile(r"\w*Lab|Arrival|Path|Sheet|getattr|hasattr")
 _NAME_KEYWORDS = frozenset({
@@ -149,7 +149,7 @@ def _is_prose(text: str) -> bool:
     words = _PLACEHOLDER.sub("X", text).strip()
     if words in _WORLDS_AND_COLORS or "redis.call" in words:
         return False
-    if words == "X.":  # the period differs between languages
+    if text == ", " or re.fullmatch(r"X\.|X([,:] X)+", words):  # punctuation differs, too
         return True
     if not re.search(r"\s", words):  # a single word, unless it looks like a key or an identifier
         return bool(re.fullmatch(r"\(?[A-Za-z][a-z]+(?:[-'/][a-z]+)*[.:?!,)]?", words))
@@ -166,7 +166,7 @@ def _translate_literal(
     """Return the source of a translated literal, or "" if nothing in it changes."""
     template = Template.of(node)
     text, core = template.text, template.text.strip()
-    if _is_prose(core) and (new := translate(core, context)):
+    if _is_prose(text) and (new := translate(core, context)):
         text = re.sub(f"(?<=[{FULL_WIDTH_PUNCTUATION}]) $", "", text.replace(core, new, 1))
         if re.fullmatch(r" [A-Z{].*\.", template.text) and re.search(
             f"[{FULL_WIDTH_PUNCTUATION}]$", text

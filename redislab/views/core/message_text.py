@@ -10,7 +10,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Literal, NamedTuple
 
-from redislab.i18n import tr, tr_noop
+from redislab.i18n import join_sentences, tr, tr_noop
 from redislab.wire import bus
 from redislab.wire.replies import Reply, ReplyParser
 from redislab.wire.requests import ProtocolError, RequestParser
@@ -111,7 +111,7 @@ def decode_bus(data: bytes, names: Mapping[str, str]) -> Decoded | None:
         words.append(tr("suspects {nodes}", nodes=" ".join(sorted(suspects))))
     elif message.gossip:
         words.append(tr("gossip about {nodes}", nodes=" ".join(x.name for x in message.gossip)))
-    return Decoded(category, _line(words, names), label)
+    return Decoded(category, _line([join_sentences(words)], names), label)
 
 
 def _decode_command(words: Sequence[str], names: Mapping[str, str]) -> Decoded | None:
