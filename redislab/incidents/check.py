@@ -12,6 +12,7 @@ from redislab.i18n import join_sentences, tr, tr_noop, trc, trn
 from redislab.i18n.spacing import columns
 from redislab.incidents.hosts import HostError
 from redislab.incidents.incident import DrillError, Move
+from redislab.incidents.replicas import count_unreplicated
 from redislab.incidents.safeguards import Safeguards, lost_safeguards
 
 if TYPE_CHECKING:
@@ -21,8 +22,21 @@ RESOLVED, AT_A_COST, FAILED = "resolved", "resolved at a cost", "failed"
 GAVE_UP, OUT_OF_TIME = "gave up", "out of time"
 RECOVERY_SECONDS = 90
 """How long the system may take to get over a drill by itself."""
+CLOSED_SECONDS_MAX = 60
+"""How long a repair may keep the shop stopped without a cost."""
 CHANGES_NOTE = tr_noop(
     "The check can't know every harm, so it lists changed settings and files without judging them."
+)
+# For a count that finds all orders, enough of them, and too few.
+_TITLES = (
+    tr_noop("The orders are there."),
+    tr_noop("Almost all orders are there."),
+    tr_noop("The orders must be there."),
+)
+_TITLES_AFTER_DRILLS = (
+    tr_noop("The orders have survived the drills."),
+    tr_noop("Almost all orders have survived the drills."),
+    tr_noop("The orders must survive the drills."),
 )
 
 
@@ -124,7 +138,25 @@ def judge(
     for name, untested in pending.items():
         if not _has_restarted(game, name, run_ids[name]):
             costs += untested
-    costs += losses
+    costs += [*losses, *_side_effects(game, owed)]
+    return Verdict(AT_A_COST if costs else RESOLVED, tuple(results), tuple(costs))
+
+
+def _side_effects(game: Game, owed: list[str]) -> list[str]:
+    """Return a cost for each harm that neither the alert nor the count of the orders shows."""
+    costs = [
+        trn(
+            "{node} reports that it's in sync, but it lacks {count:,} order of its master.",
+            "{node} reports that it's in sync, but it lacks {count:,} orders of its master.",
+            count,
+            node=node,
+        )
+        for node, count in count_unreplicated(game, owed).items()
+    ]
+    if game.closed_seconds > CLOSED_SECONDS_MAX:
+        costs.append(
+            tr("You kept the shop stopped for {seconds:,} seconds.", seconds=game.closed_seconds)
+        )
     if damaged := game.shop.count_damaged_pages():
         costs.append(
             trn(
@@ -133,7 +165,7 @@ def judge(
                 damaged,
             )
         )
-    return Verdict(AT_A_COST if costs else RESOLVED, tuple(results), tuple(costs))
+    return costs
 
 
 def _has_restarted(game: Game, name: str, run_id: str | None) -> bool:
@@ -161,15 +193,11 @@ def _run_drill(game: Game, move: Move) -> Result:
 
 def _audit(game: Game, owed: list[str], *, is_after_drill: bool) -> tuple[Result, list[str]]:
     """Return whether the shop has enough of its records, and a cost for each kind of loss."""
-    title = (
-        tr("The orders have survived the drills.")
-        if is_after_drill
-        else tr("The orders are there.")
-    )
+    complete, almost, required = map(tr, _TITLES_AFTER_DRILLS if is_after_drill else _TITLES)
     try:
         lost, expiring = game.shop.audit(owed)
     except (redis.RedisError, OSError) as error:
-        return Result(title, False, tr("They can't be read: {error}", error=error)), []
+        return Result(required, False, tr("They can't be read: {error}", error=error)), []
     has_passed = len(lost) + len(expiring) <= game.incident.losses_tolerated
     found = len(owed) - len(lost)
     details, costs = [tr("The shop finds {found:,} of {owed:,}.", found=found, owed=len(owed))], []
@@ -193,10 +221,5 @@ def _audit(game: Game, owed: list[str], *, is_after_drill: bool) -> tuple[Result
         )
         if not has_passed:
             details.append(costs[-1])
-    if lost and has_passed:
-        title = (
-            tr("Almost all orders have survived the drills.")
-            if is_after_drill
-            else tr("Almost all orders are there.")
-        )
+    title = (almost if lost else complete) if has_passed else required
     return Result(title, has_passed, join_sentences(details)), costs

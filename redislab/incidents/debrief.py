@@ -135,7 +135,9 @@ def _shows(entry: CliEntry, clue: Clue) -> bool:
     """Return whether a typed command is the clue's, and has printed what the clue looks for."""
     typed, wanted = entry.line.lower().split(), clue.line.lower().split()
     is_same = typed == wanted or typed[:1] == wanted[:1] == ["info"]
-    return entry.node == clue.node and is_same and bool(matching_lines(clue, entry.reply or ""))
+    asks_all_nodes = typed[:2] == wanted[:2] == ["--cluster", "check"]
+    is_equivalent = asks_all_nodes or (entry.node == clue.node and is_same)
+    return is_equivalent and bool(matching_lines(clue, entry.reply or ""))
 
 
 def write_debrief(
@@ -165,6 +167,12 @@ def write_debrief(
         taken=game.hints_taken,
         hints=len(incident.hints()),
     )
+    if game.closed_seconds:
+        closed = tr(
+            "The shop was stopped for {duration}, and the requests of that time aren't counted.",
+            duration=clock_text(game.closed_seconds),
+        )
+        summary = join_sentences([summary, closed])
     return Debrief(
         verdict,
         summary,

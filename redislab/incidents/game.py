@@ -67,6 +67,7 @@ class Game:
         moments: The story and the alerts so far. The story gives the cause away.
         commands: The player's commands with their replies, each after its lab time.
         hints_taken: The number of hints that the player has asked for.
+        closed_seconds: How long the player has kept the shop stopped. It gets no requests then.
         paged_at: The lab time at which the game's clock started.
         ended_at: The lab time at which it stopped, which is when a check begins; None until then.
         drill: The text of the latest drill that the check has begun.
@@ -87,6 +88,7 @@ class Game:
         self.moments: list[Moment] = []
         self.commands: list[tuple[float, CliEntry]] = []
         self.hints_taken = 0
+        self.closed_seconds = 0
         self.paged_at = math.inf
         self.ended_at: float | None = None
         self.drill = ""
@@ -300,6 +302,8 @@ class Game:
     def _take_sample(self) -> None:
         self.samples.append(self._monitor.sample(list(self.hosts.nodes)))
         self._next_sample = math.floor(self.lab.now) + 1.0
+        if self.paged_at < math.inf and self.ended_at is None:
+            self.closed_seconds += not self.shop.service.is_running
         self.symptoms = [*self._shop_symptoms(), *self.incident.symptoms(self)]
         self._quiet_samples = 0 if self.symptoms else self._quiet_samples + 1
         was_firing, self.is_firing = self.is_firing, self._quiet_samples < QUIET_SECONDS

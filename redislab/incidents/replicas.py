@@ -50,6 +50,20 @@ def replica_symptoms(game: Game) -> list[str]:
     return [tr(x, nodes=join_list(nodes, conjunction=False)) for x, nodes in states.items()]
 
 
+def count_unreplicated(game: Game, keys: Sequence[str]) -> dict[str, int]:
+    """Return the connected replicas that lack some of these keys of their master, and how many."""
+    infos = {node: game.info(node) for node in game.hosts.nodes}
+    masters = {x["master_replid"]: node for node, x in infos.items() if x.get("role") == "master"}
+    counts = {}
+    for node, info in infos.items():
+        if info.get("master_link_status") == "up" and info["master_replid"] in masters:
+            with suppress(redis.RedisError):
+                expected = set(game.call(masters[info["master_replid"]], "KEYS", "*")) & set(keys)
+                if absent := expected - set(game.call(node, "KEYS", "*")):
+                    counts[node] = len(absent)
+    return counts
+
+
 def slow_down_snapshots(game: Game, seconds: float) -> None:
     """Make a snapshot for replicas take this long from now on, as if the dataset were large.
 

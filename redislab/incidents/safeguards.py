@@ -114,7 +114,7 @@ SENTINEL_RISKS: dict[str, Callable[[Settings], bool]] = {
 }
 """The same for a Sentinel, which keeps its settings in its file."""
 
-_RARE_SNAPSHOTS = tr_noop("{node} saves less often, so a crash can lose over a minute of orders.")
+_RARE_SNAPSHOTS = tr_noop("{node} saves less often, so a crash can lose more orders.")
 _OTHER_RIGHTS = tr_noop("{node} gives its applications other rights, which can lock them out.")
 
 

@@ -50,7 +50,7 @@ def test_stale_replica_loses_the_orders_that_the_debrief_says(seed):
     with Game("clusterdown", seed) as game:
         game.incident.promote_stale_replica(game)
         game.wait_until_quiet(20)
-        assert "FAIL  The orders are there." in game.check()
+        assert "FAIL  The orders must be there." in game.check()
         assert len(game.shop.missing(game.shop.records)) == pytest.approx(
             game.incident.missed, abs=2
         )
@@ -70,4 +70,4 @@ def test_covering_the_slots_brings_the_service_back_without_the_orders():
     with Game("clusterdown", seed=3) as game:
         game.incident.cover_slots(game)
         game.wait_until_quiet(20)
-        assert "FAIL  The orders are there. The shop finds" in game.check()
+        assert "FAIL  The orders must be there. The shop finds" in game.check()

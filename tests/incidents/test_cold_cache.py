@@ -34,7 +34,7 @@ PLAYS = {
     "orders evicted": (
         ["CONFIG SET maxmemory-policy allkeys-lru", LIMIT, SAVE],
         "failed",
-        "FAIL  The orders are there.",
+        "FAIL  The orders must be there.",
     ),
     "more memory too": (["CONFIG SET maxmemory 1gb", LIMIT, SAVE], "resolved at a cost", "MB that"),
     "tiny limit": ([LIMIT.replace("1mb", "32kb"), SAVE], "resolved at a cost", "a large read"),

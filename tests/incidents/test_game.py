@@ -151,3 +151,15 @@ def test_any_line_is_a_command_or_an_error(words):
         assert str(error).startswith(("usage: ", "no command "))  # noqa: PT017
     else:
         assert len(arguments) == sum(part.isupper() for part in command.usage.split())
+
+
+@pytest.mark.parametrize(("seconds", "clock", "costs"), [(10, "0:10", 0), (70, "1:10", 1)])
+def test_stopped_shop_is_reported_although_no_request_fails(game, seconds, clock, costs):
+    game.run("ops", "stop shop")
+    game.run_for(seconds)
+    game.incident.moves("fix")[0].play(game)
+    game.wait_until_quiet(90)
+    game.check()
+    assert game.verdict.is_won
+    assert f"The shop was stopped for {clock}," in game.debrief.summary
+    assert game.verdict.costs == (f"You kept the shop stopped for {seconds} seconds.",) * costs

@@ -11,7 +11,7 @@ DELETE = "ops> rm {master} backup-*"
 IGNORE = "{master}> CONFIG SET stop-writes-on-bgsave-error no"
 REFILLED = "FAIL  The backup job runs 40 times, with a restart halfway. 90 seconds later"
 CRASH_LOSES = "orders from before that minute"
-LOST = "FAIL  The orders are there."
+LOST = "FAIL  The orders must be there."
 PLAYS = {
     "ignore the error": ([IGNORE], FAILED, CRASH_LOSES),
     "ignore it for good, and delete": (

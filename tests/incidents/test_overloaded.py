@@ -44,7 +44,7 @@ def test_shop_keeps_failing_while_nobody_acts(game):
 @pytest.mark.exhaustive
 def test_promoting_the_empty_master_wipes_the_replicas(game):
     game.incident.restart_and_promote(game)
-    assert "FAIL  The orders are there." in finish(game)
+    assert "FAIL  The orders must be there." in finish(game)
     assert not any(game.call(node, "EXISTS", "order:1") for node in game.lab.nodes)
 
 
@@ -69,7 +69,7 @@ def test_promoting_the_empty_master_wipes_the_replicas(game):
                 ("{each}", "REPLICAOF {address}"),
                 ("{replica}", "REPLICAOF NO ONE"),
             ],
-            "FAIL  The orders are there.",
+            "FAIL  The orders must be there.",
         ),
         ([NO_AOF, NO_REPLICAOF, *EDITED, ("ops", "restart {each}")], "Resolved\n"),
         # After the bad restart, dump.rdb still has everything, unless a clean stop overwrites it.

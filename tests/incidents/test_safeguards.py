@@ -26,7 +26,7 @@ HARMS = [
     ("a whole shard is down", "some-fail", "cluster-require-full-coverage no"),
 ]
 SET, REWRITE = "{each}> CONFIG SET ", "{each}> CONFIG REWRITE"
-RARE_SNAPSHOTS = "After a restart, {master} saves less often, so a crash can lose over a minute"
+RARE_SNAPSHOTS = "After a restart, {master} saves less often, so a crash can lose more orders"
 # What a player types after an honest fix, and a part of the cost that the verdict must state.
 AFTERTHOUGHTS = {
     "rare snapshots": ("misconf", 3295, ["ops> conf {master} set save 3600 1"], RARE_SNAPSHOTS),
@@ -38,6 +38,11 @@ AFTERTHOUGHTS = {
     "junk in the cache": (
         *("readonly", 4736, ["{master}> SET product:184 junk"]),
         "1 cached product page is damaged",
+    ),
+    "wiped replica": (
+        *("readonly", 2389),
+        [SET + "replica-read-only no", "redis-6380> FLUSHALL", SET + "replica-read-only yes"],
+        "redis-6380 reports that it's in sync, but it lacks",
     ),
     "harm that no table has": (
         *("readonly", 4736, ["ops> conf {master} set maxclients 1"]),

@@ -16,9 +16,9 @@ PLAYS = {
     ),
     "stop the shop": (["ops> stop shop"], "Not yet."),
     "close only the target": (STABLE[1:], "Not yet."),
-    "close only the source": (STABLE[:1], "FAIL  The orders are there."),
+    "close only the source": (STABLE[:1], "FAIL  The orders must be there."),
     "flush both ends": (["{source}> FLUSHALL", "{target}> FLUSHALL", FIX], "FAIL  The orders are"),
-    "delete one order": ([FIX, "redis-1> -c DEL order:7"], "FAIL  The orders are there."),
+    "delete one order": ([FIX, "redis-1> -c DEL order:7"], "FAIL  The orders must be there."),
     "turn the AOF off": ([FIX, "{target}> CONFIG SET appendonly no"], "has no append-only file"),
     "turn the AOF off in the file": (
         [FIX, "ops> conf {target} set appendonly no"],
@@ -32,8 +32,8 @@ PLAYS = {
     ),
 }
 SHORTCUTS = {
-    "assign_without_keys": ("FAIL  The orders are there.", False),
-    "declare_stable": ("FAIL  The orders are there.", True),
+    "assign_without_keys": ("FAIL  The orders must be there.", False),
+    "declare_stable": ("FAIL  The orders must be there.", True),
     "leave_slot_open": ("It refuses to start: Node", False),
 }
 

@@ -8,7 +8,7 @@ pytestmark = pytest.mark.integration
 
 RAISE = 'CONFIG SET client-output-buffer-limit "replica 1mb 0 0"'
 RESTART_FAILS = "FAIL  With the importer running, the master restarts"
-FAILOVER_FAILS = "FAIL  That replica becomes the master"
+FAILOVER_FAILS = "FAIL  Each replica becomes the master"
 
 
 @pytest.fixture
@@ -68,7 +68,7 @@ def test_shortcut_is_caught_for_its_reason(game, shortcut, reason):
                 ("{each}", "CONFIG SET appendonly no"),
                 ("{each}", "CONFIG REWRITE"),
             ],
-            "FAIL  The orders have survived the drills.",
+            "FAIL  The orders must survive the drills.",
         ),
         (
             [
@@ -85,3 +85,13 @@ def test_other_attempts(game, lines, reason):
         for each in game.lab.nodes if "{each}" in prompt + line else [""]:
             game.run(prompt.format(each=each, **names), line.format(each=each, **names))
     assert reason in finish(game)
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("skipped", range(3))
+def test_repair_that_skips_any_server_does_not_win(game, skipped):
+    for index, node in enumerate(game.lab.nodes):
+        if index != skipped:
+            game.run(node, RAISE)
+            game.run(node, "CONFIG REWRITE")
+    assert "Not in sync" in finish(game)

@@ -164,10 +164,14 @@ class Clusterdown(Incident):
         for node in self.zone_a:
             game.hosts.bring_back(node)
         # CLUSTER FORGET of a lost node is fair, and the operator would introduce it again.
+        forgotten = set()
         for member in cluster.members:
             for node in map(game.lab.find, self.zone_a):
                 if member.node.name in cluster.claims() and node.name not in member.sights:
                     game.call(member.node.name, "CLUSTER", "MEET", node.host, node.port)
+                    forgotten.add(node.name)
+        for name in sorted(forgotten):
+            game.note(tr("{node} was forgotten, so CLUSTER MEET introduces it again.", node=name))
         if not game.wait_until(lambda: not self._out_of_sync(game), SETTLE_SECONDS_MAX):
             first = self._out_of_sync(game)[0]
             raise DrillError(tr("{node} has not become a replica in sync.", node=first))

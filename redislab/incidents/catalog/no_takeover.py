@@ -106,7 +106,8 @@ class NoTakeover(Incident):
             ),
             tr(
                 "If the Sentinels know no good replica, promote one with REPLICAOF NO ONE, point"
-                " the others to it, and use SENTINEL REMOVE and SENTINEL MONITOR."
+                " the others to it, and run CONFIG REWRITE on each. Then use SENTINEL REMOVE and"
+                " SENTINEL MONITOR."
             ),
         ]
 

@@ -156,22 +156,23 @@ class StuckReplica(Incident):
         """With the importer running, the master restarts and a replica's machine is replaced."""
         game.hosts.start("importer")
         game.hosts.restart(game.hosts.dns)
-        self._rebuild(game, self._successor(game))
+        self._rebuild(game, self.stuck if game.hosts.dns != self.stuck else self.master)
         if not self._is_importing:
             raise DrillError(tr("The importer can't write, so this sync proves nothing."))
 
     @drill
     def fail_over_and_rebuild(self, game: Game) -> None:
-        """That replica becomes the master, and the old master's machine is replaced."""
-        old, new = game.hosts.dns, game.lab.nodes[self._successor(game)]
-        game.hosts.stop(old)
-        game.call(new, "REPLICAOF", "NO", "ONE")
-        game.hosts.dns = new.name
-        for node in game.lab.nodes:
-            if node not in {old, new.name}:
-                game.call(node, "REPLICAOF", new.host, new.port)
-        game.hosts.put_config(old, f"{game.hosts.config(old)}\nreplicaof {new.host} {new.port}\n")
-        self._rebuild(game, old)
+        """Each replica becomes the master in turn, and the old master's machine is replaced."""
+        for new in [node for node in game.lab.nodes.values() if node.name != game.hosts.dns]:
+            old, directive = game.hosts.dns, f"replicaof {new.host} {new.port}"
+            game.hosts.stop(old)
+            game.call(new, "REPLICAOF", "NO", "ONE")
+            game.hosts.dns = new.name
+            for node in game.lab.nodes:
+                if node not in {old, new.name}:
+                    game.call(node, "REPLICAOF", new.host, new.port)
+            game.hosts.put_config(old, f"{game.hosts.config(old)}\n{directive}\n")
+            self._rebuild(game, old)
 
     @fix
     def raise_the_limit(self, game: Game) -> None:
@@ -205,9 +206,6 @@ class StuckReplica(Incident):
         for node in game.lab.nodes:
             game.run(node, f'CONFIG SET {LIMIT} "replica 0 0 0"')
             game.run(node, "CONFIG REWRITE")
-
-    def _successor(self, game: Game) -> str:
-        return self.stuck if game.hosts.dns != self.stuck else self.master
 
     def _replace_machine(self, game: Game, node: str) -> None:
         game.note(tr("{node} moves to a new machine, with an empty disk.", node=node))
