@@ -88,6 +88,15 @@ def chinese_font(reader):
         pytest.skip("no Chinese font is installed (apt install fonts-noto-cjk)")
 
 
+@pytest.fixture(autouse=True)
+def reduced_motion(reader):
+    """Make nodes jump to their places, because they pass each other when they glide."""
+    features = [{"name": "prefers-reduced-motion", "value": "reduce"}]
+    reader.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": features})
+    yield
+    reader.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": []})
+
+
 @pytest.mark.translated
 @pytest.mark.parametrize("size", [PHONE_SIZE, LAPTOP_SIZE], ids=["phone", "laptop"])
 @pytest.mark.parametrize("page", ["book/welcome", *LESSONS])
