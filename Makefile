@@ -51,6 +51,9 @@ QUICK_SITE := $(PY) -m book.tools.build --jobs $(JOBS) --quick --editions all $(
 # A worker that dies fails the run, instead of being replaced. The tests of a file share its servers.
 PYTEST = -m pytest -q --max-worker-restart 0 $(if $(TIMES),--times _build/times-$@.tsv)
 BY_FILE := --dist loadfile
+# Each of these tests keeps a browser and a processor busy, so two workers take them one by one.
+TEST_WEBSITE = echo "Testing the website" && $(WITH_NODE) $(PY) $(PYTEST) -n 2 --dist load \
+	--maxschedchunk 1 $(if $(TIMES),--times _build/times-test-website.tsv) tests/website
 SUITE_TESTS := tests/tcl tests/persistence/test_redis_suite.py
 
 .PHONY: help book site serve lab test test-integration test-website test-all test-sweeps test-suites
@@ -91,13 +94,11 @@ test-integration: venv-test ## test with real servers, run every notebook, and t
 	@$(QUICK_SITE)
 	@echo "Running the integration tests"
 	@$(WITH_NODE) $(PY) $(PYTEST) -n $(TEST_JOBS) $(BY_FILE) --tier integration --ignore=tests/website $(TESTS)
-	@$(if $(filter tests,$(TESTS)),$(MAKE) --no-print-directory test-website WEBSITE_TIER=integration)
+	@$(if $(filter tests,$(TESTS)),$(TEST_WEBSITE) --tier integration)
 
-# Each of these tests keeps a browser and a processor busy, so two workers take them one by one.
 test-website: venv-test ## run all of the website's tests in Chromium: every lesson, behind nginx, and offline
 	@$(QUICK_SITE)
-	@echo "Testing the website"
-	@$(WITH_NODE) $(PY) $(PYTEST) -n 2 --dist load --maxschedchunk 1 $(WEBSITE_TIER:%=--tier %) tests/website
+	@$(TEST_WEBSITE)
 
 test-sweeps: venv-test ## run the exhaustive tests: all students, seeds, pages and worlds (hours)
 	@$(QUICK_SITE)

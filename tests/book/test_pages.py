@@ -94,8 +94,8 @@ def test_images_charts_and_replays_have_alt_text(soups):
     assert unlabeled == []
 
 
-def test_no_page_carries_a_widget_that_needs_a_kernel(soups):
-    dead = [page for page, soup in soups.items() if "jupyter.widget" in str(soup)]
+def test_no_page_carries_a_widget_that_needs_a_kernel(site, soups):
+    dead = [page for page in soups if b"jupyter.widget" in (site / page).read_bytes()]
     assert dead == []
 
 

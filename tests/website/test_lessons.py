@@ -24,10 +24,10 @@ from tests.tiers import sweep
 from tests.website.lesson_page import LessonPage
 
 LESSONS = lessons(ROOT)
-# One lesson of each chapter, and those that bring Lua and pytest into the browser.
+# One lesson of each chapter. That of chapter 7 brings pytest into the browser.
 IN_CI = {
-    *("first-server", "persistence", "automatic-failover", "maintenance", "ring-proxy"),
-    *("which-mode", "locks", "test-your-code", "changing-a-running-system"),
+    *("first-server", "persistence", "automatic-failover", "slots-and-redirection"),
+    *("ring-proxy", "which-mode", "test-your-code", "changing-a-running-system"),
 }
 LESSON_PARAMS = sweep(LESSONS, always=[each for each in LESSONS if each.path.stem in IN_CI])
 MISTAKES_FOLDER = ROOT / "tests" / "notebooks" / "mistakes"

@@ -111,7 +111,7 @@ def without_answers(notebook):
     ("name", "edition"),
     sweep(
         [*((name, entry.edition) for name, entry in SHEETS.items()), ("2", 1)],
-        always=[("2", 1), ("3", 2), ("7", 1)],
+        always=[("2", 1), ("5", 2), ("7", 1)],
     ),
 )
 def test_a_sheet_that_is_solved_on_the_page_gets_full_marks(page, tmp_path, name, edition):
