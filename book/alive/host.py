@@ -314,7 +314,7 @@ def restart_cells(_message: Message) -> None:
 async def run_cell(message: Message) -> None:
     """Run a cell: {"cell": number, "source", "parameters": whether it is the parameters cell}."""
     outcome = await notebook().run(
-        message["cell"], message["source"], parameters=message.get("parameters", False)
+        message["cell"], _as_graded(message["source"]), parameters=message.get("parameters", False)
     )
     send(type="done", view="cells", cell=message["cell"], outcome=outcome)
 
@@ -346,6 +346,17 @@ def list_required_cells(message: Message) -> None:
 def _reply(message: Message, **fields: Any) -> None:
     """Send the page a reply that carries the number of its request."""
     send(type="reply", view="cells", number=message["number"], **fields)
+
+
+def _as_graded(source: str) -> str:
+    """Rewrite an open sheet's answers as the grader does, for lines such as `hits = 13 次`."""
+    sheet = notebook().names.get("sheet")
+    if sheet is None:
+        return source
+    from redislab.sheets.answer_lines import repair_cell
+    from redislab.sheets.sheet import Sheet
+
+    return repair_cell(source, sheet, notes={}) if isinstance(sheet, Sheet) else source
 
 
 @request("open sheet")

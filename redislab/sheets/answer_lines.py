@@ -31,6 +31,13 @@ def repair(work: Submission, sheet: Sheet) -> tuple[Submission, dict[str, str]]:
         The submission to run, and a note for each question that has such a line.
     """
     notes: dict[str, str] = {}
+    rewrite = partial(repair_cell, sheet=sheet, notes=notes)
+    cells, prose = tuple(map(rewrite, work.cells)), tuple(map(rewrite, work.prose))
+    return replace(work, cells=cells, prose=prose), notes
+
+
+def repair_cell(source: str, sheet: Sheet, notes: dict[str, str]) -> str:
+    """Return one cell as `repair` rewrites it, and add its notes to `notes`."""
 
     def repaired(found: re.Match[str]) -> str:
         line, name = found[0], found[1]
@@ -43,9 +50,7 @@ def repair(work: Submission, sheet: Sheet) -> tuple[Submission, dict[str, str]]:
             )
         return code
 
-    rewrite = partial(_ASSIGNMENT.sub, repaired)
-    cells, prose = tuple(map(rewrite, work.cells)), tuple(map(rewrite, work.prose))
-    return replace(work, cells=cells, prose=prose), notes
+    return _ASSIGNMENT.sub(repaired, source)
 
 
 def _as_python(line: str, name: str, sheet: Sheet) -> str:

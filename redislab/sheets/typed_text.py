@@ -55,6 +55,8 @@ def unusual_character(text: str) -> str:
     for number, line in enumerate(text.split("\n"), 1):
         if found := re.search(r"[^\x00-\x7f]", re.sub(r"(?:^|[ \t])#.*", "", line)):
             name = unicodedata.name(found[0], "unnamed").lower()
+            if name.startswith("cjk"):  # such a name only repeats the code
+                name = found[0]
             return tr(
                 "line {line} has the character U+{code:04X} ({name})",
                 line=number,

@@ -3,6 +3,7 @@
 import gzip
 import json
 import re
+from functools import partial
 
 import pytest
 
@@ -30,6 +31,7 @@ def replies(monkeypatch):
     sent = []
     monkeypatch.setattr(host, "post", lambda text: sent.append(json.loads(text)))
     monkeypatch.setattr(messages, "_catalogs", {})
+    monkeypatch.setattr(host, "_notebook", None)
     yield sent
     set_language("en")
 
@@ -97,3 +99,21 @@ def test_playground_form_describes_the_same_runs_in_every_language():
     assert data.findall(chinese) == data.findall(english)
     assert chinese != english
     assert UNTRANSLATED_MARK not in english
+
+
+@pytest.mark.parametrize(
+    ("name", "typed", "value"),
+    [("partition", "“c”", "c"), ("patience", "25\uff0c508", 25508), ("acknowledged", "203次", 203)],
+)
+def test_page_reads_an_input_methods_answer_as_the_grader_does(replies, name, typed, value):
+    def run(source):
+        with pytest.raises(StopIteration):
+            host.hear(json.dumps({"do": "run", "cell": 1, "source": source})).send(None)
+        return replies[-1]["outcome"]
+
+    assert run(f"{name} = {typed}") == "failed"  # in a lesson, this is only Python
+    assert run("from redislab.sheets import Sheet; sheet = Sheet('3')") == "ok"
+    assert run(f"{name} = {typed}") == "ok"
+    sheet, answer = (host.notebook().names[each] for each in ("sheet", name))
+    read = partial(sheet.question(name).read, sheet.numbers(name))
+    assert read(answer) == read(value)
