@@ -24,7 +24,7 @@ from book.tools.lessons import LessonError, pages
 from book.tools.node import prepare_lessons
 from book.tools.translation.catalogs import read
 from book.tools.translation.sources import page_catalog
-from redislab.i18n import ENGLISH, UNTRANSLATED_MARK
+from redislab.i18n import ENGLISH, UNTRANSLATED_MARK, tr_noop
 from redislab.i18n.catalog import CatalogError
 from redislab.i18n.markdown import Translate, translate_markdown
 from redislab.i18n.messages import language_code, languages, read_catalog
@@ -32,6 +32,8 @@ from redislab.i18n.notebook import UNTRANSLATED_TAG, lookup, translate_notebook
 
 _PROJECTS = ("_build", "editions")
 _COPIED_FILES = ("_config.yml", "_toc.yml", "book/released-questions.json")
+_NOTICE = tr_noop("This page was translated by a model.")
+_LINKED_FILES = ("redislab/choosing/rules.toml",)
 _GENERATED_FOLDERS = {"__pycache__", "node_modules", ".ipynb_checkpoints"}
 
 
@@ -90,12 +92,7 @@ def chosen_editions(root: Path, names: Sequence[str]) -> list[Edition]:
 
 def write_project(edition: Edition) -> None:
     """Generate a translated edition's folder. Files that haven't changed keep their times."""
-    files = translated_files(edition)
-    files |= {
-        name: (edition.root / name).read_bytes()
-        for name in _COPIED_FILES
-        if (edition.root / name).exists()
-    }
+    files = translated_files(edition) | _read_existing(edition.root, _COPIED_FILES)
     for name, content in files.items():
         path = edition.folder / name
         if not path.exists() or path.read_bytes() != content:
@@ -108,7 +105,8 @@ def write_for_reader(edition: Edition, folder: Path) -> list[str]:
     record = folder / ".written.json"
     written = json.loads(record.read_text(encoding="utf-8")) if record.exists() else {}
     kept = []
-    for name, content in translated_files(edition).items():
+    files = translated_files(edition) | _read_existing(edition.root, _LINKED_FILES)
+    for name, content in files.items():
         path, digest = folder / name, hashlib.sha256(content).hexdigest()
         if not path.exists() or hashlib.sha256(path.read_bytes()).hexdigest() == written.get(name):
             path.parent.mkdir(parents=True, exist_ok=True)
@@ -144,11 +142,17 @@ def translated_files(edition: Edition) -> dict[str, bytes]:
     return files
 
 
+def _read_existing(root: Path, names: Sequence[str]) -> dict[str, bytes]:
+    return {name: (root / name).read_bytes() for name in names if (root / name).exists()}
+
+
 def _translated_lesson(english: Any, translate: Translate, language: str) -> dict[str, Any]:
     notebook = translate_notebook(english, translate, anchors=True)
+    notice = read_catalog(language, "python").get(_NOTICE) or _NOTICE
     for cell, original in zip(notebook["cells"], english["cells"], strict=True):
         if "parameters" in cell["metadata"].get("tags", []):
             cell["source"] += f'\n\nfrom redislab import set_language\nset_language("{language}")'
+            cell["source"] += f"  # {notice}"
         if UNTRANSLATED_TAG in cell["metadata"].get("tags", []):
             cell["source"] += f"\n# {UNTRANSLATED_MARK.strip()}"  # Jupyter doesn't show tags
         source = "".join(original["source"])

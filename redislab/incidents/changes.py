@@ -58,7 +58,7 @@ def describe_changes(
             setting=setting,
             new=_quoted(new),
             old=_quoted(old),
-            places=join_list(where, conjunction=False),
+            places=join_list(where),
         )
         for (setting, old, new), where in places.items()
     ]

@@ -133,7 +133,7 @@ def test_verdict_lists_the_changes_that_no_check_knows(game):
     assert game.verdict.changes == (
         f'slowlog-max-len is "1" instead of "128" in {node}.',
         f'tcp-keepalive is "0" instead of "300" in {node}\'s file.',
-        'reconnect-on-readonly is "yes" instead of "no" in shop, shop\'s file.',
+        'reconnect-on-readonly is "yes" instead of "no" in shop and shop\'s file.',
         f"Deleted on {node}: dump.rdb.",
     )
 

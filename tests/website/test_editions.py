@@ -39,7 +39,7 @@ def test_every_page_has_the_same_sections_and_links_to_its_other_edition(site):
 def test_every_lesson_can_be_downloaded_in_chinese(site):
     for lesson in LESSONS:
         notebook = (site / "zh" / "_sources" / f"{lesson}.ipynb").read_text(encoding="utf-8")
-        assert r"set_language(\"zh\")" in notebook
+        assert r"set_language(\"zh\")  # 本页由模型翻译" in notebook
         assert "## 小结" in notebook
 
 

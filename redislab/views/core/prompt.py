@@ -37,6 +37,7 @@ _READ_SUBCOMMANDS = {
 }
 _QUOTED = re.compile(r'"((?:[^"\\]|\\.)*)"')
 _ESCAPED_BYTE = re.compile(rb"\\\\|\\x([89a-f][0-9a-f])")
+_WIDE_SEPARATOR = re.compile("[\u3000\u2018\u2019\u201c\u201d]")
 _NOTE_CHARACTERS_MAX = 20
 
 
@@ -59,13 +60,15 @@ def send_command(lab: Any, node: str, line: str) -> CliEntry:
     return entry
 
 
-def _escape_note(entry: CliEntry) -> dict[str, Json]:
-    """Return a note that spells out the text behind a reply's escapes, if it has any.
+def _non_ascii_note(entry: CliEntry) -> dict[str, Json]:
+    """Return a note on an input method's spaces and quotes, or on the text behind escapes.
 
     Only readers of a translation get it, since they see their own words this way.
     """
     if current_language() == ENGLISH:
         return {}
+    if entry.failed and _WIDE_SEPARATOR.search(entry.line):
+        return {"note": tr("redis-cli understands only half-width spaces and quotes.")}
     if entry.is_streaming or command_words(entry.line)[0] == "MONITOR":  # the server escapes these
         return {}
     try:
@@ -185,7 +188,7 @@ class Prompt:
                     "failed": entry.failed,
                     "streaming": entry.is_streaming,
                     "tail": entry.ends_with_latest,
-                    **_escape_note(entry),
+                    **_non_ascii_note(entry),
                 }
                 for entry in list(self._transcript())
             ]

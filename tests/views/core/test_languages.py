@@ -100,6 +100,18 @@ def test_translated_prompt_spells_out_escaped_text(language, line, is_explained)
     assert not is_explained or ("用户:张伟" in entry["note"] and "--raw" in entry["note"])
 
 
+@pytest.mark.translated
+@pytest.mark.parametrize(
+    ("line", "is_explained"), [("GET\u3000a", True), ("SET a “你 好”", True), ("SET a “好”", False)]
+)
+def test_prompt_explains_an_error_from_full_width_separators(line, is_explained):
+    with use_language("zh"), SingleLab() as lab:
+        view = lab.view()
+        view.take({"type": "cli", "node": lab.node.name, "line": line})
+        (entry,) = view.describe_controls()["cli"]["transcript"]
+    assert ("半角" in entry.get("note", "")) == is_explained
+
+
 @pytest.mark.parametrize("typed", ["\uff0d\uff11\uff0e\uff15", "-1\u30025", "\u3000-1.5"])
 def test_prediction_accepts_full_width_numbers(typed):
     assert predict("?").question.accept(typed) == -1.5

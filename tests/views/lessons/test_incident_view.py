@@ -194,7 +194,7 @@ def test_the_fallback_lists_the_changes(won):
 @pytest.mark.browser
 def test_the_page_lists_the_changes(won, show):
     text = show(page_html(won.recording)).find_element("css selector", ".rl-incident-debrief").text
-    assert 'reconnect-on-readonly is "yes" instead of "no" in shop, shop\'s file.' in text
+    assert 'reconnect-on-readonly is "yes" instead of "no" in shop and shop\'s file.' in text
     assert "without judging them" in text
 
 
