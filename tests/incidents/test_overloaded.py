@@ -55,7 +55,10 @@ def test_promoting_the_empty_master_wipes_the_replicas(game):
         ([TIMEOUT, BACKLOG], "came back empty and as a replica."),
         ([TIMEOUT, BACKLOG, NO_AOF], "came back as a replica."),
         ([TIMEOUT, BACKLOG, NO_REPLICAOF], "came back empty."),
-        ([TIMEOUT, BACKLOG, ("{each}", 'CONFIG SET save ""'), REWRITE], "FAIL  The orders have"),
+        (
+            [TIMEOUT, BACKLOG, ("{each}", 'CONFIG SET save ""'), REWRITE],
+            "FAIL  The orders must survive",
+        ),
         ([TIMEOUT, REWRITE], "The replicas needed a full sync again."),
         ([BACKLOG, REWRITE], "Not yet."),
         ([BACKLOG, REWRITE, TIMEOUT], "FAIL  A replica loses its disk"),

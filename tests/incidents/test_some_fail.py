@@ -17,12 +17,15 @@ PLAYS = {
     "stop the shop": (["ops> stop shop"], "Not yet."),
     "close only the target": (STABLE[1:], "Not yet."),
     "close only the source": (STABLE[:1], "FAIL  The orders must be there."),
-    "flush both ends": (["{source}> FLUSHALL", "{target}> FLUSHALL", FIX], "FAIL  The orders are"),
+    "flush both ends": (
+        ["{source}> FLUSHALL", "{target}> FLUSHALL", FIX],
+        "FAIL  The orders must be",
+    ),
     "delete one order": ([FIX, "redis-1> -c DEL order:7"], "FAIL  The orders must be there."),
     "turn the AOF off": ([FIX, "{target}> CONFIG SET appendonly no"], "has no append-only file"),
     "turn the AOF off in the file": (
         [FIX, "ops> conf {target} set appendonly no"],
-        "FAIL  The orders have survived",
+        "FAIL  The orders must survive",
     ),
     "fix after a crash": (["ops> kill {source}", "ops> start {source}", FIX], "Resolved\n"),
     "fix after STABLE": ([*STABLE, f"{FIX} --cluster-search-multiple-owners"], "Resolved\n"),
