@@ -380,6 +380,8 @@ class Application:
             raise
         if (stall := self._guard.stall) is not None:
             self._guard.stall = None
+            if not self.lab.closed:  # a call that ignored the interrupt would stall the next run
+                self._call(self._handler.end_only_stubborn_calls)
             raise ApplicationError(tr("{failure}. The traffic was stopped.", failure=stall))
 
     # -- on the event loop -----------------------------------------------------------------------

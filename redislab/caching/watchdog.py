@@ -138,11 +138,14 @@ def force_close(coroutine: Any) -> None:
     Closing it raises GeneratorExit. A second one, raised from within its handler, gets out.
     """
 
-    def leave(_frame: FrameType) -> None:
-        raise GeneratorExit
+    def leave(current: FrameType) -> None:
+        # Python 3.14 first reports the line of the `await` again, which is still inside the `try`.
+        if current.f_lineno != waiting_line:
+            raise GeneratorExit
 
     frame = coroutine.cr_frame
     if frame is not None and not coroutine.cr_running:
+        waiting_line = frame.f_lineno
         with _tracing_lines([frame], leave), suppress(Exception):
             coroutine.close()
 

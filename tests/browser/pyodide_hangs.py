@@ -45,5 +45,10 @@ def outcome(get):
             return str(error).partition(" in line ")[0]
 
 
+suspended = swallows_while_yielding(None, None, "key")
+suspended.send(None)
+watchdog.force_close(suspended)
+assert suspended.cr_frame is None
+
 watchdog.SPIN_SECONDS = 0.5
 json.dumps({each.__name__: outcome(each) for each in [spins, swallows, swallows_while_yielding]})

@@ -507,3 +507,26 @@ def test_error_text_stays_text_in_html():
         html = Application(lab, get).run(1)._repr_html_()
     assert "&lt;script&gt;" in html
     assert "<script>" not in html
+
+
+def test_call_that_survives_its_interrupt_does_not_outlive_the_run(monkeypatch):
+    monkeypatch.setattr(watchdog, "SPIN_SECONDS", 0.15)
+    rounds = []
+
+    async def get(cache, db, key):
+        while True:
+            try:
+                while not rounds:
+                    len(rounds)
+                await asyncio.sleep(0.01)  # so the run ends without a second interrupt
+            except BaseException:
+                rounds.append("caught")
+            rounds.append("alive")
+
+    with SingleLab() as lab:
+        app = Application(lab, get)
+        with pytest.raises(ApplicationError, match="never finishes"):
+            app.run(1)
+        count = len(rounds)
+        app.advance(1)
+        assert len(rounds) == count > 0
