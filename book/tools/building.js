@@ -109,7 +109,10 @@ function goBackToPlace() {
   sessionStorage.removeItem(PLACE);
   const [id, top] = JSON.parse(place);
   const heading = document.getElementById(id);
-  if (heading) window.scrollBy({ top: heading.getBoundingClientRect().top - top, behavior: "instant" });
+  const scroll = () => heading && window.scrollBy({ top: heading.getBoundingClientRect().top - top, behavior: "instant" });
+  scroll();
+  // Until the page has loaded, its layout can change, and the browser can still restore the old height.
+  addEventListener("load", () => requestAnimationFrame(() => setTimeout(scroll)));
   addEventListener("pagehide", () => { history.scrollRestoration = "auto"; });
 }
 
