@@ -214,7 +214,7 @@ def test_chinese_practice_sheet_is_checked_and_continues_on_the_english_page(rea
         page.press("Make a practice sheet")
         page.find(".sheet-badge")
         assert_chinese(page.text(".sheet-text"))
-        page.write(page.answer_cell("received"), f"received = {'120'.translate(FULL_WIDTH)}次")
+        page.write(page.answer_cell("received"), f"received = {'120'.translate(FULL_WIDTH)}字节")
         page.press("Check all")
         page.finish()
         assert_chinese(page.verdict("received"))
@@ -223,7 +223,7 @@ def test_chinese_practice_sheet_is_checked_and_continues_on_the_english_page(rea
         assert zh("error", "check") not in page.text(".sheet-summary")
 
         page.go(SHEET_PAGE)
-        assert page.code(page.answer_cell("received")) == "received = 120次"
+        assert page.code(page.answer_cell("received")) == "received = 120字节"
         assert page.browser_errors() == []
     finally:
         page.run("localStorage.clear(); sessionStorage.clear()")
