@@ -32,6 +32,7 @@ from redislab.attached.identity import UnverifiedError
 from redislab.attached.rules import DrillsOffError
 from redislab.attached.world import ExternalWorld, refuse
 from redislab.compat import HidesOldNames
+from redislab.i18n.records import tr_record
 from redislab.labs.core.events import EventTable
 from redislab.labs.core.lab import Lab, NodeRef
 from redislab.labs.core.resp_client import (
@@ -433,14 +434,15 @@ class AttachedLab(metaclass=HidesOldNames):
         self._require_drills(f"CLIENT PAUSE at {name}")
         milliseconds = round(seconds * 1000)
         self._backend.observer(name).execute_command("CLIENT", "PAUSE", milliseconds, "WRITE")
-        self._world.journal.event(name, "pause", f"writes wait for up to {seconds:g} s")
+        detail = tr_record("writes wait for up to {seconds:g} s", seconds=seconds)
+        self._world.journal.event(name, "pause", detail)
 
     def resume_writes(self, node: NodeRef | None = None) -> None:
         """Send `CLIENT UNPAUSE`. This needs drills, since the pause may be an operator's."""
         name = self._backend.name_of(node)
         self._require_drills(f"CLIENT UNPAUSE at {name}")
         self._backend.observer(name).execute_command("CLIENT", "UNPAUSE")
-        self._world.journal.event(name, "resume", "writes go on")
+        self._world.journal.event(name, "resume", tr_record("writes go on"))
 
     def _require_drills(self, action: str) -> None:
         """Raise DrillsOffError unless the lab allows disruptive actions (`drills=True`)."""

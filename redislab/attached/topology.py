@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
 from redislab.attached.directory import Node
+from redislab.i18n.records import tr_record
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,9 +41,11 @@ def changes(before: Topology, now: Topology) -> list[tuple[Node, str, str]]:
         if each.trouble != old.trouble:
             events.append((node, each.trouble or "back", ""))
         if each.role == "master" and old.follows is not None:
-            events.append((node, "promoted", f"in place of {_master_address(old.follows)}"))
+            detail = tr_record("in place of {address}", address=_master_address(old.follows))
+            events.append((node, "promoted", detail))
         elif old.role == "master" and each.follows is not None:
-            events.append((node, "demoted", f"follows {_master_address(each.follows)}"))
+            detail = tr_record("follows {address}", address=_master_address(each.follows))
+            events.append((node, "demoted", detail))
         elif each.follows != old.follows and each.follows is not None:
             events.append((node, "follows", _master_address(each.follows)))
         if each.slots != old.slots:

@@ -27,6 +27,7 @@ from redislab.attached.discovery import (
 from redislab.attached.probing import Identity, ProbeFailure, Prober
 from redislab.attached.topology import Member, Topology, changes
 from redislab.attached.world import ExternalWorld
+from redislab.i18n.records import tr_record
 
 POLL_SECONDS = 1.0
 # The ACL rules that the lab's user needs on a Sentinel.
@@ -178,7 +179,7 @@ class Watcher:
                 self._apply_topology(self.topology)  # another server may have taken over an address
                 continue
             if is_silent:
-                self.world.journal.event("", "back", "servers answer again")
+                self.world.journal.event("", "back", tr_record("servers answer again"))
             is_silent = False
             self._apply_topology(now)
 
@@ -192,7 +193,7 @@ class Watcher:
                     await self._listen(node)
                 except NoPermissionError:
                     if not is_reported:
-                        detail = "its events need the rights +psubscribe &*"
+                        detail = tr_record("its events need the rights +psubscribe &*")
                         self.world.journal.event(node.name, "forbidden", detail)
                     is_reported = True
             await asyncio.sleep(POLL_SECONDS)

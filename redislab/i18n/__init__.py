@@ -9,7 +9,8 @@ trn("{count} write was lost.", "{count} writes were lost.", lost)
 ```
 
 A message is a whole sentence or label, in one literal, with named placeholders. Translate when
-displaying, never at import, and never decide anything by a translated text.
+displaying, never at import, and never decide anything by a translated text. What a lab records
+in its journal goes through `records.py` instead.
 
 `catalog.py` reads the catalogs. `notebook.py` translates a lesson or a sheet before it runs, with
 `markdown.py` for its prose and `code.py` for its strings and comments.

@@ -16,6 +16,7 @@ import redis
 import redis.asyncio
 
 from redislab import redis_adapter
+from redislab.i18n.records import tr_record
 from redislab.worlds.base import (
     BOTH,
     CLIENT,
@@ -139,7 +140,8 @@ class CommonWorld(ABC, Generic[NodeT]):
                 self._links.cut(source, target)
         largest = max(sides, key=len, default=())
         named = [", ".join(side) for side in sides if side and side is not largest]
-        self._event_sink.event("", "partition", " | ".join([*named, "the others"]))
+        detail = tr_record("{sides} | the others", sides=" | ".join(named))
+        self._event_sink.event("", "partition", detail if named else tr_record("the others"))
 
     def delay(self, a: str, b: str, seconds: float, jitter: float = 0.0) -> None:
         """Add one-way latency between two hosts."""
@@ -148,8 +150,12 @@ class CommonWorld(ABC, Generic[NodeT]):
         check_seconds(jitter, "jitter")
         for source, target in directions(a, b, BOTH):
             self._links.delay(source, target, seconds, jitter)
-        more = f", up to {jitter:g} s more" if jitter else ""
-        self._event_sink.event("", "delay", f"{a} - {b}: {seconds:g} s one way{more}")
+        values = {"a": a, "b": b, "seconds": seconds, "jitter": jitter}
+        if jitter:
+            text = tr_record("{a} - {b}: {seconds:g} s one way, up to {jitter:g} s more", **values)
+        else:
+            text = tr_record("{a} - {b}: {seconds:g} s one way", **values)
+        self._event_sink.event("", "delay", text)
 
     def drop(self, a: str, b: str) -> None:
         """Discard in-flight data between two hosts and break their connections."""

@@ -75,10 +75,10 @@ def test_every_message_is_a_literal_that_gets_exactly_its_placeholders():
         source = file.read_text(encoding="utf-8")
         for call in ast.walk(ast.parse(source if "redislab.i18n" in source else "")):
             name = getattr(getattr(call, "func", None), "id", "")
-            if name not in {"tr", "trn", "trc"}:
+            if name not in {"tr", "trn", "trc", "tr_record"}:
                 continue
             calls += 1
-            text, given = call.args[name != "tr"], {each.arg for each in call.keywords}
+            text, given = call.args[name in {"trn", "trc"}], {each.arg for each in call.keywords}
             if isinstance(text, ast.JoinedStr | ast.BinOp):
                 problems.append(f"{file}:{call.lineno} assembles its message")
             elif isinstance(text, ast.Constant) and None not in given:

@@ -1,12 +1,15 @@
 """Every lab widget works in Chinese, and its lab takes the same course as in English."""
 
 import json
+import re
 from contextlib import ExitStack
 
 import pytest
 
-from redislab.i18n import use_language
+from redislab.i18n import UNTRANSLATED_MARK, use_language
+from redislab.labs.cluster.log_events import parse_cluster_event
 from redislab.views.core import lab_view
+from redislab.views.core.event_texts import event_cells
 from redislab.views.core.links import Link
 from redislab.views.resume import resume_link
 from tests.tiers import sweep
@@ -24,6 +27,9 @@ SLOW_VIEWS = {
 }
 SHORT_RUNS = [(name, FEW_MOVES) for name in SIMULATED_VIEWS if name not in SLOW_VIEWS]
 LONG_RUNS = [(name, MANY_MOVES) for name in SIMULATED_VIEWS]
+# Events that quote a log, a command or a directive, and the names and units in the others.
+QUOTING_KINDS = re.compile(r"[+-].*|keepalived|command|config|n\d+: fail\??")
+NAMES = re.compile(r"\w+[-:]\w+|\b(client|address|ms)\b")
 
 
 @pytest.fixture(autouse=True)
@@ -41,12 +47,27 @@ def numbers_in(data):
     return [data] if isinstance(data, int | float) else []
 
 
+def english_events(recording):
+    """Return the lines of the event log that have English words of redislab's own."""
+    found = []
+    for event in recording.events:
+        if not (QUOTING_KINDS.fullmatch(event.kind) or parse_cluster_event(event.detail)):
+            cells = event_cells(recording.meta, event)
+            if any(each.isascii() and re.search("[a-z]{2}", NAMES.sub("", each)) for each in cells):
+                found.append(cells)
+    return [cells for cells in found if UNTRANSLATED_MARK not in "".join(cells)]
+
+
 def course(name, moves, language):
     """Use a view at random, and return everything about the run that no language may change."""
     with use_language(language):
         monkey = exercise(FACTORIES[name], 1, moves)
         recording = monkey.view.recording
         assert isinstance(monkey.view.text(), str)
+    if language == "en":
+        assert "event_texts" not in recording.meta
+    else:
+        assert english_events(recording) == []
     scenario = json.loads(recording.meta.get("scenario") or "{}")
     if recording.kind == "cache-size":  # its link has words about the trace, instead of the trace
         del scenario["made"]["name"], scenario["made"]["description"]

@@ -15,7 +15,7 @@ from tests.conventions.source_files import ROOT
 STAYS_ENGLISH = (
     "script, style, code, kbd, math, [lang=en], .cell_input, .highlight-default, .cm-editor,"
     " div[class*=highlight-]:not(.output), .lab-source, .rl-cli-reply, .rl-cli-error,"
-    " .rl-event-list, .rl-incident-quote, .bd-links a, .prev-next-title"
+    " .rl-incident-quote, .bd-links a, .prev-next-title"
 )
 
 # Collects into the set `seenTexts`, now and whenever the page changes, so that no caption escapes.
@@ -52,7 +52,7 @@ _PROGRAM_OUTPUT = re.compile(
     | keys\ in\ the\ keyspace | hot\ key\ found  # redis-cli
     | \w(Error|Exception):  # Python
     | =\ FAILURES\ = | --redislab-seed=  # pytest
-    | ^[\d.]+\ s\ ·\ [\w-]+\ ·  # a line of the event log, in a tooltip
+    | Starting\ a\ failover\ election  # Redis's log
     """,
     re.VERBOSE,
 )

@@ -19,6 +19,7 @@ from redislab.i18n.notebook import translate_notebook
 ENGLISH_PAGES = frozenset({"book/api"})
 """Written pages that stay in English, like the generated reference that they introduce."""
 
+_FUNCTIONS = frozenset({"tr", "trn", "trc", "tr_noop", "tr_record"})
 _LITERAL = r'"(?:[^"\\\n]|\\.)*"'
 _SCRIPT_CALL = re.compile(rf"\b(tr[nc]?|trNoop)\(\s*({_LITERAL})(?:\s*,\s*({_LITERAL}))?")
 
@@ -90,7 +91,7 @@ def _python_messages(root: Path) -> Iterator[Message]:
         for call in sorted(calls, key=lambda node: (node.lineno, node.col_offset)):
             function = getattr(call.func, "id", "")
             texts = [each.value if isinstance(each, ast.Constant) else None for each in call.args]
-            if function in {"tr", "trn", "trc", "tr_noop"} and texts and isinstance(texts[0], str):
+            if function in _FUNCTIONS and texts and isinstance(texts[0], str):
                 second = texts[1] if len(texts) > 1 and isinstance(texts[1], str) else ""
                 yield _message(function, texts[0], second, name)
     # A button's label is also its name, so a lesson keeps it, and the view translates it.

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from html import escape
 
 from redislab.i18n import tr
+from redislab.i18n.records import shown
 from redislab.worlds.base import Event
 
 
@@ -18,7 +19,7 @@ class EventTable(list[Event]):
     def __repr__(self) -> str:
         if not self:
             return tr("no events yet")
-        rows = [(f"{e.time:.3f}", e.node, e.kind, e.detail) for e in self]
+        rows = [(f"{e.time:.3f}", e.node, e.kind, shown(e.detail)) for e in self]
         widths = [max(len(row[at]) for row in rows) for at in range(3)]
         return "\n".join(
             f"{time:>{widths[0]}} s  {node:{widths[1]}}  {kind:{widths[2]}}  {detail}".rstrip()
@@ -30,7 +31,7 @@ class EventTable(list[Event]):
         head = "".join(f"<th>{each}</th>" for each in headings)
         rows = "".join(
             f"<tr><td style='text-align:right'>{event.time:.3f}</td><td>{escape(event.node)}</td>"
-            f"<td>{escape(event.kind)}</td><td>{escape(event.detail)}</td></tr>"
+            f"<td>{escape(event.kind)}</td><td>{escape(shown(event.detail))}</td></tr>"
             for event in self
         )
         return f"<table><thead><tr>{head}</tr></thead><tbody>{rows}</tbody></table>"

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Unpack, cast
 
 import redis
 
+from redislab.i18n.records import tr_record
 from redislab.labs.core.arguments import (
     DistributionName,
     HashName,
@@ -228,7 +229,8 @@ class RingLab(ProxyLab):
         with self._record_after("add_shard", weight=weight):
             name, server = self._start_shard(self._world.start, weight)
             servers = {**self._pool.servers, name: server}
-            self._reload(replace(self._pool, servers=servers), f"{name} is added")
+            detail = tr_record("{shard} is added", shard=name)
+            self._reload(replace(self._pool, servers=servers), detail)
         return self.nodes[name]
 
     def remove_shard(self, shard: NodeRef) -> None:
@@ -246,7 +248,8 @@ class RingLab(ProxyLab):
         if not servers:
             raise ValueError(f"cannot remove {name}: a pool needs at least one shard")
         with self._record_after("remove_shard", name):
-            self._reload(replace(self._pool, servers=servers), f"{name} is removed")
+            detail = tr_record("{shard} is removed", shard=name)
+            self._reload(replace(self._pool, servers=servers), detail)
             self._drain_and_stop(name)
 
     # -- inspection ------------------------------------------------------------------------------

@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from typing import Any, TypeVar
 
+from redislab.i18n.records import tr_record
 from redislab.labs.core.snapshot import NodeSnapshot
 from redislab.worlds.base import Event
 from redislab.worlds.proxies import POOL_NAME
@@ -289,7 +290,9 @@ class EjectionTracker:
         found = []
         for (proxy, server), times in self._times.items():
             for at, retry_s, ends in times:
-                found.append(Event(at, proxy, "eject", f"{server} for {retry_s:g} s"))
+                detail = tr_record("{server} for {seconds:g} s", server=server, seconds=retry_s)
+                found.append(Event(at, proxy, "eject", detail))
                 if ends <= now:
-                    found.append(Event(ends, proxy, "return", f"{server} gets its keys again"))
+                    detail = tr_record("{server} gets its keys again", server=server)
+                    found.append(Event(ends, proxy, "return", detail))
         return sorted(found, key=lambda event: event.time)

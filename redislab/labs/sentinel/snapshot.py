@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
 from typing import Any
 
+from redislab.i18n.records import tr_record
 from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.snapshot import NodeSnapshot
 from redislab.labs.replication.lab import ReplicaStatus
@@ -217,4 +218,7 @@ def parse_sentinel_event(name: str, line: LogLine) -> Event | None:
     if found is not None:
         return Event(line.time, name, found[1], found[2] or "")
     found = _VOTE_LOG_LINE.match(line.text)
-    return None if found is None else Event(line.time, name, "voted", f"{found[1]} for {found[2]}")
+    if found is None:
+        return None
+    detail = tr_record("{voter} for {vote}", voter=found[1], vote=found[2])
+    return Event(line.time, name, "voted", detail)

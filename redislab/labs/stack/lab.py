@@ -20,6 +20,7 @@ import redis
 
 from redislab import redis_adapter
 from redislab.i18n import tr_noop
+from redislab.i18n.records import tr_record
 from redislab.labs.core.arguments import (
     DistributionName,
     HashName,
@@ -171,6 +172,8 @@ class StackLab(MonitoredLab, ProxyLab):
         self._reconfig_lock = RLock()
         self._members: dict[str, list[NodeHandle]] = {}
         self._pools: dict[str, PoolConfig] = {}
+        # For each proxy and shard: when the proxy was pointed at which server.
+        self._repointings: dict[tuple[str, str], list[tuple[float, str]]] = {}
         with self._starting_up():
             servers = shards * (1 + replicas)
             check_nodes(servers + proxies + sentinels)
@@ -355,13 +358,11 @@ class StackLab(MonitoredLab, ProxyLab):
         found: dict[str, None] = {}
         for proxy in self._pools:
             target = self._members[shard][0].name
-            for event in self.journal.events:
-                if event.node == proxy and event.kind == "reload" and event.time <= until:
-                    reloaded_shard, _, name = event.detail.partition(" is at ")
-                    if reloaded_shard == shard:
-                        if event.time > since:
-                            found[target] = None
-                        target = name
+            for at, name in self._repointings.get((proxy, shard), []):
+                if at <= until:
+                    if at > since:
+                        found[target] = None
+                    target = name
             found[target] = None
         return list(found)
 
@@ -475,7 +476,9 @@ class StackLab(MonitoredLab, ProxyLab):
             if before.servers[shard] == server:
                 return True
             pool = replace(before, servers={**before.servers, shard: server})
-            self._world.reload([proxy], pool.directives(), f"{shard} is at {node.name}")
+            detail = tr_record("{shard} is at {node}", shard=shard, node=node.name)
+            self._repointings.setdefault((proxy, shard), []).append((self.now, node.name))
+            self._world.reload([proxy], pool.directives(), detail)
             self._pools[proxy] = pool
             self._ejections.reset(proxy, self.now)
             self.placement = pool.placement(self._random)

@@ -19,6 +19,7 @@ from redislab.caching.locks.resource import Resource, Row
 from redislab.caching.locks.strategy import LockStrategy
 from redislab.caching.locks.workers import Worker, Workers
 from redislab.i18n import tr, tr_label, tr_noop, trc
+from redislab.i18n.records import tr_record
 from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.views.core.controls import Control
@@ -122,7 +123,7 @@ class LockWatch(ScriptedLabWatch):
     def set_fencing(self, setting: str) -> None:
         """Turn the database's check of fencing tokens "on" or "off"."""
         self.is_fenced = setting == "on"
-        self.do(lambda: self.workers.note("database", "fencing", tr_label(setting)))
+        self.do(lambda: self.workers.note(tr_record("database"), "fencing", tr_label(setting)))
 
     @scripted
     def signal(self, name: str, action: str) -> None:

@@ -15,7 +15,8 @@ from redislab.caching.application import Application
 from redislab.caching.database import Database
 from redislab.caching.strategies import DEFAULT_TTL, strategy
 from redislab.caching.workload import Workload
-from redislab.i18n import tr, tr_label, tr_noop
+from redislab.i18n import tr, tr_label, tr_noop, trc
+from redislab.i18n.records import tr_record
 from redislab.labs.core.lab import Lab
 from redislab.labs.core.network import NetworkLab
 from redislab.labs.core.refusals import translated_refusal
@@ -209,7 +210,9 @@ class ApplicationWatch(ScriptedLabWatch):
             self.app.workload = workload
         for name, value in of_database.items():
             setattr(self.app.database, name, value)
-        self.mark("change", ", ".join(f"{name} {each}" for name, each in settings.items()))
+        labels = {"rate": trc("setting", "rate"), "queue_limit": trc("setting", "queue_limit")}
+        changes = (f"{labels.get(name, name)} {each}" for name, each in settings.items())
+        self.mark("change", ", ".join(changes))
 
     @scripted
     def deploy(self, name: str) -> None:
@@ -248,7 +251,7 @@ class ApplicationWatch(ScriptedLabWatch):
 
     def mark(self, kind: str, detail: str = "") -> None:
         """Add a line to the event log, and a mark to the charts."""
-        self._marks.append(Event(self.lab.now, "application", kind, detail))
+        self._marks.append(Event(self.lab.now, tr_record("application"), kind, detail))
         self._said_until = -math.inf
         self.sample()
 

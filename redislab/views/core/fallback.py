@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable, Sequence
 from importlib import import_module
 
 from redislab.i18n import tr, trc
+from redislab.views.core.event_texts import event_cells
 from redislab.views.core.recording import Json, Recording
 
 Fallback = Callable[[Recording], str]
@@ -71,13 +72,13 @@ def fallback_html(recording: Recording) -> str:
     return title + draw(recording) + _events_table(recording)
 
 
-def last_frame_table(recording: Recording) -> str:
-    """Return an HTML table with one row per scalar of the last frame."""
+def last_frame_table(recording: Recording, labels: dict[str, str] | None = None) -> str:
+    """Return an HTML table with one row per scalar of the last frame, by label or by name."""
     if not recording.frames:
         return f"<p>{tr('Nothing was recorded.')}</p>"
     last = recording.frames[-1]
     rows = [
-        (name.replace("_", " "), cell_text(value))
+        ((labels or {}).get(name, name.replace("_", " ")), cell_text(value))
         for name, value in last.state.items()
         if value is None or isinstance(value, bool | int | float | str)
     ]
@@ -148,7 +149,7 @@ def _events_table(recording: Recording) -> str:
     if not recording.events:
         return ""
     rows = [
-        (f"{event.time:.3f}", event.node, event.kind, event.detail)
+        (f"{event.time:.3f}", *event_cells(recording.meta, event))
         for event in recording.events[-20:]
     ]
     head = (tr("time (s)"), tr("node"), tr("event"), tr("detail"))

@@ -16,6 +16,8 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, TypeAlias
 
+from redislab.i18n import ENGLISH, current_language
+from redislab.views.core.event_texts import event_texts
 from redislab.worlds.base import Event
 
 Json: TypeAlias = (
@@ -190,6 +192,7 @@ class Recorder:
         at = self._now() if time is None else time
         event = Event(round(at, TIME_DIGITS), node, kind, detail)
         self._events.append(event)
+        self._translate([event])
         self.revision += 1
         return event
 
@@ -203,6 +206,7 @@ class Recorder:
             known = 0
         fresh = (replace(one, time=round(one.time, TIME_DIGITS)) for one in given[known:])
         self._lab_events, self._events = given, [*self._events[:known], *fresh]
+        self._translate(given[known:])
         self.revision += 1
 
     def set_meta(self, **changes: Json) -> None:
@@ -250,4 +254,10 @@ class Recorder:
             raise ValueError("this recorder already has frames")
         self._frames = [frame for frame in recording.frames if frame.time <= until]
         self._events = [event for event in recording.events if event.time <= until]
+        if "event_texts" in recording.meta:
+            self.set_meta(event_texts=recording.meta["event_texts"])
         self.revision += 1
+
+    def _translate(self, events: Iterable[Event]) -> None:
+        if current_language() != ENGLISH:
+            self.set_meta(event_texts=event_texts(self._meta, events))

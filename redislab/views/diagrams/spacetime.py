@@ -17,6 +17,7 @@ from typing import Any, Literal
 
 from redislab.i18n import tr, tr_label, tr_noop, trc
 from redislab.views.core.display import View
+from redislab.views.core.event_texts import translate_event
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.message_text import BUS_SIGNATURE, decode_request
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
@@ -181,7 +182,8 @@ def entries(
         if isinstance(entry, Event):
             shown = not hosts or entry.node in hosts or not entry.node
             if events and shown and since <= entry.time <= until:
-                text = f"{entry.kind} {entry.detail}".strip()
+                words = translate_event(entry)
+                text = f"{words.kind} {words.detail}".strip()
                 yield Entry(
                     "event", entry.node, "", entry.time, entry.time, text, "quiet", event=entry.kind
                 )

@@ -18,6 +18,7 @@ from redis.retry import Retry
 
 from redislab.caching.eviction.synthetic import zipf_trace
 from redislab.i18n import tr, tr_noop, trn
+from redislab.i18n.records import tr_record
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.single import SingleLab
 from redislab.views.core.controls import Control
@@ -139,7 +140,9 @@ class EvictionView(PromptView, TimedView):
         if self._scanned < self._scan_end:
             raise translated_refusal(ValueError, tr_noop("A scan is already running."))
         self._scan_end += SCAN_KEYS
-        self.recorder.note("job", "scan", tr("reads {count} keys once each", count=SCAN_KEYS))
+        self.recorder.note(
+            tr_record("job"), "scan", tr("reads {count} keys once each", count=SCAN_KEYS)
+        )
         self.recorder.sample()
 
     @scripted

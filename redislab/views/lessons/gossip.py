@@ -29,6 +29,7 @@ from redislab.experiments.gossip.model import (
     wake,
 )
 from redislab.i18n import tr, tr_label, tr_noop, trc
+from redislab.i18n.records import tr_record
 from redislab.labs.core.refusals import translated_refusal
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import fallback_for, table_html
@@ -438,13 +439,16 @@ def _describe_event(event: BusEvent) -> tuple[str, str]:
             if event.source == event.node
             else tr("gossip from {node}", node=name_of(event.source))
         )
-        return f"learns about {other}", by
+        return tr_record("learns about {node}", node=other), by
     details = {
         "fail?": tr("no PONG for a whole timeout"),
         "fail": tr("a majority agrees, so it broadcasts FAIL"),
         "well": tr("the node answers again"),
     }
-    return f"{other}: {event.kind}", details[event.kind]
+    # "fail?" and "fail" are flags of CLUSTER NODES, so they aren't translated.
+    is_well = event.kind == "well"
+    kind = tr_record("{node}: well", node=other) if is_well else f"{other}: {event.kind}"
+    return kind, details[event.kind]
 
 
 @fallback_for("gossip")

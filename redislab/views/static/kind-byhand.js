@@ -1,7 +1,7 @@
 // A manual failover: the servers and a client with a fixed address, above a timeline of the current
 // run. A server shows its offset only after the operator has read its INFO.
 
-export const uses = ["network.js", "network-layout.js", "node-labels.js", "timeline.js"];
+export const uses = ["network.js", "event-text.js", "network-layout.js", "node-labels.js", "timeline.js"];
 
 /**
  * The frames of views/lessons/manual_failover_watch.py. Times are in seconds of the lab's clock.
@@ -31,6 +31,7 @@ export const uses = ["network.js", "network-layout.js", "node-labels.js", "timel
  * @typedef {import("./network-nodes.js").NetworkNode} NetworkNode
  * @typedef {import("./network-nodes.js").NetworkLink} NetworkLink
  * @typedef {import("./network.js").Kit & ReturnType<typeof import("./network.js").default>
+ *   & ReturnType<typeof import("./event-text.js").default>
  *   & ReturnType<typeof import("./network-layout.js").default>
  *   & ReturnType<typeof import("./node-labels.js").default>
  *   & ReturnType<typeof import("./timeline.js").default>} FailoverKit
@@ -83,7 +84,7 @@ export default function create(kit) {
     // A cut has an event for each direction.
     const marks = inRun.filter(({ kind, time }, index) => kind !== inRun[index - 1]?.kind || time !== inRun[index - 1].time)
       .map(({ time, node, kind, detail }) => ({
-        time, label: styles[kind][0], tone: styles[kind][1], title: [seconds(time), node, kind, detail].filter(Boolean).join(" · "),
+        time, label: styles[kind][0], tone: styles[kind][1], title: kit.eventTitle({ time, node, kind, detail }, meta, seconds(time)),
       }));
     /** @type {import("./timeline.js").Span[]} */
     const spans = meta.writes ?? [];

@@ -1,13 +1,14 @@
 // A Redis Cluster: the slot bars, the masters with their replicas, and a timeline of faults, log
 // events and writes. The frames are described in cluster-model.js, and `meta.writes` in timeline.js.
 
-export const uses = ["network.js", "timeline.js", "cluster-model.js", "cluster-captions.js", "slot-bars.js", "node-labels.js"];
+export const uses = ["network.js", "event-text.js", "timeline.js", "cluster-model.js", "cluster-captions.js", "slot-bars.js", "node-labels.js"];
 
 /**
  * @typedef {import("./cluster-model.js").State} State
  * @typedef {{time: number, node: string, kind: string, detail: string}} LabEvent
  * @typedef {{frames: {time: number, state: State}[], events: LabEvent[], meta: Record<string, any>}} Recording
  * @typedef {import("./network.js").Kit & ReturnType<typeof import("./network.js").default>
+ *   & ReturnType<typeof import("./event-text.js").default>
  *   & ReturnType<typeof import("./timeline.js").default> & ReturnType<typeof import("./cluster-model.js").default>
  *   & ReturnType<typeof import("./cluster-captions.js").default> & ReturnType<typeof import("./slot-bars.js").default>
  *   & ReturnType<typeof import("./node-labels.js").default>} ClusterKit
@@ -69,7 +70,7 @@ function withReadableElections({ frames, meta }) {
 }
 
 /** @type {(recording: Recording, kit: ClusterKit) => import("./timeline.js").Mark[]} */
-function marksOf({ frames, events }, { tr, faultLabel }) {
+function marksOf({ frames, events, meta }, { tr, faultLabel, eventTitle }) {
   /** @type {Record<string, string>} */
   const milestones = {
     joined: "MEET", assigned: "ADDSLOTS", replicating: "REPLICATE", migrating: tr("migrating"), resharded: tr("slots moved"), failed: "FAIL", elected: tr("elected"),
@@ -84,7 +85,7 @@ function marksOf({ frames, events }, { tr, faultLabel }) {
     const label = milestones[kind] ?? (kind in FAULT_TONES ? faultLabel(kind, node) : "");
     return {
       time, tone: FAULT_TONES[kind] ?? (label ? "violet" : "muted"), label: isFirst ? label : "",
-      title: [`${time.toFixed(2)} s`, node, kind, detail].filter(Boolean).join(" · "),
+      title: eventTitle({ time, node, kind, detail }, meta),
     };
   });
 }

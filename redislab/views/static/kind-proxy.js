@@ -4,7 +4,7 @@
 // The frames are described in proxy-model.js. `meta.loads` has each client's outcomes in buckets of
 // `meta.bucket` seconds: [number, answered, [[index into meta.errors, count]], missed].
 
-export const uses = ["network.js", "proxy-model.js", "proxy-captions.js", "node-labels.js", "timeline.js", "proxy.css"];
+export const uses = ["network.js", "event-text.js", "proxy-model.js", "proxy-captions.js", "node-labels.js", "timeline.js", "proxy.css"];
 
 /**
  * @typedef {import("./proxy-model.js").State} State
@@ -13,6 +13,7 @@ export const uses = ["network.js", "proxy-model.js", "proxy-captions.js", "node-
  * @typedef {Outcomes & {since: number, reasons: Set<string>}} Bar
  * @typedef {{frames: {time: number, state: any}[], events: LabEvent[], meta: Record<string, any>}} Recording
  * @typedef {import("./network.js").Kit & ReturnType<typeof import("./network.js").default>
+ *   & ReturnType<typeof import("./event-text.js").default>
  *   & ReturnType<typeof import("./proxy-model.js").default>
  *   & ReturnType<typeof import("./proxy-captions.js").default> & ReturnType<typeof import("./node-labels.js").default>
  *   & ReturnType<typeof import("./timeline.js").default>} ProxyKit
@@ -62,18 +63,18 @@ function describeEvent(event, { tr, trc, poolChange, faultLabel }) {
   return { id: `${kind} ${node}`, label: faultLabel(kind, node), tone: /^(start|resume|heal)$/.test(kind) ? "teal" : "red" };
 }
 
-/** @type {(events: LabEvent[], start: number, end: number, kit: ProxyKit) => import("./timeline.js").Mark[]} */
-function marksOf(events, start, end, kit) {
+/** @type {(recording: Recording, start: number, end: number, kit: ProxyKit) => import("./timeline.js").Mark[]} */
+function marksOf({ events, meta }, start, end, kit) {
   /** @type {Map<string, number>} */
   const seenAt = new Map();
   return events.filter(({ time }) => time >= start && time <= end).flatMap((event) => {
-    const { time, node, kind, detail } = event;
+    const { time } = event;
     const mark = describeEvent(event, kit);
     if (!mark) return [];
     // Several nodes log the same step, and a dead shard is ejected again and again.
     const isRepeat = time - (seenAt.get(mark.id) ?? -Infinity) < (end - start) / 3;
     seenAt.set(mark.id, time);
-    return [{ time, tone: mark.tone, label: isRepeat ? "" : mark.label, title: [`${time.toFixed(2)} s`, node, kind, detail].filter(Boolean).join(" · ") }];
+    return [{ time, tone: mark.tone, label: isRepeat ? "" : mark.label, title: kit.eventTitle(event, meta) }];
   });
 }
 
@@ -157,12 +158,12 @@ export default function create(kit) {
       /** @param {Recording} grown */
       function update(grown) {
         recording = grown;
-        const { frames, events, meta } = grown;
+        const { frames, meta } = grown;
         picture.update(grown);
         buckets = barsOf(meta, meta.bucket);
         if (!frames.length) return;
         const [start, end] = [frames[0].time, frames[frames.length - 1].time];
-        timeline.update({ start, end, marks: marksOf(events, start, end, kit), spans: [], chart: outcomeChart(meta, start, end) });
+        timeline.update({ start, end, marks: marksOf(grown, start, end, kit), spans: [], chart: outcomeChart(meta, start, end) });
       }
 
       /** @type {(now: number) => Outcomes} */

@@ -1,13 +1,14 @@
 // A master, its replicas, their Sentinels and the clients, above a timeline of faults, log events
 // and writes. The frames are described in sentinel-model.js, and `meta.writes` in timeline.js.
 
-export const uses = ["network.js", "node-labels.js", "sentinel-model.js", "timeline.js"];
+export const uses = ["network.js", "event-text.js", "node-labels.js", "sentinel-model.js", "timeline.js"];
 
 /**
  * @typedef {import("./sentinel-model.js").State} State
  * @typedef {{time: number, node: string, kind: string, detail: string}} LabEvent
  * @typedef {{frames: {time: number, state: any}[], events: LabEvent[], meta: Record<string, any>}} Recording
  * @typedef {import("./network.js").Kit & ReturnType<typeof import("./network.js").default>
+ *   & ReturnType<typeof import("./event-text.js").default>
  *   & ReturnType<typeof import("./node-labels.js").default> & ReturnType<typeof import("./sentinel-model.js").default>
  *   & ReturnType<typeof import("./timeline.js").default>} SentinelKit
  */
@@ -16,8 +17,8 @@ const REPEAT_SECONDS = 4; // the slowest Sentinel logs a milestone this long aft
 const FAULT = /^(kill|stop|crash|pause|cut|partition|\+switch-master)$/;
 const MILESTONE = /^(\+(sdown|odown|try-failover|elected-leader|selected-slave|promoted-slave|switch-master|convert-to-slave|tilt)|-failover-abort.*)$/;
 
-/** @type {(recording: Recording, faultLabel: SentinelKit["faultLabel"]) => import("./timeline.js").Mark[]} */
-function marksOf({ frames, events }, faultLabel) {
+/** @type {(recording: Recording, kit: SentinelKit) => import("./timeline.js").Mark[]} */
+function marksOf({ frames, events, meta }, { faultLabel, eventTitle }) {
   const [start, end] = [frames[0].time, frames[frames.length - 1].time];
   /** @type {Map<string, number>} */
   const labeledAt = new Map();
@@ -31,7 +32,7 @@ function marksOf({ frames, events }, faultLabel) {
     return {
       time, tone: !isLogged ? faultTone : isMilestone ? "violet" : "muted",
       label: !isFirst ? "" : isLogged ? kind : faultLabel(kind === "pause" ? "freeze" : kind, node),
-      title: [`${time.toFixed(2)} s`, node, kind, detail].filter(Boolean).join(" · "),
+      title: eventTitle({ time, node, kind, detail }, meta),
     };
   });
 }
@@ -149,7 +150,7 @@ export default function create(kit) {
         recording = grown;
         const { frames, meta } = grown;
         picture.update(grown);
-        if (frames.length) timeline.update({ start: frames[0].time, end: frames[frames.length - 1].time, marks: marksOf(grown, kit.faultLabel), spans: meta.writes ?? [] });
+        if (frames.length) timeline.update({ start: frames[0].time, end: frames[frames.length - 1].time, marks: marksOf(grown, kit), spans: meta.writes ?? [] });
       }
       update(first);
       return {

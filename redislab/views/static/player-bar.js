@@ -1,7 +1,7 @@
 // What stands under a drawing that moves: the bar that plays it, its keys, and the list of events.
 // The core hands its helpers in, for in a notebook modules arrive as text and cannot import each other.
 
-export const uses = ["player.js"];
+export const uses = ["player.js", "event-text.js"];
 
 const NODE_ID = /\b([0-9a-f]{8})[0-9a-f]{32}\b/g;
 
@@ -12,7 +12,7 @@ const ICONS = {
   forward: "M5 3v10l7-5zM11.5 3H13v10h-1.5z",
 };
 
-export default function create({ svg, html, format, speeds, tr, trc }) {
+export default function create({ svg, html, format, speeds, shownEvent, tr, trc }) {
   const icon = (name) =>
     svg("svg", { viewBox: "0 0 16 16", "aria-hidden": "true" }, svg("path", { d: ICONS[name] }));
 
@@ -55,7 +55,7 @@ export default function create({ svg, html, format, speeds, tr, trc }) {
       speed.value = String(player.speed);
       marks.replaceChildren(...player.recording.events.map((event) => {
         const share = player.seconds ? (event.time - player.zero) / player.seconds : 0;
-        const mark = html("i", { title: `${format.seconds(shownTime(player, event.time))}: ${event.kind}` });
+        const mark = html("i", { title: `${format.seconds(shownTime(player, event.time))}: ${shownEvent(event, player.recording.meta).kind}` });
         mark.style.left = `${Math.min(Math.max(share, 0), 1) * 100}%`;
         return mark;
       }));
@@ -122,7 +122,7 @@ export default function create({ svg, html, format, speeds, tr, trc }) {
 
     function show() {
       const now = player.zero + (player.clock ?? 0) + 1e-6;
-      const { events } = player.recording;
+      const { events, meta } = player.recording;
       const past = events.filter((event) => event.time <= now);
       box.hidden = events.length === 0;
       const key = `${events.length}/${past.length}`;
@@ -130,7 +130,7 @@ export default function create({ svg, html, format, speeds, tr, trc }) {
       shown = key;
       if (!past.length) list.replaceChildren(html("li", { class: "rl-quiet" }, tr("No events yet")));
       else {
-        list.replaceChildren(...past.reverse().map((event) => html(
+        list.replaceChildren(...past.reverse().map((event) => shownEvent(event, meta)).map((event) => html(
           "li", {},
           html("button", {
             type: "button", title: tr("Go to this moment"),

@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
+from redislab.i18n.records import tr_record
 from redislab.worlds.base import Event
 
 if TYPE_CHECKING:
@@ -41,13 +42,13 @@ def changes_between(before: State, after: State, time: float, owners: list[str])
         if was is None or was["state"] != "running":
             continue
         if before.get("peers", {}).get(name) == [] and after["peers"].get(name) != []:
-            found.append((name, "joined", "knows another node"))
+            found.append((name, "joined", tr_record("knows another node")))
         if node["master"] and not was["master"] and not was["slots"]:
             found.append((name, "replicating", node["master"]))
     found += _slot_gains(before, after, owners)
     # A resharding has another slot open in each frame, and only the first is an event.
     found += [
-        (source, "migrating", f"slot {slot} to {target}")
+        (source, "migrating", tr_record("slot {slot} to {node}", slot=slot, node=target))
         for slot, source, target in after["moving"]
         if [source, target] not in (ends for _, *ends in before.get("moving", ()))
     ]
@@ -65,9 +66,7 @@ def _slot_gains(before: State, after: State, owners: list[str]) -> list[tuple[st
     masters = {each["name"] for each in before["nodes"] if each["role"] == "master"}
     sources = {"", *(each["name"] for each in after["nodes"] if each["state"] == "running")}
     return [
-        (new, "resharded", f"{_slots(count)} from {old}")
-        if old
-        else (new, "assigned", _slots(count))
+        (new, "resharded" if old else "assigned", _slots(count, old))
         for (old, new), count in Counter(zip(previous, owners, strict=True)).items()
         if old != new and new in masters and old in sources
     ]
@@ -78,8 +77,12 @@ def _remember_owners(state: State, owners: list[str]) -> None:
         owners[first : last + 1] = [name] * (last - first + 1)
 
 
-def _slots(count: int) -> str:
-    return "1 slot" if count == 1 else f"{count} slots"
+def _slots(count: int, source: str) -> str:
+    if count == 1:
+        return tr_record("1 slot from {node}", node=source) if source else tr_record("1 slot")
+    if source:
+        return tr_record("{number} slots from {node}", number=count, node=source)
+    return tr_record("{number} slots", number=count)
 
 
 def next_steps(lab: ClusterLab, state: State) -> list[Step]:

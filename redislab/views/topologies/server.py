@@ -14,7 +14,7 @@ from dataclasses import asdict, dataclass
 from threading import Lock, Thread
 from typing import Any, Self
 
-from redislab.i18n import tr, tr_noop
+from redislab.i18n import tr, tr_noop, trc
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.labs.single import SingleLab
@@ -350,7 +350,23 @@ def _server_fallback(recording: Recording) -> str:
         low=f"{recording.seconds:g} s",
         high=tr("{count:,.0f} keys", count=top),
     )
-    return chart + last_frame_table(recording)
+    labels = {
+        "up": trc("server state", "up"),
+        "paused": trc("server state", "paused"),
+        "cut": trc("server state", "cut"),
+        "clients": trc("server state", "clients"),
+        "blocked": trc("server state", "blocked"),
+        "keys": trc("server state", "keys"),
+        "used": trc("server state", "used"),
+        "rss": trc("server state", "rss"),
+        "peak": trc("server state", "peak"),
+        "limit": trc("server state", "limit"),
+        "ops": trc("server state", "ops"),
+        "commands": trc("server state", "commands"),
+        "evicted": trc("server state", "evicted"),
+        "refused": trc("server state", "refused"),
+    }
+    return chart + last_frame_table(recording, labels)
 
 
 def _as_float(value: Json) -> float:

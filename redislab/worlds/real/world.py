@@ -22,6 +22,7 @@ import redis
 import redis.asyncio
 from redis.retry import Retry
 
+from redislab.i18n.records import tr_record
 from redislab.redis_adapter import default_backoff
 from redislab.worlds import progress
 from redislab.worlds.base import (
@@ -425,7 +426,8 @@ class RealWorld(CommonWorld[RealNode]):
             node.state = "stopped"
             raise RuntimeError("the lab is closed")
         self._routes.set_status(node.handle.name, up=True)
-        self._journal.event(node.handle.name, "start", f"listens on port {node.handle.port}")
+        detail = tr_record("listens on port {port}", port=node.handle.port)
+        self._journal.event(node.handle.name, "start", detail)
 
     def _prepare(self, spec: NodeSpec, *, is_retry: bool = False) -> NodeHandle:
         """Validate a spec, and choose the new node's name and public address."""

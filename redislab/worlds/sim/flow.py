@@ -18,6 +18,7 @@ from collections import deque
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
+from redislab.i18n.records import tr_record
 from redislab.worlds.sim.faults import (
     RETRANSMISSION_DEADLINE_SECONDS,
     RETRANSMISSION_SECONDS_MAX,
@@ -152,9 +153,10 @@ class Flow:
             return
         if link.should_reset():
             segment.lost += 1
-            self.network.journal.event(
-                link.source.name, "reset", f"connection {self.number} to {link.target.name} broke"
+            detail = tr_record(
+                "connection {number} to {host} broke", number=self.number, host=link.target.name
             )
+            self.network.journal.event(link.source.name, "reset", detail)
             loop = self.network.loop
             loop.schedule(loop._now, self.sender.receive_reset, None)
             loop.schedule(loop._now, self.receiver.receive_reset, None)

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 import redis
 import redis.asyncio
 
+from redislab.i18n.records import tr_record
 from redislab.worlds.base import (
     BUS_PORT_OFFSET,
     CLIENT,
@@ -242,7 +243,7 @@ class SimWorld(CommonWorld[_SimNode]):
         if rate > MAX_CLOCK_RATE:
             raise ValueError(f"a clock's rate must be at most {MAX_CLOCK_RATE:,}, not {rate!r}")
         self.network.set_clock(name, rate=rate)
-        self._journal.event(name, "drift", f"clock runs at {rate:g}")
+        self._journal.event(name, "drift", tr_record("clock runs at {rate:g}", rate=rate))
 
     def jump(self, name: str, seconds: float) -> None:
         """Make a host's clock jump ahead by `seconds`, or back if negative."""
@@ -250,7 +251,8 @@ class SimWorld(CommonWorld[_SimNode]):
         in_cluster = name in self._nodes and has_bus(self._nodes[name].spec)
         add_jump(self.network.host(name).clock.jumped, seconds, in_cluster=in_cluster)
         self.network.set_clock(name, jump=seconds)
-        self._journal.event(name, "jump", f"clock jumps by {seconds:g} s")
+        detail = tr_record("clock jumps by {seconds:g} s", seconds=seconds)
+        self._journal.event(name, "jump", detail)
 
     def log(self, name: str) -> str:
         """Return the text of a node's log."""
@@ -410,7 +412,8 @@ class SimWorld(CommonWorld[_SimNode]):
             raise
         node.state = "running"
         node.running = running
-        self._journal.event(name, "start", f"listens on port {node.handle.port}")
+        detail = tr_record("listens on port {port}", port=node.handle.port)
+        self._journal.event(name, "start", detail)
         self._watch(node, running)
 
     def _environment(self, node: _SimNode, process: Process) -> Environment:

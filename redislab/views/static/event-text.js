@@ -1,0 +1,20 @@
+// An event as the reader sees it. `core/event_texts.py` describes the translations in a recording's `meta`.
+
+/** @typedef {{time: number, node: string, kind: string, detail: string}} LabEvent */
+
+/** @type {(event: LabEvent, meta: Record<string, any>) => LabEvent} */
+function shownEvent(event, { event_texts: texts }) {
+  /** @param {"node" | "kind" | "detail"} field */
+  const shown = (field) => (Object.hasOwn(texts?.[field] ?? {}, event[field]) ? texts[field][event[field]] : event[field]);
+  return { time: event.time, node: shown("node"), kind: shown("kind"), detail: shown("detail") };
+}
+
+/** @type {(event: LabEvent, meta: Record<string, any>, time?: string) => string} The tooltip of a timeline's mark. */
+function eventTitle(event, meta, time = `${event.time.toFixed(2)} s`) {
+  const { node, kind, detail } = shownEvent(event, meta);
+  return [time, node, kind, detail].filter(Boolean).join(" · ");
+}
+
+export default function create() {
+  return { shownEvent, eventTitle };
+}
