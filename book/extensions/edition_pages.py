@@ -44,6 +44,7 @@ def _add_texts(
     theme = get_translation("booktheme")
     labels = {str(theme(english)): ours for english, ours in context["theme_labels"].items()}
     _translate_buttons(context.get("header_buttons", []), context["theme_labels"] | labels)
+    _point_launch_buttons(context.get("header_buttons", []), context["reader_folder"])
     if page in context["english_pages"]:
         context["translation_notice"] = tr("This page is only available in English.")
         return
@@ -55,6 +56,16 @@ def _add_texts(
             "Passages marked {mark} have changed, and are in English until they are translated.",
             mark=UNTRANSLATED_MARK.strip(),
         )
+
+
+def _point_launch_buttons(buttons: list[dict[str, Any]], folder: str) -> None:
+    """Make Binder open the translated notebook, which `postBuild` writes there."""
+    for button in buttons:
+        _point_launch_buttons(button.get("buttons", []), folder)
+        if "url" in button:
+            button["url"] = button["url"].replace(
+                "urlpath=lab/tree/", f"urlpath=lab/tree/{folder}/"
+            )
 
 
 def _translate_buttons(buttons: list[dict[str, Any]], labels: dict[str, str]) -> None:

@@ -1,8 +1,69 @@
-// The theme in several languages. A link to another edition keeps the reader's place: the section in view, a search,
+// The theme in several languages. A link to another edition keeps the reader's place: the passage in view, a search,
 // or a shared run.
 
 {
   const READING_LINE = 120; // px from the top of the window, just below the header
+  const SETTLE_MS = 3000; // after the page has loaded
+  const POSITION_KEY = "redislab-switched";
+
+  /** Return the page's passages, of which all editions have the same. */
+  const passages = () => [...document.querySelectorAll(
+    "article section :is(h2, h3, p, tr, pre, .cell):not(.cell *, .redislab-view *)",
+  )];
+
+  /** Note which passage is being read, and how much of it has passed. @param {HTMLAnchorElement} link */
+  function savePosition({ href }) {
+    const boxes = passages().map((element) => element.getBoundingClientRect());
+    const index = boxes.findIndex(({ height, bottom }) => height && bottom > READING_LINE);
+    if (index < 0 || !scrollY) return;
+    const share = (READING_LINE - boxes[index].top) / boxes[index].height;
+    sessionStorage.setItem(POSITION_KEY, JSON.stringify({ href, index, share, count: boxes.length }));
+  }
+
+  function restorePosition() {
+    const saved = JSON.parse(sessionStorage.getItem(POSITION_KEY) ?? "null");
+    sessionStorage.removeItem(POSITION_KEY);
+    if (saved?.href !== location.href) return;
+    // Labs and charts change their heights as they are drawn, so hold the place for a moment, unless the reader moves.
+    const observer = new ResizeObserver(hold);
+    let isHeld = true;
+    function hold() {
+      const all = passages();
+      if (!isHeld || all.length !== saved.count) return;
+      const { top, height } = all[saved.index].getBoundingClientRect();
+      if (height) scrollBy({ top: top + saved.share * height - READING_LINE, behavior: "instant" });
+    }
+    function release() {
+      isHeld = false;
+      observer.disconnect();
+    }
+    observer.observe(document.body);
+    addEventListener("load", () => {
+      requestAnimationFrame(hold);
+      setTimeout(release, SETTLE_MS);
+    });
+    for (const type of ["wheel", "pointerdown", "keydown"]) addEventListener(type, release, { once: true, capture: true });
+  }
+
+  /** Run a function that uses the browser's storage. Where that is blocked, the section has to do. @param {() => void} use */
+  function withStorage(use) {
+    try {
+      use();
+    } catch (error) {
+      if (!(error instanceof DOMException)) throw error;
+    }
+  }
+
+  function showUnavailable() {
+    const { tr } = window.redislabI18n;
+    document.querySelector(".lab-language-unavailable")?.remove();
+    const notice = Object.assign(document.createElement("p"), {
+      className: "lab-language-unavailable", role: "alert",
+      textContent: tr("You are offline, and that edition isn't on this device. When you are online, switch to it and keep that book too."),
+    });
+    document.body.append(notice);
+    for (const type of ["pointerdown", "keydown"]) addEventListener(type, () => notice.remove(), { once: true });
+  }
 
   /** Return the fragment of the section that is being read. Sections have the same ids in all editions. */
   function place() {
@@ -15,10 +76,18 @@
     return passed.length ? `#${passed.at(-1)?.id}` : "";
   }
 
-  /** @param {Event} event */
-  function aim({ target }) {
+  /** @param {MouseEvent} event */
+  function aim(event) {
+    const { target } = event;
     const link = target instanceof Element ? target.closest("a[hreflang]") : null;
-    if (link instanceof HTMLAnchorElement) Object.assign(link, { search: location.search, hash: place() });
+    if (!(link instanceof HTMLAnchorElement)) return;
+    Object.assign(link, { search: location.search, hash: place() });
+    if (event.type !== "click" || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) return;
+    withStorage(() => savePosition(link));
+    if (!navigator.serviceWorker?.controller) return;
+    // This page may have come from a kept book. Don't leave it for the browser's error page.
+    event.preventDefault();
+    fetch(link.href).then(() => location.assign(link.href), showUnavailable);
   }
 
   // The theme's templates have these labels in English, where no catalog reaches them.
@@ -35,5 +104,7 @@
   document.addEventListener("readystatechange", translateTheme, { once: true });
 
   // Also before a middle click or a context menu, which cause no click event.
-  for (const type of ["pointerdown", "click"]) document.addEventListener(type, aim, true);
+  document.addEventListener("pointerdown", aim, true);
+  document.addEventListener("click", aim, true);
+  document.addEventListener("DOMContentLoaded", () => withStorage(restorePosition));
 }

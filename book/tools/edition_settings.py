@@ -65,7 +65,11 @@ def settings_files(edition: Edition, published: Sequence[Edition]) -> dict[str, 
                 part["caption"] = tr(part["caption"])
         sphinx["language"] = edition.locale
         untranslated = [page for page in pages(edition.root) if not edition.has_translation(page)]
-        sphinx["html_context"] |= {"theme_labels": labels, "english_pages": untranslated}
+        sphinx["html_context"] |= {
+            "theme_labels": labels,
+            "english_pages": untranslated,
+            "reader_folder": edition.reader_folder.as_posix(),
+        }
         files[f"locales/{edition.locale}/LC_MESSAGES/sphinx.mo"] = _compiled(labels)
         about["search"] = _read_yaml(edition, f"book/locale/{edition.language}/search.yml")
         messages = read_catalog(edition.language, "javascript").to_plain()

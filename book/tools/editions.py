@@ -30,10 +30,12 @@ from redislab.i18n.markdown import Translate, translate_markdown
 from redislab.i18n.messages import language_code, languages, read_catalog
 from redislab.i18n.notebook import UNTRANSLATED_TAG, lookup, translate_notebook
 
+LINKED_FILES = ("redislab/choosing/rules.toml",)
+"""Files of the package that a lesson links to."""
+
 _PROJECTS = ("_build", "editions")
 _COPIED_FILES = ("_config.yml", "_toc.yml", "book/released-questions.json")
 _NOTICE = tr_noop("This page was translated by a model.")
-_LINKED_FILES = ("redislab/choosing/rules.toml",)
 _GENERATED_FOLDERS = {"__pycache__", "node_modules", ".ipynb_checkpoints"}
 
 
@@ -60,6 +62,11 @@ class Edition:
     def path(self) -> str:
         """The edition's folder on the website, such as "zh/"."""
         return "" if self.language == ENGLISH else f"{self.language}/"
+
+    @property
+    def reader_folder(self) -> Path:
+        """The folder with the edition's files for JupyterLab, relative to the project."""
+        return Path() if self.language == ENGLISH else Path("translations", self.language)
 
     @property
     def locale(self) -> str:
@@ -105,7 +112,7 @@ def write_for_reader(edition: Edition, folder: Path) -> list[str]:
     record = folder / ".written.json"
     written = json.loads(record.read_text(encoding="utf-8")) if record.exists() else {}
     kept = []
-    files = translated_files(edition) | _read_existing(edition.root, _LINKED_FILES)
+    files = translated_files(edition) | _read_existing(edition.root, LINKED_FILES)
     for name, content in files.items():
         path, digest = folder / name, hashlib.sha256(content).hexdigest()
         if not path.exists() or hashlib.sha256(path.read_bytes()).hexdigest() == written.get(name):
@@ -169,14 +176,13 @@ def main(arguments: Sequence[str] | None = None) -> int:
         description=__doc__,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    parser.add_argument("language", help=f"one of {', '.join(languages())}")
+    parser.add_argument("language", help=f"one of {', '.join(languages())}, or all")
     parser.add_argument("--root", type=Path, default=Path.cwd(), help="the project's folder")
     options = parser.parse_args(arguments)
-    folder = Path()
     try:
-        edition = chosen_editions(options.root, [options.language])[0]
-        if edition.language != ENGLISH:
-            folder = Path("translations", edition.language)
+        editions = chosen_editions(options.root, [options.language])
+        for edition in (each for each in editions if each.language != ENGLISH):
+            folder = edition.reader_folder
             for name in write_for_reader(edition, options.root / folder):
                 print(
                     f"Keeping your {folder / name}, although there is a newer one.", file=sys.stderr
@@ -184,7 +190,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
             prepare_lessons(options.root / folder, lambda text: print(text, file=sys.stderr))
     except LessonError as problem:
         parser.exit(2, f"{problem}\n")
-    print((folder / "notebooks").as_posix())
+    print((editions[0].reader_folder / "notebooks").as_posix())
     return 0
 
 

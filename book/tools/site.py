@@ -33,7 +33,7 @@ from book.tools.credits import CREDITS_PAGE as CREDITS
 from book.tools.credits import CREDITS_TITLE, credits_page, license_files
 from book.tools.credits import FOLDER as LICENSES
 from book.tools.edition_settings import settings_files
-from book.tools.editions import Edition
+from book.tools.editions import LINKED_FILES, Edition
 from book.tools.execute import Run, executed_path
 from book.tools.inputs import python_environment
 from book.tools.inserts import expand_inserts
@@ -219,9 +219,7 @@ class Site:
         ):
             for file in _files(folder):
                 files[f"{destination}/{file}"] = (folder / file).read_bytes()
-        rules = "redislab/choosing/rules.toml"  # lesson 6.1 links to it, which makes it a download
-        if (root / rules).exists():
-            files[rules] = (root / rules).read_bytes()
+        files |= {x: (root / x).read_bytes() for x in LINKED_FILES if (root / x).exists()}
         if self.edition.language != ENGLISH:
             return files  # it shares the rest with the English edition
         files["_extra/assets/plotly.min.js"] = _plotly_js().read_bytes()

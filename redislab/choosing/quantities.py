@@ -11,6 +11,7 @@ import math
 import re
 
 from redislab.choosing.formatting import ANY
+from redislab.i18n import trc
 
 _LARGEST = 1e15
 _SMALLEST = 1e-9
@@ -98,6 +99,12 @@ _REWRITES = (
     (r"^增[长加] ?([0-9.,]+ ?%)$", r"+\1"),
     (r"^每(秒|分钟|小时|天|周|月|年) ?(.+)$", r"\2/\1"),
 )
+# A Chinese numeral below 100, or "half", at the start of a quantity.
+_NUMERAL = re.compile(
+    r"^(大?约|大概|最多|至多|不超过)?(半|两|[二三四五六七八九]?十[一二三四五六七八九]?|[一二三四五六七八九])"
+    r"(?! ?[0-9.,十])"
+)
+_NUMERALS = {**{digit: n for n, digit in enumerate("一二三四五六七八九", 1)}, "两": 2, "半": 0.5}
 _EXAMPLES = {
     "GB": "64 GB or 500 MB",
     "bytes": "500 bytes or 2 kB",
@@ -128,6 +135,9 @@ def parse_quantity(text: str, unit: str, base: float | None = None) -> float:
         return ANY
     if unit in {"writes", "people"} and typed in _ZERO_WORDS:
         return 0
+    # Chinese engineers write 10w for 10万. To others, and in a duration, "w" is writes or weeks.
+    if unit != "s" and trc("what w means after a number", "w") == "万":
+        typed = re.sub(r"(?<=[0-9]) ?w(?=[qt]ps|[^a-z]|$)", "万", typed)
     match = _QUANTITY.fullmatch(_number_first(typed))
     if not match:
         raise ValueError(f'"{text.strip()}" doesn\'t start with a number. {advice}')
@@ -163,7 +173,12 @@ def _number_first(typed: str) -> str:
     typed = _GROWTH_WORDS.get(typed, typed)
     for pattern, replacement in _REWRITES:
         typed = re.sub(pattern, replacement, typed)
-    return typed
+    return _NUMERAL.sub(lambda found: str(_numeral_value(found[2])), typed)
+
+
+def _numeral_value(numeral: str) -> float:
+    tens, ten, ones = numeral.rpartition("十")
+    return (10 * _NUMERALS.get(tens, 1) if ten else 0) + _NUMERALS.get(ones, 0)
 
 
 def _plain_digits(digits: str) -> str:

@@ -15,6 +15,7 @@ import re
 import tokenize
 from collections.abc import Iterator
 from dataclasses import dataclass
+from itertools import pairwise
 
 from redislab.i18n.markdown import COMMENT, Translate
 from redislab.i18n.spacing import FULL_WIDTH_PUNCTUATION, wrap
@@ -91,7 +92,9 @@ def translate_code(source: str, translate: Translate, *, comments: bool = True) 
         return starts[row - 1] + len(lines[row - 1].encode()[:byte].decode())
 
     edits: list[tuple[int, int, str]] = []
-    for node, context in _literals(ast.parse(python), ""):
+    tree = ast.parse(python)
+    translated: dict[ast.AST, str] = {}
+    for node, context in _literals(tree, ""):
         start, end = (
             offset(node.lineno, node.col_offset),
             offset(node.end_lineno, node.end_col_offset),
@@ -100,6 +103,10 @@ def translate_code(source: str, translate: Translate, *, comments: bool = True) 
             column = start - starts[node.lineno - 1]
             if new := _translate_literal(node, context, translate, source[start:end], column):
                 edits.append((start, end, new))
+                translated[node] = new
+    for last in _prints_without_spaces(tree, translated):
+        end = offset(last.end_lineno, last.end_col_offset)
+        edits.append((end, end, ', sep=""'))
     for (row, column), (end_row, end_column), text in _comments(python) if comments else ():
         if (new := translate(text, COMMENT) or text) != text:
             is_alone = not lines[row - 1][:column].strip()
@@ -145,6 +152,25 @@ def _literals(node: ast.AST, context: str) -> Iterator[tuple[ast.Constant | ast.
                 yield from _literals(child, inner)
 
 
+def _prints_without_spaces(tree: ast.AST, translated: dict[ast.AST, str]) -> Iterator[ast.expr]:
+    """Yield the last argument of each `print` whose spaces would all touch wide punctuation."""
+    ending = re.compile(f'[{FULL_WIDTH_PUNCTUATION}] *"$')
+    beginning = re.compile(f'f?"[{FULL_WIDTH_PUNCTUATION}]')
+    for node in ast.walk(tree):
+        match node:
+            case ast.Call(func=ast.Name(id="print"), args=[_, *_, last], keywords=[]):
+                # An argument in parentheses of its own ends before them.
+                is_bare = (last.end_lineno, last.end_col_offset) == (
+                    node.end_lineno,
+                    (node.end_col_offset or 0) - 1,
+                )
+                has_star = any(isinstance(each, ast.Starred) for each in node.args)
+                gaps = pairwise(translated.get(each, "") for each in node.args)
+                is_tight = all(ending.search(a) or beginning.match(b) for a, b in gaps)
+                if is_bare and is_tight and not has_star:
+                    yield last
+
+
 def _is_prose(text: str) -> bool:
     words = _PLACEHOLDER.sub("X", text).strip()
     if words in _WORLDS_AND_COLORS or "redis.call" in words:
@@ -154,6 +180,13 @@ def _is_prose(text: str) -> bool:
     if not re.search(r"\s", words):  # a single word, unless it looks like a key or an identifier
         return bool(re.fullmatch(r"\(?[A-Za-z][a-z]+(?:[-'/][a-z]+)*[.:?!,)]?", words))
     return bool(re.search(r"(?<![\w:-])[A-Za-z][a-z]", words))
+
+
+def _is_padded_row(template: Template) -> bool:
+    """Detect f"{name:15} {value}". Wide characters defeat padding, so the order may change."""
+    found = re.fullmatch(r"\{(\w+)\}( \{\w+\})+", template.text)
+    field = template.fields.get(found[1]) if found else None
+    return field is not None and bool(re.search(r":\d+\}$", _field_source(field)))
 
 
 def _translate_literal(
@@ -166,7 +199,7 @@ def _translate_literal(
     """Return the source of a translated literal, or "" if nothing in it changes."""
     template = Template.of(node)
     text, core = template.text, template.text.strip()
-    if _is_prose(text) and (new := translate(core, context)):
+    if (_is_prose(text) or _is_padded_row(template)) and (new := translate(core, context)):
         text = re.sub(f"(?<=[{FULL_WIDTH_PUNCTUATION}]) $", "", text.replace(core, new, 1))
         if re.fullmatch(r" [A-Z{].*\.", template.text) and re.search(
             f"[{FULL_WIDTH_PUNCTUATION}]$", text

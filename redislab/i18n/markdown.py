@@ -1,8 +1,9 @@
 """Translate MyST Markdown, one passage at a time.
 
-A passage is a paragraph, a list item, a heading, a table row, a glossary term or a comment in a
-code block. Its line breaks don't count, so rewrapping the English keeps its translation. Everything
-between the passages is copied, so a translation cannot change a page's structure.
+A passage is a paragraph, a list item, a heading, a table row, a glossary term, the words in a
+formula or a comment in a code block. Its line breaks don't count, so rewrapping the English keeps
+its translation. Everything between the passages is copied, so a translation cannot change a page's
+structure.
 """
 
 from __future__ import annotations
@@ -30,6 +31,7 @@ _OWN_LINE = re.compile(r"\s*(?:\{[.#].*\}|\([\w-]+\)=|</?details>|(?:<a id=[^>]*
 _NOT_PROSE = re.compile(r"(?<!\})`[^`]*`|\$[^$]*\$|<[^>]*>|\]\([^)]*\)")
 _ANCHORS = re.compile(r"(?:<a id=[^>]*></a>|<summary>|\| *)*")
 _HTML_TEXT = re.compile(r"(<(?:p|noscript)>)([^<]+)(?=</)")
+_FORMULA_PHRASE = re.compile(r"(?<=\\text\{)[^{}]+")
 _COMMENT_SIGNS = {
     **dict.fromkeys(("python", "bash", "console", "yaml", "ini", "text"), "#"),
     **dict.fromkeys(("js", "java"), "//"),
@@ -55,6 +57,9 @@ def _translate_lines(lines: list[str], translate: Translate, *, anchors: bool) -
         if fence := _FENCE.fullmatch(line):
             yield line
             yield from _fenced(fence[2].strip(), block[1:], translate)
+        elif line.lstrip().startswith("$$"):
+            for each in block:
+                yield _FORMULA_PHRASE.sub(lambda found: _passage(found[0], translate), each)
         elif _is_verbatim(line):
             yield from block
         elif heading := _HEADING.fullmatch(line):

@@ -25,6 +25,7 @@ from typing import Any
 
 from redislab.i18n import join_list, join_sentences, tr, trc
 from redislab.sheets.forms import Data, Form, FormError, Number, Text
+from redislab.sheets.messages import PERIODS, as_sentence
 from redislab.sheets.seeds import Draw
 from redislab.sheets.typed_text import full_width_character, unusual_character
 
@@ -139,7 +140,9 @@ class Question:
             return compare(self.form, read, solved())
         verdict = self.trial(numbers, read)
         if isinstance(self.form, Text) and verdict.share < 1 and (odd := unusual_character(read)):
-            words = join_sentences([verdict.words, tr("Note that {oddity}.", oddity=odd)])
+            is_ended = verdict.words[-1:] in f"{PERIODS}?\uff1f"
+            first = verdict.words if is_ended else as_sentence(verdict.words)
+            words = join_sentences([first, tr("Note that {oddity}.", oddity=odd)])
             return replace(verdict, words=words, is_understood=False)
         is_wrong_data = isinstance(self.form, Data) and verdict.share < 1
         if is_wrong_data and (odd := full_width_character(read.decode("utf-8", "replace"))):

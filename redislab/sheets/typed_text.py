@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import unicodedata
 
-from redislab.i18n import tr
+from redislab.i18n import ENGLISH, current_language, tr
 
 _PUNCTUATION = str.maketrans(
     {
@@ -40,7 +40,7 @@ def full_width_character(text: str) -> str:
     """Describe the first character that an input method put in place of ASCII, or return ""."""
     for each in text:
         if not each.isascii() and (meant := half_width(each)).isascii():
-            name = unicodedata.name(each, "unnamed").lower()
+            name = _character_name(each)
             return tr(
                 "the character U+{code:04X} ({name}) in place of {meant!r}",
                 code=ord(each),
@@ -54,9 +54,7 @@ def unusual_character(text: str) -> str:
     """Describe the first character outside of comments that is not ASCII, or return ""."""
     for number, line in enumerate(text.split("\n"), 1):
         if found := re.search(r"[^\x00-\x7f]", re.sub(r"(?:^|[ \t])#.*", "", line)):
-            name = unicodedata.name(found[0], "unnamed").lower()
-            if name.startswith("cjk"):  # such a name only repeats the code
-                name = found[0]
+            name = _character_name(found[0])
             return tr(
                 "line {line} has the character U+{code:04X} ({name})",
                 line=number,
@@ -64,3 +62,13 @@ def unusual_character(text: str) -> str:
                 name=name,
             )
     return ""
+
+
+def _character_name(character: str) -> str:
+    """Return a character's Unicode name, or the character where the name wouldn't help."""
+    if character == "\N{IDEOGRAPHIC SPACE}":
+        return tr("ideographic space")
+    name = unicodedata.name(character, "unnamed").lower()
+    # The names are English, and that of a Chinese character only repeats its code.
+    is_unhelpful = name.startswith("cjk") or current_language() != ENGLISH
+    return character if is_unhelpful and character.isprintable() else name

@@ -24,7 +24,7 @@ from dataclasses import KW_ONLY, dataclass
 from itertools import product
 from typing import Any, Literal, TypeAlias, get_args
 
-from redislab.i18n import join_list, tr
+from redislab.i18n import join_list, tr, trc
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.recording import Json, Recording
 from redislab.views.core.static_html import recording_html
@@ -289,7 +289,13 @@ def _color(color: str) -> str:
 def _rows(recording: Recording) -> list[tuple[str, str]]:
     """Return the settings and the sentence of each position of a figure's sliders."""
     meta: Any = recording.meta
-    settings = [[f"{each['label']} {text}" for text in each["texts"]] for each in meta["sliders"]]
+    settings = [
+        [
+            trc("slider", "{label} {value}", label=each["label"], value=text)
+            for text in each["texts"]
+        ]
+        for each in meta["sliders"]
+    ]
     return [
         (join_list(setting, conjunction=False), outcome["sentence"])
         for setting, outcome in zip(product(*settings), meta["outcomes"], strict=True)

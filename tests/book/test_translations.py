@@ -96,11 +96,16 @@ def files_of(language):
 
 
 def logic(source):
-    """Return a cell's syntax tree with all strings blanked."""
+    """Return a cell's syntax tree with all strings blanked, including `print`'s separator."""
 
     class Blank(ast.NodeTransformer):
         def visit_Constant(self, node):
             return ast.Constant("") if isinstance(node.value, str) else node
+
+        def visit_Call(self, node):
+            if getattr(node.func, "id", "") == "print" and not node.keywords:
+                node.keywords = [ast.keyword("sep", ast.Constant(" "))]  # the default
+            return self.generic_visit(node)
 
         def visit_JoinedStr(self, node):
             return ast.Constant("")

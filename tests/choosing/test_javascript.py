@@ -97,3 +97,14 @@ def test_fields_accept_the_chinese_texts_that_they_start_with(tmp_path):
         "zh",
     )
     assert results == [["任意", ANY], ["500 字节", 500]]
+
+
+@pytest.mark.node
+@pytest.mark.translated
+def test_w_is_ten_thousand_in_chinese_except_in_durations_and_words(tmp_path):
+    typed = [("10w", "/s"), ("1.5W QPS", "/s"), ("2w", "s"), ("5 writes", "writes"), ("9wps", "/s")]
+    with use_language("zh"):
+        in_python = [parse_quantity(*each) for each in typed]
+    script = "data.map(([text, unit]) => kit.parseQuantity(text, unit))"
+    expected = [100_000, 15_000, 14 * 86_400, 5, 9]
+    assert in_python == run_javascript(tmp_path, script, typed, "zh") == expected

@@ -27,6 +27,7 @@ def with_entries(entries):
         ("<!-- insert: clone -->\n{.lab-start}\nOne line.",
          "<!-- insert: clone -->\n{.lab-start}\n一行。"),
         ("```bash\nOne line.\n\nls  # Term\n```", "```bash\nOne line.\n\nls  # 术语\n```"),
+        (r"$$\text{Term} < 3 \text{ s}$$", r"$$\text{术语} < 3 \text{ s}$$"),
         ("$$\nOne line.\n$$", "$$\nOne line.\n$$"),
         ("```{glossary}\nTerm\n  One\n  line.\n\nNew\n  Two.\n```",
          "```{glossary}\n术语\nTerm\n  一行。\n\nNew\n  [EN] Two.\n```"),
@@ -91,3 +92,21 @@ def test_cell_with_a_changed_string_is_tagged_and_keeps_its_english():
         ('print("一个", "two keys")', {"tags": ["untranslated"]}),
     ]
     assert cells[1]["metadata"] == {}
+
+
+@pytest.mark.parametrize(
+    ("call", "printed"),
+    [
+        ('print("keys:", 1)', "键：1"),
+        ('print(1, "(lost)")', "1（丢失）"),
+        ('print("keys:", 1, 2)', "键： 1 2"),
+        ('print("keys:", *[1, 2])', "键： 1 2"),
+        ('print("keys:", (1 + 2))', "键： 3"),
+        ('print("keys:", 1, sep="|")', "键：|1"),
+        ('name, n = "键", 1; print(f"{name:3} {n}")', "1 键"),
+    ],
+)
+def test_print_drops_needless_spaces_but_never_joins_values(call, printed, capsys):
+    entries = {"keys:": "键：", "(lost)": "（丢失）", "{name} {n}": "{n} {name}"}
+    exec(translate_code(call, with_entries(entries)), {})
+    assert capsys.readouterr().out.strip() == printed

@@ -5,7 +5,7 @@ import re
 import pytest
 import yaml
 
-from book.tools.editions import Edition
+from book.tools.editions import Edition, write_for_reader
 from book.tools.lessons import lessons, pages
 from redislab.i18n import UNTRANSLATED_MARK
 from redislab.incidents.catalog import incidents
@@ -168,6 +168,32 @@ def test_switch_keeps_the_section_that_is_being_read(reader):
         reader.wait(f"return location.pathname === '{address}.html'")
         reader.wait("return document.readyState === 'complete'")
         assert reader.browser.current_url == expected
+
+
+@pytest.mark.parametrize("lesson", sweep(LESSONS, always=[STAMPEDE]))
+def test_switch_keeps_the_paragraph_that_is_being_read(reader, lesson):
+    top = """
+        const all = [...document.querySelectorAll("section > p + p")].filter((p) => p.offsetHeight);
+        const { top } = all[all.length >> 1].getBoundingClientRect();
+    """
+    reader.open(f"{lesson}.html")
+    reader.wait(
+        f"{top} scrollBy({{top: top - 120, behavior: 'instant'}}); return Math.abs(top - 120) < 2"
+    )
+    reader.run("document.querySelector('.lab-language').click()")
+    reader.wait("return location.pathname.startsWith('/zh/') && document.readyState === 'complete'")
+    reader.wait(f"{top} return Math.abs(top - 120) < 10")
+    assert reader.browser_errors() == []
+
+
+def test_every_binder_link_opens_a_notebook_of_its_edition(site, tmp_path):
+    write_for_reader(CHINESE, tmp_path / CHINESE.reader_folder)
+    for lesson in LESSONS:
+        for edition, root in (("", ROOT), ("zh", tmp_path)):
+            page = (site / edition / f"{lesson}.html").read_text(encoding="utf-8")
+            (path,) = set(re.findall(r'urlpath=lab/tree/([^"]*)', page))
+            assert path.endswith(f"{lesson}.ipynb")
+            assert (root / path).is_file()
 
 
 @pytest.mark.translated

@@ -101,6 +101,10 @@ def test_saved_chinese_edition_runs_labs_offline_with_either_start(nginx, new_br
         take_over_in_chinese(visitor)
     assert visitor.browser_errors() == []
 
+    visitor.run("document.querySelector('.lab-language').click()")  # English wasn't kept
+    visitor.wait_for_text("离线", "body > [role=alert]")
+    assert "/zh/" in visitor.browser.current_url
+
 
 @pytest.mark.exhaustive
 def test_english_reader_gets_no_translation_and_can_keep_both_editions(nginx, new_browser):
@@ -117,7 +121,8 @@ def test_english_reader_gets_no_translation_and_can_keep_both_editions(nginx, ne
     nginx.stop()
     visitor.clear_http_cache()
     take_over_in_chinese(visitor)
-    visitor.go(WELCOME_PAGE)
+    visitor.run("document.querySelector('.lab-language').click()")
+    until(lambda: "/zh/" not in visitor.browser.current_url, "the language didn't change")
     visitor.kill_the_master()
 
 

@@ -65,6 +65,9 @@ const MULTIPLIERS = table({ "k thousand": 1e3, "m mil million": 1e6, "b bn billi
 const MULTIPLIER = new RegExp(`^(${[...MULTIPLIERS.keys()].join("|")})\\b ?(.*)$`);
 // Unlike "k" and "m", these may also precede a unit of size or time.
 const CHINESE_MULTIPLIER = /^([十百千]?)(万?)(亿?) ?(.*)$/;
+// A Chinese numeral below 100, or "half", at the start of a quantity.
+const NUMERAL = /^(?:大?约|大概|最多|至多|不超过)?(半|两|[二三四五六七八九]?十[一二三四五六七八九]?|[一二三四五六七八九])(?! ?[0-9.,十])/;
+const NUMERALS = table({ 半: 0.5, 一: 1, "二 两": 2, 三: 3, 四: 4, 五: 5, 六: 6, 七: 7, 八: 8, 九: 9 });
 const CHINESE_FACTORS = table({ 十: 10, 百: 100, 千: 1000, 万: 1e4, 亿: 1e8 });
 
 /**
@@ -128,7 +131,14 @@ function normalize(text) {
  */
 function numberFirst(typed) {
   if (GROWTH_WORDS.has(typed)) return `${GROWTH_WORDS.get(typed)}x`;
-  return REWRITES.reduce((text, [pattern, replacement]) => text.replace(pattern, replacement), typed);
+  return REWRITES.reduce((text, [pattern, replacement]) => text.replace(pattern, replacement), typed)
+    .replace(NUMERAL, (_, numeral) => String(numeralValue(numeral)));
+}
+
+/** @param {string} numeral */
+function numeralValue(numeral) {
+  const [ones, tens] = numeral.split("十").reverse();
+  return (tens === undefined ? 0 : 10 * (NUMERALS.get(tens) ?? 1)) + (NUMERALS.get(ones) ?? 0);
 }
 
 /** @param {Translator} kit */
@@ -204,10 +214,12 @@ export default function create({ tr, trc, joinSentences }) {
    * @param {number} [base] the amount that "2x" and "+50%" refer to
    */
   function parseQuantity(text, unit, base) {
-    const typed = normalize(text);
+    let typed = normalize(text);
     if (!typed) throw invalid(tr("Enter a value."), adviceFor(unit));
     if (["writes", "money"].includes(unit) && ANY_WORDS.includes(typed)) return ANY;
     if (["writes", "people"].includes(unit) && ZERO_WORDS.includes(typed)) return 0;
+    // Chinese engineers write 10w for 10万. To others, and in a duration, "w" is writes or weeks.
+    if (unit !== "s" && trc("what w means after a number", "w") === "万") typed = typed.replace(/([0-9]) ?w(?=[qt]ps|[^a-z]|$)/g, "$1万");
     const match = QUANTITY.exec(numberFirst(typed));
     if (!match) throw invalid(tr("\"{text}\" doesn't start with a number.", { text: text.trim() }), adviceFor(unit));
     const amount = amountOf(match, unit, base);
@@ -229,6 +241,8 @@ export default function create({ tr, trc, joinSentences }) {
     if (unit === "/s") return `${digits}/s`;
     const bytes = trc("planner input", "bytes");
     if (unit === "bytes" && BYTES.has(bytes)) return `${digits} ${bytes}`;
+    const seconds = trc("planner input", "s");
+    if (unit === "s" && SECONDS.get(seconds) === 1) return `${digits} ${seconds}`;
     return ["GB", "bytes", "s"].includes(unit) ? `${digits} ${unit}` : digits;
   }
 
