@@ -3,7 +3,6 @@
 
 {
   const READING_LINE = 120; // px from the top of the window, just below the header
-  const SETTLE_MS = 3000; // after the page has loaded
   const POSITION_KEY = "redislab-switched";
 
   /** Return the page's passages, of which all editions have the same. */
@@ -24,7 +23,7 @@
     const saved = JSON.parse(sessionStorage.getItem(POSITION_KEY) ?? "null");
     sessionStorage.removeItem(POSITION_KEY);
     if (saved?.href !== location.href) return;
-    // Labs and charts change their heights as they are drawn, so hold the place for a moment, unless the reader moves.
+    // Labs and charts change their heights as they are drawn, so hold the place while the page loads, unless the reader moves.
     const observer = new ResizeObserver(hold);
     let isHeld = true;
     function hold() {
@@ -39,8 +38,8 @@
     }
     observer.observe(document.body);
     addEventListener("load", () => {
-      requestAnimationFrame(hold);
-      setTimeout(release, SETTLE_MS);
+      hold();
+      release();
     });
     for (const type of ["wheel", "pointerdown", "keydown"]) addEventListener(type, release, { once: true, capture: true });
   }

@@ -24,7 +24,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Literal, TypeAlias
 
-from redislab.i18n import join_sentences, tr, tr_label, tr_noop
+from redislab.i18n import join_sentences, tr, tr_label, tr_noop, trc
 from redislab.i18n.spacing import columns
 from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.views.core.display import View
@@ -87,6 +87,8 @@ class Question:
         if isinstance(answer, str):
             return answer
         number = f"{answer:,.0f}" if float(answer).is_integer() else f"{answer:,.4g}"
+        if self.unit.startswith("%"):
+            return trc("percentage", "{number} {unit}", number=number, unit=self.unit)
         return f"{number} {_singular(self.unit) if number == '1' else self.unit}".strip()
 
 

@@ -15,7 +15,8 @@ export default function create({ html, tr, trc }) {
     : Math.abs(guess - meta.answer) <= Math.abs(meta.answer) * meta.tolerance);
 
   // "1 byte": as `_singular` in predictions.py has it.
-  const withUnit = (guess, unit) => `${guess} ${guess === 1 ? unit.replace(/^(\S{3,})s(?=\s|$)/, "$1") : unit}`;
+  const withUnit = (guess, unit) => unit.startsWith("%") ? trc("percentage", "{number} {unit}", { number: guess, unit })
+    : `${guess} ${guess === 1 ? unit.replace(/^(\S{3,})s(?=\s|$)/, "$1") : unit}`;
 
   return {
     player: false,

@@ -117,6 +117,12 @@ def test_prediction_accepts_full_width_numbers(typed):
     assert predict("?").question.accept(typed) == -1.5
 
 
+@pytest.mark.translated
+def test_chinese_percent_sign_follows_its_number_directly():
+    with use_language("zh"):
+        assert predict("?", unit="%").question.show(95) == "95%"
+
+
 def test_chinese_unit_has_no_singular():
     assert predict("?", unit="Redis 节点").question.show(1) == "1 Redis 节点"
 
