@@ -15,7 +15,7 @@ from redislab.labs.replication.lab import ReplicaStatus
 from redislab.worlds.base import Event, LogLine
 
 _EVENT_LOG_LINE = re.compile(r"\d+:X [^*#]*[*#] ([+-][a-z-]+)(?: (.*))?")
-_VOTE_LOG_LINE = re.compile(r"\d+:X [^*#]*[*#] ([0-9a-f]{40}) voted for (.*)")
+_VOTE_LOG_LINE = re.compile(r"\d+:X [^*#]*[*#] ([0-9a-f]{40}) voted for (\S+) (.*)")
 
 
 @dataclass(frozen=True, slots=True)
@@ -220,5 +220,7 @@ def parse_sentinel_event(name: str, line: LogLine) -> Event | None:
     found = _VOTE_LOG_LINE.match(line.text)
     if found is None:
         return None
-    detail = tr_record("{voter} for {vote}", voter=found[1], vote=found[2])
+    detail = tr_record(
+        "{voter} for {leader} {epoch}", voter=found[1], leader=found[2], epoch=found[3]
+    )
     return Event(line.time, name, "voted", detail)

@@ -69,6 +69,8 @@ def _non_ascii_note(entry: CliEntry) -> dict[str, Json]:
         return {}
     if entry.failed and _WIDE_SEPARATOR.search(entry.line):
         return {"note": tr("redis-cli understands only half-width spaces and quotes.")}
+    if entry.failed and re.match(r"\s*\S*[\uff21-\uff5a]", entry.line):
+        return {"note": tr("Type the command in half-width letters.")}
     if entry.is_streaming or command_words(entry.line)[0] == "MONITOR":  # the server escapes these
         return {}
     try:

@@ -102,7 +102,8 @@ def test_translated_prompt_spells_out_escaped_text(language, line, is_explained)
 
 @pytest.mark.translated
 @pytest.mark.parametrize(
-    ("line", "is_explained"), [("GET\u3000a", True), ("SET a “你 好”", True), ("SET a “好”", False)]
+    ("line", "is_explained"),
+    [("GET\u3000a", True), ("\uff50ing", True), ("SET a “你 好”", True), ("SET a “好”", False)],
 )
 def test_prompt_explains_an_error_from_full_width_separators(line, is_explained):
     with use_language("zh"), SingleLab() as lab:
