@@ -23,14 +23,16 @@
     const saved = JSON.parse(sessionStorage.getItem(POSITION_KEY) ?? "null");
     sessionStorage.removeItem(POSITION_KEY);
     if (saved?.href !== location.href) return;
-    // Labs and charts change their heights as they are drawn, so hold the place while the page loads, unless the reader moves.
+    // Labs and charts change their heights as they are drawn, also after loading, so hold the place until the reader moves.
     const observer = new ResizeObserver(hold);
     let isHeld = true;
+    let held = { top: 0, height: 0 };
     function hold() {
       const all = passages();
       if (!isHeld || all.length !== saved.count) return;
       const { top, height } = all[saved.index].getBoundingClientRect();
       if (height) scrollBy({ top: top + saved.share * height - READING_LINE, behavior: "instant" });
+      held = { top: scrollY, height: document.body.offsetHeight };
     }
     function release() {
       isHeld = false;
@@ -39,7 +41,10 @@
     observer.observe(document.body);
     addEventListener("load", () => {
       hold();
-      release();
+      // A screen reader or a scroll bar may move the page without any of the events below.
+      addEventListener("scroll", () => {
+        if (document.body.offsetHeight === held.height && Math.abs(scrollY - held.top) > 1) release();
+      });
     });
     for (const type of ["wheel", "pointerdown", "keydown"]) addEventListener(type, release, { once: true, capture: true });
   }

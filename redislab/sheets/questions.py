@@ -27,7 +27,7 @@ from redislab.i18n import join_list, join_sentences, tr, trc
 from redislab.sheets.forms import Data, Form, FormError, Number, Text
 from redislab.sheets.messages import PERIODS, as_sentence
 from redislab.sheets.seeds import Draw
-from redislab.sheets.typed_text import full_width_character, unusual_character
+from redislab.sheets.typed_text import full_width_character, half_width_advice, unusual_character
 
 # A question's randomly drawn parameters for one student, by name.
 Numbers = Mapping[str, Any]
@@ -142,7 +142,8 @@ class Question:
         if isinstance(self.form, Text) and verdict.share < 1 and (odd := unusual_character(read)):
             is_ended = verdict.words[-1:] in f"{PERIODS}?\uff1f"
             first = verdict.words if is_ended else as_sentence(verdict.words)
-            words = join_sentences([first, tr("Note that {oddity}.", oddity=odd)])
+            note = tr("Note that {oddity}.", oddity=odd)
+            words = join_sentences([first, note, half_width_advice(read)])
             return replace(verdict, words=words, is_understood=False)
         is_wrong_data = isinstance(self.form, Data) and verdict.share < 1
         if is_wrong_data and (odd := full_width_character(read.decode("utf-8", "replace"))):

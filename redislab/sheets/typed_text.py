@@ -64,6 +64,15 @@ def unusual_character(text: str) -> str:
     return ""
 
 
+def half_width_advice(text: str) -> str:
+    """List all that an input method typed in place of ASCII, for readers of a translation."""
+    wide = [x for x in dict.fromkeys(text) if not x.isascii() and half_width(x).isascii()]
+    typed = " ".join(each for each in wide if each.isprintable())
+    if not typed or current_language() == ENGLISH:
+        return ""
+    return tr("Try the half-width {meant} for {typed}.", typed=typed, meant=half_width(typed))
+
+
 def _character_name(character: str) -> str:
     """Return a character's Unicode name, or the character where the name wouldn't help."""
     if character == "\N{IDEOGRAPHIC SPACE}":

@@ -23,6 +23,7 @@ from redislab.sheets.overrides import Overrides
 from redislab.sheets.records import Grade, Mark, Task
 from redislab.sheets.submission import read
 from redislab.sheets.translation import translate_source
+from redislab.sheets.typed_text import half_width_advice
 from tests.sheets.students import COURSE_KEY, sheet_of, solutions, unanswered
 from tests.sheets.test_other_answers import ANSWERS, value_of
 from tests.tiers import sweep
@@ -283,3 +284,9 @@ def test_one_grader_serves_a_class_that_mixes_languages(tmp_path, monkeypatch, c
     assert main(["grade", "class", *options]) == 0
     assert (tmp_path / "feedback" / "sheet-1-4711.html").read_text(encoding="utf-8") == page
     assert (tmp_path / "feedback" / "sheet-1-4712.html").read_text(encoding="utf-8").isascii()
+
+
+def test_advice_names_every_full_width_character_since_the_first_may_be_harmless():
+    with use_language("zh"):
+        assert ": { }" in half_width_advice("商店\uff1a\uff5bN\uff5d\uff1abasket")
+        assert half_width_advice("商店:{N}") == ""

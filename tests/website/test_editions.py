@@ -162,6 +162,7 @@ def test_lesson_runs_to_its_last_cell_and_its_labs_stay_in_chinese(watcher, less
 def test_switch_keeps_the_section_that_is_being_read(reader):
     reader.open(f"{STAMPEDE}.html")
     for section, address in (("summary", f"/zh/{STAMPEDE}"), ("check-yourself", f"/{STAMPEDE}")):
+        reader.run("dispatchEvent(new WheelEvent('wheel'))")
         reader.run("document.getElementById(arguments[0]).scrollIntoView()", section)
         reader.run("document.querySelector('.lab-language').click()")
         expected = f"{reader.address}{address}.html#{section}"
@@ -184,6 +185,24 @@ def test_switch_keeps_the_paragraph_that_is_being_read(reader, lesson):
     reader.wait("return location.pathname.startsWith('/zh/') && document.readyState === 'complete'")
     reader.wait(f"{top} return Math.abs(top - 120) < 10")
     assert reader.browser_errors() == []
+
+
+@pytest.mark.parametrize(
+    ("anchor", "offset"), [("#a-bloom-filter", "bottom - 195"), ("#summary", "top - 900")]
+)
+def test_switch_keeps_the_place_while_the_labs_above_it_are_drawn(reader, anchor, offset):
+    distance = f"document.querySelector('{anchor}').getBoundingClientRect().{offset}"
+    reader.open(f"zh/{STAMPEDE}.html", size=(1300, 1100))
+    reader.wait(
+        f"const top = {distance}; scrollBy({{top, behavior: 'instant'}}); return top ** 2 < 4"
+    )
+    reader.run("document.querySelector('.lab-language').click()")
+    reader.wait("return !location.href.includes('/zh/') && document.readyState === 'complete'")
+    reader.wait(
+        "return [...document.querySelectorAll('.redislab-view')]"
+        ".every((view) => view.querySelector('.rl-stage > *'))"
+    )
+    reader.wait(f"return Math.abs({distance}) < 200")
 
 
 def test_every_binder_link_opens_a_notebook_of_its_edition(site, tmp_path):

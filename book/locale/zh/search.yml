@@ -11,7 +11,7 @@ topics:
   04-cluster/build-a-cluster: [集群]
   04-cluster/slots-and-redirection: [哈希槽, 哈希标签, 重定向]
   04-cluster/failure-and-consistency: [疑似下线]
-  04-cluster/maintenance: [重新分片]
+  04-cluster/maintenance: [重新分片, 扩容, 缩容]
   05-sharding/consistent-hashing: [一致性哈希, 哈希环, 虚拟节点]
   05-sharding/ring-proxy: [代理]
   05-sharding/failing-shards: [摘除]
