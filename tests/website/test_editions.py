@@ -203,6 +203,7 @@ def test_switch_keeps_the_place_while_the_labs_above_it_are_drawn(reader, anchor
         ".every((view) => view.querySelector('.rl-stage > *'))"
     )
     reader.wait(f"return Math.abs({distance}) < 200")
+    assert reader.browser_errors() == []
 
 
 def test_every_binder_link_opens_a_notebook_of_its_edition(site, tmp_path):
