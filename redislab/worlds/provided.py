@@ -15,6 +15,7 @@ import shlex
 import sys
 import traceback
 from collections.abc import Callable, Sequence
+from concurrent.futures import Future
 from contextlib import suppress
 from pathlib import Path
 
@@ -106,11 +107,12 @@ class ScriptServer:
         self._provided = provided
         self._schedule = schedule
         self._server: asyncio.AbstractServer | None = None
+        self._requests: set[asyncio.Task[None]] = set()
 
     async def open(self) -> None:
         """Start listening. Must be called on the world's loop."""
         if self._server is None:
-            self._server = await asyncio.start_unix_server(self._handle_request, self.socket)
+            self._server = await asyncio.start_unix_server(self._accept, self.socket)
 
     def close(self) -> None:
         """Stop listening. Must be called on the world's loop."""
@@ -123,20 +125,29 @@ class ScriptServer:
         path.write_text(f'#!/bin/sh\nexec {shlex.join(words)} "$0" "$@"\n')
         path.chmod(0o700)
 
+    def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        request = asyncio.create_task(self._handle_request(reader, writer))
+        self._requests.add(request)
+        request.add_done_callback(self._requests.discard)
+        # Not a `finally`, because a world that closes may cancel the task before it has started.
+        request.add_done_callback(lambda _: writer.close())
+
     async def _handle_request(
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
     ) -> None:
-        arguments = (await reader.read()).decode("utf-8", "surrogateescape").split("\0")
-        loop = asyncio.get_running_loop()
-        done: asyncio.Future[int] = loop.create_future()
-
-        def run_and_report_exit_code() -> None:
-            code = self._provided.run(arguments[0], arguments)
-            with suppress(RuntimeError):  # the world was closed meanwhile
-                loop.call_soon_threadsafe(done.set_result, code)
-
-        self._schedule(0.0, run_and_report_exit_code)
-        with suppress(OSError):  # a Sentinel kills a script that takes too long
-            writer.write(str(await done).encode())
+        # A Sentinel kills a script that takes too long, and a closed world schedules nothing.
+        with suppress(OSError, RuntimeError):
+            arguments = (await reader.read()).decode("utf-8", "surrogateescape").split("\0")
+            writer.write(str(await self._run(arguments)).encode())
             await writer.drain()
-        writer.close()
+
+    async def _run(self, arguments: Sequence[str]) -> int:
+        """Run a script's function outside the loop, and return its exit code."""
+        code: Future[int] = Future()
+
+        def run_unless_canceled() -> None:
+            if code.set_running_or_notify_cancel():
+                code.set_result(self._provided.run(arguments[0], arguments))
+
+        self._schedule(0.0, run_unless_canceled)
+        return await asyncio.wrap_future(code)

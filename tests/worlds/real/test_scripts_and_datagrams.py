@@ -4,12 +4,15 @@ They cover the scripts that Sentinel runs to reconfigure the proxies, datagrams 
 addresses and the virtual IP.
 """
 
+import socket
 import subprocess
+from contextlib import closing, suppress
 
 import pytest
 
 from redislab import StackLab
-from redislab.worlds.provided import ScriptRegistry
+from redislab.worlds.provided import ScriptRegistry, ScriptServer
+from redislab.worlds.real.loop_thread import LoopThread
 from tests.waiting import until
 
 
@@ -89,3 +92,33 @@ def test_sentinel_runs_the_script_that_repoints_the_proxies():
         )
         assert stack.client().set("key", "value")
         assert stack.client("redis-2").get("key") == b"value"
+
+
+@pytest.mark.parametrize("stage", ["connected", "sending", "waiting", "late"])
+def test_closing_the_lab_disconnects_a_script_at_any_stage(tmp_path_factory, caplog, stage):
+    scheduled = []
+
+    def schedule(_, action):
+        scheduled.append(action)
+        if stage == "late":
+            raise RuntimeError("the lab is closed")
+
+    scripts = ScriptRegistry(schedule)
+    scripts.calls["notify"] = lambda _: 0
+    server = ScriptServer(scripts, tmp_path_factory.mktemp("s"), schedule)
+    with socket.socket(socket.AF_UNIX) as script:
+        with closing(LoopThread("test")) as background:
+            background.call(server.open())
+            script.settimeout(60)
+            script.connect(str(server.socket))
+            if stage != "connected":
+                script.sendall(b"notify")
+            if stage in {"waiting", "late"}:
+                script.shutdown(socket.SHUT_WR)
+                until(lambda: scheduled)
+            background.run_callback(server.close)
+        with suppress(ConnectionResetError):  # if the lab had not read everything
+            assert script.recv(9) == b""
+    for action in scheduled:  # a function may outlast the lab
+        action()
+    assert caplog.messages == []
