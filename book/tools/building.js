@@ -111,7 +111,7 @@ function goBackToPlace() {
   const heading = document.getElementById(id);
   const scroll = () => heading && window.scrollBy({ top: heading.getBoundingClientRect().top - top, behavior: "instant" });
   scroll();
-  // Until the page has loaded, its layout can change, and the browser can still restore the old height.
+  // Until the page has loaded, its layout can change.
   addEventListener("load", () => requestAnimationFrame(() => setTimeout(scroll)));
   addEventListener("pagehide", () => { history.scrollRestoration = "auto"; });
 }

@@ -80,11 +80,19 @@ def address(site):
 
 
 @pytest.fixture(scope="session")
-def chromium():
+def shared_chromium():
     """Start the browser once for all tests."""
     browser = start_chromium()
     yield browser
     browser.quit()
+
+
+@pytest.fixture(scope="module")
+def chromium(shared_chromium):
+    """Return the browser without the screen size or media that an earlier file has emulated."""
+    shared_chromium.execute_cdp_cmd("Emulation.clearDeviceMetricsOverride", {})
+    shared_chromium.execute_cdp_cmd("Emulation.setEmulatedMedia", {"media": "", "features": []})
+    return shared_chromium
 
 
 def start_chromium():

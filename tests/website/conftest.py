@@ -9,10 +9,18 @@ import shutil
 
 import pytest
 
-from tests.book.conftest import address, chromium, reader, site, skip_or_fail, start_chromium
+from tests.book.conftest import (
+    address,
+    chromium,
+    reader,
+    shared_chromium,
+    site,
+    skip_or_fail,
+    start_chromium,
+)
 from tests.website.hosting import Nginx
 
-__all__ = ["address", "chromium", "reader", "site"]
+__all__ = ["address", "chromium", "reader", "shared_chromium", "site"]
 
 
 @pytest.fixture(scope="session")
