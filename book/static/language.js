@@ -10,19 +10,29 @@
     "article section :is(h2, h3, p, tr, pre, .cell):not(.cell *, .redislab-view *)",
   )];
 
+  /** Return the page's solutions and other folds, except those of labs and errors. */
+  const folds = () => [...document.querySelectorAll("article section details:not(.redislab-view *, .lab-orphans)")]
+    .filter((fold) => !fold.closest(".cell") || fold.matches(".lab-output-fold"));
+
+  /** Return the number of passages before a fold, which stays the same when a cell's output changes. @param {Element} fold */
+  const placeOfFold = (fold) => passages().filter((one) => fold.compareDocumentPosition(one) & Node.DOCUMENT_POSITION_PRECEDING).length;
+
   /** Note which passage is being read, and how much of it has passed. @param {HTMLAnchorElement} link */
   function savePosition({ href }) {
-    const boxes = passages().map((element) => element.getBoundingClientRect());
+    // What a closed fold hides may still have a box.
+    const boxes = passages().map((element) => (element.closest("details:not([open])") ? new DOMRect() : element.getBoundingClientRect()));
     const index = boxes.findIndex(({ height, bottom }) => height && bottom > READING_LINE);
     if (index < 0 || !scrollY) return;
     const share = (READING_LINE - boxes[index].top) / boxes[index].height;
-    sessionStorage.setItem(POSITION_KEY, JSON.stringify({ href, index, share, count: boxes.length }));
+    const opened = folds().filter((fold) => fold.hasAttribute("open")).map(placeOfFold);
+    sessionStorage.setItem(POSITION_KEY, JSON.stringify({ href, index, share, count: boxes.length, opened }));
   }
 
   function restorePosition() {
     const saved = JSON.parse(sessionStorage.getItem(POSITION_KEY) ?? "null");
     sessionStorage.removeItem(POSITION_KEY);
     if (saved?.href !== location.href) return;
+    for (const fold of folds()) if (saved.opened?.includes(placeOfFold(fold))) fold.setAttribute("open", "");
     // Labs and charts change their heights as they are drawn, also after loading, so hold the place until the reader moves.
     const observer = new ResizeObserver(hold);
     let isHeld = true;

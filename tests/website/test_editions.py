@@ -206,6 +206,21 @@ def test_switch_keeps_the_place_while_the_labs_above_it_are_drawn(reader, anchor
     assert reader.browser_errors() == []
 
 
+@pytest.mark.parametrize("lesson", sweep(LESSONS, always=[STAMPEDE]))
+def test_switch_keeps_the_place_in_an_open_solution_and_reveals_no_other(reader, lesson):
+    solutions = "[...document.querySelectorAll('.lab-solution')]"
+    distance = f"{solutions}[0].querySelector('.cell').getBoundingClientRect().top - 120"
+    reader.open(f"zh/{lesson}.html", size=PHONE_SIZE)
+    reader.run(f"{solutions}[0].querySelector('summary').click()")
+    reader.wait(
+        f"const top = {distance}; scrollBy({{top, behavior: 'instant'}}); return top ** 2 < 4"
+    )
+    reader.run("document.querySelector('.lab-language').click()")
+    reader.wait("return !location.href.includes('/zh/') && document.readyState === 'complete'")
+    assert reader.run(f"return {solutions}.map((one) => one.open)") == [True, False, False]
+    reader.wait(f"return Math.abs({distance}) < 10")
+
+
 def test_every_binder_link_opens_a_notebook_of_its_edition(site, tmp_path):
     write_for_reader(CHINESE, tmp_path / CHINESE.reader_folder)
     for lesson in LESSONS:
