@@ -37,6 +37,7 @@ _READ_SUBCOMMANDS = {
 }
 _QUOTED = re.compile(r'"((?:[^"\\]|\\.)*)"')
 _ESCAPED_BYTE = re.compile(rb"\\\\|\\x([89a-f][0-9a-f])")
+_WIDE_ASCII = re.compile(r"[\uff01-\uff5e]")
 _WIDE_SEPARATOR = re.compile("[\u3000\u2018\u2019\u201c\u201d]")
 _NOTE_CHARACTERS_MAX = 20
 
@@ -61,7 +62,7 @@ def send_command(lab: Any, node: str, line: str) -> CliEntry:
 
 
 def _non_ascii_note(entry: CliEntry) -> dict[str, Json]:
-    """Return a note on an input method's spaces and quotes, or on the text behind escapes.
+    """Return a note on an input method's characters, or on the text behind escapes.
 
     Only readers of a translation get it, since they see their own words this way.
     """
@@ -71,6 +72,10 @@ def _non_ascii_note(entry: CliEntry) -> dict[str, Json]:
         return {"note": tr("redis-cli understands only half-width spaces and quotes.")}
     if entry.failed and re.match(r"\s*\S*[\uff21-\uff5a]", entry.line):
         return {"note": tr("Type the command in half-width letters.")}
+    # A value may well have Chinese punctuation, so only the key counts if the command succeeded.
+    suspect = entry.line if entry.failed else command_words(entry.line)[1]
+    if "\\x" not in (entry.reply or "") and _WIDE_ASCII.search(suspect):
+        return {"note": tr("To Redis, full-width characters differ from their half-width forms.")}
     if entry.is_streaming or command_words(entry.line)[0] == "MONITOR":  # the server escapes these
         return {}
     try:

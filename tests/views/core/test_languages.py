@@ -103,9 +103,17 @@ def test_translated_prompt_spells_out_escaped_text(language, line, is_explained)
 @pytest.mark.translated
 @pytest.mark.parametrize(
     ("line", "is_explained"),
-    [("GET\u3000a", True), ("\uff50ing", True), ("SET a “你 好”", True), ("SET a “好”", False)],
+    [
+        ("GET\u3000a", True),
+        ("\uff50ing", True),
+        ("SET a “你 好”", True),
+        ("SET a “好”", False),
+        ("TTL product\uff1a1", True),
+        ("EXPIRE a \uff11", True),
+        ("SET a 好\uff01", False),
+    ],
 )
-def test_prompt_explains_an_error_from_full_width_separators(line, is_explained):
+def test_prompt_explains_full_width_characters_except_in_a_value(line, is_explained):
     with use_language("zh"), SingleLab() as lab:
         view = lab.view()
         view.take({"type": "cli", "node": lab.node.name, "line": line})
