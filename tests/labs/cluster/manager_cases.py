@@ -101,10 +101,14 @@ def run_case(lab, case, run):
 
 
 def has_settled(now):
-    """Return whether the members agree. Nodes outside the cluster don't count."""
+    """Return whether the members agree. Nodes outside the cluster don't count.
+
+    Epochs count too. `fix` can raise one without moving a slot. A master that has not heard of it
+    believes that its own is still the highest, and can lose the next slot it takes to a late ping.
+    """
     members = [each for each in now.members if len(each.sights) > 1]
     views = [
-        {name: (view.id, view.slots, view.master) for name, view in each.sights.items()}
+        {name: (view.id, view.slots, view.master, view.epoch) for name, view in each.sights.items()}
         for each in members
     ]
     return all(each.ok for each in members) and all(each == views[0] for each in views)
