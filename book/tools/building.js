@@ -109,10 +109,7 @@ function goBackToPlace() {
   sessionStorage.removeItem(PLACE);
   const [id, top] = JSON.parse(place);
   const heading = document.getElementById(id);
-  const scroll = () => heading && window.scrollBy({ top: heading.getBoundingClientRect().top - top, behavior: "instant" });
-  scroll();
-  // Until the page has loaded, its layout can change.
-  addEventListener("load", () => requestAnimationFrame(() => setTimeout(scroll)));
+  if (heading) window.scrollBy({ top: heading.getBoundingClientRect().top - top, behavior: "instant" });
   addEventListener("pagehide", () => { history.scrollRestoration = "auto"; });
 }
 
