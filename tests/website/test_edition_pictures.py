@@ -1,4 +1,4 @@
-"""No Chinese label covers another label or is cut off, in the SVG of any replay or chart.
+"""In the Chinese edition, no label covers another or is cut off in any replay or chart.
 
 Chinese characters are twice as wide as Latin ones, which a picture's layout has to allow for.
 """
@@ -11,6 +11,7 @@ from tests.website.test_editions import LESSONS
 pytestmark = pytest.mark.exhaustive
 
 MOMENTS = 5
+SIZES = {"small phone": (360, 800), "phone": PHONE_SIZE, "laptop": LAPTOP_SIZE}
 HAS_FONT_SCRIPT = """
 const pen = new OffscreenCanvas(1, 1).getContext("2d");
 const height = (character) => pen.measureText(character).actualBoundingBoxAscent;
@@ -19,7 +20,6 @@ return height("一") < height("国");
 # Moves each replay to some moments, and returns what is wrong with the labels.
 INSPECT_SCRIPT = """
 const [moments, done] = arguments;
-const isChinese = (label) => /\\p{Script=Han}/u.test(label.text);
 const painted = () => new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)));
 const problems = new Set();
 
@@ -46,7 +46,7 @@ function labelsOf(picture) {
 
 function inspect(picture) {
   const labels = labelsOf(picture);
-  for (const one of labels.filter(isChinese)) {
+  for (const one of labels) {
     if (one.left < one.frame.left || one.right > one.frame.right) {
       problems.add(`${one.text} is cut off`);
     }
@@ -98,7 +98,7 @@ def reduced_motion(reader):
 
 
 @pytest.mark.translated
-@pytest.mark.parametrize("size", [PHONE_SIZE, LAPTOP_SIZE], ids=["phone", "laptop"])
+@pytest.mark.parametrize("size", SIZES.values(), ids=SIZES)
 @pytest.mark.parametrize("page", ["book/welcome", *LESSONS])
 def test_no_label_overlaps_or_is_cut_off(reader, page, size):
     reader.open(f"zh/{page}.html", size=size)

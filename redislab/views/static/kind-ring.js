@@ -175,6 +175,17 @@ export default function create({ svg, html, fit: shorten, format: { exact }, fig
         parts.push(svg("path", { d: `M${cx},${cy - r + BAND / 2}v-${BAND}`, style: "stroke: var(--rl-ink); stroke-width: 1" }),
           svg("text", { x: cx, y: 11, "text-anchor": "middle", class: "rl-small" }, "0 = 2³²"));
 
+        // A label that would cover an earlier one is left out. Its name is in its tooltip.
+        const taken = state.moved || state.looked ? [[cx - 56, cy - 20, cx + 56, cy + 38]] : [];
+        function addLabel(text, x, y, side, letterWidth, look) {
+          const room = columns(text) * letterWidth;
+          const left = { start: x, end: x - room, middle: x - room / 2 }[side];
+          const [top, right, bottom] = [y - 6, left + room, y + 6];
+          if (taken.some((one) => left < one[2] && right > one[0] && top < one[3] && bottom > one[1])) return;
+          taken.push([left, top, right, bottom]);
+          parts.push(svg("text", { x, y: y + 4, "text-anchor": side, ...look }, text));
+        }
+
         // Points: with names while there are few, and then a reader may move them.
         if (now.length <= NAMED_POINTS) {
           for (const [hash, name] of now) {
@@ -187,8 +198,8 @@ export default function create({ svg, html, fit: shorten, format: { exact }, fig
                 style: `fill: var(--rl-surface); stroke: ${tone(name)}; stroke-width: 3.5`,
                 onpointerdown: (event) => own.drag(event, name, hash), onkeydown: (event) => own.key(event, name, hash),
               }, svg("title", {}, tr("{node} at {hash}. Drag it, or use the arrow keys.", { node: name, hash: exact(hash) }))),
-              svg("text", { x: tx, y: ty + 4, "text-anchor": anchor(tx, cx), class: "rl-halo", style: `font-weight: 600; fill: ${tone(name)}` }, fit(name, MARGIN + 8)),
             );
+            addLabel(fit(name, MARGIN + 8), tx, ty, anchor(tx, cx), 8.5, { class: "rl-halo", style: `font-weight: 600; fill: ${tone(name)}` });
           }
         } else if (now.length <= (2 * Math.PI * r) / POINT_LEAST) {
           const d = now.map(([hash]) => {
@@ -202,8 +213,6 @@ export default function create({ svg, html, fit: shorten, format: { exact }, fig
         const moved = new Set(state.moved ? state.ring_moved : []);
         const isNamed = (place) => meta.keys.length <= NAMED_KEYS || (moved.size <= NAMED_KEYS && moved.has(place));
         const inner = r - BAND / 2 - 13;
-        const taken = state.moved || state.looked ? [[cx - 56, cy - 20, cx + 56, cy + 38]] : [];
-        const isFree = ([left, top, right, bottom]) => !taken.some((one) => left < one[2] && right > one[0] && top < one[3] && bottom > one[1]);
         meta.keys.forEach(([key, hash], place) => {
           const [x, y] = at(hash, inner);
           const values = { key, hash: exact(hash), node: state.owners[place] };
@@ -215,13 +224,7 @@ export default function create({ svg, html, fit: shorten, format: { exact }, fig
           if (!isNamed(place)) return;
           const [tx, ty] = at(hash, inner - 12);
           const inward = { start: "end", end: "start", middle: "middle" }[anchor(tx, cx)];
-          const text = fit(key, inner * 0.7);
-          const room = columns(text) * 6.6;
-          const left = { start: tx, end: tx - room, middle: tx - room / 2 }[inward];
-          const box = [left, ty - 6, left + room, ty + 6];
-          if (!isFree(box)) return; // its name is in its tooltip
-          taken.push(box);
-          parts.push(svg("text", { x: tx, y: ty + 4, "text-anchor": inward, class: "rl-small" }, text));
+          addLabel(fit(key, inner * 0.7), tx, ty, inward, 6.6, { class: "rl-small" });
         });
 
         // A key that was asked for: from its hash clockwise to the point that owns it.

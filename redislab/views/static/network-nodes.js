@@ -89,6 +89,28 @@ function changeDetector() {
   };
 }
 
+/** @type {CanvasRenderingContext2D | null} */
+let ruler = null;
+
+/**
+ * Condense a label that is wider than its room, as bold capitals can be, and return its width. A canvas measures it,
+ * because measuring the element would force a layout whenever a count changes.
+ *
+ * @param {Element} label
+ * @param {string} font its weight and size, as in network.css
+ * @param {number} room in px
+ */
+function condense(label, font, room) {
+  ruler ??= document.createElement("canvas").getContext("2d");
+  if (!ruler) return room;
+  ruler.font = `${font} system-ui, sans-serif`;
+  const { width } = ruler.measureText(label.textContent ?? "");
+  const isTooWide = room > 0 && width > room; // a hidden picture has no room
+  if (isTooWide) label.setAttribute("textLength", String(room));
+  else label.removeAttribute("textLength");
+  return isTooWide ? room : width;
+}
+
 /** @param {import("./network.js").Kit} kit */
 export default function create({ svg, setText, fit, tr, trNoop, columns }) {
   const LINK_STATES = { up: trNoop("Link {link}: up"), down: trNoop("Link {link}: down"), cut: trNoop("Link {link}: cut") };
@@ -127,8 +149,8 @@ export default function create({ svg, setText, fit, tr, trNoop, columns }) {
     const ring = svg("g", { class: "rl-net-ring" }, svg("circle", { class: "rl-net-track", r: RING_RADIUS }), drain);
     const badgeShape = svg("path", {});
     const badge = svg("g", { class: "rl-net-badge", transform: "translate(16,-15)" }, svg("circle", { r: 8.5 }), badgeShape);
-    const title = svg("text", { class: "rl-net-name" });
-    const status = svg("text", { class: "rl-net-status" });
+    const title = svg("text", { class: "rl-net-name", lengthAdjust: "spacingAndGlyphs" });
+    const status = svg("text", { class: "rl-net-status", lengthAdjust: "spacingAndGlyphs" });
     const backings = [0, 1].map(() => svg("rect", { class: "rl-net-backing", height: LINE_HEIGHT, rx: 4 }));
     element.append(
       tooltip, ...backings, svg("circle", { class: "rl-net-hit", r: RING_RADIUS + 3 }), svg("circle", { class: "rl-net-body", r: RADIUS }),
@@ -164,13 +186,13 @@ export default function create({ svg, setText, fit, tr, trNoop, columns }) {
         setText(title, fit(node.title ?? name, room, LETTER_WIDTH + 0.7));
         // Where there is little room, whole clauses are dropped first.
         setText(status, fit(columns(words) * LETTER_WIDTH > room ? words.split(" · ").at(-1) ?? "" : words, room, LETTER_WIDTH));
+        const fonts = ["600 13px", status.dataset.tone === "muted" ? "12px" : "600 12px"];
         const [x, top] = LABEL_OFFSETS[label];
         [title, status].forEach((text, line) => {
           text.setAttribute("x", String(x));
           text.setAttribute("y", String(top + line * LINE_HEIGHT));
           text.setAttribute("text-anchor", x ? "start" : "middle");
-          // Measuring the text would force a layout whenever a count changes.
-          const width = columns(text.textContent ?? "") * (line ? LETTER_WIDTH : LETTER_WIDTH + 0.7);
+          const width = condense(text, fonts[line], room);
           const box = { x: x || -width / 2, y: top + line * LINE_HEIGHT - ASCENT, width };
           for (const [key, value] of Object.entries(box)) backings[line].setAttribute(key, String(value));
         });
