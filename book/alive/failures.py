@@ -40,6 +40,10 @@ def format_error(failure: BaseException, file: str) -> dict[str, str]:
     name = type(failure).__name__
     if isinstance(failure, SyntaxError):
         text = "".join(traceback.format_exception_only(failure)[:-1])
+        if not str(failure.msg).isascii():  # it quotes the character that Python refused
+            from redislab.sheets.typed_text import half_width_advice  # slow to import
+
+            text += half_width_advice(failure.msg)
         return {
             "title": f"{name}: {failure.msg}"[:TITLE_LENGTH_MAX],
             "text": text[:TITLE_LENGTH_MAX],

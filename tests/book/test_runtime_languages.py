@@ -8,6 +8,7 @@ from functools import partial
 import pytest
 
 from book.alive import host
+from book.alive.failures import format_error
 from book.tools import bundle
 from book.tools.alive import publish_languages
 from book.tools.manifest import manifest
@@ -117,3 +118,16 @@ def test_page_reads_an_input_methods_answer_as_the_grader_does(replies, name, ty
     sheet, answer = (host.notebook().names[each] for each in ("sheet", name))
     read = partial(sheet.question(name).read, sheet.numbers(name))
     assert read(answer) == read(value)
+
+
+@pytest.mark.translated
+@pytest.mark.parametrize(
+    ("language", "code", "is_explained"),
+    [("zh", "def f()\uff1a", True), ("zh", "print('好\uff01'", False), ("en", "f()\uff1a", False)],
+)
+def test_syntax_error_explains_a_full_width_character(language, code, is_explained):
+    with pytest.raises(SyntaxError) as raised:
+        compile(code, "<cell 1>", "exec")
+    with use_language(language):
+        text = format_error(raised.value, "<cell 1>")["text"]
+    assert bool(re.search("半角|half-width", text)) == is_explained

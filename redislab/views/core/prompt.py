@@ -37,7 +37,7 @@ _READ_SUBCOMMANDS = {
 }
 _QUOTED = re.compile(r'"((?:[^"\\]|\\.)*)"')
 _ESCAPED_BYTE = re.compile(rb"\\\\|\\x([89a-f][0-9a-f])")
-_WIDE_ASCII = re.compile(r"[\uff01-\uff5e]")
+_WIDE_ASCII = re.compile(r"[\u2018\u2019\u201c\u201d\u3002\uff01-\uff5e]")
 _WIDE_SEPARATOR = re.compile("[\u3000\u2018\u2019\u201c\u201d]")
 _NOTE_CHARACTERS_MAX = 20
 
@@ -61,14 +61,14 @@ def send_command(lab: Any, node: str, line: str) -> CliEntry:
     return entry
 
 
-def _non_ascii_note(entry: CliEntry) -> dict[str, Json]:
+def _non_ascii_note(entry: CliEntry, *, is_redis_cli: bool) -> dict[str, Json]:
     """Return a note on an input method's characters, or on the text behind escapes.
 
     Only readers of a translation get it, since they see their own words this way.
     """
     if current_language() == ENGLISH:
         return {}
-    if entry.failed and _WIDE_SEPARATOR.search(entry.line):
+    if is_redis_cli and entry.failed and _WIDE_SEPARATOR.search(entry.line):
         return {"note": tr("redis-cli understands only half-width spaces and quotes.")}
     if entry.failed and re.match(r"\s*\S*[\uff21-\uff5a]", entry.line):
         return {"note": tr("Type the command in half-width letters.")}
@@ -83,7 +83,7 @@ def _non_ascii_note(entry: CliEntry) -> dict[str, Json]:
         text = " ".join(each for each in strings if not each.isascii())
     except UnicodeDecodeError:  # binary data
         return {}
-    if not text or not text.isprintable():
+    if not text or not text.replace("\N{IDEOGRAPHIC SPACE}", " ").isprintable():
         return {}
     note = tr(
         "redis-cli shows text that isn't ASCII as escaped bytes; here it is “{text}”. To see"
@@ -195,7 +195,7 @@ class Prompt:
                     "failed": entry.failed,
                     "streaming": entry.is_streaming,
                     "tail": entry.ends_with_latest,
-                    **_non_ascii_note(entry),
+                    **_non_ascii_note(entry, is_redis_cli=entry.node in self._lab().nodes),
                 }
                 for entry in list(self._transcript())
             ]

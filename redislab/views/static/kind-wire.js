@@ -48,7 +48,7 @@ export default function create({ html, format, tr, trc, trn }) {
   // What a client makes of a typed line: an array of bulk strings. Words may be quoted; the escapes
   // of redis-cli are left to redis-cli.
   function request(line) {
-    const words = [...line.matchAll(/"([^"]*)"|'([^']*)'|(\S+)/g)].map((m) => m[1] ?? m[2] ?? m[3]);
+    const words = [...line.matchAll(/"([^"]*)"|'([^']*)'|([^ \t]+)/g)].map((m) => m[1] ?? m[2] ?? m[3]);
     const segments = [];
     let start = 0;
     const take = (text, role, about) => {

@@ -85,6 +85,7 @@ def test_page_and_scripts_know_their_language(language, tag):
     ("language", "line", "is_explained"),
     [
         ("zh", "ECHO 用户:张伟", True),
+        ("zh", 'ECHO "用户:张伟\u3000好"', True),
         ("zh", "--raw ECHO 张伟", False),
         ("zh", 'ECHO "\\xff\\xfe"', False),
         ("en", "ECHO 张伟", False),
@@ -108,6 +109,8 @@ def test_translated_prompt_spells_out_escaped_text(language, line, is_explained)
         ("\uff50ing", True),
         ("SET a “你 好”", True),
         ("SET a “好”", False),
+        ("GET “城市”", True),
+        ("INCRBYFLOAT f 1。5", True),
         ("TTL product\uff1a1", True),
         ("EXPIRE a \uff11", True),
         ("SET a 好\uff01", False),
