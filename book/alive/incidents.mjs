@@ -37,6 +37,12 @@ function newGame(name) {
   return { kind: "incident", scenario: JSON.stringify({ version: 1, made, steps: [] }) };
 }
 
+/** Return whether a click opens another page in this tab. @param {MouseEvent} event */
+function leavesPage({ target, ctrlKey, metaKey, shiftKey }) {
+  const link = target instanceof Element ? target.closest("a[href]:not([target=_blank], [download])") : null;
+  return link instanceof HTMLAnchorElement && link.pathname !== location.pathname && !(ctrlKey || metaKey || shiftKey);
+}
+
 /** Start Python while the reader is still choosing. A failure shows when they have chosen. */
 async function preparePython() {
   if (/** @type {any} */ (navigator).connection?.saveData) return;
@@ -123,6 +129,12 @@ export function start(page) {
       play(name);
     });
   }
+  // On the window, to be ahead of the language switch.
+  addEventListener("click", (event) => {
+    if (!leavesPage(event) || mayDiscard()) return;
+    event.preventDefault();
+    event.stopPropagation();
+  }, { capture: true });
   for (const type of ["pointerdown", "keydown"]) {
     game.addEventListener(type, () => { isUsed ||= page.dataset.state === "running"; }, { capture: true });
   }

@@ -7,7 +7,7 @@
 
   /** Return the page's passages, of which all editions have the same. */
   const passages = () => [...document.querySelectorAll(
-    "article section :is(h2, h3, p, tr, pre, .cell):not(.cell *, .redislab-view *)",
+    "article section :is(h2, h3, p, tr, pre, .cell):not(.cell *, .redislab-view *, .sheet-start *, .sheet-summary *)",
   )];
 
   /** Return the page's solutions and other folds, except those of labs and errors. */

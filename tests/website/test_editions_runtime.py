@@ -2,6 +2,7 @@
 
 import json
 import re
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -14,7 +15,7 @@ from tests.tiers import sweep
 from tests.views.link_samples import packed
 from tests.waiting import until
 from tests.website.lesson_page import LessonPage
-from tests.website.sheet_page import SHEET_PAGE, SheetPage
+from tests.website.sheet_page import SheetPage
 from tests.website.visitor import HOW_TO_RUN_PAGE, LAB_TIMEOUT_SECONDS, WELCOME_PAGE, Visitor
 
 pytestmark = [
@@ -227,7 +228,13 @@ def test_chinese_practice_sheet_is_checked_and_continues_on_the_english_page(rea
         assert zh("not answered", "check") in page.text(".sheet-summary li")
         assert zh("error", "check") not in page.text(".sheet-summary")
 
-        page.go(SHEET_PAGE)
+        cell = "[...document.querySelectorAll('.sheet-answer')][1]"
+        distance = f"{cell}?.getBoundingClientRect().top - 120"
+        page.wait(
+            f"const top = {distance}; scrollBy({{top, behavior: 'instant'}}); return top ** 2 < 4"
+        )
+        page.run("document.querySelector('.lab-language').click()")
+        page.wait(f"return !location.href.includes('/zh/') && Math.abs({distance}) < 10")
         assert page.code(page.answer_cell("received")) == "received = 120字节"
         assert page.browser_errors() == []
     finally:
@@ -262,3 +269,33 @@ def test_incident_opens_in_chinese_with_the_wins_of_the_english_page(reader):
     assert_chinese(reader.run(text, ".incident-game .rl-title"))
     assert zh("✓ resolved") in reader.run(text, "[data-incident=readonly]")
     assert reader.browser_errors() == []
+
+
+@pytest.mark.exhaustive
+def test_switch_asks_before_it_ends_an_incident(reader):
+    reader.open("zh/book/incidents.html#readonly")
+    running = "return document.querySelector('#incident-page[data-state=running]')"
+    reader.wait(running, LAB_TIMEOUT_SECONDS)
+    find = partial(reader.browser.find_element, "css selector")
+    find(".rl-cli input").send_keys("restart\u3000nobody\n")
+    reader.wait("return document.querySelector('.rl-cli-error')")
+    assert "半角" not in find(".rl-transcript").text  # this prompt accepts any space
+
+    find(".lab-language").click()
+    reader.browser.switch_to.alert.dismiss()
+    assert "nobody" in find(".rl-transcript").text
+    find(".lab-language").click()
+    reader.browser.switch_to.alert.accept()
+    reader.wait("return !location.href.includes('/zh/')")
+
+
+def test_byte_viewer_does_not_split_at_a_full_width_space(reader):
+    reader.open("zh/notebooks/01-measure/first-server.html")
+    field = "document.querySelector('.rl-kind-wire .rl-form input')"
+    reader.wait(f"return {field}")
+    reader.run(f"{field}.value = arguments[0]; {field}.form.requestSubmit()", "SET\u3000a 1")
+    values = reader.run(
+        "return [...document.querySelector('.rl-talk').querySelectorAll('.rl-value')]"
+        ".map((value) => value.textContent)"
+    )
+    assert values[-2:] == ["SET\u3000a", "1"]

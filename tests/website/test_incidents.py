@@ -84,10 +84,11 @@ def test_a_game_in_progress_is_not_discarded_without_asking(reader):
     reader.open("book/incidents.html#readonly")
     wait_for_game(reader, "readonly")
     enter(reader, "status")
-    click(reader, '[data-incident="readonly"]')
-    assert "ends your current game" in reader.browser.switch_to.alert.text
-    reader.browser.switch_to.alert.dismiss()
-    wait_for_text(reader, ".rl-transcript", "status")
+    for link in ('[data-incident="readonly"]', "a.right-next"):
+        click(reader, link)
+        assert "ends your current game" in reader.browser.switch_to.alert.text
+        reader.browser.switch_to.alert.dismiss()
+        wait_for_text(reader, ".rl-transcript", "status")
     click(reader, '[data-incident="readonly"]')
     reader.browser.switch_to.alert.accept()
     wait_for_game(reader, "readonly")
