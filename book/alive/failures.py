@@ -7,6 +7,7 @@ import traceback
 from collections.abc import Iterator
 
 from redislab.i18n import tr
+from redislab.i18n.typed_text import half_width_advice
 from redislab.worlds.base import ProgramMissingError
 
 TITLE_LENGTH_MAX = 2000
@@ -41,8 +42,6 @@ def format_error(failure: BaseException, file: str) -> dict[str, str]:
     if isinstance(failure, SyntaxError):
         text = "".join(traceback.format_exception_only(failure)[:-1])
         if not str(failure.msg).isascii():  # it quotes the character that Python refused
-            from redislab.sheets.typed_text import half_width_advice  # slow to import
-
             text += half_width_advice(failure.msg)
         return {
             "title": f"{name}: {failure.msg}"[:TITLE_LENGTH_MAX],

@@ -14,10 +14,10 @@ from dataclasses import replace
 from functools import partial
 
 from redislab.i18n import tr
+from redislab.i18n.typed_text import half_width
 from redislab.sheets.forms import Choice, FormError, Name, Number
 from redislab.sheets.sheet import Sheet
 from redislab.sheets.submission import Submission
-from redislab.sheets.typed_text import half_width
 
 _LINE_MAX = 200  # a longer line is no short answer, and could be hard on Python's parser
 _ASSIGNMENT = re.compile(r"^\u3000*(\w+)[^\S\n]*[=\uff1d].*$", re.MULTILINE)

@@ -20,13 +20,13 @@ import redis
 
 from redislab.experiments.manual_failover import OperatorStep
 from redislab.i18n import ENGLISH, current_language, join_sentences, tr, tr_noop
+from redislab.i18n.typed_text import half_width
 from redislab.labs.core.refusals import reason_of
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.sheets.forms import Text
 from redislab.sheets.programs import as_port
 from redislab.sheets.questions import Numbers, Question, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
-from redislab.sheets.typed_text import half_width
 from redislab.views.lessons.manual_failover import (
     STEP_ACTIONS,
     ManualFailoverView,

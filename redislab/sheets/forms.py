@@ -18,9 +18,9 @@ from typing import Any
 
 from redislab.i18n import tr, trc
 from redislab.i18n.spacing import WIDE
+from redislab.i18n.typed_text import bare_answer, half_width
 from redislab.sheets.quantities import Bound, parse_quantity, unit_name
 from redislab.sheets.translation import translations_of
-from redislab.sheets.typed_text import bare_answer, half_width
 from redislab.sheets.wordings import EARLIER_WORDINGS
 
 TEXT_MAX = 100_000

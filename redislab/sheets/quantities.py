@@ -9,8 +9,8 @@ import re
 from typing import Literal
 
 from redislab.i18n import tr, trc
+from redislab.i18n.typed_text import bare_answer
 from redislab.sheets.number_words import spelled_number
-from redislab.sheets.typed_text import bare_answer
 
 Bound = Literal["", "lower", "upper"]
 """Whether a question asks for the least value that works, or for the greatest."""

@@ -24,10 +24,10 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from redislab.i18n import join_list, join_sentences, tr, trc
+from redislab.i18n.typed_text import full_width_character, half_width_advice, unusual_character
 from redislab.sheets.forms import Data, Form, FormError, Number, Text
 from redislab.sheets.messages import PERIODS, as_sentence
 from redislab.sheets.seeds import Draw
-from redislab.sheets.typed_text import full_width_character, half_width_advice, unusual_character
 
 # A question's randomly drawn parameters for one student, by name.
 Numbers = Mapping[str, Any]

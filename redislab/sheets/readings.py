@@ -12,9 +12,9 @@ from contextlib import suppress
 from typing import Any
 
 from redislab.i18n import tr
+from redislab.i18n.typed_text import half_width
 from redislab.sheets.forms import FormError, Number
 from redislab.sheets.quantities import words_in
-from redislab.sheets.typed_text import half_width
 
 _LINE_MAX = 200
 _THOUSANDS_DOT = re.compile(r"(?<![\d.,])([1-9]\d{0,2})\.(\d{3})(?![\d.,])")

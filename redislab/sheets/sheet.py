@@ -22,13 +22,13 @@ from redislab.i18n import (
     trc,
     use_language,
 )
+from redislab.i18n.typed_text import unusual_character
 from redislab.sheets.catalog import find_sheet
 from redislab.sheets.forms import Choice, FormError, Text
 from redislab.sheets.messages import as_sentence, describe_error
 from redislab.sheets.questions import Question, Solution, Verdict
 from redislab.sheets.seeds import SAMPLE, Draw
 from redislab.sheets.translation import available_language
-from redislab.sheets.typed_text import unusual_character
 
 IS_GRADING = False
 """Whether the grader is running the notebook. If so, `check` skips judging to save time."""

@@ -14,6 +14,7 @@ from markdown_it import MarkdownIt
 from redislab.choosing import choose
 from redislab.i18n import ENGLISH, UNTRANSLATED_MARK, current_language, languages, use_language
 from redislab.i18n.catalog import Catalog
+from redislab.i18n.typed_text import half_width_advice
 from redislab.sheets import Sheet, feedback, grading, notebooks, printing
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.classlist import Student
@@ -23,7 +24,6 @@ from redislab.sheets.overrides import Overrides
 from redislab.sheets.records import Grade, Mark, Task
 from redislab.sheets.submission import read
 from redislab.sheets.translation import translate_source
-from redislab.sheets.typed_text import half_width_advice
 from tests.sheets.students import COURSE_KEY, sheet_of, solutions, unanswered
 from tests.sheets.test_other_answers import ANSWERS, value_of
 from tests.tiers import sweep

@@ -186,6 +186,7 @@ class Prompt:
                 [time, [[node, line] for node, line in steps]] for time, steps in self.timeline
             ]
         if live:
+            nodes = self._lab().nodes
             plain["transcript"] = [
                 {
                     "node": entry.node,
@@ -195,7 +196,7 @@ class Prompt:
                     "failed": entry.failed,
                     "streaming": entry.is_streaming,
                     "tail": entry.ends_with_latest,
-                    **_non_ascii_note(entry, is_redis_cli=entry.node in self._lab().nodes),
+                    **_non_ascii_note(entry, is_redis_cli=entry.node in nodes),
                 }
                 for entry in list(self._transcript())
             ]

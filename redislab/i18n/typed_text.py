@@ -1,4 +1,4 @@
-"""Normalize the characters that input methods and word processors put into a sheet's answers."""
+"""Normalize the characters that input methods and word processors put into answers and code."""
 
 from __future__ import annotations
 
