@@ -9,7 +9,8 @@ a run depends on, and `kernels.py` gets kernels from `fork_server.py`.
 or has not run, `site.py` assembles the sources for Jupyter Book, and `inserts.py` adds a recording
 and a table to Markdown pages. `pages.py` keeps Sphinx running between lessons, so each costs one
 second instead of ten. `credits.py` generates the credits page and collects the license texts, and
-`manifest.py` lists the files that a reader needs offline.
+`manifest.py` lists the files that a reader needs offline. `parser_race.py` works around a bug of
+Python 3.11 in the steps that run in parallel.
 
 `editions.py` generates a translated edition's pages and notebooks, `edition_settings.py` its
 settings, and `translation/` maintains the catalogs.

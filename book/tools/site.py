@@ -41,6 +41,7 @@ from book.tools.lessons import Lesson, pages
 from book.tools.notices import add_not_run_notice, error_output, placeholder_page
 from book.tools.outputs import OutputError, make_static, with_outputs
 from book.tools.pages import SphinxProcess
+from book.tools.parser_race import retry_on_parser_race
 from book.tools.questions import add_rewordings
 from book.tools.redirects import redirect_pages
 from book.tools.status import STATUS_TITLE, status_page
@@ -148,6 +149,7 @@ class Site:
         if self._sphinx:
             self._sphinx.close()
 
+    @retry_on_parser_race
     def update(self, runs: Mapping[tuple[str, str], Run]) -> list[str]:
         """Update the website from these runs, and return the problems found in its pages.
 
@@ -173,6 +175,7 @@ class Site:
             self._state_file.write_text(f"{config_digest} {source_digest}", encoding="utf-8")
         return problems + list(dict.fromkeys(self._warnings))
 
+    @retry_on_parser_race
     def add_labs(self) -> str:
         """Build and publish the runtime for labs, which only the English edition has.
 
