@@ -102,6 +102,8 @@ def write(path: Path, catalog: BabelCatalog) -> None:
     """Write a catalog with one line for each text, and without dates, so that diffs stay small."""
     for entry in catalog:
         entry.flags &= {"fuzzy"}  # Babel takes "99% of" for a format
+        if not entry.fuzzy:  # Babel reads the previous text back as a comment, which would stay
+            entry.user_comments = [x for x in entry.user_comments if not x.startswith("| ")]
     body = BytesIO()
     # With no width, Babel still wraps an entry's previous text, inside its quotes.
     width = sys.maxsize
