@@ -200,7 +200,7 @@ class ReplicaSide:
 
     def _try_again(self) -> None:
         """Reconnect to the master if the backoff delay has passed."""
-        if self.node.loop_time() >= self._next_attempt_at:
+        if self.node.loop_time() >= self._next_attempt_at and not self.node.cron.paused:
             self.connect("Connecting to MASTER {}:{}")
 
     def forget(self, client: Client) -> None:

@@ -128,7 +128,9 @@ class Replication:
         )
         if self.node.asleep or self.node.scripts.slow.client is not None:
             return
-        self.failover.check()
+        self.failover.check()  # Redis checks this outside of its cron too
+        if self.node.cron.paused:
+            return
         self.replicaside.tick()
         self.masterside.tick()
 
