@@ -14,7 +14,7 @@ import shlex
 import tempfile
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -112,11 +112,52 @@ class ServerGroup:
             for word in words
         ]
 
+    # -- ordering events -------------------------------------------------------------------------
+
+    @contextmanager
+    def cron_paused(self, name: str) -> Iterator[None]:
+        """Suspend a server's periodic tasks, such as reconnecting and reaping a fork child."""
+        self._configure(name, "DEBUG PAUSE-CRON 1")
+        try:
+            yield
+        finally:
+            self._configure(name, "DEBUG PAUSE-CRON 0")
+
+    @contextmanager
+    def slow_snapshots(self, name: str) -> Iterator[None]:
+        """Make snapshots take ten seconds per key.
+
+        Redis's fork child keeps the delay after the block, so its snapshot has to be aborted.
+        """
+        self._configure(name, "CONFIG SET rdb-key-save-delay 10000000")
+        try:
+            yield
+        finally:
+            self._configure(name, "CONFIG SET rdb-key-save-delay 0")
+
+    def snapshot_held(self, name: str) -> AbstractContextManager[None]:
+        """Keep a disk snapshot in progress until the block ends, and then let it finish.
+
+        For Redis it is in progress until the cron reaps the child; redislab has no child.
+        """
+        return self.cron_paused(name) if self._make is real_server else self.slow_snapshots(name)
+
+    def _configure(self, name: str, line: str) -> None:
+        reply = self.query(name, line)
+        assert reply.text == b"OK", f"{name}> {line}: {show(reply)}"
+
     # -- waiting ---------------------------------------------------------------------------------
 
     def until(self, condition: Callable[[], Any], message: str) -> None:
         """Wait until a condition is true."""
         until(condition, lambda: "\n".join([message, *self.notes]), WAIT_S)
+
+    def until_logged(self, name: str, text: str, times: int = 1) -> None:
+        """Wait for a text in the log lines that have been neither recorded nor skipped."""
+        self.until(
+            lambda: sum(text in line for line in self._read_log(name)[self._logs[name] :]) >= times,
+            f"{name} did not log {text!r}",
+        )
 
     def until_linked(self, *names: str) -> None:
         """Wait until the master links of these replicas are up."""
@@ -181,7 +222,7 @@ class ServerGroup:
     def note_log(self, *names: str, only: str = "") -> None:
         """Record the log lines since the last call that match the pattern `only`."""
         for name in names:
-            lines = (self.folder(name) / "log").read_text().splitlines()
+            lines = self._read_log(name)
             for line in lines[self._logs[name] :]:
                 found = _LOG_LINE.match(line)
                 if found is None or _IGNORED_LOG_LINES.match(f"{found[1]} {found[3]}"):
@@ -193,7 +234,10 @@ class ServerGroup:
     def skip_log(self, *names: str) -> None:
         """Skip everything that the servers have logged so far."""
         for name in names:
-            self._logs[name] = len((self.folder(name) / "log").read_text().splitlines())
+            self._logs[name] = len(self._read_log(name))
+
+    def _read_log(self, name: str) -> list[str]:
+        return (self.folder(name) / "log").read_text().splitlines()
 
     def _normalize(self, text: str) -> str:
         text = _CLIENT_INFO_PATTERN.sub("<client>", text)

@@ -252,7 +252,8 @@ def test_wait() -> None:
             group.call("a", f"SET k {number}")
             group.call("a", "WAIT 1 5000")
         group.call("a", "WAIT 2 100")
-        for line in ("MULTI", "SET k 9", "WAIT 1 0", "EXEC"):
+        group.until_acknowledged("a")  # or the next periodic ACK would decide the counts below
+        for line in ("MULTI", "SET k 9", "WAIT 1 0", "WAIT 2 0", "EXEC"):
             group.call("a", line)
         group.call("a", "WAIT 1 5000")
         waiting = group.wire("a")
@@ -306,7 +307,7 @@ def test_failover_timeout_abort_and_force() -> None:
         with RawReplica(group.servers["a"]) as replica:
             group.until_online("a")
             group.call("a", "SET k 1")
-            group.call("a", "FAILOVER TIMEOUT 1000")
+            group.call("a", "FAILOVER TIMEOUT 3600000")
             group.note(group.field("a", "master_failover_state"))
             for line in ("FAILOVER", f"REPLICAOF {HOST} 1", "GET k"):
                 group.call("a", line)
@@ -315,7 +316,11 @@ def test_failover_timeout_abort_and_force() -> None:
             with RawReplica(group.servers["a"], start=False) as other:
                 other.handshake()
                 group.note(repr(other.call(b"PSYNC", b"?", b"-1")))
+            group.call("a", "FAILOVER ABORT")
             group.note(str(writer.read()))
+            # In one packet, so that the write arrives before the timeout that releases it.
+            writer.send_raw(b"FAILOVER TIMEOUT 1000\r\nSET k 2\r\n")
+            group.note(f"{writer.read()} {writer.read()}")
             group.note(group.field("a", "master_failover_state"))
             group.call("a", "FAILOVER")
             group.call("a", "FAILOVER ABORT")

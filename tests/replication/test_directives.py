@@ -21,12 +21,10 @@ pytestmark = pytest.mark.redis
 ABORT_LOG_PATTERN = f"{SYNC_LOG_PATTERN}|terminated|lost|pipe"
 # On a panic, log only the reason, without a crash report.
 NO_CRASH_REPORT = ("--crash-log-enabled", "no", "--crash-memcheck-enabled", "no")
-SLOW_SAVE_OPTIONS = ("--rdb-key-save-delay", "10000")
 
 
-def begin_transfer(group: ServerGroup, *options: str) -> None:
-    """Start a full sync from `a` to `b`, with a snapshot that takes two seconds."""
-    group.start("a", *SLOW_SAVE_OPTIONS, *options)
+def begin_transfer(group: ServerGroup) -> None:
+    """Fill `a`, and start a full sync to a new server `b`."""
     fill_with_lists(group, "a", 200)
     group.skip_log("a")
     group.start("b", "--replicaof", f"{HOST} {group.servers['a'].port}", "--save", "")
@@ -39,12 +37,15 @@ def begin_transfer(group: ServerGroup, *options: str) -> None:
 @pytest.mark.parametrize(("diskless", "save"), [("yes", ""), ("no", "3600 1")])
 def test_flushall_aborts_a_full_sync(diskless: str, save: str) -> None:
     def scenario(group: ServerGroup) -> None:
-        begin_transfer(group, "--repl-diskless-sync", diskless, "--save", save)
-        began = time.monotonic()
-        group.call("a", "FLUSHALL")
+        group.start("a", "--repl-diskless-sync", diskless, "--save", save)
+        # Redis logs the end of the pipe only if it reads it before the cron reaps the child.
+        with group.slow_snapshots("a"), group.cron_paused("a"):
+            begin_transfer(group)
+            group.call("a", "FLUSHALL")
+            if diskless == "yes":
+                group.until_logged("a", "done reading from pipe")
         group.until_linked("b")
         group.until_online("a")
-        group.note(f"soon: {time.monotonic() - began < 1.8}")
         for field in ("sync_full", "rdb_last_bgsave_status", "rdb_changes_since_last_save"):
             group.note(f"{field} {group.field('a', field)}")
         group.note_log("a", only=ABORT_LOG_PATTERN)
@@ -62,13 +63,18 @@ def test_disk_snapshot_after_its_last_replica_leaves(save: str) -> None:
     """The snapshot is aborted unless the server has save points."""
 
     def scenario(group: ServerGroup) -> None:
-        begin_transfer(group, "--repl-diskless-sync", "no", "--save", save)
-        group.query("b", "REPLICAOF NO ONE")
-        group.until(lambda: group.field("a", "connected_slaves") == "0", "replica still connected")
-        time.sleep(0.3)
-        group.note(group.field("a", "rdb_bgsave_in_progress"))
-        group.note(group.field("a", "rdb_last_bgsave_status"))
-        group.note_log("a", only=ABORT_LOG_PATTERN)
+        group.start("a", "--repl-diskless-sync", "no", "--save", save)
+        with group.slow_snapshots("a"):
+            begin_transfer(group)
+            group.query("b", "REPLICAOF NO ONE")
+            group.until(lambda: group.field("a", "connected_slaves") == "0", "b is still connected")
+            if save:
+                time.sleep(0.3)  # gives a wrong abort time to happen
+            else:
+                group.until_logged("a", "terminated by signal")
+            group.note(group.field("a", "rdb_bgsave_in_progress"))
+            group.note(group.field("a", "rdb_last_bgsave_status"))
+            group.note_log("a", only=ABORT_LOG_PATTERN)
 
     compare_both(scenario)
 
@@ -78,8 +84,9 @@ def test_disk_snapshot_after_its_last_replica_leaves(save: str) -> None:
 
 def test_config_set_restrictions_while_loading() -> None:
     def scenario(group: ServerGroup) -> None:
-        group.start("a", *SLOW_SAVE_OPTIONS)
-        fill_with_lists(group, "a", 200, 50_000)
+        # The snapshot trickles in for 50 s, because a loading Redis replies only as data arrives.
+        group.start("a", "--rdb-key-save-delay", "100000")
+        fill_with_lists(group, "a", 500, 20_000)
         group.query("a", "CONFIG SET rdbcompression no")
         often = ("--loading-process-events-interval-bytes", "1024")
         options = ("--repl-diskless-load", "swapdb", "--enable-protected-configs", "yes")
@@ -94,6 +101,7 @@ def test_config_set_restrictions_while_loading() -> None:
         ):
             group.call("b", f"CONFIG SET {words}")
         group.query("a", "CONFIG SET rdb-key-save-delay 0")
+        group.query("a", "CLIENT KILL TYPE replica")  # Redis's running child keeps the delay
         group.until_linked("b")
         group.call("b", "CONFIG SET repl-diskless-load disabled dir /tmp")
 

@@ -41,7 +41,7 @@ def test_info_and_role_in_every_state() -> None:
         group.until_same_offset("a", "b", "c")
         group.note_info("a", "c")
         group.call("c", f"REPLICAOF {HOST} 1")
-        time.sleep(1.5)
+        group.until_logged("c", "Connection refused", times=2)
         group.note_info("c", "a")
         for name in "abc":
             group.note(f"{group.field(name, 'sync_full')} {group.field(name, 'sync_partial_ok')}")
@@ -75,10 +75,12 @@ def test_role_change_log_lines() -> None:
         call_and_note_logs("REPLICAOF NO ONE", links=False)
         call_and_note_logs("REPLICAOF no one", links=False)
         call_and_note_logs(f"REPLICAOF {HOST} @a")
-        call_and_note_logs(f"REPLICAOF {HOST} 1", links=False)
-        call_and_note_logs("REPLICAOF NO ONE", links=False)
+        with group.cron_paused("b"):  # or timing would decide how many retries are logged
+            call_and_note_logs(f"REPLICAOF {HOST} 1", links=False)
+            call_and_note_logs("REPLICAOF NO ONE", links=False)
         group.call("a", f"REPLICAOF {HOST} @b")
         group.until_linked("a")
+        group.until_online("b")
         time.sleep(0.2)
         group.note_log("a", "b")
 
@@ -249,9 +251,10 @@ def test_replica_auth_and_announced_address() -> None:
         group.start("a", "--requirepass", "secret")
         group.start("b", "--masterauth", "wrong", "--replica-announce-ip", "10.1.2.3")
         group.call("b", f"REPLICAOF {HOST} @a")
-        time.sleep(1.5)
-        group.call("b", "CONFIG SET masterauth secret")
+        group.until_logged("b", "Unable to AUTH to MASTER", times=2)
+        # The password comes last, because the replica may connect as soon as it is right.
         group.call("b", "CONFIG SET replica-announce-port 77")
+        group.call("b", "CONFIG SET masterauth secret")
         group.until_linked("b")
         group.query("a", "AUTH secret")
         group.until_online("a")
@@ -319,5 +322,27 @@ def test_invalid_ack_offsets() -> None:
             replica.send(b"REPLCONF", b"ACK", b"9223372036854775807")
             group.until(lambda: "offset=9223372036854775807," in group.field("a", "slave0"), "")
             group.call("a", "SET k 2")
+
+    compare_both(scenario)
+
+
+def test_paused_cron_stops_pings_and_reconnects_but_not_a_failover_timeout() -> None:
+    def scenario(group: ServerGroup) -> None:
+        group.start("a", "--repl-ping-replica-period", "1")
+        group.start("b")
+        with RawReplica(group.servers["a"]):
+            group.until_online("a")
+            with group.cron_paused("a"), group.cron_paused("b"):
+                group.call("a", "SET k 1")
+                offset = group.field("a", "master_repl_offset")
+                group.call("b", f"REPLICAOF {HOST} 1")
+                group.until_logged("b", "Connection refused")
+                group.call("a", "FAILOVER TIMEOUT 100")
+                group.until_logged("a", "Replica never caught up")
+                time.sleep(1.5)  # gives a PING or a retry time to happen
+                assert group.field("a", "master_repl_offset") == offset
+                group.note_log("b", only="Connection refused")
+            group.until(lambda: group.field("a", "master_repl_offset") != offset, "no PING")
+            group.until_logged("b", "Connection refused")
 
     compare_both(scenario)

@@ -91,7 +91,7 @@ def test_replica_of_a_sync_only_master_serves_sub_replicas() -> None:
 
 def test_master_serves_a_sync_only_replica() -> None:
     def scenario(group: ServerGroup) -> None:
-        group.start("a", "--repl-timeout", "3", "--repl-ping-replica-period", "1")
+        group.start("a", "--repl-timeout", "3")
         group.query("a", "SET k 1")
         group.skip_log("a")
         with RawReplica(group.servers["a"], start=False) as replica:
@@ -100,6 +100,8 @@ def test_master_serves_a_sync_only_replica() -> None:
             group.call("a", "SET k 2")
             group.note(f"{replica.read_until([b'SET', b'k', b'2'])}")
             group.note_log("a")
+            # Only now: an earlier PING would add to the offset that is compared below.
+            group.query("a", "CONFIG SET repl-ping-replica-period 1")
             time.sleep(3.5)  # it never sends an ACK, but is not timed out
             group.note(group.field("a", "slave0").partition(",lag=")[0])
             replica.send(b"SYNC")
@@ -116,18 +118,18 @@ def test_master_serves_a_sync_only_replica() -> None:
 
 def test_second_replica_attaches_to_a_running_disk_snapshot() -> None:
     def scenario(group: ServerGroup) -> None:
-        group.start("a", "--repl-diskless-sync", "no", "--rdb-key-save-delay", "10000")
+        group.start("a", "--repl-diskless-sync", "no")
         fill_with_lists(group, "a")
         group.skip_log("a")
-        for name in "bc":  # start them first, since the save can be shorter than a startup
-            group.start(name)
-        for name in "bc":
-            group.call(name, f"REPLICAOF {HOST} @a")
-            group.until(lambda name=name: group.field(name, "master_sync_in_progress") == "1", name)
-            group.note(group.field("a", "slave0"))
-            group.call("a", f"SET {name} 1")
-        group.note(group.field("a", "slave1"))
-        group.note(group.field("a", "rdb_bgsave_in_progress"))
+        with group.snapshot_held("a"):
+            for name in "bc":
+                group.start(name)
+                group.call(name, f"REPLICAOF {HOST} @a")
+                group.until(lambda n=name: group.field(n, "master_sync_in_progress") == "1", name)
+                group.note(group.field("a", "slave0"))
+                group.call("a", f"SET {name} 1")
+            group.note(group.field("a", "slave1"))
+            group.note(group.field("a", "rdb_bgsave_in_progress"))
         group.until_linked("b", "c")
         group.until_same_offset("a", "b", "c")
         for index in range(2):
@@ -143,12 +145,14 @@ def test_second_replica_attaches_to_a_running_disk_snapshot() -> None:
 
 def test_replica_waits_for_a_running_bgsave() -> None:
     def scenario(group: ServerGroup) -> None:
-        group.start("a", "--repl-diskless-sync", "no", "--rdb-key-save-delay", "10000")
+        group.start("a", "--repl-diskless-sync", "no")
         fill_with_lists(group, "a")
         group.skip_log("a")
         group.start("b")
-        group.call("a", "BGSAVE")
-        group.call("b", f"REPLICAOF {HOST} @a")
+        with group.snapshot_held("a"):
+            group.call("a", "BGSAVE")
+            group.call("b", f"REPLICAOF {HOST} @a")
+            group.until_logged("a", "Waiting for next BGSAVE")
         group.until_linked("b")
         group.until_same_offset("a", "b")
         group.until_online("a")
