@@ -155,7 +155,7 @@ class ServerGroup:
     def until_logged(self, name: str, text: str, times: int = 1) -> None:
         """Wait for a text in the log lines that have been neither recorded nor skipped."""
         self.until(
-            lambda: sum(text in line for line in self._read_log(name)[self._logs[name] :]) >= times,
+            lambda: sum(text in line for line in self.read_log(name)[self._logs[name] :]) >= times,
             f"{name} did not log {text!r}",
         )
 
@@ -222,7 +222,7 @@ class ServerGroup:
     def note_log(self, *names: str, only: str = "") -> None:
         """Record the log lines since the last call that match the pattern `only`."""
         for name in names:
-            lines = self._read_log(name)
+            lines = self.read_log(name)
             for line in lines[self._logs[name] :]:
                 found = _LOG_LINE.match(line)
                 if found is None or _IGNORED_LOG_LINES.match(f"{found[1]} {found[3]}"):
@@ -234,9 +234,10 @@ class ServerGroup:
     def skip_log(self, *names: str) -> None:
         """Skip everything that the servers have logged so far."""
         for name in names:
-            self._logs[name] = len(self._read_log(name))
+            self._logs[name] = len(self.read_log(name))
 
-    def _read_log(self, name: str) -> list[str]:
+    def read_log(self, name: str) -> list[str]:
+        """Return all lines of a server's log."""
         return (self.folder(name) / "log").read_text().splitlines()
 
     def _normalize(self, text: str) -> str:

@@ -38,14 +38,16 @@ def begin_transfer(group: ServerGroup) -> None:
 def test_flushall_aborts_a_full_sync(diskless: str, save: str) -> None:
     def scenario(group: ServerGroup) -> None:
         group.start("a", "--repl-diskless-sync", diskless, "--save", save)
-        # Redis logs the end of the pipe only if it reads it before the cron reaps the child.
-        with group.slow_snapshots("a"), group.cron_paused("a"):
-            begin_transfer(group)
-            group.call("a", "FLUSHALL")
-            if diskless == "yes":
-                group.until_logged("a", "done reading from pipe")
-        group.until_linked("b")
-        group.until_online("a")
+        with group.slow_snapshots("a"):
+            # Redis logs the end of the pipe only if it reads it before the cron reaps the child.
+            with group.cron_paused("a"):
+                begin_transfer(group)
+                group.call("a", "FLUSHALL")
+                if diskless == "yes":
+                    group.until_logged("a", "done reading from pipe")
+            # Only a new, empty snapshot can finish in time.
+            group.until_linked("b")
+            group.until_online("a")
         for field in ("sync_full", "rdb_last_bgsave_status", "rdb_changes_since_last_save"):
             group.note(f"{field} {group.field('a', field)}")
         group.note_log("a", only=ABORT_LOG_PATTERN)
@@ -145,7 +147,7 @@ def note_survivors(group: ServerGroup, *names: str) -> None:
             group.note(f"errors: {group.field(name, 'unexpected_error_replies')}")
         except ConnectionError:
             group.note(f"{name} is gone")
-        for line in (group.folder(name) / "log").read_text().splitlines():
+        for line in group.read_log(name):
             if any(words in line for words in markers):
                 # Redis ends the line with a source location, which is dropped here.
                 group.note(line.partition(" # ")[2].partition(" #")[0])

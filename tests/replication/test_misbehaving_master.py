@@ -377,3 +377,14 @@ def test_replica_serve_stale_data() -> None:
             lab.replica.get("mine")
         lab.replica.config_set("replica-serve-stale-data", "yes")
         assert lab.replica.get("mine") == b"old"
+
+
+def test_paused_cron_postpones_the_retry_after_a_backoff() -> None:
+    with FakeMasterLab(reply_to_psync(BAD_REPLIES["garbage"][0]), well_behaved_master) as lab:
+        lab.wait_until(lambda _: "trying again" in lab.log(REPLICA_NAME), 10, every=0.1)
+        lab.replica.execute_command("DEBUG", "PAUSE-CRON", 1)
+        lab.run_for(10)
+        assert len(lab.master_connections) == 1
+        lab.replica.execute_command("DEBUG", "PAUSE-CRON", 0)
+        lab.run_for(2)
+        assert lab.is_linked
