@@ -273,6 +273,7 @@ class Faults:
             self._restart(name)
         for name in self._topology.named("redis"):
             self._topology.rejoin(name, self._wait)
+        self._wait_for_streams()
         return Fault()
 
     def _begin(self, end: Callable[[], None]) -> Fault:
@@ -372,6 +373,22 @@ class Faults:
             raise RuntimeError("no server is running")
         client: Any = self._lab._observer(server)
         return {name.upper(): each["flags"] for name, each in client.command().items()}
+
+    def _wait_for_streams(self) -> None:
+        """Wait until real replicas that have just synced also receive writes.
+
+        After a diskless sync, Redis holds the stream until the replica acknowledges. It misses the
+        first ACK if its fork child hasn't exited yet. Then the replica is listed as online, but
+        gets nothing for a second.
+        """
+        if self._lab.world != "redis" or not self._topology.is_replicated:
+            return
+        for master in self.masters():
+            if replicas := self._topology.info(master).get("connected_slaves"):
+                # A WAIT that blocks puts REPLCONF GETACK into the stream, and touches no key.
+                with suppress(redis.ResponseError):  # a test may have disabled the command
+                    self._topology.send(master, "WAIT", replicas + 1, 1)
+                self._let_replicas_catch_up(master)
 
     def _let_replicas_catch_up(self, master: str) -> None:
         """Wait for the writes so far, so that a test decides which writes a fault loses."""

@@ -6,7 +6,7 @@ PYTEST_DONT_REWRITE, as in the package.
 from __future__ import annotations
 
 from collections.abc import Generator
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -88,21 +88,25 @@ def prepare(item: pytest.Item) -> None:
     shared.arguments, deployment.endpoint.has_traffic = arguments, False
 
 
-def lab_for(item: pytest.Item, seed: int) -> AbstractContextManager[Lab]:
+@contextmanager
+def lab_for(item: pytest.Item, seed: int) -> Generator[Lab]:
     """Return a context with a test's lab: the deployment's, or a new one that it closes."""
+    from redislab.deployment import Faults
     from redislab.deployment.topologies import TOPOLOGIES, with_defaults
 
     if options.needs_sockets(item):
         item.config.stash[_SHARED].is_used = True
-        return nullcontext(deployment_of(item.config).lab)
+        yield deployment_of(item.config).lab
+        return
     arguments = _arguments_of(item, seed)
     if (topology := arguments.pop("topology")) == "sentinel":
         arguments.setdefault("down_after_ms", _DOWN_AFTER_MS)
     settings = with_defaults(topology, arguments)
     create: Any = TOPOLOGIES[topology].lab_class
-    lab: Lab = create(options.world_of(item.config), **settings)
-    item.config.stash[_OWN_LAB] = True
-    return lab
+    with create(options.world_of(item.config), **settings) as lab:
+        item.config.stash[_OWN_LAB] = True
+        Faults(lab)._wait_for_streams()
+        yield lab
 
 
 def faults_for(item: pytest.Item, lab: Lab) -> Faults:

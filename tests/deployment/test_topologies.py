@@ -264,3 +264,16 @@ def test_a_closed_deployment_does_not_start_another_lab():
     with pytest.raises(RuntimeError, match="closed"):
         deployment.reset()
     assert deployment.lab.closed
+
+
+@pytest.mark.redis
+@pytest.mark.nutcracker
+@pytest.mark.parametrize(
+    "topology", sweep([x for x in TOPOLOGIES if x not in UNREPLICATED], always=["replication"])
+)
+def test_real_replicas_receive_the_stream_before_a_deployment_is_handed_over(topology):
+    with Deployment(topology, "redis") as deployment:
+        lab = deployment.lab
+        infos = [lab.client(x).info("replication") for x in lab.nodes if x.startswith("redis")]
+    offsets = [each["slave_repl_offset"] for each in infos if each["role"] == "slave"]
+    assert min(offsets) > 0
