@@ -131,10 +131,18 @@ export function start(page) {
   }
   // On the window, to be ahead of the language switch.
   addEventListener("click", (event) => {
-    if (!leavesPage(event) || mayDiscard()) return;
+    if (!leavesPage(event)) return;
+    if (mayDiscard()) {
+      isUsed = false; // or the browser would ask again
+      return;
+    }
     event.preventDefault();
     event.stopPropagation();
   }, { capture: true });
+  // For Reload, Back and closing the tab. The browser's own question can't mention Copy link.
+  addEventListener("beforeunload", (event) => {
+    if (isOn && isUsed) event.preventDefault();
+  });
   for (const type of ["pointerdown", "keydown"]) {
     game.addEventListener(type, () => { isUsed ||= page.dataset.state === "running"; }, { capture: true });
   }

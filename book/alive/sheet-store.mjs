@@ -69,3 +69,22 @@ export function openKey() {
     return "";
   }
 }
+
+/**
+ * Remember a solution that this tab shows, for after a reload or a change of language.
+ * @param {Work} work @param {string} question @param {string} text
+ */
+export function setShownSolution(work, question, text) {
+  try {
+    sessionStorage.setItem(`${keyOf(work)}:${question}`, text);
+  } catch { /* the student then asks for it again */ }
+}
+
+/** @param {Work} work @param {string} question */
+export function shownSolution(work, question) {
+  try {
+    return sessionStorage.getItem(`${keyOf(work)}:${question}`) ?? "";
+  } catch {
+    return "";
+  }
+}

@@ -2,6 +2,7 @@
 
 import { button, make, markdown, setText } from "./sheet-dom.mjs";
 import { download, hasTag, identityOf, isPractice, linesOf, rolesOf, scratchCell, textOf } from "./sheet-file.mjs";
+import { setShownSolution, shownSolution } from "./sheet-store.mjs";
 
 /** @typedef {import("./sheet-file.mjs").NotebookCell} NotebookCell */
 /** @typedef {import("./sheet-runner.mjs").Cell} Cell */
@@ -136,10 +137,13 @@ export class SheetView {
     if (kind === "scratch") bar.append(button(tr("Delete"), () => this.#delete(source, cell, status)));
     if (kind === "answer" && isPractice(this.#identity)) {
       const solution = make("div", { className: "sheet-solution" });
+      const shown = shownSolution(this.#work, question);
+      if (shown) solution.append(markdown(shown));
       input.after(solution);
       bar.append(button(tr("Show the solution"), () => this.#exclusively(status, async (report) => {
         const { text } = await this.#runner.ask({ do: "practice solution", ...this.#identity, question }, report);
         solution.replaceChildren(markdown(text));
+        setShownSolution(this.#work, question, text);
         return "";
       })));
     }

@@ -90,12 +90,20 @@
     return passed.length ? `#${passed.at(-1)?.id}` : "";
   }
 
+  /** Return the address's query string, with a search in English terms. */
+  function queryString() {
+    const parameters = new URLSearchParams(location.search);
+    if (!parameters.has("q")) return location.search;
+    parameters.set("q", /** @type {any} */ (window).redislabQueryInEnglish(parameters.get("q")));
+    return `?${parameters}`;
+  }
+
   /** @param {MouseEvent} event */
   function aim(event) {
     const { target } = event;
     const link = target instanceof Element ? target.closest("a[hreflang]") : null;
     if (!(link instanceof HTMLAnchorElement)) return;
-    Object.assign(link, { search: location.search, hash: place() });
+    Object.assign(link, { search: queryString(), hash: place() });
     if (event.type !== "click" || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) return;
     withStorage(() => savePosition(link));
     if (!navigator.serviceWorker?.controller) return;

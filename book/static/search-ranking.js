@@ -33,8 +33,8 @@
   };
   const TIER = 1000; // more than any score of Sphinx's own
 
-  /** @type {{topics?: Record<string, string[]>, synonyms?: Record<string, string[]>, ignored?: string[]}} From `search.yml` in a translation. */
-  const { topics: translatedTopics = {}, synonyms = {}, ignored = [] } = /** @type {any} */ (window).redislabEdition?.search ?? {};
+  /** @type {{topics?: Record<string, string[]>, synonyms?: Record<string, string[]>, ignored?: string[], english?: Record<string, string>}} From `search.yml` in a translation. */
+  const { topics: translatedTopics = {}, synonyms = {}, ignored = [], english = {} } = /** @type {any} */ (window).redislabEdition?.search ?? {};
   for (const [page, topics] of Object.entries(translatedTopics)) TOPICS[page] = [...(TOPICS[page] ?? []), ...topics];
 
   /**
@@ -56,6 +56,17 @@
     .replace(anyName, (name) => bookTerms.get(name) ?? name);
 
   /**
+   * Translate the terms in a query. A query without any stays as it was typed.
+   * @param {string} query
+   */
+  function inEnglish(query) {
+    const plain = inBookTerms(query);
+    const terms = Object.keys(english).filter((term) => plain.includes(term)).sort((a, b) => b.length - a.length);
+    if (!terms.length) return query;
+    return terms.reduce((text, term) => text.replaceAll(term, ` ${english[term]} `), plain).replace(/[\s?]+/g, " ").trim();
+  }
+
+  /**
    * Return the length of the longest topic of a page that the query contains, or 0.
    * @param {string} page
    * @param {string} query
@@ -75,6 +86,7 @@
   }
 
   Object.assign(window, { redislabTopics: TOPICS, redislabInBookTerms: inBookTerms }); // for a test, and for search_language.py
+  Object.assign(window, { redislabQueryInEnglish: inEnglish }); // for language.js
   document.addEventListener("DOMContentLoaded", () => {
     const scorer = /** @type {any} */ (window).Scorer;
     if (scorer) scorer.score = score;

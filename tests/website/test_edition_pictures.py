@@ -50,6 +50,13 @@ function inspect(picture) {
     if (one.left < one.frame.left || one.right > one.frame.right) {
       problems.add(`${one.text} is cut off`);
     }
+    for (const side of picture.querySelectorAll(".rl-net-side")) {
+      const { left, right, top, bottom } = side.getBoundingClientRect();
+      const isOnBorder = [left, right].some((x) => one.left - 3 < x && x < one.right + 3);
+      if (isOnBorder && one.top < bottom && top < one.bottom) {
+        problems.add(`${one.text} touches a border`);
+      }
+    }
     for (const other of labels) {
       if (other === one || (one.isSlanted && other.isSlanted)) continue;
       if (one.left < other.right && other.left < one.right

@@ -254,3 +254,15 @@ def test_search_finds_every_topic_and_its_other_names(reader):
     assert search(reader, "热点 Key")[0] == expected["热key"]
     assert search(reader, "ＰＳＹＮＣ")[0].endswith("how-replicas-sync")  # noqa: RUF001
     assert search(reader, "麻婆豆腐") == []
+
+
+def test_switch_translates_a_search_for_any_topic(reader):
+    reader.open("zh/search.html?q=什么是缓存击穿？")
+    queries = reader.run(
+        "return Object.entries(redislabEdition.search.topics).flatMap("
+        "([page, topics]) => topics.map((topic) => [page, redislabQueryInEnglish(topic)]))"
+    )
+    reader.run("document.querySelector('.lab-language').click()")
+    reader.wait("return !location.href.includes('/zh/') && document.querySelector('.search li')")
+    assert reader.browser.current_url.endswith("/search.html?q=stampede")
+    assert [x for page, x in queries if f"notebooks/{page}" not in search(reader, x)] == []

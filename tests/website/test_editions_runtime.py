@@ -228,6 +228,11 @@ def test_chinese_practice_sheet_is_checked_and_continues_on_the_english_page(rea
         assert zh("not answered", "check") in page.text(".sheet-summary li")
         assert zh("error", "check") not in page.text(".sheet-summary")
 
+        page.press("Show the solution", page.answer_cell("received"))
+        page.finish()
+        solution = page.text("[data-question=received] .sheet-solution")
+        assert_chinese(solution)
+
         cell = "[...document.querySelectorAll('.sheet-answer')][1]"
         distance = f"{cell}?.getBoundingClientRect().top - 120"
         page.wait(
@@ -236,6 +241,8 @@ def test_chinese_practice_sheet_is_checked_and_continues_on_the_english_page(rea
         page.run("document.querySelector('.lab-language').click()")
         page.wait(f"return !location.href.includes('/zh/') && Math.abs({distance}) < 10")
         assert page.code(page.answer_cell("received")) == "received = 120字节"
+        assert page.text("[data-question=received] .sheet-solution") == solution
+        assert page.count(".sheet-solution:not(:empty)") == 1
         assert page.browser_errors() == []
     finally:
         page.run("localStorage.clear(); sessionStorage.clear()")

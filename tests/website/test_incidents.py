@@ -83,7 +83,10 @@ def test_every_incident_opens_and_has_a_debrief(reader):
 def test_a_game_in_progress_is_not_discarded_without_asking(reader):
     reader.open("book/incidents.html#readonly")
     wait_for_game(reader, "readonly")
+    may_unload = "return dispatchEvent(new Event('beforeunload', {cancelable: true}))"
+    assert reader.run(may_unload)
     enter(reader, "status")
+    assert not reader.run(may_unload)
     for link in ('[data-incident="readonly"]', "a.right-next"):
         click(reader, link)
         assert "ends your current game" in reader.browser.switch_to.alert.text
@@ -93,3 +96,21 @@ def test_a_game_in_progress_is_not_discarded_without_asking(reader):
     reader.browser.switch_to.alert.accept()
     wait_for_game(reader, "readonly")
     assert reader.run("return document.querySelector('.rl-transcript').textContent") == ""
+    assert reader.run(may_unload)
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("edition", ["", "zh/"])
+def test_help_and_hints_are_readable_on_a_small_phone(reader, edition):
+    def boxes(selector):
+        return [each.rect for each in reader.browser.find_elements("css selector", selector)]
+
+    reader.open(f"{edition}book/incidents.html#readonly", (360, 740))
+    reader.wait("return document.querySelector('#incident-page[data-state=running]')", LAB_SECONDS)
+    for line in ("hint", "hint", "hint", "help"):
+        enter(reader, line)
+    assert boxes(".rl-transcript code")
+    assert "`" not in reader.run("return document.querySelector('.rl-transcript').textContent")
+    (log,), (expand,) = boxes(".rl-transcript"), boxes(".rl-cli-expand")
+    assert expand["y"] >= log["y"] + log["height"] - 1
+    assert max(each["x"] for each in boxes(".rl-cli-meaning")) < log["x"] + 30

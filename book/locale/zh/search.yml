@@ -60,3 +60,72 @@ synonyms:
   redlock: [红锁]
   内存淘汰: [内存驱逐, 缓存淘汰, 驱逐]
   告警: [报警]
+
+# What the language switch searches the English edition for. Each topic needs an entry.
+english:
+  性能测试: benchmark
+  吞吐量: throughput
+  管道: pipeline
+  协调遗漏: coordinated omission
+  读写分离: splitting reads
+  主从复制: replication
+  复制延迟: replication lag
+  全量同步: full sync
+  增量同步: partial resync
+  复制积压缓冲区: backlog
+  持久化: persistence
+  快照: snapshot
+  刷盘: fsync
+  哨兵: sentinel
+  故障转移: failover
+  主观下线: sdown
+  客观下线: odown
+  脑裂: split brain
+  多数派: majority
+  法定人数: quorum
+  集群: cluster
+  哈希槽: hash slot
+  哈希标签: hash tag
+  重定向: redirect
+  疑似下线: pfail
+  重新分片: reshard
+  扩容: add master
+  缩容: remove master
+  一致性哈希: consistent hashing
+  哈希环: ring
+  虚拟节点: virtual node
+  代理: proxy
+  摘除: eject
+  选型: which mode
+  旁路缓存: cache-aside
+  延迟双删: double delete
+  缓存击穿: stampede
+  缓存穿透: penetration
+  缓存雪崩: avalanche
+  击穿: stampede
+  雪崩: avalanche
+  布隆过滤器: bloom filter
+  逻辑过期: serve stale
+  缓存空值: negative caching
+  请求合并: single flight
+  互斥锁: lock
+  热key: hot key
+  大key: big key
+  慢查询日志: slowlog
+  锁: lock
+  分布式锁: distributed lock
+  看门狗: watchdog
+  内存淘汰: eviction
+  淘汰策略: eviction policy
+  亚稳态故障: metastable failure
+  过载保护: load shedding
+  事务: transaction
+  乐观锁: optimistic locking
+  秒杀: flash sale
+  幂等: idempotency
+  监控: monitoring
+  告警: alert
+  滚动升级: upgrade
+  主节点: master
+  从节点: replica
+  缓存: cache

@@ -39,6 +39,9 @@ _QUOTED = re.compile(r'"((?:[^"\\]|\\.)*)"')
 _ESCAPED_BYTE = re.compile(rb"\\\\|\\x([89a-f][0-9a-f])")
 _WIDE_ASCII = re.compile(r"[\u2018\u2019\u201c\u201d\u3002\uff01-\uff5e]")
 _WIDE_SEPARATOR = re.compile("[\u3000\u2018\u2019\u201c\u201d]")
+_WIDE_NUMBER_OR_QUOTING = re.compile(
+    r"""\s["']?[-+.\d\u3002\uff0d\uff0e]{0,20}[\uff10-\uff19]|\s[\u2018\u201c]"""
+)
 _NOTE_CHARACTERS_MAX = 20
 
 
@@ -72,9 +75,11 @@ def _non_ascii_note(entry: CliEntry, *, is_redis_cli: bool) -> dict[str, Json]:
         return {"note": tr("redis-cli understands only half-width spaces and quotes.")}
     if entry.failed and re.match(r"\s*\S*[\uff21-\uff5a]", entry.line):
         return {"note": tr("Type the command in half-width letters.")}
-    # A value may well have Chinese punctuation, so only the key counts if the command succeeded.
+    # A value may well have Chinese punctuation, so it counts only if the command failed, or if it
+    # begins like a number or a quoted string.
     suspect = entry.line if entry.failed else command_words(entry.line)[1]
-    if "\\x" not in (entry.reply or "") and _WIDE_ASCII.search(suspect):
+    is_wide = _WIDE_ASCII.search(suspect) or _WIDE_NUMBER_OR_QUOTING.search(entry.line)
+    if is_wide and "\\x" not in (entry.reply or ""):
         return {"note": tr("To Redis, full-width characters differ from their half-width forms.")}
     if entry.is_streaming or command_words(entry.line)[0] == "MONITOR":  # the server escapes these
         return {}
@@ -186,7 +191,6 @@ class Prompt:
                 [time, [[node, line] for node, line in steps]] for time, steps in self.timeline
             ]
         if live:
-            nodes = self._lab().nodes
             plain["transcript"] = [
                 {
                     "node": entry.node,
@@ -196,7 +200,7 @@ class Prompt:
                     "failed": entry.failed,
                     "streaming": entry.is_streaming,
                     "tail": entry.ends_with_latest,
-                    **_non_ascii_note(entry, is_redis_cli=entry.node in nodes),
+                    **self._presentation(entry),
                 }
                 for entry in list(self._transcript())
             ]
@@ -208,6 +212,10 @@ class Prompt:
         if plain != self._published:
             self._published = plain
             self._view.send({"type": "cli", "cli": plain})
+
+    def _presentation(self, entry: CliEntry) -> dict[str, Json]:
+        """Return an entry's optional fields, which `static/cli-transcript.js` lists."""
+        return _non_ascii_note(entry, is_redis_cli=entry.node in self._lab().nodes)
 
     def _prompts(self) -> dict[str, str]:
         """Return the text before the cursor, for each node."""

@@ -28,6 +28,7 @@ from redislab.views.lessons.incident_data import WINDOW_SAMPLES, dashboard, debr
 
 SEEDS = 10_000
 """A random seed is below this. `book/alive/incidents.mjs` has the same number."""
+_OPS_LAYOUTS = {"help": "definitions", "hint": "prose"}
 _CHECK_HINT = tr_noop(
     "Check ends the game: it runs drills, such as a restart, to test if your repair lasts."
 )
@@ -277,6 +278,10 @@ class _GamePrompt(Prompt):
         names = [*game.hosts.nodes, *game.hosts.services]
         words: Json = {OPS: [" ".join(commands), " ".join(names)]}
         return super().to_plain(live=live) | {"words": words}
+
+    def _presentation(self, entry: CliEntry) -> dict[str, Json]:
+        layout = _OPS_LAYOUTS.get(entry.line.lower()) if entry.node == OPS else None
+        return {"layout": layout} if layout else super()._presentation(entry)
 
     def _prompts(self) -> dict[str, str]:
         return {name: f"{name}>" for name in self._nodes()}

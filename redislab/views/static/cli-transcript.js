@@ -1,5 +1,7 @@
 // What the redis-cli prompt has printed: the finished commands, and a pane for each one that streams.
 
+export const uses = ["prose.js"];
+
 /**
  * @typedef {object} Entry
  * @property {string} node
@@ -10,6 +12,7 @@
  * @property {boolean} [streaming] it is still printing
  * @property {boolean} [tail] the end of the reply matters most
  * @property {string} [note] explains the reply
+ * @property {"prose" | "definitions"} [layout] text with code in backticks, or lines with two columns
  */
 
 const INTERRUPT = "^C"; // as in `labs/scenarios/cli_sessions.py`
@@ -29,9 +32,19 @@ function listed(entries) {
 }
 
 /** @param {any} kit */
-export default function create({ html, tr }) {
+export default function create({ html, prose, tr }) {
   /** @param {Entry} entry */
   const drawLine = ({ prompt, line }) => html("div", {}, html("span", { class: "rl-quiet" }, `${prompt} `), html("b", {}, line));
+
+  /** @type {(text: string) => Node[]} Set the second column apart, so that a phone can put it below the first. */
+  const definitions = (text) => text.split("\n").map((line) => {
+    const [, term, meaning] = line.match(/^(.+? {2,})(.+)$/) ?? [];
+    return term ? html("div", {}, term, html("span", { class: "rl-cli-meaning" }, meaning)) : html("div", {}, line);
+  });
+
+  /** @param {Entry} entry */
+  const drawReply = ({ reply, failed, layout }) =>
+    html("div", { class: failed ? "rl-cli-error" : "rl-cli-reply" }, layout ? { prose, definitions }[layout](reply ?? "") : reply);
 
   /** @param {(node: string, line: string) => void} enter */
   function cliTranscript(enter) {
@@ -78,7 +91,7 @@ export default function create({ html, tr }) {
     /** @param {Entry} entry */
     const drawEntry = (entry) => html(
       "div", {}, drawLine(entry),
-      entry.reply === null ? drawWaiting(entry) : html("div", { class: entry.failed ? "rl-cli-error" : "rl-cli-reply" }, entry.reply),
+      entry.reply === null ? drawWaiting(entry) : drawReply(entry),
       entry.note ? html("div", { class: "rl-quiet rl-cli-note" }, entry.note) : null,
     );
 

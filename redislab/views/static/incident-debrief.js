@@ -1,5 +1,7 @@
 // The debrief of an incident (kind-incident.js). Its data is `debrief_to_plain` in views/lessons/incident_data.py.
 
+export const uses = ["prose.js"];
+
 /**
  * @typedef {{time: number, kind: string, text: string}} Moment
  * @typedef {{command: string, lines: string[], meaning: string, seen_at: number | null}} Evidence
@@ -24,10 +26,7 @@ const PAGE_PATH = /^[a-z0-9-]+(\/[a-z0-9-]+)*$/;
 const LEAD_SECONDS = 1; // a replay begins so long before its moment
 
 /** @param {any} kit */
-export default function create({ html, format, tr, trc, joinSentences }) {
-  /** @type {(text: string) => (string | HTMLElement)[]} Text, with what stands between backticks as code. */
-  const prose = (text) => String(text).split(/`([^`]+)`/).map((part, at) => (at % 2 ? html("code", {}, part) : part));
-
+export default function create({ html, format, prose, tr, trc, joinSentences }) {
   /** @type {(title: string, items: any[][], kind?: string) => HTMLElement[]} A titled list, or nothing if it is empty. */
   const section = (title, items, kind) => (items.length
     ? [html("p", { class: "rl-incident-heading" }, title), html("ul", { class: kind }, items.map((parts) => html("li", {}, ...parts)))]
@@ -147,5 +146,5 @@ export default function create({ html, format, tr, trc, joinSentences }) {
     };
   }
 
-  return { incidentDebrief, prose };
+  return { incidentDebrief };
 }

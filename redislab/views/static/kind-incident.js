@@ -1,7 +1,7 @@
 // An incident to play (views/lessons/incident.py): the briefing, the alert with the clock, and one
 // dashboard that is the same for all incidents. When the game has ended, its debrief stands above them.
 
-export const uses = ["incident-debrief.js", "application-charts.js", "run-chart.js", "application.css", "on-call.css", "incident.css"];
+export const uses = ["incident-debrief.js", "prose.js", "application-charts.js", "run-chart.js", "application.css", "on-call.css", "incident.css"];
 
 /**
  * @typedef {import("./run-chart.js").Recording} Recording

@@ -39,6 +39,7 @@ const RING_RADIUS = 26;
 const LETTER_WIDTH = 6.3; // of 12 px text, on average
 const LINE_HEIGHT = 15;
 const ASCENT = 11.5; // px from the top of a line to its baseline
+const PANEL_PADDING = 3;
 const LABEL_OFFSETS = { above: [0, -47], below: [0, 41], "below-right": [-12, 41], right: [31, -3] };
 
 const DATABASE = "M-9,-7c0,-5 18,-5 18,0v14c0,5 -18,5 -18,0zM-9,-7c0,5 18,5 18,0M-9,0c0,5 18,5 18,0";
@@ -111,6 +112,20 @@ function condense(label, font, room) {
   return isTooWide ? room : width;
 }
 
+/**
+ * Return how wide a label can be without touching the border of its side of a partition.
+ *
+ * @param {import("./network-layout.js").Place} place
+ * @param {import("./network-layout.js").Box[]} panels
+ */
+function roomInPanel({ x, y, label }, panels) {
+  const panel = panels.find((box) => x <= box.x + box.width && y <= box.y + box.height);
+  if (!panel) return Infinity;
+  const [left, right] = [x - panel.x - PANEL_PADDING, panel.x + panel.width - x - PANEL_PADDING];
+  const [offset] = LABEL_OFFSETS[label];
+  return offset ? right - offset : 2 * Math.min(left, right);
+}
+
 /** @param {import("./network.js").Kit} kit */
 export default function create({ svg, setText, fit, tr, trNoop, columns }) {
   const LINK_STATES = { up: trNoop("Link {link}: up"), down: trNoop("Link {link}: down"), cut: trNoop("Link {link}: cut") };
@@ -166,11 +181,14 @@ export default function create({ svg, setText, fit, tr, trNoop, columns }) {
        * @param {NetworkNode} node
        * @param {import("./network-layout.js").Place} place
        * @param {number} now the lab time, in seconds
+       * @param {import("./network-layout.js").Box[]} panels
        */
-      update(node, { label, room }, now) {
+      update(node, place, now, panels = []) {
+        const { label, room } = place;
+        const widthMax = Math.min(room, roomInPanel(place, panels));
         const { timer } = node;
         const left = timer ? Math.min(Math.max(timer.since + timer.seconds - now, 0), timer.seconds) : 0;
-        if (!hasChanged([node, label, room, left])) return;
+        if (!hasChanged([node, label, room, widthMax, left])) return;
         const words = timer ? `${timer.label} ${left.toFixed(1)} s` : node.status;
         Object.assign(element.dataset, {
           role: node.role, state: node.state, tone: ROLE_TONES[node.role], pickState: node.state === "unknown" ? "running" : node.state,
@@ -192,7 +210,7 @@ export default function create({ svg, setText, fit, tr, trNoop, columns }) {
           text.setAttribute("x", String(x));
           text.setAttribute("y", String(top + line * LINE_HEIGHT));
           text.setAttribute("text-anchor", x ? "start" : "middle");
-          const width = condense(text, fonts[line], room);
+          const width = condense(text, fonts[line], widthMax);
           const box = { x: x || -width / 2, y: top + line * LINE_HEIGHT - ASCENT, width };
           for (const [key, value] of Object.entries(box)) backings[line].setAttribute(key, String(value));
         });

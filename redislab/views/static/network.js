@@ -361,7 +361,7 @@ export default function create(kit) {
         for (const name of points.keys()) if (!nodes.has(name)) points.delete(name);
         for (const node of model.nodes) {
           const place = layout.places.get(node.name);
-          if (place) nodes.get(node.name)?.update(node, place, now);
+          if (place) nodes.get(node.name)?.update(node, place, now, layout.panels);
         }
         for (const link of model.links) {
           const item = links.get(nameOf(link));

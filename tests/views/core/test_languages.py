@@ -108,7 +108,10 @@ def test_translated_prompt_spells_out_escaped_text(language, line, is_explained)
         ("GET\u3000a", True),
         ("\uff50ing", True),
         ("SET a “你 好”", True),
-        ("SET a “好”", False),
+        ("SET a “好”", True),
+        ("SET a \uff11\uff10", True),
+        ('HSET h n "1\uff10"', True),
+        ("SET a 他说“好”", False),
         ("GET “城市”", True),
         ("INCRBYFLOAT f 1。5", True),
         ("TTL product\uff1a1", True),
@@ -116,7 +119,7 @@ def test_translated_prompt_spells_out_escaped_text(language, line, is_explained)
         ("SET a 好\uff01", False),
     ],
 )
-def test_prompt_explains_full_width_characters_except_in_a_value(line, is_explained):
+def test_prompt_explains_full_width_characters_except_in_prose(line, is_explained):
     with use_language("zh"), SingleLab() as lab:
         view = lab.view()
         view.take({"type": "cli", "node": lab.node.name, "line": line})
