@@ -76,13 +76,13 @@ def retry_problem(item: pytest.Item) -> str | None:
 def sweep(cases: Iterable, always: Iterable) -> list:
     """Return pytest parameters, of which those that aren't in `always` are exhaustive.
 
-    A case is a value, or a tuple of values for several parameters.
+    A case is a value, or a plain tuple of values for several parameters.
     """
     cases, always = list(cases), list(always)
     assert all(case in cases for case in always), f"{always} are not all among the cases"
     return [
         pytest.param(
-            *(case if isinstance(case, tuple) else (case,)),
+            *(case if type(case) is tuple else (case,)),
             marks=() if case in always else pytest.mark.exhaustive,
         )
         for case in cases

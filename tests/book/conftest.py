@@ -44,6 +44,8 @@ CHROMIUM_FLAGS = (
     "--disable-component-update",
     "--disable-sync",
     "--disable-smooth-scrolling",  # every frame is rendered on the CPU here
+    # A test's page is gone before the optimization of rarely used WebAssembly code pays off.
+    "--js-flags=--wasm-tiering-budget=200000000",
     f"--disable-features={','.join(_DISABLED_FEATURES)}",
     f"--host-resolver-rules={_HOST_RULES}, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
     *(["--no-sandbox"] if _AS_ROOT else []),  # Chromium refuses to start its sandbox as root

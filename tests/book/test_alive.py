@@ -54,9 +54,10 @@ def wait_for_drawing_text(reader, text):
     reader.wait(script.format(text), LAB_START_TIMEOUT_SECONDS)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     "size",
-    [pytest.param(LAPTOP_SIZE, marks=pytest.mark.exhaustive), PHONE_SIZE],
+    [LAPTOP_SIZE, PHONE_SIZE],
     ids=["laptop", "phone"],
 )
 def test_welcome_lab_kills_the_master_and_fails_over(reader, labs, size):
@@ -150,6 +151,7 @@ def test_replication_lab_keeps_running_after_its_master_is_killed(reader, labs):
     assert reader.browser_errors() == []
 
 
+@pytest.mark.exhaustive
 def test_invalid_number_field_shows_an_error_and_reverts(reader, labs):
     reader.open(RING_LESSON)
     take_over(reader)

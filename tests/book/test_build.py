@@ -43,6 +43,7 @@ def running_build(command):
             build.terminate()
 
 
+@pytest.mark.exhaustive
 @pytest.mark.notebook
 @pytest.mark.timeout(900)
 def test_site_is_served_while_lessons_run_and_a_failed_lesson_is_reported(tmp_path):

@@ -68,8 +68,8 @@ def test_internal_links_resolve(site, soups):
     anchors = {page: {tag["id"] for tag in soup.find_all(id=True)} for page, soup in soups.items()}
     broken = []
     for page, soup in soups.items():
-        for tag in soup.find_all(["a", "link", "script", "img"]):
-            target = tag.get("href") or tag.get("src")
+        tags = soup.find_all(["a", "link", "script", "img"])
+        for target in {tag.get("href") or tag.get("src") for tag in tags}:
             if not target or urlsplit(target).scheme or target.startswith("//"):
                 continue
             file, fragment = urldefrag(target)

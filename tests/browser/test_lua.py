@@ -167,7 +167,7 @@ def test_every_script_of_the_differential_tests_gets_the_same_bytes_as_with_lupa
     assert not different, "\n".join(different)
 
 
-@pytest.mark.exhaustive  # in CI, lesson 7.5 runs these locks in Chromium
+@pytest.mark.exhaustive
 def test_redis_py_locks_work_and_leave_the_same_history_as_with_lupa(in_pyodide):
     assert in_pyodide["locks"][:2] == [[False, 15, 0, "expired"], [False, 15, 0]]
     assert in_pyodide["locks"] == lua_programs.locks()

@@ -88,6 +88,7 @@ def test_the_first_chapters_lab_runs_in_pyodide(pyodide, wheels):
     }
 
 
+@pytest.mark.exhaustive
 def test_hanging_cache_code_is_interrupted_in_pyodide(pyodide, wheels):
     here = Path(__file__).parent
     program = here / "pyodide_hangs.py"

@@ -14,6 +14,7 @@ import pytest
 from redislab.chaos.command import RUN_CLASS_BY_LAB, run_schedule
 from redislab.chaos.generate import generate_schedule, incidents
 from tests.chaos.bugs import BUGS
+from tests.tiers import sweep
 
 SCHEDULE_SECONDS = 30.0
 SEEDS_MAX = 40
@@ -60,7 +61,11 @@ def failures_without_a_bug(lab, seed):
 
 @pytest.mark.integration
 @pytest.mark.timeout(600)
-@pytest.mark.parametrize("bug", BUGS, ids=lambda bug: f"{bug.plant.__name__}-{bug.lab}")
+@pytest.mark.parametrize(
+    "bug",
+    sweep(BUGS, always={bug.lab: bug for bug in BUGS}.values()),
+    ids=lambda bug: f"{bug.plant.__name__}-{bug.lab}",
+)
 def test_generated_schedule_catches_the_bug(bug):
     seeds = islice(candidates(bug), SEEDS_MAX)
     with pytest.MonkeyPatch.context() as monkeypatch:

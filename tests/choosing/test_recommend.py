@@ -88,6 +88,7 @@ def test_every_mode_is_charged_for_the_same_failures(choices):
         assert (plan["down_s"], plan["lost"]) == (max(outages), max(losses))
 
 
+@pytest.mark.integration
 def test_sharded_modes_add_shards_until_each_one_fits(choices):
     for choice in choices:
         for mode in ("cluster", "cluster_cache", "proxy", "proxy_sentinel"):

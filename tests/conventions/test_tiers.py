@@ -96,7 +96,7 @@ def test_a_sweep_rejects_a_fixed_case_that_it_does_not_have():
         sweep([1, 2], always=[3])
 
 
-@pytest.mark.integration  # collecting takes many seconds
+@pytest.mark.exhaustive
 def test_every_package_has_unit_tests():
     folders = [f"tests/{package}" for package in PACKAGES]
     command = [sys.executable, "-m", "pytest", "-q", "--collect-only", "--tier", "unit", *folders]

@@ -18,6 +18,7 @@ from redislab.experiments.sentinel_tuning import (
 )
 
 
+@pytest.mark.integration
 def test_failover_milestones_are_in_order():
     found = sweep_failover_times((1000, 4000), (1, 2))
     assert [each.down_after_ms for each in found] == [1000, 1000, 4000, 4000]

@@ -50,9 +50,8 @@ def test_seed_varies_the_numbers_and_every_server_that_the_cause_names(name):
     sweep(
         [(name, trial, seed) for name in TRIALS for trial in TRIALS[name] for seed in SEEDS],
         always=[
-            (name, trial, 1)
-            for name in TRIALS
-            for trial in first_trials(name, "story", "shortcut", "fix")
+            *((name, trial, 1) for name in TRIALS for trial in first_trials(name, "fix")),
+            *(("readonly", trial, 1) for trial in first_trials("readonly", "story", "shortcut")),
         ],
     ),
 )

@@ -54,6 +54,7 @@ def test_lost_orders_are_counted(game, count, outcome):
     assert "pass  The orders" not in str(game.verdict)
 
 
+@pytest.mark.integration
 def test_same_commands_at_the_same_times_give_the_same_game(game):
     for line in ("restart shop", "conf shop set max-connection-age 10s", "restart shop"):
         game.type("ops", line)

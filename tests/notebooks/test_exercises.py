@@ -105,8 +105,9 @@ def test_exercise_accepts_its_solution_and_explains_mistakes(lesson, number, is_
 
     page = Page()
     try:
-        if not is_sweep:
+        if is_sweep:
             assert page.check(starter.source, before).outcome == "not answered"
+        else:
             feedback = page.check(solution.source, before)
             assert feedback.outcome == "right", feedback
         for answer in (each for each in answers if each.get("exhaustive", False) == is_sweep):

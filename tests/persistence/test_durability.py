@@ -97,7 +97,7 @@ DISK_FAULTS = {
 @pytest.mark.integration
 @pytest.mark.parametrize("seed", sweep(range(2), always=[0]))
 @pytest.mark.parametrize("fault", DISK_FAULTS)
-@pytest.mark.parametrize("policy", FSYNC_POLICIES)
+@pytest.mark.parametrize("policy", sweep(FSYNC_POLICIES, always=["everysec"]))
 def test_recovery_after_disk_faults(policy: str, fault: str, seed: int) -> None:
     random = Random(f"{policy}/{fault}/{seed}")
     config = AOF_CONFIG | {"appendfsync": policy, "repl-diskless-sync": "yes"}

@@ -28,7 +28,9 @@ def _require_nutcracker():
     nutcracker_path()
 
 
-@pytest.mark.parametrize("name", SERVER_SETS)
+@pytest.mark.parametrize(
+    "name", sweep(SERVER_SETS, always=["uneven weights", "names", "equals that have fewer points"])
+)
 def test_placement_matches_nutcracker(name, tmp_path):
     count, found = find_differences(name, tmp_path)
     assert count == 12 * 2 * KEY_COUNT

@@ -348,6 +348,7 @@ def selects_ineligible_replica(monkeypatch):
     monkeypatch.setattr(replica_selection, "ineligibility_reason", lambda *_: "")
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("bug", "replicas", "actions", "found"),
     [

@@ -35,7 +35,7 @@ def judge(sheet, question, code):
 
 
 @pytest.mark.parametrize("student", sweep(range(STUDENT_COUNT), always=[0]))
-@pytest.mark.parametrize("name", CORRECT)
+@pytest.mark.parametrize("name", sweep(CORRECT, always=["watch", "lease"]))
 def test_every_correct_technique_earns_full_points(name, student):
     verdict = judge(sheet_of("7", student), *CORRECT[name])
     assert verdict.share == 1, verdict.words
@@ -50,6 +50,7 @@ def test_every_correct_technique_passes_the_audit(name):
     assert sheet.audit(question, names[question]) == ""
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("student", sweep(range(STUDENT_COUNT), always=[0]))
 @pytest.mark.parametrize("name", FLAWED)
 def test_a_flaw_costs_its_requirement_and_is_named(name, student):

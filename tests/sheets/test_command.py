@@ -166,7 +166,7 @@ def test_overrides_reach_the_table_and_feedback_and_notebooks_cannot_read_secret
         assert reason in (folder / f"feedback/sheet-5-{student}.html").read_text(encoding="utf-8")
 
 
-@pytest.mark.integration
+@pytest.mark.exhaustive
 def test_synthetic_class_gets_the_expected_grades(folder, capfd):
     outcome = benchmark.run(folder, len(benchmark.STUDENT_ROLES), "5")
     assert outcome.mismatches == []

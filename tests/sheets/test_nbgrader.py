@@ -34,6 +34,7 @@ def solved_noisily(entry, language="en"):
     return notebook
 
 
+@pytest.mark.exhaustive
 @pytest.mark.notebook
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("name", sweep(SHEETS, always=["1"]))

@@ -86,7 +86,7 @@ def test_stored_link_opens_the_same_run(stored):
     ("name", "seed"),
     sweep(
         [(name, seed) for name in LINKABLE_VIEWS for seed in range(1, 7)],
-        always=[(name, 1) for name in LINKABLE_VIEWS],
+        always=[("SentinelView", 1), ("IncidentView", 1)],
     ),
 )
 def test_link_opens_the_same_state_after_random_controls(name, seed, monkeypatch):

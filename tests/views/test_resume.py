@@ -132,7 +132,7 @@ def test_recording_can_be_resumed_at_any_frame(name):
         resumed.close()
 
 
-@pytest.mark.integration
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("name", VIEW_FACTORIES)
 def test_recording_can_be_resumed_at_its_first_frame(name):
     view = VIEW_FACTORIES[name]()

@@ -14,9 +14,7 @@ PAGES = [f"{page}.html" for page in pages(ROOT)] + ["search.html?q=MOVED", "geni
 ONE_PAGE_OF_EACH_KIND = [
     *(f"book/{name}.html" for name in ("welcome", "how-to-run", "solve-a-sheet", "api-ring")),
     "notebooks/03-sentinel/automatic-failover.html",
-    "notebooks/04-cluster/slots-and-redirection.html",
     "notebooks/06-choosing/which-mode.html",
-    "notebooks/07-caching/on-call.html",
     "book/incidents.html",
     "book/playground.html",
     "search.html?q=MOVED",

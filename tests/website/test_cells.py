@@ -192,6 +192,7 @@ def test_input_is_refused_with_a_reason(page):
     assert "cannot ask for input" in page.run_cell(cell)["error"]
 
 
+@pytest.mark.exhaustive
 def test_lesson_cells_print_the_same_in_any_order(page):
     published = page.cells()
     printing = [at for at, cell in enumerate(published) if cell["text"] and not cell["hidden"]]

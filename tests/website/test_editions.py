@@ -52,6 +52,7 @@ def test_page_shows_no_english_sentence_and_no_raw_markdown(reader, page):
     assert reader.browser_errors() == []
 
 
+@pytest.mark.integration
 def test_the_search_for_english_finds_some():
     texts = [
         "主节点 redis-1",
@@ -159,6 +160,7 @@ def test_lesson_runs_to_its_last_cell_and_its_labs_stay_in_chinese(watcher, less
     assert watcher.browser_errors() == []
 
 
+@pytest.mark.exhaustive
 def test_switch_keeps_the_section_that_is_being_read(reader):
     reader.open(f"{STAMPEDE}.html")
     for section, address in (("summary", f"/zh/{STAMPEDE}"), ("check-yourself", f"/{STAMPEDE}")):
@@ -187,6 +189,7 @@ def test_switch_keeps_the_paragraph_that_is_being_read(reader, lesson):
     assert reader.browser_errors() == []
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("anchor", "offset"), [("#a-bloom-filter", "bottom - 195"), ("#summary", "top - 900")]
 )
@@ -256,6 +259,7 @@ def test_search_finds_every_topic_and_its_other_names(reader):
     assert search(reader, "麻婆豆腐") == []
 
 
+@pytest.mark.exhaustive
 def test_switch_translates_a_search_for_any_topic(reader):
     reader.open("zh/search.html?q=什么是缓存击穿？")
     queries = reader.run(

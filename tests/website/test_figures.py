@@ -92,6 +92,7 @@ def test_every_position_of_every_figure_is_drawn_in_place(open_figures, chromium
         assert len({round(each["height"]) for each in seen}) == 1, title
 
 
+@pytest.mark.exhaustive
 def test_every_figure_follows_the_keyboard(open_figures):
     for element, recording in open_figures(LAPTOP_SIZE):
         sliders = element.find_elements("css selector", "input")

@@ -23,6 +23,7 @@ def startup_files_downloaded(nginx, labs):
     return [name for name in names if f"alive/{labs['files'][name]}" in downloads]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("connection", "start"),
     [({"downlink": 10}, "memory"), ({"saveData": True}, "first-library")],

@@ -10,7 +10,7 @@ from tests.tiers import sweep
 from tests.website.visitor import WELCOME_PAGE
 
 LESSONS = lessons(ROOT)
-FIRST_OF_EACH_CHAPTER = {lesson.path.parent: lesson for lesson in reversed(LESSONS)}.values()
+WITH_AND_WITHOUT_PLAYER = [x for x in LESSONS if x.path.stem in {"manual-failover", "which-mode"}]
 SMALL_LAPTOP_SIZE = (1280, 800)
 SMALL_PHONE_SIZE = (390, 800)
 LESSON_WITHOUT_PLAYER = "notebooks/06-choosing/which-mode"  # it opens with a form
@@ -76,7 +76,7 @@ def slide_number(reader):
 
 
 @pytest.mark.parametrize(
-    "lesson", sweep(LESSONS, always=FIRST_OF_EACH_CHAPTER), ids=lambda lesson: lesson.name
+    "lesson", sweep(LESSONS, always=WITH_AND_WITHOUT_PLAYER), ids=lambda lesson: lesson.name
 )
 def test_lesson_works_on_screen_as_slides_and_on_paper(reader, site, labs, lesson):
     """One test, because loading the page takes longer than all of the checks."""

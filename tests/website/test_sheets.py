@@ -111,7 +111,7 @@ def without_answers(notebook):
     ("name", "edition"),
     sweep(
         [*((name, entry.edition) for name, entry in SHEETS.items()), ("2", 1)],
-        always=[("2", 1), ("5", 2), ("7", 1)],
+        always=[("2", 1)],
     ),
 )
 def test_a_sheet_that_is_solved_on_the_page_gets_full_marks(page, tmp_path, name, edition):
@@ -260,6 +260,7 @@ def test_checks_do_not_pass_on_values_that_the_notebook_no_longer_has(page, tmp_
     ]  # fmt: skip
 
 
+@pytest.mark.exhaustive
 def test_the_drill_is_solved_with_its_buttons(page, tmp_path):
     given = make_sheet(tmp_path, "3")
     page.open_sheet(given)

@@ -122,6 +122,7 @@ def test_saved_book_stays_consistent_until_its_update_is_complete(nginx, new_bro
     assert visitor.run("return window.newLabScript")
 
 
+@pytest.mark.exhaustive
 def test_with_data_saver_an_update_waits_for_the_reader(nginx, new_browser, labs):
     visitor = Visitor(new_browser, nginx.address(), saveData=True)
     visitor.save_for_offline()

@@ -18,6 +18,7 @@ from redislab.caching.strategies import strategy as named_strategy
 from redislab.caching.strategies import write_then_delete
 from redislab.experiments.overload import run_avalanche, run_penetration, run_stampede
 from tests.conventions.source_files import ROOT
+from tests.tiers import sweep
 
 SIGMAS = 4
 SCRAPER = 1_000_000
@@ -117,7 +118,9 @@ def test_opening_lab_runs_the_strategies_that_the_cells_show(name, cell):
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize(("rate", "query_seconds"), [(10, 3.0), (100, 0.2), (400, 0.05)])
+@pytest.mark.parametrize(
+    ("rate", "query_seconds"), sweep([(10, 3.0), (100, 0.2), (400, 0.05)], always=[(100, 0.2)])
+)
 def test_stampede_size_is_rate_times_recompute_time(rate, query_seconds):
     # The first miss is followed by a Poisson number of others, whose variance equals their mean.
     expected, trials = rate * query_seconds, 30

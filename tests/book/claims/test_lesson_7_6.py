@@ -5,6 +5,7 @@ import pytest
 from redislab import SingleLab
 from redislab.experiments.on_call import RESTART_SECONDS, Site
 from redislab.views.lessons.on_call import TIME_LIMIT_SECONDS
+from tests.tiers import sweep
 
 WORLDS = [
     pytest.param("sim", 1, marks=pytest.mark.integration),
@@ -39,7 +40,7 @@ def test_waiting_fails(outage, world):
     assert outage.app.lab.client().ping()
 
 
-@pytest.mark.parametrize("part", RESTART_SECONDS)
+@pytest.mark.parametrize("part", sweep(RESTART_SECONDS, always=["cache"]))
 def test_restarting_fails(outage, part):
     outage.execute(f"restart {part}")
     # By then, even the keys that the restart let in have expired.

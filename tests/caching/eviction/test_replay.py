@@ -6,6 +6,7 @@ import pytest
 
 from redislab import ReplicationLab, SingleLab
 from redislab.caching import lru_hits, replay_trace, zipf_trace
+from tests.tiers import sweep
 
 # The table in redis.conf: the counter after 100, 1,000, 100,000 and 1,000,000 hits, by factor.
 LFU_HITS = (100, 1000, 100_000, 1_000_000)
@@ -34,7 +35,9 @@ def test_hit_rate_on_the_real_trace_is_within_a_point_of_real_redis(web07, polic
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize(("samples", "kept_by_redis"), [(3, 0.27), (5, 0.17), (10, 0.09)])
+@pytest.mark.parametrize(
+    ("samples", "kept_by_redis"), sweep([(3, 0.27), (5, 0.17), (10, 0.09)], always=[(5, 0.17)])
+)
 def test_share_of_old_keys_that_survive_is_within_five_points_of_redis(samples, kept_by_redis):
     # One run varies by a point. With 3 samples we keep about 4 points fewer (book/differences.md).
     kept = []

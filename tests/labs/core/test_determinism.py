@@ -52,6 +52,7 @@ def run_history_script(seed, hash_seed):
     return done.stdout
 
 
+@pytest.mark.integration
 def test_journal_is_independent_of_the_python_hash_seed():
     first = run_history_script(seed=7, hash_seed=1)
     assert len(first) > 10_000

@@ -93,6 +93,7 @@ def test_fork_shares_the_past_and_then_diverges(recorded_lab):
     assert not recorded_lab.closed
 
 
+@pytest.mark.integration
 def test_generated_code_reproduces_the_events(recorded_lab):
     scope = {}
     text = recorded_lab.scenario().code()

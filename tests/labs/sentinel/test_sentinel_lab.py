@@ -166,6 +166,7 @@ def isolate_master_with_client(lab):
             lab.cut("client", node)
 
 
+@pytest.mark.integration
 def test_split_brain_losses_are_identified_and_explained():
     with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         writer = lab.writer(rate=20)

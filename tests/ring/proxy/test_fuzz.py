@@ -28,6 +28,7 @@ from redislab.ring.servers import Server
 from tests.ring.fuzz_inputs import TRICKY_WORDS, corrupt, random_input
 from tests.ring.fuzz_requests import search
 from tests.ring.proxy.proxies import request
+from tests.tiers import sweep
 from tests.wire.test_requests import WRONG_TYPE_REQUESTS, random_parts
 
 # -- against a strict parser -----------------------------------------------------------------------
@@ -73,7 +74,7 @@ def _parse_strictly(data: bytes) -> tuple[Requests, str]:
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", sweep(range(4), always=[0]))
 def test_request_boundaries_match_the_strict_parser(seed: int) -> None:
     random = Random(seed)
     kinds = set()

@@ -45,6 +45,7 @@ def assert_verdict_matches_data(view):
     return lost
 
 
+@pytest.mark.integration
 def test_crash_tells_its_story_in_order(crash):
     old, new = crash.frames[0].state["master"], crash.frames[-1].state["master"]
     [kill] = crash.events
@@ -58,6 +59,7 @@ def test_crash_tells_its_story_in_order(crash):
     assert all(html.escape(words) in fallback_html(crash) for words in captions_of(crash))
 
 
+@pytest.mark.integration
 def test_partition_tells_its_story_in_order(partition):
     expected = [
         "is the master", "is cut off", "ask each other", "elect a leader", "picks a replica",
@@ -66,6 +68,7 @@ def test_partition_tells_its_story_in_order(partition):
     assert all(part in words for part, words in zip(expected, captions_of(partition), strict=True))
 
 
+@pytest.mark.integration
 def test_verdicts_match_the_data(crash, partition):
     assert assert_verdict_matches_data(resume_recording(crash)) == 0
     assert assert_verdict_matches_data(resume_recording(partition)) > 300

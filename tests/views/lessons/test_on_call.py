@@ -43,6 +43,7 @@ def test_a_won_game_is_debriefed_and_can_be_replayed(game):
         assert resumed.recording.meta["debrief"]["steps"] == debrief["steps"]
 
 
+@pytest.mark.integration
 def test_the_clock_ends_the_game_and_another_attempt_starts_afresh(game, monkeypatch):
     monkeypatch.setattr(on_call, "TIME_LIMIT_SECONDS", 2)
     game.play(10.0)
@@ -56,6 +57,7 @@ def test_the_clock_ends_the_game_and_another_attempt_starts_afresh(game, monkeyp
     assert game.recording.meta["debrief"]["outcome"] == "gave up"
 
 
+@pytest.mark.integration
 def test_the_hit_rate_leaves_out_requests_that_the_load_balancer_refused(game):
     for line, seconds in (("set queue 4", 20), ("set admit 30", 3)):
         enter(game, line)
@@ -139,7 +141,7 @@ def cures(game):
     return [step["command"] for step in debrief["steps"] if step["is_cure"]]
 
 
-@pytest.mark.integration
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     "useless", sweep(["status", "set queue 50", "set admit 99"], always=["set queue 50"])
 )

@@ -40,6 +40,7 @@ def node_state(frame, name):
     return next(each for each in frame.state["nodes"] if each["name"] == name)
 
 
+@pytest.mark.integration
 def test_slot_map_follows_failover_and_resharding(run):
     frames = run["recording"].frames
     assert frames[0].state["shares"] == [
@@ -129,6 +130,7 @@ def changes(recording, kind):
     return [(each.node, each.detail) for each in recording.events if each.kind == kind]
 
 
+@pytest.mark.integration
 def test_resharding_is_logged_and_a_failover_is_not_mistaken_for_it(run):
     expected = [("redis-2", "150 slots from redis-3"), ("redis-2", "150 slots from redis-4")]
     assert sorted(changes(run["recording"], "resharded")) == expected

@@ -62,6 +62,7 @@ def split_brain():
         }
 
 
+@pytest.mark.integration
 def test_view_shows_both_sides_of_a_split_brain(split_brain):
     frames = split_brain["view"].frames
     partitioned = [frame.state for frame in frames if frame.state["cuts"]]
