@@ -53,7 +53,8 @@ function inspect(picture) {
     for (const side of picture.querySelectorAll(".rl-net-side")) {
       const { left, right, top, bottom } = side.getBoundingClientRect();
       const isOnBorder = [left, right].some((x) => one.left - 3 < x && x < one.right + 3);
-      if (isOnBorder && one.top < bottom && top < one.bottom) {
+      const isOnFloor = one.top < bottom && bottom < one.bottom + 4;
+      if (isOnFloor || (isOnBorder && one.top < bottom && top < one.bottom)) {
         problems.add(`${one.text} touches a border`);
       }
     }

@@ -189,7 +189,9 @@ function detourOf(a, b, places) {
     const share = (x - from.x) / (to.x - from.x);
     const below = from.y + share * (to.y - from.y) - y; // how far the straight link passes below this node
     if (share <= 0.05 || share >= 0.95 || Math.abs(below) >= CLEARANCE - 6) continue;
-    const bend = ((label === "above" ? CLEARANCE : -CLEARANCE) - below) / (4 * share * (1 - share));
+    // Above the top row, a link would leave the picture, so it passes between the node and its label.
+    const offset = y < CLEARANCE + 6 ? CLEARANCE - 6 : (label === "above" ? CLEARANCE : -CLEARANCE);
+    const bend = (offset - below) / (4 * share * (1 - share));
     return Math.min(Math.max(bend, -DETOUR_MAX), DETOUR_MAX);
   }
   return 0;
