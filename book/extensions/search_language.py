@@ -28,7 +28,9 @@ Stemmer = function () {{
 function splitQuery(query) {{
   const words = window.redislabInBookTerms(query).match(/[{_HAN}]+|[a-z0-9_]+/g) ?? [];
   const pairs = (word) => [...word.slice(1)].map((last, at) => word[at] + last);
-  return words.flatMap((word) => (/^\\w|^.$/.test(word) ? word : pairs(word)));
+  return words
+    .flatMap((word) => (/^\\w/.test(word) ? word : window.redislabSplitWords(word)))
+    .flatMap((word) => (/^\\w|^.$/.test(word) ? word : pairs(word)));
 }}
 """
 

@@ -55,6 +55,19 @@
     .replace(/(?<=\p{Script=Han})\s+(?=[a-z])|(?<=[a-z])\s+(?=\p{Script=Han})/gu, "")
     .replace(anyName, (name) => bookTerms.get(name) ?? name);
 
+  const anyTerm = new RegExp(`(${[...Object.keys(english), ...Object.keys(synonyms)].filter((term) => /^\P{ASCII}{2,}$/u.test(term)).sort((a, b) => b.length - a.length).join("|")})`);
+
+  /**
+   * Split a run of characters around the book's terms, and elsewhere between words of the browser's dictionary. That
+   * takes an unknown word for single characters, so those stay with their neighbors.
+   * @param {string} text
+   */
+  const splitWords = (text) => text.split(anyTerm).flatMap((part, at) => {
+    if (at % 2 || !Intl.Segmenter) return part;
+    const words = [...new Intl.Segmenter(document.documentElement.lang, { granularity: "word" }).segment(part)].map(({ segment }) => segment);
+    return words.map((word, index) => (word.length > 1 && words[index - 1]?.length > 1 ? ` ${word}` : word)).join("").split(" ");
+  }).filter(Boolean);
+
   /**
    * Translate the terms in a query. A query without any stays as it was typed.
    * @param {string} query
@@ -85,7 +98,7 @@
     return sphinxScore + tier * TIER;
   }
 
-  Object.assign(window, { redislabTopics: TOPICS, redislabInBookTerms: inBookTerms }); // for a test, and for search_language.py
+  Object.assign(window, { redislabTopics: TOPICS, redislabInBookTerms: inBookTerms, redislabSplitWords: splitWords }); // for a test, and for search_language.py
   Object.assign(window, { redislabQueryInEnglish: inEnglish }); // for language.js
   document.addEventListener("DOMContentLoaded", () => {
     const scorer = /** @type {any} */ (window).Scorer;

@@ -256,6 +256,16 @@ def test_search_finds_every_topic_and_its_other_names(reader):
     assert search(reader, "哨兵模式")[0] == expected["哨兵"]
     assert search(reader, "热点 Key")[0] == expected["热key"]
     assert search(reader, "ＰＳＹＮＣ")[0].endswith("how-replicas-sync")  # noqa: RUF001
+    for words in (
+        "集群 故障转移",
+        "哨兵 选举",
+        "集群 扩容",
+        "哨兵 脑裂",
+        "如何防止 超卖",
+        "磁盘 密码",
+    ):
+        assert set(search(reader, words.replace(" ", ""))) == set(search(reader, words)) != set()
+    assert "本页由模型翻译" in reader.run("return document.body.innerText")
     assert search(reader, "麻婆豆腐") == []
 
 

@@ -22,12 +22,12 @@ topics:
   07-caching/locks: [锁, 分布式锁, 看门狗]
   07-caching/eviction: [内存淘汰, 淘汰策略]
   07-caching/on-call: [亚稳态故障, 过载保护]
-  07-caching/sold-twice: [事务, 乐观锁, 秒杀, 幂等]
+  07-caching/sold-twice: [事务, 乐观锁, 秒杀, 超卖, 幂等]
   08-on-call/what-to-watch: [监控, 告警]
   08-on-call/changing-a-running-system: [滚动升级]
 
 # Words of a question. A page has to contain every other part of a query.
-ignored: [什么是, 是什么, 为什么, 怎么办, 怎么, 怎样, 如何, 解决方案, 解决, 原理, 模式, 机制, 的]
+ignored: [什么是, 是什么, 为什么, 怎么办, 怎么, 怎样, 如何, 解决方案, 解决, 防止, 避免, 原理, 模式, 机制, 的]
 
 # The book's term, and other common names for the same thing.
 synonyms:
@@ -129,3 +129,19 @@ english:
   主节点: master
   从节点: replica
   缓存: cache
+  超卖: sold twice
+  选举: election
+  分片: shard
+  客户端: client
+  服务器: server
+  密码: password
+  宕机: crash
+  值班: on call
+  同步: sync
+  过期时间: ttl
+  超时: timeout
+  内存: memory
+  网络分区: partition
+  限流: rate limiter
+  慢命令: slow command
+  穿透: penetration
