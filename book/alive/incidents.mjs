@@ -1,6 +1,7 @@
 // The page of incidents: starts the one that the address names, and remembers which ones the reader has won.
 // book/tools/incidents.py writes its list.
 
+import { carryOnSwitch, storeRun, takeStoredRun } from "./carry.mjs";
 import { openRun } from "./run.mjs";
 
 const { tr } = window.redislabI18n;
@@ -37,9 +38,9 @@ function newGame(name) {
   return { kind: "incident", scenario: JSON.stringify({ version: 1, made, steps: [] }) };
 }
 
-/** Return whether a click opens another page in this tab. @param {MouseEvent} event */
+/** Return whether a click opens another page in this tab, without the game. @param {MouseEvent} event */
 function leavesPage({ target, ctrlKey, metaKey, shiftKey }) {
-  const link = target instanceof Element ? target.closest("a[href]:not([target=_blank], [download])") : null;
+  const link = target instanceof Element ? target.closest("a[href]:not([target=_blank], [download], [hreflang])") : null;
   return link instanceof HTMLAnchorElement && link.pathname !== location.pathname && !(ctrlKey || metaKey || shiftKey);
 }
 
@@ -97,15 +98,17 @@ export function start(page) {
     page.dataset.state = "loading";
     queue = queue.then(async () => {
       if (request !== requests) return;
+      const carried = takeStoredRun();
       try {
-        close = await openRun(placeholder, newGame(name), { say, replaying: tr("Setting up the incident …") });
+        close = await openRun(placeholder, carried ?? newGame(name), { say, replaying: tr("Setting up the incident …") });
       } catch (failure) {
         say(/** @type {Error} */ (failure).message);
         if (request === requests) page.dataset.state = "idle";
         return;
       }
       if (request !== requests) return closeGame();
-      isOn = true;
+      isOn = !game.querySelector(".rl-incident-debrief:not([hidden]) *");
+      isUsed = Boolean(carried);
       page.dataset.state = "running";
       game.scrollIntoView({ block: "start", behavior: "instant" });
     });
@@ -129,7 +132,7 @@ export function start(page) {
       play(name);
     });
   }
-  // On the window, to be ahead of the language switch.
+  carryOnSwitch(game, storeRun, () => { isUsed = false; });
   addEventListener("click", (event) => {
     if (!leavesPage(event)) return;
     if (mayDiscard()) {

@@ -5,6 +5,8 @@
 //   const { openRun } = await import(new URL((await whatThereIs()).run, address));
 //   const close = await openRun(element, { kind: "sentinel", scenario, time: null }, { say });
 
+import { carryOnSwitch } from "./carry.mjs";
+
 /** How long a replay may take for one second of lab time. Its total has no such limit, since computers differ. */
 export const STALL_SECONDS_MAX = 90;
 
@@ -135,6 +137,7 @@ export function start(place) {
     }
   }
 
+  carryOnSwitch(place, (fragment, link) => { link.hash = fragment; });
   place.dataset.state = "empty";
   status.textContent = tr("This address has no run in it. Copy link, under any lab, makes one that has.");
   // One at a time, so that a slow link can't replace a later one.

@@ -17,6 +17,7 @@ const IN_THE_BROWSER = joinSentences([
   tr("Answers are Python, so put letters and words in quotes."),
 ]);
 const TO_HAND_IN = tr("**To hand in,** press **Download**, and upload that file to your course. This page sends it nowhere.");
+const OTHER_LANGUAGE = tr("This sheet's questions stay in the language that it was made in. For a practice sheet in this page's language, close it and make a new one.");
 const SAVED = tr("Your answers are saved in this browser.");
 const NOT_SAVED = tr("This browser could not save your work. Download the notebook before you leave this page.");
 const STOPPED = tr("Stopped. Your answers are still here.");
@@ -66,6 +67,8 @@ export class SheetView {
       button(tr("Download"), () => this.#download(), "sheet-primary"),
       button(tr("Close"), close));
     this.element.append(make("div", { className: "sheet-toolbar" }, ...badge, name, actions, this.#status, this.#warning), this.#summary);
+    const about = work.notebook.metadata.redislab;
+    if (about && (about.language ?? "en") !== window.redislabEdition.language) this.element.append(make("div", { className: "sheet-notice" }, OTHER_LANGUAGE));
     const roles = rolesOf(work.notebook);
     for (const source of work.notebook.cells) {
       const role = roles.get(source);

@@ -98,18 +98,30 @@
     return `?${parameters}`;
   }
 
+  /** This page may have come from a kept book. Don't leave it for the browser's error page. @param {URL} address */
+  const isAvailable = (address) => fetch(address).then(() => true, () => {
+    showUnavailable();
+    return false;
+  });
+
+  /** @typedef {() => Promise<boolean>} Step Runs before a switch, and returns whether that may go ahead. */
+
   /** @param {MouseEvent} event */
-  function aim(event) {
+  async function aim(event) {
     const { target } = event;
     const link = target instanceof Element ? target.closest("a[hreflang]") : null;
     if (!(link instanceof HTMLAnchorElement)) return;
     Object.assign(link, { search: queryString(), hash: place() });
     if (event.type !== "click" || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) return;
     withStorage(() => savePosition(link));
-    if (!navigator.serviceWorker?.controller) return;
-    // This page may have come from a kept book. Don't leave it for the browser's error page.
+    const address = new URL(link.href);
+    /** @type {Step[]} */
+    const steps = navigator.serviceWorker?.controller ? [() => isAvailable(address)] : [];
+    dispatchEvent(new CustomEvent("redislab:switch", { detail: { link: address, waitFor: (/** @type {Step} */ step) => steps.push(step) } }));
+    if (!steps.length) return;
     event.preventDefault();
-    fetch(link.href).then(() => location.assign(link.href), showUnavailable);
+    for (const step of steps) if (!await step()) return;
+    location.assign(address);
   }
 
   // The theme's templates have these labels in English, where no catalog reaches them.

@@ -27,7 +27,9 @@ class Place(NamedTuple):
     is_file: bool = False
 
     def __str__(self) -> str:
-        return tr("{name}'s file", name=self.name) if self.is_file else self.name
+        if self.is_file:
+            return tr("{name}'s file", name=self.name)
+        return trc("running process, unlike its file", "{name}", name=self.name)
 
 
 def list_settings(game: Game, nodes: Mapping[str, Safeguards]) -> dict[Place, Settings]:

@@ -6,6 +6,7 @@ from functools import partial
 from pathlib import Path
 
 import pytest
+from selenium.webdriver.support.expected_conditions import alert_is_present
 from selenium.webdriver.support.select import Select
 
 from redislab.i18n import UNTRANSLATED_MARK
@@ -243,6 +244,7 @@ def test_chinese_practice_sheet_is_checked_and_continues_on_the_english_page(rea
         assert page.code(page.answer_cell("received")) == "received = 120字节"
         assert page.text("[data-question=received] .sheet-solution") == solution
         assert page.count(".sheet-solution:not(:empty)") == 1
+        assert "stay in the language" in page.text(".sheet .sheet-notice")
         assert page.browser_errors() == []
     finally:
         page.run("localStorage.clear(); sessionStorage.clear()")
@@ -279,7 +281,7 @@ def test_incident_opens_in_chinese_with_the_wins_of_the_english_page(reader):
 
 
 @pytest.mark.exhaustive
-def test_switch_asks_before_it_ends_an_incident(reader):
+def test_switch_takes_an_incident_and_its_debrief_along(reader):
     reader.open("zh/book/incidents.html#readonly")
     running = "return document.querySelector('#incident-page[data-state=running]')"
     reader.wait(running, LAB_TIMEOUT_SECONDS)
@@ -288,12 +290,43 @@ def test_switch_asks_before_it_ends_an_incident(reader):
     reader.wait("return document.querySelector('.rl-cli-error')")
     assert "半角" not in find(".rl-transcript").text  # this prompt accepts any space
 
+    assert find(".rl-cli-error").text.startswith("错误")
+
+    may_unload = "return dispatchEvent(new Event('beforeunload', {cancelable: true}))"
+    seed = re.search(r"种子\D*(\d+)", find(".rl-stage").text)[1]
+    switch_and_wait_for(reader, "nobody")
+    reader.wait(running)
+    assert f"Seed {seed}." in find(".rl-stage").text
+    assert not reader.run(may_unload)
+    find(".rl-cli input").send_keys("give up\n")
+    switch_and_wait_for(reader, zh("Ways out"))
+    reader.wait(running)
+    assert reader.run(may_unload)
+    assert reader.browser_errors() == []
+
+    reader.run("Storage.prototype.setItem = () => { throw new DOMException('full'); }")
     find(".lab-language").click()
-    reader.browser.switch_to.alert.dismiss()
-    assert "nobody" in find(".rl-transcript").text
-    find(".lab-language").click()
-    reader.browser.switch_to.alert.accept()
-    reader.wait("return !location.href.includes('/zh/')")
+    until(lambda: alert_is_present()(reader.browser)).dismiss()
+    assert "/zh/" in reader.browser.current_url
+
+
+def switch_and_wait_for(reader, text):
+    path = reader.run("document.querySelector('.lab-language').click(); return location.pathname")
+    reader.wait(
+        f"return location.pathname !== {path!r}"
+        f" && document.querySelector('.redislab-view')?.innerText.includes({text!r})",
+        LAB_TIMEOUT_SECONDS,
+    )
+
+
+@pytest.mark.exhaustive
+def test_switch_keeps_what_was_done_after_opening_a_link(reader):
+    run = {"kind": "sentinel", "run": {"version": 1, "lab": "sentinel", "seconds": 2}}
+    reader.open(f"zh/book/run.html#{packed(run)}")
+    field = reader.wait("return document.querySelector('.rl-cli input')", LAB_TIMEOUT_SECONDS)
+    until(field.is_displayed)
+    field.send_keys("PING carried\n")
+    switch_and_wait_for(reader, "PING carried")
 
 
 def test_byte_viewer_does_not_split_at_a_full_width_space(reader):

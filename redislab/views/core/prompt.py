@@ -214,8 +214,12 @@ class Prompt:
             self._view.send({"type": "cli", "cli": plain})
 
     def _presentation(self, entry: CliEntry) -> dict[str, Json]:
-        """Return an entry's optional fields, which `static/cli-transcript.js` lists."""
-        return _non_ascii_note(entry, is_redis_cli=entry.node in self._lab().nodes)
+        """Return the fields that change how `static/cli-transcript.js` shows an entry."""
+        is_redis_cli = entry.node in self._lab().nodes
+        fields = _non_ascii_note(entry, is_redis_cli=is_redis_cli)
+        if not is_redis_cli and entry.reply and entry.reply.startswith("Error: "):
+            fields["reply"] = tr("Error: {reason}", reason=entry.reply.removeprefix("Error: "))
+        return fields
 
     def _prompts(self) -> dict[str, str]:
         """Return the text before the cursor, for each node."""

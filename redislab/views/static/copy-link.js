@@ -50,16 +50,24 @@ export default function create({ html, copy, tr, trc }) {
     const field = html("input", { type: "text", readonly: true, onfocus: () => field.select() });
     const shownLink = html("label", {}, trc("web address", "Link"), field);
     const fields = html("div", { class: "rl-link" }); // holds those two only once they are needed
-    let isWaiting = false; // Python answers all drawings of a view
+    /** @type {((offer: Offer) => void)[]} Who has asked here. Python answers all drawings of a view. */
+    const waiting = [];
+
+    /** @type {(time: number | null, receiver: (offer: Offer) => void) => void} */
+    function ask(time, receiver) {
+      waiting.push(receiver);
+      say(tr("Making the link …"));
+      send?.({ type: "link", time });
+    }
+
+    if (send) view.addEventListener("redislab:link", (event) => ask(null, /** @type {CustomEvent} */ (event).detail));
 
     function request() {
       // The picture's numbers are those of its frame. Even a player that follows a lab is behind the newest frame.
       const time = player.recording.frames[player.index]?.time ?? 0;
       if (!player.playing) player.snapToFrame();
       if (send) {
-        isWaiting = true;
-        say(tr("Making the link …"));
-        send({ type: "link", time: player.following && player.index === player.last ? null : time });
+        ask(player.following && player.index === player.last ? null : time, deliver);
         return;
       }
       const { fragment, problem } = JSON.parse(view.dataset.link ?? "{}");
@@ -104,8 +112,7 @@ export default function create({ html, copy, tr, trc }) {
       fields,
       /** @param {Offer} offer */
       receive(offer) {
-        if (isWaiting) deliver(offer);
-        isWaiting = false;
+        for (const receiver of new Set(waiting.splice(0))) receiver(offer);
       },
     };
   }
