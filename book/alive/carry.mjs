@@ -28,19 +28,25 @@ export function carryOnSwitch(place, keep, onLeave = () => {}) {
 }
 
 /** Keep a run for a page whose address has no room for it. @param {string} fragment @param {URL} link */
-export function storeRun(fragment, { href }) {
-  sessionStorage.setItem(KEY, JSON.stringify({ href, fragment }));
+export function storeRun(fragment, { hash }) {
+  sessionStorage.setItem(KEY, JSON.stringify({ hash, fragment }));
 }
 
-/** Return the run that was stored for this page, once. @returns {{link: string} | null} */
-export function takeStoredRun() {
+/** Return the run that was stored for this place, in any language. @returns {{link: string} | null} */
+export function storedRun() {
   try {
     const stored = JSON.parse(sessionStorage.getItem(KEY) ?? "null");
-    sessionStorage.removeItem(KEY);
-    return stored?.href === location.href ? { link: stored.fragment } : null;
+    return stored?.hash === location.hash ? { link: stored.fragment } : null;
   } catch {
     return null; // storage is refused
   }
+}
+
+/** Call this only once the run is open, because the reader may switch back while it is loading. */
+export function forgetStoredRun() {
+  try {
+    sessionStorage.removeItem(KEY);
+  } catch { /* storage is refused */ }
 }
 
 /** @param {Element} view @returns {Promise<string>} */

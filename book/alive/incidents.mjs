@@ -1,7 +1,7 @@
 // The page of incidents: starts the one that the address names, and remembers which ones the reader has won.
 // book/tools/incidents.py writes its list.
 
-import { carryOnSwitch, storeRun, takeStoredRun } from "./carry.mjs";
+import { carryOnSwitch, forgetStoredRun, storedRun, storeRun } from "./carry.mjs";
 import { openRun } from "./run.mjs";
 
 const { tr } = window.redislabI18n;
@@ -98,7 +98,7 @@ export function start(page) {
     page.dataset.state = "loading";
     queue = queue.then(async () => {
       if (request !== requests) return;
-      const carried = takeStoredRun();
+      const carried = storedRun();
       try {
         close = await openRun(placeholder, carried ?? newGame(name), { say, replaying: tr("Setting up the incident …") });
       } catch (failure) {
@@ -109,6 +109,7 @@ export function start(page) {
       if (request !== requests) return closeGame();
       isOn = !game.querySelector(".rl-incident-debrief:not([hidden]) *");
       isUsed = Boolean(carried);
+      forgetStoredRun();
       page.dataset.state = "running";
       game.scrollIntoView({ block: "start", behavior: "instant" });
     });
@@ -128,6 +129,7 @@ export function start(page) {
       if (event.ctrlKey || event.metaKey || event.shiftKey) return; // for another tab
       event.preventDefault();
       if (!mayDiscard()) return;
+      forgetStoredRun();
       history.replaceState(null, "", `#${name}`);
       play(name);
     });

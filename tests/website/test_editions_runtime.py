@@ -327,6 +327,19 @@ def test_switch_keeps_what_was_done_after_opening_a_link(reader):
     until(field.is_displayed)
     field.send_keys("PING carried\n")
     switch_and_wait_for(reader, "PING carried")
+    assert reader.browser_errors() == []
+
+
+@pytest.mark.exhaustive
+def test_switching_back_while_an_incident_loads_keeps_the_game(reader):
+    state = "document.querySelector('#incident-page')?.dataset.state"
+    reader.open("zh/book/incidents.html#readonly")
+    reader.wait(f"return {state} === 'running'", LAB_TIMEOUT_SECONDS)
+    reader.browser.find_element("css selector", ".rl-cli input").send_keys("restart nobody\n")
+    reader.run("document.querySelector('.lab-language').click()")
+    reader.wait(f"return !location.href.includes('/zh/') && {state} === 'loading'")
+    switch_and_wait_for(reader, "nobody")
+    assert "/zh/" in reader.browser.current_url
 
 
 def test_byte_viewer_does_not_split_at_a_full_width_space(reader):

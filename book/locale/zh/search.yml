@@ -145,3 +145,4 @@ english:
   限流: rate limiter
   慢命令: slow command
   穿透: penetration
+  延迟: latency
