@@ -24,8 +24,11 @@ from tests.tiers import sweep
 from tests.website.lesson_page import LessonPage
 
 LESSONS = lessons(ROOT)
-# A server, a cluster, a proxy, and pytest in the browser. The welcome page's tests run Sentinel.
-IN_CI = {"persistence", "slots-and-redirection", "ring-proxy", "test-your-code"}
+# One lesson of each chapter. That of chapter 7 brings pytest into the browser.
+IN_CI = {
+    *("first-server", "persistence", "automatic-failover", "slots-and-redirection"),
+    *("ring-proxy", "which-mode", "test-your-code", "changing-a-running-system"),
+}
 LESSON_PARAMS = sweep(LESSONS, always=[each for each in LESSONS if each.path.stem in IN_CI])
 MISTAKES_FOLDER = ROOT / "tests" / "notebooks" / "mistakes"
 NEEDS_MACHINE_TAG = "needs-machine"
