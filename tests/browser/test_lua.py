@@ -122,7 +122,7 @@ def encoded(cases):
 
 
 @pytest.fixture(scope="module")
-def in_pyodide(tmp_path_factory):
+def in_pyodide(tmp_path_factory, pytestconfig):
     """Run PROGRAM with the packages that the website's lock file pins, and return its findings."""
     pytest.importorskip("lupa")
     if shutil.which("node") is None or shutil.which("npm") is None:
@@ -135,7 +135,9 @@ def in_pyodide(tmp_path_factory):
     files = bundle.own_files(ROOT) | bundle.installed_files(bundle.library_distributions())
     files["lua.bin"] = lua_archive(source, cache / "node_modules")
     files["lua_programs.py"] = (HERE / "lua_programs.py").read_bytes()
-    given = {"cases": encoded(conversations()), "runaway": list(RUNAWAY_SCRIPTS)}
+    # Only an exhaustive test reads these replies.
+    cases = [] if pytestconfig.getoption("--tier") == "integration" else conversations()
+    given = {"cases": encoded(cases), "runaway": list(RUNAWAY_SCRIPTS)}
     files["given.json"] = json.dumps(given).encode()
     folder = tmp_path_factory.mktemp("lua")
     with ZipFile(folder / "packages.zip", "w") as archive:

@@ -63,7 +63,7 @@ def test_zhihu_needs_proxies_and_as_a_store_sentinel_too():
     assert recommend(ZHIHU, lost_writes="any").fits == ["proxy", "proxy_sentinel"]
 
 
-@pytest.mark.integration
+@pytest.mark.exhaustive
 def test_tight_loss_limit_does_not_favor_manual_failover(choices):
     for choice in choices:
         if choice["replicas"].fits and choice.needs["lost_writes"] < 1e12:
@@ -88,7 +88,7 @@ def test_every_mode_is_charged_for_the_same_failures(choices):
         assert (plan["down_s"], plan["lost"]) == (max(outages), max(losses))
 
 
-@pytest.mark.integration
+@pytest.mark.exhaustive
 def test_sharded_modes_add_shards_until_each_one_fits(choices):
     for choice in choices:
         for mode in ("cluster", "cluster_cache", "proxy", "proxy_sentinel"):

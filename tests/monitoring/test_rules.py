@@ -118,6 +118,7 @@ def test_only_a_master_in_a_replicated_deployment_needs_replicas(role, own, form
     assert ("RedisMasterWithoutReplicas" in first_alerts(series, SCRAPE_SECONDS)) == fires
 
 
+@pytest.mark.exhaustive
 @needs_promtool
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("name", sweep(names(), always=["readonly"]))

@@ -238,7 +238,7 @@ def test_every_file_with_a_space_that_redis_refuses_gets_a_note(space):
                 assert f"U+{ord(space):04X}" in sheet.audit(question.name, text)
 
 
-@pytest.mark.integration
+@pytest.mark.exhaustive
 def test_an_audit_keeps_the_points_and_tells_the_instructor(tmp_path, monkeypatch):
     code = ANSWERS["7", "races"][-1]["code"]
 

@@ -71,7 +71,7 @@ def take_over(stack, view):
     return resumed
 
 
-@pytest.mark.integration
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("kind", LAB_VIEWS, ids=name_of)
 def test_every_node_answers_ping(kind, stack):
     view = VIEW_FACTORIES[kind](stack.enter_context, 1)

@@ -115,6 +115,7 @@ def test_a_failing_cell_keeps_its_output_or_its_live_view(page, reader):
     assert reader.browser_errors() == []
 
 
+@pytest.mark.exhaustive
 def test_hidden_cell_follows_an_edit_above_it_and_explains_its_failure(page):
     cell = page.find("MSET {")
     published = page.cells()

@@ -59,6 +59,7 @@ def test_a_slow_connection_runs_the_welcome_lab_another_kind_of_lab_and_a_cell(
     assert visitor.browser_errors() == []
 
 
+@pytest.mark.exhaustive
 def test_plain_http_runs_labs_and_explains_why_offline_use_is_unavailable(nginx, new_browser, labs):
     visitor = Visitor(new_browser, nginx.address(INSECURE_HOST))
     visitor.go(WELCOME_PAGE)

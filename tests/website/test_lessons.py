@@ -26,7 +26,7 @@ from tests.website.lesson_page import LessonPage
 LESSONS = lessons(ROOT)
 # One lesson of each chapter. That of chapter 7 brings pytest into the browser.
 IN_CI = {
-    *("first-server", "persistence", "automatic-failover", "slots-and-redirection"),
+    *("first-server", "persistence", "manual-failover", "slots-and-redirection"),
     *("ring-proxy", "which-mode", "test-your-code", "changing-a-running-system"),
 }
 LESSON_PARAMS = sweep(LESSONS, always=[each for each in LESSONS if each.path.stem in IN_CI])

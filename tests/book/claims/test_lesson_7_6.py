@@ -34,6 +34,7 @@ def test_the_site_stays_up_if_the_cache_does(site):
     assert site.run(60).success_rate > 0.95
 
 
+@pytest.mark.exhaustive
 def test_waiting_fails(outage, world):
     assert not outage.run_until_recovered(TIME_LIMIT_SECONDS if world == "sim" else 55)
     assert outage.run(5).success_rate < 0.1

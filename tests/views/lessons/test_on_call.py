@@ -120,7 +120,7 @@ RUNS = {
 }
 
 
-@pytest.mark.integration
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("name", RUNS)
 def test_the_debrief_credits_the_change_that_refilled_the_cache(game, name):
     script, (setting, words) = RUNS[name]
