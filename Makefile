@@ -20,14 +20,16 @@ endif
 # Which servers `make servers` tests; all by default.
 SERVERS ?=
 TESTS ?= tests
+# The folders that `make test-sweeps` leaves out.
+EXCEPT ?=
 # The languages to build, in this order, or `all`. English is always among them.
 EDITIONS ?= en
 # How many notebooks run at a time. Half of them wait for servers, browsers and
 # clocks, so it pays to run more of them than there are cores.
 JOBS  ?= 4
-# Integration tests wait more than notebooks do: run three for every two notebooks.
-TEST_JOBS ?= $(shell expr $(JOBS) \* 3 / 2)
-# Unit tests wait less, and each worker spends seconds on collecting them.
+# Integration tests mostly wait, too.
+TEST_JOBS ?= $(JOBS)
+# Deterministic tests and browsers keep a core busy each.
 UNIT_JOBS ?= $(shell expr \( $(TEST_JOBS) + 1 \) / 2)
 # TIMES=1 reports the slowest tests.
 TIMES ?=
@@ -49,21 +51,22 @@ INSTALL := $(PY) -m book.tools.install
 WITH_NODE := $(PY) -m book.tools.node
 QUICK_SITE := $(PY) -m book.tools.build --jobs $(JOBS) --quick --editions all $(if $(WORLD),--world $(WORLD))
 # A worker that dies fails the run, instead of being replaced. The tests of a file share its servers.
-PYTEST = -m pytest -q --max-worker-restart 0 $(if $(TIMES),--times _build/times-$@.tsv)
+PYTEST = -m pytest -q --max-worker-restart 0 $(if $(TIMES),--times _build/times-$@$(1).tsv)
 BY_FILE := --dist loadfile
-# Each of these tests keeps a browser and a processor busy, so two workers take them one by one.
-TEST_WEBSITE = echo "Testing the website" && $(WITH_NODE) $(PY) $(PYTEST) -n 2 --dist load \
-	--maxschedchunk 1 $(if $(TIMES),--times _build/times-test-website.tsv) tests/website
+# A browser test is long, so workers take them one by one.
+ONE_BY_ONE := --dist load --maxschedchunk 1
+# Runs one tier. With TESTS=, it may have no tests there, which is pytest's exit code 5.
+TIER = $(WITH_NODE) $(PY) $(call PYTEST,-$(1)) --tier $(1) $(2) $(TESTS) $(if $(filter tests,$(TESTS)),,|| [ $$? = 5 ])
 SUITE_TESTS := tests/tcl tests/persistence/test_redis_suite.py
 
 .PHONY: help book site serve lab test test-integration test-website test-all test-sweeps test-suites
-.PHONY: coverage lint format notebooks bench chaos servers venv venv-test clean
+.PHONY: coverage lint format notebooks bench chaos servers venv venv-test programs clean
 
 help: ## list these commands
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-17s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 	@echo
 	@echo "  Settings: PORT=8000 (a free one if it is taken)  WORLD=sim|live|redis (for the notebooks)"
-	@echo "            PYTHON=python3.12  TESTS=tests/wire  JOBS=4  TEST_JOBS=6  TIMES=1"
+	@echo "            PYTHON=python3.12  TESTS=tests/wire  JOBS=4  TEST_JOBS=4  TIMES=1"
 	@echo "            SERVER=pip (a real server without installing Redis; or a path to one)"
 	@echo "            EDITIONS=zh (the Chinese edition, for book, site and lab)"
 
@@ -80,7 +83,7 @@ lab: venv ## open JupyterLab, at the first lesson
 	@folder=$$($(PY) -m book.tools.editions $(firstword $(EDITIONS))) && \
 	exec $(WITH_NODE) $(BIN)/jupyter lab --LabApp.default_url=/lab/tree/$$folder/01-measure/first-server.ipynb
 
-test: lint ## run the linters and the unit tests, which need no other program (5 minutes)
+test: lint ## run the linters and the unit tests of the Python and the JavaScript (5 minutes)
 ifeq ($(TESTS),tests)
 	@echo "Running the unit tests"
 	@$(PY) $(PYTEST) -n $(UNIT_JOBS) $(BY_FILE) --tier unit
@@ -90,22 +93,26 @@ else
 	@$(WITH_NODE) $(PY) $(PYTEST) -n $(TEST_JOBS) $(BY_FILE) $(TESTS)
 endif
 
-test-integration: venv-test ## test with real servers, run every notebook, and test the website in a browser
+# One tier at a time, so that tests which wait in real time never compete with those that compute.
+test-integration: programs ## run every notebook, the end-to-end tests, and those with real servers or a browser
 	@$(QUICK_SITE)
+	@echo "Running the end-to-end tests"
+	@$(call TIER,end_to_end,-n $(UNIT_JOBS) $(BY_FILE))
 	@echo "Running the integration tests"
-	@$(WITH_NODE) $(PY) $(PYTEST) -n $(TEST_JOBS) $(BY_FILE) --tier integration --ignore=tests/website $(TESTS)
-	@$(if $(filter tests,$(TESTS)),$(TEST_WEBSITE) --tier integration)
+	@$(call TIER,integration,-n $(TEST_JOBS) $(BY_FILE))
+	@echo "Running the browser tests"
+	@$(call TIER,browser,-n $(UNIT_JOBS) $(ONE_BY_ONE))
 
-test-website: venv-test ## run all of the website's tests in Chromium: every lesson, behind nginx, and offline
+test-website: programs ## run all of the website's tests in Chromium: every lesson, behind nginx, and offline
 	@$(QUICK_SITE)
-	@$(TEST_WEBSITE)
+	@$(WITH_NODE) $(PY) $(PYTEST) -n $(UNIT_JOBS) $(ONE_BY_ONE) tests/website
 
-test-sweeps: venv-test ## run the exhaustive tests: all students, seeds, pages and worlds (hours)
+test-sweeps: programs ## run the exhaustive tests: all students, seeds, pages and worlds (hours)
 	@$(QUICK_SITE)
-	@$(WITH_NODE) $(PY) $(PYTEST) -n $(UNIT_JOBS) --tier exhaustive $(SUITE_TESTS:%=--ignore=%) $(TESTS)
+	@$(call TIER,exhaustive,-n $(UNIT_JOBS) $(addprefix --ignore=,$(SUITE_TESTS) $(EXCEPT)))
 
 # One at a time, because two of their clusters starve each other into unexpected failovers.
-test-suites: venv-test ## run Redis's own test suites against our programs (over an hour)
+test-suites: programs ## run Redis's own test suites against our programs (over an hour)
 	@$(PY) $(PYTEST) --tier exhaustive $(SUITE_TESTS)
 
 # This takes hours, so a stage that fails doesn't stop the later ones. The summary comes last.
@@ -131,7 +138,7 @@ lint: venv-test ## ruff, mypy and import-linter for Python, ESLint and tsc for J
 	@echo "Checking the code"
 	@$(BIN)/ruff check --quiet .
 	@$(BIN)/ruff format --quiet --check .
-	@$(BIN)/lint-imports
+	@report=$$($(BIN)/lint-imports --no-logo) || { echo "$$report"; exit 1; }
 	@$(PY) -m book.tools.jslint & javascript=$$!; \
 	$(BIN)/mypy --no-error-summary; python=$$?; wait $$javascript && exit $$python
 
@@ -154,6 +161,9 @@ servers: venv-test ## test labs and lessons with Redis 6.2 to 8 and Valkey: make
 venv: $(VENV)/.book $(if $(filter pip,$(SERVER)),$(VENV)/.server) ## create .venv with the book's dependencies
 
 venv-test: $(VENV)/.test $(if $(filter pip,$(SERVER)),$(VENV)/.server)
+
+programs: venv-test
+	@$(PY) -m tests.programs
 
 $(PY):
 	@if [ -z "$(PYTHON)" ]; then \

@@ -25,6 +25,7 @@ _STDLIB = sysconfig.get_path("stdlib")
 
 pytest_plugins = [
     "pytester",
+    "tests.programs",
     "tests.stored_replies",
     "tests.tiers",
     "tests.translations",

@@ -1,7 +1,7 @@
 """Pytest plugin that compares a server's replies with those that real Redis 7.0 gave.
 
 A test that uses `either_server` runs twice. With our server it is a unit test, which needs no
-Redis. With real Redis it is an integration test, which proves that the stored replies are true.
+Redis. With real Redis it is an exhaustive test, which proves that the stored replies are true.
 They are in `replies/`, beside the test's file. `pytest --store-replies FILE` records them from real
 Redis, and never from our server.
 """
@@ -18,6 +18,7 @@ from tests.servers import Address, our_server, real_server
 
 Replies = dict[str, list[str]]
 CheckReplies = Callable[[str, list[str]], None]
+REAL = pytest.param("real", marks=[pytest.mark.redis, pytest.mark.exhaustive])
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -26,7 +27,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 # Real Redis comes first, so that `--store-replies` checks our server against the new replies.
-@pytest.fixture(scope="module", params=[pytest.param("real", marks=pytest.mark.redis), "ours"])
+@pytest.fixture(scope="module", params=[REAL, "ours"])
 def implementation(request: pytest.FixtureRequest) -> str:
     """Return "real" and "ours" in turn."""
     return request.param

@@ -1,76 +1,56 @@
-"""Pytest plugin that puts each test into one of three tiers: `pytest --tier unit`.
+"""Pytest plugin that puts each test into one tier, by its kind: `pytest --tier unit`.
 
-| tier | which tests |
-| --- | --- |
-| `exhaustive` | those with that mark |
-| `integration` | the others, if they have one of `INTEGRATION_MARKS` or `INTEGRATION_FIXTURES` |
-| `unit` | the rest |
+A test is in the last tier that one of its marks, fixtures or parameters asks for, and a unit test
+if none does. `README.md` says what belongs where. Without `--tier`, pytest runs every test that you
+name.
 
-The unit tier must mean the same on every machine. So while it runs, each of `OTHER_PROGRAMS` is
-replaced by a script that fails, whether the program is installed or not. Without `--tier`, pytest
-runs every test that you name.
+A deterministic tier must mean the same on every machine. So while it runs, each of `OTHER_PROGRAMS`
+is replaced by a script that fails, whether the program is installed or not, and so is every world
+that runs in real time.
 """
 
 from __future__ import annotations
 
 import os
+import re
 import tempfile
 from collections.abc import Iterable
+from functools import wraps
 from pathlib import Path
 
 import pytest
 
-TIERS = ("unit", "integration", "exhaustive")
-INTEGRATION_MARKS = {"integration", "redis", "nutcracker", "node", "browser", "notebook", "site"}
-INTEGRATION_FIXTURES = {"browser", "chromium", "site", "real_redis"}
+from redislab.worlds.real.world import RealWorld
+
+TIERS = ("unit", "end_to_end", "integration", "browser", "exhaustive")
+DETERMINISTIC_TIERS = ("unit", "end_to_end")
+TIER_OF_MARK = {
+    "end_to_end": "end_to_end",
+    **dict.fromkeys(("integration", "redis", "nutcracker", "notebook"), "integration"),
+    **dict.fromkeys(("browser", "site"), "browser"),
+    "exhaustive": "exhaustive",
+}
+TIER_OF_FIXTURE = {
+    "real_redis": "integration",
+    **dict.fromkeys(("browser", "chromium", "site"), "browser"),
+}
+REAL_TIME_WORLD = "live"
 OTHER_PROGRAMS = (
     *("redis-server", "redis-sentinel", "redis-cli", "redis-benchmark", "valkey-server"),
     *("redis-check-aof", "redis-check-rdb", "nutcracker", "keepalived", "nginx", "tclsh"),
-    *("chromium", "chromedriver", "node", "npm", "openssl", "shellcheck", "systemd-analyze"),
+    *("chromium", "chromedriver", "openssl", "shellcheck", "systemd-analyze"),
     *("promtool", "prometheus-redis-exporter"),
 )
-_REFUSAL_SCRIPT = """#!/bin/sh
-echo "A unit test started ${0##*/}. Mark it as an integration test: see tests/README.md." >&2
+_ADVICE = "Mark it as an integration test: see tests/README.md."
+_REFUSAL_SCRIPT = f"""#!/bin/sh
+echo "A deterministic test started ${{0##*/}}. {_ADVICE}" >&2
 exit 127
 """
+# The assignment to `pytestmark`, with its indented lines.
+_FILE_MARKS = re.compile(r"(?m)^pytestmark = .*(?:\n .*)*")
 
-
-def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--tier", choices=TIERS, help="run only the tests of this tier")
-
-
-def pytest_configure(config: pytest.Config) -> None:
-    # Workers inherit the controller's PATH.
-    if config.getoption("--tier") == "unit" and not hasattr(config, "workerinput"):
-        _replace_other_programs(config)
-
-
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    for item in items:
-        if problem := retry_problem(item):
-            raise pytest.UsageError(f"{item.nodeid}: {problem}")
-    if wanted := config.getoption("--tier"):
-        config.hook.pytest_deselected(items=[item for item in items if tier_of(item) != wanted])
-        items[:] = [item for item in items if tier_of(item) == wanted]
-
-
-def tier_of(item: pytest.Item) -> str:
-    marks = {mark.name for mark in item.iter_markers()}
-    if "exhaustive" in marks:
-        return "exhaustive"
-    if marks & INTEGRATION_MARKS or INTEGRATION_FIXTURES.intersection(item.fixturenames):
-        return "integration"
-    return "unit"
-
-
-def retry_problem(item: pytest.Item) -> str | None:
-    """Return why a test may not have its `flaky` mark, if it has one."""
-    retry = item.get_closest_marker("flaky")
-    if retry is None:
-        return None
-    if tier_of(item) == "unit":
-        return "a unit test that fails has failed, so it cannot be marked flaky"
-    return None if retry.kwargs.get("reason") else "a flaky mark needs a reason"
+# `sweep` runs while a test file is imported, where it can't reach pytest's configuration.
+_selected_tier: str | None = None
 
 
 def sweep(cases: Iterable, always: Iterable) -> list:
@@ -80,6 +60,8 @@ def sweep(cases: Iterable, always: Iterable) -> list:
     """
     cases, always = list(cases), list(always)
     assert all(case in cases for case in always), f"{always} are not all among the cases"
+    if always and _is_after_selected("exhaustive"):
+        cases = [case for case in cases if case in always]
     return [
         pytest.param(
             *(case if type(case) is tuple else (case,)),
@@ -89,14 +71,81 @@ def sweep(cases: Iterable, always: Iterable) -> list:
     ]
 
 
-def _replace_other_programs(config: pytest.Config) -> None:
+def tier_of(item: pytest.Item) -> str:
+    tiers = [tier_of_marks(mark.name for mark in item.iter_markers())]
+    tiers += [TIER_OF_FIXTURE.get(name, "unit") for name in item.fixturenames]
+    parameters = item.callspec.params.values() if hasattr(item, "callspec") else ()
+    if any(isinstance(value, str) and value == REAL_TIME_WORLD for value in parameters):
+        tiers.append("integration")
+    return max(tiers, key=TIERS.index)
+
+
+def tier_of_marks(names: Iterable[str]) -> str:
+    return max((TIER_OF_MARK.get(name, "unit") for name in names), key=TIERS.index, default="unit")
+
+
+def tier_of_file(path: Path) -> str:
+    """Return the first tier that a file can have tests in, without importing the file."""
+    marks = " ".join(_FILE_MARKS.findall(path.read_text(encoding="utf-8")))
+    return tier_of_marks(re.findall(r"\bmark\.(\w+)", marks))
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--tier", choices=TIERS, help="run only the tests of this tier")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    patch = pytest.MonkeyPatch()
+    config.add_cleanup(patch.undo)
+    patch.setitem(globals(), "_selected_tier", config.getoption("--tier"))
+    if _selected_tier in DETERMINISTIC_TIERS:
+        _refuse_real_time(patch)
+        if not hasattr(config, "workerinput"):  # workers inherit the controller's PATH
+            _replace_other_programs(config, patch)
+
+
+def pytest_ignore_collect(collection_path: Path) -> bool | None:
+    """Leave out the files of later tiers before they are imported."""
+    if collection_path.match("test_*.py") and _is_after_selected(tier_of_file(collection_path)):
+        return True
+    return None
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_pycollect_makeitem(collector: pytest.Module, name: str, obj: object) -> list | None:
+    """Leave out the functions and classes of later tiers before their cases are built."""
+    if not (collector.funcnamefilter(name) or collector.classnamefilter(name)):
+        return None
+    marks = getattr(obj, "pytestmark", [])
+    names = (mark.name for mark in (marks if isinstance(marks, list) else [marks]))
+    return [] if _is_after_selected(tier_of_marks(names)) else None
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    if _selected_tier:
+        others = [item for item in items if tier_of(item) != _selected_tier]
+        config.hook.pytest_deselected(items=others)
+        items[:] = [item for item in items if tier_of(item) == _selected_tier]
+
+
+def _is_after_selected(tier: str) -> bool:
+    return _selected_tier is not None and TIERS.index(tier) > TIERS.index(_selected_tier)
+
+
+def _refuse_real_time(patch: pytest.MonkeyPatch) -> None:
+    @wraps(RealWorld.__init__)  # a world's options are read from this signature
+    def refuse(*_arguments: object, **_options: object) -> None:
+        pytest.fail(f"A deterministic test started a lab in real time. {_ADVICE}")
+
+    patch.setattr(RealWorld, "__init__", refuse)
+
+
+def _replace_other_programs(config: pytest.Config, patch: pytest.MonkeyPatch) -> None:
     folder = tempfile.TemporaryDirectory(prefix="redislab-programs-")
     config.add_cleanup(folder.cleanup)
     for name in OTHER_PROGRAMS:
         script = Path(folder.name, name)
         script.write_text(_REFUSAL_SCRIPT, encoding="utf-8")
         script.chmod(0o755)
-    environment = pytest.MonkeyPatch()
-    config.add_cleanup(environment.undo)
-    environment.setenv("PATH", folder.name, prepend=os.pathsep)
-    environment.delenv("REDISLAB_SERVER", raising=False)
+    patch.setenv("PATH", folder.name, prepend=os.pathsep)
+    patch.delenv("REDISLAB_SERVER", raising=False)

@@ -19,5 +19,4 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$PWD"
-      # GitHub sets CI everywhere, but .ci/run decides itself where a skipped test is a failure.
-      - run: env -u CI .ci/run
+      - run: .ci/run

@@ -9,21 +9,39 @@ permissions:
   contents: read
 
 jobs:
+  # GitHub ends a job after 6 hours, so each stage of `make test-all` is a job, and the sweeps are
+  # several.
   test-all:
+    name: make ${{ matrix.stage }} (Python ${{ matrix.versions.python }})
     runs-on: ubuntu-latest
-    timeout-minutes: 360
+    timeout-minutes: 300
     strategy:
       fail-fast: false
       matrix:
-        include:
-          # The book needs every feature. tests/versions runs the older releases in each job.
+        versions:
+          # The book needs every feature. tests/versions runs the older releases.
           - { python: "3.11", redis-py: all-features }
           - { python: "3.14", redis-py: newest }
+        stage:
+          - test
+          - notebooks
+          - test-integration
+          - test-sweeps TESTS=tests/website
+          - test-sweeps TESTS=tests/sheets
+          - test-sweeps TESTS=tests/book
+          - test-sweeps TESTS="tests/incidents tests/monitoring tests/procedures"
+          - test-sweeps TESTS="tests/notebooks tests/views"
+          - test-sweeps EXCEPT="tests/website tests/sheets tests/book tests/incidents tests/monitoring tests/procedures tests/notebooks tests/views"
+          - test-suites
+          - servers
+          - chaos LAB=sentinel
+          - chaos LAB=cluster
+          - chaos LAB=stack
     container: # see ci.yml
-      image: python:${{ matrix.python }}-bookworm
+      image: python:${{ matrix.versions.python }}-bookworm
       options: --init --shm-size=2g --privileged
     env:
-      RANGE_END: ${{ matrix.redis-py }}
+      RANGE_END: ${{ matrix.versions.redis-py }}
     steps:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$PWD"
@@ -35,10 +53,7 @@ jobs:
           wanted=$(.venv/bin/python -c "from tests.versions.redis_py import requirement; print(requirement('$RANGE_END'))")
           .venv/bin/python -m pip install --upgrade "$wanted"
           .venv/bin/python -m pip freeze | grep '^redis==' | tee "$RUNNER_TEMP/redis-py"
-      # This also installs the real programs and fetches Redis's test suites.
-      - run: env -u CI .ci/run
-      - run: env -u CI make test-all
-        if: ${{ !cancelled() && steps.install.outcome == 'success' }}
+      - run: .ci/run ${{ matrix.stage }}
       - name: Check that .venv still has that redis-py
         if: ${{ !cancelled() && steps.install.outcome == 'success' }}
         run: .venv/bin/python -m pip freeze | grep '^redis==' | diff "$RUNNER_TEMP/redis-py" -

@@ -2,6 +2,7 @@
 
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -9,6 +10,7 @@ import tarfile
 import venv
 
 import pytest
+import yaml
 
 from book.tools.optimized_python import optimized_python
 from tests.conventions.source_files import ROOT
@@ -192,20 +194,37 @@ def test_make_test_runs_all_tests_that_are_named():
     assert not re.search("--ignore|--tier", commands)
 
 
+def nightly_stages():
+    workflow = yaml.safe_load((ROOT / ".github/workflows/nightly.yml").read_text(encoding="utf-8"))
+    return [
+        shlex.split(each) for each in workflow["jobs"]["test-all"]["strategy"]["matrix"]["stage"]
+    ]
+
+
 @needs_make
-def test_test_all_runs_each_tier_of_each_file_exactly_once():
-    lines = dry_run("test-all", "PYTHON=python3").splitlines()
-    runs = [line.split() for line in lines if " -m pytest " in line]
+@pytest.mark.parametrize("stages", [[["test-all"]], nightly_stages()], ids=["test-all", "nightly"])
+def test_each_tier_of_each_file_runs_exactly_once(stages):
+    commands = "".join(dry_run(*stage, "PYTHON=python3") for stage in stages)
+    runs = [line.split() for line in commands.splitlines() if " -m pytest " in line]
 
     def runs_file(words, file):
         named = tuple(word for word in words if word.startswith("tests")) or ("tests",)
         ignored = tuple(word.partition("=")[2] for word in words if word.startswith("--ignore="))
-        return file.startswith(named) and not file.startswith(ignored)
+        return any(map(file.is_relative_to, named)) and not any(map(file.is_relative_to, ignored))
 
     for path in (ROOT / "tests").rglob("test_*.py"):
-        file = path.relative_to(ROOT).as_posix()
+        file = path.relative_to(ROOT)
         tiers = [words[words.index("--tier") + 1] for words in runs if runs_file(words, file)]
         assert sorted(tiers) == sorted(TIERS), file
+
+
+def test_the_nightly_workflow_has_every_stage_of_test_all():
+    [listed] = re.findall(r"(?m)^STAGES := ((?:.*\\\n)*.*)", (ROOT / "Makefile").read_text("utf-8"))
+    stages = {
+        " ".join(word for word in stage if not word.startswith(("TESTS=", "EXCEPT=")))
+        for stage in nightly_stages()
+    }
+    assert stages == set(shlex.split(listed.replace("\\\n", "")))
 
 
 @needs_make

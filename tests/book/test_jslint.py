@@ -1,9 +1,7 @@
 """The JavaScript checks of `make lint`, run with the real ESLint and tsc."""
 
 import json
-import os
 import re
-import shutil
 import subprocess
 import sys
 
@@ -35,8 +33,6 @@ INVALID_FILES = {
 
 
 def run_jslint(folder, sources):
-    if shutil.which("npm") is None and not os.environ.get("CI"):
-        pytest.skip("node and npm are not installed")
     for path, text in sources.items():
         (folder / path).parent.mkdir(parents=True, exist_ok=True)
         (folder / path).write_text(text, encoding="utf-8")

@@ -1,7 +1,6 @@
 """Tests of `plan.mjs`, which picks the lesson cells that the website runs before a clicked one."""
 
 import json
-import shutil
 import subprocess
 
 import pytest
@@ -46,9 +45,8 @@ PLAN_CASES = {
 @pytest.mark.node
 @pytest.mark.parametrize("case", PLAN_CASES)
 def test_plan_chooses_the_restart_and_the_cells_to_run_first(case):
-    node = shutil.which("node") or pytest.skip("node is not installed")
     target, required, ran, edited, *expected = PLAN_CASES[case]
     given = json.dumps({"target": target, "required": required, "ran": ran, "edited": edited})
     module = (ROOT / "book/alive/plan.mjs").as_uri()
-    command = [node, "--input-type=module", "-e", PLAN_RUNNER_JS, module, given]
+    command = ["node", "--input-type=module", "-e", PLAN_RUNNER_JS, module, given]
     assert json.loads(subprocess.run(command, capture_output=True, check=True).stdout) == expected

@@ -13,7 +13,7 @@ from redislab.i18n.messages import read_catalog
 from tests.choosing.samples import GROWTH, INVALID_QUANTITIES, QUANTITIES, random_needs
 from tests.conventions.source_files import ROOT
 
-pytestmark = pytest.mark.skipif(shutil.which("node") is None, reason="no node")
+pytestmark = pytest.mark.node
 
 
 def run_javascript(tmp_path, expression, data, language="en"):
@@ -38,7 +38,6 @@ def run_javascript(tmp_path, expression, data, language="en"):
     return json.loads(result.stdout)
 
 
-@pytest.mark.node
 @pytest.mark.parametrize("rules", [RULES, PRODUCTION_RULES], ids=["simple", "production"])
 @pytest.mark.parametrize(("language", "count"), [("en", 200), ("zh", 30)])
 def test_javascript_computes_the_same_plans(tmp_path, rules, language, count):
@@ -66,7 +65,6 @@ def test_javascript_computes_the_same_plans(tmp_path, rules, language, count):
             assert {name: float(other["figures"][name]) for name in plan.figures} == plan.figures
 
 
-@pytest.mark.node
 def test_javascript_parses_the_same_quantities_with_the_same_messages(tmp_path):
     def outcome(*args):
         try:
@@ -86,7 +84,6 @@ def test_javascript_parses_the_same_quantities_with_the_same_messages(tmp_path):
     assert results == [outcome(*case) for case in cases]
 
 
-@pytest.mark.node
 @pytest.mark.translated
 def test_fields_accept_the_chinese_texts_that_they_start_with(tmp_path):
     results = run_javascript(
@@ -99,7 +96,6 @@ def test_fields_accept_the_chinese_texts_that_they_start_with(tmp_path):
     assert results == [["任意", ANY], ["500 字节", 500]]
 
 
-@pytest.mark.node
 @pytest.mark.translated
 def test_w_is_ten_thousand_in_chinese_except_in_durations_and_words(tmp_path):
     typed = [("10w", "/s"), ("1.5W QPS", "/s"), ("2w", "s"), ("5 writes", "writes"), ("9wps", "/s")]

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import shutil
 from pathlib import Path
 
 import pytest
@@ -17,9 +15,7 @@ IOREDIS_WRITER = ROOT / "notebooks" / "03-sentinel" / "ioredis" / "writer.cjs"
 
 @pytest.fixture(scope="session")
 def ioredis() -> Path:
-    """The ioredis directory, installed once. Without node, skip the test, or fail in CI."""
-    if os.environ.get("CI") and shutil.which("npm") is None:
-        pytest.fail("node and npm are needed for the tests of ioredis")
+    """The ioredis directory, installed once. A test that uses it needs the mark `node`."""
     if problem := install(IOREDIS_WRITER.parent):
         pytest.skip(f"no ioredis here: {problem}")
     return IOREDIS_WRITER.parent / "node_modules" / "ioredis"

@@ -1,14 +1,8 @@
-"""Each test command has a fixed meaning, and `make test` reaches every package."""
-
-import re
-import subprocess
-import sys
-from collections import Counter
+"""Each test command has a fixed meaning."""
 
 import pytest
 
-from tests.conventions.source_files import ROOT
-from tests.tiers import OTHER_PROGRAMS, TIERS, sweep
+from tests.tiers import DETERMINISTIC_TIERS, OTHER_PROGRAMS, TIERS, sweep
 
 SAMPLE_TESTS = """
 import pytest
@@ -19,8 +13,19 @@ def real_redis(): ...
 
 def test_plain(): ...
 
+@pytest.mark.node
+def test_script(): ...
+
+@pytest.mark.end_to_end
+@pytest.mark.parametrize("world", ["sim", "live"])
+def test_story(world): ...
+
 @pytest.mark.redis
 def test_marked(): ...
+
+@pytest.mark.redis
+@pytest.mark.browser
+def test_page(): ...
 
 def test_fixture(real_redis): ...
 
@@ -29,17 +34,18 @@ def test_fixture(real_redis): ...
 def test_sweep(seed): ...
 """
 SAMPLE_TESTS_BY_TIER = {
-    "unit": ["test_plain"],
-    "integration": ["test_marked", "test_fixture", "test_sweep[1]"],
+    "unit": ["test_plain", "test_script"],
+    "end_to_end": ["test_story[sim]"],
+    "integration": ["test_story[live]", "test_marked", "test_fixture", "test_sweep[1]"],
+    "browser": ["test_page"],
     "exhaustive": ["test_sweep[2]"],
 }
-PACKAGES = sorted(path.parent.name for path in ROOT.glob("redislab/*/__init__.py"))
 
 
 @pytest.fixture
 def run(pytester):
     """Return a function that runs some source with the plugin, and returns the result."""
-    pytester.makeini("[pytest]\nmarkers =\n redis\n exhaustive\nfilterwarnings = ignore")
+    pytester.makeini("[pytest]\nfilterwarnings = ignore")
 
     def run(source, *options):
         pytester.makepyfile(test_sample=source)
@@ -55,7 +61,31 @@ def test_each_test_is_in_exactly_one_tier(run, tier):
 
 
 def test_without_a_tier_every_test_runs(run):
-    run(SAMPLE_TESTS).assertoutcome(passed=5)
+    run(SAMPLE_TESTS).assertoutcome(passed=9)
+
+
+def test_later_tiers_are_not_collected(run, pytester):
+    pytester.makepyfile(
+        test_later="import pytest\npytestmark = [\n    pytest.mark.redis,\n]\nraise SystemError"
+    )
+    result = run(SAMPLE_TESTS, "--tier", "unit")
+    assert result.ret == pytest.ExitCode.OK
+    built = [call.item.name for call in result.getcalls("pytest_itemcollected")]
+    assert built == ["test_plain", "test_script", "test_fixture"]
+    assert run(SAMPLE_TESTS, "--tier", "integration").ret != pytest.ExitCode.OK
+
+
+@pytest.mark.parametrize("tier", DETERMINISTIC_TIERS)
+def test_a_deterministic_test_cannot_run_a_lab_in_real_time(run, tier):
+    source = f"""
+import pytest, redislab
+
+@pytest.mark.{tier}
+def test_lab():
+    redislab.SingleLab(world="live").close()
+"""
+    [failure] = run(source, "--tier", tier).getfailures()
+    assert "started a lab in real time" in failure.longreprtext
 
 
 def test_a_unit_test_cannot_start_another_program(run):
@@ -65,7 +95,7 @@ import subprocess
 def test_programs():
     for program in {OTHER_PROGRAMS}:
         done = subprocess.run([program, "--version"], capture_output=True, text=True)
-        assert done.returncode == 127 and f"A unit test started {{program}}." in done.stderr
+        assert done.returncode == 127 and f"test started {{program}}." in done.stderr
 """
     run(source, "--tier", "unit").assertoutcome(passed=1)
 
@@ -77,30 +107,6 @@ def test_a_state_leak_fails_the_run(run):
     assert result.ret == pytest.ExitCode.TESTS_FAILED
 
 
-@pytest.mark.parametrize(
-    ("marks", "exit_code"),
-    [
-        (["redis", "flaky(reruns=1, reason='depends on timing')"], pytest.ExitCode.OK),
-        (["redis", "flaky(reruns=1)"], pytest.ExitCode.USAGE_ERROR),
-        (["flaky(reruns=1, reason='depends on timing')"], pytest.ExitCode.USAGE_ERROR),
-    ],
-)
-def test_only_a_real_time_test_with_a_reason_is_retried(run, marks, exit_code):
-    decorators = "".join(f"@pytest.mark.{mark}\n" for mark in marks)
-    test = "def test_second_try():\n    tries.append(1)\n    assert len(tries) == 2"
-    assert run(f"import pytest\ntries = []\n{decorators}{test}").ret == exit_code
-
-
 def test_a_sweep_rejects_a_fixed_case_that_it_does_not_have():
     with pytest.raises(AssertionError, match="not all among the cases"):
         sweep([1, 2], always=[3])
-
-
-@pytest.mark.exhaustive
-def test_every_package_has_unit_tests():
-    folders = [f"tests/{package}" for package in PACKAGES]
-    command = [sys.executable, "-m", "pytest", "-q", "--collect-only", "--tier", "unit", *folders]
-    listed = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
-    counts = Counter(re.findall(r"(?m)^tests/(\w+)/\S+::", listed))
-    assert PACKAGES
-    assert [package for package in PACKAGES if counts[package] < 20] == []

@@ -119,7 +119,7 @@ def test_the_nightly_workflow_covers_the_supported_range():
     makefile = (ROOT / "Makefile").read_text(encoding="utf-8")
     [newest] = re.findall(r"for newest in (\d+) ", makefile)
     oldest = read_pyproject()["requires-python"].removeprefix(">=")
-    assert workflow["jobs"]["test-all"]["strategy"]["matrix"]["include"] == [
+    assert workflow["jobs"]["test-all"]["strategy"]["matrix"]["versions"] == [
         {"python": oldest, "redis-py": "all-features"},
         {"python": f"3.{newest}", "redis-py": "newest"},
     ]

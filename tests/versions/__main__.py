@@ -19,7 +19,7 @@ from redislab.worlds.programs import SERVER_ENV_VAR
 from tests.conventions.source_files import ROOT
 from tests.versions.packages import PACKAGES, install, server_path
 
-SERVER_NAMES = sorted(["redis-7.0", *PACKAGES])
+SERVER_NAMES = sorted(PACKAGES)
 print_flushed = partial(print, flush=True)
 
 

@@ -1,7 +1,6 @@
 """Tests that the widgets' JavaScript predicts partitions and backlog overflow as Python does."""
 
 import json
-import shutil
 import subprocess
 from itertools import product
 
@@ -16,10 +15,7 @@ from redislab.views.lessons.partition import Rules, Side, expected_answers
 SERVERS, SENTINELS = ["redis-1", "redis-2", "redis-3"], ["sentinel-1", "sentinel-2", "sentinel-3"]
 HOSTS = [*SERVERS, *SENTINELS, "client-1"]
 
-pytestmark = [
-    pytest.mark.node,
-    pytest.mark.skipif(shutil.which("node") is None, reason="there is no node"),
-]
+pytestmark = pytest.mark.node
 
 
 JS_PRELUDE = """
