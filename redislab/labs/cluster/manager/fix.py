@@ -68,10 +68,8 @@ async def _fix_open_slot(manager: Manager, slot: int) -> None:
         manager.write(">>> No single clear owner for the slot, selecting an owner by # of keys...")
         owner = await _with_most_keys(manager, masters, slot)
         manager.write(f"*** Configuring {owner} as the slot owner")
-        await _claim(manager, owner, slot)
         others = [node for node in owners if node is not owner]
-        for node in others:
-            await _disown(manager, node, slot, owner)
+        await _transfer(manager, slot, owner, others)
         migrating = [node for node in migrating if node is not owner and node not in others]
         importing = [node for node in dict.fromkeys([*importing, *others]) if node is not owner]
     await _close_slot(manager, slot, owner, migrating, importing)
@@ -156,10 +154,18 @@ async def _with_most_keys(manager: Manager, nodes: Sequence[Node], slot: int) ->
 
 async def _gather(manager: Manager, slot: int, owner: Node, others: Sequence[Node]) -> None:
     """Give a slot to a node, together with the keys that other nodes have of it."""
-    await _claim(manager, owner, slot)
+    await _transfer(manager, slot, owner, others)
+    for node in others:
+        await _return_keys(manager, slot, node, owner)
+
+
+async def _transfer(manager: Manager, slot: int, owner: Node, others: Sequence[Node]) -> None:
+    """Give a slot to a node, and leave it open on the others, which keep their keys of it."""
+    # A master deletes its keys of a slot that it loses to a higher epoch, so the claim comes last.
+    # redis-cli claims first, and Redis 8 and Valkey 9 announce a new epoch too quickly for that.
     for node in others:
         await _disown(manager, node, slot, owner)
-        await _return_keys(manager, slot, node, owner)
+    await _claim(manager, owner, slot)
 
 
 async def _claim(manager: Manager, node: Node, *slots: int) -> None:
