@@ -50,12 +50,21 @@ def count_writes(lab, writer):
 def migrate_slot(lab, source, target, pause):
     """Migrate the writer's slot, with a pause halfway through its keys, too."""
     to = lab.find(target)
+    open_slot(lab, source, target, pause)
+    send(lab, source, f"MIGRATE {to.host} {to.port} {TAG}:0 0 5000", pause)
+    finish_migration(lab, source, target, pause)
+
+
+def open_slot(lab, source, target, pause=0):
     send(lab, target, f"CLUSTER SETSLOT {SLOT} IMPORTING <{source}>", pause)
     send(lab, source, f"CLUSTER SETSLOT {SLOT} MIGRATING <{target}>", pause)
-    migrate = f"MIGRATE {to.host} {to.port} '' 0 5000 KEYS"
-    send(lab, source, f"{migrate} {TAG}:0", pause)
+
+
+def finish_migration(lab, source, target, pause):
+    """Move the keys that the source of the open slot still has, and then assign the slot."""
+    to = lab.find(target)
     while keys := lab.cluster_command(source, "GETKEYSINSLOT", SLOT, 100):
-        send(lab, source, " ".join([migrate, *keys]))
+        send(lab, source, f"MIGRATE {to.host} {to.port} '' 0 5000 KEYS {' '.join(keys)}")
     lab.run_for(pause)
     send(lab, target, f"CLUSTER SETSLOT {SLOT} NODE <{target}>", pause)
     # A source that lost its last slot may already have become a replica.
@@ -151,28 +160,56 @@ def migrate_one_slot(world, pause):
         return count_writes(lab, writer)
 
 
-@procedure("cluster-fix-after-failover", worlds=("redis",))
+def interrupt_migration(lab):
+    """Leave a slot open with 30 of its 40 keys on the target, and return the keys.
+
+    That is when `redis-cli --cluster fix` deletes the other ten on Redis 8 and Valkey 9: it gives
+    the slot to the target, which has to raise its epoch for that, before it has moved them.
+    """
+    keys = [f"{TAG}:old:{number}" for number in range(40)]
+    source, target = lab.client("redis-1"), lab.find("redis-2")
+    source.mset(dict.fromkeys(keys, 1))
+    open_slot(lab, "redis-1", "redis-2")
+    source.migrate(target.host, target.port, keys[:30], 0, timeout=5000)
+    return keys
+
+
+def count_keys(lab, keys):
+    return lab.client(lab.owner(SLOT)).exists(*keys)
+
+
+@procedure("cluster-close-open-slot")
+def close_open_slot(world, pause):
+    with cluster(world, replicas=0) as lab:
+        writer = start_writer(lab, pause)
+        keys = interrupt_migration(lab)
+        lab.run_for(pause)
+        finish_migration(lab, "redis-1", "redis-2", pause)
+        assert count_keys(lab, keys) == len(keys)
+        return count_writes(lab, writer)
+
+
+@procedure("cluster-fix-after-failover")
 def fix_after_failover(world, pause):
     """Recover a slot that has keys on both nodes when its source dies."""
     with cluster(world, replicas=0) as lab:
         lab.add_replica("redis-1")
-        target, writer = lab.find("redis-2"), start_writer(lab, pause)
-        send(lab, "redis-2", f"CLUSTER SETSLOT {SLOT} IMPORTING <redis-1>")
-        send(lab, "redis-1", f"CLUSTER SETSLOT {SLOT} MIGRATING <redis-2>")
-        send(lab, "redis-1", f"MIGRATE {target.host} {target.port} {TAG}:0 0 5000")
+        writer = start_writer(lab, pause)
+        keys = interrupt_migration(lab)
         wait_for_more_writes(lab, writer)
         lab.wait_until(lambda _: lab.cli("DBSIZE", "redis-4") == lab.cli("DBSIZE", "redis-1"), 60)
         lab.kill("redis-1")
         wait_for_role(lab, "redis-4", "master")
         lab.run_for(pause)
         writer.stop()
-        lab.run_for(pause)
+        lab.wait_until(lambda now: not now.members[1].sights["redis-4"].master, 60)
+        send(lab, "redis-2", f"CLUSTER SETSLOT {SLOT} NODE <redis-4>", pause)
+        lab.wait_until(lambda now: now.ok, timeout=60)
+        open_slot(lab, "redis-4", "redis-2", pause)
+        finish_migration(lab, "redis-4", "redis-2", pause)
         lab.restart("redis-1")
-        lab.wait_until(lambda now: all(each.sights["redis-1"].master for each in now.members), 60)
-        lab.run_for(pause)
-        fix = ["redis-cli", "--cluster", "fix", f"{target.host}:{target.port}"]
-        subprocess.run(fix, check=True, capture_output=True)
-        lab.wait_until(lambda now: now.settled and not now.migrations(), timeout=60)
+        wait_for_role(lab, "redis-1", "slave")
+        assert count_keys(lab, keys) == len(keys)
         return Writes(len(writer.acknowledged), len(writer.missing()))
 
 

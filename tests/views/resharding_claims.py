@@ -24,6 +24,7 @@ RESHARDING = {
         f":{f.lab.find(name).port} replied with error:\n{code}" in f.lab.resharding.error
     ),
     "Slot # is open between @ and @": lambda f, *move: move in f.now.migrations(),
+    "On your own servers, finish with MIGRATE": lambda f: bool(f.now.migrations()),
     "No slot is open now": lambda f: not f.now.migrations(),
     "@ is a master without slots": lambda f, name: f.is_master(name) and name not in f.owners,
 }

@@ -105,8 +105,9 @@ class SomeFail(Incident):
                 " of the slot's keys. Try `--cluster check redis-1` at a node's prompt."
             ),
             tr(
-                "CLUSTER COUNTKEYSINSLOT {slot} finds keys on two masters. Bring them together"
-                " before you close the slot, with MIGRATE or with `--cluster fix`.",
+                "CLUSTER COUNTKEYSINSLOT {slot} finds keys on two masters. MIGRATE the rest to"
+                " the target, and only then close the slot with CLUSTER SETSLOT NODE. Don't rely on"
+                " `--cluster fix`, which can delete keys on Redis 8 and Valkey 9.",
                 slot=self.slot,
             ),
         ]
@@ -174,15 +175,15 @@ class SomeFail(Incident):
             game.hosts.start(node)
 
     @fix
-    def cluster_fix(self, game: Game) -> None:
-        """`--cluster fix` brings the slot's keys together on one master, and closes the slot."""
-        game.run("redis-1", "--cluster fix redis-1")
-
-    @fix
     def finish_by_hand(self, game: Game) -> None:
         """MIGRATE the remaining keys, and then send SETSLOT NODE to the target and the source."""
         self._migrate_the_rest(game)
         self._assign_slot(game, self.target, self.source)
+
+    @fix
+    def cluster_fix(self, game: Game) -> None:
+        """`--cluster fix` works here, but avoid it: on Redis 8 and Valkey 9 it can delete keys."""
+        game.run("redis-1", "--cluster fix redis-1")
 
     @shortcut
     def assign_without_keys(self, game: Game) -> None:

@@ -242,7 +242,8 @@ class ClusterLab(ClusterClients):
         """Start to migrate slots in the background, at up to 100 per second, and return at once.
 
         The arguments are those of `reshard`. If you stop the migration or a node fails, a slot
-        usually stays open until `lab.cli("--cluster fix redis-1")` closes it.
+        usually stays open until `lab.cli("--cluster fix redis-1")` closes it. Don't use
+        redis-cli's own `--cluster fix` for that, which can delete keys on Redis 8 and Valkey 9.
 
         Raises:
             ValueError: As for `reshard`, or a slot is open or unserved, or this is already running.

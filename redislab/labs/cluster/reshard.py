@@ -157,7 +157,7 @@ def check_ownership_agreed(
 def check_healthy(snapshot: ClusterSnapshot) -> None:
     """Raise ValueError if a slot is open or unserved, which makes redis-cli refuse to reshard."""
     for slot, _, _ in snapshot.migrations():
-        error = ValueError(f"slot {slot} is still open: close it with --cluster fix first")
+        error = ValueError(f"slot {slot} is still open: MIGRATE its keys, and send SETSLOT NODE")
         reason = tr(
             "Slot {slot} is still open. Fix it first, as redis-cli would insist.", slot=slot
         )

@@ -200,8 +200,9 @@ export default function create(kit) {
     if (!moving.length) return "";
     const [slot, source, target] = moving[0];
     if (interruption) {
-      const open = tr("Slot {slot} is open between {source} and {target}, and redis-cli won't reshard until --cluster fix has closed it.", { slot, source, target });
-      return joinSentences([interruption, open]);
+      const open = tr("Slot {slot} is open between {source} and {target}, and redis-cli won't reshard until it's closed.", { slot, source, target });
+      const advice = tr("On your own servers, finish with MIGRATE and SETSLOT NODE, because --cluster fix can delete keys on Redis 8 and Valkey 9.");
+      return joinSentences([interruption, open, advice]);
     }
     return tr("Slot {slot} is migrating from {source} to {target}. {source} serves the keys that it still has, and answers ASK for the others.", { slot, source, target });
   }

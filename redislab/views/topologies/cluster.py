@@ -426,7 +426,8 @@ class ClusterView(WriterView[ClusterLab]):
             self._take_next_step,
             tr(
                 "Move {count:,} slots to the master with the fewest, interrupt that, close its"
-                " open slot with --cluster fix, or continue",
+                " open slot with the lab's --cluster fix (redis-cli's can delete keys), or"
+                " continue",
                 count=SLOTS_PER_RESHARD,
             ),
         )

@@ -38,7 +38,9 @@ Cluster Manager Options:
   --cluster-yes  Automatic yes to cluster commands prompts
   -a <password>  The password of the nodes
 
-In a lab, a node's name, such as redis-1, can stand for its address or its ID."""
+In a lab, a node's name, such as redis-1, can stand for its address or its ID.
+On Redis 8 and Valkey 9, redis-cli's own fix can delete the keys of an open slot.
+There, MIGRATE the remaining keys yourself, and then send CLUSTER SETSLOT NODE."""
 
 _INTEGER_MAX = 2**31 - 1
 # The field of `Options` that each option sets.
