@@ -1,8 +1,10 @@
 """The procedures of lesson 8.2: upgrade a cluster, restore it, and bring it up at new addresses."""
 
+import re
 import subprocess
 import tempfile
 from contextlib import contextmanager
+from itertools import permutations
 from pathlib import Path
 
 import pytest
@@ -154,15 +156,39 @@ def backup_and_restore(world, pause):
 
 def move(lab, old):
     """Start a stopped node's files at a new address."""
-    new = lab.start_node()
-    lab.kill(new)
-    lab.put_files(lab.files(old), new)
-    lab.restart(new)
-    return new
+    return start_from(lab, lab.files(old), spare_node(lab))
+
+
+def spare_node(lab):
+    node = lab.start_node()
+    lab.kill(node)
+    return node
+
+
+def start_from(lab, files, node):
+    lab.put_files(files, node)
+    lab.restart(node)
+    return node
+
+
+def line_about(lab, node, node_id):
+    """Return the words of the line that a node's CLUSTER NODES has for an ID."""
+    lines = lab.cli("CLUSTER NODES", node).splitlines()
+    return next(line.split() for line in lines if line.startswith(node_id))
+
+
+def with_addresses(files, ids):
+    """Return a stopped node's files, with the new address of each of these nodes in nodes.conf."""
+    text = files["nodes.conf"].decode()
+    for node, node_id in ids.items():
+        line = f"{node_id} {node.host}:{node.port}@{node.port + 10_000}"
+        text = re.sub(rf"(?m)^{node_id} \S*@\d+", line, text)
+    return files | {"nodes.conf": text.encode()}
 
 
 @procedure("cluster-meet-at-new-addresses")
 def meet_at_new_addresses(world, pause):
+    """Move all six nodes, and give the second master the old address of the first."""
     with cluster(world, config=AOF) as lab:
         old_masters = lab.masters
         old_replicas = [lab.replicas_of(master)[0] for master in old_masters]
@@ -171,21 +197,35 @@ def meet_at_new_addresses(world, pause):
         for node in (*old_replicas, *old_masters):
             shut_down(lab, node)
         before.stop()
-        masters = [move(lab, node) for node in old_masters]
-        replicas = [move(lab, node) for node in old_replicas]
+        files = {node: lab.files(node) for node in (*old_masters, *old_replicas)}
+        masters = [spare_node(lab), old_masters[0], spare_node(lab)]
+        ids = dict(zip(masters, map(lab.id_of, old_masters), strict=True))
+        earlier_log = {node: len(lab.log(node)) for node in masters}
+        for old, master in zip(old_masters, masters, strict=True):
+            start_from(lab, files[old], master)
         lab.run_for(pause)
         writer = ClusterWriter(lab, "later", rate=3)
 
-        first, *others = (*masters, *replicas)
-        for node in others:
-            send(lab, first, f"CLUSTER MEET {node.host} {node.port}", pause)
-        wait(lab, lambda _: all(is_up(lab, node) for node in (first, *others)))
-        for old, master, replica in zip(old_masters, masters, replicas, strict=True):
-            address = f"{master.host}:{master.port}@"
-            wait(lab, lambda _, a=address, node=replica: a in lab.cli("CLUSTER NODES", node))
-            if info(lab, replica)["master_port"] != master.port:
-                send(lab, replica, f"CLUSTER REPLICATE {lab.id_of(old)}", pause)
+        def has_found(node, other):
+            _, address, flags, *_ = line_about(lab, node, ids[other])
+            return address.startswith(f"{other.host}:{other.port}@") and flags == "master"
+
+        pairs = list(permutations(masters, 2))
+        for node, other in pairs:
+            send(lab, node, f"CLUSTER MEET {other.host} {other.port}", pause)
+        wait(lab, lambda _: all(has_found(*pair) for pair in pairs))
+        replicas = []
+        for old in old_replicas:
+            lab.run_for(pause)
+            replicas.append(start_from(lab, with_addresses(files[old], ids), spare_node(lab)))
+        for replica in replicas:
             wait_for_link(lab, replica)
+        wait(lab, lambda _: all(is_up(lab, node) for node in (*masters, *replicas)))
+
+        # A wrong copy loses keys only if it is promoted in time, so the count alone would miss it.
+        for master, replica in zip(masters, replicas, strict=True):
+            log = lab.log(master)[earlier_log[master] :]
+            assert set(re.findall(r":(\d+) asks for synchronization", log)) == {str(replica.port)}
         later = count_writes(lab, writer)
         return Writes(
             later.acknowledged + len(before.acknowledged), later.lost + len(before.missing())
