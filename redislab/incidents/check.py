@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING
 
 import redis
@@ -121,18 +122,9 @@ def judge(
             FAILED, (*results, Result(tr("The nodes can be inspected."), False, str(error)))
         )
     run_ids = {name: game.info(name).get("run_id") for name in pending}
-    audit, losses = _audit(game, owed, is_after_drill=False)
-    results.append(audit)
-    drills = game.incident.moves("drill") if audit.passed else []
-    for move in drills:
-        results.append(_run_drill(game, move))
-        if not results[-1].passed:
-            break
-        # After each drill, so that a loss follows the one that caused it.
-        audit, losses = _audit(game, owed, is_after_drill=True)
-        if not audit.passed or move is drills[-1]:
-            results.append(audit)
-            break
+    drills = game.incident.moves("drill")
+    drilled, losses = run_drills(drills, partial(_run_drill, game), partial(_audit, game, owed))
+    results += drilled
     if not results[-1].passed:
         return Verdict(FAILED, tuple(results), tuple(costs))
     for name, untested in pending.items():
@@ -140,6 +132,64 @@ def judge(
             costs += untested
     costs += [*losses, *_side_effects(game, owed)]
     return Verdict(AT_A_COST if costs else RESOLVED, tuple(results), tuple(costs))
+
+
+def run_drills(
+    drills: Sequence[Move],
+    play: Callable[[Move], Result],
+    audit: Callable[[bool], tuple[Result, list[str]]],
+) -> tuple[list[Result], list[str]]:
+    """Return the results up to the first failure, and the costs that the latest audit found.
+
+    Args:
+        drills: The drills, in order.
+        play: Runs one drill.
+        audit: Counts the orders, as `count_orders` does. It is told whether a drill has run.
+    """
+    count, losses = audit(False)
+    results = [count]
+    for move in drills if count.passed else ():
+        results.append(play(move))
+        if not results[-1].passed:
+            break
+        # After each drill, so that a loss follows the one that caused it.
+        count, losses = audit(True)
+        if not count.passed or move is drills[-1]:
+            results.append(count)
+            break
+    return results, losses
+
+
+def count_orders(
+    owed: int, lost: Sequence[str], expiring: Sequence[str], tolerated: int, *, is_after_drill: bool
+) -> tuple[Result, list[str]]:
+    """Return whether the shop has enough of its records, and a cost for each kind of loss."""
+    complete, almost, required = map(tr, _TITLES_AFTER_DRILLS if is_after_drill else _TITLES)
+    has_passed = len(lost) + len(expiring) <= tolerated
+    found = owed - len(lost)
+    details, costs = [tr("The shop finds {found:,} of {owed:,}.", found=found, owed=owed)], []
+    if lost:
+        details.append(tr("For example, {key} is missing or changed.", key=lost[0]))
+        costs.append(
+            trn(
+                "{count:,} order that could have been saved is lost.",
+                "{count:,} orders that could have been saved are lost.",
+                len(lost),
+            )
+        )
+    if expiring:
+        costs.append(
+            trn(
+                "{count:,} order, {key}, is set to expire, so it will be lost.",
+                "{count:,} orders, such as {key}, are set to expire, so they will be lost.",
+                len(expiring),
+                key=expiring[0],
+            )
+        )
+        if not has_passed:
+            details.append(costs[-1])
+    title = (almost if lost else complete) if has_passed else required
+    return Result(title, has_passed, join_sentences(details)), costs
 
 
 def _side_effects(game: Game, owed: list[str]) -> list[str]:
@@ -191,35 +241,11 @@ def _run_drill(game: Game, move: Move) -> Result:
     return Result(move.text, False, detail)
 
 
-def _audit(game: Game, owed: list[str], *, is_after_drill: bool) -> tuple[Result, list[str]]:
-    """Return whether the shop has enough of its records, and a cost for each kind of loss."""
-    complete, almost, required = map(tr, _TITLES_AFTER_DRILLS if is_after_drill else _TITLES)
+def _audit(game: Game, owed: list[str], is_after_drill: bool) -> tuple[Result, list[str]]:
     try:
         lost, expiring = game.shop.audit(owed)
     except (redis.RedisError, OSError) as error:
-        return Result(required, False, tr("They can't be read: {error}", error=error)), []
-    has_passed = len(lost) + len(expiring) <= game.incident.losses_tolerated
-    found = len(owed) - len(lost)
-    details, costs = [tr("The shop finds {found:,} of {owed:,}.", found=found, owed=len(owed))], []
-    if lost:
-        details.append(tr("For example, {key} is missing or changed.", key=lost[0]))
-        costs.append(
-            trn(
-                "{count:,} order that could have been saved is lost.",
-                "{count:,} orders that could have been saved are lost.",
-                len(lost),
-            )
-        )
-    if expiring:
-        costs.append(
-            trn(
-                "{count:,} order, {key}, is set to expire, so it will be lost.",
-                "{count:,} orders, such as {key}, are set to expire, so they will be lost.",
-                len(expiring),
-                key=expiring[0],
-            )
-        )
-        if not has_passed:
-            details.append(costs[-1])
-    title = (almost if lost else complete) if has_passed else required
-    return Result(title, has_passed, join_sentences(details)), costs
+        *_, required = _TITLES_AFTER_DRILLS if is_after_drill else _TITLES
+        return Result(tr(required), False, tr("They can't be read: {error}", error=error)), []
+    tolerated = game.incident.losses_tolerated
+    return count_orders(len(owed), lost, expiring, tolerated, is_after_drill=is_after_drill)

@@ -14,10 +14,6 @@ TRIALS = {name: {x.name: x for x in trials(each)} for name, each in INCIDENTS.it
 SEEDS = range(5)
 
 
-def first_trials(name, *kinds):
-    return [next(each for each in TRIALS[name] if each.startswith(kind)) for kind in kinds]
-
-
 @pytest.mark.parametrize("name", INCIDENTS)
 def test_incident_is_complete_and_short(name):
     incident = INCIDENTS[name](0)
@@ -50,8 +46,10 @@ def test_seed_varies_the_numbers_and_every_server_that_the_cause_names(name):
     sweep(
         [(name, trial, seed) for name in TRIALS for trial in TRIALS[name] for seed in SEEDS],
         always=[
-            *((name, trial, 1) for name in TRIALS for trial in first_trials(name, "fix")),
-            *(("readonly", trial, 1) for trial in first_trials("readonly", "story", "shortcut")),
+            (name, trial, 1)
+            for name in TRIALS
+            for trial in TRIALS[name]
+            if trial.startswith(("story", "shortcut", "fix"))
         ],
     ),
 )

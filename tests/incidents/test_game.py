@@ -4,8 +4,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from redislab.incidents import Clue, Game, console
+from redislab.incidents import Clue, DrillError, Game, console, drill
 from redislab.incidents import game as game_module
+from redislab.incidents.catalog.readonly import Readonly
 from redislab.incidents.hosts import HostError
 from tests.tiers import sweep
 
@@ -21,19 +22,14 @@ def repair(game):
     assert game.wait_until_quiet(30)
 
 
-def test_check_waits_for_the_alert_to_clear_and_does_not_end_the_game(game):
-    assert game.run("ops", "check").startswith("Not yet.")
-    assert game.verdict is None
-    repair(game)
-    assert game.run("ops", "check").startswith("Resolved\n")
-
-
 @pytest.mark.parametrize("seconds", sweep(range(10), always=[4]))
-def test_repair_wins_in_any_phase_of_the_servers_timers(seconds):
+def test_check_waits_for_a_repair_which_wins_in_any_phase_of_the_servers_timers(seconds):
     with Game("readonly", seed=1362) as game:
+        assert game.run("ops", "check").startswith("Not yet.")
+        assert game.verdict is None
         repair(game)
         game.run_for(seconds + 0.4)
-        assert game.check().startswith("Resolved\n")
+        assert game.run("ops", "check").startswith("Resolved\n")
 
 
 def test_stopping_the_shop_does_not_clear_the_alert(game):
@@ -42,16 +38,23 @@ def test_stopping_the_shop_does_not_clear_the_alert(game):
     assert game.alert == "The shop serves no requests."
 
 
-@pytest.mark.parametrize(("count", "outcome"), [(10, "resolved at a cost"), (11, "failed")])
-def test_lost_orders_are_counted(game, count, outcome):
-    repair(game)
-    game.run(game.hosts.dns, "DEL " + " ".join(f"order:{n}" for n in range(2, count + 1)))
-    game.run(game.hosts.dns, "SET order:1 forged")
-    game.check()
-    owed = game.verdict.results[1].detail.split()
-    assert int(owed[5].rstrip(".")) - int(owed[3]) == count
-    assert game.verdict.outcome == outcome
-    assert "pass  The orders" not in str(game.verdict)
+def test_check_counts_lost_orders_and_runs_every_drill():
+    class TwoDrills(Readonly):
+        @drill
+        def last(self, _game):
+            """The last drill."""
+            raise DrillError("It ran.")
+
+    with Game(TwoDrills, seed=1) as game:
+        repair(game)
+        game.run(game.hosts.dns, "DEL " + " ".join(f"order:{n}" for n in range(2, 11)))
+        game.run(game.hosts.dns, "SET order:1 forged")
+        game.check()
+        _, orders, first, last = game.verdict.results
+    owed = orders.detail.split()
+    assert int(owed[5].rstrip(".")) - int(owed[3]) == 10
+    assert (orders.passed, first.passed, last.detail) == (True, True, "It ran.")
+    assert game.verdict.outcome == "failed"
 
 
 @pytest.mark.integration
@@ -154,12 +157,12 @@ def test_any_line_is_a_command_or_an_error(words):
         assert len(arguments) == sum(part.isupper() for part in command.usage.split())
 
 
-@pytest.mark.parametrize(("seconds", "clock", "costs"), [(10, "0:10", 0), (70, "1:10", 1)])
+@pytest.mark.parametrize(("seconds", "clock", "costs"), [(60, "1:00", 0), (61, "1:01", 1)])
 def test_stopped_shop_is_reported_although_no_request_fails(game, seconds, clock, costs):
+    game.closed_seconds = seconds - 2  # simulating all of them would take longer
     game.run("ops", "stop shop")
-    game.run_for(seconds)
-    game.incident.moves("fix")[0].play(game)
-    game.wait_until_quiet(90)
+    game.run_for(2)
+    repair(game)
     game.check()
     assert game.verdict.is_won
     assert f"The shop was stopped for {clock}," in game.debrief.summary
