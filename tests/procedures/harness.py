@@ -43,6 +43,13 @@ class Procedure(NamedTuple):
     warning: str
     worlds: tuple[str, ...]
 
+    def check(self, world: str, pause: float) -> Writes:
+        """Run the script, and fail if it loses a write that the book doesn't warn of."""
+        writes = self.script(world, pause)
+        assert writes.acknowledged > writes.lost, writes
+        assert writes.lost == 0 or self.warning, writes
+        return writes
+
 
 _procedures: dict[str, Procedure] = {}
 

@@ -51,7 +51,9 @@ def crash(_world, pause):
         crashed = operator.crash(MASTER)
         until(lambda: operator.master(SHARD) != MASTER, "no failover", seconds=90)
         assert time.monotonic() - crashed < restart_after, "systemd would have restarted it"
-        assert operator.step(look).output.count("is the master") == len(MASTER_HOSTS)
+        # One Sentinel knows the new master before the majority that the check asks for.
+        until(lambda: operator.run(look).output.count("is the master") == len(MASTER_HOSTS))
+        operator.wait()
         operator.step(start, MASTER)
         writes = operator.finish()
         assert all(crashed - 1 < at < crashed + 1 for at in operator.lost.values())

@@ -1,22 +1,14 @@
-"""No procedure in the book loses an acknowledged write without saying so, however slow you are."""
+"""No procedure in the book loses an acknowledged write without saying so, however slow you are.
+
+These runs are simulated; `test_real_servers.py` has the others.
+"""
 
 import pytest
 
 from tests.procedures.harness import PAUSES, marked_passages, scripted_procedures
+from tests.tiers import sweep
 
 PROCEDURES = scripted_procedures()
-RUNS = [
-    pytest.param(
-        *(name, world, pause),
-        marks=[
-            pytest.mark.redis if world == "redis" else pytest.mark.integration,
-            *([] if (world, pause) == ("sim", 10) else [pytest.mark.exhaustive]),
-        ],
-    )
-    for name, each in PROCEDURES.items()
-    for world in each.worlds
-    for pause in PAUSES
-]
 
 
 def test_every_marked_procedure_has_a_script_and_states_its_risk():
@@ -25,10 +17,9 @@ def test_every_marked_procedure_has_a_script_and_states_its_risk():
     assert [name for name, text in passages if PROCEDURES[name].warning not in text] == []
 
 
+@pytest.mark.integration
 @pytest.mark.timeout(1800)
-@pytest.mark.parametrize(("name", "world", "pause"), RUNS)
-def test_procedure_loses_no_write_unless_the_book_warns_of_it(name, world, pause, record_property):
-    writes = PROCEDURES[name].script(world, pause)
-    record_property("writes", repr(writes))
-    assert writes.acknowledged > writes.lost
-    assert writes.lost == 0 or PROCEDURES[name].warning, writes
+@pytest.mark.parametrize("pause", sweep(PAUSES, always=[10]))
+@pytest.mark.parametrize("name", [name for name, x in PROCEDURES.items() if "sim" in x.worlds])
+def test_procedure_loses_no_write_unless_the_book_warns_of_it(name, pause, record_property):
+    record_property("writes", repr(PROCEDURES[name].check("sim", pause)))

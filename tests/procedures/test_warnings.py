@@ -1,8 +1,12 @@
 """What the lessons' procedures warn of does happen on real Redis."""
 
+import shutil
+
 import pytest
 
 from redislab import FixedWriter, ReplicationLab, SentinelLab
+from tests.procedures.changing import AOF, shut_down, start_from
+from tests.procedures.cluster import cluster
 from tests.procedures.replication import restart_cleanly, wait_for_sync
 from tests.procedures.sentinel import (
     LESSON_TIMES,
@@ -12,7 +16,10 @@ from tests.procedures.sentinel import (
     wait_for_writes,
 )
 
-pytestmark = [pytest.mark.redis, pytest.mark.exhaustive]
+pytestmark = [
+    pytest.mark.redis,
+    pytest.mark.skipif(not shutil.which("redis-server"), reason="redis-server is not installed"),
+]
 
 
 def test_a_replica_that_restarts_from_its_aof_reports_offset_1_whatever_it_holds():
@@ -52,7 +59,9 @@ def test_a_failover_without_a_timeout_pauses_writes_until_it_is_aborted():
         lab.cut(master, target)
         send(lab, master, "SET city Paris", f"FAILOVER TO {target.host} {target.port}")
         writer = FixedWriter(lab, master, rate=1)
-        lab.run_for(65)  # longer than repl-timeout
+        send(lab, master, "CONFIG SET repl-timeout 2")
+        wait(lab, lambda _: lab.client(master).info()["connected_slaves"] == 0)
+        lab.run_for(2)  # for a write to get through, if dropping the replica ended the pause
         assert not writer.acknowledged
         send(lab, master, "FAILOVER ABORT")
         wait(lab, lambda _: writer.acknowledged)
@@ -69,3 +78,15 @@ def test_requiring_as_many_replicas_as_there_are_loses_writes_in_a_switchover():
         lab.failover()
         wait(lab, lambda state: state.master_name != old.name)
         assert count_with_sentinels(lab, writer).lost > 0
+
+
+def test_a_cluster_replica_copies_whichever_master_has_its_masters_old_address():
+    with cluster("redis", replicas=0, config=AOF) as lab:
+        replica = lab.add_replica("redis-1")
+        send(lab, "redis-1", "SET age 41")
+        send(lab, "redis-2", "SET c 1")
+        for node in (replica, "redis-1", "redis-2"):
+            shut_down(lab, node)
+        start_from(lab, lab.files("redis-2"), "redis-1")
+        lab.restart(replica)
+        wait(lab, lambda _: lab.cli("KEYS *", replica) == '1) "c"')
