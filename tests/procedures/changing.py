@@ -38,6 +38,9 @@ def info(lab, node):
 
 
 def shut_down(lab, node, how="SAVE"):
+    # After a full sync, Redis refuses to exit until it has written its first AOF.
+    busy = ("aof_rewrite_in_progress", "aof_rewrite_scheduled")
+    wait(lab, lambda _: not any(map(info(lab, node).get, busy)))
     lab.cli(f"SHUTDOWN {how}", node)
     wait(lab, lambda _: lab.backend.state(str(node)) != "running")
 
@@ -178,17 +181,20 @@ def line_about(lab, node, node_id):
 
 
 def with_addresses(files, ids):
-    """Return a stopped node's files, with the new address of each of these nodes in nodes.conf."""
+    """Return a stopped node's files, with these masters' lines in nodes.conf corrected."""
     text = files["nodes.conf"].decode()
     for node, node_id in ids.items():
-        line = f"{node_id} {node.host}:{node.port}@{node.port + 10_000}"
-        text = re.sub(rf"(?m)^{node_id} \S*@\d+", line, text)
+        line = rf"{node_id} {node.host}:{node.port}@{node.port + 10_000}\1 master"
+        text = re.sub(rf"(?m)^{node_id} \S*@\d+(\S*) \S+", line, text)
     return files | {"nodes.conf": text.encode()}
 
 
 @procedure("cluster-meet-at-new-addresses")
-def meet_at_new_addresses(world, pause):
-    """Move all six nodes, and give the second master the old address of the first."""
+def meet_at_new_addresses(world, pause, *, is_too_late=False):
+    """Move all six nodes, and give the second master the old address of the first.
+
+    With `is_too_late`, the first replica has copied the wrong shard before the steps begin.
+    """
     with cluster(world, config=AOF) as lab:
         old_masters = lab.masters
         old_replicas = [lab.replicas_of(master)[0] for master in old_masters]
@@ -200,9 +206,15 @@ def meet_at_new_addresses(world, pause):
         files = {node: lab.files(node) for node in (*old_masters, *old_replicas)}
         masters = [spare_node(lab), old_masters[0], spare_node(lab)]
         ids = dict(zip(masters, map(lab.id_of, old_masters), strict=True))
-        earlier_log = {node: len(lab.log(node)) for node in masters}
         for old, master in zip(old_masters, masters, strict=True):
             start_from(lab, files[old], master)
+        if is_too_late:
+            early = start_from(lab, files[old_replicas[0]], spare_node(lab))
+            wait_for_link(lab, early)
+            wait(lab, lambda _: "noaddr" in line_about(lab, early, ids[masters[0]])[2])
+            shut_down(lab, early)
+            files[old_replicas[0]] = lab.files(early)
+        earlier_log = {node: len(lab.log(node)) for node in masters}
         lab.run_for(pause)
         writer = ClusterWriter(lab, "later", rate=3)
 

@@ -6,6 +6,7 @@ import pytest
 
 from redislab.worlds.programs import SERVER_ENV_VAR
 from tests.book.deployment import NEEDS_PROGRAMS
+from tests.procedures.changing import meet_at_new_addresses
 from tests.procedures.cluster import cluster, count_keys, interrupt_migration
 from tests.procedures.harness import PAUSES, scripted_procedures
 from tests.tiers import sweep
@@ -70,3 +71,11 @@ def test_our_cluster_fix_keeps_the_keys_that_have_not_moved():
         assert "Case 2" in lab.cli("--cluster fix redis-1")
         lab.wait_until(lambda now: now.settled and not now.migrations(), timeout=60)
         assert count_keys(lab, keys) == len(keys)
+
+
+@pytest.mark.usefixtures("server")
+@pytest.mark.parametrize(
+    "server", sweep(["redis-7.0", *NEWER_SERVERS], always=["valkey-9.1"]), indirect=True
+)
+def test_steps_for_new_addresses_repair_a_replica_that_has_copied_another_shard():
+    assert meet_at_new_addresses("redis", 0, is_too_late=True).lost == 0
