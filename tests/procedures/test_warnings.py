@@ -5,7 +5,7 @@ import shutil
 import pytest
 
 from redislab import FixedWriter, ReplicationLab, SentinelLab
-from tests.procedures.changing import AOF, shut_down, start_from
+from tests.procedures.changing import AOF, shut_down, start_from, wait_for_link
 from tests.procedures.cluster import cluster
 from tests.procedures.replication import restart_cleanly, wait_for_sync
 from tests.procedures.sentinel import (
@@ -89,4 +89,5 @@ def test_a_cluster_replica_copies_whichever_master_has_its_masters_old_address()
             shut_down(lab, node)
         start_from(lab, lab.files("redis-2"), "redis-1")
         lab.restart(replica)
-        wait(lab, lambda _: lab.cli("KEYS *", replica) == '1) "c"')
+        wait_for_link(lab, replica)
+        assert lab.cli("KEYS *", replica) == '1) "c"'
