@@ -34,14 +34,22 @@ MISSING, FAILING, SLOW, CRASHED, STUCK, UNREACHABLE = FAULTS = (
 CASES = [(), *combinations(FAULTS, 1), *combinations(FAULTS, 2)]
 RATE, FAULT_SECONDS, QUERY_SECONDS, SLOW_SECONDS = 50, 3, 0.2, 2.0
 KEY = "product:1"
+LABS = [
+    SingleLab,
+    *(
+        pytest.param(each, marks=pytest.mark.integration)
+        for each in (ClusterLab, SentinelLab, RingLab)
+    ),
+]
 
 
-def load_cell():
-    """Run the cell alone, as a reader who copies it would."""
+def load_cell(**settings):
+    """Run the cell alone, as a reader who copies it would, and then change these constants."""
     cells = nbformat.read(ROOT / "notebooks/07-caching/stampede.ipynb", as_version=4).cells
     (source,) = (cell.source for cell in cells if "async def invalidate(" in cell.source)
     names = {"__name__": "lesson"}
     exec(compile(source, "<lesson>", "exec"), names)
+    names.update(settings)
     return SimpleNamespace(**names)
 
 
@@ -115,9 +123,8 @@ def assert_answers_and_recovers(faults, during, after):
     assert after[4].value == after[2].value
 
 
-@pytest.mark.parametrize(
-    "faults", sweep([(each,) for each in CASES], always=[((MISSING, CRASHED),)]), ids=str
-)
+@pytest.mark.integration
+@pytest.mark.parametrize("faults", CASES, ids=str)
 def test_faults_alone_and_in_pairs(code, faults):
     during, queries, after = run_with(faults, code, "sim")
     assert_answers_and_recovers(faults, during, after)
@@ -125,7 +132,8 @@ def test_faults_alone_and_in_pairs(code, faults):
     slowest = max(read.latency for read in during)
     assert slowest <= longest_read(code, query)
     if UNREACHABLE in faults:
-        assert slowest <= code.REDIS_TIMEOUT + query + 0.01
+        assert slowest <= code.REDIS_TIMEOUT + code.GATHER + query + 0.01
+        assert queries <= FAULT_SECONDS / code.GATHER
     elif STUCK in faults or FAILING in faults:
         assert queries <= FAULT_SECONDS / query + 1 + FAULT_SECONDS / code.GATHER
     elif SLOW in faults or CRASHED in faults:
@@ -137,14 +145,15 @@ def test_faults_alone_and_in_pairs(code, faults):
 
 
 @pytest.mark.redis
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("faults", CASES, ids=str)
+@pytest.mark.parametrize(
+    "faults", sweep([(each,) for each in CASES], always=[((MISSING, CRASHED),)]), ids=str
+)
 def test_faults_alone_and_in_pairs_on_real_redis(code, faults):
     during, _, after = run_with(faults, code, "redis")
     assert_answers_and_recovers(faults, during, after)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.integration
 def test_row_that_is_updated_faster_than_it_can_be_read(code):
     updates = [Arrival(number / 5, "update", KEY) for number in range(50)]
     with SingleLab() as lab:
@@ -155,7 +164,7 @@ def test_row_that_is_updated_faster_than_it_can_be_read(code):
     assert len(queries) <= len(updates) + 1 + 10 / code.GATHER
 
 
-@pytest.mark.exhaustive
+@pytest.mark.integration
 def test_every_reader_of_a_hot_row_gets_the_error_of_a_failing_query(code):
     with SingleLab() as lab:
         app = shop(lab, code)
@@ -201,9 +210,7 @@ def test_query_and_write_take_effect_after_their_callers_have_left(code):
         assert not lab.client().exists(KEY)
 
 
-@pytest.mark.parametrize(
-    "lab_class", sweep([SingleLab, ClusterLab, SentinelLab, RingLab], always=[SingleLab])
-)
+@pytest.mark.parametrize("lab_class", LABS)
 def test_update_without_redis_is_saved_and_invalidates_later(code, lab_class):
     with lab_class() as lab:
         app = shop(lab, code, timeout=1)
@@ -217,8 +224,7 @@ def test_update_without_redis_is_saved_and_invalidates_later(code, lab_class):
     assert healed.reads[-1].is_hit
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("lab_class", [SingleLab, ClusterLab, SentinelLab, RingLab])
+@pytest.mark.parametrize("lab_class", LABS)
 def test_requests_succeed_when_every_node_is_dead(code, lab_class):
     with lab_class() as lab:
         app = shop(lab, code, timeout=1, rate=20, writes=0.1)
@@ -230,8 +236,8 @@ def test_requests_succeed_when_every_node_is_dead(code, lab_class):
     assert not report.failures
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.integration
+@pytest.mark.parametrize("seed", sweep(range(3), always=[0]))
 def test_hot_row_with_updates_neither_times_out_nor_goes_stale(code, seed):
     with SingleLab(seed=seed) as lab:
         report = shop(lab, code, timeout=1, rate=RATE, writes=0.05).run(20)
@@ -247,7 +253,7 @@ def test_value_that_looks_like_a_marker_is_cached(code, value):
     assert [(read.value, read.is_hit) for read in report.reads] == [(value, False), (value, True)]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "options", [{}, {"expect": StaleAtMost(60.5), "faults": True, "seeds": 30}], ids=str
 )
