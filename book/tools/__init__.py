@@ -24,4 +24,5 @@ so the site's files never contain that script.
 `alive.py` builds the runtime for labs and cells in the browser, from the Python files that
 `bundle.py` collects and the modules that `editor.py` publishes. `install.py` installs the Python
 packages, `node.py` provides Node.js and npm packages, and `jslint.py` checks the JavaScript.
+`published.py` has the allow-lists of the files that may reach the website.
 """

@@ -10,13 +10,14 @@ So is each language's catalog, which only the pages in that language fetch.
 """
 
 import json
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from importlib import metadata
 from pathlib import Path
 
 from packaging.requirements import Requirement
 
 import redislab
+from book.tools.published import PACKAGE_FILES, WEB_FILES, lesson_files, matching_files
 from redislab.i18n import ENGLISH, tr_noop, use_language
 from redislab.i18n.messages import read_catalog
 from redislab.sheets import notebooks
@@ -30,9 +31,6 @@ OPTIONAL_PACKAGES = {
 
 LUA_PACKAGE = "wasmoon-lua5.1"
 """The npm package that has Lua 5.1 as WebAssembly, which takes the place of lupa in a page."""
-
-LESSON_FILES = "notebooks"
-"""The bundle's folder for the data files that sit next to the lessons."""
 
 PYODIDE_MARKERS = {
     "python_version": "3.14",
@@ -58,7 +56,6 @@ _EXCLUDED_SUFFIXES = (
     ".csv.gz",
     ".geojson.gz",
 )
-_GENERATED_FOLDERS = {"__pycache__", "node_modules", ".ipynb_checkpoints"}
 
 
 def distributions() -> list[str]:
@@ -103,12 +100,10 @@ def metadata_file(name: str) -> dict[str, bytes]:
 def own_files(root: Path) -> dict[str, bytes]:
     """Return redislab, the Python side of the page's worker, and the lessons' data files."""
     package = Path(redislab.__file__).parent
-    sources = (path for path in _walk(package) if path.suffix != ".po")
+    sources = matching_files(package, PACKAGE_FILES + WEB_FILES)
     paths = {path.relative_to(package.parent): path for path in sources}
     paths |= {path.relative_to(root): path for path in (root / "book" / "alive").glob("*.py")}
-    for chapter in (root / LESSON_FILES).glob("[0-9]*"):
-        data_files = (path for path in _walk(chapter) if path.suffix != ".ipynb")
-        paths |= {path.relative_to(root): path for path in data_files}
+    paths |= {path.relative_to(root): path for path in lesson_files(root)}
     # A ZIP file without directory entries cannot hold namespace packages.
     packages = {"book/__init__.py": b"", "book/alive/__init__.py": b""}
     return packages | {name.as_posix(): path.read_bytes() for name, path in paths.items()}
@@ -138,17 +133,6 @@ def sheet_templates(language: str = ENGLISH) -> bytes:
 
 def _compact_json(data: object) -> bytes:
     return json.dumps(data, ensure_ascii=False, separators=(",", ":")).encode()
-
-
-def _walk(folder: Path) -> Iterator[Path]:
-    """Yield all files under a folder, skipping generated folders."""
-    for path in folder.iterdir():
-        if path.name in _GENERATED_FOLDERS:
-            continue
-        if path.is_dir():
-            yield from _walk(path)
-        else:
-            yield path
 
 
 def _requirements(name: str) -> list[str]:

@@ -22,6 +22,7 @@ from babel import Locale
 
 from book.tools.lessons import LessonError, pages
 from book.tools.node import prepare_lessons
+from book.tools.published import lesson_files
 from book.tools.translation.catalogs import read
 from book.tools.translation.sources import page_catalog
 from redislab.i18n import ENGLISH, UNTRANSLATED_MARK, tr_noop
@@ -36,7 +37,6 @@ LINKED_FILES = ("redislab/choosing/rules.toml",)
 _PROJECTS = ("_build", "editions")
 _COPIED_FILES = ("_config.yml", "_toc.yml", "book/released-questions.json")
 _NOTICE = tr_noop("This page was translated by a model.")
-_GENERATED_FOLDERS = {"__pycache__", "node_modules", ".ipynb_checkpoints"}
 
 
 @dataclass(frozen=True)
@@ -127,11 +127,8 @@ def write_for_reader(edition: Edition, folder: Path) -> list[str]:
 
 def translated_files(edition: Edition) -> dict[str, bytes]:
     """Return an edition's pages and notebooks, and the files that its lessons read, by path."""
-    root, files = edition.root, {}
-    for file in sorted(root.glob("notebooks/[0-9]*/**/*")):
-        name = file.relative_to(root)
-        if file.is_file() and file.suffix != ".ipynb" and not _GENERATED_FOLDERS & {*name.parts}:
-            files[name.as_posix()] = file.read_bytes()
+    root = edition.root
+    files = {file.relative_to(root).as_posix(): file.read_bytes() for file in lesson_files(root)}
     for page in pages(root):
         try:
             translate = lookup(read(page_catalog(root, edition.language, page)))

@@ -42,6 +42,7 @@ from book.tools.notices import add_not_run_notice, error_output, placeholder_pag
 from book.tools.outputs import OutputError, make_static, with_outputs
 from book.tools.pages import SphinxProcess
 from book.tools.parser_race import retry_on_parser_race
+from book.tools.published import EXTENSION_FILES, WEB_FILES, lesson_files, matching_files
 from book.tools.questions import add_rewordings
 from book.tools.redirects import redirect_pages
 from book.tools.status import STATUS_TITLE, status_page
@@ -211,17 +212,16 @@ class Site:
         files = settings_files(self.edition, self._published)
         # Jupyter Book adds every script under _static to every page, which is right only for
         # book/static. Scripts that pages load on demand go under _extra.
-        for folder, destination in (
-            (root / "book" / "extensions", "book/extensions"),
-            (root / "book" / "images", "book/images"),
-            (root / "book" / "static", "_static"),
-            (root / "redislab" / "views" / "static", f"_extra/{STATIC_PATH.strip('/')}"),
-            # Files that lessons 6.2 and 8.1 give to their readers: their links become downloads.
-            (root / "notebooks/06-choosing/stack", "notebooks/06-choosing/stack"),
-            (root / "notebooks/08-on-call/alerts", "notebooks/08-on-call/alerts"),
+        for folder, patterns, destination in (
+            (root / "book" / "extensions", EXTENSION_FILES, "book/extensions"),
+            (root / "book" / "images", WEB_FILES, "book/images"),
+            (root / "book" / "static", WEB_FILES, "_static"),
+            (root / "redislab" / "views" / "static", WEB_FILES, f"_extra/{STATIC_PATH.strip('/')}"),
         ):
-            for file in _files(folder):
-                files[f"{destination}/{file}"] = (folder / file).read_bytes()
+            for file in matching_files(folder, patterns):
+                files[f"{destination}/{file.relative_to(folder).as_posix()}"] = file.read_bytes()
+        # A lesson's link to one of these becomes a download.
+        files |= {x.relative_to(root).as_posix(): x.read_bytes() for x in lesson_files(root)}
         files |= {x: (root / x).read_bytes() for x in LINKED_FILES if (root / x).exists()}
         if self.edition.language != ENGLISH:
             return files  # it shares the rest with the English edition
@@ -330,9 +330,8 @@ class Site:
         root, digest = self._root, hashlib.sha256()
         digest.update(b"".join(settings_files(self.edition, self._published).values()))
         for path in (
-            *sorted((root / "book" / "extensions").glob("*.py")),
-            *sorted((root / "book" / "extensions").glob("templates/*")),
-            *sorted((root / "book" / "static").iterdir()),
+            *matching_files(root / "book" / "extensions", EXTENSION_FILES),
+            *matching_files(root / "book" / "static", WEB_FILES),
             *(Path(__file__).with_name(name) for name in ("pages.py", "site.py", "manifest.py")),
         ):
             digest.update(path.name.encode() + b"\0" + path.read_bytes())

@@ -8,7 +8,7 @@ import tempfile
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
-from redislab.sheets import gradebook, grades, report
+from redislab.sheets import gradebook, grades, privacy, report
 from redislab.sheets.catalog import find_sheet
 from redislab.sheets.classlist import Roster
 from redislab.sheets.command_make import roster_of
@@ -38,6 +38,7 @@ def grade_class(options: argparse.Namespace) -> int:
     overrides_file = options.overrides or Path(DEFAULT_FILE)
     overrides = None
     if options.overrides or overrides_file.exists():
+        privacy.keep_private([overrides_file])
         overrides = Overrides(overrides_file, students)
         print_line(f"Overrides: {plural(len(overrides.rows), 'row')} in {overrides_file}")
 
@@ -56,8 +57,9 @@ def grade_class(options: argparse.Namespace) -> int:
         sheet=options.sheet,
         edition=options.edition,
         overrides=overrides,
-        ignore=own_files,
+        ignore=[*own_files, options.folder / privacy.IGNORE_FILE],
     )
+    privacy.keep_submissions_private(options.folder, [task.name for task in batch.tasks])
     if batch.error:
         raise ValueError(batch.error)
     if not batch.tasks and not batch.strays:
@@ -169,6 +171,6 @@ def _write_outputs(
 
 
 def _save(path: Path, data: bytes) -> None:
-    """Write a file, creating its parent folders."""
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_bytes(data)
+    """Write a file that Git ignores, creating its parent folders."""
+    with privacy.writing_private([path]):
+        path.write_bytes(data)

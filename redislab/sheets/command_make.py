@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import json
+import re
 from collections.abc import Callable
 from pathlib import Path
 
@@ -15,8 +16,12 @@ from redislab.sheets.classlist import Roster, Student, read_roster
 from redislab.sheets.console import Progress, plural, print_line
 from redislab.sheets.course_key import load_key
 from redislab.sheets.grades import safe_filename
+from redislab.sheets.privacy import keep_private, make_private_folder, writing_private
 from redislab.sheets.seeds import SAMPLE, normalize_id, seed_of
 from redislab.sheets.sheet import Sheet
+
+_PAGE_SUFFIXES = (".html", ".pdf")
+_INSTALL_STEPS = re.compile(r"```console\ngit clone .*?(?=\n\*\*)", re.DOTALL)
 
 
 def list_sheets(_: argparse.Namespace) -> int:
@@ -35,6 +40,7 @@ def roster_of(options: argparse.Namespace) -> Roster | None:
         if options.id_column or options.name_column:
             raise ValueError("--id-column and --name-column need a class list: add --students")
         return None
+    keep_private([options.students])
     roster = read_roster(
         options.students, id_column=options.id_column, name_column=options.name_column
     )
@@ -50,23 +56,27 @@ def make(options: argparse.Namespace) -> int:
     roster = roster_of(options)
     students = [Student(_student_id(options))] if roster is None else roster.students
     key = _load_course_key(options, may_create=True)
-    options.out.mkdir(parents=True, exist_ok=True)
+    make_private_folder(options.out)
     progress = Progress("made", len(students))
     written, not_replaced = [], []
-    for student in students:
-        sheet = _student_sheet(chosen, key, student.id, options)
-        notebook = notebooks.for_student(chosen, sheet)
-        path = options.out / f"sheet-{chosen.name}-{safe_filename(student.id)}.ipynb"
-        if options.force or _can_replace(path, notebook, notebooks.for_student):
-            path.write_text(notebooks.dumps(notebook), encoding="utf-8")
-            written.append(path)
-        else:
-            not_replaced.append(path)
-        if options.print:
-            _write_page(
-                path, printing.page(chosen, sheet, notebook), printing.find_browser() is not None
-            )
-        progress.step()
+    paths = [options.out / f"sheet-{chosen.name}-{safe_filename(x.id)}.ipynb" for x in students]
+    suffixes = (".ipynb", *_PAGE_SUFFIXES) if options.print else (".ipynb",)
+    with writing_private(path.with_suffix(suffix) for path in paths for suffix in suffixes):
+        for student, path in zip(students, paths, strict=True):
+            sheet = _student_sheet(chosen, key, student.id, options)
+            notebook = notebooks.for_student(chosen, sheet)
+            if options.force or _can_replace(path, notebook, notebooks.for_student):
+                path.write_text(notebooks.dumps(notebook), encoding="utf-8")
+                written.append(path)
+            else:
+                not_replaced.append(path)
+            if options.print:
+                _write_page(
+                    path,
+                    printing.page(chosen, sheet, notebook),
+                    printing.find_browser() is not None,
+                )
+            progress.step()
     if written:
         where = written[0] if len(students) == 1 else options.out
         about = f"sheet {chosen.name} ({chosen.title}, edition {sheet.edition})"
@@ -90,12 +100,13 @@ def answers(options: argparse.Namespace) -> int:
         return 0
     notebook = notebooks.for_instructor(chosen, sheet)
     suffix = options.out.suffix.lower()
-    options.out.parent.mkdir(parents=True, exist_ok=True)
-    if suffix in {".html", ".pdf"}:
+    if suffix in _PAGE_SUFFIXES:
         pdf = suffix == ".pdf" or printing.find_browser() is not None
-        _write_page(options.out, printing.page(chosen, sheet, notebook), pdf)
+        with writing_private(map(options.out.with_suffix, _PAGE_SUFFIXES)):
+            _write_page(options.out, printing.page(chosen, sheet, notebook), pdf)
     elif options.force or _can_replace(options.out, notebook, notebooks.for_instructor):
-        options.out.write_text(notebooks.dumps(notebook), encoding="utf-8")
+        with writing_private([options.out]):
+            options.out.write_text(notebooks.dumps(notebook), encoding="utf-8")
     else:
         print_line(_not_replaced_message(options.out))
         return 1
@@ -178,7 +189,9 @@ def _can_replace(
 
 
 def _cell_texts(notebook: notebooks.Notebook) -> list[str]:
-    return [text for cell in notebook["cells"] if (text := notebooks.text_of(cell).strip())]
+    """Return the cells' texts without the steps to install, which differ between releases."""
+    texts = (notebooks.text_of(cell).strip() for cell in notebook["cells"])
+    return [_INSTALL_STEPS.sub("", text) for text in texts if text]
 
 
 def _not_replaced_message(path: Path) -> str:

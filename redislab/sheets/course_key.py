@@ -10,6 +10,8 @@ import os
 import secrets
 from pathlib import Path
 
+from redislab.sheets.privacy import keep_private, writing_private
+
 KEY_FILE = "course.key"
 
 
@@ -42,6 +44,7 @@ def load_key(key_or_path: str | None, *, may_create: bool) -> tuple[str, str]:
             raise KeyMissingError("the key is empty")
         return key_or_path.strip(), ""
     if path.is_file():
+        keep_private([path])
         key = path.read_text(encoding="utf-8-sig").strip()
         if not key:
             raise KeyMissingError(f"{path} is empty")
@@ -52,6 +55,9 @@ def load_key(key_or_path: str | None, *, may_create: bool) -> tuple[str, str]:
             " file with --key"
         )
     key = secrets.token_hex(16)
-    with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w") as file:
+    with (
+        writing_private([path]),
+        os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w") as file,
+    ):
         file.write(key + "\n")
     return key, f"Created {KEY_FILE}. Keep this file, because you need it to grade the sheets."

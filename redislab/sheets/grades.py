@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from redislab.sheets.feedback import page
+from redislab.sheets.privacy import make_private_folder, writing_private
 from redislab.sheets.records import Grade, Mark
 
 NEEDS_REVIEW_MARKER = "NEEDS REVIEW"
@@ -114,13 +115,14 @@ def write_pages(grades: Sequence[Grade], folder: Path) -> None:
 
     For any other student in `grades`, delete the page that an earlier run may have left.
     """
-    folder.mkdir(parents=True, exist_ok=True)
-    for grade in grades:
-        path = folder / f"sheet-{grade.sheet}-{safe_filename(grade.student.id)}.html"
-        if grade.marks or grade.override is not None:
-            path.write_text(page(grade), encoding="utf-8")
-        else:
-            path.unlink(missing_ok=True)  # a page from an earlier run would show a wrong grade
+    make_private_folder(folder)
+    paths = [folder / f"sheet-{x.sheet}-{safe_filename(x.student.id)}.html" for x in grades]
+    with writing_private(paths):
+        for grade, path in zip(grades, paths, strict=True):
+            if grade.marks or grade.override is not None:
+                path.write_text(page(grade), encoding="utf-8")
+            else:
+                path.unlink(missing_ok=True)  # a page from an earlier run would show a wrong grade
 
 
 def safe_filename(student: str) -> str:

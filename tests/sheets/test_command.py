@@ -12,6 +12,7 @@ from redislab.sheets.sheet import Sheet
 from redislab.sheets.submission import read
 from tests.sheets.students import COURSE_KEY
 from tests.sheets.submissions import moodle_path, notebook_json, write_files
+from tests.sheets.test_frozen_editions import frozen_sheet_path
 
 
 @pytest.fixture(autouse=True)
@@ -34,7 +35,7 @@ def test_a_class_gets_sheets_and_grades(folder, capsys):
         run_sheets_command(capsys, "make", "5", "--students", "class.csv", "--out", "sheets")[0]
         == 0
     )
-    generated = sorted(path.name for path in (folder / "sheets").iterdir())
+    generated = sorted(path.name for path in (folder / "sheets").glob("[!.]*"))
     assert generated == ["sheet-5-0042.ipynb", "sheet-5-43.ipynb", "sheet-5-44.ipynb"]
 
     solved = folder / "sheets" / "sheet-5-0042.ipynb"
@@ -51,11 +52,12 @@ def test_a_class_gets_sheets_and_grades(folder, capsys):
         capsys, "grade", "sheets", "--students", "class.csv", "--out", "grades.csv", "--jobs", "2"
     )
     assert code == 0, output
+    assert ".gitignore" not in output
     rows = (folder / "grades.csv").read_text(encoding="utf-8-sig").splitlines()
     assert rows[1].startswith('"=""0042""";"=""=Ann""";5;15;15;2;2;')
     assert rows[2].startswith("43;Bo;5;0;15;")
     assert rows[3].endswith("nothing was handed in")
-    pages = sorted(path.name for path in (folder / "feedback").iterdir())
+    pages = sorted(path.name for path in (folder / "feedback").glob("[!.]*"))
     assert pages == ["sheet-5-0042.html", "sheet-5-43.html"]
     assert "15 of 15 points" in (folder / "feedback" / pages[0]).read_text(encoding="utf-8")
 
@@ -128,6 +130,19 @@ def test_an_edited_notebook_is_not_overwritten(folder, capsys, command):
     assert path.read_text(encoding="utf-8") == fresh
 
 
+def test_a_blank_sheet_with_earlier_steps_to_install_is_replaced(folder, capsys):
+    command = ("make", "5", "--student", "7")
+    run_sheets_command(capsys, *command)
+    path = folder / "sheet-5-7.ipynb"
+    fresh = path.read_text(encoding="utf-8")
+    old, frozen = json.loads(fresh), json.loads(frozen_sheet_path("5", 2).read_bytes())
+    assert "venv" not in notebooks.text_of(frozen["cells"][1])
+    old["cells"][1] = frozen["cells"][1]
+    path.write_text(notebooks.dumps(old), encoding="utf-8")
+    assert run_sheets_command(capsys, *command)[0] == 0
+    assert path.read_text(encoding="utf-8") == fresh
+
+
 def test_a_wrong_key_writes_no_grades(folder, capsys):
     write_files(folder / "in", {"a.ipynb": notebook_json("43")})
     code, output = run_sheets_command(capsys, "grade", "in", "--key", "typo", "--out", "grades.csv")
@@ -166,7 +181,7 @@ def test_overrides_reach_the_table_and_feedback_and_notebooks_cannot_read_secret
         assert reason in (folder / f"feedback/sheet-5-{student}.html").read_text(encoding="utf-8")
 
 
-@pytest.mark.exhaustive
+@pytest.mark.integration
 def test_synthetic_class_gets_the_expected_grades(folder, capfd):
     outcome = benchmark.run(folder, len(benchmark.STUDENT_ROLES), "5")
     assert outcome.mismatches == []

@@ -12,9 +12,11 @@ from typing import Any
 import yaml
 
 from book.tools.incidents import move_texts
+from book.tools.lessons import pages
 from book.tools.translation.planner_rules import rule_texts
 from redislab.i18n.markdown import translate_markdown
 from redislab.i18n.notebook import translate_notebook
+from redislab.sheets.catalog import SHEETS
 
 ENGLISH_PAGES = frozenset({"book/api"})
 """Written pages that stay in English, like the generated reference that they introduce."""
@@ -50,12 +52,15 @@ def catalog_sources(root: Path, language: str) -> dict[Path, Callable[[], Iterat
         package / "python.po": partial(_python_messages, root),
         package / "javascript.po": partial(_script_messages, root),
     }
-    for file in [*sorted(root.glob("book/*.md")), *sorted(root.glob("notebooks/[0-9]*/*.ipynb"))]:
+    # Any other notebook may be a student's, or have solutions.
+    lessons = [root / f"{page}.ipynb" for page in pages(root) if page.startswith("notebooks/")]
+    sheets = [root / "notebooks" / "sheets" / f"{each.file}.ipynb" for each in SHEETS.values()]
+    for file in [*sorted(root.glob("book/*.md")), *sorted(filter(Path.exists, lessons))]:
         page = file.relative_to(root).with_suffix("").as_posix()
         if page not in ENGLISH_PAGES:
             found[page_catalog(root, language, page)] = partial(_page_messages, root, file)
     # A sheet's catalog is beside its source, because the package ships both.
-    for file in sorted(root.glob("notebooks/sheets/*.ipynb")):
+    for file in sorted(filter(Path.exists, sheets)):
         path = file.parent / "locale" / language / f"{file.stem}.po"
         found[path] = partial(_page_messages, root, file)
     return found

@@ -1,0 +1,138 @@
+"""Keep a course's key, grades, solutions and students' work out of Git, whatever their names.
+
+In a repository, a file is listed in `.git/info/exclude`. That list is never committed, which
+matters because a file's name may be a student's. Elsewhere, a `.gitignore` beside the file covers
+a later `git init`.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import subprocess
+import sys
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+IGNORE_FILE = ".gitignore"
+
+_HEADING = b"# Private files of `redislab sheets`"
+_NAMES_SHOWN = 3
+
+
+def make_private_folder(folder: Path) -> None:
+    """Create a folder that Git ignores wherever it is moved. An existing one stays as it is."""
+    if not folder.is_dir():
+        folder.mkdir(parents=True)
+        _add_rules(folder / IGNORE_FILE, ["*"])
+
+
+@contextmanager
+def writing_private(paths: Iterable[Path]) -> Iterator[None]:
+    """Make Git ignore the files that the block writes, and warn if it still sees one."""
+    folders = _by_folder(paths)
+    for folder, names in folders.items():
+        folder.mkdir(parents=True, exist_ok=True)
+        if not _exclude(folder, names):
+            # Outside a repository the list may get committed, so it has no student's ID.
+            rules = (re.sub(r"^(sheet-\w+-).*(\.\w+)$", r"\1*\2", _escape(name)) for name in names)
+            _add_rules(folder / IGNORE_FILE, [f"/{rule}" for rule in rules])
+    yield
+    for folder, names in folders.items():
+        _warn_if_visible(folder, names)
+
+
+def keep_private(paths: Iterable[Path]) -> None:
+    """Make Git ignore those of these files that are in a repository, and warn if it doesn't."""
+    for folder, names in _by_folder(filter(Path.is_file, paths)).items():
+        if _exclude(folder, names):
+            _warn_if_visible(folder, names)
+
+
+def keep_submissions_private(source: Path, sheets: Iterable[str]) -> None:
+    """Make Git ignore a download or a folder of submissions.
+
+    Args:
+        source: The file or the folder.
+        sheets: The paths of the recognized sheets in it. Only these are ignored if the folder also
+            has the repository's own files, as a chapter's does.
+    """
+    source = source.resolve()
+    if not source.is_dir():
+        keep_private([source])
+    elif (prefix := _git(source, "rev-parse", "--show-prefix")) is None:
+        return
+    elif prefix.strip() and not _git(source, "ls-files"):
+        _exclude(source.parent, [source.name])
+        _warn_if_visible(source.parent, [source.name])
+    else:
+        # A sheet's path may lead through a zip file.
+        keep_private(source / part for name in sheets for part in (name, *Path(name).parents))
+        _warn(
+            f"{source} has files that belong to a Git repository. Git ignores only the sheets that"
+            " were graded, so move the submissions into a folder of their own."
+        )
+
+
+def _by_folder(paths: Iterable[Path]) -> dict[Path, list[str]]:
+    folders: dict[Path, list[str]] = {}
+    for path in map(Path.resolve, paths):
+        folders.setdefault(path.parent, []).append(path.name)
+    return folders
+
+
+def _exclude(folder: Path, names: list[str]) -> bool:
+    """List these entries of a folder in its repository's excludes. Return False without one."""
+    found = _git(folder, "rev-parse", "--show-prefix", "--git-path", "info/exclude")
+    if found is None:
+        return False
+    prefix, _, file = found.removesuffix("\n").rpartition("\n")
+    _add_rules(folder / file, [f"/{_escape(prefix + name)}" for name in names])
+    return True
+
+
+def _escape(path: str) -> str:
+    """Return the gitignore pattern for exactly this path, which can't contain a line break."""
+    return re.sub(r"[\r\n]", "?", re.sub(r"[\\*?\[ ]", r"\\\g<0>", path))
+
+
+def _add_rules(file: Path, rules: list[str]) -> None:
+    try:
+        old = file.read_bytes() if file.exists() else b""
+        known = set(old.splitlines())
+        lines = dict.fromkeys([_HEADING, *map(os.fsencode, rules)])
+        if new := [line + b"\n" for line in lines if line not in known]:
+            file.parent.mkdir(exist_ok=True)
+            with file.open("ab") as out:
+                out.writelines([b"\n", *new] if old and not old.endswith(b"\n") else new)
+    except OSError as problem:
+        _warn(f"could not tell Git to ignore private files in {file}: {problem.strerror}")
+
+
+def _warn_if_visible(folder: Path, names: list[str]) -> None:
+    """Warn of files that are tracked already, or that a `!` rule takes back."""
+    listed = _git(folder, "ls-files", "-z", "--cached", "--others", "--exclude-standard") or ""
+    visible = sorted({path.partition("/")[0] for path in listed.split("\0")}.intersection(names))
+    if visible:
+        shown = ", ".join(visible[:_NAMES_SHOWN])
+        more = f" and {len(visible) - _NAMES_SHOWN} more" if len(visible) > _NAMES_SHOWN else ""
+        _warn(
+            f"Git tracks or would add {shown}{more} in {folder}. Don't push; see \"Keep the course"
+            " private\" on the book's page for instructors."
+        )
+
+
+def _git(folder: Path, *arguments: str) -> str | None:
+    """Return the output of a Git command, or None without Git or outside a repository."""
+    # A folder that a student uploaded may have a Git configuration, and this setting runs programs.
+    command = ["git", "-c", "core.fsmonitor=false", *arguments]
+    try:
+        done = subprocess.run(command, cwd=folder, capture_output=True, check=False)
+    except OSError:
+        return None
+    return None if done.returncode else os.fsdecode(done.stdout)
+
+
+def _warn(text: str) -> None:
+    sys.stderr.write(f"redislab sheets: warning: {text}\n")
