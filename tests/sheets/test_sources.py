@@ -68,6 +68,7 @@ def test_notebook_has_instructions_and_the_cells_it_mentions(entry):
     cells = notebooks.for_student(entry, Sheet(entry.name))["cells"]
     address = yaml.safe_load((ROOT / "_config.yml").read_text())["repository"]["url"]
     assert f"git clone {address} redislab\n" in notebooks.text_of(cells[1])
+    assert "-m venv .venv\n.venv/bin/python -m pip install" in notebooks.text_of(cells[1])
     assert "**To hand in,**" in notebooks.text_of(cells[1])
     for cell, following in pairwise(cells[2:]):
         assert not notebooks.has_tag(cell, "paper-only")
