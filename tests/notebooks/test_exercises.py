@@ -10,8 +10,8 @@ An exercise runs as it does on the website: in `sim`, after only the cells that 
         right: true
         exhaustive: true
 
-An answer that a checker has ever misjudged is not `exhaustive`, so that CI tries it, except in
-`SLOW_LESSONS`.
+An answer that a checker has ever misjudged is not `exhaustive`, so that CI tries it. In
+`SLOW_LESSONS`, CI tries only each exercise's first mistake; `test_runs.py` runs their solutions.
 """
 
 from itertools import count
@@ -29,13 +29,13 @@ from redislab.views import Feedback
 from tests.conventions.source_files import ROOT
 
 MISTAKES_FOLDER = Path(__file__).parent / "mistakes"
-# These checkers simulate minutes of traffic. `make test-website` tries each with one mistake.
+# These checkers simulate minutes of traffic.
 SLOW_LESSONS = {"cache-aside", "stampede", "on-call", "test-your-code"}
 EXERCISES = [
     pytest.param(
         *(lesson, number, is_sweep),
         id=f"{lesson.path.stem}-{number}{'-sweep' * is_sweep}",
-        marks=pytest.mark.exhaustive if is_sweep or lesson.path.stem in SLOW_LESSONS else (),
+        marks=pytest.mark.exhaustive if is_sweep else (),
     )
     for lesson in lessons(ROOT)
     for number in (1, 2, 3)
@@ -102,15 +102,20 @@ def test_exercise_accepts_its_solution_and_explains_mistakes(lesson, number, is_
     ]
     answers = other_answers(lesson)[number]
     assert answers
+    is_slow = lesson.path.stem in SLOW_LESSONS
+    if is_slow:
+        answers = answers[1:] if is_sweep else answers[:1]
+    else:
+        answers = [each for each in answers if each.get("exhaustive", False) == is_sweep]
 
     page = Page()
     try:
         if is_sweep:
             assert page.check(starter.source, before).outcome == "not answered"
-        else:
+        if is_sweep == is_slow:
             feedback = page.check(solution.source, before)
             assert feedback.outcome == "right", feedback
-        for answer in (each for each in answers if each.get("exhaustive", False) == is_sweep):
+        for answer in answers:
             feedback = page.check(answer["code"], before)
             if answer.get("right"):
                 assert feedback.outcome == "right", (answer["code"], feedback)

@@ -41,8 +41,8 @@ def test_every_correct_technique_earns_full_points(name, student):
     assert verdict.share == 1, verdict.words
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("name", CORRECT)
+@pytest.mark.integration
+@pytest.mark.parametrize("name", sweep(CORRECT, always=["lease"]))
 def test_every_correct_technique_passes_the_audit(name):
     sheet, names = sheet_of("7", 0), {}
     question = CORRECT[name][0]

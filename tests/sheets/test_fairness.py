@@ -13,9 +13,18 @@ from tests.sheets.students import sheet_of
 QUESTIONS = [(name, each) for name, entry in SHEETS.items() for each in entry.questions()]
 
 
-def for_each_question(predicate):
-    """Return a mark that parametrizes a test with the questions that match `predicate`."""
-    found = [pytest.param(name, q, id=f"{name}-{q.name}") for name, q in QUESTIONS if predicate(q)]
+def for_each_question(predicate, always=SHEETS):
+    """Return a mark that parametrizes a test with the questions that match `predicate`.
+
+    Those of sheets that aren't in `always` are exhaustive.
+    """
+    found = [
+        pytest.param(
+            name, q, id=f"{name}-{q.name}", marks=() if name in always else pytest.mark.exhaustive
+        )
+        for name, q in QUESTIONS
+        if predicate(q)
+    ]
     assert found
     return pytest.mark.parametrize(("name", "question"), found)
 
@@ -39,9 +48,9 @@ def guesses(question, answers):
     return [0, 100, *distinct, 10**4, 10**9]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.integration
 @pytest.mark.timeout(600)
-@for_each_question(lambda question: not isinstance(question.form, Program))
+@for_each_question(lambda question: not isinstance(question.form, Program), always=["5"])
 def test_no_constant_earns_points_for_most_students(name, question):
     sheets = [cached_sheet(name, number) for number in range(16 if question.trial else 30)]
     answers = [sheet.solved(question.name).answer for sheet in sheets]

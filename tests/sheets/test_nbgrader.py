@@ -11,6 +11,9 @@ from tests.tiers import sweep
 # With these numbers, a lab of sheet 3 warns about its own settings.
 SEED = "1d438c07cb56635d4eef48cae68a3c4d"
 
+STUDENTS = ["nothing", "everything", "own", "solved", "chinese"]
+CASES = [("1", ["solved"]), *((name, STUDENTS) for name in SHEETS)]
+
 STDERR_NOISE_CODE = """
 import logging, sys, warnings
 logging.basicConfig()
@@ -34,11 +37,10 @@ def solved_noisily(entry, language="en"):
     return notebook
 
 
-@pytest.mark.exhaustive
 @pytest.mark.notebook
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("name", sweep(SHEETS, always=["1"]))
-def test_nbgrader_generates_and_grades_each_source(name, tmp_path):
+@pytest.mark.parametrize(("name", "students"), sweep(CASES, always=CASES[:1]), ids=str)
+def test_nbgrader_generates_and_grades_each_source(name, students, tmp_path):
     if failed := install():
         pytest.skip(f"nbgrader cannot be installed: {failed}")
     entry = SHEETS[name]
@@ -50,19 +52,17 @@ def test_nbgrader_generates_and_grades_each_source(name, tmp_path):
     assert "BEGIN" not in released
     assert "sheet.grade" not in released
 
-    course.write_notebook(released, "submitted", "nothing")
-    course.write_notebook(source, "submitted", "everything")
     # A student with different numbers: nbgrader keeps the submitted cell that sets the seed.
     own = notebooks.dumps(notebooks.for_student(entry, Sheet(name, student="7", seed="7")))
-    course.write_notebook(own, "submitted", "own")
-    course.write_notebook(notebooks.dumps(solved_noisily(entry)), "submitted", "solved")
-    course.write_notebook(notebooks.dumps(solved_noisily(entry, "zh")), "submitted", "chinese")
-    course.run("autograde")
     points = float(sum(each.points for each in entry.questions()))
-    assert course.scores() == {
-        "nothing": (0.0, points),
-        "everything": (points, points),
-        "own": (0.0, points),
-        "solved": (points, points),
-        "chinese": (points, points),
+    submissions = {
+        "nothing": (released, 0.0),
+        "everything": (source, points),
+        "own": (own, 0.0),
+        "solved": (notebooks.dumps(solved_noisily(entry)), points),
+        "chinese": (notebooks.dumps(solved_noisily(entry, "zh")), points),
     }
+    for student in students:
+        course.write_notebook(submissions[student][0], "submitted", student)
+    course.run("autograde")
+    assert course.scores() == {each: (submissions[each][1], points) for each in students}

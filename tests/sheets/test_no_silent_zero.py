@@ -55,7 +55,7 @@ def value_read(sheet, name, line):
     return sheet.question(name).read(sheet.numbers(name), names[name])
 
 
-@pytest.mark.parametrize(("name", "edition"), EDITIONS)
+@pytest.mark.parametrize(("name", "edition"), sweep(EDITIONS, always=dict(EDITIONS).items()))
 def test_every_short_answer_is_read_however_it_is_typed(name, edition):
     sheet = cached_sheet(name, 4711, edition)
     for question in sheet.questions.values():
@@ -220,8 +220,8 @@ def test_an_earlier_wording_is_not_taken_for_an_answer(name, edition, tmp_path):
         assert stray_line(work, question.name, number, today) == ""
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize(("name", "edition"), EDITIONS)
+@pytest.mark.integration
+@pytest.mark.parametrize(("name", "edition"), sweep(EDITIONS, always=[("5", 2)]))
 def test_a_solved_sheet_needs_no_attention(name, edition):
     work = read(frozen_sheet_path(name, edition))
     grade = grade_task(Task(work, Student(work.student), work.seed), Limits())
@@ -238,7 +238,7 @@ def test_every_file_with_a_space_that_redis_refuses_gets_a_note(space):
                 assert f"U+{ord(space):04X}" in sheet.audit(question.name, text)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.integration
 def test_an_audit_keeps_the_points_and_tells_the_instructor(tmp_path, monkeypatch):
     code = ANSWERS["7", "races"][-1]["code"]
 

@@ -84,8 +84,8 @@ def test_other_answer_is_judged_correctly(name, edition, question, at):
         assert verdict.share < 1
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("student", range(2))
+@pytest.mark.integration
+@pytest.mark.parametrize("student", sweep(range(2), always=[0]))
 @pytest.mark.parametrize(
     ("name", "edition", "question"), [each for each in QUESTIONS if each[::2] in AUDITS]
 )

@@ -7,6 +7,7 @@ import pytest
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.questions import matches
 from tests.sheets.students import EDITIONS, sheet_of, solutions, unanswered
+from tests.tiers import sweep
 
 STUDENT_COUNT = 50
 
@@ -23,9 +24,9 @@ def test_no_two_students_have_the_same_numbers(name):
         assert not any(same), question.name
 
 
-@pytest.mark.exhaustive  # CI grades a solved sheet of each edition in test_frozen_editions.py
-@pytest.mark.parametrize("student", range(STUDENT_COUNT))
-@pytest.mark.parametrize(("name", "edition"), EDITIONS)
+@pytest.mark.integration
+@pytest.mark.parametrize("student", sweep(range(STUDENT_COUNT), always=[0]))
+@pytest.mark.parametrize(("name", "edition"), sweep(EDITIONS, always=dict(EDITIONS).items()))
 def test_the_solutions_get_full_points(name, edition, student):
     sheet = sheet_of(name, student, edition)
     verdicts = {
