@@ -68,7 +68,7 @@ def keep_submissions_private(source: Path, sheets: Iterable[str]) -> None:
         _warn_if_visible(source.parent, [source.name])
     else:
         # A sheet's path may lead through a zip file.
-        keep_private(source / part for name in sheets for part in (name, *Path(name).parents))
+        keep_private(source / part for path in map(Path, sheets) for part in (path, *path.parents))
         _warn(
             f"{source} has files that belong to a Git repository. Git ignores only the sheets that"
             " were graded, so move the submissions into a folder of their own."

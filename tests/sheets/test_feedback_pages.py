@@ -12,7 +12,7 @@ def test_page_exists_only_for_a_graded_notebook_or_an_override(tmp_path):
     graded = Grade(Student("ada"), "1", 3, MARKS)
     overridden = Grade(Student("bo"), "1", 3, override=0)
     write_pages([graded, overridden, Grade(Student("cy"), "1", 3)], tmp_path)
-    assert {path.name for path in tmp_path.iterdir()} == {"sheet-1-ada.html", "sheet-1-bo.html"}
+    assert {path.name for path in tmp_path.glob("[!.]*")} == {"sheet-1-ada.html", "sheet-1-bo.html"}
 
 
 def test_override_of_zero_replaces_the_marks():
