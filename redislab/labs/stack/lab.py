@@ -49,7 +49,7 @@ from redislab.labs.stack.snapshot import (
 from redislab.labs.stack.virtual_ip import VIRTUAL_IP_NAME, VirtualIp
 from redislab.ring.servers import Server
 from redislab.worlds.base import Event, NodeHandle, NodeSpec
-from redislab.worlds.nodes import Word
+from redislab.worlds.nodes import Word, quote
 from redislab.worlds.proxies import CLIENT_OPTIONS
 
 if TYPE_CHECKING:
@@ -431,7 +431,7 @@ class StackLab(MonitoredLab, ProxyLab):
         lines: list[str] = []
         for shard, master in masters.items():
             lines += self._monitor_lines(shard, master)
-            lines.append(f"client-reconfig-script {shard} {program}")
+            lines.append(f"client-reconfig-script {shard} {quote(program)}")
         config = self._arguments["sentinel_config"] or {}
         directives = {**config, "sentinel": (*lines, *config.get("sentinel", ()))}
         return self._start(NodeSpec(name, directives, program="sentinel"))
