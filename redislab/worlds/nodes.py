@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
@@ -17,6 +18,10 @@ if TYPE_CHECKING:
 LOG_LINES_MAX = 100_000
 LOG_TAIL_MAX = 2000  # characters
 _QUOTED_EMPTY_STRING = '""'
+# The directives that take one path. Those of TLS end in "-file" or "-dir", like the cluster's.
+_PATH_DIRECTIVE = re.compile(
+    r"dir|include|unixsocket|(acl|log|pid)file|(db|append)filename|appenddirname|.*-(file|dir)"
+)
 
 
 class Word(str):
@@ -250,11 +255,18 @@ def render_config(spec: NodeSpec, listen: Address, config: Directives) -> bytes:
     if is_proxy(spec):
         return pool_file(spec, listen)
     lines = [
-        f"{name} {value or _QUOTED_EMPTY_STRING}\n"
+        f"{name} {_argument_text(name, value)}\n"
         for name, values in config.items()
         for value in (values if isinstance(values, tuple) else (values,))
     ]
     return "".join(lines).encode("utf-8", "surrogateescape")
+
+
+def _argument_text(name: str, value: str) -> str:
+    """Return a directive's arguments. A path is one argument, unless its author has quoted it."""
+    if _PATH_DIRECTIVE.fullmatch(name) and not value.startswith(('"', "'")):
+        return quote(value)
+    return value or _QUOTED_EMPTY_STRING
 
 
 def config_name(spec: NodeSpec) -> str:

@@ -122,7 +122,7 @@ class ScriptServer:
     def write(self, path: Path) -> None:
         """Write a shell script that forwards its invocation to this server."""
         words = [sys.executable, "-I", "-S", "-c", _FORWARDER_SOURCE, str(self.socket)]
-        path.write_text(f'#!/bin/sh\nexec {shlex.join(words)} "$0" "$@"\n')
+        path.write_bytes(os.fsencode(f'#!/bin/sh\nexec {shlex.join(words)} "$0" "$@"\n'))
         path.chmod(0o700)
 
     def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

@@ -44,7 +44,7 @@ def main() -> None:
             break
         *lines, pending = (pending + data).split(b"\n")
         for line in lines:
-            sign, _, value = line.decode().partition(" ")
+            sign, _, value = os.fsdecode(line).partition(" ")
             if sign == "+":
                 pids[int(value)] = None
             elif sign == "-":

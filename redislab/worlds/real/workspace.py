@@ -90,6 +90,6 @@ def _start_watchdog(directory: Path) -> subprocess.Popen[bytes]:
         creationflags=_CREATION_FLAGS,
     )
     assert process.stdin is not None, "the watchdog's stdin is a pipe"
-    process.stdin.write(f"d {directory}\n".encode())
+    process.stdin.write(os.fsencode(f"d {directory}\n"))
     process.stdin.flush()
     return process
