@@ -8,13 +8,11 @@ commands are in `streams.py` and its sibling modules; consumer groups are our ow
 
 from __future__ import annotations
 
-import sys
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 from copy import copy
+from functools import cache
 from importlib import import_module
-from importlib.util import find_spec
-from types import ModuleType
 from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from redislab.engine.groups import Group
@@ -23,48 +21,16 @@ from redislab.engine.stream_ids import MAX_ID, MIN_ID, StreamId
 from redislab.engine.values import UNKNOWN_WEIGHT, EncodingLimits, type_names
 
 if TYPE_CHECKING:
-    from fakeredis.model._stream import StreamEntryKey, XStream, _StreamNode
-
-
-def _stream_module() -> ModuleType:
-    """Import the one fakeredis module that is needed, without the rest of the package.
-
-    The rest pulls in clients and, if installed, numpy, and takes a second to load. So the module is
-    imported under empty stub packages that are removed afterward, which leaves a later `import
-    fakeredis` unaffected.
-    """
-    name = "fakeredis.model._stream"
-    if "fakeredis" in sys.modules:
-        return import_module(name)
-    spec = find_spec("fakeredis")
-    if spec is None or not spec.submodule_search_locations:
-        return import_module(name)  # raises the usual ImportError
-    (folder, *_) = spec.submodule_search_locations
-    for package, path in (("fakeredis", folder), ("fakeredis.model", f"{folder}/model")):
-        sys.modules[package] = ModuleType(package)
-        sys.modules[package].__path__ = [path]
-    try:
-        return import_module(name)
-    finally:
-        for each in [each for each in sys.modules if each.partition(".")[0] == "fakeredis"]:
-            del sys.modules[each]
-
-
-if not TYPE_CHECKING:
-    _found = _stream_module()
-    StreamEntryKey, XStream, _StreamNode = (
-        _found.StreamEntryKey,
-        _found.XStream,
-        _found._StreamNode,
-    )
+    from fakeredis.model._stream import XStream, _StreamNode
 
 Entry = tuple[StreamId, list[bytes]]  # an ID, and alternating fields and values
 
 
-class Stream(XStream):
-    """A fakeredis stream, extended with the deleted entries that Redis retains.
+class Stream:
+    """A fakeredis stream, with the deleted entries that Redis retains.
 
     Attributes:
+        storage: The fakeredis stream. Only this module uses it.
         tombstones: The entries deleted from nodes that still exist, by the node's master ID and
             then by entry ID. Redis only marks such entries, so they stay in their node, including
             in DUMP payloads and files.
@@ -72,9 +38,12 @@ class Stream(XStream):
     """
 
     def __init__(self) -> None:
-        super().__init__()
+        self.storage: XStream = _model().XStream()
         self.tombstones: dict[StreamId, dict[StreamId, list[bytes]]] = {}
         self.weight = UNKNOWN_WEIGHT
+
+    def __len__(self) -> int:
+        return len(self.storage._ids)
 
 
 type_names[Stream] = b"stream"
@@ -82,7 +51,7 @@ type_names[Stream] = b"stream"
 
 def ids(stream: Stream) -> Sequence[StreamId]:
     """The ids of all entries, in order."""
-    return stream._ids
+    return stream.storage._ids
 
 
 def fields(stream: Stream, entry: StreamId) -> list[bytes] | None:
@@ -113,25 +82,25 @@ def entries(
 def append(stream: Stream, entry: StreamId, words: list[bytes], limits: EncodingLimits) -> None:
     """Add an entry whose id is greater than all before."""
     last = max(node_count(stream) - 1, 0)
-    stream.weight -= _allocated_bytes(stream._nodes[last:])
-    stream.add(
+    stream.weight -= _allocated_bytes(stream.storage._nodes[last:])
+    stream.storage.add(
         words,
-        StreamEntryKey(*entry),
+        _model().StreamEntryKey(*entry),
         limits.stream_node_max_entries,
         limits.stream_node_max_bytes,
     )
-    stream.weight += _allocated_bytes(stream._nodes[last:])
+    stream.weight += _allocated_bytes(stream.storage._nodes[last:])
 
 
 def delete(stream: Stream, entry: StreamId) -> bool:
     """Delete an entry and return whether it existed."""
     if entry not in _contents(stream):
         return False
-    node = stream._nodes[bisect_right(stream._nodes, entry, key=_master_id_of) - 1]
+    node = stream.storage._nodes[bisect_right(stream.storage._nodes, entry, key=_master_id_of) - 1]
     _add_tombstones(stream, node, [entry])
     count = node_count(stream)
     stream.weight -= allocated(node.lp_bytes)
-    stream._delete_at(bisect_left(ids(stream), entry))
+    stream.storage._delete_at(bisect_left(ids(stream), entry))
     if node_count(stream) < count:
         _prune_tombstones(stream)
     else:
@@ -146,13 +115,13 @@ def trim(
 
     Unless `exactly` is set, only whole nodes are removed, and at most `limit` entries if given.
     """
-    threshold = None if min_id is None else StreamEntryKey(*min_id)
+    threshold = None if min_id is None else _model().StreamEntryKey(*min_id)
     count = node_count(stream)
     if exactly:
         _add_trim_tombstones(stream, length, min_id)
     head = _trimmable(stream, length, min_id, limit)
     stream.weight -= _allocated_bytes(head)
-    removed = stream.trim(length, threshold, approx=not exactly, limit=limit)
+    removed = stream.storage.trim(length, threshold, approx=not exactly, limit=limit)
     stream.weight += _allocated_bytes(head[count - node_count(stream) :])
     if node_count(stream) < count:
         _prune_tombstones(stream)
@@ -161,22 +130,22 @@ def trim(
 
 def node_count(stream: Stream) -> int:
     """Return the number of listpack nodes that hold a stream's entries."""
-    return len(stream._nodes)
+    return len(stream.storage._nodes)
 
 
 def weigh(stream: Stream) -> int:
     """Return the bytes allocated for all listpack nodes of a stream."""
-    return _allocated_bytes(stream._nodes)
+    return _allocated_bytes(stream.storage._nodes)
 
 
 def last_node_bytes(stream: Stream) -> int:
     """The bytes of the last node of a stream that has one."""
-    return allocated(stream._nodes[-1].lp_bytes)
+    return allocated(stream.storage._nodes[-1].lp_bytes)
 
 
 def first_master_id(stream: Stream) -> StreamId:
     """Return the first node's master ID, deleted or not; the greatest ID if there are no nodes."""
-    return stream._nodes[0].master_id if stream._nodes else MAX_ID
+    return stream.storage._nodes[0].master_id if stream.storage._nodes else MAX_ID
 
 
 class Node(NamedTuple):
@@ -210,7 +179,7 @@ def packed_nodes(stream: Stream) -> list[Node]:
             sorted(stream.tombstones.get(node.master_id, {}).items()),
             node.lp_bytes,
         )
-        for node in stream._nodes
+        for node in stream.storage._nodes
     ]
 
 
@@ -218,13 +187,15 @@ def assemble(packed: list[Node], contents: list[Entry]) -> Stream:
     """A stream of these nodes and entries, without groups; its counters have yet to be set."""
     stream = Stream()
     stream.tombstones = {node.master: dict(node.tombstones) for node in packed if node.tombstones}
-    stream._ids = [StreamEntryKey(*entry) for entry, _ in contents]
-    stream._values_dict = dict(zip(stream._ids, (words for _, words in contents), strict=True))
-    stream._nodes = [
-        _StreamNode(
-            StreamEntryKey(*node.master),
+    stream.storage._ids = [_model().StreamEntryKey(*entry) for entry, _ in contents]
+    stream.storage._values_dict = dict(
+        zip(stream.storage._ids, (words for _, words in contents), strict=True)
+    )
+    stream.storage._nodes = [
+        _model()._StreamNode(
+            _model().StreamEntryKey(*node.master),
             node.fields,
-            StreamEntryKey(*node.last),
+            _model().StreamEntryKey(*node.last),
             node.live,
             len(node.tombstones),
             node.size,
@@ -236,50 +207,57 @@ def assemble(packed: list[Node], contents: list[Entry]) -> Stream:
 
 def first_id(stream: Stream) -> StreamId:
     """Return the ID of the first entry, or 0-0 if there are no entries."""
-    return stream.first_id
+    return stream.storage.first_id
 
 
 def last_id(stream: Stream) -> StreamId:
     """The id of the last entry that was ever added."""
-    return stream.last_id
+    return stream.storage.last_id
 
 
 def max_deleted_id(stream: Stream) -> StreamId:
     """Return the greatest ID that XDEL has deleted, or 0-0 if there is none."""
-    return stream.max_deleted_id
+    return stream.storage.max_deleted_id
 
 
 def entries_added(stream: Stream) -> int:
     """How many entries were ever added."""
-    return stream.entries_added
+    return stream.storage.entries_added
 
 
 def set_counters(
     stream: Stream, last: StreamId, added: int | None = None, deleted: StreamId | None = None
 ) -> None:
     """Set the last ID, entries-added count and max deleted ID; None leaves a value unchanged."""
-    stream._last_id = StreamEntryKey(*last)
+    stream.storage._last_id = _model().StreamEntryKey(*last)
     if added is not None:
-        stream._entries_added = added
+        stream.storage._entries_added = added
     if deleted is not None:
-        stream._max_deleted_id = StreamEntryKey(*deleted)
+        stream.storage._max_deleted_id = _model().StreamEntryKey(*deleted)
 
 
 def groups(stream: Stream) -> dict[bytes, Group]:
     """The consumer groups by name."""
-    return cast("dict[bytes, Group]", stream._groups)
+    return cast("dict[bytes, Group]", stream.storage._groups)
 
 
 def duplicate(stream: Stream) -> Stream:
     """Return an independent copy of a stream."""
     twin = copy(stream)
-    twin._ids = stream._ids.copy()
-    twin._values_dict = stream._values_dict.copy()  # the values are never mutated
-    twin._nodes = [copy(node) for node in stream._nodes]
+    twin.storage = copy(stream.storage)
+    twin.storage._ids = stream.storage._ids.copy()
+    twin.storage._values_dict = stream.storage._values_dict.copy()  # the values are never mutated
+    twin.storage._nodes = [copy(node) for node in stream.storage._nodes]
     twin.tombstones = {master: entries.copy() for master, entries in stream.tombstones.items()}
     copied: dict[bytes, Any] = {name: group.copy() for name, group in groups(stream).items()}
-    twin._groups = copied
+    twin.storage._groups = copied
     return twin
+
+
+@cache
+def _model() -> Any:
+    """Import fakeredis for the first stream. It loads redis-py and numpy, which slow a start."""
+    return import_module("fakeredis.model._stream")
 
 
 def _allocated_bytes(some: list[_StreamNode]) -> int:
@@ -291,14 +269,14 @@ def _trimmable(
 ) -> list[_StreamNode]:
     """Return the oldest listpack nodes, up to the last one that a trim could affect."""
     if length is None:
-        reach = bisect_left(stream._nodes, min_id or MIN_ID, key=_last_id_of)
+        reach = bisect_left(stream.storage._nodes, min_id or MIN_ID, key=_last_id_of)
     else:
         excess = len(stream) - length
         if excess <= 0:
             return []
-        reach = bisect_left(stream._nodes, ids(stream)[excess - 1], key=_last_id_of)
+        reach = bisect_left(stream.storage._nodes, ids(stream)[excess - 1], key=_last_id_of)
     # Every node has at least one entry, so a limit on entries is also one on nodes.
-    return stream._nodes[: min(reach, limit or reach) + 1]
+    return stream.storage._nodes[: min(reach, limit or reach) + 1]
 
 
 def _add_tombstones(stream: Stream, node: _StreamNode, taken: Sequence[StreamId]) -> None:
@@ -313,14 +291,14 @@ def _add_trim_tombstones(stream: Stream, length: int | None, min_id: StreamId | 
     all_ids = ids(stream)
     if length is None:
         end = bisect_left(all_ids, min_id or MIN_ID)
-        at = bisect_left(stream._nodes, min_id or MIN_ID, key=_last_id_of)
+        at = bisect_left(stream.storage._nodes, min_id or MIN_ID, key=_last_id_of)
     else:
         end = len(all_ids) - length
         if not 0 < end < len(all_ids):
             return
-        at = bisect_right(stream._nodes, all_ids[end], key=_master_id_of) - 1
+        at = bisect_right(stream.storage._nodes, all_ids[end], key=_master_id_of) - 1
     if at < node_count(stream):
-        node = stream._nodes[at]
+        node = stream.storage._nodes[at]
         if taken := all_ids[bisect_left(all_ids, node.master_id) : end]:
             _add_tombstones(stream, node, taken)
 
@@ -328,7 +306,7 @@ def _add_trim_tombstones(stream: Stream, length: int | None, min_id: StreamId | 
 def _prune_tombstones(stream: Stream) -> None:
     """Drop the tombstones of nodes that have been removed."""
     if stream.tombstones:
-        masters = {node.master_id for node in stream._nodes}
+        masters = {node.master_id for node in stream.storage._nodes}
         stream.tombstones = {
             master: saved for master, saved in stream.tombstones.items() if master in masters
         }
@@ -346,4 +324,4 @@ def _last_id_of(node: _StreamNode) -> StreamId:
 
 def _contents(stream: Stream) -> dict[StreamId, list[bytes]]:
     """Fields and values by id."""
-    return cast("dict[StreamId, list[bytes]]", stream._values_dict)
+    return cast("dict[StreamId, list[bytes]]", stream.storage._values_dict)

@@ -1,5 +1,7 @@
 """Tests that the installed fakeredis has the private names that `engine/fake.py` relies on."""
 
+import subprocess
+import sys
 from inspect import signature
 
 from fakeredis.model import StreamEntryKey, XStream
@@ -34,3 +36,15 @@ def test_stream_node_has_the_expected_fields_in_order():
 
 def test_trim_accepts_approx_and_limit():
     assert {"approx", "limit"} <= set(signature(XStream.trim).parameters)
+
+
+def test_the_first_stream_imports_fakeredis_in_the_ordinary_way():
+    code = (
+        "import sys\n"
+        "from redislab.engine import fake\n"
+        "assert 'fakeredis' not in sys.modules\n"
+        "stream = fake.Stream()\n"
+        "from fakeredis.model import XStream\n"
+        "assert type(stream.storage) is XStream\n"
+    )
+    subprocess.run([sys.executable, "-c", code], check=True)
