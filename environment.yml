@@ -1,4 +1,4 @@
-# For conda and for Binder: Python, Node.js, a real redis-server, and the versions of pyproject.toml
+# For conda and for Binder: Python, Node.js, a real redis-server, and the versions of constraints.txt
 # (tests/conventions holds the two against each other).
 #
 #     conda env create --file environment.yml

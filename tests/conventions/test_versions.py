@@ -1,7 +1,7 @@
 """The versions in pyproject.toml, environment.yml and constraints.txt agree.
 
-The package's own dependencies are ranges in pyproject.toml, so that it can be installed alongside
-other projects. The other two files pin the exact versions that the project uses.
+The package's own dependencies and the extras for users are ranges in pyproject.toml, so that it can
+be installed alongside other projects. The other two files pin the versions that we use.
 """
 
 import re
@@ -15,6 +15,7 @@ from book.tools import node
 from tests.conventions.source_files import ROOT
 
 BOOK_EXTRAS = ("fast", "scripts", "book")
+USER_EXTRAS = ("fast", "scripts", "server")
 
 
 def pins(requirements):
@@ -33,10 +34,11 @@ def constraints():
     return pins(line for line in lines if line and not line.startswith("#"))
 
 
-def runtime_requirements():
-    """Return the version ranges of the package's required dependencies, by name."""
-    found = [Requirement(line) for line in read_pyproject()["dependencies"]]
-    return {each.name.lower(): each.specifier for each in found}
+def requirements(extras):
+    """Return the package's required dependencies, and those of some extras."""
+    project = read_pyproject()
+    optional = [line for extra in extras for line in project["optional-dependencies"][extra]]
+    return [Requirement(line) for line in (*project["dependencies"], *optional)]
 
 
 def read_pyproject():
@@ -52,10 +54,8 @@ def conda_pip_lines():
 
 
 def test_conda_and_binder_install_the_versions_of_the_project():
-    extras = read_pyproject()["optional-dependencies"]
-    expected = {name: constraints()[name] for name in (*runtime_requirements(), "notebook")}
-    for extra in BOOK_EXTRAS:
-        expected |= pins(extras[extra])
+    names = [each.name.lower() for each in requirements(BOOK_EXTRAS)]
+    expected = {name: constraints()[name] for name in (*names, "notebook")}
     lines = [line for line in conda_pip_lines() if not line.startswith("--")]
     assert pins(lines) == expected
 
@@ -95,15 +95,16 @@ def test_conda_python_is_the_oldest_supported_version():
 
 
 def test_dependency_ranges_are_bounded_and_contain_the_pinned_version():
-    for name, versions in runtime_requirements().items():
-        assert {each.operator for each in versions} == {">=", "<"}, name
-        assert versions.contains(constraints()[name]), name
+    for each in requirements(USER_EXTRAS):
+        assert {bound.operator for bound in each.specifier} == {">=", "<"}, each
+        assert each.specifier.contains(constraints()[each.name.lower()]), each
 
 
-def test_extras_are_pinned_and_the_constraints_agree():
+def test_the_projects_own_extras_are_pinned_and_the_constraints_agree():
     named = {}
-    for extra in read_pyproject()["optional-dependencies"].values():
-        named |= pins(extra)
+    for name, extra in read_pyproject()["optional-dependencies"].items():
+        if name not in USER_EXTRAS:
+            named |= pins(extra)
     assert {name: constraints().get(name) for name in named} == named
 
 
