@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 from weakref import WeakSet
 
 from redislab.server.timers import after_reading, call_later
+from redislab.worlds.base import CLIENT
 from redislab.worlds.tasks import cancel_tasks
 
 if TYPE_CHECKING:
@@ -247,6 +248,23 @@ def _make_loop_class() -> Any:
     class PlainLoop(_OwnedLoop, asyncio.SelectorEventLoop):  # type: ignore[misc]
         def _timer(self, delay: float, *args: Any, **options: Any) -> asyncio.TimerHandle:
             return asyncio.SelectorEventLoop.call_at(self, self.time() + delay, *args, **options)
+
+        async def create_server(self, *args: Any, **options: Any) -> Any:
+            server = await super().create_server(*args, **options)
+            owner = CURRENT_OWNER.get()
+            if owner is None or owner.name != CLIENT:  # a user's own server stays as it is
+                server.close = partial(self._close_server, server, server.close)
+            return server
+
+        def _close_server(self, server: asyncio.Server, close: Callable[[], None]) -> None:
+            """Stop accepting now, and close after the accepted connections have their transports.
+
+            asyncio makes a transport one iteration after `accept`. If the server is closed by
+            then, the socket leaks, and Python 3.14 prints a traceback when it is collected.
+            """
+            for listener in server.sockets:
+                self.remove_reader(listener.fileno())
+            self.call_soon(close)
 
     return PlainLoop
 
