@@ -28,6 +28,8 @@ COMMANDS = {
     "cache-size": ("redislab.caching.eviction.command", "size a cache from a trace of requests"),
     "incident-test": ("redislab.deployment.incident_trials", "test an incident by playing it"),
 }
+# These hold both ends of every connection of a lab, so they need many file descriptors.
+_RUN_LABS = frozenset({"up", "chaos", "incident-test"})
 _EXAMPLES = """
 Try it:
   redislab server --port 6380          start a node, then in another terminal:
@@ -73,6 +75,10 @@ def main(argv: list[str] | None = None) -> int:
     # What follows `--` is another program's command line.
     for hint in typographic_hints(list(takewhile(lambda word: word != "--", args[1:]))):
         print(f"redislab: {hint}", file=sys.stderr)
+    if name in _RUN_LABS:
+        from redislab.worlds.real import descriptors
+
+        descriptors.raise_limit()
     run: Callable[[list[str]], int] = import_module(chosen[0]).main
     code = run(args[1:])
     if code and name in {"server", "sentinel"}:

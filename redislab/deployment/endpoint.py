@@ -8,6 +8,7 @@ any client. It also pairs commands with their replies, so that an `Interceptor` 
 from __future__ import annotations
 
 import asyncio
+import errno
 import socket
 import struct
 from collections import deque
@@ -20,6 +21,7 @@ from redislab.wire import resp
 from redislab.wire.replies import ATTRIBUTE, PUSH, Reply, ReplyParser
 from redislab.wire.requests import ProtocolError, RequestParser
 from redislab.worlds.base import Address
+from redislab.worlds.real import descriptors
 from redislab.worlds.real.loop_thread import LoopThread
 from redislab.worlds.real.ports import LOCALHOST, free_port
 
@@ -107,7 +109,7 @@ class Endpoint:
         self.thread = LoopThread("redislab-endpoint")
         try:
             self._server = self.thread.call(
-                asyncio.start_server(self._serve, *self.address, backlog=511)
+                self.thread.loop.create_server(self._make_protocol, *self.address, backlog=511)
             )
         except BaseException:
             self.thread.close()
@@ -139,6 +141,12 @@ class Endpoint:
             self.thread.run_callback(self._server.close)
             self.disconnect()
             self.thread.close()
+
+    def _make_protocol(self) -> asyncio.Protocol:
+        # The hops to the relay and to the node, and one to refuse the next client on.
+        if descriptors.has_room(3 * descriptors.PER_HOP):
+            return asyncio.StreamReaderProtocol(asyncio.StreamReader(), self._serve)
+        return descriptors.Refusal()
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         connection = Connection(self, next(self._numbers), reader, writer)
@@ -227,6 +235,8 @@ class Connection:
                 sending.cancel()
         except (OSError, RuntimeError, ExceptionGroup) as failure:
             self.close(reset=True)
+            if isinstance(failure, OSError) and failure.errno == errno.EMFILE:
+                descriptors.log_shortage()  # others that arrived with it have used up the room
             # uvloop raises RuntimeError for a write to a transport that has just been closed.
             if isinstance(failure, ExceptionGroup) and failure.split((OSError, RuntimeError))[1]:
                 raise

@@ -128,6 +128,7 @@ class CommonWorld(ABC, Generic[NodeT]):
     def cut(self, a: str, b: str, direction: str = BOTH) -> None:
         """Block traffic between two hosts."""
         self._check_link(a, b)
+        self._check_fault(a, b)
         for source, target in directions(a, b, direction):
             self._links.cut(source, target)
             self._event_sink.event("", "cut", f"{source} -> {target}")
@@ -135,9 +136,11 @@ class CommonWorld(ABC, Generic[NodeT]):
     def partition(self, sides: Sequence[Sequence[str]]) -> None:
         """Block all traffic between hosts on different sides."""
         self._check_hosts(*(host for side in sides for host in side))
-        for one, other in permutations(sides, 2):
-            for source, target in product(one, other):
-                self._links.cut(source, target)
+        links = [link for one, other in permutations(sides, 2) for link in product(one, other)]
+        for link in links:
+            self._check_fault(*link)
+        for link in links:
+            self._links.cut(*link)
         largest = max(sides, key=len, default=())
         named = [", ".join(side) for side in sides if side and side is not largest]
         detail = tr_record("{sides} | the others", sides=" | ".join(named))
@@ -148,6 +151,7 @@ class CommonWorld(ABC, Generic[NodeT]):
         self._check_link(a, b)
         check_seconds(seconds)
         check_seconds(jitter, "jitter")
+        self._check_fault(a, b)
         for source, target in directions(a, b, BOTH):
             self._links.delay(source, target, seconds, jitter)
         values = {"a": a, "b": b, "seconds": seconds, "jitter": jitter}
@@ -160,6 +164,7 @@ class CommonWorld(ABC, Generic[NodeT]):
     def drop(self, a: str, b: str) -> None:
         """Discard in-flight data between two hosts and break their connections."""
         self._check_link(a, b)
+        self._check_fault(a, b)
         self._event_sink.event("", "drop", f"{a} - {b}")
         self._links.drop(a, b)
 
@@ -296,6 +301,9 @@ class CommonWorld(ABC, Generic[NodeT]):
         """Raise ValueError if a name is already taken by a node or is reserved."""
         if name in self._nodes or name in {CLIENT, OBSERVER}:
             raise ValueError(f"host {name!r} already exists")
+
+    def _check_fault(self, a: str, b: str) -> None:
+        """Raise WorldError if a network fault between two hosts could not take effect."""
 
     def _check_link(self, a: str, b: str) -> None:
         """Raise KeyError for an unknown host, or ValueError if both hosts are the same."""

@@ -11,5 +11,5 @@ network faults are to be injected. `connections.py` makes redis-py follow those 
 
 `workspace.py` is the world's temporary directory, which `watchdog.py` removes if this process dies.
 `datafiles.py` and `logs.py` read what nodes write there, and `journal.py` records the events.
-`disk_limit.py` lets a node's disk fill up.
+`disk_limit.py` lets a node's disk fill up, and `descriptors.py` reports a lack of file descriptors.
 """

@@ -39,7 +39,10 @@ class RealNode(ABC):
             configuration.
         server: The real server or Sentinel that it runs, if any.
         disk_bytes: The size of its disk, or None if it has no limit.
+        is_process: Whether it runs in a process of its own.
     """
+
+    is_process = False
 
     def __init__(
         self, world: RealWorld, spec: NodeSpec, handle: NodeHandle, site: NodeSite

@@ -69,6 +69,8 @@ class ProcessNode(RealNode):
         server: The program's description, if it is a real server or Sentinel.
     """
 
+    is_process = True
+
     def __init__(
         self,
         world: RealWorld,

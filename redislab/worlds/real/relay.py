@@ -18,6 +18,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import errno
 import socket
 import struct
 import sys
@@ -26,6 +27,8 @@ from collections import deque
 from collections.abc import Callable
 from random import Random
 from typing import Any, Literal, NamedTuple
+
+from redislab.worlds.real import descriptors
 
 Address = tuple[str, int]
 
@@ -370,11 +373,14 @@ class _Connection:
             await forward.wait_until_open()
             await back.wait_until_open()
             await asyncio.get_running_loop().create_connection(lambda: self.node_end, *self.target)
-        except OSError:
+        except OSError as failure:
             self._dialing = None
             self.client_end.reset()
             self.close()
-            self.relay.on_refused()
+            if failure.errno == errno.EMFILE:
+                descriptors.log_shortage()
+            else:
+                self.relay.on_refused()
             return
         self._dialing = None
         if self.client_end.is_lost:
@@ -427,7 +433,7 @@ class Relay:
             self._reserved.bind(self.address)
             self.address = self._reserved.getsockname()
         self._server = await asyncio.get_running_loop().create_server(
-            lambda: _Connection(self).client_end, *self.address, backlog=511
+            self._make_protocol, *self.address, backlog=511
         )
         self.address = self._server.sockets[0].getsockname()[:2]
 
@@ -446,3 +452,8 @@ class Relay:
             self._reserved = None
         for connection in list(self.connections):
             connection.close()
+
+    def _make_protocol(self) -> asyncio.Protocol:
+        if descriptors.has_room(descriptors.PER_HOP):
+            return _Connection(self).client_end
+        return descriptors.Refusal()

@@ -55,6 +55,7 @@ from redislab.worlds.base import (
     WorldError,
 )
 from redislab.worlds.floating_ip import FloatingAddress
+from redislab.worlds.real import descriptors
 from redislab.worlds.real.ports import LOCALHOST, free_port, source_port
 from redislab.worlds.real.relay import Link, Relay, RelayPath
 from redislab.worlds.real.socket_owner import OwnerFinder
@@ -320,7 +321,12 @@ class Routes:
     # -- connecting ----------------------------------------------------------------------------
 
     def dial(self, source: str, host: str, port: int) -> Route | None:
-        """Return the route from a host to an address, or None if it is not a node's address."""
+        """Return the route from a host to an address, or None if it is not a node's address.
+
+        Raises:
+            OSError: If this process has no file descriptors for the connection.
+        """
+        descriptors.require(descriptors.PER_HOP * (2 if self.relayed else 1))
         for floating, relay in self._floating.values():
             if (host, port) == (floating.handle.host, floating.handle.port):
                 return Route(relay.address, self._local_address(source), _ignore)

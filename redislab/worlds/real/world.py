@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import socket
 import time
+import warnings
 from abc import abstractmethod
 from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -53,6 +54,7 @@ from redislab.worlds.nodes import (
 from redislab.worlds.programs import Server
 from redislab.worlds.provided import ScriptFunction, ScriptRegistry, ScriptServer
 from redislab.worlds.proxies import is_proxy
+from redislab.worlds.real import descriptors
 from redislab.worlds.real.connections import (
     RoutedAsyncConnection,
     RoutedConnection,
@@ -78,6 +80,8 @@ T = TypeVar("T")
 PORT_TRIES = 5
 # The directory of the scripts that a lab provides.
 SCRIPTS_DIRECTORY = "programs"
+# The file descriptors that starting a node may take, for its listeners, files and pipes.
+_DESCRIPTORS_TO_START = 8
 # Even the coarse clock of Windows advances within this time.
 _CLOCK_TICK_SECONDS = 0.02
 
@@ -114,8 +118,9 @@ class RealWorld(CommonWorld[RealNode]):
             relayed=relayed,
             own_addresses=own_addresses,
         )
-        if relayed:
-            self._routes.set_owner_finder(make_owner_finder(self._processes))
+        self._find_owner = make_owner_finder(self._processes) if relayed else None
+        if self._find_owner is not None:
+            self._routes.set_owner_finder(self._find_owner)
         self._owner = Owner(CLIENT)
         self._client_hosts: dict[str, None] = {CLIENT: None, OBSERVER: None}
         self._timers: list[Timer] = []
@@ -333,7 +338,12 @@ class RealWorld(CommonWorld[RealNode]):
             self._background.check_not_in_loop()
 
     def run_for(self, seconds: float) -> None:
-        """Sleep for `seconds`; raise RuntimeError as soon as the world is closed."""
+        """Sleep for `seconds`.
+
+        Raises:
+            RuntimeError: As soon as the world is closed.
+            OSError: If nodes can't connect to each other for lack of file descriptors.
+        """
         self.check_idle()
         began = self.now
         is_measurable = check_seconds(seconds) >= _CLOCK_TICK_SECONDS
@@ -344,6 +354,7 @@ class RealWorld(CommonWorld[RealNode]):
             )
         if progress.wait(self._closed, max(0.0, began + seconds - self.now)):
             raise RuntimeError("the lab is closed")
+        descriptors.require(2 * descriptors.PER_HOP)
 
     def run_until(self, moment: float) -> None:
         """Sleep until `moment` on the world's clock, possibly a few microseconds longer."""
@@ -418,6 +429,7 @@ class RealWorld(CommonWorld[RealNode]):
 
     def _launch(self, node: RealNode) -> None:
         """Start a node's next run, mark its routes as up, and record a "start" event."""
+        descriptors.require(_DESCRIPTORS_TO_START)
         node.runs += 1
         node.launch()
         node.state = "running"
@@ -434,6 +446,7 @@ class RealWorld(CommonWorld[RealNode]):
         if self._closed.is_set():
             raise RuntimeError("the lab is closed")
         check_program(spec)
+        descriptors.require(_DESCRIPTORS_TO_START)
         port = requested_port(spec) or node_port(
             spec.name or str(len(self._nodes)),
             with_bus=has_bus(spec) or is_proxy(spec),
@@ -456,6 +469,25 @@ class RealWorld(CommonWorld[RealNode]):
             self.restart(name)
             if state == "paused":
                 self.pause(name)
+
+    def _check_fault(self, a: str, b: str) -> None:
+        if self._find_owner is not None:
+            return
+        # The relays take the connections of these nodes for the client's, or never see them.
+        anonymous = [
+            name
+            for name, node in self._nodes.items()
+            if node.is_process
+            and (is_proxy(node.spec) or "bind-source-addr" not in node.site.directives)
+        ]
+        problem = "this machine can't tell which process a connection comes from. Install psutil"
+        if not self._routes.relayed:
+            problem = "the lab has no relay between nodes. Create it with relayed=True"
+        if {a, b} <= self._nodes.keys() and {a, b} & set(anonymous):
+            raise WorldError(f"a fault between {a} and {b} would have no effect, because {problem}")
+        if self._routes.relayed is True and CLIENT in {a, b} and set(anonymous) - {a, b}:
+            message = f"a fault of the client also hits connections between nodes: {problem}"
+            warnings.warn(message, RuntimeWarning, stacklevel=1)
 
     def _processes(self) -> Iterator[tuple[str, int]]:
         """Yield the name and process ID of each node that has its own process."""

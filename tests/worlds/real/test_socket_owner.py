@@ -8,6 +8,9 @@ import sys
 
 import pytest
 
+from redislab.worlds.base import CLIENT, NodeSpec, WorldError
+from redislab.worlds.real import socket_owner
+from redislab.worlds.real.processes import RedisWorld
 from redislab.worlds.real.socket_owner import make_owner_finder, socket_inode
 
 CONNECT_SCRIPT = (
@@ -17,12 +20,26 @@ CONNECT_SCRIPT = (
 )
 
 
-@pytest.fixture(params=["system", "psutil"])
-def lookup_method(request, monkeypatch):
-    """Run the test with Linux's netlink lookup and with the psutil fallback."""
+@pytest.fixture(params=["system", "proc", "psutil"])
+def lookup_method(request, monkeypatch, tmp_path):
+    """Run the test with Linux's netlink lookup and with each fallback."""
+    if request.param != "system":
+        monkeypatch.delattr(socket, "AF_NETLINK", raising=False)
+    if request.param == "proc":
+        if sys.platform != "linux":
+            pytest.skip("/proc/net/tcp requires Linux")
+        monkeypatch.setitem(sys.modules, "psutil", None)
     if request.param == "psutil":
         pytest.importorskip("psutil")
-        monkeypatch.delattr(socket, "AF_NETLINK", raising=False)
+        monkeypatch.setattr(socket_owner, "TCP_TABLE", tmp_path / "missing")
+
+
+@pytest.fixture
+def no_lookup(monkeypatch, tmp_path):
+    """Be a system other than Linux, without psutil."""
+    monkeypatch.delattr(socket, "AF_NETLINK", raising=False)
+    monkeypatch.setattr(socket_owner, "TCP_TABLE", tmp_path / "missing")
+    monkeypatch.setitem(sys.modules, "psutil", None)
 
 
 @contextlib.contextmanager
@@ -61,3 +78,38 @@ def test_socket_inode_matches_each_end_of_a_connection():
             assert socket_inode(*ends) == os.fstat(near.fileno()).st_ino
             assert socket_inode(*reversed(ends)) == os.fstat(far.fileno()).st_ino
         assert socket_inode(("127.0.0.1", 1), ("127.0.0.1", 2)) is None
+
+
+@contextlib.contextmanager
+def two_real_servers(**options):
+    with contextlib.closing(RedisWorld(**options)) as world:
+        for name in "ab":
+            world.start(NodeSpec(name=name))
+        yield world
+
+
+@pytest.mark.redis
+@pytest.mark.usefixtures("no_lookup")
+@pytest.mark.parametrize(
+    ("relayed", "remedy"), [(True, "Install psutil"), (False, "relayed=True")], ids=str
+)
+def test_a_fault_that_cannot_take_effect_is_an_error(relayed, remedy):
+    with two_real_servers(relayed=relayed, own_addresses=False) as world:
+        for fault in (
+            lambda: world.cut("a", "b"),
+            lambda: world.delay("a", "b", 1),
+            lambda: world.drop("a", "b"),
+            lambda: world.partition([["a"], ["b"]]),
+        ):
+            with pytest.raises(WorldError, match=f"would have no effect.*{remedy}"):
+                fault()
+
+
+@pytest.mark.redis
+@pytest.mark.usefixtures("no_lookup")
+def test_a_client_fault_that_also_hits_nodes_is_a_warning():
+    with (
+        two_real_servers(relayed=True, own_addresses=False) as world,
+        pytest.warns(RuntimeWarning, match="also hits connections between nodes"),
+    ):
+        world.cut(CLIENT, "a")
