@@ -17,7 +17,6 @@ at the end, and the exit code is 1. The same applies if the labs cannot be built
 import argparse
 import contextlib
 import os
-import signal
 import sys
 import tempfile
 import threading
@@ -37,8 +36,9 @@ from book.tools.runner import LessonRunner
 from book.tools.schedule import Job
 from book.tools.serve import BuildProgress, address, open_server
 from book.tools.site import Site
-from book.tools.terminal import Terminal, format_duration
+from book.tools.terminal import Terminal, format_duration, interrupt_once
 from redislab.i18n import ENGLISH
+from redislab.worlds.real import descriptors
 
 T = TypeVar("T")
 
@@ -65,8 +65,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--serve", action="store_true", help="serve the website, until Ctrl-C")
     parser.add_argument("--port", type=int, default=8000, help="the port to serve on")
     options = parser.parse_args(arguments)
-    # Treat SIGTERM like Ctrl-C, so that no child process is left behind.
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    interrupt_once()  # so that no child process is left behind
+    descriptors.raise_limit()  # the kernels inherit it
     # Dozens of processes import the package, and without cached bytecode each would recompile it.
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
     terminal = Terminal()

@@ -14,7 +14,6 @@ import argparse
 import errno
 import io
 import json
-import signal
 import sys
 from collections.abc import Sequence
 from functools import partial
@@ -23,6 +22,8 @@ from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import BinaryIO
 from urllib.parse import parse_qs, urlsplit
+
+from book.tools.terminal import interrupt_once
 
 HOST = "127.0.0.1"
 
@@ -145,7 +146,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if not (options.folder / "index.html").exists():
         print(f"There is no website in {options.folder}. Build it: make site", file=sys.stderr)
         return 1
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    interrupt_once()
     with open_server(options.folder, options.port) as server:
         print(f"\nThe book is at {address(server)}", flush=True)
         print("Ctrl-C stops it.", flush=True)

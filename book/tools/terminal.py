@@ -4,9 +4,24 @@ If the output is not a terminal, only the permanent lines are written.
 """
 
 import shutil
+import signal
 import sys
 import threading
 from typing import TextIO
+
+
+def interrupt_once() -> None:
+    """Make the first SIGINT or SIGTERM raise KeyboardInterrupt, and let the cleanup finish."""
+    is_stopping = False
+
+    def handle(_number: int, _frame: object) -> None:
+        nonlocal is_stopping
+        if not is_stopping:
+            is_stopping = True
+            raise KeyboardInterrupt
+
+    signal.signal(signal.SIGINT, handle)
+    signal.signal(signal.SIGTERM, handle)
 
 
 class Terminal:

@@ -212,7 +212,9 @@ def test_stopped_build_leaves_no_processes_behind(tmp_path, stop_signal):
             time.sleep(0.05)
         children = psutil.Process(build.pid).children(recursive=True)
         assert int((tmp_path / "pid").read_text()) in [each.pid for each in children]
-        build.send_signal(stop_signal)
+        while build.poll() is None:  # an impatient reader presses Ctrl-C again
+            build.send_signal(stop_signal)
+            time.sleep(0.001)
         stderr = build.communicate()[1]
         # The kernel checks once per second whether its parent is alive.
         assert psutil.wait_procs(children, timeout=30)[1] == []
