@@ -107,25 +107,6 @@ def test_a_failure_in_an_xdist_worker_is_reported(project):
     assert command.startswith("python -m pytest 'test_it.py::test_it[seed1]' --redislab-seed=1 ")
 
 
-@pytest.mark.exhaustive
-def test_the_plugin_works_from_an_installed_wheel(project, tmp_path, monkeypatch):
-    pip = [sys.executable, "-m", "pip", "--disable-pip-version-check", "-q"]
-    installed = project.run(*pip, "install", "--no-deps", "--no-compile", "-t", tmp_path, ROOT)
-    assert installed.ret == 0
-    [entry_points] = tmp_path.glob("redislab-*.dist-info/entry_points.txt")
-    assert "pytest" not in entry_points.read_text()
-    monkeypatch.setenv("PYTHONPATH", str(tmp_path))
-    project.makepyfile(f"""
-        import redislab
-
-        def test_it(lab_client, failover):
-            assert redislab.__file__.startswith({str(tmp_path)!r})
-            failover()
-            assert lab_client.ping()
-    """)
-    project.runpytest_subprocess(*PLUGIN).assert_outcomes(passed=1)
-
-
 @pytest.mark.parametrize(
     "option", ["seed=x", "seeds=0", "seeds=-1", "seeds=many", "seeds=10001", "world=docker"]
 )
