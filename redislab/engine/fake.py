@@ -4,6 +4,8 @@ This is the only module that imports fakeredis or uses its private names. Becaus
 pyproject.toml limits fakeredis to a range of versions. Only the stream's entry storage is used: the
 entries, and how Redis would pack them into nodes, which determines approximate trimming. The
 commands are in `streams.py` and its sibling modules; consumer groups are our own (`groups.py`).
+
+fakeredis is imported for a process's first stream, which stalls that one command.
 """
 
 from __future__ import annotations

@@ -47,4 +47,4 @@ def test_the_first_stream_imports_fakeredis_in_the_ordinary_way():
         "from fakeredis.model import XStream\n"
         "assert type(stream.storage) is XStream\n"
     )
-    subprocess.run([sys.executable, "-c", code], check=True)
+    assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0

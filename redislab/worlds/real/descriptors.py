@@ -33,6 +33,8 @@ _HANDSHAKE = frozenset({b"CLIENT", b"HELLO"})
 
 def has_room(count: int) -> bool:
     """Return whether this process can open so many more descriptors."""
+    if not _limit():
+        return True
     # Counting the open ones would miss the number that a thread holds while it blocks in `accept`.
     with ExitStack() as opened:
         try:
