@@ -42,7 +42,8 @@ WARM_COMMANDS = frozenset(
     {"hello", "press", "set", "step", "pick", "act", "play", "hold", "cli", "link"}
 )
 """Commands for the first lab whose imports `prepare` has already loaded."""
-_SCRIPTING_COMMAND = re.compile(r"eval|script|function|fcall", re.IGNORECASE)  # these import Lua
+# These import Lua, or can create a stream, which imports fakeredis.
+_IMPORTING_COMMAND = re.compile(r"eval|script|function|fcall|xadd|xgroup|restore", re.IGNORECASE)
 WARM_UP_STEP_SECONDS = 4.0
 """The time by which `prepare` advances the lab after each command: enough for a failover."""
 
@@ -109,10 +110,10 @@ def is_at_hand(text: str) -> bool:
     message = json.loads(text)
     if message["do"] == "tell":
         command = message["message"]
-        needs_lua = _SCRIPTING_COMMAND.search(command.get("line", ""))
-        return command.get("type") in WARM_COMMANDS and not needs_lua
-    replays_script = _SCRIPTING_COMMAND.search(message.get("scenario", ""))
-    return message["do"] == "close" or (message.get("kind") == "failover" and not replays_script)
+        needs_more = _IMPORTING_COMMAND.search(command.get("line", ""))
+        return command.get("type") in WARM_COMMANDS and not needs_more
+    needs_more = _IMPORTING_COMMAND.search(message.get("scenario", ""))
+    return message["do"] == "close" or (message.get("kind") == "failover" and not needs_more)
 
 
 def use_catalog(language: str, catalog: str) -> None:
