@@ -161,7 +161,6 @@ class Deployment:
             self.lab = create(self._world, **settings)
             self.topology, self._settings = topology, dict(settings)
             self.faults = Faults(self.lab, self.endpoint)
-            self.faults._wait_for_streams()
             if topology == "cluster":
                 self._config = self._cluster_state()
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections import Counter
 from collections.abc import Callable, Generator, Iterable
-from contextlib import AbstractContextManager, ExitStack, suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from functools import partial
 from itertools import product
 from typing import TYPE_CHECKING, Any, Self, cast
@@ -261,7 +261,7 @@ class Faults:
             self._active.pop().close()
 
     def heal(self) -> Fault:
-        """End every fault, restart the dead nodes, and wait until they follow their masters.
+        """End every fault, restart the dead nodes, and wait until the lab is ready again.
 
         Raises:
             TimeoutError: The nodes did not recover within a minute, or two in "sim".
@@ -273,7 +273,8 @@ class Faults:
             self._restart(name)
         for name in self._topology.named("redis"):
             self._topology.rejoin(name, self._wait)
-        self._wait_for_streams()
+        with self._holding_guards():
+            self._lab.wait_until_ready(_TIMEOUT_SECONDS[self._lab.world])
         return Fault()
 
     def _begin(self, end: Callable[[], None]) -> Fault:
@@ -374,22 +375,6 @@ class Faults:
         client: Any = self._lab._observer(server)
         return {name.upper(): each["flags"] for name, each in client.command().items()}
 
-    def _wait_for_streams(self) -> None:
-        """Wait until real replicas that have just synced also receive writes.
-
-        After a diskless sync, Redis holds the stream until the replica acknowledges. It misses the
-        first ACK if its fork child hasn't exited yet. Then the replica is listed as online, but
-        gets nothing for a second.
-        """
-        if self._lab.world != "redis" or not self._topology.is_replicated:
-            return
-        for master in self.masters():
-            if replicas := self._topology.info(master).get("connected_slaves"):
-                # A WAIT that blocks puts REPLCONF GETACK into the stream, and touches no key.
-                with suppress(redis.ResponseError):  # a test may have disabled the command
-                    self._topology.send(master, "WAIT", replicas + 1, 1)
-                self._let_replicas_catch_up(master)
-
     def _let_replicas_catch_up(self, master: str) -> None:
         """Wait for the writes so far, so that a test decides which writes a fault loses."""
 
@@ -415,9 +400,7 @@ class Faults:
         """Run the lab until a condition holds, and return whether it did in time."""
         self._lab.backend.check_idle()
         deadline = self._lab.now + timeout
-        with ExitStack() as guards:
-            for guard in self.guards:
-                guards.enter_context(guard())
+        with self._holding_guards():
             while True:
                 with suppress(redis.ConnectionError, redis.TimeoutError):
                     if condition():
@@ -425,3 +408,10 @@ class Faults:
                 if self._lab.now >= deadline:
                     return False
                 self._lab.run_for(every)
+
+    @contextmanager
+    def _holding_guards(self) -> Generator[None]:
+        with ExitStack() as guards:
+            for guard in self.guards:
+                guards.enter_context(guard())
+            yield

@@ -91,7 +91,6 @@ def prepare(item: pytest.Item) -> None:
 @contextmanager
 def lab_for(item: pytest.Item, seed: int) -> Generator[Lab]:
     """Return a context with a test's lab: the deployment's, or a new one that it closes."""
-    from redislab.deployment import Faults
     from redislab.deployment.topologies import TOPOLOGIES, with_defaults
 
     if options.needs_sockets(item):
@@ -105,7 +104,6 @@ def lab_for(item: pytest.Item, seed: int) -> Generator[Lab]:
     create: Any = TOPOLOGIES[topology].lab_class
     with create(options.world_of(item.config), **settings) as lab:
         item.config.stash[_OWN_LAB] = True
-        Faults(lab)._wait_for_streams()
         yield lab
 
 

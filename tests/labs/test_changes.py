@@ -16,10 +16,6 @@ def directive(lab, node, name):
     return lab.client(node, decode_responses=True).config_get(name)[name]
 
 
-def settle(lab):
-    return lab.wait_until(lambda now: now.settled, timeout=60, every=0.5)
-
-
 @pytest.mark.parametrize("world", ["sim", pytest.param("redis", marks=pytest.mark.redis)])
 def test_settings_reach_new_and_restarted_nodes_but_not_dead_ones(world):
     with SentinelLab(world, replicas=1, sentinels=2, ready=False) as lab:
@@ -41,9 +37,10 @@ def test_added_nodes_take_over_after_the_original_ones_are_removed(world):
     with SentinelLab(world, replicas=1, sentinels=2, **FAST_FAILOVER) as lab:
         lab.add_replica()
         lab.add_sentinel()
-        settle(lab)
+        lab.wait_until_ready()
         assert lab.remove("redis-2") == lab.remove("sentinel-1") == []
-        now = settle(lab)
+        lab.wait_until_ready()
+        now = lab.snapshot()
         assert [(each.replicas, each.others) for each in now.sentinels] == [(1, 1), (1, 1)]
         lab.kill("redis-1")
         lab.wait_until(lambda now: now.master_name == "redis-3", timeout=60, every=0.5)
@@ -56,7 +53,7 @@ def test_proxies_of_a_stack_follow_a_failover_to_an_added_replica():
         replica = lab.add_replica("redis-2")
         lab.add_sentinel()
         lab.remove("sentinel-1")
-        settle(lab)
+        lab.wait_until_ready()
         lab.kill("redis-2")
         target = {"proxy-1": replica.name}
         lab.wait_until(lambda now: now.shard("shard-2").targets == target, timeout=60, every=0.5)

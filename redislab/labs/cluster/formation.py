@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
 import redis
 
 from redislab.labs.cluster.snapshot import ClusterSnapshot
+from redislab.labs.core.readiness import READY_SECONDS
 from redislab.wire.bus import SLOTS
 
 if TYPE_CHECKING:
     from redislab.labs.cluster.lab import ClusterLab
 
-# How long the nodes may take to agree after a change.
-READY_SECONDS = 60.0
 POLL_SECONDS = 0.25
 
 
@@ -36,12 +35,32 @@ def create_cluster(lab: ClusterLab, masters: int) -> None:
     for index, name in enumerate(names[masters:]):
         lab.cluster_command(name, "REPLICATE", lab.id_of(names[index % masters]))
     wait_until_settled(lab)
+    # One more poll would change the history of every seed, and so every stored scenario.
+    if lab.world != "sim":
+        lab.wait_until_ready()
 
 
 def slot_shares(masters: int) -> list[tuple[int, int]]:
     """Divide the slots evenly, and return the first and last slot of each share."""
     bounds = [round(SLOTS * index / masters) for index in range(masters + 1)]
     return [(first, end - 1) for first, end in pairwise(bounds)]
+
+
+def is_ready(now: ClusterSnapshot, removed: Collection[str]) -> bool:
+    """Return whether all nodes but the removed ones are up, agree, and trust each other.
+
+    The epochs count too: a master that hasn't heard of the highest one can lose the next slot that
+    it takes to a late ping.
+    """
+    members = [each for each in now.members if each.node.name not in removed]
+    views = [view for each in members for view in each.sights.values()]
+    epochs = {(view.name, view.epoch) for view in views if view.slots}
+    return (
+        now.settled
+        and all(each.ok for each in members)
+        and all(view.linked and not (view.failed or view.suspected) for view in views)
+        and len(epochs) == len(dict(epochs))
+    )
 
 
 def wait_until_meshed(lab: ClusterLab) -> None:

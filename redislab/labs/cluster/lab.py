@@ -90,6 +90,7 @@ class ClusterLab(ClusterClients):
     """
 
     _kind = CLUSTER
+    _ready_poll_seconds = formation.POLL_SECONDS
     resharding: Resharding | None = None
     _removed: frozenset[str] = frozenset()  # the nodes that `remove` has taken out
 
@@ -473,6 +474,13 @@ class ClusterLab(ClusterClients):
     @property
     def _cli_modes(self) -> Mapping[bytes, Mode]:
         return {b"--cluster": partial(run_manager, is_simulated=self.world == "sim")}
+
+    def _is_ready(self, now: ClusterSnapshot) -> bool:
+        return formation.is_ready(now, self._removed)
+
+    @property
+    def _replicating_servers(self) -> list[str]:
+        return [each.name for each in self._current_nodes]
 
     def _node_or_default(self, node: NodeRef | None) -> str:
         """Return the name of a node, or of the default seed node if `node` is None."""

@@ -33,10 +33,10 @@ from redislab.labs.core.arguments import (
 from redislab.labs.core.events import EventTable
 from redislab.labs.core.limits import MAX_NODES, check_benchmark, check_duration, check_nodes
 from redislab.labs.core.node_table import table_html
+from redislab.labs.core.readiness import ReadyLab
 from redislab.labs.core.resp_client import SILENCE_S, Mode, exchange, run_cli_command
 from redislab.labs.core.snapshot import NodeSnapshot, node_snapshot
 from redislab.labs.core.timing import POLL_SECONDS as POLL_SECONDS  # noqa: PLC0414
-from redislab.labs.core.timing import TimedLab
 from redislab.worlds import make_world, progress
 from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import (
@@ -66,7 +66,7 @@ NodeRef = NodeHandle | str
 QUERY_TIMEOUT_SECONDS = 1.0
 
 
-class Lab(TimedLab):
+class Lab(ReadyLab):
     """A set of nodes in a world, with methods to query them and inject faults.
 
     A method that takes a node accepts its name, such as "redis-1", or its handle, such as
@@ -310,6 +310,8 @@ class Lab(TimedLab):
 
     def heal(self, a: NodeRef | None = None, b: NodeRef | None = None) -> None:
         """Remove all cuts and delays, or only those between two hosts.
+
+        It returns at once, and dead nodes stay dead. `wait_until_ready` waits for the recovery.
 
         Raises:
             ValueError: Only one host is given.

@@ -273,6 +273,10 @@ class RingLab(ProxyLab):
                 self.delays,
             )
 
+    def _is_ready(self, now: RingSnapshot) -> bool:
+        answer = all(each.up for each in now.shards) and all(each.up for each in now.proxies)
+        return answer and not now.ejected
+
     # -- internals -------------------------------------------------------------------------------
 
     @property

@@ -133,7 +133,7 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
     """A master and its replicas, in any world.
 
     Each server is named after its port, such as `redis-6379`; the first one is the master. When the
-    constructor returns, the replicas have completed their initial sync.
+    constructor returns, the replicas have completed their initial sync and receive writes.
 
     Example:
         ```python
@@ -211,7 +211,7 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
                 if upstream is None or chain:
                     upstream = handle
             if ready:
-                self.wait_until(lambda now: now.linked, timeout=_SYNC_SECONDS)
+                self.wait_until_ready(_SYNC_SECONDS)
 
     # -- nodes and roles -------------------------------------------------------------------------
 
@@ -464,7 +464,7 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
                 self.resume(name)
             elif state != "running":
                 self.restart(name)
-        self.wait_until(lambda now: now.linked, timeout=timeout)
+        self.wait_until_ready(timeout)
 
     # -- inspection ------------------------------------------------------------------------------
 
@@ -499,6 +499,13 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
         )
 
     # -- internals -------------------------------------------------------------------------------
+
+    def _is_ready(self, now: ReplicationSnapshot) -> bool:
+        return now.linked and all(each.state == "running" for each in now.nodes)
+
+    @property
+    def _replicating_servers(self) -> list[str]:
+        return [each.name for each in self._current_nodes]
 
     def _node_or_default(self, node: NodeRef | None) -> str:
         """Return the name of a node, or of the master if `node` is None."""

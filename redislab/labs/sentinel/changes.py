@@ -10,6 +10,7 @@ from redislab.i18n import tr_noop
 from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.limits import check_sentinels
 from redislab.labs.core.refusals import translated_refusal
+from redislab.labs.core.streams import StreamProbe
 from redislab.labs.scenarios.recorded import RecordedLab
 from redislab.worlds.base import NodeHandle
 from redislab.worlds.nodes import quote
@@ -24,6 +25,8 @@ _SENTINEL_SETTINGS = {
 
 class MonitoredLab(RecordedLab):
     """The base class of labs whose masters Sentinels monitor."""
+
+    _ready_poll_seconds = 0.25
 
     @property
     def servers(self) -> list[NodeHandle]:
@@ -130,6 +133,33 @@ class MonitoredLab(RecordedLab):
                 raise translated_refusal(ValueError, message, node=handle)
             self._retire(handle.name)
             return self._send_to_each(self.sentinels, ("SENTINEL", "RESET", pattern))
+
+    # -- readiness -------------------------------------------------------------------------------
+
+    def _is_ready(self, now: Any) -> bool:
+        return bool(now.settled)
+
+    def _passes_probes(self, streams: StreamProbe) -> bool:
+        return super()._passes_probes(streams) and all(
+            self._can_fail_over(self._observer(sentinel.name), service)
+            for sentinel in self.sentinels
+            for service in self._services
+        )
+
+    @staticmethod
+    def _can_fail_over(sentinel: Any, service: str) -> bool:
+        """Return whether a Sentinel is connected to its peers, and has each replica's INFO.
+
+        It counts a replica as soon as the master lists it, but won't promote it before that.
+        """
+        replicas, peers = sentinel.sentinel_slaves(service), sentinel.sentinel_sentinels(service)
+        return all(each["runid"] for each in replicas) and not any(
+            each["is_disconnected"] or each["is_sdown"] for each in (*replicas, *peers)
+        )
+
+    @property
+    def _replicating_servers(self) -> list[str]:
+        return [each.name for each in self.servers]
 
     # -- for subclasses --------------------------------------------------------------------------
 

@@ -24,6 +24,7 @@ from redislab.labs.core.network import (
     is_real,
     replication_incompatibility,
 )
+from redislab.labs.core.readiness import READY_SECONDS
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.failover import FailoverLab, LogParser
 from redislab.labs.replication.lab import replica_status
@@ -48,10 +49,6 @@ from redislab.worlds.nodes import Word, quote
 if TYPE_CHECKING:
     from redislab.views.topologies.sentinel import SentinelView
 
-# How long the nodes of a new lab may take to discover each other.
-_READY_TIMEOUT_SECONDS = 60.0
-_READY_POLL_SECONDS = 0.25
-_REAL_POLL_SECONDS = 0.05
 # Without a timeout, a client would wait on a hung master and never query the Sentinels again.
 CLIENT_TIMEOUT_SECONDS = 1.0
 SENTINEL_TIMEOUT_SECONDS = 0.5
@@ -175,16 +172,12 @@ class SentinelLab(MonitoredLab, FailoverLab[SentinelWriter]):
                 # A Sentinel polls the master for its replicas only every ten seconds.
                 self.wait_until(
                     lambda now: len(now.followers) == replicas == _linked_replicas(now),
-                    _READY_TIMEOUT_SECONDS,
+                    READY_SECONDS,
                 )
             for index in range(sentinels):
                 self._start_sentinel(f"sentinel-{index + 1}", {service: first})
             if ready:
-                self.wait_until(
-                    lambda now: now.settled,
-                    timeout=_READY_TIMEOUT_SECONDS,
-                    every=_READY_POLL_SECONDS if self.world == "sim" else _REAL_POLL_SECONDS,
-                )
+                self.wait_until_ready()
 
     # -- nodes and roles -------------------------------------------------------------------------
 

@@ -33,6 +33,7 @@ from redislab.labs.core.arguments import (
 from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.limits import check_nodes, check_sentinels
 from redislab.labs.core.lost_writes import MasterTerm
+from redislab.labs.core.readiness import READY_SECONDS
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.proxy.base import ProxyLab, decode_label
 from redislab.labs.proxy.pool import PoolConfig
@@ -55,9 +56,6 @@ from redislab.worlds.proxies import CLIENT_OPTIONS
 if TYPE_CHECKING:
     from redislab.views.topologies.stack import StackView
 
-# How long the nodes of a new lab may take to discover each other.
-_READY_TIMEOUT_SECONDS = 60.0
-_READY_POLL_SECONDS = 0.25
 # Exit codes of the reconfiguration script. After a 1, Sentinel retries in 30 seconds.
 _EXIT_OK, _EXIT_RETRY = 0, 1
 
@@ -211,13 +209,9 @@ class StackLab(MonitoredLab, ProxyLab):
                 self._start_sentinel(f"sentinel-{index + 1}", masters)
             if ready:
                 # The virtual IP comes up last, and checking it needs no network traffic.
-                while not self.holders and self.now < _READY_TIMEOUT_SECONDS:
-                    self._run_without_polling(_READY_POLL_SECONDS)
-                self.wait_until(
-                    lambda now: now.settled,
-                    timeout=_READY_TIMEOUT_SECONDS,
-                    every=_READY_POLL_SECONDS,
-                )
+                while not self.holders and self.now < READY_SECONDS:
+                    self._run_without_polling(self._ready_poll_seconds)
+                self.wait_until_ready()
 
     # -- nodes and roles -------------------------------------------------------------------------
 
@@ -376,6 +370,9 @@ class StackLab(MonitoredLab, ProxyLab):
     def _ejection_enabled(self) -> bool:
         return self._auto_eject
 
+    def _is_ready(self, now: StackSnapshot) -> bool:
+        return now.settled and not now.ring.ejected
+
     def _node_or_default(self, node: NodeRef | None) -> str:
         """Return the name of a node, or of the virtual IP's holder if `node` is None."""
         holders = self.holders or list(self._pools)
@@ -399,14 +396,12 @@ class StackLab(MonitoredLab, ProxyLab):
 
     def _wait_for_links(self, replicas: int) -> None:
         """Wait until each shard's initial master has this many connected replicas."""
-        deadline = self.now + _READY_TIMEOUT_SECONDS
+        deadline = self.now + READY_SECONDS
         for members in self._members.values():
             while (self._fetch_info(members[0].name) or {}).get("connected_slaves", 0) < replicas:
                 if self.now > deadline:
-                    raise TimeoutError(
-                        f"{members[0]} has no replicas after {_READY_TIMEOUT_SECONDS:g} s"
-                    )
-                self._run_without_polling(_READY_POLL_SECONDS)
+                    raise TimeoutError(f"{members[0]} has no replicas after {READY_SECONDS:g} s")
+                self._run_without_polling(self._ready_poll_seconds)
 
     @property
     def _services(self) -> list[str]:

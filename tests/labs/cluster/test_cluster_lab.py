@@ -48,12 +48,12 @@ def test_failover_and_reshard_work_in_every_world(world):
         dead = fail_over(lab, "greeting")
         assert client.get("greeting") == "hello"
         lab.restart(dead)
-        lab.wait_until(lambda now: now.settled, 120)
+        lab.wait_until_ready(120)
         assert dead in lab.replicas_of(lab.owner("greeting"))
         source, target = lab.masters[:2]
         before = lab.snapshot().members
         lab.reshard(target, 20, source)
-        lab.wait_until(lambda now: now.settled, 120)
+        lab.wait_until_ready(120)
         count = {each.node.name: each.myself.count for each in lab.snapshot().members}
         old = {each.node.name: each.myself.count for each in before}
         assert count[target.name] == old[target.name] + 20
@@ -74,7 +74,7 @@ def test_real_and_redislab_nodes_fail_over_and_reshard_to_each_other():
             dead = fail_over(lab, "greeting")
             assert client.get("greeting") == "hello"
             lab.restart(dead)
-            lab.wait_until(lambda now: now.settled, 120)
+            lab.wait_until_ready(120)
         owner = lab.owner("x")
         kinds = {handle.name: place in real for place, handle in enumerate(lab.nodes.values())}
         if len({kinds[each.name] for each in lab.masters}) == 1:
@@ -85,7 +85,7 @@ def test_real_and_redislab_nodes_fail_over_and_reshard_to_each_other():
         other = next(each for each in lab.masters if kinds[each.name] != kinds[owner.name])
         for target in (other, owner):  # to the other kind of node, and back
             lab.reshard(target, [key_slot(b"x")], lab.owner("x"))
-            lab.wait_until(lambda now: now.settled, 120)
+            lab.wait_until_ready(120)
             assert lab.owner("x") == target
             assert client.get("x") == "y"
 

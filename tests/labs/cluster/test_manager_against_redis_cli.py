@@ -7,8 +7,7 @@ import pytest
 
 from redislab import ClusterLab
 from redislab.labs.cluster.manager.main import SUBCOMMANDS
-from tests import waiting
-from tests.labs.cluster.manager_cases import CASES, LAB_OPTIONS, effects, has_settled, run_case
+from tests.labs.cluster.manager_cases import CASES, LAB_OPTIONS, effects, run_case
 from tests.tiers import sweep
 
 pytestmark = pytest.mark.redis
@@ -56,6 +55,6 @@ def test_master_of_a_settled_cluster_can_take_the_highest_epoch(world):
     with ClusterLab(world, masters=3, replicas=0, node_timeout_ms=3000) as lab:
         replies = []
         for name in ("redis-1", "redis-2", "redis-1"):
-            lab.wait_until(has_settled, 30 * waiting.TIMEOUT_SCALE)
+            lab.wait_until_ready()
             replies.append(lab.cli("CLUSTER BUMPEPOCH", name))
     assert replies == ["BUMPED 4", "BUMPED 5", "BUMPED 6"]

@@ -29,8 +29,7 @@ def assert_reachable(lab, at, expected):
 def acknowledging_replicas(lab, at_least):
     """Write from the observer host, and return the number of replicas that acknowledge it.
 
-    Reachable replicas get extra time: one that has just synced receives no stream before its next
-    REPLCONF ACK, which may be a second away.
+    Reachable replicas get extra time, because the machine may be busy.
     """
     master = lab.client(next(iter(lab.nodes)), at="observer")
     master.incr("writes")
@@ -54,7 +53,7 @@ def test_nothing_crosses_a_partition_until_it_is_healed(world):
         lab.heal()
         assert not lab.cuts
         assert_reachable(lab, "client", names)
-        lab.wait_until(lambda now: now.in_sync, timeout=60)
+        lab.wait_until_ready()
         assert acknowledging_replicas(lab, 2) == 2
         # The hosts that are not listed form one more side.
         lab.partition(two)
@@ -107,7 +106,7 @@ def test_sentinel_minority_cannot_fail_over():
         lab.run_for(10)
         assert "+odown" not in {event.kind for event in lab.log_events()}
         lab.heal()
-        lab.wait_until(lambda now: now.settled, timeout=60)
+        lab.wait_until_ready()
         lab.partition(["redis-1", "sentinel-1"])
         lab.run_for(10)
         assert {each.master for each in lab.snapshot().sentinels[1:]} < {"redis-2", "redis-3"}

@@ -79,7 +79,7 @@ def test_promote_follow_and_add_replica_change_the_topology(lab):
     assert lab.snapshot().follower(second).master == master.name
     lab.follow(first, master)
     third = lab.add_replica(of=second)
-    lab.wait_until(lambda now: now.linked, timeout=15)
+    lab.wait_until_ready()
     assert lab.snapshot().follower(third).master == second.name
     assert lab.client(third).get("city") == b"Paris"
     assert lab.snapshot().to_dict()["master"] == master.name

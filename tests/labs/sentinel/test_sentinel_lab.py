@@ -175,7 +175,7 @@ def test_split_brain_losses_are_identified_and_explained():
         lab.run_for(10)
         assert set(lab.snapshot().masters) == {"redis-1", lab.master.name}
         lab.heal()
-        lab.wait_until(lambda now: now.settled, timeout=60)
+        lab.wait_until_ready()
         lab.run_for(1)
         writer.stop()
         lost = writer.lost()
@@ -217,7 +217,7 @@ def test_min_replicas_to_write_limits_split_brain_losses_to_the_max_lag():
         cut_at = lab.now
         lab.run_for(10)
         lab.heal()
-        lab.wait_until(lambda now: now.settled, timeout=60)
+        lab.wait_until_ready()
         lab.run_for(1)
         writer.stop()
         assert any("Not enough good replicas" in write.error for write in writer.failed)

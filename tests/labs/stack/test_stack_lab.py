@@ -46,7 +46,7 @@ def test_proxy_switches_to_a_new_master_without_dropping_clients():
         reloads = [event.detail for event in lab.events if event.kind == "reload"]
         assert reloads == ["shard-1 is at redis-3"] * 2
         lab.restart("redis-1")
-        lab.wait_until(lambda now: now.settled, timeout=60, every=1)
+        lab.wait_until_ready()
         assert lab.client("redis-1").info("replication")["role"] == "slave"
 
 
@@ -145,7 +145,7 @@ def test_failover_works_with_real_sockets_and_real_programs(world):
         assert lab.client().get(key) == lab.client(lab.master(lab.shard_of(key))).get(key)
         lab.restart("proxy-1")
         lab.restart("redis-1")
-        lab.wait_until(lambda now: now.settled, timeout=90, every=0.5)
+        lab.wait_until_ready(90)
 
 
 def test_closed_stack_rejects_operations_but_stays_readable():
