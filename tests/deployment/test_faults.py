@@ -1,6 +1,7 @@
 """What an ordinary client sees of each fault at the URL, on our servers and on real Redis."""
 
 import time
+from itertools import product
 
 import pytest
 import redis
@@ -8,6 +9,7 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 from redislab.deployment import Deployment
+from tests.tiers import sweep
 from tests.waiting import until
 
 pytestmark = pytest.mark.integration
@@ -51,9 +53,9 @@ def test_the_url_follows_a_failover_and_healing_allows_another(deployment, conne
     assert client.get("n") == "2"
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("wait", [True, False])
-@pytest.mark.parametrize("tenths", range(0, 10, 2))
+@pytest.mark.parametrize(
+    ("tenths", "wait"), sweep(product(range(0, 10, 2), [True, False]), always=[(0, True)])
+)
 def test_one_crash_causes_one_failover(deployment, connect, tenths, wait):
     deployment.reset("sentinel", replicas=2)
     connect().set("a", "1")

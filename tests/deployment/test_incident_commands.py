@@ -4,6 +4,7 @@ import os
 import re
 import signal
 import subprocess
+from itertools import product
 from pathlib import Path
 from queue import Queue
 
@@ -17,6 +18,7 @@ from redislab.incidents import Game, incidents
 from redislab.incidents.catalog import readonly
 from redislab.incidents.game import LINE_CHARACTERS_MAX
 from tests.deployment.test_command import TIMEOUT, up
+from tests.tiers import sweep
 
 SOURCE = Path(readonly.__file__).read_text(encoding="utf-8")
 COMMANDS = [["up", "--incident"], ["incident-test"]]
@@ -160,11 +162,15 @@ def test_input_is_split_into_bounded_lines():
     os.close(reader)
 
 
-@pytest.mark.exhaustive
 @pytest.mark.redis
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("world", ["live", "redis"])
-@pytest.mark.parametrize("ending", ["check", "end of input", "Ctrl-C"])
+@pytest.mark.parametrize(
+    ("world", "ending"),
+    sweep(
+        product(["live", "redis"], ["check", "end of input", "Ctrl-C"]),
+        always=[("redis", "Ctrl-C")],
+    ),
+)
 def test_game_on_real_ports_ends_with_a_debrief_and_no_server(world, ending):
     with up("--incident", "readonly", "--world", world, stdin=subprocess.PIPE) as process:
         command = next(line for line in process.stdout if "redis-cli -h" in line).split()[1:]

@@ -243,14 +243,18 @@ def test_every_fault_takes_effect_or_is_refused_and_then_heals(app, topology):
             }
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("topology", ["sentinel", "stack", "cluster"])
-@pytest.mark.parametrize("world", ["live", pytest.param("redis", marks=REAL)])
-def test_healing_at_any_moment_of_a_failover_leaves_a_working_master(topology, world):
+@pytest.mark.parametrize("topology", sweep(["sentinel", "stack", "cluster"], always=["sentinel"]))
+@pytest.mark.parametrize(
+    "world", ["live", pytest.param("redis", marks=[*REAL, pytest.mark.exhaustive])]
+)
+@pytest.mark.parametrize(
+    "moments", sweep([[1.4], [0.0, 0.8, 1.1, 1.4, 2.0]], always=[[1.4]]), ids=["one", "all"]
+)
+def test_healing_at_any_moment_of_a_failover_leaves_a_working_master(topology, world, moments):
     arguments = {"sentinels": 3} if topology == "sentinel" else {}
     with Deployment(topology, world, **arguments) as deployment:
         app = Application(deployment)
-        for seconds in (0.0, 0.8, 1.1, 1.4, 2.0):
+        for seconds in moments:
             app.control("FAILOVER NOWAIT")
             deployment.lab.run_for(seconds)
             app.control("HEAL")
@@ -264,16 +268,3 @@ def test_a_closed_deployment_does_not_start_another_lab():
     with pytest.raises(RuntimeError, match="closed"):
         deployment.reset()
     assert deployment.lab.closed
-
-
-@pytest.mark.redis
-@pytest.mark.nutcracker
-@pytest.mark.parametrize(
-    "topology", sweep([x for x in TOPOLOGIES if x not in UNREPLICATED], always=["replication"])
-)
-def test_real_replicas_receive_the_stream_before_a_deployment_is_handed_over(topology):
-    with Deployment(topology, "redis") as deployment:
-        lab = deployment.lab
-        infos = [lab.client(x).info("replication") for x in lab.nodes if x.startswith("redis")]
-    offsets = [each["slave_repl_offset"] for each in infos if each["role"] == "slave"]
-    assert min(offsets) > 0

@@ -84,7 +84,7 @@ def test_a_sentinel_client_keeps_its_addresses_from_test_to_test(project):
     result.assert_outcomes(passed=2)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.integration
 def test_a_cluster_client_gets_a_repaired_cluster_in_each_test(project):
     project.makepyfile("""
         import os
