@@ -81,20 +81,11 @@ def address(site):
         thread.join()
 
 
-@pytest.fixture(scope="session")
-def shared_chromium():
-    """Start the browser once for all tests."""
-    browser = start_chromium()
-    yield browser
-    browser.quit()
-
-
-@pytest.fixture(scope="module")
-def chromium(shared_chromium):
-    """Return the browser without the screen size or media that an earlier file has emulated."""
-    shared_chromium.execute_cdp_cmd("Emulation.clearDeviceMetricsOverride", {})
-    shared_chromium.execute_cdp_cmd("Emulation.setEmulatedMedia", {"media": "", "features": []})
-    return shared_chromium
+@pytest.fixture
+def chromium():
+    """Start a browser for this test alone, so that no test has to undo what it does to it."""
+    with start_chromium() as browser:
+        yield browser
 
 
 def start_chromium():
@@ -204,9 +195,5 @@ class Reader:
 
 @pytest.fixture
 def reader(chromium, address):
-    """Yield a `Reader`; afterward, leave the page and clear service workers and caches."""
-    yield Reader(chromium, address)
-    # Otherwise a lab would keep running, and a service worker would cache every later page.
-    chromium.get("about:blank")
-    storage = {"origin": address, "storageTypes": "service_workers,cache_storage"}
-    chromium.execute_cdp_cmd("Storage.clearDataForOrigin", storage)
+    """Return a `Reader` of the built site."""
+    return Reader(chromium, address)

@@ -286,15 +286,12 @@ def test_a_lesson_or_the_book_can_be_started_over(reader):
 def test_first_recording_autoplays_once_unless_reduced_motion_is_preferred(reader, motion):
     feature = {"name": "prefers-reduced-motion", "value": motion}
     reader.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [feature]})
-    try:
-        visit(reader, "book/welcome")
-        if motion == "no-preference":
-            reader.wait("return document.querySelector('.rl-play').ariaLabel.startsWith('Pause')")
-        reader.wait("return document.querySelector('.rl-play').ariaLabel.startsWith('Play')")
-        assert reader.run("return document.querySelector('.rl-caption').textContent") == "after"
-        assert reader.run("return document.querySelector('.rl-slider').value") == "1.5"
-    finally:
-        reader.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": []})
+    visit(reader, "book/welcome")
+    if motion == "no-preference":
+        reader.wait("return document.querySelector('.rl-play').ariaLabel.startsWith('Pause')")
+    reader.wait("return document.querySelector('.rl-play').ariaLabel.startsWith('Play')")
+    assert reader.run("return document.querySelector('.rl-caption').textContent") == "after"
+    assert reader.run("return document.querySelector('.rl-slider').value") == "1.5"
 
 
 def test_wide_table_is_stacked_on_a_phone(reader):
@@ -315,17 +312,13 @@ def test_pages_work_when_local_storage_is_blocked(reader):
         "Object.defineProperty(window, 'localStorage',"
         " { get() { throw new DOMException('refused', 'SecurityError'); } })"
     )
-    added = reader.browser.execute_cdp_cmd(
+    reader.browser.execute_cdp_cmd(
         "Page.addScriptToEvaluateOnNewDocument", {"source": block_storage}
     )
-    try:
-        reader.browser_errors()
-        visit(reader, "notebooks/one")
-        answer_both_questions(reader)
-        reader.wait("return document.querySelectorAll('.lab-cover').length === 0")
-        assert "blocks site storage" in reader.run(
-            "return document.querySelector('.lab-progress').textContent"
-        )
-        assert reader.browser_errors() == []
-    finally:
-        reader.browser.execute_cdp_cmd("Page.removeScriptToEvaluateOnNewDocument", added)
+    visit(reader, "notebooks/one")
+    answer_both_questions(reader)
+    reader.wait("return document.querySelectorAll('.lab-cover').length === 0")
+    assert "blocks site storage" in reader.run(
+        "return document.querySelector('.lab-progress').textContent"
+    )
+    assert reader.browser_errors() == []

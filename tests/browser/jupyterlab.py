@@ -142,12 +142,10 @@ class JupyterLabDriver:
         assert self.wait("return window.done", seconds=seconds) == "yes"
 
     def open(self, path, min_cells=10):
-        """Save the open notebook, open a copy of another, and wait for its kernel.
+        """Open a copy of a notebook, and wait for its kernel.
 
         Also wait until more than `min_cells` cells have loaded.
         """
-        if self.run("return book?.context?.model.dirty"):
-            self.command("docmanager:save")
         # Use a fresh copy and workspace. Otherwise JupyterLab restores what another test ran or
         # opened, and logs errors about widgets that no longer exist.
         token = secrets.token_hex(4)

@@ -14,8 +14,7 @@ from pathlib import Path
 import nbformat
 import pytest
 
-from redislab.worlds.real.ports import free_port
-from tests.book.conftest import CHROMIUM_FLAGS
+from tests.book.conftest import start_chromium
 from tests.browser.jupyterlab import JupyterLab, JupyterLabDriver
 from tests.waiting import until
 
@@ -72,37 +71,23 @@ def set_parameters(path, **values):
     nbformat.write(notebook, path)
 
 
-@pytest.fixture(scope="module")
-def browser(tmp_path_factory):
-    """Start Chromium once."""
-    from selenium import webdriver
-    from selenium.webdriver.chrome.service import Service
-
-    program, driver = shutil.which("chromium"), shutil.which("chromedriver")
-    if not (program and driver):
-        pytest.skip("chromium and chromedriver are not installed (apt install chromium-driver)")
-    options = webdriver.ChromeOptions()
-    options.binary_location = program
-    for flag in (*CHROMIUM_FLAGS, f"--user-data-dir={tmp_path_factory.mktemp('chromium')}"):
-        options.add_argument(flag)
-    options.add_argument("--window-size=1280,1000")
-    options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
-    chromium = webdriver.Chrome(options=options, service=Service(driver, port=free_port()))
-    chromium.set_page_load_timeout(60)
-    chromium.set_script_timeout(30)
-    # anywidget gives up on a view whose script does not load within two seconds. That can take
-    # longer in a parallel test run, while JupyterLab renders a whole notebook's output.
-    extend_timeouts = (
-        "const wait = AbortSignal.timeout; AbortSignal.timeout = (ms) => wait(20 * ms);"
-    )
-    chromium.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": extend_timeouts})
-    yield chromium
-    chromium.quit()
+@pytest.fixture
+def browser():
+    """Start a browser for this test alone."""
+    with start_chromium() as chromium:
+        chromium.set_window_size(1280, 1000)
+        yield chromium
 
 
 @pytest.fixture
 def workbench(browser, jupyterlab):
     """Yield a JupyterLab driver, and check afterward that the browser logged no errors."""
+    # anywidget gives up on a view whose script does not load within two seconds. That can take
+    # longer in a parallel test run, while JupyterLab renders a whole notebook's output.
+    extend_timeouts = (
+        "const wait = AbortSignal.timeout; AbortSignal.timeout = (ms) => wait(20 * ms);"
+    )
+    browser.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": extend_timeouts})
     driver = JupyterLabDriver(browser, jupyterlab)
     yield driver
     assert driver.browser_errors() == []

@@ -5,8 +5,7 @@ import shutil
 import pytest
 
 from redislab.i18n import languages, use_language
-from redislab.worlds.real.ports import free_port
-from tests.book.conftest import CHROMIUM_FLAGS
+from tests.book.conftest import start_chromium
 from tests.views.captions import CaptionReader
 
 
@@ -20,20 +19,11 @@ def captions():
     reader.close()
 
 
-@pytest.fixture(scope="session")
-def browser(tmp_path_factory):
-    from selenium import webdriver
-    from selenium.webdriver.chrome.service import Service
-
-    options = webdriver.ChromeOptions()
-    options.binary_location = shutil.which("chromium")
-    for flag in [*CHROMIUM_FLAGS, f"--user-data-dir={tmp_path_factory.mktemp('chromium')}"]:
-        options.add_argument(flag)
-    options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
-    service = Service(shutil.which("chromedriver"), port=free_port())
-    driver = webdriver.Chrome(options=options, service=service)
-    yield driver
-    driver.quit()
+@pytest.fixture
+def browser():
+    """Start a browser for this test alone."""
+    with start_chromium() as chromium:
+        yield chromium
 
 
 @pytest.fixture
@@ -66,14 +56,12 @@ def show(browser, tmp_path):
         return browser
 
     yield open_page
-    assert leave_page(browser) == []
+    assert console_errors(browser) == []
 
 
-def leave_page(browser):
-    """Return the page's console errors, and leave it, or its animations would keep a core busy."""
-    errors = [entry for entry in browser.get_log("browser") if entry["level"] == "SEVERE"]
-    browser.get("about:blank")
-    return errors
+def console_errors(browser):
+    """Return the errors that the browser has logged."""
+    return [entry for entry in browser.get_log("browser") if entry["level"] == "SEVERE"]
 
 
 @pytest.fixture(params=languages())

@@ -44,12 +44,9 @@ def test_scale_ends_at_the_largest_value_rounded_up(show, browser, largest, unit
 def test_bars_and_ticks_are_on_the_scale_and_boxes_below_it(show, browser, width, media):
     show(page(), width=width)
     browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"media": media})
-    try:
-        assert find(browser, ".rl-printed").is_displayed() == (media == "print")
-        selectors = (".rl-scale > div", ".rl-mark-bar i", ".rl-mark-ticks i", ".rl-mark-boxes")
-        scale, bar, tick, boxes = (find(browser, each).rect for each in selectors)
-    finally:
-        browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"media": ""})
+    assert find(browser, ".rl-printed").is_displayed() == (media == "print")
+    selectors = (".rl-scale > div", ".rl-mark-bar i", ".rl-mark-ticks i", ".rl-mark-boxes")
+    scale, bar, tick, boxes = (find(browser, each).rect for each in selectors)
     middle = scale["x"] + scale["width"] / 2
     assert [bar["x"], bar["x"] + bar["width"]] == pytest.approx([scale["x"], middle], abs=1.5)
     assert tick["x"] + tick["width"] / 2 == pytest.approx(middle, abs=1.5)

@@ -9,18 +9,10 @@ import shutil
 
 import pytest
 
-from tests.book.conftest import (
-    address,
-    chromium,
-    reader,
-    shared_chromium,
-    site,
-    skip_or_fail,
-    start_chromium,
-)
+from tests.book.conftest import address, chromium, reader, site, skip_or_fail
 from tests.website.hosting import Nginx
 
-__all__ = ["address", "chromium", "reader", "shared_chromium", "site"]
+__all__ = ["address", "chromium", "reader", "site"]
 
 
 @pytest.fixture(scope="session")
@@ -42,11 +34,3 @@ def nginx(site, tmp_path):
     finally:
         server.stop()
         shutil.rmtree(server.folder)  # pytest would keep every copy
-
-
-@pytest.fixture
-def new_browser():
-    """Start a browser with an empty profile: no HTTP cache, no storage, no service worker."""
-    browser = start_chromium()
-    yield browser
-    browser.quit()

@@ -5,7 +5,7 @@ import json
 from selenium.webdriver.common.keys import Keys
 
 from tests.waiting import until
-from tests.website.visitor import HELPERS_SCRIPT, Visitor
+from tests.website.visitor import Visitor
 
 SHEET_PAGE = "book/solve-a-sheet.html"
 # The timeout for running cells to finish.
@@ -29,8 +29,8 @@ class SheetPage(Visitor):
     """The exercise sheet page, in a browser that saves downloads to a folder."""
 
     def __init__(self, browser, address, downloads):
-        # Not `Visitor.__init__`, whose scripts would stay in the shared browser.
-        self.browser, self.address, self._downloads = browser, address, downloads
+        super().__init__(browser, address)
+        self._downloads = downloads
         behavior = {"behavior": "allow", "downloadPath": str(downloads)}
         browser.execute_cdp_cmd("Browser.setDownloadBehavior", behavior)
         self.open(SHEET_PAGE)
@@ -39,10 +39,6 @@ class SheetPage(Visitor):
     def reload(self):
         self.browser.refresh()
         self._wait_for_page()
-
-    def clear(self):
-        """Close the open sheet, and delete the saved ones."""
-        self.run("findButton('Close')?.click(); localStorage.clear()")
 
     def find(self, selector, within=None):
         script = "return (arguments[1] ?? document).querySelector(arguments[0])"
@@ -135,4 +131,3 @@ class SheetPage(Visitor):
 
     def _wait_for_page(self):
         self.wait("return document.querySelector('.sheet-start')")
-        self.run(HELPERS_SCRIPT)

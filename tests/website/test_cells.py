@@ -260,12 +260,10 @@ def test_two_tabs_keep_their_edits_of_different_cells(page):
     browser, address = page.browser, page.browser.current_url
     first_tab = browser.current_window_handle
     browser.switch_to.new_window("tab")
-    try:
-        browser.get(address)
-        LessonPage(browser).edit(page.first_answer_index(), "from_the_second_tab")
-    finally:
-        browser.close()
-        browser.switch_to.window(first_tab)
+    browser.get(address)
+    LessonPage(browser).edit(page.first_answer_index(), "from_the_second_tab")
+    browser.close()
+    browser.switch_to.window(first_tab)
     page.edit(page.find(GET_CELL_CODE), "from_the_first_tab")
     codes = [cell["code"] for cell in page.reload().cells()]
     assert {"from_the_first_tab", "from_the_second_tab"} <= set(codes)

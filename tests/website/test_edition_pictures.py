@@ -101,8 +101,6 @@ def reduced_motion(reader):
     """Make nodes jump to their places, because they pass each other when they glide."""
     features = [{"name": "prefers-reduced-motion", "value": "reduce"}]
     reader.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": features})
-    yield
-    reader.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": []})
 
 
 @pytest.mark.translated

@@ -108,13 +108,10 @@ workerIsIdle().then(workerIsIdle).then(() => done(id));
 @pytest.fixture
 def watcher(reader, labs):
     """Return a reader whose pages can wait for their worker."""
-    command = reader.browser.execute_cdp_cmd
-    added = command("Page.addScriptToEvaluateOnNewDocument", {"source": BARRIER_SCRIPT})
-    timeout = reader.browser.timeouts.script
+    script = {"source": BARRIER_SCRIPT}
+    reader.browser.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", script)
     reader.browser.set_script_timeout(RUN_SECONDS)
-    yield reader
-    reader.browser.set_script_timeout(timeout)
-    command("Page.removeScriptToEvaluateOnNewDocument", added)
+    return reader
 
 
 def press_every_control(reader):

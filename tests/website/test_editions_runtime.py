@@ -84,8 +84,8 @@ def test_each_manifest_has_only_its_own_edition(site, labs):
     assert not (site / "zh" / "offline.js").exists()
 
 
-def test_saved_chinese_edition_runs_labs_offline_with_either_start(nginx, new_browser):
-    visitor = Visitor(new_browser, nginx.address())
+def test_saved_chinese_edition_runs_labs_offline_with_either_start(nginx, chromium):
+    visitor = Visitor(chromium, nginx.address())
     visitor.go(f"zh/{HOW_TO_RUN_PAGE}")
     visitor.press(zh("Keep the book on this device ({size})"))
     visitor.wait_for_text(zh(ALL_OF_IT), ".lab-keep")
@@ -109,8 +109,8 @@ def test_saved_chinese_edition_runs_labs_offline_with_either_start(nginx, new_br
 
 
 @pytest.mark.exhaustive
-def test_english_reader_gets_no_translation_and_can_keep_both_editions(nginx, new_browser):
-    visitor = Visitor(new_browser, nginx.address())
+def test_english_reader_gets_no_translation_and_can_keep_both_editions(nginx, chromium):
+    visitor = Visitor(chromium, nginx.address())
     visitor.go(WELCOME_PAGE)
     visitor.kill_the_master()
     visitor.save_for_offline()
@@ -216,39 +216,35 @@ class ChineseSheetPage(SheetPage):
 @pytest.mark.exhaustive
 def test_chinese_practice_sheet_is_checked_and_continues_on_the_english_page(reader, tmp_path):
     page = ChineseSheetPage(reader.browser, reader.address, tmp_path)
-    try:
-        Select(page.find(".sheet-start select")).select_by_value("1")
-        page.press("Make a practice sheet")
-        page.find(".sheet-badge")
-        assert_chinese(page.text(".sheet-text"))
-        page.write(page.answer_cell("received"), f"received = {'120'.translate(FULL_WIDTH)}字节")
-        page.press("Check all")
-        page.finish()
-        assert_chinese(page.verdict("received"))
-        assert page.count(".sheet-check[data-question=received] [data-sheet-state]") == 1
-        assert zh("not answered", "check") in page.text(".sheet-summary li")
-        assert zh("error", "check") not in page.text(".sheet-summary")
+    Select(page.find(".sheet-start select")).select_by_value("1")
+    page.press("Make a practice sheet")
+    page.find(".sheet-badge")
+    assert_chinese(page.text(".sheet-text"))
+    page.write(page.answer_cell("received"), f"received = {'120'.translate(FULL_WIDTH)}字节")
+    page.press("Check all")
+    page.finish()
+    assert_chinese(page.verdict("received"))
+    assert page.count(".sheet-check[data-question=received] [data-sheet-state]") == 1
+    assert zh("not answered", "check") in page.text(".sheet-summary li")
+    assert zh("error", "check") not in page.text(".sheet-summary")
 
-        page.press("Show the solution", page.answer_cell("received"))
-        page.finish()
-        solution = page.text("[data-question=received] .sheet-solution")
-        assert_chinese(solution)
+    page.press("Show the solution", page.answer_cell("received"))
+    page.finish()
+    solution = page.text("[data-question=received] .sheet-solution")
+    assert_chinese(solution)
 
-        cell = "[...document.querySelectorAll('.sheet-answer')][1]"
-        distance = f"{cell}?.getBoundingClientRect().top - 120"
-        page.wait(
-            f"const top = {distance}; scrollBy({{top, behavior: 'instant'}}); return top ** 2 < 4"
-        )
-        page.run("document.querySelector('.lab-language').click()")
-        page.wait(f"return !location.href.includes('/zh/') && Math.abs({distance}) < 10")
-        assert page.code(page.answer_cell("received")) == "received = 120字节"
-        assert page.text("[data-question=received] .sheet-solution") == solution
-        assert page.count(".sheet-solution:not(:empty)") == 1
-        assert "stay in the language" in page.text(".sheet .sheet-notice")
-        assert page.browser_errors() == []
-    finally:
-        page.run("localStorage.clear(); sessionStorage.clear()")
-        reader.browser.execute_cdp_cmd("Browser.setDownloadBehavior", {"behavior": "default"})
+    cell = "[...document.querySelectorAll('.sheet-answer')][1]"
+    distance = f"{cell}?.getBoundingClientRect().top - 120"
+    page.wait(
+        f"const top = {distance}; scrollBy({{top, behavior: 'instant'}}); return top ** 2 < 4"
+    )
+    page.run("document.querySelector('.lab-language').click()")
+    page.wait(f"return !location.href.includes('/zh/') && Math.abs({distance}) < 10")
+    assert page.code(page.answer_cell("received")) == "received = 120字节"
+    assert page.text("[data-question=received] .sheet-solution") == solution
+    assert page.count(".sheet-solution:not(:empty)") == 1
+    assert "stay in the language" in page.text(".sheet .sheet-notice")
+    assert page.browser_errors() == []
 
 
 # -- links ---------------------------------------------------------------------------------------

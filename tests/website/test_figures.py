@@ -70,8 +70,7 @@ def open_figures(figures, chromium, tmp_path):
         elements = chromium.find_elements("css selector", ".rl-kind-slider")
         return list(zip(elements, recordings, strict=True))
 
-    yield open_page
-    chromium.get("about:blank")
+    return open_page
 
 
 def test_each_lesson_outside_chapter_6_shows_a_figure(figures):
@@ -121,8 +120,5 @@ def test_figure_on_a_lesson_page_follows_a_drag_without_python_and_prints(reader
     )
 
     reader.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"media": "print"})
-    try:
-        assert sum(outcome["sentence"] in figure.text for outcome in outcomes) > 1
-    finally:
-        reader.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"media": ""})
+    assert sum(outcome["sentence"] in figure.text for outcome in outcomes) > 1
     assert reader.browser_errors() == []

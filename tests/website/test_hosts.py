@@ -30,9 +30,9 @@ def startup_files_downloaded(nginx, labs):
     ids=["fast", "data-saver"],
 )
 def test_welcome_lab_uses_the_startup_mode_that_suits_the_connection(
-    nginx, new_browser, labs, connection, start
+    nginx, chromium, labs, connection, start
 ):
-    visitor = Visitor(new_browser, nginx.address(), **connection)
+    visitor = Visitor(chromium, nginx.address(), **connection)
     visitor.go(WELCOME_PAGE)
     visitor.kill_the_master()
     assert startup_files_downloaded(nginx, labs) == [start]
@@ -41,9 +41,9 @@ def test_welcome_lab_uses_the_startup_mode_that_suits_the_connection(
 
 @pytest.mark.exhaustive
 def test_a_slow_connection_runs_the_welcome_lab_another_kind_of_lab_and_a_cell(
-    nginx, new_browser, labs
+    nginx, chromium, labs
 ):
-    visitor = Visitor(new_browser, nginx.address(), downlink=4)
+    visitor = Visitor(chromium, nginx.address(), downlink=4)
     visitor.go(WELCOME_PAGE)
     visitor.kill_the_master()
     visitor.go(CLUSTER_LESSON)
@@ -60,8 +60,8 @@ def test_a_slow_connection_runs_the_welcome_lab_another_kind_of_lab_and_a_cell(
 
 
 @pytest.mark.exhaustive
-def test_plain_http_runs_labs_and_explains_why_offline_use_is_unavailable(nginx, new_browser, labs):
-    visitor = Visitor(new_browser, nginx.address(INSECURE_HOST))
+def test_plain_http_runs_labs_and_explains_why_offline_use_is_unavailable(nginx, chromium, labs):
+    visitor = Visitor(chromium, nginx.address(INSECURE_HOST))
     visitor.go(WELCOME_PAGE)
     assert visitor.run("return [isSecureContext, 'serviceWorker' in navigator]") == [False, False]
     visitor.kill_the_master()

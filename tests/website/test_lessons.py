@@ -65,7 +65,7 @@ return cells.filter((cell) => !cell.matches('.lab-answer')).map((cell) =>
 """
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def firefox():
     options = webdriver.FirefoxOptions()
     options.binary_location = shutil.which("firefox") or shutil.which("firefox-esr")

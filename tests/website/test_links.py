@@ -78,8 +78,8 @@ def test_link_of_every_recorded_lab_opens_the_same_state(site):
 @pytest.mark.site
 @pytest.mark.browser
 @pytest.mark.usefixtures("labs")
-def test_copied_link_opens_the_same_moment_and_a_damaged_one_says_so(new_browser, address):
-    visitor = Visitor(new_browser, address)
+def test_copied_link_opens_the_same_moment_and_a_damaged_one_says_so(chromium, address):
+    visitor = Visitor(chromium, address)
     visitor.open(LESSON)
     end = "new KeyboardEvent('keydown', {key: 'End'})"
     visitor.run(f"document.querySelector('[data-link]').dispatchEvent({end})")
@@ -108,9 +108,9 @@ def test_copied_link_opens_the_same_moment_and_a_damaged_one_says_so(new_browser
 @pytest.mark.site
 @pytest.mark.browser
 @pytest.mark.usefixtures("labs")
-def test_long_replay_shows_its_progress_and_can_be_stopped(new_browser, address):
+def test_long_replay_shows_its_progress_and_can_be_stopped(chromium, address):
     run = {"version": 1, "lab": "cluster", "seconds": 3600}
-    visitor = Visitor(new_browser, address)
+    visitor = Visitor(chromium, address)
     visitor.go(f"book/run.html#{packed({'kind': 'cluster', 'run': run}, '3600')}")
     status = "document.querySelector('.run-status')?.textContent"
     visitor.wait(f"return /Replaying the run: .*%/.test({status})", LAB_TIMEOUT_SECONDS)

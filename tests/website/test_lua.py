@@ -63,10 +63,10 @@ def recording_with_a_script():
 
 
 def test_a_prompt_downloads_lua_for_its_first_script_and_a_replay_runs_scripts(
-    nginx, new_browser, labs
+    nginx, chromium, labs
 ):
     interpreter = f"alive/{labs['files']['lua']}"
-    visitor = Visitor(new_browser, nginx.address())
+    visitor = Visitor(chromium, nginx.address())
     visitor.go(LESSON)
     visitor.take_over()
     enter(visitor, "PING", "PONG")
@@ -78,20 +78,18 @@ def test_a_prompt_downloads_lua_for_its_first_script_and_a_replay_runs_scripts(
     recording, master = recording_with_a_script()
     assert json.loads(recording)["kind"] == "failover"
     visitor.go(WELCOME_PAGE)
-    new_browser.set_script_timeout(LAB_TIMEOUT_SECONDS * TIMEOUT_SCALE)
-    assert "is 42" in new_browser.execute_async_script(
-        RESUME_SCRIPT, recording, master, "GET answer"
-    )
+    chromium.set_script_timeout(LAB_TIMEOUT_SECONDS * TIMEOUT_SCALE)
+    assert "is 42" in chromium.execute_async_script(RESUME_SCRIPT, recording, master, "GET answer")
     assert visitor.browser_errors() == []
 
 
 @pytest.mark.exhaustive
-def test_the_kept_book_runs_and_stops_scripts_offline(nginx, new_browser, labs, tmp_path):
-    visitor = Visitor(new_browser, nginx.address())
+def test_the_kept_book_runs_and_stops_scripts_offline(nginx, chromium, labs, tmp_path):
+    visitor = Visitor(chromium, nginx.address())
     visitor.save_for_offline()
     disconnect(visitor, nginx)
     visitor.go(LESSON)
-    page = LessonPage(new_browser)
+    page = LessonPage(chromium)
     cell = page.first_answer_index()
     page.edit(cell, USE_LOCK)
     shown = page.run_cell(cell)
@@ -102,7 +100,7 @@ def test_the_kept_book_runs_and_stops_scripts_offline(nginx, new_browser, labs, 
     page.press(cell, "Stop")
     assert page.finish(cell)["error"] == "You stopped this cell."
 
-    sheet = SheetPage(new_browser, nginx.address(), tmp_path / "downloads")
+    sheet = SheetPage(chromium, nginx.address(), tmp_path / "downloads")
     sheet.open_sheet(make_sheet(tmp_path, "1"))
     answer = sheet.answer_cell("request")
     sheet.write(answer, USE_LOCK)

@@ -36,8 +36,8 @@ return (async () => {
 
 
 @pytest.fixture
-def visitor(nginx, new_browser, labs):
-    return Visitor(new_browser, nginx.address())
+def visitor(nginx, chromium, labs):
+    return Visitor(chromium, nginx.address())
 
 
 def disconnect(visitor, nginx):

@@ -165,16 +165,14 @@ def check_slides(reader):
 def check_paper(reader):
     reader.run("dispatchEvent(new Event('beforeprint'))")
     reader.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"media": "print"})
-    try:
-        controls = "button:not(.rl-byte), select, input[type=range], .lab-cover, .rl-events"
-        assert reader.run("return visible(arguments[0]).map((e) => e.outerHTML)", controls) == []
-        assert count_visible(reader, "h1") == 1
-        assert count_visible(reader, ".lab-solution .cell_input") == 3
-        verdicts = reader.run("return visible('.rl-kind-check').map((one) => one.textContent)")
-        assert len(verdicts) >= 3
-        assert all("The answer:" in verdict for verdict in verdicts)
-    finally:
-        reader.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"media": ""})
+    controls = "button:not(.rl-byte), select, input[type=range], .lab-cover, .rl-events"
+    assert reader.run("return visible(arguments[0]).map((e) => e.outerHTML)", controls) == []
+    assert count_visible(reader, "h1") == 1
+    assert count_visible(reader, ".lab-solution .cell_input") == 3
+    verdicts = reader.run("return visible('.rl-kind-check').map((one) => one.textContent)")
+    assert len(verdicts) >= 3
+    assert all("The answer:" in verdict for verdict in verdicts)
+    reader.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"media": ""})
     reader.run("dispatchEvent(new Event('afterprint'))")
     assert count_visible(reader, ".lab-solution .cell_input") == 0
     assert "The answer:" not in reader.run("return document.querySelector('article').innerText")

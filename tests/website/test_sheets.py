@@ -1,7 +1,4 @@
-"""Browser tests of exercise sheets: open a sheet, answer it, check it, and download it.
-
-The tests share one page, because starting Python is most of their cost.
-"""
+"""Browser tests of exercise sheets: open a sheet, answer it, check it, and download it."""
 
 import csv
 import gzip
@@ -28,19 +25,12 @@ COURSE_KEY = "5f0c1e7a9b3d4c62a8e4d7f1b09c36e5"
 STUDENT_ID = "4711"
 
 
-@pytest.fixture(scope="module")
-def shared_page(chromium, address, labs, tmp_path_factory):
-    yield SheetPage(chromium, address, tmp_path_factory.mktemp("downloads"))
-    chromium.get("about:blank")
-    chromium.execute_cdp_cmd("Browser.setDownloadBehavior", {"behavior": "default"})
-
-
 @pytest.fixture
-def page(shared_page):
-    """The shared sheet page, cleared before the test and checked for console errors after it."""
-    shared_page.clear()
-    yield shared_page
-    assert shared_page.browser_errors() == []
+def page(chromium, address, labs, tmp_path_factory):
+    """Open the sheet page, and check afterward that the browser logged no errors."""
+    page = SheetPage(chromium, address, tmp_path_factory.mktemp("downloads"))
+    yield page
+    assert page.browser_errors() == []
 
 
 def make_sheet(folder, name, *options):

@@ -76,8 +76,8 @@ def disconnect(visitor, nginx):
 
 
 @pytest.mark.parametrize("host", [SECURE_HOST, INSECURE_HOST], ids=["worker", "plain-http"])
-def test_navigation_shows_new_pages_and_scripts(nginx, new_browser, labs, host):
-    visitor = Visitor(new_browser, nginx.address(host))
+def test_navigation_shows_new_pages_and_scripts(nginx, chromium, labs, host):
+    visitor = Visitor(chromium, nginx.address(host))
     read_two_pages(visitor)
     if host == SECURE_HOST:
         visitor.wait_for_service_worker()
@@ -87,8 +87,8 @@ def test_navigation_shows_new_pages_and_scripts(nginx, new_browser, labs, host):
     check_new_edition(visitor)
 
 
-def test_saved_book_stays_consistent_until_its_update_is_complete(nginx, new_browser, labs):
-    visitor = Visitor(new_browser, nginx.address())
+def test_saved_book_stays_consistent_until_its_update_is_complete(nginx, chromium, labs):
+    visitor = Visitor(chromium, nginx.address())
     visitor.save_for_offline()
     new_file = nginx.folder / update(nginx)
     withheld = new_file.rename(new_file.with_name("withheld"))
@@ -123,8 +123,8 @@ def test_saved_book_stays_consistent_until_its_update_is_complete(nginx, new_bro
 
 
 @pytest.mark.exhaustive
-def test_with_data_saver_an_update_waits_for_the_reader(nginx, new_browser, labs):
-    visitor = Visitor(new_browser, nginx.address(), saveData=True)
+def test_with_data_saver_an_update_waits_for_the_reader(nginx, chromium, labs):
+    visitor = Visitor(chromium, nginx.address(), saveData=True)
     visitor.save_for_offline()
     new_file = update(nginx)
     visitor.go(HOW_TO_RUN_PAGE)
@@ -142,14 +142,14 @@ def test_with_data_saver_an_update_waits_for_the_reader(nginx, new_browser, labs
 
 
 def test_visitor_with_the_first_service_worker_gets_the_update_and_a_complete_book(
-    site, nginx, new_browser, labs
+    site, nginx, chromium, labs
 ):
     shutil.copyfile(FIRST_SERVICE_WORKER, nginx.folder / "offline.js")
     new_scripts = re.compile(r'<script src="[^"]*/(keep|revalidate)\.js[^>]*></script>')
     for page in (WELCOME_PAGE, OTHER_PAGE):
         nginx.edit(page, lambda html: new_scripts.sub("", html))
     nginx.age()
-    visitor = Visitor(new_browser, nginx.address())
+    visitor = Visitor(chromium, nginx.address())
     read_two_pages(visitor)
     visitor.run(FIRST_OFFLINE_SAVE_SCRIPT, [WELCOME_PAGE, OTHER_PAGE, VIEW_SCRIPT, "objects.inv"])
     assert visitor.run("return caches.keys()") == ["redislab-book"]

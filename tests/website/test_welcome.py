@@ -68,22 +68,13 @@ def line(site, labs):
 
 @pytest.fixture
 def page(chromium, line):
-    """Yield a reader whose labs don't finish loading until the test opens the line."""
-    address = f"http://127.0.0.1:{line.server.server_port}"
-    yield Reader(chromium, address)
-    chromium.get("about:blank")
-    set_motion(chromium, "")
-    storage = {"origin": address, "storageTypes": "service_workers,cache_storage"}
-    chromium.execute_cdp_cmd("Storage.clearDataForOrigin", storage)
-
-
-def set_motion(browser, value):
-    feature = {"name": "prefers-reduced-motion", "value": value}
-    browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [feature]})
+    """Return a reader whose labs don't finish loading until the test opens the line."""
+    return Reader(chromium, f"http://127.0.0.1:{line.server.server_port}")
 
 
 def visit(page, name=WELCOME_PAGE, motion="no-preference"):
-    set_motion(page.browser, motion)
+    feature = {"name": "prefers-reduced-motion", "value": motion}
+    page.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [feature]})
     page.open(name)
     page.run(HELPERS_SCRIPT)
     page.wait("return one('.lab-alive button')")

@@ -12,7 +12,7 @@ from redislab.views.core.channel import Channel
 from redislab.views.core.links import Link
 from redislab.views.core.static_html import page_html
 from tests.book.test_playground import BY_TITLE, opened
-from tests.views.conftest import leave_page
+from tests.views.conftest import console_errors
 from tests.waiting import until
 
 pytestmark = [
@@ -110,7 +110,7 @@ def open_view(browser, tmp_path):
             return Page(browser, view, live=live)
 
         yield open_page
-    assert leave_page(browser) == []
+    assert console_errors(browser) == []
 
 
 def test_the_player_runs_and_pauses_the_simulation(open_view):
@@ -370,7 +370,7 @@ def test_the_ring_opens_at_its_first_step_and_plays_slowly_enough_to_read(browse
     page.wait("view.player.following && view.player.last === 1")  # the two later steps are gone
     assert len(ring.ring.nodes) == 4
     assert "B" in ring.ring.nodes
-    assert leave_page(browser) == []
+    assert console_errors(browser) == []
 
 
 def test_a_field_that_changes_the_lab_starts_time(browser, tmp_path):
