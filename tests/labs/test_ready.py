@@ -8,6 +8,7 @@ import redis
 from redislab import ClusterLab, ReplicationLab, RingLab, SentinelLab, StackLab, labs
 from redislab.deployment import Faults
 from redislab.deployment.topologies import TOPOLOGIES, with_defaults
+from redislab.worlds.real.ports import free_port
 from tests.tiers import sweep
 
 LABS = [getattr(labs, name) for name in labs.__all__ if name.endswith("Lab") and name != "Lab"]
@@ -125,3 +126,12 @@ def test_replica_whose_link_is_up_but_carries_nothing_is_not_ready(world):
             lab.wait_until_ready(0.2)
         lab.repair()
         assert_ready(lab)
+
+
+@pytest.mark.integration
+def test_new_lab_only_warns_if_its_sentinel_cannot_reach_a_replica():
+    config = {"replica-announce-port": free_port()}
+    with SentinelLab("live", replicas=1, sentinels=1, quorum=1, config=config, ready=False) as lab:
+        lab.wait_until(lambda now: now.settled, 60, every=0.25)
+        with pytest.warns(UserWarning, match="can't reach each other"):
+            lab._wait_for_start(0.2)

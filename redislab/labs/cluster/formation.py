@@ -37,7 +37,7 @@ def create_cluster(lab: ClusterLab, masters: int) -> None:
     wait_until_settled(lab)
     # One more poll would change the history of every seed, and so every stored scenario.
     if lab.world != "sim":
-        lab.wait_until_ready()
+        lab._wait_for_start()
 
 
 def slot_shares(masters: int) -> list[tuple[int, int]]:

@@ -13,6 +13,7 @@ from typing import Any
 
 import redis
 
+from redislab.labs.core.arguments import warn
 from redislab.labs.core.streams import StreamProbe
 from redislab.labs.core.timing import POLL_SECONDS, TimedLab
 
@@ -53,6 +54,18 @@ class ReadyLab(TimedLab):
 
         every = self._ready_poll_seconds if is_simulated else POLL_SECONDS
         self.wait_until(is_ready, timeout, every=every)
+
+    def _wait_for_start(self, timeout: float = READY_SECONDS) -> None:
+        """Wait until a new lab is ready, but only warn if just its probes fail.
+
+        A configuration can break a connection on purpose, as a wrong `replica-announce-port` does.
+        """
+        try:
+            self.wait_until_ready(timeout)
+        except TimeoutError:
+            if self._world_record.name == "sim" or not self._is_ready(self.snapshot()):
+                raise
+            warn(f"after {timeout:g} s, some nodes of the lab still can't reach each other")
 
     def _is_ready(self, now: Any) -> bool:
         """Return whether a snapshot shows a ready lab. A server that has started answers."""

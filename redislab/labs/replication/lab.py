@@ -211,7 +211,7 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
                 if upstream is None or chain:
                     upstream = handle
             if ready:
-                self.wait_until_ready(_SYNC_SECONDS)
+                self._wait_for_start(_SYNC_SECONDS)
 
     # -- nodes and roles -------------------------------------------------------------------------
 

@@ -177,7 +177,7 @@ class SentinelLab(MonitoredLab, FailoverLab[SentinelWriter]):
             for index in range(sentinels):
                 self._start_sentinel(f"sentinel-{index + 1}", {service: first})
             if ready:
-                self.wait_until_ready()
+                self._wait_for_start()
 
     # -- nodes and roles -------------------------------------------------------------------------
 

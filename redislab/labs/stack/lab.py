@@ -211,7 +211,7 @@ class StackLab(MonitoredLab, ProxyLab):
                 # The virtual IP comes up last, and checking it needs no network traffic.
                 while not self.holders and self.now < READY_SECONDS:
                     self._run_without_polling(self._ready_poll_seconds)
-                self.wait_until_ready()
+                self._wait_for_start()
 
     # -- nodes and roles -------------------------------------------------------------------------
 
