@@ -15,7 +15,7 @@ import psutil
 import pytest
 
 from redislab.worlds.real.ports import free_port
-from tests.waiting import TIMEOUT_SCALE
+from tests.waiting import TIMEOUT_SCALE, until
 
 # An environment variable that the server's descendants inherit, which identifies them.
 MARKER_ENV_VAR = "REDISLAB_TEST_MARK"
@@ -209,14 +209,10 @@ class JupyterLabDriver:
 
     def wait_for_text(self, cell_index, selector, text, seconds=30):
         """Wait until an element in a cell's output has this text in its content or label."""
-        self.wait(
-            "const one = cells[arguments[0]].node.querySelector(arguments[1]);"
-            "return one && (one.textContent + ' ' + (one.getAttribute('aria-label') ?? ''))"
-            ".includes(arguments[2])",
-            cell_index,
-            selector,
-            text,
-            seconds=seconds,
+        until(
+            lambda: text in self.text(cell_index, selector),
+            lambda: f"{text!r} is not in {self.text(cell_index, selector)!r}",
+            seconds,
         )
 
     def outputs(self):

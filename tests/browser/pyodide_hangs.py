@@ -1,7 +1,6 @@
 """Run in Pyodide: code that spins is interrupted, although there are no signals."""
 
 import asyncio
-import json
 
 from redislab import SingleLab
 from redislab.caching import Application, ApplicationError, watchdog
@@ -51,4 +50,4 @@ watchdog.force_close(suspended)
 assert suspended.cr_frame is None
 
 watchdog.SPIN_SECONDS = 0.5
-json.dumps({each.__name__: outcome(each) for each in [spins, swallows, swallows_while_yielding]})
+OUTCOMES = {each.__name__: outcome(each) for each in [spins, swallows, swallows_while_yielding]}

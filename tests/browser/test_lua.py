@@ -13,6 +13,7 @@ from book.tools.node import install
 from tests.browser import lua_programs
 from tests.browser.test_pyodide import ROOT, run_command
 from tests.differential.harness import read_cases
+from tests.tiers import sweep
 
 pytestmark = [
     pytest.mark.node,
@@ -86,6 +87,8 @@ found["replies"] = lua_programs.raw_replies(given["cases"])
 found["alive"] = lua_programs.objects_after_garbage_collection()
 lua.SCRIPT_SECONDS_MAX = 0.3
 found["runaway"] = lua_programs.each_then_another(given["runaway"])
+import pyodide_hangs
+found["hangs"] = pyodide_hangs.OUTCOMES
 json.dumps(found | {"downloads": len(attempts)})
 """
 
@@ -122,7 +125,15 @@ def encoded(cases):
 
 
 @pytest.fixture(scope="module")
-def in_pyodide(tmp_path_factory, pytestconfig):
+def cases(pytestconfig):
+    """Return the conversations to compare. CI has only those that are about WebAssembly."""
+    return (
+        [PLATFORM_CALLS] if pytestconfig.getoption("--tier") == "integration" else conversations()
+    )
+
+
+@pytest.fixture(scope="module")
+def in_pyodide(tmp_path_factory, cases):
     """Run PROGRAM with the packages that the website's lock file pins, and return its findings."""
     pytest.importorskip("lupa")
     if shutil.which("node") is None or shutil.which("npm") is None:
@@ -135,8 +146,7 @@ def in_pyodide(tmp_path_factory, pytestconfig):
     files = bundle.own_files(ROOT) | bundle.installed_files(bundle.library_distributions())
     files["lua.bin"] = lua_archive(source, cache / "node_modules")
     files["lua_programs.py"] = (HERE / "lua_programs.py").read_bytes()
-    # Only an exhaustive test reads these replies.
-    cases = [] if pytestconfig.getoption("--tier") == "integration" else conversations()
+    files["pyodide_hangs.py"] = (HERE / "pyodide_hangs.py").read_bytes()
     given = {"cases": encoded(cases), "runaway": list(RUNAWAY_SCRIPTS)}
     files["given.json"] = json.dumps(given).encode()
     folder = tmp_path_factory.mktemp("lua")
@@ -151,11 +161,12 @@ def in_pyodide(tmp_path_factory, pytestconfig):
     return json.loads(printed.rstrip("\n").rpartition("\n")[2])
 
 
-@pytest.mark.exhaustive
+@pytest.mark.parametrize(
+    "calls_min", sweep([len(PLATFORM_CALLS), SCRIPTING_CALLS_MIN], always=[len(PLATFORM_CALLS)])
+)
 def test_every_script_of_the_differential_tests_gets_the_same_bytes_as_with_lupa(
-    in_pyodide, record_property
+    in_pyodide, cases, calls_min, record_property
 ):
-    cases = conversations()
     expected = lua_programs.raw_replies(encoded(cases))
     compared = [
         (words, with_lupa, with_webassembly)
@@ -164,12 +175,11 @@ def test_every_script_of_the_differential_tests_gets_the_same_bytes_as_with_lupa
     ]
     answered = [words for words, reply, _ in compared if is_scripting(words) and reply]
     record_property("scripting calls", len(answered))
-    assert len(answered) >= SCRIPTING_CALLS_MIN
+    assert len(answered) >= calls_min
     different = [f"{w!r:.200}: {a!r:.200} != {b!r:.200}" for w, a, b in compared if a != b]
     assert not different, "\n".join(different)
 
 
-@pytest.mark.exhaustive
 def test_redis_py_locks_work_and_leave_the_same_history_as_with_lupa(in_pyodide):
     assert in_pyodide["locks"][:2] == [[False, 15, 0, "expired"], [False, 15, 0]]
     assert in_pyodide["locks"] == lua_programs.locks()
@@ -193,3 +203,10 @@ def test_runaway_scripts_end_with_an_error_and_the_next_script_runs(in_pyodide):
 
 def test_python_objects_are_freed_when_lua_has_collected_them(in_pyodide):
     assert in_pyodide["alive"] == 1
+
+
+def test_hanging_cache_code_is_interrupted(in_pyodide):
+    """This needs no Lua, but shares the start of Pyodide."""
+    outcomes = in_pyodide["hangs"]
+    assert len(outcomes) == 3
+    assert outcomes == {name: f"{name}() never finishes" for name in outcomes}

@@ -86,13 +86,3 @@ def test_the_first_chapters_lab_runs_in_pyodide(pyodide, wheels):
         "clock": "2025-01-01T00:01:02+00:00",
         "starter": "not answered",
     }
-
-
-@pytest.mark.exhaustive
-def test_hanging_cache_code_is_interrupted_in_pyodide(pyodide, wheels):
-    here = Path(__file__).parent
-    program = here / "pyodide_hangs.py"
-    printed = run_command("node", here / "pyodide_lab.mjs", pyodide, program, *wheels)
-    outcomes = json.loads(printed.splitlines()[-1])
-    assert len(outcomes) == 3
-    assert outcomes == {name: f"{name}() never finishes" for name in outcomes}

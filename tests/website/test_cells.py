@@ -115,7 +115,6 @@ def test_a_failing_cell_keeps_its_output_or_its_live_view(page, reader):
     assert reader.browser_errors() == []
 
 
-@pytest.mark.exhaustive
 def test_hidden_cell_follows_an_edit_above_it_and_explains_its_failure(page):
     cell = page.find("MSET {")
     published = page.cells()
@@ -136,14 +135,19 @@ def test_hidden_cell_follows_an_edit_above_it_and_explains_its_failure(page):
     assert page.cells()[cell + 1]["html"] != published[cell + 1]["html"]
 
 
-def test_stored_edit_of_hidden_code_is_listed_and_not_run(page):
+def test_cells_print_the_same_in_any_order_and_a_stored_edit_of_hidden_code_is_not_run(page):
     parameters = page.cells()[0]
     assert parameters["hidden"]
     stored = json.dumps({"code": {parameters["code"]: "1 / 0"}})
     page.run("localStorage.setItem(...arguments)", f"redislab:/:{LESSON}", stored)
     page = page.reload()
     assert page.run("return document.querySelector('.lab-orphans pre').textContent") == "1 / 0"
-    page.run_cell(page.find(GET_CELL_CODE))
+    published = page.cells()
+    printing = [at for at, cell in enumerate(published) if cell["text"] and not cell["hidden"]]
+    for cell in (printing[2], printing[0], printing[0], printing[1]):
+        ran = page.run_cell(cell)
+        assert (ran["error"], ran["text"]) == ("", published[cell]["text"])
+        assert count_elements(page, cell, "[data-stream]")
     assert [cell["error"] for cell in page.cells() if cell["error"]] == []
 
 
@@ -188,21 +192,6 @@ def test_resumed_lab_survives_running_later_cells_and_reports_when_blocked(page)
     assert message.startswith("A cell is running.")
 
 
-def test_input_is_refused_with_a_reason(page):
-    page.edit(cell := page.first_answer_index(), "input('name?')")
-    assert "cannot ask for input" in page.run_cell(cell)["error"]
-
-
-@pytest.mark.exhaustive
-def test_lesson_cells_print_the_same_in_any_order(page):
-    published = page.cells()
-    printing = [at for at, cell in enumerate(published) if cell["text"] and not cell["hidden"]]
-    for cell in (printing[2], printing[0], printing[0], printing[1]):
-        ran = page.run_cell(cell)
-        assert (ran["error"], ran["text"]) == ("", published[cell]["text"])
-        assert count_elements(page, cell, "[data-stream]")
-
-
 def test_endless_output_is_capped_and_can_be_stopped(page):
     view_cell = page.find(".view()")
     page.run_cell(page.find(GET_CELL_CODE))
@@ -222,7 +211,7 @@ def test_endless_output_is_capped_and_can_be_stopped(page):
     assert page.run_cell(cell)["text"].endswith(" again\n")
 
 
-def test_code_that_needs_a_real_machine_shows_only_a_notice(page):
+def test_code_that_needs_a_real_machine_shows_only_a_notice_and_input_is_refused(page):
     cell = page.first_answer_index()
     for code in (
         "from redislab import SingleLab\nSingleLab('live')",
@@ -235,6 +224,8 @@ def test_code_that_needs_a_real_machine_shows_only_a_notice(page):
         page.edit(cell, code)
         ran = page.run_cell(cell)
         assert ran["report"] == ran["needs_machine"] != "", code
+    page.edit(cell, "input('name?')")
+    assert "cannot ask for input" in page.run_cell(cell)["error"]
 
 
 VIEW_CELL_CODE = """from book.alive import host

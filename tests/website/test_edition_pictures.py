@@ -6,9 +6,8 @@ Chinese characters are twice as wide as Latin ones, which a picture's layout has
 import pytest
 
 from tests.book.conftest import LAPTOP_SIZE, PHONE_SIZE
+from tests.tiers import sweep
 from tests.website.test_editions import LESSONS
-
-pytestmark = pytest.mark.exhaustive
 
 MOMENTS = 5
 SIZES = {"small phone": (360, 800), "phone": PHONE_SIZE, "laptop": LAPTOP_SIZE}
@@ -104,10 +103,10 @@ def reduced_motion(reader):
 
 
 @pytest.mark.translated
-@pytest.mark.parametrize("size", SIZES.values(), ids=SIZES)
-@pytest.mark.parametrize("page", ["book/welcome", *LESSONS])
+@pytest.mark.parametrize("size", sweep(SIZES, always=["small phone"]))
+@pytest.mark.parametrize("page", sweep(["book/welcome", *LESSONS], always=["book/welcome"]))
 def test_no_label_overlaps_or_is_cut_off(reader, page, size):
-    reader.open(f"zh/{page}.html", size=size)
+    reader.open(f"zh/{page}.html", size=SIZES[size])
     assert reader.browser.execute_async_script(INSPECT_SCRIPT, MOMENTS) == []
 
 

@@ -138,9 +138,10 @@ def test_lab_shows_no_english_sentence_after_its_controls_are_pressed(watcher, p
     assert watcher.browser_errors() == []
 
 
-@pytest.mark.exhaustive
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("lesson", LESSONS)
+@pytest.mark.parametrize(
+    "lesson", sweep(LESSONS, always=["notebooks/04-cluster/slots-and-redirection"])
+)
 @pytest.mark.translated
 def test_lesson_runs_to_its_last_cell_and_its_labs_stay_in_chinese(watcher, lesson):
     watcher.open(f"zh/{lesson}.html")
@@ -157,7 +158,6 @@ def test_lesson_runs_to_its_last_cell_and_its_labs_stay_in_chinese(watcher, less
     assert watcher.browser_errors() == []
 
 
-@pytest.mark.exhaustive
 def test_switch_keeps_the_section_that_is_being_read(reader):
     reader.open(f"{STAMPEDE}.html")
     for section, address in (("summary", f"/zh/{STAMPEDE}"), ("check-yourself", f"/{STAMPEDE}")):
@@ -186,9 +186,12 @@ def test_switch_keeps_the_paragraph_that_is_being_read(reader, lesson):
     assert reader.browser_errors() == []
 
 
-@pytest.mark.exhaustive
 @pytest.mark.parametrize(
-    ("anchor", "offset"), [("#a-bloom-filter", "bottom - 195"), ("#summary", "top - 900")]
+    ("anchor", "offset"),
+    sweep(
+        [("#a-bloom-filter", "bottom - 195"), ("#summary", "top - 900")],
+        always=[("#summary", "top - 900")],
+    ),
 )
 def test_switch_keeps_the_place_while_the_labs_above_it_are_drawn(reader, anchor, offset):
     distance = f"document.querySelector('{anchor}').getBoundingClientRect().{offset}"
@@ -266,7 +269,6 @@ def test_search_finds_every_topic_and_its_other_names(reader):
     assert search(reader, "麻婆豆腐") == []
 
 
-@pytest.mark.exhaustive
 def test_switch_translates_a_search_for_any_topic(reader):
     reader.open("zh/search.html?q=什么是缓存击穿？")
     queries = reader.run(

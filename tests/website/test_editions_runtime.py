@@ -84,7 +84,8 @@ def test_each_manifest_has_only_its_own_edition(site, labs):
     assert not (site / "zh" / "offline.js").exists()
 
 
-def test_saved_chinese_edition_runs_labs_offline_with_either_start(nginx, chromium):
+@pytest.mark.parametrize("downlink", sweep([10, 4], always=[4]), ids=["snapshot", "small start"])
+def test_saved_chinese_edition_runs_labs_offline_with_either_start(nginx, chromium, downlink):
     visitor = Visitor(chromium, nginx.address())
     visitor.go(f"zh/{HOW_TO_RUN_PAGE}")
     visitor.press(zh("Keep the book on this device ({size})"))
@@ -98,9 +99,8 @@ def test_saved_chinese_edition_runs_labs_offline_with_either_start(nginx, chromi
     nginx.stop()
     visitor.clear_http_cache()
     visitor.browser_errors()
-    for downlink in (10, 4):  # from the memory snapshot, and the small start
-        visitor.connect(downlink=downlink)
-        take_over_in_chinese(visitor)
+    visitor.connect(downlink=downlink)
+    take_over_in_chinese(visitor)
     assert visitor.browser_errors() == []
 
     visitor.run("document.querySelector('.lab-language').click()")  # English wasn't kept
@@ -108,7 +108,6 @@ def test_saved_chinese_edition_runs_labs_offline_with_either_start(nginx, chromi
     assert "/zh/" in visitor.browser.current_url
 
 
-@pytest.mark.exhaustive
 def test_english_reader_gets_no_translation_and_can_keep_both_editions(nginx, chromium):
     visitor = Visitor(chromium, nginx.address())
     visitor.go(WELCOME_PAGE)
@@ -191,15 +190,6 @@ def test_work_carries_over_from_a_release_to_chinese_and_back_to_english(reader)
     assert reader.browser_errors() == []
 
 
-@pytest.mark.exhaustive
-def test_slides_leave_keys_to_an_input_method(reader):
-    reader.open(f"zh/{LESSON}.html")
-    reader.run("document.querySelector('.lab-present').click()")
-    article = reader.run("return document.querySelector('article')")
-    reader.run(COMPOSING_KEYS_SCRIPT, article, [{"key": "PageDown"}, {"key": "Escape"}])
-    assert reader.run("return document.documentElement.dataset.slide") == "title"
-
-
 class ChineseSheetPage(SheetPage):
     """The exercise sheet page, whose buttons are still found by their English labels."""
 
@@ -213,7 +203,6 @@ class ChineseSheetPage(SheetPage):
         super().press(zh(label), within)
 
 
-@pytest.mark.exhaustive
 def test_chinese_practice_sheet_is_checked_and_continues_on_the_english_page(reader, tmp_path):
     page = ChineseSheetPage(reader.browser, reader.address, tmp_path)
     Select(page.find(".sheet-start select")).select_by_value("1")
@@ -251,7 +240,9 @@ def test_chinese_practice_sheet_is_checked_and_continues_on_the_english_page(rea
 
 
 @pytest.mark.parametrize("edition", sweep(["zh/", ""], always=["zh/"]), ids=["zh", "en"])
-def test_link_to_a_run_opens_in_the_language_of_the_page(reader, edition):
+def test_link_to_a_run_opens_in_the_language_of_the_page_and_a_switch_keeps_the_run(
+    reader, edition
+):
     run = {"kind": "sentinel", "run": {"version": 1, "lab": "sentinel", "seconds": 2}}
     reader.open(f"{edition}book/run.html#{packed(run)}")
     state = "return document.querySelector('#run-page').dataset.state"
@@ -259,29 +250,23 @@ def test_link_to_a_run_opens_in_the_language_of_the_page(reader, edition):
     assert reader.run(state) == "open"
     caption = reader.run("return document.querySelector('.rl-caption').textContent")
     assert bool(HAN.search(caption)) == bool(edition)
+    field = reader.wait("return document.querySelector('.rl-cli input')")
+    until(field.is_displayed)
+    field.send_keys("PING carried\n")
+    switch_and_wait_for(reader, "PING carried")
     assert reader.browser_errors() == []
 
 
-@pytest.mark.exhaustive
-def test_incident_opens_in_chinese_with_the_wins_of_the_english_page(reader):
+def test_switch_takes_the_wins_an_incident_and_its_debrief_along(reader):
     reader.open("book/incidents.html")
     wins = json.dumps({"readonly": "resolved"})
     reader.run("localStorage.setItem('redislab:/:incidents-won', arguments[0])", wins)
     reader.browser.get(f"{reader.address}/zh/book/incidents.html#readonly")
     running = "return document.querySelector('#incident-page[data-state=running]')"
     reader.wait(running, LAB_TIMEOUT_SECONDS)
-    text = "return document.querySelector(arguments[0]).textContent"
-    assert_chinese(reader.run(text, ".incident-game .rl-title"))
-    assert zh("✓ resolved") in reader.run(text, "[data-incident=readonly]")
-    assert reader.browser_errors() == []
-
-
-@pytest.mark.exhaustive
-def test_switch_takes_an_incident_and_its_debrief_along(reader):
-    reader.open("zh/book/incidents.html#readonly")
-    running = "return document.querySelector('#incident-page[data-state=running]')"
-    reader.wait(running, LAB_TIMEOUT_SECONDS)
     find = partial(reader.browser.find_element, "css selector")
+    assert_chinese(find(".incident-game .rl-title").get_attribute("textContent"))
+    assert zh("✓ resolved") in find("[data-incident=readonly]").get_attribute("textContent")
     find(".rl-cli input").send_keys("restart\u3000nobody\n")
     reader.wait("return document.querySelector('.rl-cli-error')")
     assert "半角" not in find(".rl-transcript").text  # this prompt accepts any space
@@ -290,6 +275,13 @@ def test_switch_takes_an_incident_and_its_debrief_along(reader):
 
     may_unload = "return dispatchEvent(new Event('beforeunload', {cancelable: true}))"
     seed = re.search(r"种子\D*(\d+)", find(".rl-stage").text)[1]
+    # Switching back while the other page still loads must not lose the game.
+    reader.run("document.querySelector('.lab-language').click()")
+    loading = "document.querySelector('#incident-page[data-state=loading]')"
+    reader.wait(f"return !location.href.includes('/zh/') && {loading}")
+    switch_and_wait_for(reader, "nobody")
+    assert "/zh/" in reader.browser.current_url
+    reader.wait(running)
     switch_and_wait_for(reader, "nobody")
     reader.wait(running)
     assert f"Seed {seed}." in find(".rl-stage").text
@@ -315,30 +307,7 @@ def switch_and_wait_for(reader, text):
     )
 
 
-@pytest.mark.exhaustive
-def test_switch_keeps_what_was_done_after_opening_a_link(reader):
-    run = {"kind": "sentinel", "run": {"version": 1, "lab": "sentinel", "seconds": 2}}
-    reader.open(f"zh/book/run.html#{packed(run)}")
-    field = reader.wait("return document.querySelector('.rl-cli input')", LAB_TIMEOUT_SECONDS)
-    until(field.is_displayed)
-    field.send_keys("PING carried\n")
-    switch_and_wait_for(reader, "PING carried")
-    assert reader.browser_errors() == []
-
-
-@pytest.mark.exhaustive
-def test_switching_back_while_an_incident_loads_keeps_the_game(reader):
-    state = "document.querySelector('#incident-page')?.dataset.state"
-    reader.open("zh/book/incidents.html#readonly")
-    reader.wait(f"return {state} === 'running'", LAB_TIMEOUT_SECONDS)
-    reader.browser.find_element("css selector", ".rl-cli input").send_keys("restart nobody\n")
-    reader.run("document.querySelector('.lab-language').click()")
-    reader.wait(f"return !location.href.includes('/zh/') && {state} === 'loading'")
-    switch_and_wait_for(reader, "nobody")
-    assert "/zh/" in reader.browser.current_url
-
-
-def test_byte_viewer_does_not_split_at_a_full_width_space(reader):
+def test_byte_viewer_does_not_split_at_a_full_width_space_and_slides_leave_keys_to_an_ime(reader):
     reader.open("zh/notebooks/01-measure/first-server.html")
     field = "document.querySelector('.rl-kind-wire .rl-form input')"
     reader.wait(f"return {field}")
@@ -348,3 +317,9 @@ def test_byte_viewer_does_not_split_at_a_full_width_space(reader):
         ".map((value) => value.textContent)"
     )
     assert values[-2:] == ["SET\u3000a", "1"]
+
+    reader.run("scrollTo({top: 0, behavior: 'instant'})")
+    reader.run("document.querySelector('.lab-present').click()")
+    article = reader.run("return document.querySelector('article')")
+    reader.run(COMPOSING_KEYS_SCRIPT, article, [{"key": "PageDown"}, {"key": "Escape"}])
+    assert reader.run("return document.documentElement.dataset.slide") == "title"

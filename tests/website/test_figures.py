@@ -8,8 +8,10 @@ from selenium.webdriver import ActionChains, Keys
 from book.tools.lessons import lessons
 from redislab.views import Recording, recording_html
 from tests.book.conftest import LAPTOP_SIZE, PHONE_SIZE, ROOT, Reader
+from tests.tiers import sweep
 from tests.views.test_sliders import LESSONS_WITH_FIGURES
 
+SIZES = {"laptop": LAPTOP_SIZE, "phone": PHONE_SIZE}
 RECORDING_TAG = '<script type="application/json">'
 
 # Go through every position of a figure's sliders, and report what is on screen at each.
@@ -77,9 +79,9 @@ def test_each_lesson_outside_chapter_6_shows_a_figure(figures):
     assert [lesson.name for lesson in LESSONS_WITH_FIGURES if not figures[lesson.name]] == []
 
 
-@pytest.mark.parametrize("size", [LAPTOP_SIZE, PHONE_SIZE], ids=["laptop", "phone"])
+@pytest.mark.parametrize("size", sweep(SIZES, always=["phone"]))
 def test_every_position_of_every_figure_is_drawn_in_place(open_figures, chromium, size):
-    for element, recording in open_figures(size):
+    for element, recording in open_figures(SIZES[size]):
         seen, title = chromium.execute_script(WALK_SCRIPT, element), recording.title
         sentences = [outcome["sentence"] for outcome in recording.meta["outcomes"]]
         assert [each["sentence"] for each in seen] == sentences, title
@@ -91,9 +93,9 @@ def test_every_position_of_every_figure_is_drawn_in_place(open_figures, chromium
         assert len({round(each["height"]) for each in seen}) == 1, title
 
 
-@pytest.mark.exhaustive
-def test_every_figure_follows_the_keyboard(open_figures):
-    for element, recording in open_figures(LAPTOP_SIZE):
+@pytest.mark.parametrize("count", sweep([2, None], always=[2]), ids=["two", "all"])
+def test_every_figure_follows_the_keyboard(open_figures, count):
+    for element, recording in open_figures(LAPTOP_SIZE)[:count]:
         sliders = element.find_elements("css selector", "input")
         for slider in sliders:
             slider.send_keys(Keys.HOME)

@@ -23,7 +23,6 @@ def startup_files_downloaded(nginx, labs):
     return [name for name in names if f"alive/{labs['files'][name]}" in downloads]
 
 
-@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("connection", "start"),
     [({"downlink": 10}, "memory"), ({"saveData": True}, "first-library")],
@@ -39,7 +38,6 @@ def test_welcome_lab_uses_the_startup_mode_that_suits_the_connection(
     assert visitor.browser_errors() == []
 
 
-@pytest.mark.exhaustive
 def test_a_slow_connection_runs_the_welcome_lab_another_kind_of_lab_and_a_cell(
     nginx, chromium, labs
 ):
@@ -59,7 +57,6 @@ def test_a_slow_connection_runs_the_welcome_lab_another_kind_of_lab_and_a_cell(
     assert visitor.browser_errors() == []
 
 
-@pytest.mark.exhaustive
 def test_plain_http_runs_labs_and_explains_why_offline_use_is_unavailable(nginx, chromium, labs):
     visitor = Visitor(chromium, nginx.address(INSECURE_HOST))
     visitor.go(WELCOME_PAGE)

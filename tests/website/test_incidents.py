@@ -3,6 +3,7 @@
 import pytest
 
 from redislab.incidents import incidents
+from tests.tiers import sweep
 
 pytestmark = [pytest.mark.site, pytest.mark.browser, pytest.mark.usefixtures("labs")]
 
@@ -79,7 +80,6 @@ def test_every_incident_opens_and_has_a_debrief(reader):
     assert reader.browser_errors() == []
 
 
-@pytest.mark.exhaustive
 def test_a_game_in_progress_is_not_discarded_without_asking(reader):
     reader.open("book/incidents.html#readonly")
     wait_for_game(reader, "readonly")
@@ -99,8 +99,7 @@ def test_a_game_in_progress_is_not_discarded_without_asking(reader):
     assert reader.run(may_unload)
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("edition", ["", "zh/"])
+@pytest.mark.parametrize("edition", sweep(["", "zh/"], always=["zh/"]))
 def test_help_and_hints_are_readable_on_a_small_phone(reader, edition):
     def boxes(selector):
         return [each.rect for each in reader.browser.find_elements("css selector", selector)]

@@ -83,7 +83,6 @@ def test_a_prompt_downloads_lua_for_its_first_script_and_a_replay_runs_scripts(
     assert visitor.browser_errors() == []
 
 
-@pytest.mark.exhaustive
 def test_the_kept_book_runs_and_stops_scripts_offline(nginx, chromium, labs, tmp_path):
     visitor = Visitor(chromium, nginx.address())
     visitor.save_for_offline()

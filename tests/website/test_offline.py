@@ -8,6 +8,7 @@ from selenium.webdriver.common.keys import Keys
 
 from book.tools.lessons import pages
 from tests.book.conftest import ROOT
+from tests.tiers import sweep
 from tests.waiting import until
 from tests.website.visitor import (
     DOWNLOAD_COMPLETE_TEXT,
@@ -59,9 +60,11 @@ def test_the_manifest_lists_every_file_of_the_labs(site, labs):
     assert "alive/alive.json" in listed
 
 
-@pytest.mark.exhaustive  # CI goes offline in test_update.py and test_editions_runtime.py
 @pytest.mark.timeout(300)
-def test_saved_book_works_without_the_server(visitor, nginx, tmp_path):
+@pytest.mark.parametrize(
+    "names", sweep([[CHART_LESSON], list(pages(ROOT))], always=[[CHART_LESSON]]), ids=["one", "all"]
+)
+def test_saved_book_works_without_the_server(visitor, nginx, tmp_path, names):
     visitor.go(HOW_TO_RUN_PAGE)
     label = visitor.button("Keep the book").text
     visitor.save_for_offline()
@@ -70,7 +73,7 @@ def test_saved_book_works_without_the_server(visitor, nginx, tmp_path):
     disconnect(visitor, nginx)
 
     check_folder_urls_redirect(visitor)
-    check_pages_open(visitor, pages(ROOT))
+    check_pages_open(visitor, names)
     check_search(visitor)
     check_both_startup_modes(visitor)
     check_chart(visitor)

@@ -20,7 +20,6 @@ def wait_for_node(reader, name):
     return reader.wait(f"return document.querySelector('[data-name=\"{name}\"]')", LAB_SECONDS)
 
 
-@pytest.mark.exhaustive
 @pytest.mark.usefixtures("labs")
 def test_set_up_change_and_start_over(reader):
     reader.open("book/playground.html", PHONE)

@@ -250,7 +250,6 @@ def test_checks_do_not_pass_on_values_that_the_notebook_no_longer_has(page, tmp_
     ]  # fmt: skip
 
 
-@pytest.mark.exhaustive
 def test_the_drill_is_solved_with_its_buttons(page, tmp_path):
     given = make_sheet(tmp_path, "3")
     page.open_sheet(given)

@@ -122,7 +122,6 @@ def test_saved_book_stays_consistent_until_its_update_is_complete(nginx, chromiu
     assert visitor.run("return window.newLabScript")
 
 
-@pytest.mark.exhaustive
 def test_with_data_saver_an_update_waits_for_the_reader(nginx, chromium, labs):
     visitor = Visitor(chromium, nginx.address(), saveData=True)
     visitor.save_for_offline()

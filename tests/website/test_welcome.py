@@ -8,6 +8,7 @@ import pytest
 from selenium.webdriver import ActionChains, Keys
 
 from tests.book.conftest import Reader
+from tests.tiers import sweep
 from tests.website.visitor import LAB_TIMEOUT_SECONDS, WELCOME_PAGE
 
 pytestmark = [pytest.mark.site, pytest.mark.browser]
@@ -125,7 +126,6 @@ def test_introduction_adds_one_kind_of_node_at_a_time_and_stands_still_on_reques
     assert not legends[2] & {"vote", "suspicion", "failure"}
 
 
-@pytest.mark.exhaustive
 def test_introduction_plays_by_itself_and_stops_before_the_kill(page):
     visit(page)
     page.wait(f"return picture({RECORDING!r}).playing")
@@ -164,7 +164,6 @@ def test_first_kill_shows_in_the_clicks_own_task_and_the_lab_continues_that_run(
     assert page.browser_errors() == []
 
 
-@pytest.mark.exhaustive
 def test_lab_that_arrives_after_the_story_takes_over_at_its_verdict(page, line):
     visit(page)
     find(page, ".rl-primary").send_keys(Keys.ENTER, Keys.END)
@@ -175,14 +174,6 @@ def test_lab_that_arrives_after_the_story_takes_over_at_its_verdict(page, line):
     assert picture(page, LAB) == before | {"seconds": pytest.approx(before["seconds"], abs=0.01)}
     ActionChains(page.browser).send_keys(Keys.ENTER).perform()  # the button still has the focus
     wait_for_text(page, f"{LAB} .rl-stage", "redis-3: killed")
-
-
-@pytest.mark.exhaustive
-def test_killing_the_master_through_its_menu_also_answers_from_the_recording(page):
-    visit(page, motion="reduce")
-    choose(page, "redis-1", "kill")
-    assert picture(page)["playing"]
-    assert "redis-1: killed" in page.run("return one('.rl-stage').textContent")
 
 
 @pytest.mark.parametrize("name", [WELCOME_PAGE, pytest.param(LESSON, marks=pytest.mark.exhaustive)])
@@ -209,10 +200,11 @@ def test_nothing_that_is_clicked_or_typed_during_loading_is_lost(page, line, nam
     assert page.browser_errors() == []
 
 
-@pytest.mark.exhaustive
-def test_lab_waits_for_an_open_menu(page, line):
+def test_menu_kills_the_master_in_the_recording_and_the_lab_waits_for_an_open_menu(page, line):
     visit(page, motion="reduce")
-    find(page, ".rl-primary").click()
+    choose(page, "redis-1", "kill")
+    assert picture(page)["playing"]
+    assert "redis-1: killed" in page.run("return one('.rl-stage').textContent")
     open_menu(page, "redis-2")
     line.is_open.set()
     wait_for_text(page, ".lab-alive-note", "The lab is ready.")
@@ -221,7 +213,6 @@ def test_lab_waits_for_an_open_menu(page, line):
     assert page.run("return document.activeElement.dataset.name") == "redis-2"
 
 
-@pytest.mark.exhaustive
 def test_lab_leaves_the_focus_with_a_reader_who_has_moved_on(page, line):
     visit(page, motion="reduce")
     find(page, ".rl-primary").click()
@@ -232,8 +223,7 @@ def test_lab_leaves_the_focus_with_a_reader_who_has_moved_on(page, line):
     assert page.run("return document.activeElement === one('.lab-start a')")
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("fault", ["fails", "hangs"])
+@pytest.mark.parametrize("fault", sweep(["fails", "hangs"], always=["fails"]))
 def test_start_that_fails_or_hangs_says_so_and_can_be_tried_again(page, line, fault):
     visit(page, motion="reduce")
     if fault == "fails":
