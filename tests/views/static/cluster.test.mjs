@@ -1,0 +1,90 @@
+// What the cluster view says about slots, failures and the client.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { changed, create, draw, event, framesOf, linksOf, statuses } from "./kit.mjs";
+
+const member = { state: "running", ok: true, keys: 2, epoch: 1, suspected_by: [], failed_by: [] };
+const SHARES = [[0, 99, "a"], [100, 199, "b"], [200, 16383, "c"]];
+const NODES = [
+  ...SHARES.map(([first, last, name]) => ({ ...member, name, role: "master", master: "", slots: Number(last) - Number(first) + 1 })),
+  ...["a", "b", "c"].map((master) => ({ ...member, name: `${master}2`, role: "replica", master, slots: 0 })),
+];
+const CLIENT = { table: SHARES, acknowledged: 50, failed: 0, lost: null, moved: 2, asked: 3 };
+const KILLED = { state: "killed" };
+
+/** @type {(changes?: any) => any} */
+const stateOf = ({ nodes, ...rest } = {}) => ({ nodes: changed(NODES, nodes), shares: SHARES, cuts: [], delays: [], ...rest });
+/** @type {(changes: any, first?: any) => ReturnType<typeof draw>} */
+const show = ({ events = [], ...changes }, first = {}) => draw("cluster", { frames: framesOf(stateOf(first), stateOf(changes)), events });
+
+/** @type {[any, RegExp][]} */
+const STAGES = [
+  [{}, /^A cluster of 3 masters and 3 replicas serves/],
+  [{ nodes: { a2: KILLED } }, /3 masters and 2 replicas/],
+  [{ nodes: { a: KILLED } }, /^a doesn't answer\. Each node waits/],
+  [{ nodes: { a: { ...KILLED, suspected_by: ["b"] }, b: { suspected_by: ["a2", "c"] } } }, /^c and a2 suspect b .* takes 2 of the 3 masters/],
+  [{ nodes: { a: { ...KILLED, failed_by: ["b"] } } }, /marked a as FAIL\. Its replica waits .* 2 of the 3 masters/],
+  [{ nodes: { a: { failed_by: ["b"] } } }, /^a answers, but is still marked/],
+  [{ nodes: { a: KILLED }, events: [event(0.9, "a2", "election")] }, /^a2 asks for votes\. It needs 2 of the 3 masters/],
+  [{ nodes: { a: KILLED }, events: [event(0.9, "a2", "elected")] }, /^a2 has won/],
+  [{ nodes: { a: KILLED, a2: KILLED } }, /^a is down and has no working replica/],
+  [{ nodes: { a: KILLED, b: KILLED } }, /^Only 1 of the 3 masters is running, .* votes of 2\. .* will be down/],
+  [{ nodes: { a: KILLED, b: KILLED, c: { ok: false }, c2: { role: "master", master: "", slots: 1 } }, shares: [...SHARES, [0, 0, "c2"]] }, /^Only 2 of the 4 masters .* votes of 3\. .* stays down/],
+  [{ nodes: { a: KILLED }, cuts: [["a2", "b"]] }, /no replica of it can reach a majority/],
+  [{ nodes: { a: KILLED }, events: [event(0.1, "a", "kill"), event(0.2, "a2", "start")] }, /a2 restarted after that/],
+  [{ nodes: { a: KILLED }, events: [event(0.1, "a2", "start"), event(0.2, "a", "kill")] }, /^a doesn't answer/],
+  [{ nodes: { a: KILLED }, barred: { a2: "too old" } }, /a2 won't run for election, because its data is too old/],
+  [{ nodes: { a: { ok: false } }, cuts: [["a", "b"], ["a", "c"], ["b", "c"]] }, /^No master can reach a majority of the 3/],
+  [{ cuts: [["a", "b"], ["a", "c"]] }, /^a is cut off from the other masters/],
+  [{ cuts: [["a", "a2"]] }, /^a can't reach its replica a2/],
+  [{ nodes: { a2: { role: "master", master: "", slots: 100 } }, shares: SHARES.with(0, [0, 99, "a2"]) }, /^a2 has replaced a, which doesn't know/],
+  [{ shares: SHARES.with(0, [1, 99, "a"]) }, /1 slot has no owner/],
+  [{ peers: { a2: [] } }, /^a2 still knows no other node/],
+  [{ peers: { a2: ["a"] } }, /^Not every node knows/],
+  [{ nodes: { b: { ok: false } } }, /CLUSTERDOWN/],
+  [{ nodes: { a2: { role: "master", master: "" } } }, /^a2 is a master without slots/],
+  [{ moving: [[7, "a", "b"]] }, /^Slot 7 is migrating from a to b\. a serves/],
+  [{ resharding: { state: "running", moved: 3, total: 10, target: "b" } }, /moved 3 of 10 slots to b/],
+  [{ resharding: { state: "failed", moved: 3, total: 10, node: "a", code: "OOM" } }, /after 3 of 10 slots, when a replied .*OOM.* No slot is open/],
+  [{ events: [event(0.1, "b", "resharded", "5 slots"), event(0.2, "a", "resharded", "1 slot"), event(0.3, "b", "resharded", "7 slots")] }, /^b has received 12 slots/],
+  [{ client: CLIENT, cuts: [["client", "b"]] }, /^The client is cut off from b/],
+  [{ client: { ...CLIENT, failed: 4 } }, /^50 writes acknowledged, 4 refused\. Is every/],
+  [{ client: { ...CLIENT, table: [[0, 109, "a"]] } }, /stale for 10 slots/],
+  [{ client: { ...CLIENT, lost: 0, checked: 0.5 } }, /none lost\. The client followed 5 redirects/],
+  [{ client: { ...CLIENT, lost: 0, checked: 0.5 }, events: [event(0.5, "a2", "pause")] }, /^The client hashes each key/],
+];
+for (const [changes, caption] of STAGES) test(`caption ${caption}`, async () => assert.match((await show(changes)).caption, caption));
+
+test("the totals and the verdict are the client's", async () => {
+  const { totals, caption, verdict } = await show({ client: { ...CLIENT, failed: 4, lost: 6 } });
+  assert.deepEqual([totals, verdict], [["50 writes acknowledged", "4 refused", "6 lost"], "bad"]);
+  assert.match(caption, /^50 writes acknowledged, 4 refused, and 6 lost/);
+});
+
+test("a new cluster is good only if every master has a replica", async () => {
+  assert.equal((await show({}, { shares: [] })).verdict, "good");
+  assert.match((await show({ nodes: { b2: { master: "a" } } }, { shares: [] })).caption, /but b has no replica/);
+});
+
+test("a node is flagged once half of the nodes suspect it", async () => {
+  const nodes = { a: { ...KILLED, failed_by: ["b"] }, b2: { suspected_by: ["b", "c", "a2"] }, c: { ok: false }, c2: { suspected_by: ["a2"] } };
+  const { picture } = await show({ nodes, timers: { b: [0, 5] }, delays: [["b", "c", 0.1]], cuts: [["b2", "b"]] });
+  assert.deepEqual(statuses(picture), { a: "killed · FAIL", b: "timeout", c: "suspects b2", a2: "suspects 2 nodes", b2: "replica · PFAIL", c2: "replica · 2 keys" });
+  assert.deepEqual(linksOf(picture), ["a a2 down", "b b2 cut", "c c2 up", "a b down", "a c down", "b c up +100 ms"]);
+  const moving = statuses((await show({ moving: [[7, "a", "b"]], nodes: { c: { ok: false } } })).picture);
+  assert.deepEqual([moving.a, moving.b, moving.c], ["migrating", "importing", "16,184 slots · CLUSTERDOWN"]);
+});
+
+test("slot ranges include both ends, and a slot without an owner is stale too", async () => {
+  const { unservedSlots, staleSlots } = await create("slot-bars.js");
+  const shares = [[0, 9, "a"], [20, 20, "b"]];
+  assert.deepEqual([unservedSlots({ shares }), staleSlots({ shares, client: { table: [[0, 20, "a"]] } }), staleSlots({ shares })], [16373, 11, 0]);
+});
+
+test("replicas stand below their masters, and keep their place in a failover", async () => {
+  const { columnsOf, clusterLayout } = await create("cluster-layout.js");
+  const columns = columnsOf(changed(NODES, { a: { role: "replica", master: "a2" }, a2: { role: "master", master: "" } }));
+  const { places } = clusterLayout([{ columns, clients: [] }], 900);
+  assert.deepEqual(NODES.map(({ name }) => [places.get(name).x, places.get(name).y]), [[150, 62], [450, 62], [750, 62], [150, 142], [450, 142], [750, 142]]);
+});

@@ -1,0 +1,112 @@
+// The numbers and verdicts of the views that belong to one lesson.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { changed, create, draw, elementsIn, event, framesOf, kit, load, statuses, textsIn } from "./kit.mjs";
+
+test("durability counts what each kind of failure would lose", async () => {
+  const show = (/** @type {object} */ state) => draw("durability", { frames: framesOf({ acknowledged: 100, cached: 90, stored: 60, ...state }), meta: { fault: "kill -9" } });
+  const running = await show({});
+  assert.match(running.caption, /OK for 100 writes\. A power failure now would lose up to 40 of them, and even kill -9 would lose 10\./);
+  assert.deepEqual(running.texts.slice(1, 6), ["In Redis's memory: 100", "In the page cache: 90", "10 not here yet", "On disk: 60", "40 not here yet"]);
+  assert.match((await show({ cached: 100, stored: 101 })).caption, /All of them are on disk\.$/);
+  const { caption, verdict } = await show({ over: true, lost: 8 });
+  assert.match(caption, /back with 100 of its 108 writes\. 8 acknowledged writes/);
+  assert.deepEqual([verdict, (await show({ over: true, lost: 0 })).verdict], ["bad", "good"]);
+});
+
+test("stale reads are shown beside the prediction", async () => {
+  const state = { lag: 0.05, rate: 2, stale: 19, reads: 200, total: 0.095, expected: 0.1, age: 0.02, share: 0, recent: "01" };
+  const { caption, texts } = await draw("stale", { frames: framesOf(state), meta: { replica: "r" } });
+  assert.match(caption, /^With 50 ms of lag and 2 writes .* 19 of 200 reads from r were stale: 9\.5%, where the formula predicts 10%\. .* 20 ms out/);
+  assert.deepEqual(texts.slice(1, 3), ["9.5% stale", "10% predicted"]);
+});
+
+test("a scan is judged by the hit rate's lowest point, for six seconds", async () => {
+  const cache = { up: true, keys: "cm.", useful: 1, other: 0, evicted: 4, scan_left: 0, hit_rate: 80, control_values: { policy: "allkeys-lru", room: 3 } };
+  const after = (/** @type {number} */ lowest, /** @type {number} */ seconds) => draw("eviction", {
+    frames: framesOf({ ...cache, hit_rate: 5 }, { ...cache, scan_left: 9 }, { ...cache, scan_left: 1, hit_rate: lowest }, ...Array(seconds).fill(cache)),
+  });
+  assert.match((await after(65, 1)).caption, /fell from 80% to 65%/);
+  assert.deepEqual([(await after(65, 6)).verdict, (await after(66, 6)).verdict, (await after(65, 7)).verdict], ["bad", "good", ""]);
+  assert.match((await after(65, 7)).caption, /has evicted 4 keys/);
+});
+
+test("a benchmark run is compared with the end of the first", async () => {
+  const report = (/** @type {number} */ run, /** @type {number} */ rps) => {
+    const total = { rps, p50: 0.5, p95: 2, p99: 4, max: 1500 };
+    return { ...total, run, total, elapsed: 1, errors: 3, histogram: [[30, 7]] };
+  };
+  const meta = { runs: [{ label: "plain" }, { label: "pipelined" }], buckets_a_decade: 10 };
+  const { caption, stage } = await draw("benchmark", { frames: framesOf(report(0, 1), report(0, 8000), report(1, 20_000)), meta });
+  assert.equal(caption, "Run 2 (pipelined) handles 20 k requests per second, 2.5 times as many as run 1. Median latency is 500 µs.");
+  assert.deepEqual(textsIn(stage, "td").slice(8), ["2", "pipelined", "20,000", "500 µs", "2 ms", "4 ms", "1.5 s", "3"]);
+  assert.deepEqual(textsIn(stage, "title"), ["7 requests from 1 ms"]);
+});
+
+test("the table of cache sizes shows miss ratios as percentages", async () => {
+  const { stage } = await draw("cache-size", { frames: framesOf({ points: [[1, 1], [1000, 0.125]], rows: [[1000, 0.125]] }) });
+  assert.deepEqual(textsIn(stage, "td"), ["1,000", "12.5%"]);
+});
+
+test("a prediction is right within its tolerance, on both sides", async () => {
+  const said = async (/** @type {unknown} */ guess, meta = {}) =>
+    (await draw("check", { frames: framesOf({}), meta: { choices: [], answer: 100, tolerance: 0.25, guess, ...meta } })).texts[0];
+  assert.deepEqual(await Promise.all([74, 75, 125, 126].map((guess) => said(guess))), ["not quite", "right", "right", "not quite"]);
+  assert.deepEqual([await said(0, { answer: 0 }), await said("a", { choices: ["a", "b"], answer: "b" })], ["right", "not quite"]);
+});
+
+test("two sliders select one outcome of their grid", async () => {
+  const sliders = [{ label: "x", texts: ["0", "1"], start: 1 }, { label: "y", texts: ["0", "1", "2"], start: 1 }];
+  const outcomes = ["00", "01", "02", "10", "11", "12"].map((sentence) => ({ sentence, marks: [] }));
+  const { stage } = await draw("slider", { frames: framesOf({}), meta: { sliders, outcomes } });
+  assert.deepEqual([textsIn(stage, "p"), textsIn(stage, "dd")], [["11"], ["01"]]);
+});
+
+test("a slider's bars share one scale, which is rounded up", async () => {
+  const { markPicture } = await create("slider-marks.js");
+  const bar = (/** @type {number} */ value) => [{ kind: "bar", label: "", text: "", start: 40, value }];
+  const picture = markPicture([bar(50), bar(151)], { unit: "ms" });
+  picture.show(bar(50));
+  assert.deepEqual([elementsIn(picture.element, "i")[0].attributes.style, textsIn(picture.element)], ["left:20%;width:25%", ["0", "200 ms"]]);
+});
+
+test("an incident's alert is red for symptoms, and amber for a warning", async () => {
+  const { alertTone } = await load("kind-incident.js", "\nexport { alertTone };");
+  const states = [{ phase: "earlier" }, { phase: "checking", has_symptoms: true }, { has_symptoms: true, is_firing: true }, { is_firing: true }, {}];
+  assert.deepEqual(states.map(alertTone), ["muted", "blue", "red", "amber", "teal"]);
+});
+
+test("the database shows its busy workers and its queue", async () => {
+  const { databaseParts } = await create("application-database.js");
+  const { applicationLayout } = await create("application-layout.js");
+  const picture = kit.svg("g", {}, databaseParts({ workers: 24, busy: 6, queued: 30, abandoned: 4, limit: 50, capacity: 100 }, applicationLayout(["r"], 900)));
+  assert.deepEqual(textsIn(picture), ["queue, limit 50", "30 waiting, 4 for users who left", "database", "6 of 24 busy"]);
+  assert.equal(elementsIn(picture, "circle").filter(({ attributes }) => /busy/.test(attributes.class)).length, 3);
+});
+
+const { lockNetwork, lockCaption } = await create("locks-model.js");
+/** @type {(changes?: any) => any} */
+const lockOf = (changes) => ({
+  master: "m", value: 7, acknowledged: 9, token: null, cuts: [], delays: [],
+  workers: changed([{ name: "worker-1", state: "running", holds: true, since: 0, read: 7 }, { name: "worker-2", state: "running", holds: false }], changes),
+  servers: [{ name: "m", is_master: true, state: "running", owner: "worker-1:42", expires: 5 }, { name: "r", state: "running" }],
+});
+
+test("a lock's holder is stale from the moment its key expires", () => {
+  const frozen = lockOf({ "worker-1": { state: "paused" } });
+  assert.match(lockCaption(lockOf(), [], 1).caption, /^worker-1 is working\. It will write 8 /);
+  assert.match(lockCaption(frozen, [], 4.9).caption, /TTL keeps draining/);
+  assert.match(lockCaption(frozen, [], 5).caption, /^The key is gone/);
+  assert.match(lockCaption(lockOf({ "worker-2": { holds: true } }), [], 1).caption, /^Two holders.* Nobody tells worker-2/);
+  assert.match(lockCaption(lockOf({ "worker-1": { holds: false, state: "killed" } }), [], 1).caption, /the key says "worker-1"/);
+  const network = lockNetwork(frozen, 3, 4);
+  assert.deepEqual(statuses(network), { "worker-1": "frozen · read 7", "worker-2": "waiting", m: "worker-1,", r: "no lock", database: "counter 7" });
+  assert.deepEqual([network.nodes[2].timer.since, network.nodes[4].tone], [2, "red"]);
+});
+
+test("an overwrite is news for two seconds", () => {
+  const events = [event(1, "worker-1", "overwrite", "wrote 7"), event(4, "worker-1", "refused")];
+  assert.deepEqual([0.9, 1, 2.9, 3, 4].map((now) => lockCaption(lockOf(), events, now).verdict), [undefined, "bad", "bad", undefined, "good"]);
+  assert.match(lockCaption(lockOf(), events, 1).caption, /9 increments were acknowledged, and the counter says 7/);
+});

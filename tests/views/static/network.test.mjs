@@ -1,0 +1,78 @@
+// What every network picture shares: sides, messages in flight and the timeline.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { create, elementsIn, framesOf, kit, load, textsIn } from "./kit.mjs";
+
+const { sidesOf, tiers, detourOf } = await create("network-layout.js");
+const { readTraffic } = await create("network-messages.js");
+const { writesTimeline } = await create("timeline.js");
+const nodes = [{ name: "c", role: "client" }, { name: "m", role: "master" }, { name: "r1", role: "replica" }, { name: "r2", role: "replica" }];
+
+test("only a complete cut makes sides, and the client's side comes first", () => {
+  const sides = (/** @type {string[]} */ ...cuts) => sidesOf(nodes, cuts.map((cut) => cut.split("-"))).map((/** @type {string[]} */ side) => side.toSorted().join(" "));
+  assert.deepEqual(sides("m-r1"), ["c m r1 r2"]);
+  assert.deepEqual(sides("m-r1", "m-r2"), ["c m", "r1 r2"]);
+  assert.deepEqual(sides("m-r1", "m-r2", "c-m"), ["c r1 r2", "m"]);
+  assert.deepEqual(sides("c-m", "c-r1", "c-r2"), ["c", "m r1 r2"]);
+});
+
+test("sides stand next to each other, or above each other on a narrow screen", () => {
+  const corners = (/** @type {number} */ width) => tiers(nodes, [["c", "m"], ["r1", "r2"]], width).panels.map((/** @type {any} */ { x, y }) => [x, y]);
+  assert.deepEqual([corners(750), corners(400)], [[[0, 0], [430, 0]], [[0, 0], [0, 122]]]);
+});
+
+test("a link bends only around a node that is in its way", () => {
+  const bend = (/** @type {number} */ y) => detourOf("a", "b", new Map([["a", { x: 0, y: 100 }], ["b", { x: 200, y: 100 }], ["c", { x: 100, y, label: "below" }]]));
+  assert.deepEqual([bend(100), bend(140)], [-32, 0]);
+});
+
+test("a reply flies after its request, and a failed message stays longer", () => {
+  const traffic = readTraffic({
+    flight_seconds: 1,
+    traffic0: [[1, "c", "m", "request", "SET", "", "", 0], [1, "m", "c", "ok", "OK", "", "", 1]],
+    traffic1: [[5, "c", "m", "request", "GET", "", "lost", 0]],
+  });
+  const flying = (/** @type {number} */ time) => traffic.at(time).map((/** @type {any} */ { message, progress }) => `${message.text} ${progress}`).join();
+  assert.deepEqual([0.5, 1.25, 2.5, 3.5, 6.5, 7].map(flying), ["", "SET 0.25", "OK 0.5", "", "GET 1.5", ""]);
+  assert.deepEqual(traffic.categories, ["request", "ok", "error"]);
+});
+
+test("votes slow the replay down, and it doesn't jump over them", () => {
+  const traffic = readTraffic({ traffic0: [2, 2.05].map((time) => [time, "a", "b", "vote", "", "vote?", "", 0]) });
+  assert.deepEqual([1.9, 2, 2.1, 2.12].map(traffic.rateAt), [1, 0.05, 0.05, 1]);
+  assert.deepEqual([[0, 1], [1, 5], [2, 1], [3, 1]].map(([time, seconds]) => traffic.advance(time, seconds).toFixed(2)), ["1.00", "2.00", "2.05", "4.00"]);
+});
+
+test("the timeline reveals a loss only once it was found", () => {
+  const stage = kit.html("div");
+  const timeline = writesTimeline(stage);
+  const marks = [{ time: 5, label: "kill", title: "" }];
+  timeline.resize(1008);
+  timeline.update({ start: 0, end: 10, marks, spans: [{ writer: "w", since: 1, until: 3, count: 3, outcome: "lost", found: 8, node: "m", detail: "" }] });
+  const shown = (/** @type {number} */ now) => {
+    timeline.show(now, { acknowledged: 1200, refused: 2, lost: now < 8 ? null : 0 });
+    const bar = elementsIn(stage, "rect")[1];
+    return [Math.round(bar.attributes.width), bar.dataset.tone, elementsIn(stage, "circle")[0].style.display, textsIn(timeline.footer).join(", ")];
+  };
+  assert.deepEqual([0.5, 2, 8].map(shown), [
+    [0, "teal", "none", "1,200 writes acknowledged, 2 refused, lost: not checked yet"],
+    [100, "teal", "none", "1,200 writes acknowledged, 2 refused, lost: not checked yet"],
+    [300, "red", "", "1,200 writes acknowledged, 2 refused, 0 lost"],
+  ]);
+});
+
+test("labels of close events don't overlap, and stay in the picture", async () => {
+  const { placeLabels } = await load("timeline.js");
+  const placed = placeLabels([100, 110, 395].map((time) => ({ time, label: "label" })), (/** @type {number} */ time) => time, 400);
+  assert.deepEqual(placed.map((/** @type {any} */ { from, to, lane }) => [from, to, lane]), [[104, 139, 1], [114, 149, 0], [356, 391, 0]]);
+});
+
+test("a chart draws the past on the scale of the whole run, with gaps for unknown values", async () => {
+  const { runChart } = await create("run-chart.js");
+  const line = (/** @type {object} */ style) => runChart({
+    frames: framesOf(0, 5, null, 2, 10), index: 3, box: { x: 0, y: 0, width: 462, height: 144 }, title: "", formatValue: String,
+    series: [{ name: "", valueOf: (/** @type {number} */ value) => value }], ...style,
+  }).find((/** @type {any} */ part) => part.attributes.class === "rl-chart-line").attributes.d;
+  assert.deepEqual([{}, { isStepped: true }, { isRate: true }].map(line), ["L156.0,74.0", "H156.0V74.0", "V74.0H156.0"].map((step) => `M56.0,124.0${step}M356.0,104.0`));
+});

@@ -1,0 +1,138 @@
+// The player's clock, its bar and its list of events.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { create, elementsIn, event, textsIn } from "./kit.mjs";
+
+const { Player } = await create("player.js");
+const { playerBar, eventList, onKey } = await create("player-bar.js");
+
+let clockMs = 0;
+/** @type {(now: number) => void} */
+let nextFrame = () => {};
+Object.assign(globalThis, { requestAnimationFrame(/** @type {typeof nextFrame} */ callback) { nextFrame = callback; }, cancelAnimationFrame() {} });
+performance.now = () => clockMs;
+const pass = (/** @type {number} */ seconds) => nextFrame(clockMs += seconds * 1000);
+
+const recordingOf = (/** @type {number[]} */ times, meta = {}) => ({ frames: times.map((time) => ({ time })), meta, events: [event(11, "a", "kill"), event(13, "b", "start")] });
+
+function playerOf({ times = [10, 11, 12, 14], meta = {}, live = false } = {}) {
+  const player = new Player(recordingOf(times, meta), () => {}, live);
+  player.seek(live ? player.last : 0);
+  return player;
+}
+
+function simulated() {
+  const player = playerOf({ live: true });
+  /** @type {string[]} */
+  const calls = [];
+  player.simulation = { start: () => calls.push("start"), stop: () => calls.push("stop") };
+  return { player, calls };
+}
+
+test("a replay takes about twelve seconds, and a live lab runs in real time", () => {
+  const cases = [{ times: [0, 24] }, { times: [0, 25] }, { times: [0, 9999] }, { meta: { speed: 10 } }, { times: [0, 99], live: true }, { meta: { pace: "steps" } }];
+  assert.deepEqual(cases.map((options) => playerOf(options).speed), [2, 5, 60, 10, 1, 1]);
+});
+
+test("seeking shows the last frame that isn't in the future", () => {
+  const player = playerOf();
+  const shownAt = (/** @type {number} */ seconds) => {
+    player.seekTime(seconds);
+    return [player.index, player.now];
+  };
+  assert.deepEqual([-1, 0.5, 1, 3.5, 9].map(shownAt), [[0, 10], [0, 10.5], [1, 11], [2, 13.5], [3, 14]]);
+});
+
+test("a replay advances at its speed, stops at the end and starts over", () => {
+  const player = playerOf({ meta: { speed: 2 } });
+  player.play();
+  pass(0.5);
+  pass(0.25);
+  assert.deepEqual([player.clock, player.index, player.playing], [1.5, 1, true]);
+  pass(2);
+  assert.deepEqual([player.clock, player.playing], [4, false]);
+  player.toggle();
+  assert.deepEqual([player.clock, player.playing], [0, true]);
+});
+
+test("a live view follows new frames only while it shows the present", () => {
+  const player = playerOf({ live: true });
+  player.update(recordingOf([10, 11, 12, 14, 15]));
+  assert.equal(player.now, 15);
+  player.step(-2);
+  player.update(recordingOf([10, 11, 12, 14, 15, 16]));
+  assert.deepEqual([player.now, player.following], [12, false]);
+  player.update(recordingOf([10, 12, 15, 16]));
+  assert.equal(player.index, 1, "thinning keeps the moment");
+  player.seekTime(6);
+  assert.ok(player.following);
+});
+
+test("a step that was on its way doesn't resume a paused simulation", () => {
+  const { player, calls } = simulated();
+  player.play();
+  player.pause();
+  player.setRunning(true);
+  player.update(recordingOf([10, 11, 12, 14, 15]));
+  assert.deepEqual([calls, player.playing, player.now], [["start", "stop"], false, 14]);
+  player.setRunning(false);
+  player.setRunning(true);
+  assert.ok(player.playing);
+});
+
+test("a replay that reaches the present starts the simulation", () => {
+  const { player, calls } = simulated();
+  player.seek(2);
+  player.play();
+  pass(1);
+  assert.deepEqual(calls, []);
+  pass(1);
+  assert.deepEqual([calls, player.following], [["start"], true]);
+});
+
+test("a live player trails new frames smoothly, but jumps over a long gap", () => {
+  const { player } = simulated();
+  player.play();
+  player.update(recordingOf([10, 14, 15]));
+  pass(0.17);
+  assert.equal(player.now.toFixed(2), "14.85");
+  player.update(recordingOf([10, 14, 15, 18]));
+  pass(0.01);
+  assert.equal(player.now, 18);
+});
+
+test("the bar shows the time since the origin, and marks the events", () => {
+  const player = playerOf({ meta: { origin: 10 } });
+  const { bar, update, show } = playerBar(player);
+  player.seek(1);
+  update();
+  show();
+  assert.equal(elementsIn(bar, "input")[0].attributes["aria-valuetext"], "1.0 s / 4.0 s, frame 2 of 4");
+  assert.deepEqual(elementsIn(bar, "i").map(({ style }) => style.left), ["25%", "75%"]);
+  player.seek(3);
+  show();
+  assert.deepEqual(elementsIn(bar, "button").map(({ disabled }) => Boolean(disabled)), [false, false, true]);
+});
+
+test("the event list has the past, newest first, and each entry seeks to its moment", () => {
+  const player = playerOf();
+  const { box, show } = eventList(player);
+  const kindsAt = (/** @type {number} */ seconds) => {
+    player.seekTime(seconds);
+    show();
+    return textsIn(box, "b");
+  };
+  assert.deepEqual([0.9, 1, 4].map(kindsAt), [[], ["kill"], ["start", "kill"]]);
+  elementsIn(box, "button")[0].listeners.click();
+  assert.equal(player.now, 13);
+});
+
+test("keys step through the frames, unless they are shortcuts of the browser", () => {
+  const player = playerOf();
+  const press = (/** @type {string} */ key) => {
+    onKey({ key, altKey: key === "Home", target: { matches: () => false }, preventDefault() {}, stopPropagation() {} }, player);
+    return player.index;
+  };
+  assert.deepEqual(["ArrowRight", "End", "ArrowLeft", "Home"].map(press), [1, 3, 2, 2]);
+});

@@ -1,0 +1,98 @@
+// What the proxy view says about a ring of shards, and about the whole stack.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { changed, create, draw, event, framesOf, linksOf, statuses, textsIn } from "./kit.mjs";
+
+const up = { state: "running", rate: 10 };
+const shardOf = (/** @type {string} */ name) => ({ ...up, name, keys: 3, ejected: [], share: 0.5 });
+const proxyOf = (/** @type {string} */ name) => ({ ...up, name, clients: 4, connections: 2, ejections: 0 });
+const COMMON = { cuts: [], delays: [], answered: 100, missed: 30, failed: 5 };
+const META = { bucket: 0.5, errors: ["timeout"], loads: [{ kind: "get", buckets: [[0, 50, [], 0], [1, 6, [], 1], [2, 4, [], 2]] }] };
+const KILLED = { state: "killed" };
+
+/** @type {(state: any, events: any[], meta?: any) => ReturnType<typeof draw>} */
+const show = (state, events, meta = META) => draw("proxy", { frames: framesOf(state, state), events, meta });
+
+/** @type {(changes: any) => ReturnType<typeof draw>} */
+const ring = ({ nodes, events = [], meta, ...rest }) =>
+  show({ ...COMMON, distribution: "ketama", proxies: changed([proxyOf("p")], nodes), shards: changed(["a", "b"].map(shardOf), nodes), ...rest }, events, meta);
+
+/** @type {(changes: any) => ReturnType<typeof draw>} */
+function stack({ nodes, events = [], ...rest }) {
+  const servers = changed([{ ...up, name: "m", role: "master" }, { ...up, name: "r", role: "replica" }], nodes);
+  return show({
+    ...COMMON,
+    quorum: 2,
+    proxies: changed([{ ...proxyOf("p"), router: "MASTER", holds: true }, { ...proxyOf("q"), router: "BACKUP", holds: false }], nodes),
+    shards: changed([{ ...shardOf("a"), master: "m", state: servers[0].state, servers }], nodes),
+    sentinels: changed(["s1", "s2", "s3"].map((name) => ({ ...up, name })), nodes),
+    ...rest,
+  }, events);
+}
+
+const logged = (/** @type {string[]} */ ...kinds) => kinds.map((kind) => event(0.5, "s1", kind, "master a"));
+
+/** @type {[typeof ring, any, RegExp][]} */
+const STAGES = [
+  [ring, {}, /one of 2 shards\. So far it has served 100 requests, for 4 clients over 2 connections/],
+  [ring, { answered: 0, failed: 0, distribution: "random" }, /^Clients know a single address.* a random one/],
+  [ring, { nodes: { p: { state: "paused" } } }, /^p is frozen\. The shards still/],
+  [ring, { nodes: { a: KILLED } }, /^a is down but still on the ring/],
+  [ring, { nodes: { a: KILLED, b: { state: "paused" } } }, /^a is down, and b is frozen\. No shard is left/],
+  [ring, { nodes: { a: { ...KILLED, ejected: ["p"] } } }, /^p has ejected a/],
+  [ring, { nodes: { a: { ejected: ["p"] } } }, /^a is up, but the proxy has no health check/],
+  [ring, { cuts: [["p", "b"]] }, /^p can't reach b/],
+  [ring, { events: [event(0.5, "p", "return", "a")], rerouted: 9 }, /5 of 105 requests failed\. But 9 writes went/],
+  [ring, { events: [event(0.5, "p", "reload", "b was added")] }, /^b was added.* 30% of the requests missed \(30 in all\)/],
+  [stack, {}, /virtual IP, which p holds\. .* copies the write/],
+  [stack, { nodes: { m: KILLED } }, /^m is down, so requests for a fail/],
+  [stack, { events: logged("+sdown") }, /^s1 considers the master of a down/],
+  [stack, { events: logged("+sdown", "+odown") }, /^A quorum agrees/],
+  [stack, { events: logged("+sdown", "+odown", "-odown") }, /^s1 considers/],
+  [stack, { events: logged("+sdown", "+odown", "-sdown") }, /^The client knows only/],
+  [stack, { events: logged("+odown", "+elected-leader") }, /^s1 leads the failover of a/],
+  [stack, { events: logged("+odown", "+elected-leader", "-failover-abort-no-good-slave") }, /^A quorum agrees/],
+  [stack, { nodes: { m: KILLED, s1: KILLED } }, /^m is down, so requests/],
+  [stack, { nodes: { m: KILLED, s1: KILLED, s2: KILLED }, quorum: 1 }, /votes of 2 of the 3 Sentinels/],
+  [stack, { nodes: { m: KILLED }, quorum: 3 }, /^m is down, so requests/],
+  [stack, { nodes: { m: KILLED }, quorum: 4 }, /The quorum is 4/],
+  [stack, { nodes: { m: KILLED, r: KILLED } }, /can't reach a replica to promote/],
+  [stack, { nodes: { r: { role: "master" }, a: { master: "r", targets: { p: "m" } } } }, /^Split brain: a proxy still writes to m/],
+  [stack, { nodes: { r: { role: "master" }, a: { master: "r", targets: { q: "m" } } } }, /^m still acts as a master/],
+  [stack, { nodes: { p: KILLED } }, /its host still has the virtual IP/],
+  [stack, { nodes: { p: { holds: false } }, timers: { q: [0, 1] } }, /so q claims it/],
+  [stack, { nodes: { q: { holds: true } } }, /^p and q can't hear each other/],
+  [stack, { checked: 0.6, lost: 2, events: [event(0.5, "r", "kill")] }, /saw 5 errors, and 2 acknowledged writes didn't survive/],
+  [stack, { checked: 0.4, lost: 0, events: [event(0.5, "r", "kill")] }, /^The client knows only/],
+  [stack, { events: [event(0, "p", "hold")] }, /^The client knows only/],
+  [stack, { events: [event(0, "q", "hold"), event(1, "p", "hold")] }, /^p has taken over the virtual IP/],
+];
+for (const [view, changes, caption] of STAGES) test(`caption ${caption}`, async () => assert.match((await view(changes)).caption, caption));
+
+test("misses don't count as successes, and the client shows only the last second", async () => {
+  const { totals, picture, stage } = await ring({ checked: 1, lost: 2 });
+  assert.deepEqual(totals, ["70 succeeded", "30 misses", "5 errors", "2 writes lost"]);
+  assert.deepEqual(statuses(picture), { client: "70% hits", p: "4 clients", a: "10 requests/s · 3 keys", b: "10 requests/s · 3 keys" });
+  assert.equal(textsIn(stage, "title")[1], "0.5 s: 5 succeeded, 1 missed, 0 failed");
+  const failing = await ring({ meta: { ...META, loads: [1, 2].map((count) => ({ kind: "set", buckets: [[2, 6, [[0, count]], 0]] })) } });
+  assert.deepEqual([failing.totals, statuses(failing.picture).client], [["70 succeeded", "5 errors"], "20% errors"]);
+});
+
+test("an ejected shard counts down from its latest ejection", async () => {
+  const { picture } = await ring({ nodes: { a: { ejected: ["p"] } }, events: [event(0.1, "p", "eject", "a for 5 s"), event(0.7, "p", "eject", "a for 30 s")] });
+  assert.deepEqual(picture.nodes[2].timer, { since: 0.7, seconds: 30, label: "retry in" });
+  assert.deepEqual(linksOf(picture), ["client p up", "p a down", "p b up"]);
+});
+
+test("only the proxy with the virtual IP carries requests", async () => {
+  const { picture, verdict } = await stack({ checked: 1, lost: 0 });
+  assert.deepEqual([linksOf(picture), verdict], [["client p up", "p m up", "p q up", "m r up"], "good"]);
+  assert.deepEqual([statuses(picture).p, statuses(picture).q], ["has the IP", "standby"]);
+});
+
+test("a Sentinel keeps its opinion until the frame has the new master", async () => {
+  const { sentinelOpinions } = await create("proxy-model.js");
+  const events = [...logged("+odown"), event(0.6, "s1", "+switch-master", "a m r")];
+  assert.deepEqual([0.5, 0.6].map((time) => sentinelOpinions(events, time).length), [1, 0]);
+});

@@ -1,0 +1,120 @@
+// What the Sentinel and partition views say about a failover.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { changed, create, draw, event, framesOf, linksOf, statuses, textsIn } from "./kit.mjs";
+
+const server = { state: "running", role: "replica", follows: "m", link: "up" };
+const SERVERS = [{ ...server, name: "m", role: "master", follows: "", keys: 1 }, { ...server, name: "r1" }, { ...server, name: "r2" }];
+const SENTINELS = ["s1", "s2", "s3"].map((name) => ({ name, state: "running", master: "m", quorum: 2, others: 2, failover: "" }));
+const DEAD = { m: { state: "killed" } };
+
+/** @type {(changes?: any) => any} */
+const stateOf = ({ nodes, sentinels, ...rest } = {}) => ({
+  master: "m", cuts: [], delays: [], clients: { w: "client" }, writes: { acknowledged: 0, failed: 0, lost: 0 },
+  nodes: changed(SERVERS, nodes), sentinels: changed(SENTINELS, sentinels), ...rest,
+});
+const show = (/** @type {any} */ changes, recording = {}, moment = {}) => draw("sentinel", { frames: framesOf(stateOf(), stateOf(changes)), ...recording }, moment);
+
+/** @type {[any, RegExp][]} */
+const STAGES = [
+  [{}, /^m is the master, with 2 replicas\. Each Sentinel/],
+  [{ cuts: [["m", "r1"]], sentinels: { s3: { state: "killed" } } }, /with 1 replica\. Only 2 of the 3 Sentinels/],
+  [{ nodes: { r1: { link: "down" }, r2: { state: "paused" } }, sentinels: { s2: { config_epoch: 4 } } }, /new master \(epoch 4\), with 0 replicas/],
+  [{ master: "" }, /^No Sentinel answers/],
+  [{ nodes: DEAD }, /^m doesn't answer PING\. Each Sentinel waits/],
+  [{ cuts: [["m", "s1"]] }, /^The network is cut between m/],
+  [{ cuts: [["m", "s1"]], timers: { s1: [0, 5] } }, /The Sentinels that are cut off from it wait/],
+  [{ sentinels: { s2: { s_down: true } } }, /^s2 considers m down .* quorum of 2,/],
+  [{ sentinels: { s1: { s_down: true }, s2: { s_down: true }, s3: { s_down: true, state: "paused" } } }, /^2 Sentinels consider/],
+  [{ sentinels: { s1: { o_down: true } } }, /no leader yet/],
+  [{ sentinels: { s1: { failover: "wait_start" } } }, /without a quorum or a vote/],
+  [{ sentinels: { s1: { failover: "wait_start", o_down: true, quorum: 1, others: 3 } } }, /s1 asks for votes, and needs 3 of 4/],
+  [{ sentinels: { s1: { failover: "wait_start", o_down: true, quorum: 3 } } }, /needs 3 of 3/],
+  [{ nodes: DEAD, sentinels: { s1: { failover: "select_slave" } } }, /^s1 leads the failover/],
+  [{ nodes: { r2: { role: "master" } }, sentinels: { s1: { failover: "wait_promotion" } } }, /^r2 has received REPLICAOF NO ONE/],
+  [{ master: "r1", nodes: { r1: { role: "master" } } }, /report r1, so whatever m accepts/],
+  [{ nodes: { m: { role: "replica" } } }, /doesn't act as one/],
+];
+for (const [changes, caption] of STAGES) test(`caption ${caption}`, async () => assert.match((await show(changes)).caption, caption));
+
+test("the acknowledged total includes the lost writes", async () => {
+  const { totals, caption, verdict } = await show({ writes: { acknowledged: 90, failed: 7, lost: 10 }, checked: 1 });
+  assert.deepEqual([totals, verdict], [["100 writes acknowledged", "7 refused", "10 lost"], "bad"]);
+  assert.match(caption, /10 acknowledged writes didn't survive\. 7 writes got an error/);
+});
+
+test("no loss is claimed before a check, or after a later fault", async () => {
+  const writes = { acknowledged: 90, failed: 0, lost: 0 };
+  const verdictAfter = async (/** @type {number} */ time) => (await show({ writes, checked: 0.5 }, { events: [event(time, "r1", "kill")] })).verdict;
+  assert.equal((await show({ writes })).totals[2], "lost: not checked yet");
+  assert.deepEqual([await verdictAfter(0.4), await verdictAfter(0.6), await verdictAfter(2)], ["good", "", "good"]);
+});
+
+test("nodes and links show each one's own condition", async () => {
+  const changes = {
+    nodes: { r1: { syncing: true, link: "down" }, r2: { state: "killed" } }, cuts: [["m", "s1"]], delays: [["m", "s2", 0.25]], timers: { s1: [0, 5], s3: [0, 5] },
+    sentinels: { s2: { s_down: true, o_down: true } },
+  };
+  const { picture } = await show(changes, { meta: { writes: [{ writer: "w", since: 0, until: 1, outcome: "failed", node: "m" }] } });
+  assert.deepEqual(statuses(picture), { client: "writes fail", m: "master · 1 key", r1: "full resync", r2: "killed", s1: "SDOWN in", s2: "ODOWN", s3: "watching" });
+  assert.deepEqual(linksOf(picture), ["s1 s2 up", "s1 s3 up", "s1 m cut", "s2 s3 up", "s2 m down +250 ms", "s3 m up", "m r1 down", "m r2 down", "client m down"]);
+  assert.match(picture.nodes.at(-1).detail, /quorum 2 of 3/);
+});
+
+test("log events between two frames take effect at their own time", async () => {
+  const events = [event(0.5, "s1", "+odown", "master x"), event(1.2, "s2", "+sdown", "master x"), event(1.2, "s3", "+sdown", "slave y"), event(1.6, "s2", "+elected-leader", "master x")];
+  const sentinelsAt = async (/** @type {number} */ now) => Object.values(statuses((await show({}, { events }, { now })).picture)).slice(-3);
+  assert.deepEqual([await sentinelsAt(1.5), await sentinelsAt(1.6)], [["watching", "SDOWN", "watching"], ["watching", "leader", "watching"]]);
+});
+
+test("a milestone is labeled once, however many Sentinels log it", async () => {
+  const events = [event(0.1, "m", "pause"), event(0.2, "s1", "+sdown", "slave r1"), event(0.4, "s1", "+sdown", "master x"), event(0.9, "s2", "+sdown", "master x")];
+  const { stage } = await show({}, { events });
+  assert.equal(stage.children[0].attributes["aria-label"], "Timeline, freeze m at 0.1 s, +sdown at 0.4 s");
+  assert.equal(textsIn(stage, "title").length, 4);
+});
+
+test("a partition's caption tells a quorum from a majority", async () => {
+  const { cutCaption, partitionVerdict } = await create("partition-model.js");
+  const state = stateOf({ sentinels: { s1: { s_down: true } } });
+  const nodes = [...SERVERS, ...SENTINELS.map((each) => ({ ...each, role: "sentinel" }))];
+  const caption = (/** @type {string[]} */ away, /** @type {number} */ voters, /** @type {number} */ quorum) =>
+    cutCaption(state, nodes, { master: "m", sides: { m: "A", ...Object.fromEntries(away.map((name) => [name, "B"])) } }, { voters, quorum });
+  assert.match(caption(["r1"], 3, 2), /^No Sentinel is running on side B/);
+  assert.match(caption(["s2"], 3, 2), /wait for down-after-milliseconds/);
+  assert.match(caption(["s1", "r1"], 3, 2), /1 of 3 Sentinels, short of the quorum of 2/);
+  assert.match(caption(["s1", "s2", "r1"], 4, 2), /a quorum, but not the majority/);
+  assert.match(caption(["s1", "s2"], 3, 2), /no replica to promote/);
+  assert.match(caption(["s1", "s2", "r1"], 3, 2), /which promotes a replica/);
+  assert.deepEqual(partitionVerdict({ total: 3, master: "m" }, "r1"), { caption: "The network is healed. r1 has replaced m, and 3 acknowledged writes were lost.", verdict: "bad" });
+  assert.deepEqual(partitionVerdict({ total: 0, master: "m" }, "m"), { caption: "The network is healed. m is still the master, and no acknowledged write was lost.", verdict: "good" });
+});
+
+/** @type {(changes: any, runs?: any[]) => ReturnType<typeof draw>} */
+const byHand = ({ nodes, ...rest }, runs = []) => draw("byhand", {
+  meta: { runs },
+  frames: framesOf({ nodes: changed(SERVERS, nodes), client: "m", began: 0, fault: 0, silent: null, downtime: 4, acknowledged: 20, failed: 6, lost: 0, ...rest }),
+});
+
+test("a failover by hand is won without losses, with one master, and faster than run 1", async () => {
+  const runs = (/** @type {number} */ downtime) => [downtime, 4].map((each) => ({ at: 0, number: 1, heir: "r1", downtime: each, failed: 0, lost: 0 }));
+  const verdicts = [];
+  for (const changes of [{}, { lost: 1 }, { recovered: false }, { masters: { m: 1, r1: 2 } }]) verdicts.push((await byHand({ over: true, ...changes })).verdict);
+  for (const downtime of [4.1, 4]) verdicts.push((await byHand({ over: true }, runs(downtime))).verdict);
+  assert.deepEqual(verdicts, ["good", "bad", "bad", "bad", "good", ""]);
+  const { totals, caption } = await byHand({ over: true, lost: 3 });
+  assert.deepEqual(totals, ["23 writes acknowledged", "6 refused", "3 lost"]);
+  assert.match(caption, /for 4\.0 s, and got 6 errors\. 3 acknowledged writes are missing from m/);
+});
+
+test("a failover by hand names the step that is left", async () => {
+  const promoted = { ...DEAD, r1: { role: "master" } };
+  const seen = (/** @type {number} */ at) => ({ seen: { at, offset: 1, keys: 1 } });
+  assert.match((await byHand({ fault: 1, nodes: { ...DEAD, r1: seen(2), r2: seen(0.5) } })).caption, /^m is down and every write fails/);
+  assert.match((await byHand({ fault: 1, nodes: { ...DEAD, r1: seen(2), r2: seen(2) } })).caption, /has to be promoted/);
+  assert.match((await byHand({ nodes: promoted })).caption, /^r1 is a master now, but the client still has the address of m/);
+  assert.match((await byHand({ nodes: promoted, client: "r2", silent: 0 })).caption, /^r1 is a master now/);
+  assert.match((await byHand({ nodes: DEAD, client: "r2", silent: 0 })).caption, /READONLY/);
+  assert.match((await byHand({ nodes: promoted, client: "r1" })).caption, /after 4\.0 s\. But r2 still follows m\.$/);
+});
