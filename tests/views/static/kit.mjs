@@ -54,33 +54,53 @@ class Element {
   remove() { this.replaceWith(); }
   before(/** @type {Element} */ other) { this.replaceWith(other, this); }
   getBoundingClientRect() { return { width: 0, height: 0 }; }
+  getContext() { return null; }
   closest() { return null; }
+  contains() { return false; }
+  focus() {}
   querySelector() { return null; }
   querySelectorAll() { return []; }
 }
 
 const page = Object.assign(new EventTarget(), {
+  documentElement: new Element("html"),
   createElement: (/** @type {string} */ tag) => new Element(tag),
   createElementNS: (/** @type {string} */ _, /** @type {string} */ tag) => new Element(tag),
 });
-Object.assign(globalThis, { document: page, window: globalThis, addEventListener() {} });
+Object.assign(globalThis, { document: page, window: globalThis, DOMRect: Object, addEventListener() {}, cancelAnimationFrame() {}, matchMedia: () => ({ matches: true }) });
 
 /** @type {(name: string, suffix?: string) => Promise<any>} */
-export const load = (name, suffix = "") => import(`data:text/javascript,${encodeURIComponent(readFileSync(new URL(name, STATIC), "utf8") + suffix)}`);
+export const load = (name, suffix = "") =>
+  import(`data:text/javascript,${encodeURIComponent(`${readFileSync(new URL(name, STATIC), "utf8")}${suffix}\n//# sourceURL=${name}`)}`);
 
 await load("i18n.js");
 export const { kit, grow } = await load("redislab-view.js", "\nexport { kit };");
 
 /** @type {any} What a view last asked network.js to draw. */
 let picture = {};
-const networkPicture = () => ({ update() {}, resize() {}, slowDown: () => false, show(/** @type {any} */ model) { picture = model; } });
+const recorded = (/** @type {any} */ real) => ({
+  ...real,
+  show(/** @type {any} */ model) {
+    picture = model;
+    real.show(model);
+  },
+});
+
+/** @type {Map<string, Promise<any>>} */
+const created = new Map();
 
 /** @type {(name: string) => Promise<any>} Returns what a script's factory makes. */
-export async function create(name) {
+export function create(name) {
+  if (!created.has(name)) created.set(name, createAnew(name));
+  return Promise.resolve(created.get(name));
+}
+
+/** @type {(name: string) => Promise<any>} */
+async function createAnew(name) {
   const { default: factory, uses = [] } = await load(name);
   const helpers = await Promise.all(uses.filter((/** @type {string} */ used) => used.endsWith(".js")).map(create));
   const made = factory(Object.assign({ ...kit }, ...helpers));
-  return name === "network.js" ? { ...made, networkPicture } : made;
+  return name === "network.js" ? { ...made, networkPicture: (/** @type {any[]} */ ...given) => recorded(made.networkPicture(...given)) } : made;
 }
 
 /** @type {(element: any, tag?: string) => any[]} The visible elements below this one, in order. */
@@ -99,23 +119,26 @@ export const textsIn = (element, tag) => elementsIn(element, tag).filter(({ chil
 export async function draw(kind, given, { index = given.frames.length - 1, now = given.frames[index].time } = {}) {
   const recording = { events: [], meta: {}, ...given };
   const stage = kit.html("div");
-  const player = { now, recording, playing: false };
+  const player = { now, recording, index, playing: false, speed: 1, pause() {} };
   picture = {};
   const view = (await create(`kind-${kind}.js`)).mount(stage, recording, { player });
   view.resize?.(900);
   view.show(recording.frames[index], index, player);
   const line = elementsIn(stage, "p").find(({ attributes }) => /rl-caption/.test(attributes.class));
-  const tally = elementsIn(stage, "div").find(({ attributes }) => attributes.class === "rl-tally");
+  const tally = withClass(stage, "rl-tally");
   return {
     stage,
     picture,
     /** @type {string} */
-    caption: picture.caption ?? line?.textContent,
-    verdict: (picture.verdict ?? line?.dataset.verdict) || "",
+    caption: line?.textContent,
+    verdict: line?.dataset.verdict || "",
     totals: tally ? textsIn(tally) : [],
     texts: textsIn(stage),
   };
 }
+
+/** @type {(element: any, name: string) => any} The first visible element whose only class is this one. */
+export const withClass = (element, name) => elementsIn(element).find(({ attributes }) => attributes.class === name);
 
 /** @type {(...states: any[]) => any[]} Frames that are a second apart, from time 0. */
 export const framesOf = (...states) => states.map((state, time) => ({ time, state }));

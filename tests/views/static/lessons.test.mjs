@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changed, create, draw, elementsIn, event, framesOf, kit, load, statuses, textsIn } from "./kit.mjs";
+import { changed, create, draw, elementsIn, event, framesOf, kit, load, statuses, textsIn, withClass } from "./kit.mjs";
 
 test("durability counts what each kind of failure would lose", async () => {
   const show = (/** @type {object} */ state) => draw("durability", { frames: framesOf({ acknowledged: 100, cached: 90, stored: 60, ...state }), meta: { fault: "kill -9" } });
@@ -109,4 +109,62 @@ test("an overwrite is news for two seconds", () => {
   const events = [event(1, "worker-1", "overwrite", "wrote 7"), event(4, "worker-1", "refused")];
   assert.deepEqual([0.9, 1, 2.9, 3, 4].map((now) => lockCaption(lockOf(), events, now).verdict), [undefined, "bad", "bad", undefined, "good"]);
   assert.match(lockCaption(lockOf(), events, 1).caption, /9 increments were acknowledged, and the counter says 7/);
+});
+
+test("the lock view counts the increments that the counter lacks as lost", async () => {
+  const { totals } = await draw("locks", { frames: framesOf({ ...lockOf(), refused: 1 }), meta: { ttl: 3 } });
+  assert.equal(totals.at(-1), "9 increments acknowledged, 1 refused, 2 lost");
+});
+
+test("a server's caption has the cost of a key, and says how it copes with maxmemory", async () => {
+  const empty = { up: true, keys: 0, used: 1000, clients: 1, ops: 0, evicted: 0, refused: 0 };
+  const after = async (/** @type {object[]} */ ...changes) => (await draw("server", { frames: framesOf(empty, ...changes.map((each) => ({ ...empty, ...each }))) })).caption;
+  const full = { keys: 100, used: 9700, limit: 10_000 };
+  assert.match(await after({ keys: 100, used: 8000 }), /grown by about 70 bytes per key/);
+  assert.match(await after({ keys: 99, used: 8192 }), /holds 99 keys and uses 8 KiB\.$/);
+  assert.match(await after({ keys: 200, used: 9000 }, {}), /With 200 keys .* 40 bytes per key/);
+  assert.match(await after({ ...full, refused: 3 }), /refused 3 commands/);
+  assert.match(await after({ ...full, refused: 3 }, { ...full, refused: 3, evicted: 5 }), /evicted 5 keys/);
+  assert.match(await after({ ...full, evicted: 5 }, { ...full, refused: 3, evicted: 5 }), /refused 3 commands/);
+});
+
+test("the dashboard reads each gauge from the frame on show", async () => {
+  const { dashboard } = await create("application-charts.js");
+  const state = { database: { capacity: 500 }, hit_rate: 0.876, queries: 1234, p99: 0.012_34, failure_rate: 0.004 };
+  const frames = framesOf(state, { ...state, hit_rate: null, failure_rate: 0 });
+  assert.deepEqual([0, 1].map((index) => dashboard(frames, index, [], 900).description), [
+    "Hit rate: 88%, Queries: 1,234/s, Latency p99: 12 ms, Failures: <1%",
+    "Hit rate: no data, Queries: 1,234/s, Latency p99: 12 ms, Failures: 0%",
+  ]);
+});
+
+test("a dot starts whenever its counter passes a multiple of the unit", async () => {
+  const { dotsInFlight } = await load("application-flows.js", "\nexport { dotsInFlight };");
+  assert.deepEqual(dotsInFlight(framesOf(0, 40, 40), 0, Number, { now: 0.75, unit: 10, seconds: 1 }), [0.5, 0.25, 0]);
+});
+
+test("gossip counts only the opinions of other nodes that run", async () => {
+  const show = (/** @type {string[]} */ how, /** @type {number[]} */ silent) => draw("gossip", {
+    frames: framesOf({ how, silent, sent: [], rate: 1, ages: how.map(() => [25, 25, 25, 25]) }), meta: { names: ["a", "b", "c", "d"], founders: 3, timeout: 4, most: 2 },
+  });
+  assert.equal((await show(["-sss", "s-pp", "sp-p", "xpp-"], [0])).caption, "a is frozen. 2 of 3 nodes suspect a (PFAIL). 1 of 3 nodes has marked a as FAIL.");
+  assert.equal((await show(["-ppp", "p-p.", "pp-.", "ppp-"], [])).caption, "1 of 3 nodes knows about d so far.");
+  const calm = await show(["-gpp", "p-pp", "pp-p", "ppp-"], []);
+  assert.match(calm.caption, /^All 4 nodes .* for 2 s\.$/);
+  assert.ok(calm.texts.includes("a's view of b: latest PONG 2.5 s ago, learned through gossip"));
+});
+
+test("a sequence diagram keeps the latest rows, and room for the next steps", async () => {
+  const rows = ["GET k -> nil", "SET k", "DEL k"].map((text) => ["reader", "cache", text]);
+  const { texts } = await draw("sequence", { frames: framesOf({ lanes: ["reader", "cache"], rows, next: [rows[0]], caption: "a -> b" }), meta: { rows: 3 } });
+  assert.deepEqual(texts, ["a → b", "reader", "cache", "SET k", "DEL k", "next: GET k → nil"]);
+});
+
+test("a typed command is encoded with its lengths in bytes", async () => {
+  const { stage } = await draw("wire", { frames: framesOf({ side: "request", size: 0, segments: [] }) });
+  Object.assign(elementsIn(stage, "input")[0], { value: 'SET "é b" \'\'', select() {} });
+  elementsIn(stage, "form")[0].listeners.submit({ preventDefault() {} });
+  const typed = withClass(stage, "rl-talk").children[1];
+  assert.equal(textsIn(typed, "button").join("").replaceAll("\\r\\n", "|"), "*3|$3|SET|$4|é b|$0||");
+  assert.equal(textsIn(typed, "span")[1], "29 bytes");
 });

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changed, create, draw, event, framesOf, linksOf, statuses, textsIn } from "./kit.mjs";
+import { changed, create, draw, event, framesOf, linksOf, statuses, textsIn, withClass } from "./kit.mjs";
 
 const up = { state: "running", rate: 10 };
 const shardOf = (/** @type {string} */ name) => ({ ...up, name, keys: 3, ejected: [], share: 0.5 });
@@ -74,7 +74,7 @@ test("misses don't count as successes, and the client shows only the last second
   const { totals, picture, stage } = await ring({ checked: 1, lost: 2 });
   assert.deepEqual(totals, ["70 succeeded", "30 misses", "5 errors", "2 writes lost"]);
   assert.deepEqual(statuses(picture), { client: "70% hits", p: "4 clients", a: "10 requests/s · 3 keys", b: "10 requests/s · 3 keys" });
-  assert.equal(textsIn(stage, "title")[1], "0.5 s: 5 succeeded, 1 missed, 0 failed");
+  assert.equal(textsIn(withClass(stage, "rl-strip"), "title")[1], "0.5 s: 5 succeeded, 1 missed, 0 failed");
   const failing = await ring({ meta: { ...META, loads: [1, 2].map((count) => ({ kind: "set", buckets: [[2, 6, [[0, count]], 0]] })) } });
   assert.deepEqual([failing.totals, statuses(failing.picture).client], [["70 succeeded", "5 errors"], "20% errors"]);
 });

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changed, create, draw, framesOf, linksOf, load, statuses } from "./kit.mjs";
+import { changed, create, draw, framesOf, linksOf, load, statuses, textsIn, withClass } from "./kit.mjs";
 
 const { outagesOf } = await create("replication-model.js");
 const replica = { state: "running", role: "replica", offset: 100, follows: "m", link: "up", behind: 0 };
@@ -65,10 +65,11 @@ test("a partial resync is possible down to the last byte of room", async () => {
     master: "m", active: true, size: 1000, length: 1000, first: 1501, offset: 2500, replicas: [{ name: "r1", offset: 1500 + room, room, cut: true, connected: false }],
   });
   const [fits, late] = [await draw("backlog", { frames: framesOf(backlog(0)) }), await draw("backlog", { frames: framesOf(backlog(-1)) })];
+  const factsOf = (/** @type {any} */ { stage }) => textsIn(withClass(stage, "rl-chart"));
   assert.match(fits.caption, /has missed 1,000 B\. That still fits/);
   assert.match(late.caption, /has missed 1,001 B\. .* overwritten/);
-  assert.deepEqual(fits.texts.slice(2, 12), ["wrapped 2 times", "Backlog of m", "Oldest byte", "1,501", "Next byte to write", "2,501", "r1", "partial resync possible", "Needs byte 1,501", "0 B to spare"]);
-  assert.deepEqual(late.texts.slice(9, 12), ["needs a full resync", "Needs byte 1,500", "1 B too late"]);
+  assert.deepEqual(factsOf(fits).slice(2, 12), ["wrapped 2 times", "Backlog of m", "Oldest byte", "1,501", "Next byte to write", "2,501", "r1", "partial resync possible", "Needs byte 1,501", "0 B to spare"]);
+  assert.deepEqual(factsOf(late).slice(9, 12), ["needs a full resync", "Needs byte 1,500", "1 B too late"]);
   const { offset, length, first, replicas } = (await load("kind-backlog.js")).afterOutage(backlog(30), 40);
   assert.deepEqual([offset, length, first, replicas[0].room], [2540, 1000, 1541, -10]);
 });

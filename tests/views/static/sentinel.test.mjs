@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changed, create, draw, event, framesOf, linksOf, statuses, textsIn } from "./kit.mjs";
+import { changed, create, draw, event, framesOf, linksOf, statuses, textsIn, withClass } from "./kit.mjs";
 
 const server = { state: "running", role: "replica", follows: "m", link: "up" };
 const SERVERS = [{ ...server, name: "m", role: "master", follows: "", keys: 1 }, { ...server, name: "r1" }, { ...server, name: "r2" }];
@@ -62,6 +62,16 @@ test("nodes and links show each one's own condition", async () => {
   assert.match(picture.nodes.at(-1).detail, /quorum 2 of 3/);
 });
 
+test("a timer counts down between frames, and stops at zero", async () => {
+  const textsAt = async (/** @type {number} */ now) => (await show({ nodes: DEAD, timers: { s1: [0.5, 2] } }, {}, { now })).texts.filter((text) => text.startsWith("SDOWN in"));
+  assert.deepEqual([await textsAt(1.2), await textsAt(3)], [["SDOWN in 1.3 s"], ["SDOWN in 0.0 s"]]);
+});
+
+test("a message isn't drawn once its sender is down or its link is cut", async () => {
+  const flying = async (/** @type {any} */ changes) => Boolean(withClass((await show(changes, { meta: { traffic0: [[0.8, "m", "r1", "replication", "SET", "", "", 0]] } })).stage, "rl-net-message"));
+  assert.deepEqual([await flying({}), await flying({ nodes: DEAD }), await flying({ cuts: [["m", "r1"]] })], [true, false, false]);
+});
+
 test("log events between two frames take effect at their own time", async () => {
   const events = [event(0.5, "s1", "+odown", "master x"), event(1.2, "s2", "+sdown", "master x"), event(1.2, "s3", "+sdown", "slave y"), event(1.6, "s2", "+elected-leader", "master x")];
   const sentinelsAt = async (/** @type {number} */ now) => Object.values(statuses((await show({}, { events }, { now })).picture)).slice(-3);
@@ -71,8 +81,8 @@ test("log events between two frames take effect at their own time", async () => 
 test("a milestone is labeled once, however many Sentinels log it", async () => {
   const events = [event(0.1, "m", "pause"), event(0.2, "s1", "+sdown", "slave r1"), event(0.4, "s1", "+sdown", "master x"), event(0.9, "s2", "+sdown", "master x")];
   const { stage } = await show({}, { events });
-  assert.equal(stage.children[0].attributes["aria-label"], "Timeline, freeze m at 0.1 s, +sdown at 0.4 s");
-  assert.equal(textsIn(stage, "title").length, 4);
+  assert.equal(withClass(stage, "rl-strip").attributes["aria-label"], "Timeline, freeze m at 0.1 s, +sdown at 0.4 s");
+  assert.equal(textsIn(withClass(stage, "rl-strip"), "title").length, 4);
 });
 
 test("a partition's caption tells a quorum from a majority", async () => {

@@ -15,7 +15,9 @@ pytestmark = [
 ]
 
 
-@pytest.mark.parametrize("path", sorted(Path(__file__).parent.glob("*.test.mjs")), ids=lambda path: path.name)
+@pytest.mark.parametrize(
+    "path", sorted(Path(__file__).parent.glob("*.test.mjs")), ids=lambda path: path.name
+)
 def test_script_passes(path):
     command = ["node", "--test-reporter=spec", path]
     done = subprocess.run(command, capture_output=True, encoding="utf-8", check=False, timeout=60)

@@ -1,0 +1,79 @@
+// What the controls, the prompt and the frame around a view send to Python.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { create, elementsIn, framesOf, kit, load } from "./kit.mjs";
+
+const { Shell } = await create("shell.js");
+
+/** Returns a live view's shell, and the list of everything that it sends or starts. */
+function shellOf({ following = true, forks = true } = {}) {
+  /** @type {any[]} */
+  const sent = [];
+  const player = { following, now: 7, index: 0, recording: { frames: framesOf({}), events: [], meta: {} }, follow() { player.following = true; } };
+  const shell = new Shell(kit.html("div"), {}, player, (/** @type {any} */ message) => sent.push(message));
+  const rows = [["play time", "run 5 s", "kill"].map((name) => ({ name, label: name, kind: "button" }))];
+  Object.assign(shell, { panel: { rows, forks }, controls: new Map(rows[0].map((control) => [control.name, { control }])) });
+  shell.connectPlayer();
+  return { shell, types: () => sent.map(({ type }) => type).join(" "), sent };
+}
+
+test("an action in the past forks the lab once, and then lets its time pass", () => {
+  const { shell, types, sent } = shellOf({ following: false });
+  for (const control of ["kill", "kill"]) shell.perform({ type: "press", control });
+  assert.deepEqual([types(), sent[0].time], ["fork press play press play", 7]);
+});
+
+test("a setting neither forks nor starts the lab, and skipping ahead leaves it paused", () => {
+  const { shell, types } = shellOf({ following: false, forks: false });
+  shell.perform({ type: "set", control: "rate", value: 1 });
+  shell.perform({ type: "press", control: "run 5 s" });
+  assert.equal(types(), "set press");
+});
+
+test("a slider sends its option's value, not its position", async () => {
+  const { drawControl } = await create("controls.js");
+  /** @type {any[]} */
+  const sent = [];
+  const control = { name: "rate", label: "write rate", kind: "slider", value: 50, options: [["slow", 5], ["fast", 50]] };
+  const { element } = drawControl(control, (/** @type {any} */ message) => sent.push(message));
+  const [input] = elementsIn(element, "input");
+  assert.deepEqual([input.value, input.max, element.textContent], [1, 1, "Write ratefast"]);
+  input.value = 0;
+  input.listeners.change();
+  assert.deepEqual(sent, [{ type: "set", control: "rate", value: 5 }]);
+});
+
+test("the menu knows the state of a node or a link from the frame", async () => {
+  const { stateIn } = await load("action-menu.js", "\nexport { stateIn };");
+  const state = { cuts: [["a", "b"]], delays: [["a", "b", 1], ["a", "c", 1]], nodes: [{ name: "a", state: "silent" }, { name: "b", state: "crashed" }, { name: "c", state: "paused" }] };
+  assert.deepEqual(["b - a", "a - c", "b - c", "a", "b", "c"].map((target) => stateIn(target, state)), ["cut", "slow", "up", "running", "down", "paused"]);
+});
+
+test("the prompt's history skips repeats and keeps the unfinished line", async () => {
+  const prompt = (await create("cli-prompt.js")).cliPrompt(() => {});
+  const [input] = elementsIn(prompt.element, "input");
+  const preventDefault = () => {};
+  for (const line of ["GET a", "GET b", "GET b "]) {
+    input.value = line;
+    elementsIn(prompt.element, "form")[0].listeners.submit({ preventDefault });
+  }
+  input.value = "SE";
+  const press = (/** @type {string} */ direction) => {
+    input.listeners.keydown({ key: `Arrow${direction}`, preventDefault });
+    return input.value;
+  };
+  assert.deepEqual(["Up", "Up", "Up", "Down", "Down", "Down"].map(press), ["GET b", "GET a", "GET a", "GET b", "SE", "SE"]);
+});
+
+test("clearing the transcript keeps the commands that still wait", async () => {
+  const { listed } = await load("cli-transcript.js", "\nexport { listed };");
+  const entries = [["GET a", "1"], ["BLPOP q 0", null], ["CLEAR", ""], ["^C MONITOR", ""], ["GET b", "2"]].map(([line, reply]) => ({ line, reply }));
+  assert.deepEqual(listed(entries).map((/** @type {any} */ { line }) => line), ["BLPOP q 0", "GET b"]);
+});
+
+test("any page's address leads to the root of the website", async () => {
+  const { siteRoot } = await load("copy-link.js", "\nexport { siteRoot };");
+  const pages = ["", "/", "/index.html#x", "/book/run.html", "/notebooks/1/a.html"].map((page) => siteRoot(`https://example.org/redis${page}`));
+  assert.deepEqual([new Set(pages), siteRoot("example.org")], [new Set(["https://example.org/redis/"]), ""]);
+});
