@@ -52,14 +52,15 @@ def test_traffic_is_counted_in_bytes_commands_and_connections(server):
 
 
 def test_time_over_maxmemory_adds_up_over_several_periods(server):
+    fields = ("current_eviction_exceeded_time", "total_eviction_exceeded_time")
     for total in (2, 4):
         assert "used memory" in replies(server, "CONFIG SET maxmemory 1", "SET a 1")[1]
         server.run_for(2)
-        times = numbers(server, "current_eviction_exceeded_time", "total_eviction_exceeded_time")
+        times = numbers(server, *fields)
         assert times == pytest.approx([2000, total * 1000], abs=50)
         assert replies(server, "CONFIG SET maxmemory 1gb", "SET a 1") == ["OK", "OK"]
         server.run_for(1)
-        assert numbers(server, "current_eviction_exceeded_time") == [0]
+        assert numbers(server, *fields) == pytest.approx([0, total * 1000], abs=50)
 
 
 def test_full_memory_refuses_growth_but_not_reads_or_deletes(server):

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changed, create, draw, event, framesOf, linksOf, statuses } from "./kit.mjs";
+import { changed, create, draw, event, framesOf, linksOf, statuses, withClass } from "./kit.mjs";
 
 const member = { state: "running", ok: true, keys: 2, epoch: 1, suspected_by: [], failed_by: [] };
 const SHARES = [[0, 99, "a"], [100, 199, "b"], [200, 16383, "c"]];
@@ -87,4 +87,21 @@ test("replicas stand below their masters, and keep their place in a failover", a
   const columns = columnsOf(changed(NODES, { a: { role: "replica", master: "a2" }, a2: { role: "master", master: "" } }));
   const { places } = clusterLayout([{ columns, clients: [] }], 900);
   assert.deepEqual(NODES.map(({ name }) => [places.get(name).x, places.get(name).y]), [[150, 62], [450, 62], [750, 62], [150, 142], [450, 142], [750, 142]]);
+});
+
+test("a new cluster isn't up until every node says so", async () => {
+  assert.match((await show({ nodes: { c2: { ok: false } } }, { shares: [] })).caption, /^Every node has its role/);
+});
+
+test("the client links to the owners in its map, and fails only just after a failed write", async () => {
+  const pictureAfter = async (/** @type {number} */ until, outcome = "failed") =>
+    (await draw("cluster", { frames: framesOf(stateOf(), stateOf({ client: { ...CLIENT, table: SHARES.slice(1) } })), meta: { writes: [{ writer: "w", since: 0, until, outcome }] } })).picture;
+  const pictures = [await pictureAfter(0.8), await pictureAfter(0.6), await pictureAfter(1, "acknowledged")];
+  assert.deepEqual(pictures.map((picture) => statuses(picture).client), ["writes fail", "writing", "writing"]);
+  assert.deepEqual(linksOf(pictures[0]).slice(-2), ["client b up", "client c up"]);
+});
+
+test("the timeline labels the first of several close events", async () => {
+  const { stage } = await show({ events: [event(0.1, "a", "kill"), event(0.5, "b", "failed"), event(0.6, "c", "failed"), event(0.7, "b", "vote")] });
+  assert.equal(withClass(stage, "rl-strip").attributes["aria-label"], "Timeline, kill a at 0.1 s, FAIL at 0.5 s");
 });

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { create, elementsIn, framesOf, kit, load } from "./kit.mjs";
+import { connect, create, elementsIn, framesOf, kit, load, preload } from "./kit.mjs";
 
 const { Shell } = await create("shell.js");
 
@@ -76,4 +76,47 @@ test("any page's address leads to the root of the website", async () => {
   const { siteRoot } = await load("copy-link.js", "\nexport { siteRoot };");
   const pages = ["", "/", "/index.html#x", "/book/run.html", "/notebooks/1/a.html"].map((page) => siteRoot(`https://example.org/redis${page}`));
   assert.deepEqual([new Set(pages), siteRoot("example.org")], [new Set(["https://example.org/redis/"]), ""]);
+});
+
+test("a complaint replaces the hint until it is withdrawn", () => {
+  const { status } = shellOf().shell;
+  const shown = [{ hint: "hint" }, { complaint: "no" }, { failure: "broken" }, { failure: "", complaint: "" }].map((changes) => {
+    status.set(changes);
+    return status.element.textContent;
+  });
+  assert.deepEqual(shown, ["hint", "no", "broken", "hint"]);
+});
+
+test("the prompt suggests the commands of the moment on show", async () => {
+  const prompt = (await create("cli-prompt.js")).cliPrompt(() => {});
+  prompt.update({ nodes: [], suggestions: [["a", "NOW"]], timeline: [[1, [["a", "FIRST"]]], [2, [["a", "SECOND"]]]] });
+  const shown = [1.5, 2, null].map((time) => {
+    prompt.showMoment(time);
+    return elementsIn(prompt.element.children[1], "button")[0].textContent;
+  });
+  assert.deepEqual(shown, ["a> FIRST", "a> SECOND", "a> NOW"]);
+});
+
+test("a widget adds frames only on top of a whole recording, and asks again after missing some", async () => {
+  await Promise.all(["kind-sequence.js", "shell.js"].map(preload));
+  /** @type {string[]} */
+  const sent = [];
+  /** @type {(message: object) => void} */
+  let receive = () => {};
+  const el = Object.assign(kit.html("div"), { isConnected: true });
+  const recording = { kind: "sequence", frames: [], events: [], meta: { rows: 1 } };
+  const model = {
+    get: (/** @type {"modules" | "recording" | "live"} */ name) => ({ modules: {}, recording: JSON.stringify(recording), live: true })[name],
+    on(/** @type {string} */ _, /** @type {typeof receive} */ listener) { receive = listener; },
+    send: (/** @type {{type: string}} */ { type }) => sent.push(type),
+  };
+  const { view } = await connect({ model, el });
+  const frames = framesOf({ lanes: [], rows: [], caption: "" });
+  const countAfter = (/** @type {string} */ type, isConnected = true) => {
+    el.isConnected = isConnected;
+    receive({ type, frames, recording: { frames: [...frames] } });
+    return view.player.recording.frames.length;
+  };
+  assert.deepEqual([countAfter("grow"), countAfter("all"), countAfter("grow"), countAfter("grow", false), countAfter("grow"), countAfter("all")], [0, 1, 2, 2, 2, 1]);
+  assert.deepEqual(sent, ["hello", "hello"]);
 });

@@ -14,9 +14,10 @@ class Element {
   /** @type {Record<string, Function>} */
   listeners = {};
   dataset = {};
+  selectedOptions = [];
   hidden = false;
   style = { setProperty() {} };
-  classList = { add() {}, toggle() {} };
+  classList = { add() {}, toggle() {}, contains: () => false };
 
   constructor(/** @type {string} */ tag) { this.tag = tag; }
 
@@ -67,14 +68,21 @@ const page = Object.assign(new EventTarget(), {
   createElement: (/** @type {string} */ tag) => new Element(tag),
   createElementNS: (/** @type {string} */ _, /** @type {string} */ tag) => new Element(tag),
 });
-Object.assign(globalThis, { document: page, window: globalThis, DOMRect: Object, addEventListener() {}, cancelAnimationFrame() {}, matchMedia: () => ({ matches: true }) });
+Object.assign(globalThis, { document: page, window: globalThis, DOMRect: Object, ResizeObserver: class { observe() {} }, addEventListener() {}, cancelAnimationFrame() {}, matchMedia: () => ({ matches: true }) });
 
 /** @type {(name: string, suffix?: string) => Promise<any>} */
 export const load = (name, suffix = "") =>
   import(`data:text/javascript,${encodeURIComponent(`${readFileSync(new URL(name, STATIC), "utf8")}${suffix}\n//# sourceURL=${name}`)}`);
 
 await load("i18n.js");
-export const { kit, grow } = await load("redislab-view.js", "\nexport { kit };");
+const core = await load("redislab-view.js", "\nexport { kit, loaded };");
+export const { kit, grow, connect } = core;
+
+/** @type {(name: string) => Promise<void>} Loads a script and those that it uses for the core, which can't fetch them here. */
+export async function preload(name) {
+  core.loaded.set(name, name.endsWith(".js") ? await load(name) : null);
+  await Promise.all((core.loaded.get(name)?.uses ?? []).map(preload));
+}
 
 /** @type {any} What a view last asked network.js to draw. */
 let picture = {};

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changed, create, draw, elementsIn, event, framesOf, kit, load, statuses, textsIn, withClass } from "./kit.mjs";
+import { changed, create, draw, elementsIn, event, framesOf, kit, linksOf, load, statuses, textsIn, withClass } from "./kit.mjs";
 
 test("durability counts what each kind of failure would lose", async () => {
   const show = (/** @type {object} */ state) => draw("durability", { frames: framesOf({ acknowledged: 100, cached: 90, stored: 60, ...state }), meta: { fault: "kill -9" } });
@@ -123,6 +123,7 @@ test("a server's caption has the cost of a key, and says how it copes with maxme
   assert.match(await after({ keys: 100, used: 8000 }), /grown by about 70 bytes per key/);
   assert.match(await after({ keys: 99, used: 8192 }), /holds 99 keys and uses 8 KiB\.$/);
   assert.match(await after({ keys: 200, used: 9000 }, {}), /With 200 keys .* 40 bytes per key/);
+  assert.match(await after({ ...full, used: 9699, refused: 3 }), /grown by about/);
   assert.match(await after({ ...full, refused: 3 }), /refused 3 commands/);
   assert.match(await after({ ...full, refused: 3 }, { ...full, refused: 3, evicted: 5 }), /evicted 5 keys/);
   assert.match(await after({ ...full, evicted: 5 }, { ...full, refused: 3, evicted: 5 }), /refused 3 commands/);
@@ -167,4 +168,9 @@ test("a typed command is encoded with its lengths in bytes", async () => {
   const typed = withClass(stage, "rl-talk").children[1];
   assert.equal(textsIn(typed, "button").join("").replaceAll("\\r\\n", "|"), "*3|$3|SET|$4|é b|$0||");
   assert.equal(textsIn(typed, "span")[1], "29 bytes");
+});
+
+test("a lock's links show cuts and crashes, but a frozen worker stays connected", () => {
+  const state = { ...lockOf({ "worker-1": { state: "paused" }, "worker-2": { state: "killed" } }), cuts: [["r", "m"]] };
+  assert.deepEqual(linksOf(lockNetwork(state, 3, 4)), ["worker-1 m up", "worker-2 m down", "m r cut", "worker-1 database up"]);
 });

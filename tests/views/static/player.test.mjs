@@ -136,3 +136,23 @@ test("keys step through the frames, unless they are shortcuts of the browser", (
   };
   assert.deepEqual(["ArrowRight", "End", "ArrowLeft", "Home"].map(press), [1, 3, 2, 2]);
 });
+
+test("a lab in real time plays while frames come, and stops when they don't", () => {
+  const player = playerOf({ live: true });
+  player.realTime = true;
+  player.update(recordingOf([10, 11, 12, 14]));
+  pass(1.4);
+  assert.ok(player.playing);
+  pass(0.2);
+  assert.ok(!player.playing);
+});
+
+test("only a view that follows the simulation stops with it", () => {
+  const [present, past] = [simulated().player, simulated().player];
+  past.seek(0);
+  for (const player of [present, past]) {
+    player.play();
+    player.setRunning(false);
+  }
+  assert.deepEqual([present.playing, past.playing], [false, true]);
+});

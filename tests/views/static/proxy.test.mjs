@@ -65,6 +65,8 @@ const STAGES = [
   [stack, { nodes: { q: { holds: true } } }, /^p and q can't hear each other/],
   [stack, { checked: 0.6, lost: 2, events: [event(0.5, "r", "kill")] }, /saw 5 errors, and 2 acknowledged writes didn't survive/],
   [stack, { checked: 0.4, lost: 0, events: [event(0.5, "r", "kill")] }, /^The client knows only/],
+  [stack, { events: [event(0, "p", "hold"), event(1, "p", "reload", "a is at r")] }, /^r is the new master of a/],
+  [stack, { nodes: { m: KILLED }, events: logged("-failover-abort-not-elected", "+odown") }, /The attempt of s1 has failed/],
   [stack, { events: [event(0, "p", "hold")] }, /^The client knows only/],
   [stack, { events: [event(0, "q", "hold"), event(1, "p", "hold")] }, /^p has taken over the virtual IP/],
 ];
@@ -95,4 +97,9 @@ test("a Sentinel keeps its opinion until the frame has the new master", async ()
   const { sentinelOpinions } = await create("proxy-model.js");
   const events = [...logged("+odown"), event(0.6, "s1", "+switch-master", "a m r")];
   assert.deepEqual([0.5, 0.6].map((time) => sentinelOpinions(events, time).length), [1, 0]);
+});
+
+test("the timeline labels ejections, but not a repeated one", async () => {
+  const { stage } = await ring({ events: [event(0.1, "a", "kill"), event(0.5, "p", "eject", "a for 5 s"), event(0.6, "p", "eject", "a for 5 s")] });
+  assert.equal(withClass(stage, "rl-strip").attributes["aria-label"], "Timeline, kill a at 0.1 s, eject a at 0.5 s");
 });

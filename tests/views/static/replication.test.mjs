@@ -73,3 +73,7 @@ test("a partial resync is possible down to the last byte of room", async () => {
   const { offset, length, first, replicas } = (await load("kind-backlog.js")).afterOutage(backlog(30), 40);
   assert.deepEqual([offset, length, first, replicas[0].room], [2540, 1000, 1541, -10]);
 });
+
+test("a link is down if its replica is dead or disconnected", async () => {
+  assert.deepEqual(linksOf((await show({ nodes: { r1: { state: "killed" }, r2: { link: "down" } } })).picture), ["m r1 down", "m r2 down", "client m up"]);
+});

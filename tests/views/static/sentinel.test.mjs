@@ -128,3 +128,8 @@ test("a failover by hand names the step that is left", async () => {
   assert.match((await byHand({ nodes: DEAD, client: "r2", silent: 0 })).caption, /READONLY/);
   assert.match((await byHand({ nodes: promoted, client: "r1" })).caption, /after 4\.0 s\. But r2 still follows m\.$/);
 });
+
+test("a failover by hand draws each link once", async () => {
+  const { picture } = await byHand({ nodes: { r2: { state: "killed" } }, cuts: [["r1", "m"], ["m", "r1"]], delays: [["client", "m", 0.1]] });
+  assert.deepEqual(linksOf(picture), ["client m up +100 ms", "m r1 cut", "m r2 down"]);
+});
