@@ -14,6 +14,7 @@ class Element {
   /** @type {Record<string, Function>} */
   listeners = {};
   dataset = {};
+  /** @type {Element[]} */
   selectedOptions = [];
   hidden = false;
   style = { setProperty() {} };
