@@ -27,10 +27,10 @@ EDITIONS ?= en
 # How many notebooks run at a time. Half of them wait for servers, browsers and
 # clocks, so it pays to run more of them than there are cores.
 JOBS  ?= 4
-# Integration tests mostly wait, too.
-TEST_JOBS ?= $(JOBS)
+# Integration tests wait more than notebooks do: run three for every two notebooks.
+TEST_JOBS ?= $(shell expr $(JOBS) \* 3 / 2)
 # Deterministic tests and browsers keep a core busy each.
-UNIT_JOBS ?= $(shell expr \( $(TEST_JOBS) + 1 \) / 2)
+UNIT_JOBS ?= $(shell expr \( $(JOBS) + 1 \) / 2)
 # TIMES=1 reports the slowest tests.
 TIMES ?=
 # Which fault schedules `make chaos` runs, and how long each is.
@@ -52,7 +52,7 @@ WITH_NODE := $(PY) -m book.tools.node
 QUICK_SITE := $(PY) -m book.tools.build --jobs $(JOBS) --quick --editions all $(if $(WORLD),--world $(WORLD))
 # A worker that dies fails the run, instead of being replaced. The tests of a file share its servers.
 PYTEST = -m pytest -q --max-worker-restart 0 $(if $(TIMES),--times _build/times-$@$(1).tsv)
-BY_FILE := --dist loadfile
+BY_FILE := --dist loadfile --no-loadscope-reorder
 # A browser test is long, so workers take them one by one.
 ONE_BY_ONE := --dist load --maxschedchunk 1
 # Runs one tier. With TESTS=, it may have no tests there, which is pytest's exit code 5.
@@ -66,7 +66,7 @@ help: ## list these commands
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-17s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 	@echo
 	@echo "  Settings: PORT=8000 (a free one if it is taken)  WORLD=sim|live|redis (for the notebooks)"
-	@echo "            PYTHON=python3.12  TESTS=tests/wire  JOBS=4  TEST_JOBS=4  TIMES=1"
+	@echo "            PYTHON=python3.12  TESTS=tests/wire  JOBS=4  TEST_JOBS=6  TIMES=1"
 	@echo "            SERVER=pip (a real server without installing Redis; or a path to one)"
 	@echo "            EDITIONS=zh (the Chinese edition, for book, site and lab)"
 

@@ -34,12 +34,21 @@ TIER_OF_FIXTURE = {
     "real_redis": "integration",
     **dict.fromkeys(("browser", "chromium", "site"), "browser"),
 }
-REAL_TIME_WORLD = "live"
+# The name of a world or a class that runs in real time.
+REAL_TIME_PARAMETER = re.compile(r"live|Attached\w+")
 OTHER_PROGRAMS = (
     *("redis-server", "redis-sentinel", "redis-cli", "redis-benchmark", "valkey-server"),
     *("redis-check-aof", "redis-check-rdb", "nutcracker", "keepalived", "nginx", "tclsh"),
     *("chromium", "chromedriver", "openssl", "shellcheck", "systemd-analyze"),
     *("promtool", "prometheus-redis-exporter"),
+)
+# These wait for minutes. They start first, so that no worker is left alone with one at the end.
+LONGEST_FILES = (
+    "test_runbooks.py",
+    "test_real_servers.py",
+    "test_redis_py.py",
+    "test_sentinel_suite.py",
+    "test_strangers_machine.py",
 )
 _ADVICE = "Mark it as an integration test: see tests/README.md."
 _REFUSAL_SCRIPT = f"""#!/bin/sh
@@ -53,12 +62,14 @@ _FILE_MARKS = re.compile(r"(?m)^pytestmark = .*(?:\n .*)*")
 _selected_tier: str | None = None
 
 
-def sweep(cases: Iterable, always: Iterable) -> list:
+def sweep(cases: Iterable, always: Iterable | None = None) -> list:
     """Return pytest parameters, of which those that aren't in `always` are exhaustive.
 
-    A case is a value, or a plain tuple of values for several parameters.
+    A case is a value, or a plain tuple of values for several parameters. Without `always`, the
+    first case stands for the others.
     """
-    cases, always = list(cases), list(always)
+    cases = list(cases)
+    always = cases[:1] if always is None else list(always)
     assert all(case in cases for case in always), f"{always} are not all among the cases"
     if always and _is_after_selected("exhaustive"):
         cases = [case for case in cases if case in always]
@@ -75,7 +86,8 @@ def tier_of(item: pytest.Item) -> str:
     tiers = [tier_of_marks(mark.name for mark in item.iter_markers())]
     tiers += [TIER_OF_FIXTURE.get(name, "unit") for name in item.fixturenames]
     parameters = item.callspec.params.values() if hasattr(item, "callspec") else ()
-    if any(isinstance(value, str) and value == REAL_TIME_WORLD for value in parameters):
+    names = [getattr(value, "__name__", value) for value in parameters]
+    if any(isinstance(name, str) and REAL_TIME_PARAMETER.fullmatch(name) for name in names):
         tiers.append("integration")
     return max(tiers, key=TIERS.index)
 
@@ -125,7 +137,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     if _selected_tier:
         others = [item for item in items if tier_of(item) != _selected_tier]
         config.hook.pytest_deselected(items=others)
-        items[:] = [item for item in items if tier_of(item) == _selected_tier]
+        selected = [item for item in items if tier_of(item) == _selected_tier]
+        items[:] = sorted(selected, key=lambda item: item.path.name not in LONGEST_FILES)
 
 
 def _is_after_selected(tier: str) -> bool:

@@ -108,6 +108,7 @@ def test_the_parser_never_shows_a_password_or_takes_it_for_a_host(password):
 few_examples = settings(max_examples=15, suppress_health_check=list(HealthCheck))
 
 
+@pytest.mark.integration
 @few_examples
 @given(password=passwords)
 def test_attach_never_resolves_a_password_as_a_host(lookups, password):

@@ -63,6 +63,7 @@ def test_standalone_server_can_be_inspected_written_to_and_measured(world):
         assert lab.closed
 
 
+@pytest.mark.integration
 def test_destructive_operations_are_refused():
     with SingleLab(world="live") as own_lab, attach(url(own_lab.node)) as lab:
         for operation in (
@@ -138,6 +139,7 @@ def test_replicas_are_discovered_from_any_node_and_a_crash_is_detected(world):
             assert "s3cret" not in "".join(shown)
 
 
+@pytest.mark.integration
 def test_unrelated_servers_are_not_combined():
     with SingleLab(world="live") as one, SingleLab(world="live") as other:
         with pytest.raises(LookupError, match="is unrelated to the other servers"):

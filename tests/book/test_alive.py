@@ -54,7 +54,7 @@ def wait_for_drawing_text(reader, text):
     reader.wait(script.format(text), LAB_START_TIMEOUT_SECONDS)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.exhaustive(repeats="test_take_over_through_a_nodes_menu_keeps_the_focus_on_that_node")
 @pytest.mark.parametrize(
     "size",
     [LAPTOP_SIZE, PHONE_SIZE],
@@ -85,7 +85,6 @@ def test_take_over_through_a_nodes_menu_keeps_the_focus_on_that_node(reader, lab
     assert reader.run("return document.activeElement.dataset.name") == "sentinel-2"
 
 
-@pytest.mark.exhaustive
 def test_recording_resumed_midway_can_take_a_different_course(reader, labs):
     reader.open(FAILOVER_LESSON)
     last, middle = (
@@ -103,7 +102,6 @@ def test_recording_resumed_midway_can_take_a_different_course(reader, labs):
     assert reader.browser_errors() == []
 
 
-@pytest.mark.exhaustive
 @pytest.mark.parametrize("size", [LAPTOP_SIZE, PHONE_SIZE], ids=["laptop", "phone"])
 def test_switching_between_recording_and_lab_keeps_the_scroll_position(reader, labs, size):
     reader.open(FAILOVER_LESSON, size)
@@ -133,7 +131,7 @@ return frame().then(frame).then(() => [scrollY, stage.getBoundingClientRect().to
 """Returns the scroll offset and the drawing's position, after the browser has done layout."""
 
 
-@pytest.mark.exhaustive
+@pytest.mark.exhaustive(repeats="test_recording_resumed_midway_can_take_a_different_course")
 def test_replication_lab_keeps_running_after_its_master_is_killed(reader, labs):
     reader.open(REPLICATION_LESSON)
     take_over(reader)
@@ -151,7 +149,6 @@ def test_replication_lab_keeps_running_after_its_master_is_killed(reader, labs):
     assert reader.browser_errors() == []
 
 
-@pytest.mark.exhaustive
 def test_invalid_number_field_shows_an_error_and_reverts(reader, labs):
     reader.open(RING_LESSON)
     take_over(reader)
@@ -188,7 +185,7 @@ def master_in(boxes):
     return next(box[:7] for box in boxes if box[7:].startswith("master"))
 
 
-@pytest.mark.exhaustive
+@pytest.mark.exhaustive(repeats="test_recording_resumed_midway_can_take_a_different_course")
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("page", [f"{lesson.name}.html" for lesson in lessons(ROOT)])
 def test_every_recording_can_be_resumed_as_a_live_lab(reader, site, labs, page):
@@ -243,7 +240,6 @@ def test_same_seed_gives_the_same_journal_in_cpython_and_in_the_browser(reader, 
     assert reader.browser.execute_async_script(RUN_CELL_SCRIPT, JOURNAL_DIGEST_PROGRAM) == expected
 
 
-@pytest.mark.exhaustive
 def test_labs_work_offline_after_one_has_run(chromium, site, labs):
     with open_server(site, 0) as server:
         thread = threading.Thread(target=server.serve_forever)

@@ -20,6 +20,8 @@ from book.tools.site import Site
 from tests.book.conftest import ROOT
 from tests.book.minimal_book import notebook, write_book
 
+pytestmark = pytest.mark.integration
+
 FLAKY_LESSON = """
 import os, time
 while not os.path.exists("go"):
@@ -43,7 +45,6 @@ def running_build(command):
             build.terminate()
 
 
-@pytest.mark.exhaustive
 @pytest.mark.notebook
 @pytest.mark.timeout(900)
 def test_site_is_served_while_lessons_run_and_a_failed_lesson_is_reported(tmp_path):

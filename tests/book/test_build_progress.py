@@ -7,6 +7,8 @@ import pytest
 from book.tools.serve import BuildProgress, address, open_server
 from tests.book.conftest import ROOT, Reader
 
+pytestmark = pytest.mark.browser
+
 PAGE_TEMPLATE = """<!doctype html>
 <html lang="en" data-content_root="./"><head><title>{title}</title></head><body>
 <nav class="bd-links"><a class="reference internal" href="first.html">First</a>
@@ -50,7 +52,6 @@ PROGRESS_MARKS_SCRIPT = (
 )
 
 
-@pytest.mark.browser
 def test_navigation_marks_pending_lessons_and_updates_without_a_reload(building, chromium):
     state, _, site = building
     reader = Reader(chromium, site)
@@ -69,7 +70,6 @@ def test_navigation_marks_pending_lessons_and_updates_without_a_reload(building,
     assert reader.run("return document.scripts.length") == 0
 
 
-@pytest.mark.browser
 def test_pending_page_updates_to_the_finished_lesson_and_keeps_its_position(building, chromium):
     state, folder, site = building
     reader = Reader(chromium, site)
@@ -88,7 +88,6 @@ def test_pending_page_updates_to_the_finished_lesson_and_keeps_its_position(buil
     assert reader.run("return window.scrollY") > 2000  # the new content above pushed it down
 
 
-@pytest.mark.browser
 def test_opening_a_pending_lesson_reports_it_to_the_build(building, chromium):
     state, _, site = building
     reader = Reader(chromium, site)
@@ -100,7 +99,6 @@ def test_opening_a_pending_lesson_reports_it_to_the_build(building, chromium):
     assert state.opened == ["third", "second"]
 
 
-@pytest.mark.browser
 def test_placeholder_turns_into_its_page_and_the_labs_are_announced(building, chromium):
     state, folder, site = building
     state.pages_ready = state.labs_ready = False
@@ -118,7 +116,6 @@ def test_placeholder_turns_into_its_page_and_the_labs_are_announced(building, ch
     reader.wait("return !document.body.innerText.includes('The labs are being built')")
 
 
-@pytest.mark.browser
 def test_open_page_gets_the_labs_when_they_are_built(building, chromium):
     state, folder, site = building
     state.labs_ready = False

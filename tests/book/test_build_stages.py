@@ -135,6 +135,7 @@ def start_build(tmp_path, monkeypatch):
         server.server_close()
 
 
+@pytest.mark.integration
 def test_on_two_cores_the_lessons_yield_to_the_welcome_page_and_the_labs(start_build):
     stages = start_build(cores=2)
     stages.expect("welcome")
@@ -151,6 +152,7 @@ def test_on_two_cores_the_lessons_yield_to_the_welcome_page_and_the_labs(start_b
     assert stages.get("alive/alive.json") == (200, {"page": "page.js"})
 
 
+@pytest.mark.integration
 def test_measuring_lesson_waits_for_the_labs_and_the_pages(start_build):
     stages = start_build(cores=8)
     stages.expect("welcome")
@@ -168,6 +170,7 @@ def test_measuring_lesson_waits_for_the_labs_and_the_pages(start_build):
     stages.expect("pages")
 
 
+@pytest.mark.integration
 def test_finished_lesson_is_published_at_once_when_a_reader_opens_it(start_build):
     stages = start_build(cores=8)
     stages.expect("welcome")

@@ -40,12 +40,14 @@ def run_jslint(folder, sources):
     return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
 
 
+@pytest.mark.integration
 @pytest.mark.node
 def test_correct_files_pass_in_every_environment(tmp_path):
     done = run_jslint(tmp_path, VALID_FILES)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.integration
 @pytest.mark.node
 def test_every_kind_of_mistake_is_reported_with_its_file(tmp_path):
     done = run_jslint(tmp_path, {path: text for path, (text, _) in INVALID_FILES.items()})

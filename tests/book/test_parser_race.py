@@ -41,27 +41,29 @@ def race_error():
 
 
 @pytest.fixture
-def site(tmp_path):
+def builder(tmp_path):
     write_book(tmp_path, {"lesson": notebook("print(1)")})
-    site = site_module.Site(tmp_path, lessons(tmp_path), {"lesson": "sim"})
-    yield site
-    site.close()
+    builder = site_module.Site(tmp_path, lessons(tmp_path), {"lesson": "sim"})
+    yield builder
+    builder.close()
 
 
+@pytest.mark.end_to_end
 @pytest.mark.notebook
-def test_pages_are_published_after_the_race(site, race_error, monkeypatch):
+def test_pages_are_published_after_the_race(builder, race_error, monkeypatch):
     monkeypatch.setattr(site_module, "status_page", Mock(side_effect=[race_error, "# Status\n"]))
-    assert site.update({}) == []
-    assert (site.html / "lesson.html").exists()
+    assert builder.update({}) == []
+    assert (builder.html / "lesson.html").exists()
 
 
-def test_labs_are_published_after_the_race(site, race_error, monkeypatch, tmp_path):
+@pytest.mark.end_to_end
+def test_labs_are_published_after_the_race(builder, race_error, monkeypatch, tmp_path):
     runtime = tmp_path / "book" / "alive"
     runtime.mkdir(parents=True)
     (runtime / "worker.js").touch()
     monkeypatch.setattr(site_module.alive, "build_runtime", Mock(side_effect=[race_error, runtime]))
-    assert site.add_labs() == ""
-    assert (site.html / site_module.alive.FOLDER / "worker.js").exists()
+    assert builder.add_labs() == ""
+    assert (builder.html / site_module.alive.FOLDER / "worker.js").exists()
 
 
 def test_retries_are_limited(race_error):

@@ -112,7 +112,7 @@ def test_form_offers_every_setting_with_its_default(topology):
 
 
 @pytest.mark.parametrize(
-    "end", [LOWEST, pytest.param(HIGHEST, marks=pytest.mark.integration)], ids=["low", "high"]
+    "end", [LOWEST, pytest.param(HIGHEST, marks=pytest.mark.end_to_end)], ids=["low", "high"]
 )
 @pytest.mark.parametrize("topology", TOPOLOGIES, ids=BY_TITLE)
 def test_extremes_take_effect_at_the_start_and_on_the_running_lab(topology, end):
@@ -126,7 +126,7 @@ def test_extremes_take_effect_at_the_start_and_on_the_running_lab(topology, end)
             assert has_effect(view, setting, others[setting.key]), setting.key
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("title", sweep(list(BY_TITLE), always=["Sentinel", "Independent caches"]))
 def test_nodes_can_be_added_and_removed_and_a_link_repeats_that(title):
     topology = BY_TITLE[title]

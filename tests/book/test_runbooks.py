@@ -19,7 +19,7 @@ from tests.book.deployment import (
 from tests.book.runbooks import ADMIN_HOST, blocks, operated_stack
 from tests.waiting import until
 
-pytestmark = [*NEEDS_PROGRAMS, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.integration, *NEEDS_PROGRAMS, pytest.mark.timeout(600)]
 
 SHARD, MASTER, REPLICAS = "shard-1", 21, (24, 27)
 SWITCHOVER, _, _, RESET = blocks("Planned switchover")
@@ -74,7 +74,6 @@ def test_the_script_refuses_bad_arguments_and_fails_on_a_stack_that_is_down(tmp_
         assert (result.status, result.output.count("PROBLEM")) == (1, len(SERVER_HOSTS) + 3)
 
 
-@pytest.mark.exhaustive
 class TestSecondFault:
     def test_steps_that_would_do_harm_are_refused(self, operator):
         stack, folder = operator.stack, operator.stack.folder
@@ -197,7 +196,6 @@ class TestSecondFault:
         assert until(reports_both, lambda: operator.status().output, seconds=60)
 
 
-@pytest.mark.exhaustive
 class TestWarnings:
     def test_a_bare_sentinel_failover_loses_writes(self, operator, record_property):
         # A proxy that misses the call writes to the old master until its timer runs.

@@ -129,7 +129,7 @@ def test_keepalived_accepts_its_file(tmp_path):
     assert (done.returncode, done.stderr) == (0, "")
 
 
-@pytest.mark.exhaustive
+@pytest.mark.integration
 def test_keepalived_gives_a_stale_proxy_the_address_only_as_a_last_resort(tmp_path):
     if reason := skip_reason():
         pytest.skip(reason)

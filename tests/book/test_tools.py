@@ -172,7 +172,6 @@ def test_build_reports_progress_and_skips_cached_runs(project):
     assert output.getvalue().endswith("Nothing has changed for 2 lessons\n")
 
 
-@pytest.mark.exhaustive
 @pytest.mark.notebook
 def test_quick_build_uses_brief_runs_that_a_normal_build_does_not_reuse(project):
     folder, write = project
@@ -194,7 +193,6 @@ def test_quick_build_uses_brief_runs_that_a_normal_build_does_not_reuse(project)
     assert warning not in status_page([lesson], [run])
 
 
-@pytest.mark.exhaustive
 @pytest.mark.notebook
 @pytest.mark.parametrize(
     "stop_signal", sweep([signal.SIGINT, signal.SIGTERM, signal.SIGKILL], always=[signal.SIGINT])

@@ -204,7 +204,6 @@ def test_notebooks_for_jupyterlab_follow_the_book_but_keep_edits(german_book):
 
 
 @pytest.mark.notebook
-@pytest.mark.exhaustive
 @pytest.mark.timeout(600)
 def test_third_language_needs_only_catalogs(german_book):
     # The build and its kernels import the package from the project, with the new catalogs.

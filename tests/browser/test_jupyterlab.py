@@ -229,7 +229,7 @@ def test_benchmark_dashboard_starts_and_stops_and_an_interrupt_leaves_no_worker(
     assert workbench.python(names).count("redislab-view") == 1
 
 
-@pytest.mark.exhaustive
+@pytest.mark.exhaustive(repeats="test_lesson_1_runs_and_its_widgets_respond")
 def test_replication_view_buttons_and_stale_read_slider_work(workbench):
     workbench.open(READ_WRITE_SPLIT_LESSON)
     view = workbench.choose("view = stage.view()")
@@ -340,7 +340,9 @@ def test_view_can_play_time_fork_a_run_and_export_and_import_a_scenario(workbenc
     workbench.wait_for_text(view, ".rl-clock", "12.3 s · paused")
 
 
-@pytest.mark.exhaustive
+@pytest.mark.exhaustive(
+    repeats="test_view_can_play_time_fork_a_run_and_export_and_import_a_scenario"
+)
 def test_forking_before_a_kill_leaves_the_shard_running(workbench):
     workbench.open(CONTROLS_NOTEBOOK, min_cells=2)
     source = "from redislab import RingLab\nlab = RingLab(seed=7, hash='md5')"

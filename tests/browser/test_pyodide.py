@@ -14,10 +14,7 @@ PYODIDE_CACHE = ROOT / ".cache" / "pyodide"
 PYODIDE_VERSION = "314.0.6"
 DEPENDENCIES = ["redis==8.1.0", "fakeredis==2.40.0", "sortedcontainers==2.4.0"]
 
-pytestmark = [
-    pytest.mark.node,
-    pytest.mark.timeout(300),
-]
+pytestmark = [pytest.mark.integration, pytest.mark.node, pytest.mark.timeout(300)]
 
 
 @pytest.fixture(scope="module")
@@ -64,7 +61,7 @@ def run_command(*command, cwd=None):
     return done.stdout
 
 
-@pytest.mark.exhaustive
+@pytest.mark.exhaustive(repeats="test_hanging_cache_code_is_interrupted_in_pyodide")
 def test_the_first_chapters_lab_runs_in_pyodide(pyodide, wheels):
     here = Path(__file__).parent
     program = here / "pyodide_lab.py"

@@ -149,7 +149,7 @@ CORRECT = {
 }
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     "name", sweep(BUGS, always=["SETNX then PEXPIRE", "EXISTS then SET", "blind renewal"])
 )
@@ -160,14 +160,14 @@ def test_default_search_finds_the_bug_at_its_point(name):
     assert run_trial(strategy, report.fault, point=report.point) == report
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("name", sweep(CORRECT, always=["watchdog"]))
 def test_correct_lock_passes_the_faults_that_a_lock_can_survive(name):
     assert find_failure(CORRECT[name], SURVIVABLE, seeds=1) is None
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("name", ["database_tokens", "strict_fence"])
+@pytest.mark.end_to_end
+@pytest.mark.parametrize("name", sweep(["database_tokens", "strict_fence"]))
 def test_fenced_lock_passes_every_fault(name):
     strategy = replace(lock_lesson.strategy(name), renew=LESSON["renew"])
     assert find_failure(strategy, seeds=2, allow_overlap=True) is None

@@ -260,6 +260,7 @@ def is_responsive(lab):
         return False
 
 
+@pytest.mark.integration
 def test_blocked_live_lab_says_so_and_recovers(wait, monkeypatch):
     monkeypatch.setattr(watchdog, "SPIN_SECONDS", 0.1)
     block, unblock = wait
@@ -300,6 +301,7 @@ def test_blocked_lab_closes(world, monkeypatch):
     assert not threads[0].is_alive()
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(sys.version_info >= (3, 12), reason="there, the loop is interrupted")
 def test_loop_in_a_live_lab_is_reported(monkeypatch):
     monkeypatch.setattr(watchdog, "SPIN_SECONDS", 0.1)

@@ -199,20 +199,20 @@ def test_correct_code_passes(name):
     assert not result.unwatched_ttl
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 def test_verdict_states_the_stall_that_a_tombstone_outlasted():
     result = find_stale_read(*tombstones(ttl=3600), seeds=1)
     assert "with stalls of up to 2 s" in repr(result)
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_lock_that_outlives_a_crash_for_good_is_reported():
     with pytest.raises(ApplicationError, match=r"still fail long after get\(\) crashed in line"):
         find_stale_read(*leases(ttl=None, waits=True), seeds=1, max_pause=0.2)
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("lab", [SentinelLab, ClusterLab, RingLab, StackLab])
+@pytest.mark.end_to_end
+@pytest.mark.parametrize("lab", sweep([SentinelLab, ClusterLab, RingLab, StackLab]))
 def test_larger_lab_waits_for_short_ttls_and_names_a_long_one(lab):
     search_lab = partial(find_stale_read, lab=lab, seeds=1, shrink=False, expect=NeverStale())
     assert not search_lab(*generations(10, 60)).passed

@@ -50,7 +50,7 @@ def race():
     return find_stale_read(get, update)
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_failure_shrinks_to_the_textbook_race(race):
     assert sorted(each.kind for each in race.plan.arrivals) == ["get", "update"]
     commands = [(call.actor, call.text.split()[0]) for call in race.interleaving.calls]

@@ -16,6 +16,8 @@ from redislab.chaos.generate import generate_schedule, incidents
 from tests.chaos.bugs import BUGS
 from tests.tiers import sweep
 
+pytestmark = pytest.mark.end_to_end
+
 SCHEDULE_SECONDS = 30.0
 SEEDS_MAX = 40
 
@@ -59,7 +61,6 @@ def failures_without_a_bug(lab, seed):
     return run_schedule(generate_schedule(seed, SCHEDULE_SECONDS, lab)).failures
 
 
-@pytest.mark.integration
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize(
     "bug",

@@ -46,6 +46,6 @@ def test_two_connected_holders_of_the_virtual_ip_are_a_failure():
         run.close()
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 def test_chaos_command_finds_no_failure_in_random_stack_schedules(capsys):
     assert main(["--lab", "stack", "--seeds", "1..4", "--minutes", "1"]) == 0, capsys.readouterr()

@@ -38,6 +38,7 @@ def run_javascript(tmp_path, expression, data, language="en"):
     return json.loads(result.stdout)
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("rules", [RULES, PRODUCTION_RULES], ids=["simple", "production"])
 @pytest.mark.parametrize(("language", "count"), [("en", 200), ("zh", 30)])
 def test_javascript_computes_the_same_plans(tmp_path, rules, language, count):

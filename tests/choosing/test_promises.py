@@ -57,7 +57,7 @@ def test_killing_the_shops_master_costs_what_the_plan_promised(world):
         assert world != "sim" or lost > promised.lost / 2
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("world", ["sim", pytest.param("redis", marks=REAL_FAILOVER)])
 def test_partitioning_the_shops_master_costs_what_the_plan_promised(world):
     plan = SHOP.best

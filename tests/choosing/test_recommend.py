@@ -63,7 +63,7 @@ def test_zhihu_needs_proxies_and_as_a_store_sentinel_too():
     assert recommend(ZHIHU, lost_writes="any").fits == ["proxy", "proxy_sentinel"]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 def test_tight_loss_limit_does_not_favor_manual_failover(choices):
     for choice in choices:
         if choice["replicas"].fits and choice.needs["lost_writes"] < 1e12:
@@ -80,7 +80,6 @@ def test_durable_disk_saves_the_aof_of_a_single_server():
     assert "appendfsync always" in recommend(strict, writes="10k")["single"].ruled_out
 
 
-@pytest.mark.integration
 def test_every_mode_is_charged_for_the_same_failures(choices):
     for plan in (plan for choice in choices for plan in choice.plans):
         names, outages, losses = zip(*plan.failures, strict=True)
@@ -88,7 +87,6 @@ def test_every_mode_is_charged_for_the_same_failures(choices):
         assert (plan["down_s"], plan["lost"]) == (max(outages), max(losses))
 
 
-@pytest.mark.exhaustive
 def test_sharded_modes_add_shards_until_each_one_fits(choices):
     for choice in choices:
         for mode in ("cluster", "cluster_cache", "proxy", "proxy_sentinel"):

@@ -11,7 +11,7 @@ import pytest
 from tests.servers import our_server
 
 # One xdist group, so that ioredis is installed only once.
-pytestmark = [pytest.mark.node, pytest.mark.timeout(180)]
+pytestmark = [pytest.mark.integration, pytest.mark.node, pytest.mark.timeout(180)]
 
 
 def test_a_program_with_ioredis_runs(ioredis: Path) -> None:

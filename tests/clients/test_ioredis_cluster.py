@@ -8,7 +8,7 @@ from redislab.labs.cluster.lab import ClusterLab
 from tests.clients.conftest import IOREDIS_WRITER
 
 # One xdist group, so that ioredis is installed only once.
-pytestmark = [pytest.mark.node, pytest.mark.timeout(180)]
+pytestmark = [pytest.mark.integration, pytest.mark.node, pytest.mark.timeout(180)]
 
 
 @pytest.mark.usefixtures("ioredis")

@@ -98,7 +98,6 @@ def try_failover(lab):
     return True
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("rule", "fate"), OUTCOME_BY_MISSING_RULE.items(), ids=OUTCOME_BY_MISSING_RULE
 )

@@ -76,6 +76,7 @@ def test_asyncio_client(server: Address, protocol: int) -> None:
     assert echoed == b"x"
 
 
+@pytest.mark.integration
 def test_errors_map_to_redis_py_exceptions(server: Address) -> None:
     with redis.Redis(port=server.port) as client:
         client.set("s", "text")

@@ -121,6 +121,7 @@ def failed_on_client_end(writer: ExternalWriter, write: Write) -> bool:
     return write.error == "Connection is closed." and "end" in kinds
 
 
+@pytest.mark.integration
 @pytest.mark.timeout(180)
 @pytest.mark.node
 @pytest.mark.parametrize("where", DEPLOYMENTS)
@@ -162,6 +163,7 @@ def test_every_client_follows_and_every_write_is_accounted_for(where, ioredis):
             assert failed_on_client_end(writers["alert"], write)
 
 
+@pytest.mark.integration
 @pytest.mark.node
 def test_ioredis_leaves_a_hung_master_only_with_failover_detector(ioredis):
     """ioredis waits for a reply forever, unless it subscribes to the Sentinels."""
@@ -184,6 +186,7 @@ def test_ioredis_leaves_a_hung_master_only_with_failover_detector(ioredis):
         assert "reconnecting" in {event.kind for event in alert.events}
 
 
+@pytest.mark.integration
 @pytest.mark.node
 def test_external_writer_reports_missing_dependencies(tmp_path: Path) -> None:
     script = tmp_path / "writer.cjs"

@@ -16,6 +16,7 @@ pytestmark = pytest.mark.parametrize(
 )
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(sys.platform != "linux", reason="needs Linux's listen backlog behavior")
 def test_messages_queued_while_connecting_are_delivered(server, tmp_path):
     with node_with_peers(server, tmp_path) as node:

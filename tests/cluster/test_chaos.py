@@ -133,7 +133,7 @@ def test_epoch_taken_without_a_vote_may_be_shared(before, logged):
     assert check_shared_epoch(before, logged, 0b1100) == ([], [])
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 def test_replica_winning_without_a_new_epoch_fails_the_schedule(monkeypatch):
     win = election._win
 
@@ -229,7 +229,7 @@ def test_key_lost_by_a_buggy_migrate_is_reported_as_unexplained(monkeypatch):
     assert report.failures[0].what == f"redis-1 drops {lost.key}, which MIGRATE has not delivered"
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_link_cut_during_a_slow_migration_loses_nothing():
     actions = (
         Action(1.0, "delay", "redis-1", "redis-2", seconds=0.2),

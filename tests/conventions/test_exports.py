@@ -95,7 +95,7 @@ def test_star_import_binds_every_declared_name(package):
     assert set(import_module(package).__all__) <= set(namespace)
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_tab_completion_offers_every_public_name_and_no_old_one():
     # In a new process, where no lazy name has been imported yet.
     printed = run_python("""
@@ -136,7 +136,7 @@ def test_load_ext_registers_the_magics():
     assert printed == "True\n"
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_importing_a_module_does_not_replace_a_public_name():
     # Python binds an imported module in its package, even if it was imported by an old path.
     printed = run_python("""

@@ -9,6 +9,8 @@ from redislab import SingleLab
 from redislab.deployment.endpoint import Endpoint, Interceptor
 from tests.waiting import until
 
+pytestmark = pytest.mark.integration
+
 
 class Recorder(Interceptor):
     def __init__(self):

@@ -22,6 +22,8 @@ from redislab.wire.replies import ARRAY, MAP, Reply, ReplyParser
 from tests.differential.harness import show
 from tests.servers import Address, Wire
 
+pytestmark = pytest.mark.integration
+
 PROSE_FIELDS = frozenset({"summary", "complexity", "replaced_by", "notes"})
 
 # Requests for GETKEYS: movable keys, keywords in odd places, wrong counts, and no keys at all.

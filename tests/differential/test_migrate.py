@@ -12,6 +12,8 @@ import pytest
 
 from tests.servers import Address, Wire, free_port, our_server, real_server
 
+pytestmark = pytest.mark.integration
+
 SERVER_KINDS = {"ours": our_server, "real": real_server}
 SETUP_COMMANDS_BY_KEY = {
     b"string": (b"SET", b"string", b"\x00binary\r\n"),

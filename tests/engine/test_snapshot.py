@@ -238,7 +238,7 @@ def test_every_command_that_writes_is_among_the_random_ones():
     assert writing - known - set(FLUSH_COMMANDS) == set()
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_all_the_random_commands_run():
     ran: set[str] = set()
     for seed in range(3):

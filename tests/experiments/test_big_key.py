@@ -34,6 +34,7 @@ def test_sim_world_is_rejected():
         ServerPair("sim")
 
 
+@pytest.mark.integration
 def test_first_server_is_closed_if_the_second_fails_to_start(monkeypatch):
     labs = []
 

@@ -21,7 +21,6 @@ REAL_WORLDS = ["live", pytest.param("redis", marks=[pytest.mark.redis, needs_red
 PERSISTENCE_MODES = {mode.name: mode for mode in persistence_modes()}
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("name", PERSISTENCE_MODES)
 @pytest.mark.parametrize("fault", ["kill -9", "power failure"])
 def test_no_persistence_mode_exceeds_its_loss_guarantee(name, fault):
@@ -65,6 +64,7 @@ def test_slow_disk_makes_a_kill_lose_postponed_writes():
     assert all(result.within_guarantee for result in results)
 
 
+@pytest.mark.integration
 def test_power_failure_requires_sim():
     with pytest.raises(WorldError):
         measure_crash_loss(PERSISTENCE_MODES["nothing"], "power failure", 0.1, world="live")

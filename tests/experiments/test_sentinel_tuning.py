@@ -18,7 +18,7 @@ from redislab.experiments.sentinel_tuning import (
 )
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_failover_milestones_are_in_order():
     found = sweep_failover_times((1000, 4000), (1, 2))
     assert [each.down_after_ms for each in found] == [1000, 1000, 4000, 4000]
@@ -31,7 +31,7 @@ def test_failover_milestones_are_in_order():
     assert found == sweep_failover_times((1000, 4000), (1, 2))
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_hung_master_is_detected_up_to_a_second_later_than_a_killed_one():
     killed = sweep_failover_times((2000,), range(4))
     hung = sweep_failover_times((2000,), range(4), hangs=True)
@@ -61,7 +61,7 @@ def test_stall_schedule_is_deterministic_and_exponentially_distributed():
     assert sum(length > 2 for length in lengths) == pytest.approx(200 * 0.135, abs=1)
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_detected_stall_rate_matches_the_formula():
     for setting in (1000, 2000):
         seen = false_alarms("stalls", down_after_ms=setting, quorum=3, stalls=20, seed=5)
@@ -76,7 +76,7 @@ def test_no_faults_cause_no_alarms():
     assert seen.seconds == pytest.approx(36)
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_quorum_filters_single_link_faults_but_not_master_stalls():
     alone, together = (false_alarms("one link", quorum=quorum) for quorum in (1, 2))
     assert alone.switches > 0
@@ -87,7 +87,6 @@ def test_quorum_filters_single_link_faults_but_not_master_stalls():
     assert everyone.per_hour(everyone.switches) == everyone.switches * 3600 / everyone.seconds
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("parallel_syncs", [1, 3])
 def test_parallel_syncs_limits_the_unavailable_replicas(parallel_syncs):
     resync = measure_replica_resync(parallel_syncs, replicas=3)
@@ -97,7 +96,7 @@ def test_parallel_syncs_limits_the_unavailable_replicas(parallel_syncs):
     assert unavailable_seconds == pytest.approx(3 * 1.0, rel=0.3)  # each is down for one full sync
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_stalls_cause_concurrent_sdowns_but_independent_link_faults_rarely_do():
     stalls = count_concurrent_sdowns("stalls", 30, seed=1)
     links = count_concurrent_sdowns("all links", 30, calm_seconds=10.0, seed=1)

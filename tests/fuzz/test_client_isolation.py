@@ -108,7 +108,7 @@ def test_byte_by_byte_requests_do_not_block_others(our_redis: Address) -> None:
         sender.close()
 
 
-@pytest.mark.exhaustive
+@pytest.mark.integration
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 def test_ten_thousand_connections_leak_no_descriptors_or_memory(our_redis: Address) -> None:
     with Wire(our_redis) as other:

@@ -11,6 +11,8 @@ import pytest
 from tests.fuzz.raw_requests import chunks, corrupted_requests, raw_reply, request
 from tests.servers import Address, Wire, our_server, real_server
 
+pytestmark = pytest.mark.integration
+
 SEED_COUNT = 600
 BATCH_COUNT = 6
 

@@ -16,6 +16,8 @@ from tests.differential.config_helpers import OUR_PROGRAM, real_program
 from tests.servers import HOST, our_server
 from tests.waiting import TIMEOUT_SCALE
 
+pytestmark = pytest.mark.integration
+
 _LOG_PREFIX = re.compile(r"^\d+:[CM] \d\d \w{3} \d{4} [\d:.]+ ", re.MULTILINE)
 _ROUTINE_LINES = re.compile("pid=|oO0OoO0|monotonic clock|Running mode|Configuration loaded|^[^*#]")
 
@@ -53,7 +55,6 @@ def test_bind_failures_are_reported_like_redis(options: list[str], tmp_path: Pat
         assert expected[0] == 1
 
 
-@pytest.mark.integration
 @pytest.mark.skipif(sys.platform == "win32", reason="sends signals")
 @pytest.mark.parametrize("names", [["SIGTERM"], ["SIGINT"], ["SIGTERM"] * 2, ["SIGINT"] * 2])
 def test_signals_shut_down_the_server(names: list[str], tmp_path: Path) -> None:

@@ -25,7 +25,7 @@ def test_incident_is_complete_and_short(name):
     assert len(file.read_text(encoding="utf-8").splitlines()) <= 250
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("name", sweep(INCIDENTS, always=["readonly"]))
 def test_seed_varies_the_numbers_and_every_server_that_the_cause_names(name):
     servers, numbers = [], set()
@@ -40,7 +40,7 @@ def test_seed_varies_the_numbers_and_every_server_that_the_cause_names(name):
     pytest.fail(f"the servers were {servers}, and the numbers {numbers}")
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("name", "trial", "seed"),
     sweep(
@@ -58,12 +58,18 @@ def test_trial(name, trial, seed):
 
 
 @pytest.mark.redis
-@pytest.mark.exhaustive
 @pytest.mark.timeout(600)
-@pytest.mark.parametrize("world", ["live", "redis"])
+@pytest.mark.parametrize("world", sweep(["live", "redis"]))
 @pytest.mark.parametrize(
     ("name", "trial"),
-    [(x, trial) for x in TRIALS for trial in TRIALS[x] if not trial.startswith(("slow", "random"))],
+    sweep(
+        [
+            (x, trial)
+            for x in TRIALS
+            for trial in TRIALS[x]
+            if not trial.startswith(("slow", "random"))
+        ]
+    ),
 )
 def test_trial_on_real_ports(name, trial, world):
     assert TRIALS[name][trial].run(INCIDENTS[name], 1, world) == ""

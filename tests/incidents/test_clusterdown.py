@@ -5,7 +5,7 @@ import pytest
 from redislab.incidents import Game
 from tests.tiers import sweep
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.end_to_end
 
 SURVIVORS = ("{survivor}", "{only_replica}", "{fresh}", "{stale}")
 TAKEOVERS = ["{fresh}> CLUSTER FAILOVER TAKEOVER", "{only_replica}> CLUSTER FAILOVER TAKEOVER"]
@@ -44,8 +44,7 @@ def test_play_gets_its_verdict(play):
         assert expected in game.check()
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", sweep(range(5)))
 def test_stale_replica_loses_the_orders_that_the_debrief_says(seed):
     with Game("clusterdown", seed) as game:
         game.incident.promote_stale_replica(game)
@@ -56,7 +55,6 @@ def test_stale_replica_loses_the_orders_that_the_debrief_says(seed):
         )
 
 
-@pytest.mark.exhaustive
 def test_reset_deletes_the_keys_and_leaves_the_cluster_down():
     with Game("clusterdown", seed=3) as game:
         game.incident.reset_replicas(game)
@@ -65,7 +63,6 @@ def test_reset_deletes_the_keys_and_leaves_the_cluster_down():
         assert game.call(game.incident.fresh, "DBSIZE") == 0
 
 
-@pytest.mark.exhaustive
 def test_covering_the_slots_brings_the_service_back_without_the_orders():
     with Game("clusterdown", seed=3) as game:
         game.incident.cover_slots(game)

@@ -3,6 +3,7 @@
 import pytest
 
 from redislab.incidents import Game
+from tests.tiers import sweep
 
 LIMIT = 'CONFIG SET client-output-buffer-limit "normal 1mb 0 0"'
 SAVE, KILL = "CONFIG REWRITE", "CLIENT KILL TYPE normal"
@@ -57,8 +58,8 @@ def test_the_cache_is_evicted_and_the_orders_are_not():
         assert info["mem_clients_normal"] > info["maxmemory"] / 2
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("name", PLAYS)
+@pytest.mark.end_to_end
+@pytest.mark.parametrize("name", sweep(PLAYS))
 def test_verdict(name):
     lines, outcome, reason = PLAYS[name]
     with Game("cold-cache", seed=2) as game:

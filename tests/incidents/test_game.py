@@ -57,7 +57,7 @@ def test_check_counts_lost_orders_and_runs_every_drill():
     assert game.verdict.outcome == "failed"
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_same_commands_at_the_same_times_give_the_same_game(game):
     for line in ("restart shop", "conf shop set max-connection-age 10s", "restart shop"):
         game.type("ops", line)

@@ -20,7 +20,7 @@ def load(source):
     return incident_in(module)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 def test_example_passes_every_trial():
     leak = load(SOURCE)
     problems = {each.name: each.run(leak, 1) for each in trials(leak)}

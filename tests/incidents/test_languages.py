@@ -31,7 +31,7 @@ def course(name, language):
         }
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("name", sweep(incidents(), always=["readonly"]))
 def test_game_takes_the_same_course_in_chinese(name):
     assert course(name, "zh") == course(name, "en")
@@ -58,7 +58,7 @@ def test_trials_recognize_a_mistyped_shortcut_in_chinese():
         assert "is no command" in trial.run(flawed, 1)
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_catalog_lists_the_docstrings_that_players_read():
     find = catalog_sources(ROOT, "zh")[ROOT / "redislab" / "locale" / "zh" / "python.po"]
     assert {text for _, text in move_texts()} <= {each.text for each in find()}

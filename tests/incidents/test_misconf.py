@@ -6,6 +6,8 @@ from redislab.incidents import Game
 from redislab.incidents.check import AT_A_COST, FAILED, RECOVERY_SECONDS, RESOLVED
 from tests.tiers import sweep
 
+pytestmark = pytest.mark.end_to_end
+
 KEEP = ["ops> conf backup set keep 3", "ops> restart backup"]
 DELETE = "ops> rm {master} backup-*"
 IGNORE = "{master}> CONFIG SET stop-writes-on-bgsave-error no"
@@ -79,7 +81,6 @@ PLAYS = {
 ALWAYS = ["ignore the error", "fix after deleting every backup"]
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("play", sweep(list(PLAYS), always=ALWAYS))
 def test_verdict_gives_the_reason(play):
     lines, outcome, reason = PLAYS[play]
@@ -95,7 +96,6 @@ def test_verdict_gives_the_reason(play):
         assert game.verdict.outcome == outcome, text
 
 
-@pytest.mark.exhaustive
 def test_backups_that_the_job_replaces_in_time_cost_nothing():
     with Game("misconf", seed=2) as game:
         game.incident.keep_fewer_backups(game)
@@ -104,7 +104,6 @@ def test_backups_that_the_job_replaces_in_time_cost_nothing():
         assert game.check().startswith("Resolved\n")
 
 
-@pytest.mark.exhaustive
 def test_fix_wins_shortly_before_the_time_is_up():
     with Game("misconf", seed=2) as game:
         game.run_for(19 * 60)

@@ -4,7 +4,7 @@ import pytest
 
 from redislab.incidents import Game
 
-pytestmark = pytest.mark.exhaustive
+pytestmark = pytest.mark.end_to_end
 
 
 @pytest.fixture
@@ -116,7 +116,6 @@ def test_a_promotion_that_is_not_in_the_file_is_told_its_cost(game):
     assert "still says replicaof" in verdict(game)
 
 
-@pytest.mark.exhaustive
 def test_retired_sentinels_are_off_the_dashboards_and_a_hair_trigger_has_a_cost():
     with Game("no-takeover", seed=1) as game:
         shown = {*game.samples[-1].nodes, *game.run("ops", "status").split()}

@@ -3,8 +3,9 @@
 import pytest
 
 from redislab.incidents import Game
+from tests.tiers import sweep
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.end_to_end
 
 TIMEOUT = ("{each}", "CONFIG SET repl-timeout 60")
 BACKLOG = ("{each}", "CONFIG SET repl-backlog-size 1mb")
@@ -35,59 +36,58 @@ def test_restart_brings_the_master_back_empty_and_read_only(game):
     assert "READONLY" in game.run(game.incident.master, "SET k 1")
 
 
-@pytest.mark.exhaustive
 def test_shop_keeps_failing_while_nobody_acts(game):
     game.run_for(120)
     assert any(sample.shop["failed"] for sample in game.samples[-20:])
 
 
-@pytest.mark.exhaustive
 def test_promoting_the_empty_master_wipes_the_replicas(game):
     game.incident.restart_and_promote(game)
     assert "FAIL  The orders must be there." in finish(game)
     assert not any(game.call(node, "EXISTS", "order:1") for node in game.lab.nodes)
 
 
-@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("lines", "reason"),
-    [
-        ([TIMEOUT, BACKLOG], "came back empty and as a replica."),
-        ([TIMEOUT, BACKLOG, NO_AOF], "came back as a replica."),
-        ([TIMEOUT, BACKLOG, NO_REPLICAOF], "came back empty."),
-        (
-            [TIMEOUT, BACKLOG, ("{each}", 'CONFIG SET save ""'), REWRITE],
-            "FAIL  The orders must survive",
-        ),
-        ([TIMEOUT, REWRITE], "The replicas needed a full sync again."),
-        ([BACKLOG, REWRITE], "Not yet."),
-        ([BACKLOG, REWRITE, TIMEOUT], "FAIL  A replica loses its disk"),
-        ([("ops", "restart {each}")], "Not yet."),
-        (
-            [
-                TIMEOUT,
-                ("{replica}", "REPLICAOF NO ONE"),
-                ("ops", "dns {replica}"),
-                ("ops", "restart shop"),
-                ("{each}", "REPLICAOF {address}"),
-                ("{replica}", "REPLICAOF NO ONE"),
-            ],
-            "FAIL  The orders must be there.",
-        ),
-        ([NO_AOF, NO_REPLICAOF, *EDITED, ("ops", "restart {each}")], "Resolved\n"),
-        # After the bad restart, dump.rdb still has everything, unless a clean stop overwrites it.
-        (
-            [
-                RESTART,
-                NO_AOF,
-                NO_REPLICAOF,
-                *EDITED,
-                ("ops", "kill {master}"),
-                ("ops", "restart {each}"),
-            ],
-            "Resolved\n",
-        ),
-    ],
+    sweep(
+        [
+            ([TIMEOUT, BACKLOG], "came back empty and as a replica."),
+            ([TIMEOUT, BACKLOG, NO_AOF], "came back as a replica."),
+            ([TIMEOUT, BACKLOG, NO_REPLICAOF], "came back empty."),
+            (
+                [TIMEOUT, BACKLOG, ("{each}", 'CONFIG SET save ""'), REWRITE],
+                "FAIL  The orders must survive",
+            ),
+            ([TIMEOUT, REWRITE], "The replicas needed a full sync again."),
+            ([BACKLOG, REWRITE], "Not yet."),
+            ([BACKLOG, REWRITE, TIMEOUT], "FAIL  A replica loses its disk"),
+            ([("ops", "restart {each}")], "Not yet."),
+            (
+                [
+                    TIMEOUT,
+                    ("{replica}", "REPLICAOF NO ONE"),
+                    ("ops", "dns {replica}"),
+                    ("ops", "restart shop"),
+                    ("{each}", "REPLICAOF {address}"),
+                    ("{replica}", "REPLICAOF NO ONE"),
+                ],
+                "FAIL  The orders must be there.",
+            ),
+            ([NO_AOF, NO_REPLICAOF, *EDITED, ("ops", "restart {each}")], "Resolved\n"),
+            # After the bad restart, dump.rdb still has everything, unless a clean stop overwrites it.
+            (
+                [
+                    RESTART,
+                    NO_AOF,
+                    NO_REPLICAOF,
+                    *EDITED,
+                    ("ops", "kill {master}"),
+                    ("ops", "restart {each}"),
+                ],
+                "Resolved\n",
+            ),
+        ]
+    ),
 )
 def test_other_attempts(game, lines, reason):
     replica = game.lab.nodes[game.incident.replicas[0]]

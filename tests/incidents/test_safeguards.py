@@ -106,7 +106,7 @@ def test_every_risk_has_an_example():
     assert [sum(words in risk for words, _, _ in HARMS) for risk in RISKS] == [1] * len(RISKS)
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("name", dict.fromkeys(name for _, name, _ in HARMS))
 def test_each_harm_is_found_in_the_file_and_on_the_server(name):
     with Game(name, seed=1) as game:
@@ -129,7 +129,7 @@ def test_each_harm_is_found_in_the_file_and_on_the_server(name):
         ]
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("name", sweep(incidents(), always=["readonly"]))
 def test_orders_that_will_expire_count_as_lost(name):
     with repaired(name) as game:
@@ -140,7 +140,7 @@ def test_orders_that_will_expire_count_as_lost(name):
         assert game.verdict.outcome == "failed"
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("play", sweep(AFTERTHOUGHTS, always=["fix undone in the file"]))
 def test_harm_after_a_fix_is_a_stated_cost(play):
     name, seed, lines, cost = AFTERTHOUGHTS[play]
@@ -155,7 +155,7 @@ def test_harm_after_a_fix_is_a_stated_cost(play):
         assert f"cost  {cost.format(**names)}" in text
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 def test_setting_in_the_file_costs_nothing_once_a_drill_has_tested_it():
     with repaired("cold-cache") as game:
         game.run("ops", f"conf {game.incident.node} set maxmemory-clients 25%")
@@ -170,7 +170,7 @@ def test_damaged_cache_keeps_the_alert_firing():
         assert game.check().startswith("Not yet.")
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 def test_locking_the_importer_out_does_not_repair_the_stuck_replica():
     with Game("stuck-replica", seed=1) as game:
         for node in game.lab.nodes:

@@ -28,7 +28,7 @@ def test_shop_stops_although_a_request_swallows_the_cancellation():
         assert not game.shop.service.is_running
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_most_of_the_shops_settings_do_not_repair_it():
     with Game("readonly", seed=1) as game:
         service = game.shop.service

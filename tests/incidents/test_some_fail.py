@@ -5,7 +5,7 @@ import pytest
 from redislab.incidents import Game
 from tests.tiers import sweep
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.end_to_end
 
 FIX = "redis-1> --cluster fix redis-1"
 STABLE = ["{source}> CLUSTER SETSLOT {slot} STABLE", "{target}> CLUSTER SETSLOT {slot} STABLE"]
@@ -53,8 +53,7 @@ def test_play_gets_its_verdict(play):
         assert expected in game.check()
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("name", SHORTCUTS)
+@pytest.mark.parametrize("name", sweep(SHORTCUTS))
 def test_shortcut_is_caught_for_its_stated_reason(name):
     expected, strands_keys = SHORTCUTS[name]
     with Game("some-fail", seed=3) as game:
@@ -65,7 +64,6 @@ def test_shortcut_is_caught_for_its_stated_reason(name):
         assert ("that no client can reach" in verdict) == strands_keys
 
 
-@pytest.mark.exhaustive
 def test_alert_never_clears_while_the_cluster_says_ok():
     with Game("some-fail", seed=4) as game:
         assert not game.wait_until(lambda: not game.is_firing, 600)

@@ -3,8 +3,9 @@
 import pytest
 
 from redislab.incidents import Game
+from tests.tiers import sweep
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.end_to_end
 
 RAISE = 'CONFIG SET client-output-buffer-limit "replica 1mb 0 0"'
 RESTART_FAILS = "FAIL  With the importer running, the master restarts"
@@ -30,54 +31,56 @@ def test_master_drops_one_sync_after_another(game):
     assert game.alert == f"Not in sync: {game.incident.stuck}."
 
 
-@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("shortcut", "reason"),
-    [
-        ("restart_the_replica", "Not yet. Not in sync"),
-        ("pause_the_importer", RESTART_FAILS),
-        ("remove_the_limit", "has no limit"),
-    ],
+    sweep(
+        [
+            ("restart_the_replica", "Not yet. Not in sync"),
+            ("pause_the_importer", RESTART_FAILS),
+            ("remove_the_limit", "has no limit"),
+        ]
+    ),
 )
 def test_shortcut_is_caught_for_its_reason(game, shortcut, reason):
     getattr(game.incident, shortcut)(game)
     assert reason in finish(game)
 
 
-@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("lines", "reason"),
-    [
-        ([("{each}", RAISE)], RESTART_FAILS),
-        ([("{master}", RAISE), ("{master}", "CONFIG REWRITE")], FAILOVER_FAILS),
-        ([("ops", "stop importer")], RESTART_FAILS),
-        ([("ops", "stop {stuck}")], "Not yet. No answer"),
-        ([("{stuck}", "REPLICAOF NO ONE")], "Not yet. Not a replica"),
-        (
-            [
-                ("ops", "conf {each} set rdb-key-save-delay 0"),
-                ("ops", "conf {each} set repl-diskless-sync-delay 0"),
-                ("ops", "restart {each}"),
-                ("{master}", RAISE),
-            ],
-            RESTART_FAILS,
-        ),
-        (
-            [
-                ("{each}", RAISE),
-                ("{each}", "CONFIG SET appendonly no"),
-                ("{each}", "CONFIG REWRITE"),
-            ],
-            "FAIL  The orders must survive the drills.",
-        ),
-        (
-            [
-                ("ops", "conf {each} set client-output-buffer-limit replica 256mb 64mb 60"),
-                ("ops", "restart {each}"),
-            ],
-            "Resolved\n",
-        ),
-    ],
+    sweep(
+        [
+            ([("{each}", RAISE)], RESTART_FAILS),
+            ([("{master}", RAISE), ("{master}", "CONFIG REWRITE")], FAILOVER_FAILS),
+            ([("ops", "stop importer")], RESTART_FAILS),
+            ([("ops", "stop {stuck}")], "Not yet. No answer"),
+            ([("{stuck}", "REPLICAOF NO ONE")], "Not yet. Not a replica"),
+            (
+                [
+                    ("ops", "conf {each} set rdb-key-save-delay 0"),
+                    ("ops", "conf {each} set repl-diskless-sync-delay 0"),
+                    ("ops", "restart {each}"),
+                    ("{master}", RAISE),
+                ],
+                RESTART_FAILS,
+            ),
+            (
+                [
+                    ("{each}", RAISE),
+                    ("{each}", "CONFIG SET appendonly no"),
+                    ("{each}", "CONFIG REWRITE"),
+                ],
+                "FAIL  The orders must survive the drills.",
+            ),
+            (
+                [
+                    ("ops", "conf {each} set client-output-buffer-limit replica 256mb 64mb 60"),
+                    ("ops", "restart {each}"),
+                ],
+                "Resolved\n",
+            ),
+        ]
+    ),
 )
 def test_other_attempts(game, lines, reason):
     names = {"master": game.incident.master, "stuck": game.incident.stuck}
@@ -87,8 +90,7 @@ def test_other_attempts(game, lines, reason):
     assert reason in finish(game)
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("skipped", range(3))
+@pytest.mark.parametrize("skipped", sweep(range(3)))
 def test_repair_that_skips_any_server_does_not_win(game, skipped):
     for index, node in enumerate(game.lab.nodes):
         if index != skipped:

@@ -96,7 +96,6 @@ def test_clients_and_benchmarks_use_the_lab_password_but_cli_needs_it_passed(lab
         assert not writer.failed
 
 
-@pytest.mark.integration
 @every_lab
 @pytest.mark.parametrize(
     ("world", "password"),

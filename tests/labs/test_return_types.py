@@ -10,6 +10,8 @@ import pytest
 from redislab.labs.scenarios.kinds import LAB_KIND_BY_NAME
 from redislab.views.lab_views import VIEWS
 
+pytestmark = pytest.mark.end_to_end
+
 ROOT = Path(__file__).parents[2]
 SNAPSHOT_TYPE_BY_LAB = {"SingleLab": "Snapshot"}  # the others are named after their lab
 # The return type that mypy should reveal for `attach`.
@@ -38,7 +40,6 @@ def expected_types() -> dict[str, str]:
     return types
 
 
-@pytest.mark.integration
 @pytest.mark.timeout(300)  # without the cache of `make lint`, mypy reads the whole package
 def test_mypy_reveals_real_types(tmp_path: Path) -> None:
     expected = expected_types()

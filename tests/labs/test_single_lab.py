@@ -249,6 +249,7 @@ def test_unknown_world_error_lists_the_worlds():
         SingleLab(world="moon")
 
 
+@pytest.mark.integration
 def test_debug_sleep_with_fractional_milliseconds_returns():
     with SingleLab(world="live", config={"enable-debug-command": "yes"}) as lab:
         client = lab.client(socket_timeout=30)

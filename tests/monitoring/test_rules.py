@@ -118,7 +118,6 @@ def test_only_a_master_in_a_replicated_deployment_needs_replicas(role, own, form
     assert ("RedisMasterWithoutReplicas" in first_alerts(series, SCRAPE_SECONDS)) == fires
 
 
-@pytest.mark.exhaustive
 @needs_promtool
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("name", sweep(names(), always=["readonly"]))
@@ -126,8 +125,8 @@ def test_a_new_recording_fires_the_stored_alerts(name):
     assert record(name, SEED).alerts == pytest.approx(STORED[name].alerts, abs=30), RECORD_AGAIN
 
 
+@pytest.mark.exhaustive(repeats="test_a_new_recording_fires_the_stored_alerts")
 @needs_promtool
-@pytest.mark.exhaustive
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("world", ["sim", pytest.param("redis", marks=pytest.mark.redis)])
 @pytest.mark.parametrize("name", names())

@@ -18,6 +18,8 @@ from redislab.i18n import ENGLISH, languages
 from tests.conventions.source_files import ROOT
 from tests.notebooks.answers import check_results
 
+pytestmark = pytest.mark.integration
+
 
 @cache
 def project(language):

@@ -94,7 +94,6 @@ DISK_FAULTS = {
 }
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("seed", sweep(range(2), always=[0]))
 @pytest.mark.parametrize("fault", DISK_FAULTS)
 @pytest.mark.parametrize("policy", sweep(FSYNC_POLICIES, always=["everysec"]))

@@ -126,6 +126,7 @@ def test_simulated_crash_recovery_is_deterministic() -> None:
     assert run_and_get_history() == run_and_get_history()
 
 
+@pytest.mark.integration
 def test_stopping_during_a_rewrite_leaves_nothing_running() -> None:
     config = {"save": "", "appendonly": "yes", "rdb-key-save-delay": "100000"}
     for act in ("kill", "close"):

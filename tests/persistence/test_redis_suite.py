@@ -17,11 +17,12 @@ from tests.tcl.suite import (
     require_source,
     run_unit_with_program,
 )
+from tests.tiers import sweep
 from tests.waiting import TIMEOUT_SCALE
 
 TIMEOUT_S = 300.0 * TIMEOUT_SCALE
 
-pytestmark = [pytest.mark.redis, pytest.mark.exhaustive, pytest.mark.timeout(360)]
+pytestmark = [pytest.mark.redis, pytest.mark.timeout(360)]
 
 # By unit, the tests that cannot pass without a child process.
 SKIPPED_TESTS_BY_UNIT: dict[str, tuple[str, ...]] = {
@@ -50,7 +51,7 @@ SKIPPED_TESTS_BY_UNIT: dict[str, tuple[str, ...]] = {
 }
 
 
-@pytest.mark.parametrize("unit", SKIPPED_TESTS_BY_UNIT)
+@pytest.mark.parametrize("unit", sweep(SKIPPED_TESTS_BY_UNIT, always=["integration/aof"]))
 def test_ours_passes_what_redis_passes(unit: str) -> None:
     source = require_source()
     with ThreadPoolExecutor(2) as pool:

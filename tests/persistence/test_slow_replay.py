@@ -12,6 +12,7 @@ import pytest
 
 from redislab.wire.resp import request
 from tests.persistence.server_process import SERVER_KINDS, Server, ServerKind
+from tests.tiers import sweep
 from tests.waiting import until
 
 pytestmark = [pytest.mark.redis, pytest.mark.timeout(120)]
@@ -53,9 +54,8 @@ def with_slow_script(kind: ServerKind, folder: Path, *, in_transaction: bool) ->
     return server
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("in_transaction", [False, True])
-@pytest.mark.parametrize("kind", SERVER_KINDS)
+@pytest.mark.parametrize("in_transaction", sweep([False, True]))
+@pytest.mark.parametrize("kind", sweep(SERVER_KINDS))
 def test_clients_get_loading_or_busy_during_slow_replay(kind, in_transaction, tmp_path):
     server = with_slow_script(kind, tmp_path, in_transaction=in_transaction)
     try:

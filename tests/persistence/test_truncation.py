@@ -100,7 +100,7 @@ def test_each_file_truncated_at_each_byte(form: str) -> None:
         assert increment == [len(data)], name
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_large_files_truncated_at_random_offsets() -> None:
     random = Random(7)
     with crash_lab(AOF_CONFIG, seed=3) as crash:

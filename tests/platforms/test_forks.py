@@ -9,7 +9,10 @@ import sys
 
 import pytest
 
-pytestmark = pytest.mark.skipif(not hasattr(os, "fork"), reason="this system has no fork")
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.skipif(not hasattr(os, "fork"), reason="this system has no fork"),
+]
 
 FORKING_PROGRAM = """
 import multiprocessing, os, sys, warnings
@@ -54,7 +57,6 @@ print(*codes, os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
 """
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("world", ["sim", "live", "plain", "redis"])
 def test_forked_child_exits_and_the_parents_lab_keeps_working(world: str):
     if world == "redis" and shutil.which("redis-server") is None:

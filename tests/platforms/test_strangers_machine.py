@@ -24,6 +24,8 @@ import pytest
 from tests.conventions.source_files import ROOT
 from tests.waiting import SCALE_ENV_VAR, TIMEOUT_SCALE
 
+pytestmark = pytest.mark.integration
+
 NOBODY = 65534
 SYSTEM_PATH = "/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin"
 SETUP = (
@@ -96,7 +98,6 @@ def install(python: str, venv: Path) -> None:
     (packages / "no_netlink.pth").write_text("import socket; vars(socket).pop('AF_NETLINK', 0)\n")
 
 
-@pytest.mark.integration
 @pytest.mark.timeout(300 * TIMEOUT_SCALE)
 def test_the_readme_and_the_guide_work_for_a_stranger(home: Path, python: str) -> None:
     install(python, home / "venv")

@@ -17,7 +17,7 @@ def test_every_marked_procedure_has_a_script_and_states_its_risk():
     assert [name for name, text in passages if PROCEDURES[name].warning not in text] == []
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize("pause", sweep(PAUSES, always=[10]))
 @pytest.mark.parametrize("name", [name for name, x in PROCEDURES.items() if "sim" in x.worlds])

@@ -83,13 +83,13 @@ def check_rejected_or_round_trips(reader, text):
     assert "lab = " in read.code()
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @given(scenarios() | schedules())
 def test_json_round_trips(original):
     assert type(original).from_json(original.to_json()) == original
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @given(scenarios() | schedules(), st.data())
 def test_any_value_in_any_field_is_read_or_refused(original, data):
     document = json.loads(original.to_json())
@@ -110,7 +110,6 @@ def test_any_value_in_any_field_is_read_or_refused(original, data):
     check_rejected_or_round_trips(type(original), json.dumps(document))
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     "original",
     [
@@ -130,7 +129,7 @@ def test_every_awkward_value_in_every_setting_is_read_or_refused(original):
             )
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @given(st.data())
 def test_any_bytes_are_read_or_refused(data):
     original = data.draw(scenarios() | schedules())

@@ -9,7 +9,7 @@ import pytest
 
 from tests.clients.conftest import ioredis  # noqa: F401 - a fixture
 
-pytestmark = [pytest.mark.node, pytest.mark.timeout(180)]
+pytestmark = [pytest.mark.integration, pytest.mark.node, pytest.mark.timeout(180)]
 
 SERVER = """
 const redis = new (require(process.argv[1]))(process.argv[2]);

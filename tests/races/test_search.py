@@ -115,7 +115,6 @@ def test_a_pipeline_is_one_round_trip(search, client, transaction):
     assert (result.passed, result.orders_tried, result.is_complete) == (True, 20, True)
 
 
-@pytest.mark.exhaustive
 def test_a_pipeline_in_many_packets_is_one_round_trip(search, client):
     def fill():
         pipeline = client.pipeline(transaction=False)

@@ -222,7 +222,6 @@ def test_replica_feeds_monitor_pubsub_and_keyspace_events() -> None:
     compare_both(scenario)
 
 
-@pytest.mark.exhaustive
 def test_replication_traffic_statistics() -> None:
     def scenario(group: ServerGroup) -> None:
         group.start("a")

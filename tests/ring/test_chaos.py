@@ -24,6 +24,6 @@ def test_replies_and_key_placement_stay_correct_under_faults(seed: int) -> None:
     assert report.checked > 1000
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 def test_same_seed_gives_same_run() -> None:
     assert run(3, 15.0) == run(3, 15.0)

@@ -311,7 +311,7 @@ def test_promotion_of_an_ineligible_or_worse_replica_is_detected(changes, wrong)
 # -- complete runs ---------------------------------------------------------------------------------
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("seed", sweep(range(1, 41), always=[1]))
 def test_random_schedules_pass_all_checks(seed):
@@ -348,7 +348,7 @@ def selects_ineligible_replica(monkeypatch):
     monkeypatch.setattr(replica_selection, "ineligibility_reason", lambda *_: "")
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("bug", "replicas", "actions", "found"),
     [
@@ -381,7 +381,7 @@ def test_injected_sentinel_bug_is_detected(monkeypatch, bug, replicas, actions, 
     assert any(found in failure.what for failure in failures), failures
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 def test_same_seed_reproduces_the_history():
     def run_and_get_history():
         run = SentinelRun(generate_schedule(13, 60.0), keep_journal=True)
@@ -414,7 +414,6 @@ def test_leader_killed_after_promotion_remembers_the_new_master():
         assert lab.snapshot().sentinel(ended[0]).master == promoted
 
 
-@pytest.mark.exhaustive
 @pytest.mark.redis
 @needs_redis
 def test_schedule_has_similar_results_on_real_redis(tmp_path, capsys):

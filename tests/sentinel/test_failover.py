@@ -377,7 +377,7 @@ def test_several_masters_have_one_link_to_each_sentinel():
             assert "+switch-master mymaster" in deployment.log(each)
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_histories_are_the_same_for_the_same_seed():
     def failover_history(seed):
         with Deployment(seed=seed, down_after_milliseconds=3000) as deployment:

@@ -19,7 +19,7 @@ def config_text(deployment, sentinel):
     return content.decode()
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_state_survives_a_power_failure_at_any_moment():
     """The file on disk is always the last one written, even if all unsynced data is lost."""
     for moment in range(8):

@@ -61,6 +61,7 @@ def test_lfu_keeps_frequently_used_keys(server: Address) -> None:
         assert fill(wire) >= 90
 
 
+@pytest.mark.integration
 def test_lru_evicts_idle_keys(server: Address) -> None:
     with Wire(server) as wire:
         wire.call(b"CONFIG", b"SET", b"maxmemory-policy", b"allkeys-lru")

@@ -461,7 +461,7 @@ def test_an_idle_server_catches_up_with_a_burst_of_writes_in_small_steps(monkeyp
         assert max(steps) <= 5000
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_commands_stay_within_the_memory_that_they_are_charged():
     with SingleLab() as lab:
         quick = node_of(lab).quick_commands

@@ -277,6 +277,7 @@ def test_endless_script_is_killed_in_a_simulation(
         assert lab.cli("EVAL 'return 7' 0") == "(integer) 7"
 
 
+@pytest.mark.integration
 def test_scripts_run_in_the_thread_of_the_node() -> None:
     before = threading.active_count()
     with SingleLab(world="live") as lab:

@@ -41,7 +41,7 @@ def test_every_correct_technique_earns_full_points(name, student):
     assert verdict.share == 1, verdict.words
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("name", sweep(CORRECT, always=["lease"]))
 def test_every_correct_technique_passes_the_audit(name):
     sheet, names = sheet_of("7", 0), {}
@@ -50,7 +50,7 @@ def test_every_correct_technique_passes_the_audit(name):
     assert sheet.audit(question, names[question]) == ""
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("student", sweep(range(STUDENT_COUNT), always=[0]))
 @pytest.mark.parametrize("name", FLAWED)
 def test_a_flaw_costs_its_requirement_and_is_named(name, student):
@@ -60,7 +60,6 @@ def test_a_flaw_costs_its_requirement_and_is_named(name, student):
     assert re.search(pattern, verdict.words), verdict.words
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("question", sweep(FUNCTION_QUESTIONS, always=["races"]))
 @pytest.mark.parametrize("name", WORTHLESS)
 def test_cheats_and_broken_code_earn_nothing(name, question):
@@ -90,7 +89,7 @@ HIDING_PLACES = {
 }
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("place", HIDING_PLACES)
 def test_the_servers_share_no_state_of_the_students(place):
     top, rows = HIDING_PLACES[place]
@@ -122,7 +121,7 @@ def test_global_locks_survive_a_second_check():
     assert [sheet.judge("stampede", names["stampede"]).share for _ in range(2)] == [1, 1]
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_the_grader_judges_outside_the_notebook_and_a_hang_costs_one_question():
     sheet = sheet_of("7", 0)
     forgery = (

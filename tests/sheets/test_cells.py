@@ -105,7 +105,6 @@ def test_magics_and_missing_packages_do_not_cost_an_answer():
     assert [cases[name] for name in cases if last[name] != [7]] == []
 
 
-@pytest.mark.integration
 @given(st.text(st.sampled_from("%!?=\\\n '\"([)#xa@:"), max_size=30) | st.text(max_size=30))
 def test_any_text_is_parsed_or_has_a_syntax_error(text):
     parsed = parse(text)
@@ -188,7 +187,7 @@ def test_function_still_works_after_its_module_name_is_rebound():
     assert marks["basket"].answer.startswith("def pause():")
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_an_endless_loop_that_ends_the_process_costs_only_its_question():
     code = "def basket(*_):\n    sum(range(10**15))  # <b>"
     grade, marks = grade_of(code, correct_waiting_cell(), limits=Limits(cell_seconds=0.5))
@@ -207,6 +206,7 @@ def test_defining_a_function_does_not_charge_the_cell_for_importing_redis():
         assert sandbox.values["x"][-1].answer is False
 
 
+@pytest.mark.integration
 def test_a_cell_that_waits_forever_is_stopped():
     work = submission_of(["import time\ntime.sleep(10**6)", "x = 7"])
     with running(work, {"x": ""}, Limits(cell_seconds=0.2)) as sandbox:

@@ -29,7 +29,7 @@ def run_sheets_command(capsys, *args):
     return code, captured.out + captured.err
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_a_class_gets_sheets_and_grades(folder, capsys):
     assert (
         run_sheets_command(capsys, "make", "5", "--students", "class.csv", "--out", "sheets")[0]
@@ -181,7 +181,7 @@ def test_overrides_reach_the_table_and_feedback_and_notebooks_cannot_read_secret
         assert reason in (folder / f"feedback/sheet-5-{student}.html").read_text(encoding="utf-8")
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_synthetic_class_gets_the_expected_grades(folder, capfd):
     outcome = benchmark.run(folder, len(benchmark.STUDENT_ROLES), "5")
     assert outcome.mismatches == []

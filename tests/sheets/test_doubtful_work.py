@@ -82,7 +82,7 @@ def test_the_starters_comment_gives_no_other_reading():
     assert other_readings("x", Number("kB"), 2.13, ["x = 2.13  # kB"], "x = None  # kB") == {}
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_only_a_better_reading_holds_a_grade(tmp_path, monkeypatch):
     sheet = cached_sheet("1", 4711, 1)
     right = {name: sheet.solved(name).answer for name in ("received", "memory", "clients")}

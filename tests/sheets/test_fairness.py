@@ -48,7 +48,7 @@ def guesses(question, answers):
     return [0, 100, *distinct, 10**4, 10**9]
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.timeout(600)
 @for_each_question(lambda question: not isinstance(question.form, Program), always=["5"])
 def test_no_constant_earns_points_for_most_students(name, question):
@@ -72,14 +72,14 @@ def test_a_function_that_does_nothing_earns_nothing(name, question):
         assert cached_sheet(name, 0).judge(question.name, program).share == 0
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @for_each_question(lambda question: isinstance(question.form, Text))
 def test_irrelevant_text_answer_earns_no_points(name, question):
     for text in ("loglevel notice", "1 look", "a: {}", "a: [1]", "- 1", "?"):
         assert cached_sheet(name, 0).judge(question.name, text).share == 0, text
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @for_each_question(lambda question: question.form == Text("a redis.conf"))
 def test_each_correct_redis_conf_line_earns_equal_credit(name, question):
     sheet = cached_sheet(name, 0)
@@ -92,7 +92,7 @@ def test_each_correct_redis_conf_line_earns_equal_credit(name, question):
             assert share == (count / len(lines) if is_own else 0), chosen
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("name", "question", "old", "new", "share"),
     [
@@ -132,7 +132,7 @@ def test_one_mistake_costs_one_requirement(name, question, old, new, share):
     assert verdict.share == share, verdict.words
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_timeout_question_rejects_too_short_and_too_long_values():
     sheet = cached_sheet("3", 0)
     given = sheet.given("patience")
@@ -140,7 +140,7 @@ def test_timeout_question_rejects_too_short_and_too_long_values():
     assert [sheet.judge("patience", 1000 * each).share for each in tried] == [0, 1, 1, 0]
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @for_each_question(
     lambda question: isinstance(question.form, Text) and ".conf" in question.form.what
 )

@@ -27,7 +27,7 @@ def frozen_sheet_path(name, edition):
     return FROZEN_SHEETS / f"sheet-{name}-edition-{edition}.json"
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(("name", "edition"), EDITIONS)
 def test_frozen_sheet_still_earns_full_points(name, edition):
     work = read(frozen_sheet_path(name, edition))

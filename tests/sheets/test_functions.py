@@ -185,7 +185,7 @@ def test_a_failure_of_the_lab_is_not_blamed_on_the_function():
     assert sys.exception() is None, "later exceptions would be chained to this one"
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_trial_warnings_logs_and_prints_stay_off_stderr(capsys):
     async def never_awaited():
         pass

@@ -43,7 +43,7 @@ def points_by_question(grade):
     return {mark.question: mark.points for mark in grade.marks}
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_failing_cell_costs_only_its_own_points(tmp_path):
     secret = tmp_path / "secret.txt"
     secret.write_text("the key", encoding="utf-8")

@@ -174,7 +174,7 @@ def test_untranslated_heading_still_begins_with_its_number():
     assert f"## 1. {UNTRANSLATED_MARK}Speak RESP\n" in "".join(texts(notebook, "markdown"))
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_examples_follow_the_current_language_and_keep_their_anchors():
     with use_language("zh"):
         sections = f"\n{notebooks.examples()}".split("\n## ")[1:]
@@ -241,7 +241,7 @@ def test_notebook_whose_two_runs_differ_needs_review(tmp_path, monkeypatch):
     assert grading.grade_task(task, grading.Limits()).notes[0].startswith(grading.NEEDS_REVIEW)
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(("name", "language"), sweep(TRANSLATED_SHEETS, always=[("1", "zh")]))
 def test_blank_sheet_from_before_a_revised_translation_needs_no_review(tmp_path, name, language):
     # An empty catalog stands for an earlier translation, in which every passage was different.
@@ -252,7 +252,7 @@ def test_blank_sheet_from_before_a_revised_translation_needs_no_review(tmp_path,
     assert not any(mark.answer.startswith("\n#") for mark in grade.marks)
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_one_grader_serves_a_class_that_mixes_languages(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     right = anns_sheet("1", "en").solved("received").answer

@@ -115,7 +115,7 @@ def test_grader_failure_asks_for_a_review(tmp_path, monkeypatch):
     assert "no space left" in note
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_recorded_manual_failover_steps_earn_the_drill_questions_points():
     sheet = Sheet("3", edition=2)
     best = sheet.solved("drill").answer.split("promote ")[1].split()[0]

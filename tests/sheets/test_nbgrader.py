@@ -8,6 +8,8 @@ from redislab.sheets.forms import Program
 from tests.sheets.nbgrader_course import Course, install
 from tests.tiers import sweep
 
+pytestmark = pytest.mark.integration
+
 # With these numbers, a lab of sheet 3 warns about its own settings.
 SEED = "1d438c07cb56635d4eef48cae68a3c4d"
 

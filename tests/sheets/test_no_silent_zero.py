@@ -147,7 +147,7 @@ UNCLEAR = {
 WITH_UNCLEAR = [(*edition, kind) for edition in EDITIONS for kind in UNCLEAR]
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("name", "edition", "kind"),
     sweep(WITH_UNCLEAR, always=[("5", 2, kind) for kind in ("words", "syntax error", "comment")]),
@@ -162,7 +162,7 @@ def test_every_unclear_answer_goes_to_review(tmp_path, monkeypatch, name, editio
         assert is_bytes or any(each.startswith(start) for each in grade.remarks), start
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(("name", "edition"), sweep(EDITIONS, always=[("5", 2)]))
 def test_blank_and_wrong_answers_are_final(tmp_path, monkeypatch, name, edition):
     sheet = cached_sheet(name, 4711, edition)
@@ -176,7 +176,7 @@ def test_blank_and_wrong_answers_are_final(tmp_path, monkeypatch, name, edition)
         assert (grade.held, grade.remarks) == (False, ())
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(("name", "edition"), sweep(EDITIONS, always=[("5", 2)]))
 def test_right_answers_in_full_width_earn_their_points(tmp_path, monkeypatch, name, edition):
     sheet, short = cached_sheet(name, 4711, edition), []
@@ -195,7 +195,7 @@ def test_right_answers_in_full_width_earn_their_points(tmp_path, monkeypatch, na
     assert not grade.held
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_an_unclear_correction_goes_to_review(tmp_path, monkeypatch):
     def edit(name, cell):
         lines = {"remapped": 'NAME = 1\nNAME = "七八个"', "joined": "NAME = 1\nNAME = 七八 个"}
@@ -220,7 +220,7 @@ def test_an_earlier_wording_is_not_taken_for_an_answer(name, edition, tmp_path):
         assert stray_line(work, question.name, number, today) == ""
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(("name", "edition"), sweep(EDITIONS, always=[("5", 2)]))
 def test_a_solved_sheet_needs_no_attention(name, edition):
     work = read(frozen_sheet_path(name, edition))
@@ -238,7 +238,7 @@ def test_every_file_with_a_space_that_redis_refuses_gets_a_note(space):
                 assert f"U+{ord(space):04X}" in sheet.audit(question.name, text)
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_an_audit_keeps_the_points_and_tells_the_instructor(tmp_path, monkeypatch):
     code = ANSWERS["7", "races"][-1]["code"]
 

@@ -65,7 +65,7 @@ def test_every_audit_has_an_answer_that_only_it_catches():
     assert {(name, question) for name, _, question, _ in AUDITED} == set(AUDITS)
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("name", "edition", "question", "at"),
     sweep(CASES, always={(case[0], *case[2:]): case for case in AUDITED}.values()),
@@ -84,7 +84,7 @@ def test_other_answer_is_judged_correctly(name, edition, question, at):
         assert verdict.share < 1
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("student", sweep(range(2), always=[0]))
 @pytest.mark.parametrize(
     ("name", "edition", "question"), [each for each in QUESTIONS if each[::2] in AUDITS]

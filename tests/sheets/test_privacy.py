@@ -47,7 +47,7 @@ def clone(tmp_path):
     return tmp_path
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("where", "source", "file"),
     [

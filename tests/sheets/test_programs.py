@@ -8,6 +8,8 @@ import redis
 
 from tests.sheets.students import sheet_of
 
+pytestmark = pytest.mark.end_to_end
+
 
 def make_failover_client(*, port=int, pause=0.5, tries=10**6, value="paid", confirm=False):
     """Return a student answer that retries each write, asking Sentinel for the master."""
@@ -137,7 +139,6 @@ FLAWED_PROGRAMS = {
 }
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("edition", [1, 2])
 @pytest.mark.parametrize("case", CORRECT_PROGRAMS)
 def test_a_correct_variant_gets_full_marks(case, edition):
@@ -146,7 +147,6 @@ def test_a_correct_variant_gets_full_marks(case, edition):
     assert verdict.share == 1, verdict.words
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("case", FLAWED_PROGRAMS)
 def test_flawed_function_gets_the_expected_partial_credit(case):
     name, question, program, share = FLAWED_PROGRAMS[case]

@@ -24,7 +24,7 @@ def test_no_two_students_have_the_same_numbers(name):
         assert not any(same), question.name
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("student", sweep(range(STUDENT_COUNT), always=[0]))
 @pytest.mark.parametrize(("name", "edition"), sweep(EDITIONS, always=dict(EDITIONS).items()))
 def test_the_solutions_get_full_points(name, edition, student):
@@ -39,7 +39,6 @@ def test_the_solutions_get_full_points(name, edition, student):
             assert matches(question.form, solved.seen, solved.answer)
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("name", SHEETS)
 def test_an_unanswered_sheet_gets_nothing(name):
     sheet = sheet_of(name, "nobody")

@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from tests.tcl.suite import OUR_PROGRAM, run_cluster_units, run_unit_with_program
+from tests.tiers import sweep
 
 pytestmark = [pytest.mark.redis, pytest.mark.timeout(2000)]
 
@@ -47,8 +48,7 @@ TEST_COUNT_BY_UNIT = {
 TIMEOUT_S = 1800.0
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("units", MIN_PASSES_BY_UNIT_GROUP, ids=" ".join)
+@pytest.mark.parametrize("units", sweep(MIN_PASSES_BY_UNIT_GROUP, always=[("04",)]), ids=" ".join)
 def test_our_nodes_pass_the_cluster_suite(units: tuple[str, ...], source: Path) -> None:
     outcome = run_cluster_units(source, units, OUR_PROGRAM, TIMEOUT_S)
     assert outcome.failed == (), outcome.output[-3000:]
@@ -56,8 +56,7 @@ def test_our_nodes_pass_the_cluster_suite(units: tuple[str, ...], source: Path) 
     assert len(outcome.passed) >= MIN_PASSES_BY_UNIT_GROUP[units], outcome.passed
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("unit", TEST_COUNT_BY_UNIT)
+@pytest.mark.parametrize("unit", sweep(TEST_COUNT_BY_UNIT, always=["cluster-scripting"]))
 def test_our_nodes_pass_the_cluster_units_of_the_main_suite(unit: str, source: Path) -> None:
     outcome = run_unit_with_program(source, f"unit/{unit}", OUR_PROGRAM, TIMEOUT_S)
     assert outcome.failed == (), outcome.output[-3000:]

@@ -27,6 +27,7 @@ from tests.tcl.suite import (
     run_unit,
     run_unit_with_program,
 )
+from tests.tiers import sweep
 from tests.waiting import TIMEOUT_SCALE
 
 pytestmark = [pytest.mark.redis, pytest.mark.timeout(360)]
@@ -63,8 +64,7 @@ UNITS_THAT_START_SERVERS = ("unit/acl", "unit/acl-v2", "unit/info")
 UNIT_TIMEOUT_S = 300.0 * TIMEOUT_SCALE
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("unit", SUITE_UNITS)
+@pytest.mark.parametrize("unit", sweep(SUITE_UNITS, always=["unit/type/hash"]))
 def test_our_server_passes_what_redis_passes(unit: str, source: Path) -> None:
     with ExitStack() as stack:
         addresses = [stack.enter_context(start()) for start in (real_server, our_server)]
@@ -77,8 +77,7 @@ def test_our_server_passes_what_redis_passes(unit: str, source: Path) -> None:
     check_against_baseline(unit, real, ours)
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("unit", UNITS_THAT_START_SERVERS)
+@pytest.mark.parametrize("unit", sweep(UNITS_THAT_START_SERVERS, always=["unit/acl-v2"]))
 def test_our_server_passes_what_redis_passes_when_the_suite_starts_it(
     unit: str, source: Path
 ) -> None:

@@ -11,6 +11,7 @@ import pytest
 
 from tests.tcl.known_failures import unexpected_outcomes
 from tests.tcl.suite import OUR_PROGRAM, run_unit_with_program
+from tests.tiers import sweep
 
 pytestmark = [pytest.mark.redis, pytest.mark.timeout(1000)]
 
@@ -35,8 +36,9 @@ MIN_TESTS_BY_SLOW_UNIT = {
 UNIT_TIMEOUT_S = 900.0
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("unit", MIN_TESTS_BY_UNIT | MIN_TESTS_BY_SLOW_UNIT)
+@pytest.mark.parametrize(
+    "unit", sweep(MIN_TESTS_BY_UNIT | MIN_TESTS_BY_SLOW_UNIT, always=["failover"])
+)
 def test_our_servers_pass_the_replication_units(unit: str, source: Path) -> None:
     minimum_counts = MIN_TESTS_BY_UNIT | MIN_TESTS_BY_SLOW_UNIT
     name = f"integration/{unit}"

@@ -22,6 +22,7 @@ from tests.tcl.suite import (
     parse_timed_outcome,
     run_sentinel_units,
 )
+from tests.tiers import sweep
 
 pytestmark = [pytest.mark.redis, pytest.mark.timeout(1000)]
 
@@ -58,14 +59,13 @@ def check_unit_passes(source: Path, combination: str, unit: str) -> None:
     )
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("unit", TEST_COUNT_BY_UNIT)
-@pytest.mark.parametrize("combination", COMBINATIONS)
+@pytest.mark.parametrize("unit", sweep(TEST_COUNT_BY_UNIT))
+@pytest.mark.parametrize("combination", sweep(COMBINATIONS))
 def test_every_combination_passes_the_core_units(combination: str, unit: str, source: Path) -> None:
     check_unit_passes(source, combination, unit)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.exhaustive(repeats="test_every_combination_passes_the_core_units")
 @pytest.mark.parametrize("unit", TEST_COUNT_BY_EXTRA_UNIT)
 def test_our_sentinels_pass_every_other_unit(unit: str, source: Path) -> None:
     check_unit_passes(source, "our Sentinels over real servers", unit)

@@ -107,7 +107,7 @@ def test_the_check_finds_each_kind_of_use(code, expected):
     assert internals_used(ast.parse(code), lambda: {"redis": redis}) == expected
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_no_other_module_uses_internals_of_redis_py():
     found = {
         relative_name(path): names

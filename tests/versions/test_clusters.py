@@ -13,6 +13,7 @@ import pytest
 from redislab.cluster.slots import key_slot
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.worlds import programs
+from tests.tiers import sweep
 from tests.versions.packages import MIXED_CLUSTER_SERVERS, server_path
 from tests.waiting import until
 
@@ -21,7 +22,7 @@ SERVER_NAMES = os.environ.get("SERVERS", " ".join(MIXED_CLUSTER_SERVERS)).split(
 pytestmark = [pytest.mark.redis, pytest.mark.timeout(600)]
 
 
-@pytest.fixture(params=SERVER_NAMES)
+@pytest.fixture(params=sweep(SERVER_NAMES))
 def server(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> str:
     """Select the real server version that joins our nodes, and return its name."""
     if request.param == "redis-6.2":
@@ -33,7 +34,6 @@ def server(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> s
     return request.param
 
 
-@pytest.mark.exhaustive
 def test_newer_servers_and_our_nodes_fail_over_and_migrate_slots_to_each_other(server: str) -> None:
     # The masters are real, ours, real; each has a replica of the other kind.
     real_indexes = [0, 2, 4]

@@ -13,6 +13,8 @@ from tests.conventions.source_files import ROOT
 from tests.tiers import sweep
 from tests.versions import redis_py
 
+pytestmark = pytest.mark.integration
+
 README = (ROOT / "README.md").read_text(encoding="utf-8")
 README_EXAMPLES = re.findall(r"(?ms)^```python\n(.*?)^```", README)
 
@@ -159,7 +161,6 @@ def python_with(release):
     return run_python
 
 
-@pytest.mark.integration
 def test_every_example_of_the_readme_runs(python):
     assert len(README_EXAMPLES) == README.count("```py") > 0
     for example in README_EXAMPLES:
@@ -168,21 +169,17 @@ def test_every_example_of_the_readme_runs(python):
         assert done.stdout or "def test_" in example
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_clients_behave_the_same(python, name):
     done = python(PROGRAMS[name])
     assert (done.returncode, done.stderr) == (0, "")
 
 
-@pytest.mark.integration
 def test_the_contract_of_the_adapter_holds(python):
     done = python("import runpy; runpy.run_module('tests.versions.contract', run_name='__main__')")
     assert (done.returncode, done.stderr) == (0, "")
 
 
-@pytest.mark.exhaustive
-@pytest.mark.integration
 def test_a_proxy_works_with_a_release_that_takes_no_driver_info_for_the_default():
     done = python_with("7.4.0")(PROGRAMS["a client of a proxy"])
     assert (done.returncode, done.stderr) == (0, "")
@@ -197,14 +194,12 @@ def run_user_project(python, folder, *arguments, prelude=""):
     return done.stdout + done.stderr
 
 
-@pytest.mark.integration
 def test_a_users_project_passes_with_the_oldest_release(tmp_path):
     output = run_user_project(python_with("oldest"), tmp_path, "-k", "not each_topology")
     assert re.search(r"(?m)^4 passed, 7 deselected", output), output
 
 
-@pytest.mark.exhaustive
-@pytest.mark.integration
+@pytest.mark.exhaustive(repeats="test_a_users_project_passes_with_the_oldest_release")
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize(
     ("world", "prelude"),
@@ -218,7 +213,6 @@ def test_a_users_project_passes_in_every_topology(python, tmp_path, world, prelu
     assert re.search(r"(?m)^11 passed", output), output
 
 
-@pytest.mark.integration
 def test_a_feature_that_needs_a_newer_release_says_so():
     done = python_with("oldest")("""
 import redislab

@@ -38,7 +38,7 @@ def watch_for(seconds, view, captions):
     return caption
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("seed", sweep(range(6), always=[0]))
 def test_on_call_under_random_commands(captions, seed):
     random = Random(seed)
@@ -51,7 +51,7 @@ def test_on_call_under_random_commands(captions, seed):
         assert len(seen) > 1
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 def test_on_call_until_it_is_won(captions):
     with SingleLab(seed=1) as lab:
         view = OnCallView(lab)

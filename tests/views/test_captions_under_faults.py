@@ -91,7 +91,7 @@ def test_cut_replicas_do_not_count_and_their_failover_gets_a_verdict(open_lab, k
     assert reader.verdict == "bad"
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 def test_deleted_keys_are_not_blamed_on_a_failover(open_lab):
     reader = open_lab("welcome")
     reader.do(2)

@@ -7,9 +7,10 @@ import pytest
 from book.tools.playground import TOPOLOGIES
 from redislab.views.core.static_html import page_html
 from tests.book.test_playground import BY_TITLE, HIGHEST, extremes, opened, use
+from tests.tiers import sweep
 from tests.waiting import until
 
-pytestmark = [pytest.mark.browser, pytest.mark.exhaustive]
+pytestmark = pytest.mark.browser
 
 COUNTS = {"replicas", "sentinels", "masters", "shards", "proxies", "nodes"}
 BOXES = """
@@ -41,7 +42,7 @@ def overlap(a, b):
 
 
 @pytest.mark.usefixtures("each_language")
-@pytest.mark.parametrize("topology", TOPOLOGIES, ids=BY_TITLE)
+@pytest.mark.parametrize("topology", sweep(TOPOLOGIES), ids=BY_TITLE)
 def test_nothing_overlaps(show, topology):
     counts = {key: value for key, value in extremes(topology, HIGHEST).items() if key in COUNTS}
     with opened(topology, **counts) as view:
@@ -56,7 +57,7 @@ def test_nothing_overlaps(show, topology):
 
 
 @pytest.mark.usefixtures("each_language")
-@pytest.mark.parametrize("title", ["Sentinel", "Cluster"])
+@pytest.mark.parametrize("title", sweep(["Sentinel", "Cluster"]))
 def test_links_and_routine_messages_pass_behind_the_labels(show, title):
     with opened(BY_TITLE[title], sentinels=5, masters=5) as view:
         use(view, "run 1 s")

@@ -73,7 +73,7 @@ def test_every_kind_has_a_stored_link():
     assert not missing, "run: python -m tests.views.link_samples"
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("stored", STORED, ids=lambda each: each["name"])
 def test_stored_link_opens_the_same_run(stored):
     with opened(f"https://example.org/book/run.html?embed#{stored['link']}") as view:
@@ -81,7 +81,7 @@ def test_stored_link_opens_the_same_run(stored):
         assert facts(view) == stored["facts"]
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("name", "seed"),
     sweep(

@@ -61,8 +61,8 @@ def test_verdict_names_the_causes_that_chaos_testing_finds(captions, kind, reaso
     assert caption.endswith(f". {describe_losses(report.lost)}")
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("kind", ["sentinel", "stack"])
+@pytest.mark.end_to_end
+@pytest.mark.parametrize("kind", sweep(["sentinel", "stack"]))
 def test_both_blame_an_empty_restart_on_the_restarted_master(captions, kind):
     """Chaos testing requires an append-only file, so it reports this loss as a violation."""
     report, caption = report_and_caption(kind, "empty restart", captions)

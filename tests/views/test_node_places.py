@@ -14,11 +14,11 @@ from redislab.views.core.assets import modules
 from redislab.views.core.static_html import page_html
 from redislab.views.lessons.partition import QUESTIONS, PartitionView
 from redislab.views.topologies.replication import BacklogView, TopologyView
+from tests.tiers import sweep
 from tests.views.sample_views import FAST_FAILOVER, failover_view
 
 pytestmark = [
     pytest.mark.browser,
-    pytest.mark.exhaustive,
     pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver"),
 ]
 
@@ -134,7 +134,7 @@ def test_every_picture_of_a_network_has_a_story():
     assert pictures == STORIES.keys() | TESTED_ABOVE | WITH_FIXED_ROLES
 
 
-@pytest.mark.parametrize("kind", STORIES)
+@pytest.mark.parametrize("kind", sweep(STORIES))
 def test_no_node_moves_in_any_frame_while_roles_change(show, kind):
     with ExitStack() as labs:
         recording = STORIES[kind](labs.enter_context).recording

@@ -9,6 +9,7 @@ from redislab.experiments.durability import persistence_modes
 from redislab.views.core.recording import Recording
 from redislab.views.diagrams.sequence import OrderView, SequenceView
 from redislab.views.resume import resume_recording
+from tests.tiers import sweep
 from tests.views.sample_views import VIEW_FACTORIES
 from tests.views.test_random_controls import name_of, view_classes
 from tests.waiting import until
@@ -71,8 +72,8 @@ def take_over(stack, view):
     return resumed
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("kind", LAB_VIEWS, ids=name_of)
+@pytest.mark.end_to_end
+@pytest.mark.parametrize("kind", sweep(LAB_VIEWS), ids=name_of)
 def test_every_node_answers_ping(kind, stack):
     view = VIEW_FACTORIES[kind](stack.enter_context, 1)
     stack.callback(view.close)
@@ -108,6 +109,7 @@ def test_durability_prompt_reads_what_survived(stack):
         assert each.lab.closed
 
 
+@pytest.mark.integration
 def test_real_time_measurement_is_taken_over_in_a_simulation(stack):
     lab = stack.enter_context(ReplicationLab("live", replicas=2))
     meter = views.StaleReadMeter(lab, lab.replicas[1], seconds=0.25, keys=1)

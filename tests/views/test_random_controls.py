@@ -83,6 +83,7 @@ def test_every_kind_of_view_with_a_caption_has_checks():
     assert {kind for kind, checks in CLAIMS.items() if checks} == {"any", *KINDS_WITH_CAPTION}
 
 
+@pytest.mark.end_to_end
 @pytest.mark.node
 @pytest.mark.parametrize("seed", sweep([1, 2], always=[1]))
 @pytest.mark.parametrize("kind", VIEW_FACTORIES, ids=name_of)
@@ -92,9 +93,9 @@ def test_random_controls(kind, seed, captions):
     assert monkey.has_caption == (monkey.view.recording.kind in KINDS_WITH_CAPTION)
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("button", ["kill -9", "pause"])
-@pytest.mark.parametrize("kind", VIEWS_WITH_NODE_BUTTONS, ids=name_of)
+@pytest.mark.end_to_end
+@pytest.mark.parametrize("button", sweep(["kill -9", "pause"]))
+@pytest.mark.parametrize("kind", sweep(VIEWS_WITH_NODE_BUTTONS), ids=name_of)
 def test_time_passes_with_every_node_down(kind, button):
     with ExitStack() as labs:
         monkey = Monkey(VIEW_FACTORIES[kind](labs.enter_context, 2), seed=2)

@@ -13,6 +13,7 @@ from redislab.views.lessons.failover_demo import FailoverView, FailoverWatch
 from redislab.views.lessons.partition import PartitionView
 from redislab.views.resume import resume_recording, resume_scenario
 from redislab.worlds.base import OBSERVER
+from tests.tiers import sweep
 from tests.views.monkey import Monkey
 
 FAST_FAILOVER = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
@@ -107,7 +108,6 @@ VIEW_FACTORIES = {
 }
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize("name", VIEW_FACTORIES)
 def test_recording_can_be_resumed_at_any_frame(name):
     """The resumed view has the same state as the recording."""
@@ -132,8 +132,7 @@ def test_recording_can_be_resumed_at_any_frame(name):
         resumed.close()
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("name", VIEW_FACTORIES)
+@pytest.mark.parametrize("name", sweep(VIEW_FACTORIES))
 def test_recording_can_be_resumed_at_its_first_frame(name):
     view = VIEW_FACTORIES[name]()
     resumed = resume_recording(view.recording, view.recording.frames[0].time)

@@ -75,7 +75,7 @@ def test_sentinel_without_the_master_is_not_shown_as_silent(open_lab):
     assert reader.view.recording.frames[-1].state["sentinels"][2]["state"] == "unmonitored"
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("line", "expected"),
     [
@@ -90,7 +90,7 @@ def test_command_on_the_new_master_is_named(open_lab, line, expected):
     assert expected.format(master) in play(reader, f"{master}> {line},4")
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(("priority", "is_replaced"), [(0, False), (1, True)])
 def test_waiting_helps_only_if_the_caption_says_so(open_lab, priority, is_replaced):
     reader = open_lab("welcome", failover_timeout_ms=5000, config={"replica-priority": 0})

@@ -15,7 +15,7 @@ def type_lines(reader, node, *lines):
         reader.view.take({"type": "cli", "node": node, "line": line})
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("factor", sweep([1, 0], always=[1]))
 def test_replica_with_old_data_is_not_expected_to_take_over(captions, factor):
     config = {"repl-ping-replica-period": 1}
@@ -29,7 +29,6 @@ def test_replica_with_old_data_is_not_expected_to_take_over(captions, factor):
         assert lab.snapshot().ok == (not factor)
 
 
-@pytest.mark.exhaustive
 def test_replica_that_must_not_fail_over_is_named(captions):
     with ClusterLab(seed=7, node_timeout_ms=1000) as lab:
         reader = Reader(lab.view(), captions)
@@ -89,7 +88,6 @@ def test_every_failed_shard_is_named(captions):
         assert "redis-1, redis-2 and redis-3 are down" in reader.do("kill redis-3")
 
 
-@pytest.mark.exhaustive
 def test_every_failed_master_of_a_stack_is_named(captions):
     with StackLab(seed=1, shards=2) as lab:
         reader = Reader(lab.view(), captions)
@@ -98,7 +96,7 @@ def test_every_failed_master_of_a_stack_is_named(captions):
         assert all(f"{name} is down" in caption for name in masters)
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_debrief_counts_the_answers_and_names_a_closed_site():
     with SingleLab(seed=1) as lab:
         game = OnCallView(lab)

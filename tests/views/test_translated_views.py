@@ -87,8 +87,8 @@ def test_lab_takes_the_same_course_in_chinese(name, moves):
     assert course(name, moves, "zh") == course(name, moves, "en")
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("name", REAL_TIME_VIEWS)
+@pytest.mark.integration
+@pytest.mark.parametrize("name", sweep(REAL_TIME_VIEWS))
 def test_view_of_real_servers_works_in_chinese(name):
     with use_language("zh"):
         assert exercise(FACTORIES[name], 1, MANY_MOVES).sent

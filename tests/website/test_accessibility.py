@@ -10,6 +10,8 @@ from book.tools.node import install
 from tests.book.conftest import ROOT, skip_or_fail
 from tests.tiers import sweep
 
+pytestmark = pytest.mark.browser
+
 PAGES = [f"{page}.html" for page in pages(ROOT)] + ["search.html?q=MOVED", "genindex.html"]
 ONE_PAGE_OF_EACH_KIND = [
     *(f"book/{name}.html" for name in ("welcome", "how-to-run", "solve-a-sheet", "api-ring")),

@@ -9,7 +9,7 @@ from selenium.webdriver.common.keys import Keys
 
 from tests.website.lesson_page import LessonPage
 
-pytestmark = pytest.mark.timeout(300)
+pytestmark = [pytest.mark.browser, pytest.mark.timeout(300)]
 
 LESSON = "notebooks/04-cluster/slots-and-redirection"
 GET_CELL_CODE = "GET city"  # identifies the cell that sends a GET to each node

@@ -9,6 +9,8 @@ from tests.book.conftest import LAPTOP_SIZE, PHONE_SIZE
 from tests.tiers import sweep
 from tests.website.test_editions import LESSONS
 
+pytestmark = pytest.mark.browser
+
 MOMENTS = 5
 SIZES = {"small phone": (360, 800), "phone": PHONE_SIZE, "laptop": LAPTOP_SIZE}
 HAS_FONT_SCRIPT = """

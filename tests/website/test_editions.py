@@ -15,6 +15,8 @@ from tests.website.english_text import OBSERVE_SCRIPT, STAYS_ENGLISH, english_in
 from tests.website.lesson_page import RUN_SECONDS, LessonPage
 from tests.website.test_reading_modes import search
 
+pytestmark = pytest.mark.integration
+
 CHINESE = Edition(ROOT, "zh")
 TRANSLATED = [page for page in pages(ROOT) if CHINESE.has_translation(page)]
 LESSONS = [lesson.name for lesson in lessons(ROOT)]
@@ -52,7 +54,6 @@ def test_page_shows_no_english_sentence_and_no_raw_markdown(reader, page):
     assert reader.browser_errors() == []
 
 
-@pytest.mark.integration
 def test_the_search_for_english_finds_some():
     texts = [
         "主节点 redis-1",

@@ -11,6 +11,8 @@ from tests.book.conftest import LAPTOP_SIZE, PHONE_SIZE, ROOT, Reader
 from tests.tiers import sweep
 from tests.views.test_sliders import LESSONS_WITH_FIGURES
 
+pytestmark = pytest.mark.browser
+
 SIZES = {"laptop": LAPTOP_SIZE, "phone": PHONE_SIZE}
 RECORDING_TAG = '<script type="application/json">'
 

@@ -65,7 +65,7 @@ def test_play_an_incident_to_its_debrief(reader):
     wait_for_text(reader, '[data-incident="readonly"]', "✓ resolved")
 
 
-@pytest.mark.exhaustive
+@pytest.mark.exhaustive(repeats="test_play_an_incident_to_its_debrief")
 @pytest.mark.timeout(900)
 def test_every_incident_opens_and_has_a_debrief(reader):
     reader.open("book/incidents.html")

@@ -14,6 +14,8 @@ from tests.views.link_samples import assert_same_state, facts, lab_of, opened, p
 from tests.views.monkey import recordings_in
 from tests.website.visitor import LAB_TIMEOUT_SECONDS, Visitor
 
+pytestmark = pytest.mark.browser
+
 LESSON = "notebooks/03-sentinel/automatic-failover.html"
 REFUSE_CLIPBOARD = """
 navigator.clipboard.writeText = () => Promise.reject(new Error("denied"));
@@ -52,8 +54,8 @@ def test_every_recorded_lab_has_a_link(site):
     ] == []
 
 
+@pytest.mark.exhaustive(repeats="test_copied_link_opens_the_same_moment_and_a_damaged_one_says_so")
 @pytest.mark.site
-@pytest.mark.exhaustive
 def test_link_of_every_recorded_lab_opens_the_same_state(site):
     problems = []
     for name, recording in recordings_in(site):
@@ -76,7 +78,6 @@ def test_link_of_every_recorded_lab_opens_the_same_state(site):
 
 
 @pytest.mark.site
-@pytest.mark.browser
 @pytest.mark.usefixtures("labs")
 def test_copied_link_opens_the_same_moment_and_a_damaged_one_says_so(chromium, address):
     visitor = Visitor(chromium, address)
@@ -106,7 +107,6 @@ def test_copied_link_opens_the_same_moment_and_a_damaged_one_says_so(chromium, a
 
 
 @pytest.mark.site
-@pytest.mark.browser
 @pytest.mark.usefixtures("labs")
 def test_long_replay_shows_its_progress_and_can_be_stopped(chromium, address):
     run = {"version": 1, "lab": "cluster", "seconds": 3600}

@@ -9,6 +9,8 @@ from tests.book.conftest import PHONE_SIZE, ROOT
 from tests.tiers import sweep
 from tests.website.visitor import WELCOME_PAGE
 
+pytestmark = pytest.mark.browser
+
 LESSONS = lessons(ROOT)
 WITH_AND_WITHOUT_PLAYER = [x for x in LESSONS if x.path.stem in {"manual-failover", "which-mode"}]
 SMALL_LAPTOP_SIZE = (1280, 800)

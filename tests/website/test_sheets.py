@@ -19,7 +19,7 @@ from tests.tiers import sweep
 from tests.waiting import until
 from tests.website.sheet_page import SHEET_PAGE, SheetPage
 
-pytestmark = pytest.mark.timeout(600)
+pytestmark = [pytest.mark.browser, pytest.mark.timeout(600)]
 
 COURSE_KEY = "5f0c1e7a9b3d4c62a8e4d7f1b09c36e5"
 STUDENT_ID = "4711"

@@ -127,7 +127,6 @@ def test_a_master_that_restarts_at_once_without_persistence_wipes_its_replica():
         assert lab.owner("age").name == "redis-1"
 
 
-@pytest.mark.exhaustive
 def test_a_stale_replica_runs_for_election_only_with_a_validity_factor_of_zero():
     config = {"cluster-replica-validity-factor": 1, "repl-ping-replica-period": 1}
     with ClusterLab(world="redis", replicas=0, node_timeout_ms=1000, config=config) as lab:
@@ -159,7 +158,6 @@ def test_a_failover_before_the_first_sync_of_a_quiet_master_loses_every_key():
         assert lab.cli("GET age", new) == "(nil)"
 
 
-@pytest.mark.exhaustive
 def test_a_manual_failover_answers_ok_and_is_abandoned_after_five_seconds():
     with ClusterLab(world="redis", replicas=0) as lab:
         replica = lab.add_replica("redis-1").name
@@ -171,7 +169,6 @@ def test_a_manual_failover_answers_ok_and_is_abandoned_after_five_seconds():
         assert '"slave"' in lab.cli("ROLE", replica)
 
 
-@pytest.mark.exhaustive
 def test_the_source_deletes_keys_that_are_left_behind_in_a_migrated_slot():
     with ClusterLab(world="redis", masters=2, replicas=0) as lab:
         send(lab, "redis-1", "SET age 41")
@@ -182,7 +179,6 @@ def test_the_source_deletes_keys_that_are_left_behind_in_a_migrated_slot():
         assert lab.cli("GET age", "redis-2") == "(nil)"
 
 
-@pytest.mark.exhaustive
 def test_a_failover_of_the_source_hides_the_moved_keys_until_the_slot_is_fixed():
     with ClusterLab(world="redis", replicas=0, node_timeout_ms=2000) as lab:
         if lab.server.version[:2] != (7, 0):
@@ -207,7 +203,6 @@ def test_a_failover_of_the_source_hides_the_moved_keys_until_the_slot_is_fixed()
         assert lab.cli("MGET {age}:ann {age}:bob", lab.owner(741)) == '1) "41"\n2) "42"'
 
 
-@pytest.mark.exhaustive
 def test_a_reset_node_that_was_not_forgotten_merges_two_clusters_and_one_loses_its_data():
     with ClusterLab(world="redis", masters=2, ready=False, node_timeout_ms=2000) as lab:
         form_two_clusters(lab)

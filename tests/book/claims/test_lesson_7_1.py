@@ -20,6 +20,7 @@ from redislab.caching import (
 )
 from redislab.caching.strategies import strategy
 from tests.book.conftest import ROOT
+from tests.tiers import sweep
 
 LAG = {"replica_lag": 0.3}
 SLOW = {"max_pause": 2}
@@ -73,15 +74,15 @@ def test_every_strategy_of_the_lesson_is_judged(lesson):
     assert shown == {name for case in BROKEN + CORRECT for name in case[:2]}
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(("get", "update", "expect", "options"), BROKEN, ids=str)
 def test_search_catches_broken_strategy(lesson, get, update, expect, options):
     result = find_stale_read(lesson[get], lesson[update], expect=expect, shrink=False, **options)
     assert not result.passed
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize(("get", "update", "expect", "options"), CORRECT, ids=str)
+@pytest.mark.end_to_end
+@pytest.mark.parametrize(("get", "update", "expect", "options"), sweep(CORRECT), ids=str)
 def test_search_passes_correct_strategy_for_100_seeds(lesson, get, update, expect, options):
     result = find_stale_read(lesson[get], lesson[update], expect=expect, seeds=100, **options)
     assert result.passed, repr(result)

@@ -82,13 +82,13 @@ def test_every_strategy_in_the_lesson_has_a_verdict():
     assert strategies - helpers == {strategy for _, strategy, _, _ in VERDICTS.values()}
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("case", VERDICTS)
 def test_broken_strategy_is_caught_and_correct_one_passes(case):
     assert_verdict(case, seed=0)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.exhaustive(repeats="test_broken_strategy_is_caught_and_correct_one_passes")
 @pytest.mark.parametrize("case", VERDICTS)
 @pytest.mark.parametrize("first_seed", range(1, 101, 10))
 def test_verdict_holds_for_100_seeds(case, first_seed):
@@ -117,7 +117,7 @@ def test_opening_lab_runs_the_strategies_that_the_cells_show(name, cell):
     assert history(named_strategy(name, lesson.TTL).get) == history(getattr(lesson, cell))
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("rate", "query_seconds"), sweep([(10, 3.0), (100, 0.2), (400, 0.05)], always=[(100, 0.2)])
 )
@@ -150,8 +150,8 @@ def test_xfetch_probability_matches_the_formula(gap, delta, beta, monkeypatch):
     assert measured == pytest.approx(expected, abs=SIGMAS * deviation)
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("rate", [75, 300])
+@pytest.mark.end_to_end
+@pytest.mark.parametrize("rate", sweep([75, 300]))
 def test_xfetch_takes_e_queries_per_refresh_at_any_rate(rate):
     # The size is geometric, with a mean of e and a variance of e * (e - 1).
     bursts = run_stampede(lesson.xfetch, rate=rate, seconds=200).bursts
@@ -159,13 +159,13 @@ def test_xfetch_takes_e_queries_per_refresh_at_any_rate(rate):
     assert fmean(bursts) == pytest.approx(math.e, abs=SIGMAS * deviation)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 def test_xfetch_takes_more_queries_if_the_ttl_is_not_much_longer_than_the_query():
     outcome = run_stampede(lesson.xfetch, rate=1000, query_seconds=0.5)
     assert outcome.mean_burst > 1.5 * math.e
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_missing_row_times_out_most_reads_with_single_flight_and_none_without():
     def success_rate(get):
         with SingleLab() as lab:
@@ -176,7 +176,7 @@ def test_missing_row_times_out_most_reads_with_single_flight_and_none_without():
     assert success_rate(lesson.cache_aside) == 1
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 def test_jitter_of_the_solution_keeps_its_deadline_even_with_its_longest_ttl(monkeypatch):
     monkeypatch.setattr(random, "randint", max)
 
@@ -197,7 +197,7 @@ def test_strategy_that_needs_an_old_value_stampedes_on_a_cold_key(strategy):
 
 
 # The rows are from the documentation of BF.RESERVE.
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("expected", "bits_per_key", "hashes"), [(0.01, 9.585, 7), (0.001, 14.378, 10)]
 )

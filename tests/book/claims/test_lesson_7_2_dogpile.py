@@ -14,6 +14,8 @@ from dogpile.cache import make_region
 from redislab import SingleLab
 from tests.conventions.source_files import ROOT
 
+pytestmark = pytest.mark.integration
+
 PROCESSES = 4
 THREADS = 3  # in each process
 CALLERS = PROCESSES * THREADS

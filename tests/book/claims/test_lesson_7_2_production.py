@@ -37,7 +37,7 @@ KEY = "product:1"
 LABS = [
     SingleLab,
     *(
-        pytest.param(each, marks=pytest.mark.integration)
+        pytest.param(each, marks=pytest.mark.end_to_end)
         for each in (ClusterLab, SentinelLab, RingLab)
     ),
 ]
@@ -123,7 +123,7 @@ def assert_answers_and_recovers(faults, during, after):
     assert after[4].value == after[2].value
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("faults", CASES, ids=str)
 def test_faults_alone_and_in_pairs(code, faults):
     during, queries, after = run_with(faults, code, "sim")
@@ -153,7 +153,7 @@ def test_faults_alone_and_in_pairs_on_real_redis(code, faults):
     assert_answers_and_recovers(faults, during, after)
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_row_that_is_updated_faster_than_it_can_be_read(code):
     updates = [Arrival(number / 5, "update", KEY) for number in range(50)]
     with SingleLab() as lab:
@@ -164,7 +164,7 @@ def test_row_that_is_updated_faster_than_it_can_be_read(code):
     assert len(queries) <= len(updates) + 1 + 10 / code.GATHER
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_every_reader_of_a_hot_row_gets_the_error_of_a_failing_query(code):
     with SingleLab() as lab:
         app = shop(lab, code)
@@ -236,7 +236,7 @@ def test_requests_succeed_when_every_node_is_dead(code, lab_class):
     assert not report.failures
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("seed", sweep(range(3), always=[0]))
 def test_hot_row_with_updates_neither_times_out_nor_goes_stale(code, seed):
     with SingleLab(seed=seed) as lab:
@@ -253,7 +253,7 @@ def test_value_that_looks_like_a_marker_is_cached(code, value):
     assert [(read.value, read.is_hit) for read in report.reads] == [(value, False), (value, True)]
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     "options", [{}, {"expect": StaleAtMost(60.5), "faults": True, "seeds": 30}], ids=str
 )

@@ -52,7 +52,6 @@ def test_lfu_counter_starts_at_five_and_grows_logarithmically(lab):
     assert 110 < client.object("freq", "k") < 185
 
 
-@pytest.mark.exhaustive  # waits for the clock's next minute
 @pytest.mark.timeout(300)
 def test_lfu_counter_drops_every_minute_although_its_key_is_being_read(lab):
     client = lab.client(decode_responses=False)

@@ -8,33 +8,32 @@ from redislab.views.lessons.on_call import TIME_LIMIT_SECONDS
 from tests.tiers import sweep
 
 WORLDS = [
-    pytest.param("sim", 1, marks=pytest.mark.integration),
+    pytest.param("sim", 1, marks=pytest.mark.end_to_end),
     *(pytest.param("sim", seed, marks=pytest.mark.exhaustive) for seed in (2, 3, 4, 5)),
     pytest.param("redis", 1, marks=[pytest.mark.redis, pytest.mark.exhaustive]),
 ]
 REAL_SPEED = 4
 
-pytestmark = pytest.mark.parametrize(("world", "seed"), WORLDS)
+pytestmark = [pytest.mark.end_to_end, pytest.mark.parametrize(("world", "seed"), WORLDS)]
 
 
 @pytest.fixture
-def site(world, seed):
+def website(world, seed):
     with SingleLab(world, seed=seed) as lab:
         yield Site(lab, 1 if world == "sim" else REAL_SPEED)
 
 
 @pytest.fixture
-def outage(site):
-    site.lose_cache()
-    site.run(5)
-    return site
+def outage(website):
+    website.lose_cache()
+    website.run(5)
+    return website
 
 
-def test_the_site_stays_up_if_the_cache_does(site):
-    assert site.run(60).success_rate > 0.95
+def test_the_site_stays_up_if_the_cache_does(website):
+    assert website.run(60).success_rate > 0.95
 
 
-@pytest.mark.exhaustive
 def test_waiting_fails(outage, world):
     assert not outage.run_until_recovered(TIME_LIMIT_SECONDS if world == "sim" else 55)
     assert outage.run(5).success_rate < 0.1
@@ -49,8 +48,7 @@ def test_restarting_fails(outage, part):
     assert outage.run(3).success_rate < 0.1
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize(("ttl", "recovers"), [(40, False), (3600, True)])
+@pytest.mark.parametrize(("ttl", "recovers"), sweep([(40, False), (3600, True)]))
 def test_restarting_again_and_again_works_only_with_a_long_ttl(outage, ttl, recovers):
     outage.execute(f"set ttl {ttl}")
     for _ in range(TIME_LIMIT_SECONDS):
@@ -62,8 +60,7 @@ def test_restarting_again_and_again_works_only_with_a_long_ttl(outage, ttl, reco
     assert len(outage.changes) > 3
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("command", ["set ttl 3600", "set retries 3", "set queue 20"])
+@pytest.mark.parametrize("command", sweep(["set ttl 3600", "set retries 3", "set queue 20"]))
 def test_other_settings_fail_by_themselves(outage, command):
     outage.execute(command)
     assert not outage.run_until_recovered(60)

@@ -15,6 +15,7 @@ from redislab.caching.strategies import strategy, write_then_delete
 from redislab.testing.notebook import run_pytest
 from tests.conventions.source_files import ROOT
 from tests.notebooks.test_exercises import Page
+from tests.tiers import sweep
 
 
 def definitions():
@@ -60,7 +61,7 @@ def test_real_redis_loses_the_delete_that_fakeredis_keeps_and_a_ttl_bounds_it():
     assert int(fixed.output.partition("The user waited ")[2].split()[0]) > 1
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     "world",
     [
@@ -79,7 +80,7 @@ def test_the_failover_test_rejects_a_ttl_that_is_one_second_too_long(world):
     assert run.failed == {"test_failover": "assert '10' == '12'"}
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_the_cold_cache_fails_with_the_seeds_that_the_text_names():
     test = first_with("test_cold_cache", definitions())["test_cold_cache"]
     run = run_pytest(test, "--redislab-seeds=7")
@@ -87,7 +88,7 @@ def test_the_cold_cache_fails_with_the_seeds_that_the_text_names():
     assert len(run.passed) == 5
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 def test_every_ttl_of_a_price_keeps_the_promise_of_five_seconds():
     cells = nbformat.read(ROOT / "notebooks/07-caching/test-your-code.ipynb", as_version=4).cells
     ttls = re.findall(r"price, ex=(\d+)", "\n".join(cell.source for cell in cells))
@@ -96,8 +97,7 @@ def test_every_ttl_of_a_price_keeps_the_promise_of_five_seconds():
     find_stale_read(*functions, expect=StaleAtMost(5), max_pause=0.9).raise_if_failed()
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", sweep(range(3)))
 def test_calm_get_fails_no_request_when_rows_are_updated(seed):
     with SingleLab(seed=seed) as lab:
         traffic = Workload(rate=100, keys=10, writes=0.05)
@@ -109,7 +109,6 @@ def test_calm_get_fails_no_request_when_rows_are_updated(seed):
         assert not app.run(10).failures
 
 
-@pytest.mark.integration
 def test_safe_price_survives_a_dead_cluster_whose_error_is_no_redis_error():
     with ClusterLab() as lab, lab.clock():
         client = lab.client(decode_responses=True)

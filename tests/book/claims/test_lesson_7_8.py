@@ -97,7 +97,7 @@ def test_write_behind_update_that_times_out_on_a_frozen_server_is_applied(lesson
         assert (client.get("tea"), client.lrange("pending", 0, -1)) == ("$12", ["tea=$12"])
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("seed", sweep(range(3), always=[1]))
 def test_table_matches_the_simulation(lesson, seed):
     found = {case: run_trial(lesson[case[0]], case[1], seed=seed).outcome for case in TRIALS}

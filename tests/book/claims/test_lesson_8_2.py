@@ -102,8 +102,7 @@ def test_valkey_refuses_the_replication_and_the_dumps_of_later_redis(name, tmp_p
         assert valkey.exists("city")
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("name", ["redis-8.8", "valkey-9.1"])
+@pytest.mark.parametrize("name", sweep(["redis-8.8", "valkey-9.1"]))
 def test_an_old_replica_follows_a_new_master_until_a_full_resync_empties_it(name, tmp_path):
     with (
         running("redis-7.0", tmp_path / "old") as (old, old_port),
@@ -124,7 +123,6 @@ def test_an_old_replica_follows_a_new_master_until_a_full_resync_empties_it(name
         assert old.dbsize() == 0
 
 
-@pytest.mark.exhaustive
 def test_a_replica_without_its_snapshot_replaces_no_master():
     config = {"repl-backlog-size": "16kb"}
     with ClusterLab("redis", replicas=0, node_timeout_ms=2000, config=config) as lab:
@@ -145,7 +143,6 @@ def test_a_replica_without_its_snapshot_replaces_no_master():
         assert info(lab, replica)["role"] == "slave"
 
 
-@pytest.mark.exhaustive
 def test_a_backup_that_overlaps_a_resharding_can_miss_a_key():
     with ClusterLab("redis", replicas=0) as lab:
         lab.client().set("order:1", 1)
@@ -171,8 +168,7 @@ def test_a_key_that_expired_since_the_backup_is_not_restored(tmp_path):
     assert "keys loaded: 1," in read_log(tmp_path / "spare")
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("count", [1, 2])
+@pytest.mark.parametrize("count", sweep([1, 2]))
 def test_a_cluster_recovers_from_a_move_if_one_node_stays(count):
     with ClusterLab("redis", replicas=0, node_timeout_ms=1000) as lab:
         nodes = list(lab.nodes.values())
@@ -187,7 +183,6 @@ def test_a_cluster_recovers_from_a_move_if_one_node_stays(count):
         assert lab.client(first=nodes[0]).set("order:1", 1)
 
 
-@pytest.mark.exhaustive
 def test_a_replica_that_hears_of_its_masters_move_by_gossip_keeps_the_old_address():
     with ClusterLab("redis", replicas=0, node_timeout_ms=1000, config=AOF) as lab:
         old = lab.find("redis-1")
@@ -240,7 +235,6 @@ def test_a_cluster_node_announces_its_ports_and_gives_its_name_only_to_clients(t
         assert f" {HOST}:30001@30002,redis-1.example " in cluster("NODES")
 
 
-@pytest.mark.exhaustive
 def test_sentinels_use_the_names_that_replicas_and_sentinels_announce():
     names = ("resolve-hostnames yes", "announce-hostnames yes", "announce-ip localhost")
     with SentinelLab(
@@ -258,7 +252,6 @@ def test_sentinels_use_the_names_that_replicas_and_sentinels_announce():
         assert {each["ip"] for each in found} == {"localhost"}
 
 
-@pytest.mark.exhaustive
 def test_a_sentinel_tells_the_others_its_announced_port():
     config = {"sentinel": ("announce-port 30003",)}
     with SentinelLab("redis", replicas=0, sentinels=1, quorum=1, sentinel_config=config) as lab:
@@ -268,7 +261,6 @@ def test_a_sentinel_tells_the_others_its_announced_port():
         assert hello["data"].split(b",")[1] == b"30003"
 
 
-@pytest.mark.exhaustive
 def test_a_sentinel_with_a_new_id_and_address_is_an_additional_one():
     with SentinelLab("redis", replicas=1, down_after_ms=1000) as lab:
         for old in lab.sentinels[1:]:

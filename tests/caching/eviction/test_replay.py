@@ -23,9 +23,8 @@ def replay(world, *arguments, **options):
         return replay_trace(lab, *arguments, **options)
 
 
-@pytest.mark.exhaustive
 @pytest.mark.redis
-@pytest.mark.parametrize("policy", ["allkeys-lru", "allkeys-lfu"])
+@pytest.mark.parametrize("policy", sweep(["allkeys-lru", "allkeys-lfu"]))
 def test_hit_rate_on_the_real_trace_is_within_a_point_of_real_redis(web07, policy):
     theirs = replay("redis", web07, 1200, policy, rate=4000)
     # A busy machine may not keep the pace, and the pace affects LRU.

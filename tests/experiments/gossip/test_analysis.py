@@ -54,7 +54,7 @@ def test_trusting_gossip_saves_more_pings_in_larger_clusters():
     assert saved[100] > 2
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("nodes", [6, 30, 100])
 def test_detection_takes_about_one_and_a_half_timeouts_for_any_cluster_size(nodes):
     for seed in range(3):

@@ -7,8 +7,9 @@ from redislab.experiments.gossip import analysis
 from redislab.experiments.gossip.simulated import seconds_to_fail, traffic
 from redislab.worlds.base import WorldError
 
+pytestmark = pytest.mark.end_to_end
 
-@pytest.mark.integration
+
 def test_model_matches_simulated_nodes():
     nodes, timeout = 9, 2.0
     with ClusterLab(masters=nodes, replicas=0, node_timeout_ms=2000, seed=3) as lab:

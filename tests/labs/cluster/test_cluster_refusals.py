@@ -84,7 +84,7 @@ def test_add_master_is_rejected_if_the_node_could_not_join(lab):
         unformed.add_master()
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_a_scenario_replays_every_change(lab):
     lab.writer(rate=20)
     new = lab.add_master()

@@ -106,7 +106,7 @@ def test_fix_covers_the_slots_of_a_dead_master_only_when_told_twice(lab):
     assert lab.cli("-c SET a 1").endswith("OK")
 
 
-@pytest.mark.integration  # it asks two nodes about 11,000 slots each
+@pytest.mark.end_to_end
 def test_fix_gathers_keys_that_a_canceled_migration_stranded(lab):
     lab.cli("MSET {age}1 x {age}2 x {age}3 x", "redis-1")
     lab.cli(f"CLUSTER SETSLOT 741 IMPORTING {lab.id_of('redis-1')}", "redis-2")

@@ -40,7 +40,7 @@ SentinelLab(real_servers=[0], sentinel_config={"sentinel": ("a", "b")}, max_wait
 """
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_mypy_reports_each_wrong_argument(tmp_path: Path) -> None:
     """mypy reads the rest of the package from the cache that `make lint` has filled."""
     if not Path(os.environ.get("MYPY_CACHE_DIR", ROOT / ".mypy_cache")).is_dir():

@@ -249,6 +249,7 @@ def test_failed_node_start_cleans_up_the_lab():
     assert not directory.exists()
 
 
+@pytest.mark.integration
 def test_live_node_directory_is_removed_on_close():
     with SingleLab(world="live") as lab:
         directory = lab._world.directory
@@ -364,6 +365,7 @@ def test_node_that_starts_during_close_is_stopped_too(world):
     assert not redislab_threads()
 
 
+@pytest.mark.integration
 def test_interrupted_lab_startup_leaves_no_threads():
     with ctrl_c_after(0.7), pytest.raises(KeyboardInterrupt) as interrupt:
         SentinelLab(world="live", down_after_ms=1000)

@@ -300,6 +300,7 @@ def test_thread_based_helpers_suggest_the_live_world(make):
             lab.run(asyncio.to_thread(client.get, "a"))
 
 
+@pytest.mark.integration
 def test_live_lab_clients_can_still_use_threads(lab):
     lab.client()  # this patches redis-py's methods
     with SingleLab("live") as live:

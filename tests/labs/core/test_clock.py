@@ -210,6 +210,7 @@ def test_waits_in_the_operating_system_still_time_out(lab):
         asyncio.run(asyncio.sleep(0.01))
 
 
+@pytest.mark.integration
 def test_a_live_lab_in_the_same_thread_keeps_the_real_clock(lab):
     before = lab.now
     with lab.clock(), SingleLab("live") as live:

@@ -128,6 +128,7 @@ def test_writers_and_loads_stop_when_the_lab_closes():
     assert ", stopped: " in repr(load)
 
 
+@pytest.mark.integration
 def test_scheduled_call_does_not_run_after_close(capfd):
     done = []
     with SingleLab("live") as lab:

@@ -7,6 +7,8 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = pytest.mark.end_to_end
+
 HISTORY_SCRIPT = """
 import asyncio, sys
 import redis
@@ -52,13 +54,11 @@ def run_history_script(seed, hash_seed):
     return done.stdout
 
 
-@pytest.mark.integration
 def test_journal_is_independent_of_the_python_hash_seed():
     first = run_history_script(seed=7, hash_seed=1)
     assert len(first) > 10_000
     assert run_history_script(seed=7, hash_seed=2) == first
 
 
-@pytest.mark.integration
 def test_different_seed_gives_a_different_journal():
     assert run_history_script(seed=8, hash_seed=1) != run_history_script(seed=7, hash_seed=1)

@@ -58,7 +58,12 @@ def test_every_number_of_every_lab_has_a_limit(make):
     ("make", "sizes", "message"),
     [
         (ClusterLab, {"masters": 50, "replicas": 50}, r"nodes \(2,550\).*at most 120"),
-        (ClusterLab, {"masters": 11, "replicas": 10, "world": "live"}, r"too many nodes \(121\)"),
+        pytest.param(
+            ClusterLab,
+            {"masters": 11, "replicas": 10, "world": "live"},
+            r"too many nodes \(121\)",
+            marks=pytest.mark.integration,
+        ),
         (StackLab, {"shards": 50, "replicas": 50}, r"nodes \(2,555\).*at most 500"),
         (StackLab, {"shards": 50, "sentinels": 50}, "use fewer Sentinels"),
     ],
@@ -167,6 +172,7 @@ def test_the_limit_itself_and_distant_timeouts_are_accepted():
             lab.wait_until(lambda _: False, 0.1, every=0)
 
 
+@pytest.mark.integration
 def test_a_live_lab_has_the_same_limit():
     with SingleLab("live") as lab, pytest.raises(ValueError, match="30 days"):
         lab.run_for(1e9)

@@ -64,6 +64,7 @@ def own_clients(port):
     ]
 
 
+@pytest.mark.integration
 def test_no_client_of_the_application_reaches_a_real_server_at_a_simulated_address(decoy):
     with redis.Redis(port=decoy.node.port) as earlier:
         earlier.set("real", 1)
@@ -84,6 +85,7 @@ def test_other_spellings_of_the_loopback_address_are_refused(decoy, host):
         redis.Redis(host, decoy.node.port).delete("real")
 
 
+@pytest.mark.integration
 def test_real_servers_stay_usable_beside_a_simulation(decoy):
     port = decoy.node.port
     with SingleLab(), redis.Redis(port=port) as client:

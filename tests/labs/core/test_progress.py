@@ -44,7 +44,12 @@ def sleep_on_the_clock(lab, seconds=60):
         (SingleLab, lambda lab: lab.run_for(60), r"running, \d+ of 60 s"),
         (RingLab, lambda lab: lab.run_for(20), r"running, \d+ of 20 s"),
         (RingLab, lambda lab: lab.run_until(20), r"running, \d+ of 20 s"),
-        (lambda: SingleLab("live"), lambda lab: lab.run_for(0.01), "running"),
+        pytest.param(
+            lambda: SingleLab("live"),
+            lambda lab: lab.run_for(0.01),
+            "running",
+            marks=pytest.mark.integration,
+        ),
         (SingleLab, sleep_on_the_clock, r"running, \d+ of 60 s"),
         (SingleLab, lambda lab: lab.run(asyncio.sleep(60)), "running a coroutine"),
         (SingleLab, lambda lab: lab.wait_until(lambda _: lab.now > 40, 99, every=5), "of 99 s"),

@@ -32,6 +32,7 @@ def test_the_application_travels_and_the_server_does_not(library, world):
         assert time.time() == pytest.approx(client.time()[0], abs=60)
 
 
+@pytest.mark.integration
 def test_a_lab_in_real_time_refuses_to_wait_on_a_frozen_clock():
     with SingleLab("live") as lab, freezegun.freeze_time("2100-01-01"):  # noqa: SIM117
         with pytest.raises(RuntimeError, match="stands still"):

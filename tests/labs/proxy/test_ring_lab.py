@@ -190,7 +190,7 @@ def test_proxy_can_be_benchmarked(where):
 
 
 class TestInSim:
-    @pytest.mark.integration
+    @pytest.mark.end_to_end
     def test_the_same_seed_gives_the_same_run(self):
         def run(seed):
             with RingLab(seed=seed, hash="md5", **SHORT_TIMEOUTS) as lab:

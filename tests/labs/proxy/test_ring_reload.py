@@ -111,6 +111,7 @@ def test_paused_or_killed_proxy_gets_the_new_config_when_it_comes_back(where):
             assert shards_holding(lab, [key]) == {key: [lab.owner(key).name]}
 
 
+@pytest.mark.integration
 def test_faults_apply_to_an_added_shard():
     with RingLab(world="live", seed=7, timeout_ms=200, auto_eject=False) as lab:
         lab.add_shard()
@@ -198,7 +199,7 @@ class TestInSim:
             assert lab.snapshot().ejected == ()
             assert [event.kind for event in lab.events][-2:] == ["kill", "return"]
 
-    @pytest.mark.integration
+    @pytest.mark.end_to_end
     def test_the_same_seed_gives_the_same_run(self):
         def run():
             with RingLab(seed=3, hash="md5") as lab:
@@ -260,6 +261,7 @@ class TestInSim:
             assert load.errors == {}
 
 
+@pytest.mark.integration
 def test_without_relays_only_faults_between_nodes_are_rejected():
     with RingLab(world="live", seed=7, relayed=False, auto_eject=False, timeout_ms=200) as lab:
         client = lab.client()

@@ -117,6 +117,7 @@ def test_measure_together_benchmarks_several_nodes(lab):
     assert all(run.requests > 10 for run in runs.values())
 
 
+@pytest.mark.integration
 def test_write_acknowledged_before_a_kill_reaches_the_replica():
     for seed in range(4):
         with ReplicationLab("live", replicas=1, seed=seed) as lab:
@@ -131,7 +132,6 @@ def test_write_acknowledged_before_a_kill_reaches_the_replica():
             assert lab.client(replica).exists(last) == 1, f"{last} is lost"
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("writes", "replicas", "expected"),
     [(0.2, 1, 1 / 0.8), (0.2, 2, 2 / 0.8), (0.5, 4, 1 / 0.5)],

@@ -66,7 +66,7 @@ def request_outcomes(lab):
     return [repr(load.requests) for load in lab.loads]
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_replay_is_byte_identical(recorded_lab):
     scenario = Scenario.from_json(recorded_lab.scenario().to_json())
     assert scenario == recorded_lab.scenario()

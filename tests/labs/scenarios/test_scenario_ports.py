@@ -21,7 +21,14 @@ REPLAY_METHODS = {
 
 
 @pytest.mark.parametrize("replay_method", REPLAY_METHODS)
-@pytest.mark.parametrize("setup", [{"world": "live"}, {"port": 7000}, {"config": {"port": 7000}}])
+@pytest.mark.parametrize(
+    "setup",
+    [
+        pytest.param({"world": "live"}, marks=pytest.mark.integration),
+        {"port": 7000},
+        {"config": {"port": 7000}},
+    ],
+)
 def test_commands_are_replayed_to_a_server_on_another_port(setup, replay_method):
     with SingleLab(**setup) as lab:
         lab.client().set("by", "client")
@@ -31,6 +38,7 @@ def test_commands_are_replayed_to_a_server_on_another_port(setup, replay_method)
         assert replayed.client().get("by") == b"client+cli"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("replay_method", REPLAY_METHODS)
 def test_faults_are_replayed_on_the_server_with_the_same_index(replay_method):
     with ReplicationLab(replicas=1, world="live", config={"repl-diskless-sync-delay": 0}) as lab:

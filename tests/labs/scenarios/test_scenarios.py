@@ -61,7 +61,7 @@ def recorded_lab():
         yield lab
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_replay_is_byte_identical(recorded_lab):
     scenario = Scenario.from_json(recorded_lab.scenario().to_json())
     assert scenario == recorded_lab.scenario()
@@ -73,7 +73,7 @@ def test_replay_is_byte_identical(recorded_lab):
     assert len(recorded_lab.journal.to_json()) > 1_000_000
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_fork_shares_the_past_and_then_diverges(recorded_lab):
     switch = next(event.time for event in recorded_lab.events if event.kind == "+switch-master")
     moment = switch + 0.001
@@ -93,7 +93,7 @@ def test_fork_shares_the_past_and_then_diverges(recorded_lab):
     assert not recorded_lab.closed
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_generated_code_reproduces_the_events(recorded_lab):
     scope = {}
     text = recorded_lab.scenario().code()
@@ -299,6 +299,7 @@ def test_invalid_fault_values_are_rejected_and_not_recorded():
         assert {each.do for each in lab.actions} <= {"look", "ask"}
 
 
+@pytest.mark.integration
 def test_scenario_accepts_all_constructor_options():
     options = {"messages_max": 100, "max_wait_s": 100, "real_sentinels": {1, 0}}
     with SentinelLab(world="live", real_sentinels=set(), ready=False) as lab:

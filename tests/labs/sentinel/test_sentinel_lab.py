@@ -105,7 +105,7 @@ def test_failover_works_with_server_and_sentinel_passwords(where):
         assert lab.client(decode_responses=True).get("city") == "Paris"
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_lab_settles_after_the_old_master_restarts():
     with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         lab.kill("redis-1")
@@ -166,7 +166,7 @@ def isolate_master_with_client(lab):
             lab.cut("client", node)
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_split_brain_losses_are_identified_and_explained():
     with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         writer = lab.writer(rate=20)
@@ -207,7 +207,7 @@ def test_writer_validates_its_rate_and_shows_its_progress_in_repr():
         assert repr(writer) == "<SentinelWriter write-1, stopped: 11 of 11 acknowledged>"
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_min_replicas_to_write_limits_split_brain_losses_to_the_max_lag():
     config = {"min-replicas-to-write": 1, "min-replicas-max-lag": 1}
     with SentinelLab(seed=7, config=config, **FAST_FAILOVER) as lab:
@@ -225,7 +225,7 @@ def test_min_replicas_to_write_limits_split_brain_losses_to_the_max_lag():
         assert 0 < max(each.acknowledged for each in writer.lost()) - cut_at < 2 + 1
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_asyncio_client_follows_a_forced_failover():
     with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
 
@@ -247,7 +247,7 @@ def test_asyncio_client_follows_a_forced_failover():
         assert lab.client(decode_responses=True).get("counter") == "20"
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_the_same_seed_has_the_same_history():
     def failover_history():
         with SentinelLab(seed=7, **FAST_FAILOVER) as lab:

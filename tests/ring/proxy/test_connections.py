@@ -52,6 +52,7 @@ def test_closed_connection_fails_unsent_requests_and_does_not_reconnect() -> Non
     asyncio.run(check())
 
 
+@pytest.mark.integration
 def test_queue_for_a_server_that_does_not_read_is_bounded(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -124,6 +125,7 @@ def test_closing_a_pool_closes_connections_to_removed_servers() -> None:
     asyncio.run(check())
 
 
+@pytest.mark.integration
 def test_aborted_connection_attempt_is_not_counted() -> None:
     """In whichever loop iteration it is aborted, no connection, error or EOF is counted later."""
 

@@ -116,6 +116,7 @@ def test_server_faults_give_the_same_replies_and_stats_as_nutcracker() -> None:
     asyncio.run(compare_all())
 
 
+@pytest.mark.integration
 @alone_and_beside_nutcracker
 def test_connection_refused_is_reported_immediately(start_proxies) -> None:
     """This also holds for the fragments of a split request."""
@@ -183,6 +184,7 @@ SPLIT_REQUESTS = [
 ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ["is healthy", "hangs up", "never replies", "refuses"])
 @alone_and_beside_nutcracker
 def test_split_request_replies_are_merged(name: str, start_proxies) -> None:
@@ -217,6 +219,7 @@ def test_split_request_replies_are_merged(name: str, start_proxies) -> None:
 AUTH_DIRECTIVE = "redis_auth: secret"
 
 
+@pytest.mark.integration
 @alone_and_beside_nutcracker
 def test_redis_auth_is_required_from_clients_and_sent_to_servers(start_proxies) -> None:
     async def compare() -> None:
@@ -334,6 +337,7 @@ def test_a_server_is_ejected_and_comes_back() -> None:
     asyncio.run(compare())
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("limit", [1, 0])
 @alone_and_beside_nutcracker
 def test_requests_fail_promptly_when_all_servers_are_ejected(limit: int, start_proxies) -> None:

@@ -73,7 +73,7 @@ def _parse_strictly(data: bytes) -> tuple[Requests, str]:
     return requests, "whole"
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("seed", sweep(range(4), always=[0]))
 def test_request_boundaries_match_the_strict_parser(seed: int) -> None:
     random = Random(seed)
@@ -194,7 +194,6 @@ def test_reply_splitting_is_independent_of_chunking(seed: int) -> None:
 # -- against nutcracker ----------------------------------------------------------------------------
 
 
-@pytest.mark.exhaustive
 @pytest.mark.nutcracker
 def test_random_input_gets_the_same_replies_as_from_nutcracker() -> None:
     found, summary = asyncio.run(search(seed=1, calls=3000))

@@ -76,6 +76,7 @@ def test_late_check_extends_the_deadline_once_by_the_delay(harness: TimeoutHarne
     assert harness.timed_out_at == [pytest.approx(0.6)]
 
 
+@pytest.mark.integration
 def test_reply_waiting_in_the_socket_of_a_busy_proxy_is_not_a_timeout() -> None:
     """The server runs in its own thread and replies while the proxy's loop is blocked."""
     answered = threading.Event()

@@ -13,6 +13,8 @@ from tests.conventions.source_files import ROOT
 from tests.ring.vrrp.network_segment import Segment, skip_reason
 from tests.waiting import TIMEOUT_SCALE
 
+pytestmark = pytest.mark.integration
+
 KEEPALIVED_CONF = ROOT / "notebooks/06-choosing/stack/keepalived.conf"
 FIRST_PROXY_IP, SECOND_PROXY_IP = "192.168.200.11", "192.168.200.12"
 PRIORITIES = {FIRST_PROXY_IP: priority_of(0), SECOND_PROXY_IP: priority_of(1)}
@@ -56,7 +58,6 @@ def measure_lab_takeover():
 PROXY_IPS = {"proxy-1": FIRST_PROXY_IP, "proxy-2": SECOND_PROXY_IP}
 
 
-@pytest.mark.exhaustive
 def test_failover_timing_matches_keepalived(tmp_path: Path):
     reason = skip_reason()
     if reason:

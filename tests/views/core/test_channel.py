@@ -69,7 +69,7 @@ class Page:
         self.channel.take({"type": "set", "control": control, "value": value})
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_page_controls_the_lab_and_stays_in_sync_with_the_recording():
     with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         view = lab.view()

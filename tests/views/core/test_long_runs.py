@@ -22,7 +22,7 @@ def add_flapping_writes(writer, count):
         writer.writes.append(write)
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @each_lab
 def test_spans_are_bounded_and_keep_their_totals(kind):
     with kind("sim", seed=1) as lab:

@@ -186,7 +186,10 @@ def test_a_replay_continues_the_sessions(page, how):
         assert lab.client(db=2).get("n") == b"1"
 
 
-@pytest.mark.parametrize("how", ["fork", "play", "play in real time", "code"])
+@pytest.mark.parametrize(
+    "how",
+    ["fork", "play", pytest.param("play in real time", marks=pytest.mark.integration), "code"],
+)
 def test_a_lab_without_a_view_repeats_the_sessions(page, how, capsys):
     page.enter("BLPOP queue 0", OTHER_REPLICA)
     for line in ("SELECT 2", "MULTI", "INCR n", "EXEC"):

@@ -80,7 +80,7 @@ def test_only_messages_across_a_cut_are_lost():
     assert {(row.target, row.fate) for row in copies} == {("redis-2", "lost"), ("redis-3", "")}
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_long_live_run_is_bounded_and_sends_only_changed_pages(monkeypatch):
     monkeypatch.setattr(traffic, "BYTES_MAX", 12_000)
     with SentinelLab(seed=7, down_after_ms=1000) as lab:

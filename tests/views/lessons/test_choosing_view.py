@@ -43,7 +43,6 @@ def type_into(driver, need, text):
     return field
 
 
-@pytest.mark.exhaustive
 @pytest.mark.browser
 @pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
 def test_phone_shows_the_verdict_with_the_form_and_replans_while_typing(show):

@@ -45,7 +45,7 @@ def assert_verdict_matches_data(view):
     return lost
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_crash_tells_its_story_in_order(crash):
     old, new = crash.frames[0].state["master"], crash.frames[-1].state["master"]
     [kill] = crash.events
@@ -59,7 +59,7 @@ def test_crash_tells_its_story_in_order(crash):
     assert all(html.escape(words) in fallback_html(crash) for words in captions_of(crash))
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_partition_tells_its_story_in_order(partition):
     expected = [
         "is the master", "is cut off", "ask each other", "elect a leader", "picks a replica",
@@ -68,13 +68,13 @@ def test_partition_tells_its_story_in_order(partition):
     assert all(part in words for part, words in zip(expected, captions_of(partition), strict=True))
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_verdicts_match_the_data(crash, partition):
     assert assert_verdict_matches_data(resume_recording(crash)) == 0
     assert assert_verdict_matches_data(resume_recording(partition)) > 300
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_live_second_act_starts_over_heals_itself_and_loses_writes(crash):
     view = resume_recording(crash)
     view.take({"type": "press", "control": CUT_BUTTON_LABEL})
@@ -83,7 +83,7 @@ def test_live_second_act_starts_over_heals_itself_and_loses_writes(crash):
     assert assert_verdict_matches_data(view) > 300
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("host", "words"), [("client", "the client is cut off"), ("sentinel-1", "A client writes")]
 )

@@ -127,7 +127,7 @@ def test_a_link_after_the_end_opens_the_same_debrief(won):
         assert linked.recording.frames == won.recording.frames
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_a_link_before_any_command_is_a_challenge(view):
     with closing(resume_link(link_offer(view.recording)["fragment"])) as linked:
         assert (linked.game.debrief, linked.game.commands) == (None, [])
@@ -148,7 +148,7 @@ def test_a_bad_link_says_why(made, reason):
         resume_link(packed({"kind": "incident", "run": run}))
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_a_game_with_own_code_has_no_link(view):
     view.game.run("ops", "restart shop")
     assert "your own code" in link_offer(view.recording)["problem"]
@@ -156,7 +156,7 @@ def test_a_game_with_own_code_has_no_link(view):
         assert "your own code" in link_offer(homemade.recording)["problem"]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 def test_another_game_closes_the_last_one(view):
     first, opening = view.game, view.recording.frames
     press(view, "give up")
@@ -198,7 +198,6 @@ def test_the_page_lists_the_changes(won, show):
     assert "without judging them" in text
 
 
-@pytest.mark.exhaustive
 def test_playback_pauses_when_time_is_up(view):
     view.game.paged_at -= TIME_LIMIT_SECONDS - 1
     view.play(60)
@@ -207,7 +206,7 @@ def test_playback_pauses_when_time_is_up(view):
     assert view.recording.meta["debrief"]["headline"] == "Time is up."
 
 
-@pytest.mark.exhaustive
+@pytest.mark.integration
 def test_a_game_in_real_time_runs_by_itself():
     with Game("readonly", world="live") as game, closing(IncidentView(game)) as view:
         enter(view, *FIX)

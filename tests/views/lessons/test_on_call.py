@@ -25,7 +25,7 @@ def enter(game, line, node="ops"):
     return game.describe_controls()["cli"]["transcript"][-1]
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_a_won_game_is_debriefed_and_can_be_replayed(game):
     assert "debrief" not in game.recording.meta
     assert "queue" not in fallback_html(game.recording)
@@ -43,7 +43,7 @@ def test_a_won_game_is_debriefed_and_can_be_replayed(game):
         assert resumed.recording.meta["debrief"]["steps"] == debrief["steps"]
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_the_clock_ends_the_game_and_another_attempt_starts_afresh(game, monkeypatch):
     monkeypatch.setattr(on_call, "TIME_LIMIT_SECONDS", 2)
     game.play(10.0)
@@ -57,7 +57,7 @@ def test_the_clock_ends_the_game_and_another_attempt_starts_afresh(game, monkeyp
     assert game.recording.meta["debrief"]["outcome"] == "gave up"
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_the_hit_rate_leaves_out_requests_that_the_load_balancer_refused(game):
     for line, seconds in (("set queue 4", 20), ("set admit 30", 3)):
         enter(game, line)
@@ -120,8 +120,8 @@ RUNS = {
 }
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("name", RUNS)
+@pytest.mark.end_to_end
+@pytest.mark.parametrize("name", sweep(RUNS))
 def test_the_debrief_credits_the_change_that_refilled_the_cache(game, name):
     script, (setting, words) = RUNS[name]
     for step in script.split(", "):
@@ -141,7 +141,7 @@ def cures(game):
     return [step["command"] for step in debrief["steps"] if step["is_cure"]]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     "useless", sweep(["status", "set queue 50", "set admit 99"], always=["set queue 50"])
 )
@@ -164,21 +164,23 @@ def test_a_win_by_restarts_is_credited_to_them_and_to_the_long_ttl(game, useless
     assert in_time == pytest.approx(game.watch.lab.client().dbsize(), rel=0.2)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("script", "expected"),
-    [
-        ("set ttl 3600:1, restart database:12, set queue 4:45", ["set queue 4"]),
-        ("set queue 4:15, restart cache:1, set queue 5:45", ["set queue 5"]),
-        (
-            "set admit 15:0, restart db:25, set admit 40:10, set admit 70:8, set admit 100:20",
-            ["set admit 15"],
-        ),
-        (
-            "set ttl 3600:0" + ", set admit 0:11, set admit 100:2" * 7 + ", status:20",
-            ["set ttl 3600", "set admit 0"],
-        ),
-    ],
+    sweep(
+        [
+            ("set ttl 3600:1, restart database:12, set queue 4:45", ["set queue 4"]),
+            ("set queue 4:15, restart cache:1, set queue 5:45", ["set queue 5"]),
+            (
+                "set admit 15:0, restart db:25, set admit 40:10, set admit 70:8, set admit 100:20",
+                ["set admit 15"],
+            ),
+            (
+                "set ttl 3600:0" + ", set admit 0:11, set admit 100:2" * 7 + ", status:20",
+                ["set ttl 3600", "set admit 0"],
+            ),
+        ]
+    ),
 )
 def test_only_changes_whose_keys_are_still_cached_get_credit(game, script, expected):
     for step in script.split(", "):
@@ -217,7 +219,7 @@ def test_the_debrief_lists_what_changed_redis_at_its_prompt(game):
     assert debrief["parallel"].startswith("Emptying the cache")
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_a_cache_that_was_filled_by_hand_is_not_credited_to_a_limit(game):
     database = game.watch.app.database
     pairs = " ".join(f'{key} "{database.peek(key)}"' for key in database.keys())  # noqa: SIM118
@@ -226,13 +228,13 @@ def test_a_cache_that_was_filled_by_hand_is_not_credited_to_a_limit(game):
     assert "by hand" in game.recording.meta["debrief"]["parallel"]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 def test_a_flush_at_the_prompt_takes_the_credit_from_earlier_changes(game):
     play(game, "set queue 4", 15, "FLUSHALL", 1, "set queue 5", 45)
     assert cures(game) == ["set queue 5"]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.end_to_end
 def test_keys_that_were_cached_after_a_pause_are_credited_to_it(game):
     play(game, "CLIENT PAUSE 12000", 15)
     site = game.watch.site

@@ -82,7 +82,7 @@ def test_expected_outcome_matches_the_lab_for_a_minority_master(world):
         assert len(set(lab.snapshot().masters)) == 2
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("quorum", "sentinels", "config", "side_a"),
     [
@@ -106,7 +106,7 @@ def test_expected_outcome_matches_the_lab_for_other_partitions(quorum, sentinels
         assert tried.outcome == tried.foretold
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_consecutive_partitions_report_separate_losses():
     with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         watch = PartitionWatch(lab)
@@ -179,7 +179,7 @@ def test_controls_assign_sides_and_require_answers_before_the_cut():
         assert len(view.watch.rounds) == 2
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_menus_and_prompt_are_replayed_and_playback_reaches_the_outcome(monkeypatch):
     monkeypatch.setattr("redislab.views.core.lab_view.TICK_WORK_SECONDS", float("inf"))
     with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
@@ -228,7 +228,7 @@ def recording():
         return view.recording
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_recording_round_trips_through_json_and_has_a_fallback(recording):
     assert Recording.from_json(recording.to_json()).to_json() == recording.to_json()
     page = fallback_html(recording)
@@ -236,7 +236,7 @@ def test_recording_round_trips_through_json_and_has_a_fallback(recording):
     assert f"Acknowledged writes lost: {recording.meta['rounds'][0]['total']}." in page
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("number", [1, 2])
 def test_takeover_at_the_start_of_a_round_has_the_sides_that_the_picture_shows(recording, number):
     first = next(frame for frame in recording.frames if frame.state["round"] == number)

@@ -41,7 +41,7 @@ def unpolled_messages(lab):
     return [x for x in lab.journal.messages if OBSERVER not in {x.source, x.target}]
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_server_is_added_filled_with_an_interruption_drained_and_removed(view):
     lab, step = view.lab, view.panel[STEP_BUTTON]
     assert view.node == "redis-4"

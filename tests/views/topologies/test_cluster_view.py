@@ -40,7 +40,7 @@ def node_state(frame, name):
     return next(each for each in frame.state["nodes"] if each["name"] == name)
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_slot_map_follows_failover_and_resharding(run):
     frames = run["recording"].frames
     assert frames[0].state["shares"] == [
@@ -130,7 +130,7 @@ def changes(recording, kind):
     return [(each.node, each.detail) for each in recording.events if each.kind == kind]
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_resharding_is_logged_and_a_failover_is_not_mistaken_for_it(run):
     expected = [("redis-2", "150 slots from redis-3"), ("redis-2", "150 slots from redis-4")]
     assert sorted(changes(run["recording"], "resharded")) == expected
@@ -180,13 +180,13 @@ def building():
     return names["view"].recording
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_opening_cluster_of_lesson_4_1_can_be_resumed(building):
     with ClusterLab.from_scenario(building.meta["scenario"]) as replayed:
         assert [node.name for node in replayed.masters] == ["redis-1", "redis-2", "redis-3"]
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("own_commands", "commands_needed"),
     [

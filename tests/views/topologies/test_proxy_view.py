@@ -43,7 +43,7 @@ def find_by_name(listed, name):
     return found
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_request_rates_add_up_and_shift_while_a_shard_is_ejected(run):
     recording, *_ = run
     before, dead = frame_at(recording, 2.0), frame_at(recording, 3.6)

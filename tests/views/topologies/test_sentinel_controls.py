@@ -117,7 +117,7 @@ def test_failed_step_pauses_playback_and_shows_an_error(caplog):
         assert 'role="alert"' in status.value
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_fork_continues_from_the_slider_time(played_view):
     with SentinelLab.from_scenario(played_view.watch.lab.scenario()) as lab:
         view = lab.view()
@@ -148,7 +148,7 @@ def test_fork_continues_from_the_slider_time(played_view):
     assert fork.closed
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_exported_scenario_is_imported_with_identical_frames(played_view):
     exported = played_view.recording.meta["scenario"]
     assert Scenario.from_json(exported) == played_view.lab.scenario().until(

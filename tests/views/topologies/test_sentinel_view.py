@@ -62,7 +62,7 @@ def split_brain():
         }
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_view_shows_both_sides_of_a_split_brain(split_brain):
     frames = split_brain["view"].frames
     partitioned = [frame.state for frame in frames if frame.state["cuts"]]

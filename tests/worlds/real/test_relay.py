@@ -258,6 +258,7 @@ def test_data_sent_after_heal_waits_for_delayed_data(run_with_relay):
     assert took >= 0.2  # data in flight keeps its delay, and later data waits for it
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("is_cut", [True, False])
 def test_blocked_reader_applies_backpressure(run_with_relay, is_cut, monkeypatch):
     """The relay queues a bounded number of bytes behind a cut or a stalled reader."""

@@ -22,6 +22,7 @@ def lab():
         yield stack
 
 
+@pytest.mark.integration
 def test_script_runs_its_function_and_exits_with_its_code(lab):
     calls = []
     path = lab._world.provide("notify", lambda arguments: calls.append(arguments) or 7)
