@@ -145,7 +145,8 @@ class _Load:
                 answered = await self._exchange(connection, size)
             finally:
                 self._unanswered += 0 if answered else size
-            self._record_latencies(due)
+            if answered:
+                self._record_latencies(due)
 
     async def _generate_arrivals(self) -> None:
         """Queue requests as they come due, then signal the clients to finish."""

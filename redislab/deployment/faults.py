@@ -138,8 +138,13 @@ class Faults:
         """Suspend a node. Its connections stay open, and it answers them when the fault ends.
 
         If it stays frozen for a second or two, Sentinel or the cluster replaces it.
+
+        Raises:
+            RuntimeError: The node is dead.
         """
         name = self._node(node)
+        if self._lab.backend.state(name) not in {"running", "paused"}:
+            raise RuntimeError(f"{name} is dead, so freezing it would have no effect")
         self._lab.pause(name)
         self._frozen[name] += 1
 

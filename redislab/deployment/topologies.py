@@ -369,17 +369,6 @@ class Cluster(Topology):
             f"{replica} did not take over from {master}",
         )
 
-    def rejoin(self, server: str, wait: Wait) -> None:
-        """Wait until the nodes agree again, and none suspects another."""
-
-        def has_recovered() -> bool:
-            now = self.lab.snapshot()
-            views = [view for member in now.members for view in member.sights.values()]
-            is_trusted = all(x.linked and not (x.failed or x.suspected) for x in views)
-            return is_trusted and now.settled and all(each.ok for each in now.members)
-
-        wait(has_recovered, "the cluster did not recover")
-
     def _is_ok(self, node: str) -> bool:
         return "cluster_state:ok" in str(self.lab.cluster_command(node, "INFO"))
 
@@ -433,8 +422,6 @@ class Stack(Ring):
         master = self.lab.master(shard).name
         self._restore_roles(server, master, wait)
         self._wait_for_proxies(shard, master, wait)
-        if server == self.named("redis")[-1]:  # the stack can't settle until all have rejoined
-            wait(lambda: self.lab.snapshot().settled, "the stack did not recover")
 
     def _shard_of(self, server: str) -> str:
         members = {str(x): shard for shard in self.lab.shards for x in self.lab.members(shard)}

@@ -67,6 +67,13 @@ def test_closed_loop_repeats_the_request_of_each_lost_connection(server):
     assert (result.requests, result.unanswered, result.errors) == (10, 0, {"connection lost": 2})
 
 
+def test_open_loop_counts_the_request_of_a_lost_connection_only_as_unanswered(server):
+    for seconds in (0.05, 0.17):
+        server.world.schedule(seconds, lambda: server.world.drop("client", "master"))
+    result = simulate(server, requests=10, stop_on_error=False, **UNIFORM)
+    assert (result.requests, result.unanswered) == (8, 2)
+
+
 @pytest.fixture(scope="module")
 def node():
     with our_server() as address:

@@ -37,6 +37,7 @@ with SingleLab(world="sim", seed=7) as lab:
         "killed": outcome,
         "after": client.get("greeting"),
         "info": lab.cli("PING"),
+        "stream": lab.cli("XADD log 1-1 field value"),  # this imports fakeredis
         "up": lab.snapshot().node.up,
         "events": [event.kind for event in lab.events],
         "running": asyncio.get_event_loop().is_running(),

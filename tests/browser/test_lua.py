@@ -133,8 +133,6 @@ def cases(pytestconfig):
 def in_pyodide(tmp_path_factory, cases):
     """Run PROGRAM with the packages that the website's lock file pins, and return its findings."""
     pytest.importorskip("lupa")
-    if shutil.which("node") is None or shutil.which("npm") is None:
-        pytest.skip("node or npm is not installed")
     source, cache = ROOT / "book" / "alive", ROOT / ".cache" / "alive"
     cache.mkdir(parents=True, exist_ok=True)
     for name in ("package.json", "package-lock.json"):

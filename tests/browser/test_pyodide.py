@@ -1,8 +1,6 @@
 """Run the sim world in Pyodide under Node.js, with the package as a wheel and no network."""
 
 import json
-import os
-import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -19,11 +17,7 @@ pytestmark = [pytest.mark.integration, pytest.mark.node, pytest.mark.timeout(300
 
 @pytest.fixture(scope="module")
 def pyodide():
-    """Return the folder of npm's pyodide, fetched once. Skip without Node.js, or fail in CI."""
-    if shutil.which("node") is None or shutil.which("npm") is None:
-        if os.environ.get("CI"):
-            pytest.fail("node and npm are needed for the Pyodide test")
-        pytest.skip("node or npm is not installed")
+    """Return the folder of npm's pyodide, fetched once."""
     folder = PYODIDE_CACHE / "node_modules" / "pyodide"
     manifest = folder / "package.json"
     if not manifest.exists() or json.loads(manifest.read_text())["version"] != PYODIDE_VERSION:
@@ -61,7 +55,6 @@ def run_command(*command, cwd=None):
     return done.stdout
 
 
-@pytest.mark.exhaustive(repeats="test_hanging_cache_code_is_interrupted_in_pyodide")
 def test_the_first_chapters_lab_runs_in_pyodide(pyodide, wheels):
     here = Path(__file__).parent
     program = here / "pyodide_lab.py"
@@ -74,6 +67,7 @@ def test_the_first_chapters_lab_runs_in_pyodide(pyodide, wheels):
         " Connect call failed ('127.0.0.1', 6379).",
         "after": None,
         "info": "PONG",
+        "stream": '"1-1"',
         "up": True,
         "events": ["start", "kill", "start"],
         "running": True,

@@ -74,7 +74,7 @@ def test_promoting_the_empty_master_wipes_the_replicas(game):
                 "FAIL  The orders must be there.",
             ),
             ([NO_AOF, NO_REPLICAOF, *EDITED, ("ops", "restart {each}")], "Resolved\n"),
-            # After the bad restart, dump.rdb still has everything, unless a clean stop overwrites it.
+            # After the bad restart, dump.rdb has everything, unless a clean stop overwrites it.
             (
                 [
                     RESTART,

@@ -1,7 +1,5 @@
 """Fixtures for tests of lab widgets: Node.js, and Chromium with local pages and no network."""
 
-import shutil
-
 import pytest
 
 from redislab.i18n import languages, use_language
@@ -12,8 +10,6 @@ from tests.views.captions import CaptionReader
 @pytest.fixture(scope="module")
 def captions():
     """Return a `CaptionReader`. A test that uses it needs the mark `node`."""
-    if shutil.which("node") is None:
-        pytest.skip("there is no node")
     reader = CaptionReader()
     yield reader
     reader.close()
