@@ -34,7 +34,7 @@ TIER_OF_FIXTURE = {
     "real_redis": "integration",
     **dict.fromkeys(("browser", "chromium", "site"), "browser"),
 }
-# The name of a world or a class that runs in real time.
+# The ID of a world or a class that runs in real time.
 REAL_TIME_PARAMETER = re.compile(r"live|Attached\w+")
 OTHER_PROGRAMS = (
     *("redis-server", "redis-sentinel", "redis-cli", "redis-benchmark", "valkey-server"),
@@ -85,9 +85,8 @@ def sweep(cases: Iterable, always: Iterable | None = None) -> list:
 def tier_of(item: pytest.Item) -> str:
     tiers = [tier_of_marks(mark.name for mark in item.iter_markers())]
     tiers += [TIER_OF_FIXTURE.get(name, "unit") for name in item.fixturenames]
-    parameters = item.callspec.params.values() if hasattr(item, "callspec") else ()
-    names = [getattr(value, "__name__", value) for value in parameters]
-    if any(isinstance(name, str) and REAL_TIME_PARAMETER.fullmatch(name) for name in names):
+    parameters = item.callspec.id.split("-") if hasattr(item, "callspec") else ()
+    if any(map(REAL_TIME_PARAMETER.fullmatch, parameters)):
         tiers.append("integration")
     return max(tiers, key=TIERS.index)
 

@@ -15,7 +15,7 @@ from redislab import SentinelLab
 from redislab.choosing import choose
 from redislab.views import figures
 with SentinelLab() as lab:
-    lab.client().set("a", 1)
+    lab.client().xadd("a", {"imports": "fakeredis"})
     print(len(lab.view().html) > 0, figures.styled_figure("t", alt="a", x="x", y="y").layout.height)
 """
 

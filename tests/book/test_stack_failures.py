@@ -22,7 +22,7 @@ from tests.book.deployment import (
 from tests.book.runbooks import ACCOUNTS
 from tests.waiting import until
 
-pytestmark = [pytest.mark.integration, NEEDS_PROGRAMS]
+pytestmark = [pytest.mark.integration, *NEEDS_PROGRAMS]
 
 
 @pytest.fixture

@@ -109,6 +109,7 @@ def test_the_lock_file_has_checksums_and_names_no_registry(name):
     assert all("integrity" in entry and "resolved" not in entry for entry in locked)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", PYTHON_EXAMPLES)
 def test_every_installed_package_is_pinned(name):
     [folder] = installed(name).glob("lib/*/site-packages")

@@ -71,7 +71,7 @@ def test_partial_command_waits_for_remaining_bytes(our_redis: Address) -> None:
         assert half.read().text == b"hello"
 
 
-@pytest.mark.end_to_end
+@pytest.mark.integration
 def test_command_with_a_million_arguments_is_accepted(our_redis: Address) -> None:
     with Wire(our_redis, timeout_s=60) as wire:
         wire.send(b"RPUSH", b"long", *[b"x"] * 1_000_000)

@@ -69,6 +69,7 @@ def test_client_certificates_and_runtime_reconfiguration(certificate_folder: Pat
             tls_client(certificate_folder, port).ping()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("change", "message"),
     [
@@ -89,6 +90,7 @@ def test_invalid_tls_config_is_rejected(
         make_contexts(Config.from_mapping(tls_file_directives(certificate_folder) | change))
 
 
+@pytest.mark.integration
 def test_directives_configure_the_ssl_contexts(certificate_folder: Path) -> None:
     chosen = {"tls-protocols": "TLSv1.3", "tls-auth-clients": "no"}
     contexts = make_contexts(Config.from_mapping(tls_file_directives(certificate_folder) | chosen))

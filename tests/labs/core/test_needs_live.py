@@ -79,6 +79,7 @@ def test_no_client_of_the_application_reaches_a_real_server_at_a_simulated_addre
         assert earlier.get("real") == b"1"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("host", ["0.0.0.0", "127.1", "::1", "::ffff:127.0.0.1", "LOCALHOST"])
 def test_other_spellings_of_the_loopback_address_are_refused(decoy, host):
     with closing(SingleLab(port=decoy.node.port)), pytest.raises(RuntimeError, match=OWN_CLIENT):
@@ -95,6 +96,7 @@ def test_real_servers_stay_usable_beside_a_simulation(decoy):
         assert lab.client().get("real") is None
 
 
+@pytest.mark.integration
 def test_an_asyncio_client_of_the_application_reaches_the_simulated_node_in_lab_run(decoy):
     async def write():
         async with redis.asyncio.Redis(port=decoy.node.port) as client:
@@ -105,6 +107,7 @@ def test_an_asyncio_client_of_the_application_reaches_the_simulated_node_in_lab_
         assert (lab.client().get("simulated"), decoy.client().get("simulated")) == (b"1", None)
 
 
+@pytest.mark.integration
 def test_a_swallowed_refusal_is_raised_when_the_block_ends(decoy):
     use = own_clients(decoy.node.port)[0]
     with pytest.raises(RuntimeError, match=OWN_CLIENT), SingleLab(port=decoy.node.port):

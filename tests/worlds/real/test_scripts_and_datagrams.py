@@ -43,6 +43,7 @@ def test_script_that_is_killed_before_it_starts_never_runs():
     assert calls == [["finished"]]
 
 
+@pytest.mark.integration
 def test_datagram_is_dropped_on_a_cut_link(lab):
     world, arrived = lab._world, []
 
@@ -56,11 +57,13 @@ def test_datagram_is_dropped_on_a_cut_link(lab):
     assert until(lambda: arrived) == [b"delivered"]
 
 
+@pytest.mark.integration
 def test_nodes_private_address_bypasses_the_relay(lab):
     site = lab._world._routes.site("redis-1")
     assert site.private_address == lab._world.direct("redis-1") != site.public_address
 
 
+@pytest.mark.integration
 def test_journal_length_counts_events(lab):
     journal = lab._world.journal
     before = len(journal)
@@ -68,6 +71,7 @@ def test_journal_length_counts_events(lab):
     assert before < len(journal) <= len(journal.events)
 
 
+@pytest.mark.integration
 def test_reannouncing_the_virtual_ip_keeps_open_connections(lab):
     client = lab.client(single_connection_client=True)
     assert client.set("key", "value")
