@@ -15,7 +15,8 @@ from typing import TYPE_CHECKING
 from redislab.engine.errors import CommandError, syntax_error
 from redislab.engine.glob import matches
 from redislab.engine.table import command
-from redislab.server.command_specs import Argument, CommandSpec, arguments, details
+from redislab.server.command_specs import Argument, CommandSpec, details
+from redislab.server.command_specs.arguments import arguments
 from redislab.server.command_specs.keys import find_keys, has_keys
 from redislab.server.help import help_reply
 from redislab.wire.resp import NULL, array, bulk, bulks, integer, map_, set_, simple

@@ -236,3 +236,12 @@ def test_definition_keeps_its_released_name(old, current):
 def test_watch_of_a_lab_is_the_one_that_its_view_uses(lab_class):
     with lab_class() as lab:
         assert lab.watch.recorder is lab.view().recorder
+
+
+def test_importing_an_old_module_that_is_named_like_a_function_breaks_nothing():
+    code = """
+import redislab.server.facts.arguments
+from redislab import SingleLab
+with SingleLab("sim") as lab:
+    print("GET key" in lab.cli("help get"), "key_spec_index" in lab.cli("COMMAND DOCS get"))"""
+    assert python("-c", code) == "True True"

@@ -14,6 +14,8 @@ from redislab.worlds.real.ports import free_port
 from tests.cluster.servers import make_certificates
 from tests.servers import HOST, our_server
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture(scope="module")
 def certificate_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
@@ -41,7 +43,6 @@ def tls_client(folder: Path, port: int, *, with_certificate: bool = True) -> red
     )
 
 
-@pytest.mark.integration
 def test_client_certificates_and_runtime_reconfiguration(certificate_folder: Path) -> None:
     port, other = free_port(), free_port()
     options = [
@@ -69,7 +70,6 @@ def test_client_certificates_and_runtime_reconfiguration(certificate_folder: Pat
             tls_client(certificate_folder, port).ping()
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
     ("change", "message"),
     [
@@ -90,7 +90,6 @@ def test_invalid_tls_config_is_rejected(
         make_contexts(Config.from_mapping(tls_file_directives(certificate_folder) | change))
 
 
-@pytest.mark.integration
 def test_directives_configure_the_ssl_contexts(certificate_folder: Path) -> None:
     chosen = {"tls-protocols": "TLSv1.3", "tls-auth-clients": "no"}
     contexts = make_contexts(Config.from_mapping(tls_file_directives(certificate_folder) | chosen))

@@ -63,7 +63,8 @@ def command_specs() -> dict[str, CommandSpec]:
 
 
 def _entry(name: str, spec: CommandSpec) -> str:
-    from redislab.server.command_specs import arguments, details
+    from redislab.server.command_specs import details
+    from redislab.server.command_specs.arguments import arguments
 
     docs = details(spec)
     usage = " ".join([name, *map(_syntax, arguments(spec))])
