@@ -203,7 +203,7 @@ class TestWarnings:
         operator.stack.ask(31, "SENTINEL", "FAILOVER", SHARD)
         until(lambda: operator.master(SHARD) != MASTER, "no failover")
         writes = operator.finish()
-        record_property("writes", writes)
+        record_property("writes", str(writes))
         assert writes.lost
 
     def test_an_old_master_and_replica_that_return_before_the_proxies_move_lose_writes(
