@@ -2,7 +2,7 @@
 
 import pytest
 
-from redislab.incidents import Game, incidents
+from redislab.incidents import Game, incidents, safeguards
 from redislab.incidents.safeguards import RISKS, inspect_servers, lost_safeguards
 from tests.tiers import sweep
 
@@ -179,3 +179,11 @@ def test_locking_the_importer_out_does_not_repair_the_stuck_replica():
         assert game.wait_until_quiet(60)
         assert "The importer can't write" in game.check()
         assert game.verdict.outcome == "failed"
+
+
+@pytest.mark.parametrize(
+    ("limits", "is_risky"), [("0 0", True), ("9999 0", False), ("0 9999", False)]
+)
+def test_a_hard_or_a_soft_limit_protects_a_master_from_its_replicas(limits, is_risky):
+    value = f"normal 0 0 0 slave {limits} 60 pubsub 1 1 60"
+    assert safeguards._has_no_replica_limit({"client-output-buffer-limit": value}) == is_risky

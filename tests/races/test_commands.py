@@ -97,3 +97,10 @@ def test_an_invalid_order_is_rejected(name):
 
 def test_actors_get_distinct_names():
     assert names_of([print, partial(print), lambda: 0]) == ["print (a)", "print (b)", "actor (c)"]
+
+
+def test_a_script_polls_its_first_key():
+    poll = [command("EVALSHA abc 1 lock token", NIL)]
+    assert commands.is_polling(poll, [poll, poll])
+    assert not commands.is_polling([command("EVALSHA abc 1 other token")], [poll, poll])
+    assert commands.may_end_poll([command("DEL lock")], poll)

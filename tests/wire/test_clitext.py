@@ -37,3 +37,9 @@ def test_reply_is_formatted_by_its_type_and_command(line, data, expected):
 def test_item_numbers_are_aligned():
     [reply] = ReplyParser().feed(b"*10\r\n" + b"+a\r\n" * 9 + b"*2\r\n+b\r\n+c\r\n")
     assert format_reply(reply).splitlines()[-3:] == [" 9) a", "10) 1) b", "    2) c"]
+
+
+@pytest.mark.parametrize(("pairs", "first"), [(9, "1# k => v"), (10, " 1# k => v")])
+def test_a_map_is_numbered_by_its_pairs(pairs, first):
+    [reply] = ReplyParser().feed(b"%%%d\r\n" % pairs + b"+k\r\n+v\r\n" * pairs)
+    assert format_reply(reply).splitlines()[0] == first

@@ -156,3 +156,10 @@ test("only a view that follows the simulation stops with it", () => {
   }
   assert.deepEqual([present.playing, past.playing], [false, true]);
 });
+
+test("stepping pauses a replay", () => {
+  const player = playerOf();
+  player.play();
+  player.step(1);
+  assert.deepEqual([player.playing, player.index], [false, 1]);
+});
