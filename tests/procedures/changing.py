@@ -232,13 +232,26 @@ def meet_at_new_addresses(world, pause, *, is_too_late=False):
             replicas.append(start_from(lab, with_addresses(files[old], ids), spare_node(lab)))
         for replica in replicas:
             wait_for_link(lab, replica)
-        wait(lab, lambda _: all(is_up(lab, node) for node in (*masters, *replicas)))
+        nodes = (*masters, *replicas)
+        wait(lab, lambda _: all(is_up(lab, node) for node in nodes))
+        for replica, other in permutations(replicas, 2):
+            send(lab, replica, f"CLUSTER MEET {other.host} {other.port}")
+        wait(lab, lambda _: all("noaddr" not in lab.cli("CLUSTER NODES", n) for n in nodes))
+
+        def agree_on_epoch(master):
+            return len({line_about(lab, node, ids[master])[6] for node in nodes}) == 1
+
+        for master in masters:
+            send(lab, master, "CLUSTER BUMPEPOCH", pause)
+            wait(lab, lambda _, master=master: agree_on_epoch(master))
 
         # A wrong copy loses keys only if it is promoted in time, so the count alone would miss it.
         for master, replica in zip(masters, replicas, strict=True):
             log = lab.log(master)[earlier_log[master] :]
             assert set(re.findall(r":(\d+) asks for synchronization", log)) == {str(replica.port)}
         later = count_writes(lab, writer)
-        return Writes(
-            later.acknowledged + len(before.acknowledged), later.lost + len(before.missing())
-        )
+        lost = later.lost + len(before.missing())
+        # The other masters refuse their votes if they have this shard's epoch wrong.
+        lab.kill(masters[0])
+        wait_for_role(lab, replicas[0], "master")
+        return Writes(later.acknowledged + len(before.acknowledged), lost)

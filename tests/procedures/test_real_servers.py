@@ -21,11 +21,11 @@ NAMES = [
     for name, each in PROCEDURES.items()
 ]
 NEWER_SERVERS = ("redis-8.8", "valkey-9.1")
-# Procedures whose obvious alternative loses keys on newer servers, and the server that CI uses.
+# Procedures whose obvious alternative loses keys on newer servers, and the servers that CI uses.
 DELICATE = {
-    "cluster-close-open-slot": "redis-8.8",
-    "cluster-fix-after-failover": "redis-8.8",
-    "cluster-meet-at-new-addresses": "valkey-9.1",
+    "cluster-close-open-slot": ["redis-8.8"],
+    "cluster-fix-after-failover": ["redis-8.8"],
+    "cluster-meet-at-new-addresses": NEWER_SERVERS,
 }
 
 
@@ -55,7 +55,7 @@ def test_procedure_loses_no_write_unless_the_book_warns_of_it(name, pause, recor
             for server in NEWER_SERVERS
             for pause in PAUSES
         ],
-        always=[(name, server, 0) for name, server in DELICATE.items()],
+        always=[(name, server, 0) for name, servers in DELICATE.items() for server in servers],
     ),
     indirect=["server"],
 )
