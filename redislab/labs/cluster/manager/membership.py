@@ -7,10 +7,11 @@ from collections.abc import Sequence
 from itertools import cycle
 
 from redislab.cluster.slots import iter_slots
-from redislab.labs.cluster.formation import READY_SECONDS, slot_shares
+from redislab.labs.cluster.formation import slot_shares
 from redislab.labs.cluster.manager.check import check_cluster, nodes_agree
 from redislab.labs.cluster.manager.nodes import Manager, Node, NodeError
 from redislab.labs.cluster.manager.options import ManagerError
+from redislab.labs.core.readiness import READY_SECONDS
 
 MASTERS_MIN = 3
 _POLL_SECONDS = 1.0
