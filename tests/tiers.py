@@ -66,7 +66,7 @@ def sweep(cases: Iterable, always: Iterable | None = None) -> list:
     """Return pytest parameters, of which those that aren't in `always` are exhaustive.
 
     A case is a value, or a plain tuple of values for several parameters. Without `always`, the
-    first case stands for the others.
+    first case stands for the others. A tier builds only its own cases, so `ids` can't be a list.
     """
     cases = list(cases)
     always = cases[:1] if always is None else list(always)

@@ -247,9 +247,7 @@ def test_every_fault_takes_effect_or_is_refused_and_then_heals(app, topology):
 @pytest.mark.parametrize(
     "world", ["live", pytest.param("redis", marks=[*REAL, pytest.mark.exhaustive])]
 )
-@pytest.mark.parametrize(
-    "moments", sweep([[1.4], [0.0, 0.8, 1.1, 1.4, 2.0]], always=[[1.4]]), ids=["one", "all"]
-)
+@pytest.mark.parametrize("moments", sweep([[1.4], [0.0, 0.8, 1.1, 1.4, 2.0]], always=[[1.4]]))
 def test_healing_at_any_moment_of_a_failover_leaves_a_working_master(topology, world, moments):
     arguments = {"sentinels": 3} if topology == "sentinel" else {}
     with Deployment(topology, world, **arguments) as deployment:

@@ -42,7 +42,7 @@ def overlap(a, b):
 
 
 @pytest.mark.usefixtures("each_language")
-@pytest.mark.parametrize("topology", sweep(TOPOLOGIES), ids=BY_TITLE)
+@pytest.mark.parametrize("topology", sweep(TOPOLOGIES), ids=lambda each: each.title)
 def test_nothing_overlaps(show, topology):
     counts = {key: value for key, value in extremes(topology, HIGHEST).items() if key in COUNTS}
     with opened(topology, **counts) as view:

@@ -84,7 +84,7 @@ def test_each_manifest_has_only_its_own_edition(site, labs):
     assert not (site / "zh" / "offline.js").exists()
 
 
-@pytest.mark.parametrize("downlink", sweep([10, 4], always=[4]), ids=["snapshot", "small start"])
+@pytest.mark.parametrize("downlink", sweep([10, 4], always=[4]))
 def test_saved_chinese_edition_runs_labs_offline_with_either_start(nginx, chromium, downlink):
     visitor = Visitor(chromium, nginx.address())
     visitor.go(f"zh/{HOW_TO_RUN_PAGE}")
@@ -239,7 +239,7 @@ def test_chinese_practice_sheet_is_checked_and_continues_on_the_english_page(rea
 # -- links ---------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("edition", sweep(["zh/", ""], always=["zh/"]), ids=["zh", "en"])
+@pytest.mark.parametrize("edition", sweep(["zh/", ""], always=["zh/"]))
 def test_link_to_a_run_opens_in_the_language_of_the_page_and_a_switch_keeps_the_run(
     reader, edition
 ):

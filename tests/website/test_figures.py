@@ -95,7 +95,7 @@ def test_every_position_of_every_figure_is_drawn_in_place(open_figures, chromium
         assert len({round(each["height"]) for each in seen}) == 1, title
 
 
-@pytest.mark.parametrize("count", sweep([2, None], always=[2]), ids=["two", "all"])
+@pytest.mark.parametrize("count", sweep([2, None], always=[2]))
 def test_every_figure_follows_the_keyboard(open_figures, count):
     for element, recording in open_figures(LAPTOP_SIZE)[:count]:
         sliders = element.find_elements("css selector", "input")

@@ -62,7 +62,7 @@ def test_the_manifest_lists_every_file_of_the_labs(site, labs):
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize(
-    "names", sweep([[CHART_LESSON], list(pages(ROOT))], always=[[CHART_LESSON]]), ids=["one", "all"]
+    "names", sweep([[CHART_LESSON], list(pages(ROOT))], always=[[CHART_LESSON]])
 )
 def test_saved_book_works_without_the_server(visitor, nginx, tmp_path, names):
     visitor.go(HOW_TO_RUN_PAGE)
