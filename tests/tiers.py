@@ -98,7 +98,8 @@ def tier_of_marks(names: Iterable[str]) -> str:
 def tier_of_file(path: Path) -> str:
     """Return the first tier that a file can have tests in, without importing the file."""
     marks = " ".join(_FILE_MARKS.findall(path.read_text(encoding="utf-8")))
-    return tier_of_marks(re.findall(r"\bmark\.(\w+)", marks))
+    # A mark inside `parametrize` belongs to one case only.
+    return tier_of_marks(re.findall(r"\bmark\.(\w+)", marks.partition("parametrize(")[0]))
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

@@ -11,9 +11,10 @@ from redis.retry import Retry
 from redislab import CacheLab, SentinelLab, SingleLab
 from tests.waiting import until
 
-pytestmark = pytest.mark.parametrize(
-    "world", ["live", pytest.param("redis", marks=pytest.mark.redis)]
-)
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.parametrize("world", ["live", pytest.param("redis", marks=pytest.mark.redis)]),
+]
 
 
 def redlock(lab, seconds=60):

@@ -75,6 +75,15 @@ def test_later_tiers_are_not_collected(run, pytester):
     assert run(SAMPLE_TESTS, "--tier", "integration").ret != pytest.ExitCode.OK
 
 
+def test_the_mark_of_one_case_does_not_hide_its_file(run):
+    source = """
+import pytest
+pytestmark = pytest.mark.parametrize("world", ["sim", pytest.param("x", marks=pytest.mark.redis)])
+def test_it(world): ...
+"""
+    run(source, "--tier", "unit").assertoutcome(passed=1)
+
+
 @pytest.mark.parametrize("tier", DETERMINISTIC_TIERS)
 def test_a_deterministic_test_cannot_run_a_lab_in_real_time(run, tier):
     source = f"""
