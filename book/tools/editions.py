@@ -23,6 +23,7 @@ from babel import Locale
 from book.tools.lessons import LessonError, pages
 from book.tools.node import prepare_lessons
 from book.tools.published import lesson_files
+from book.tools.solutions import read_notebook
 from book.tools.translation.catalogs import read
 from book.tools.translation.sources import page_catalog
 from redislab.i18n import ENGLISH, UNTRANSLATED_MARK, tr_noop
@@ -135,7 +136,7 @@ def translated_files(edition: Edition) -> dict[str, bytes]:
         except CatalogError as problem:
             raise LessonError(str(problem)) from None
         if (file := root / f"{page}.ipynb").exists():
-            english = json.loads(file.read_text(encoding="utf-8"))
+            english = read_notebook(file)
             notebook = _translated_lesson(english, translate, edition.language)
             files[f"{page}.ipynb"] = json.dumps(notebook, ensure_ascii=False, indent=1).encode()
         elif (file := root / f"{page}.md").exists():

@@ -21,6 +21,7 @@ import nbformat
 from book.tools.inputs import run_inputs
 from book.tools.kernels import ForkServer
 from book.tools.lessons import Lesson
+from book.tools.solutions import read_notebook
 from redislab.worlds.programs import server_here
 
 CELL_SECONDS_MAX = 300
@@ -154,7 +155,7 @@ def run_notebook(
 
 def _code_digest(lesson: Lesson, world: str, parameters: Mapping[str, Any]) -> str:
     """Return a digest of the notebook's code, the world and the parameter values."""
-    notebook = nbformat.read(lesson.path, as_version=4)  # type: ignore[no-untyped-call]
+    notebook = read_notebook(lesson.path)
     sources = [cell.source for cell in notebook.cells if cell.cell_type == "code"]
     serialized = json.dumps([sources, world, dict(parameters)], sort_keys=True)
     return hashlib.sha256(serialized.encode()).hexdigest()[:32]
@@ -182,9 +183,10 @@ def _run_papermill(
     # The default world needs no parameter, so the page does not show a cell that sets one.
     overrides = {} if world == lesson.world else {"world": world}
     overrides.update(parameters)
+    nbformat.write(read_notebook(lesson.path), target)  # type: ignore[no-untyped-call]
     try:
         papermill.execute_notebook(
-            lesson.path,
+            target,
             target,
             parameters=overrides,
             kernel_name="python3",

@@ -97,6 +97,8 @@ def public_modules() -> dict[str, dict[str, Any]]:
 
 def is_public(module: str, name: str) -> bool:
     """Return whether `from module import name` imports something public."""
+    if module.startswith("redislab.lessons."):  # promised to notebooks, but not in the reference
+        return name in getattr(import_module(module), "__all__", ())
     modules = public_modules()
     return name in modules.get(module, {}) or f"{module}.{name}" in modules
 

@@ -21,7 +21,10 @@ WEB_FILES = (
 EXTENSION_FILES = ("*.py", "templates/*.html")
 """The files of our Sphinx extensions."""
 
-PACKAGE_FILES = ("*.py", "*.d.ts", "*.lua", "*.toml", "py.typed", "compat/old_names.json")
+PACKAGE_FILES = (
+    *("*.py", "*.d.ts", "*.lua", "*.toml", "py.typed", "compat/old_names.json"),
+    *("lessons/*.json", "lessons/*.jsonl"),
+)
 """The files of redislab that Python in a page needs, besides its `WEB_FILES`."""
 
 LESSON_FILES = (

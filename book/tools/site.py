@@ -45,6 +45,7 @@ from book.tools.parser_race import retry_on_parser_race
 from book.tools.published import EXTENSION_FILES, WEB_FILES, lesson_files, matching_files
 from book.tools.questions import add_rewordings
 from book.tools.redirects import redirect_pages
+from book.tools.solutions import read_notebook
 from book.tools.status import STATUS_TITLE, status_page
 from redislab.i18n import ENGLISH, tr, use_language
 from redislab.views.core.static_html import STATIC_PATH
@@ -358,7 +359,7 @@ def _generated_page(root: Path, page: str) -> str:
 
 def _lesson_page(root: Path, lesson: Lesson, run: Run | None) -> tuple[str, list[str]]:
     """Return the notebook for a lesson's page, and a message for each unsupported output."""
-    notebook = nbformat.read(lesson.path, as_version=4)  # type: ignore[no-untyped-call]
+    notebook = read_notebook(lesson.path)
     problems: list[str] = []
     if run is None:
         add_not_run_notice(notebook)

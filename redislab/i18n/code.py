@@ -77,8 +77,8 @@ class Template:
         return cls(text, fields)
 
 
-def translate_code(source: str, translate: Translate, *, comments: bool = True) -> str:
-    """Return a cell's code with its prose translated. Without `comments`, docstrings stay too."""
+def translate_code(source: str, translate: Translate) -> str:
+    """Return a cell's code with its strings and comments translated."""
     if source.startswith("%%"):
         return source
     python = re.sub(r"(?m)^%[a-z].*", lambda magic: " " * len(magic[0].encode()), source)
@@ -99,15 +99,14 @@ def translate_code(source: str, translate: Translate, *, comments: bool = True) 
             offset(node.lineno, node.col_offset),
             offset(node.end_lineno, node.end_col_offset),
         )
-        if comments or context != "docstring":
-            column = start - starts[node.lineno - 1]
-            if new := _translate_literal(node, context, translate, source[start:end], column):
-                edits.append((start, end, new))
-                translated[node] = new
+        column = start - starts[node.lineno - 1]
+        if new := _translate_literal(node, context, translate, source[start:end], column):
+            edits.append((start, end, new))
+            translated[node] = new
     for last in _prints_without_spaces(tree, translated):
         end = offset(last.end_lineno, last.end_col_offset)
         edits.append((end, end, ', sep=""'))
-    for (row, column), (end_row, end_column), text in _comments(python) if comments else ():
+    for (row, column), (end_row, end_column), text in _comments(python):
         if (new := translate(text, COMMENT) or text) != text:
             is_alone = not lines[row - 1][:column].strip()
             parts = wrap(new, LINE_WIDTH - column - 2) if is_alone else [new]

@@ -46,4 +46,4 @@ def _translate_code_cell(cell: dict[str, Any], source: str, translate: Translate
             cell["metadata"]["tags"] = [*tags, UNTRANSLATED_TAG]
         return found
 
-    cell["source"] = translate_code(source, translate_or_tag, comments="hide-input" not in tags)
+    cell["source"] = translate_code(source, translate_or_tag)

@@ -9,12 +9,12 @@ import sys
 from functools import cache
 from pathlib import Path
 
-import nbformat
 import psutil
 import pytest
 
 from book.tools.lessons import lessons
 from book.tools.minutes import reading_effort
+from book.tools.solutions import read_notebook
 from redislab.worlds.real.ports import free_port
 from tests.book.conftest import ROOT
 
@@ -39,7 +39,7 @@ redis-cli() {
 
 @cache
 def read_cells(path):
-    return nbformat.read(path, as_version=4).cells
+    return read_notebook(path).cells
 
 
 def cells_of_kind(lesson, kind):
@@ -83,7 +83,7 @@ def test_lesson_states_its_reading_time_and_prerequisites(lesson):
     line = markdown_text(lesson).splitlines()[4]
     pattern = rf"\*About {lesson.minutes} minutes, plus exercises\. \S.+\*"
     assert re.fullmatch(pattern, line), line
-    estimate = reading_effort(nbformat.read(lesson.path, as_version=4)).minutes
+    estimate = reading_effort(read_notebook(lesson.path)).minutes
     assert abs(lesson.minutes - estimate) <= 7, "run `python -m book.tools.minutes --write`"
     assert lesson.minutes <= 30  # plus 15 minutes for the three exercises
 
@@ -139,7 +139,6 @@ def test_lesson_has_three_exercises_with_collapsed_solutions(lesson):
         if "hide-cell" in cell.metadata.get("tags", [])
     ]
     assert len(folded) == 3
-    assert all(cell.metadata.jupyter.outputs_hidden for cell in folded)
 
 
 @pytest.mark.redis

@@ -18,6 +18,7 @@ from nbformat.v4 import new_markdown_cell
 
 from book.tools.editions import Edition, translated_files, write_for_reader
 from book.tools.lessons import lessons
+from book.tools.solutions import read_notebook
 from book.tools.translation import catalogs
 from book.tools.translation.__main__ import main
 from book.tools.translation.agreement import disagreements
@@ -117,7 +118,7 @@ def logic(source):
 @pytest.mark.parametrize("language", LANGUAGES)
 @pytest.mark.parametrize("lesson", lessons(ROOT), ids=lambda lesson: lesson.name)
 def test_translated_code_differs_only_in_its_strings(lesson, language):
-    english = json.loads(lesson.path.read_text(encoding="utf-8"))["cells"]
+    english = read_notebook(lesson.path).cells
     translated = json.loads(files_of(language)[f"{lesson.name}.ipynb"])["cells"]
     for cell, original in zip(translated, english, strict=True):
         if cell["cell_type"] == "code":

@@ -1,11 +1,11 @@
 """The strategies of lesson 7.5 and the outcomes that it claims, read from the notebook."""
 
 import ast
-import json
 import re
 from functools import cache
 from pathlib import Path
 
+from book.tools.solutions import read_notebook
 from redislab.caching.locks import FAULTS, LockStrategy
 
 NOTEBOOK = Path(__file__).parents[2] / "notebooks" / "07-caching" / "locks.ipynb"
@@ -13,7 +13,7 @@ VERDICTS = {"ok": "ok", "overlap": "two holders", "**lost**": "lost update"}
 
 
 def cells(kind):
-    found = json.loads(NOTEBOOK.read_text(encoding="utf-8"))["cells"]
+    found = read_notebook(NOTEBOOK).cells
     return [
         "".join(cell["source"])
         for cell in found

@@ -17,13 +17,13 @@ An answer that a checker has ever misjudged is not `exhaustive`, so that CI trie
 from itertools import count
 from pathlib import Path
 
-import nbformat
 import pytest
 import yaml
 
 from book.alive.cells import Cells
 from book.alive.syntax import required_cells
 from book.tools.lessons import lessons
+from book.tools.solutions import read_notebook
 from redislab.labs import Lab
 from redislab.views import Feedback
 from tests.conventions.source_files import ROOT
@@ -90,7 +90,7 @@ class Page:
 @pytest.mark.parametrize(("lesson", "number", "is_sweep"), EXERCISES)
 def test_exercise_accepts_its_solution_and_explains_mistakes(lesson, number, is_sweep, monkeypatch):
     monkeypatch.chdir(lesson.path.parent)
-    notebook = nbformat.read(lesson.path, as_version=4)
+    notebook = read_notebook(lesson.path)
     cells = [cell for cell in notebook.cells if cell.cell_type == "code"]
     starter = [cell for cell in cells if "exercise" in tags_of(cell)][number - 1]
     solution = cells[cells.index(starter) + 1]

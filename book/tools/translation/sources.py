@@ -13,6 +13,7 @@ import yaml
 
 from book.tools.incidents import move_texts
 from book.tools.lessons import pages
+from book.tools.solutions import read_notebook
 from book.tools.translation.planner_rules import rule_texts
 from redislab.i18n.markdown import translate_markdown
 from redislab.i18n.notebook import translate_notebook
@@ -78,11 +79,10 @@ def _page_messages(root: Path, file: Path) -> Iterator[Message]:
     def collect(kind: str, text: str, context: str) -> None:
         found.append(Message(text, kind, name, context))
 
-    text = file.read_text(encoding="utf-8")
     if file.suffix == ".md":
-        translate_markdown(text, partial(collect, "markdown"))
+        translate_markdown(file.read_text(encoding="utf-8"), partial(collect, "markdown"))
     else:
-        for cell in json.loads(text)["cells"]:
+        for cell in read_notebook(file).cells:
             translate_notebook({"cells": [cell]}, partial(collect, cell["cell_type"]))
     return iter(found)
 

@@ -5,9 +5,9 @@ import sqlite3
 from contextlib import closing
 from functools import partial
 
-import nbformat
 import pytest
 
+from book.tools.solutions import read_notebook
 from redislab import SingleLab
 from redislab.caching import (
     Application,
@@ -51,7 +51,7 @@ R, W, OTHER = "reader", "writer", "other writer"
 def lesson():
     """Return the functions of the cells that a reader sees, with their imports and constants."""
     names = {"__name__": "lesson"}
-    for cell in nbformat.read(ROOT / "notebooks/07-caching/cache-aside.ipynb", as_version=4).cells:
+    for cell in read_notebook(ROOT / "notebooks/07-caching/cache-aside.ipynb").cells:
         tags = set(cell.metadata.get("tags", []))
         if cell.cell_type == "code" and not tags & {"hide-input", "exercise"}:
             module = ast.parse(cell.source)

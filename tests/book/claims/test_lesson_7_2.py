@@ -9,9 +9,9 @@ import random
 from statistics import fmean
 from types import SimpleNamespace
 
-import nbformat
 import pytest
 
+from book.tools.solutions import read_notebook
 from redislab import SingleLab
 from redislab.caching import Application, Arrival, Database, StaleAtMost, Workload, find_stale_read
 from redislab.caching.strategies import strategy as named_strategy
@@ -26,7 +26,7 @@ SCRAPER = 1_000_000
 
 def load_lesson():
     """Run the imports, constants and functions of the visible cells, without the experiments."""
-    notebook = nbformat.read(ROOT / "notebooks/07-caching/stampede.ipynb", as_version=4)
+    notebook = read_notebook(ROOT / "notebooks/07-caching/stampede.ipynb")
     names = {"__name__": "lesson"}
     for cell in notebook.cells:
         if cell.cell_type == "code" and cell.metadata.get("tags", []) in ([], ["hide-cell"]):

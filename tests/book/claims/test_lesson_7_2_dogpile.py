@@ -7,10 +7,10 @@ import re
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-import nbformat
 import pytest
 from dogpile.cache import make_region
 
+from book.tools.solutions import read_notebook
 from redislab import SingleLab
 from tests.conventions.source_files import ROOT
 
@@ -113,7 +113,7 @@ def test_distributed_lock_never_expires_by_default(lab):
 
 @pytest.mark.filterwarnings("ignore:Call to deprecated setex")  # inside dogpile.cache
 def test_configuration_in_the_lesson_lets_the_lock_and_the_value_expire(lab):
-    notebook = nbformat.read(ROOT / "notebooks/07-caching/stampede.ipynb", as_version=4)
+    notebook = read_notebook(ROOT / "notebooks/07-caching/stampede.ipynb")
     text = "\n".join(cell.source for cell in notebook.cells)
     [code] = re.findall(r"(?ms)^```python\n(from dogpile.*?)^```", text)
     assert code.count("6390") == 1

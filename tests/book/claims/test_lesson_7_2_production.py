@@ -7,9 +7,9 @@ import asyncio
 from itertools import combinations
 from types import SimpleNamespace
 
-import nbformat
 import pytest
 
+from book.tools.solutions import read_notebook
 from redislab import ClusterLab, RingLab, SentinelLab, SingleLab
 from redislab.caching import (
     Application,
@@ -45,7 +45,7 @@ LABS = [
 
 def load_cell(**settings):
     """Run the cell alone, as a reader who copies it would, and then change these constants."""
-    cells = nbformat.read(ROOT / "notebooks/07-caching/stampede.ipynb", as_version=4).cells
+    cells = read_notebook(ROOT / "notebooks/07-caching/stampede.ipynb").cells
     (source,) = (cell.source for cell in cells if "async def invalidate(" in cell.source)
     names = {"__name__": "lesson"}
     exec(compile(source, "<lesson>", "exec"), names)

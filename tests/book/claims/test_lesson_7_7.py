@@ -5,10 +5,10 @@ import inspect
 import re
 import shutil
 
-import nbformat
 import pytest
 from redis import RedisError
 
+from book.tools.solutions import read_notebook
 from redislab import ClusterLab, SingleLab
 from redislab.caching import Application, Database, StaleAtMost, Workload, find_stale_read
 from redislab.caching.strategies import strategy, write_then_delete
@@ -20,7 +20,7 @@ from tests.tiers import sweep
 
 def definitions():
     """Run the visible cells' imports and functions in order, and yield the names after each."""
-    notebook = nbformat.read(ROOT / "notebooks/07-caching/test-your-code.ipynb", as_version=4)
+    notebook = read_notebook(ROOT / "notebooks/07-caching/test-your-code.ipynb")
     page = Page()
     for cell in notebook.cells:
         if cell.cell_type == "code" and not cell.metadata.get("tags"):
@@ -32,7 +32,7 @@ def definitions():
 
 def solution(name):
     """Return a function of a solution, after running its cell without the final check."""
-    cells = nbformat.read(ROOT / "notebooks/07-caching/test-your-code.ipynb", as_version=4).cells
+    cells = read_notebook(ROOT / "notebooks/07-caching/test-your-code.ipynb").cells
     solutions = (cell.source for cell in cells if "hide-cell" in cell.metadata.get("tags", []))
     (source,) = (each for each in solutions if f"def {name}(" in each)
     names = {"__name__": "lesson"}
@@ -90,7 +90,7 @@ def test_the_cold_cache_fails_with_the_seeds_that_the_text_names():
 
 @pytest.mark.end_to_end
 def test_every_ttl_of_a_price_keeps_the_promise_of_five_seconds():
-    cells = nbformat.read(ROOT / "notebooks/07-caching/test-your-code.ipynb", as_version=4).cells
+    cells = read_notebook(ROOT / "notebooks/07-caching/test-your-code.ipynb").cells
     ttls = re.findall(r"price, ex=(\d+)", "\n".join(cell.source for cell in cells))
     assert len(ttls) == 3
     functions = strategy("cache-aside", max(map(int, ttls)))

@@ -6,19 +6,19 @@ import contextlib
 import re
 from dataclasses import replace
 
-import nbformat
 import pytest
 import redis
 from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
 
+from book.tools.solutions import read_notebook
 from redislab import ReplicationLab, SingleLab
 from redislab.caching.invalidation import get_with_lease
 from redislab.experiments.failed_delete import FAULTS, Change, Design, run_trial
 from tests.book.conftest import ROOT
 from tests.tiers import sweep
 
-CELLS = nbformat.read(ROOT / "notebooks/07-caching/failed-delete.ipynb", as_version=4).cells
+CELLS = read_notebook(ROOT / "notebooks/07-caching/failed-delete.ipynb").cells
 NO_WORKER = "\N{EN DASH}"
 
 

@@ -8,10 +8,10 @@ from contextlib import closing
 from dataclasses import replace
 from functools import cache
 
-import nbformat
 import pytest
 import redis.asyncio
 
+from book.tools.solutions import read_notebook
 from redislab import SingleLab
 from redislab.experiments.flash_sale import explore, limiter, run_failover, sale
 from tests.conventions.source_files import ROOT
@@ -24,7 +24,7 @@ ALONE = sale(stock=5, customers=("alice",))
 
 @cache
 def cells():
-    return nbformat.read(ROOT / "notebooks/07-caching/sold-twice.ipynb", as_version=4).cells
+    return read_notebook(ROOT / "notebooks/07-caching/sold-twice.ipynb").cells
 
 
 @cache

@@ -4,10 +4,10 @@ import re
 import shutil
 import subprocess
 
-import nbformat
 import pytest
 import yaml
 
+from book.tools.solutions import read_notebook
 from redislab import ReplicationLab
 from redislab.experiments.monitoring import SCRAPE_SECONDS, fires_at, rates
 from redislab.incidents import incidents
@@ -16,7 +16,7 @@ from tests.monitoring.exporter import METRICS
 from tests.monitoring.promtool import RULES, first_alerts, rules
 from tests.monitoring.test_rules import STORED, needs_promtool
 
-CELLS = nbformat.read(ROOT / "notebooks/08-on-call/what-to-watch.ipynb", as_version=4).cells
+CELLS = read_notebook(ROOT / "notebooks/08-on-call/what-to-watch.ipynb").cells
 TEXT = "\n".join(cell.source for cell in CELLS)
 SHOWN_RULE, PROMETHEUS_YML = re.findall(r"(?ms)^```yaml\n(.*?)^```", TEXT)
 (TROUBLE,) = re.findall(r'TROUBLE = "(.*)"', TEXT)

@@ -6,10 +6,10 @@ import shutil
 import subprocess
 from contextlib import contextmanager
 
-import nbformat
 import pytest
 import redis
 
+from book.tools.solutions import read_notebook
 from redislab import ClusterLab, SentinelLab
 from redislab.worlds.real.ports import free_port
 from tests.book.claims.test_appendix_since_7 import running
@@ -22,7 +22,7 @@ from tests.waiting import until
 
 pytestmark = pytest.mark.redis
 
-CELLS = nbformat.read(ROOT / "notebooks/08-on-call/changing-a-running-system.ipynb", 4).cells
+CELLS = read_notebook(ROOT / "notebooks/08-on-call/changing-a-running-system.ipynb").cells
 TEXT = "\n".join(cell.source for cell in CELLS)
 FORMATS = {
     name.lower().replace(" ", "-"): versions

@@ -1,0 +1,1 @@
+"""The checkers, figures and data of chapter 8, On call."""
