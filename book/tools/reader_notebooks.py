@@ -1,0 +1,101 @@
+"""Make the notebooks that readers open in Jupyter: the index of the lessons, and downloads."""
+
+from collections.abc import Sequence
+from itertools import groupby
+from pathlib import Path
+from typing import Any
+from urllib.parse import quote
+
+import nbformat
+import yaml
+from nbformat.v4 import new_markdown_cell, new_notebook
+
+from book.tools.lessons import Lesson
+from book.tools.solutions import fold_solutions, read_notebook
+from redislab.i18n import join_list, join_sentences, tr, tr_label
+
+INDEX_FILE = "index.ipynb"
+
+EXTRAS = "book,fast,scripts"
+"""The extras of the package that the lessons need."""
+
+
+def index_notebook(root: Path, lessons: Sequence[Lesson]) -> bytes:
+    """Return a notebook that says how to run a cell, and links to the lessons in order."""
+    parts = yaml.safe_load((root / "_toc.yml").read_text(encoding="utf-8")).get("parts", [])
+    captions = {
+        chapter.get("file"): part.get("caption", "")
+        for part in parts
+        for chapter in part.get("chapters", [])
+    }
+    title = yaml.safe_load((root / "_config.yml").read_text(encoding="utf-8"))["title"]
+    sections = [f"# {tr_label(title)}", _how_to_run()]
+    for caption, chapter in groupby(lessons, lambda lesson: captions.get(lesson.name, "")):
+        links = [f"- [{each.title}]({quote(each.name)}.ipynb)" for each in chapter]
+        sections += [f"## {tr_label(caption) or tr('Lessons')}", "\n".join(links)]
+    cell = new_markdown_cell("\n\n".join(sections), id="index")  # type: ignore[no-untyped-call]
+    # Without a kernel's name, JupyterLab opens with a dialog that asks for one.
+    kernel = {"name": "python3", "display_name": "Python 3", "language": "python"}
+    return _serialize(new_notebook(cells=[cell], metadata={"kernelspec": kernel}))  # type: ignore[no-untyped-call]
+
+
+def downloaded_notebook(lesson: Lesson, address: str | None, files: Sequence[str]) -> bytes:
+    """Return a lesson without outputs, with a note on what it needs.
+
+    Args:
+        lesson: The lesson, in the edition's language.
+        address: The repository's address, if it has one.
+        files: The data files that the lesson's code reads from its folder.
+    """
+    notebook = read_notebook(lesson.path)
+    for cell in notebook.cells:
+        if cell.cell_type == "code":  # an instructor may have saved the lesson after a run
+            cell.outputs, cell.execution_count = [], None
+    notebook.metadata.pop("widgets", None)
+    note = new_markdown_cell(_what_to_install(address, files), id="what-to-install")  # type: ignore[no-untyped-call]
+    if "id" not in notebook.cells[0]:  # an older version of the format
+        del note["id"]
+    notebook.cells.insert(1, note)
+    return reader_copy(notebook)
+
+
+def reader_copy(notebook: Any) -> bytes:
+    """Return the file of a notebook that the build has read, with its solutions folded again."""
+    fold_solutions(notebook)
+    for cell in notebook.cells:
+        cell.metadata.pop("redislab", None)  # only the website needs the English source
+    return _serialize(notebook)
+
+
+def _how_to_run() -> str:
+    tips = (
+        tr("Press **Shift+Enter** to run a cell and move to the next one. Go from top to bottom."),
+        tr(
+            "Run the collapsed cells too, which show only a gray comment. They start labs, ask "
+            "questions and draw figures. Click one to see its code."
+        ),
+        tr("Answer each question before you run the cells below it."),
+        tr("If you get stuck on an exercise, click *Solution* below it."),
+    )
+    return "\n".join(f"- {tip}" for tip in tips)
+
+
+def _what_to_install(address: str | None, files: Sequence[str]) -> str:
+    if address:
+        opening = tr("**This notebook needs the package redislab.** Install it once:")
+        command = f'pip install "redislab[{EXTRAS}] @ git+{address}"'
+    else:
+        opening = tr(
+            "**This notebook needs the package redislab.** Install it once, in the book's source "
+            "folder:"
+        )
+        command = f'pip install ".[{EXTRAS}]"'
+    after = [tr("Then open the notebook with `jupyter lab`.")]
+    if files:
+        names = join_list(f"`{name}`" for name in files)
+        after.append(tr("It reads {files} from its own folder.", files=names))
+    return "\n\n".join([opening, f"```bash\n{command}\n```", join_sentences(after), _how_to_run()])
+
+
+def _serialize(notebook: Any) -> bytes:
+    return f"{nbformat.writes(notebook)}\n".encode()  # type: ignore[no-untyped-call]
