@@ -13,8 +13,8 @@ displaying, never at import, and never decide anything by a translated text. Wha
 in its journal goes through `records.py` instead.
 
 `catalog.py` reads the catalogs. `notebook.py` translates a lesson or a sheet before it runs, with
-`markdown.py` for its prose and `code.py` for its strings and comments. `typed_text.py` handles
-the full-width characters that input methods type.
+`markdown.py` for its prose, which `myst.py` parses, and `code.py` for its strings and comments.
+`typed_text.py` handles the full-width characters that input methods type.
 """
 
 from redislab.i18n.messages import (
