@@ -13,10 +13,10 @@ The notebooks in `notebooks/sheets/` are the source of every variant of a sheet.
 Read the files in this order:
 
 - Questions. `seeds.py` turns a student into a seed and the seed into numbers. `questions.py`
-  defines a question, `forms.py` and `quantities.py` parse answers, and `catalog.py` lists each
-  sheet's editions. The first edition has a file per sheet, such as `sentinel.py`; `edition2/` has
-  the changes, and `wordings.py` the earlier texts of reworded choices. `sheet.py` combines them for
-  one student.
+  defines a question, `forms.py`, `quantities.py` and `pasted_text.py` parse answers, and
+  `catalog.py` lists each sheet's editions. The first edition has a file per sheet, such as
+  `sentinel.py`; `edition2/` has the changes, and `wordings.py` the earlier texts of reworded
+  choices. `sheet.py` combines them for one student.
 - Handing out. `classlist.py` reads a class list with the steps in `roster/`. `notebooks.py`
   generates the student's and the instructor's notebook from a source, and `printing.py` prints
   them. `translation.py` provides a source in another language.

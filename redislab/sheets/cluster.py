@@ -392,13 +392,15 @@ def _judge_partial_coverage(numbers: Numbers, answer: str) -> Verdict:
     try:
         config = directives(answer)
     except ValueError as refusal:
-        return Verdict(0.0, f"Redis does not start with this file: {refusal}")
+        return Verdict.refused(f"Redis does not start with this file: {refusal}")
     if str(config.get("cluster-enabled", "")).casefold() != "yes":
-        return Verdict(0.0, "Cluster mode is not enabled: cluster-enabled is missing.")
+        is_garbled = re.search(r"(?im)^[^#\n]*cluster.enabled(?![ \t]+no\b)", answer)
+        words = "Cluster mode is not enabled: cluster-enabled is missing."
+        return Verdict(0.0, words, is_understood=not is_garbled)
     try:
         lab = ClusterLab(replicas=0, seed=numbers["_seed"], config=config)
     except (StartupExit, WorldError, ValueError) as refusal:
-        return Verdict(0.0, f"Redis does not start with this file: {summarize_error(refusal)}")
+        return Verdict.refused(f"Redis does not start with this file: {summarize_error(refusal)}")
     except TimeoutError:
         return Verdict(0.0, "The cluster did not come up with this file.")
     with lab:

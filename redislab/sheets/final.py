@@ -309,7 +309,7 @@ def _judge_durable_config(numbers: Numbers, answer: str) -> Verdict:
     try:
         lab = SingleLab(config=directives(answer))
     except (StartupExit, WorldError, ValueError) as refusal:
-        return Verdict(0.0, f"Redis won't start with this file: {summarize_error(refusal)}")
+        return Verdict.refused(f"Redis won't start with this file: {summarize_error(refusal)}")
     with lab:
         if "NOAUTH" not in lab.cli("PING"):
             return Verdict(0.0, "The server does not require a password.")

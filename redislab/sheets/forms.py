@@ -216,6 +216,11 @@ class Text(Form):
         return self.what.endswith((".conf", ".yml"))
 
     @property
+    def is_redis_config(self) -> bool:
+        """Whether the text is a redis.conf or a sentinel.conf."""
+        return self.what.endswith(".conf")
+
+    @property
     def expected(self) -> str:
         """A description of the expected answer, for messages."""
         return tr("the text of {what}", what=tr(self.what))

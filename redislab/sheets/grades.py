@@ -6,14 +6,16 @@ import csv
 import io
 import re
 import zlib
-from collections import defaultdict
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
 from redislab.sheets.feedback import page
+from redislab.sheets.grading import NEEDS_REVIEW
 from redislab.sheets.privacy import make_private_folder, writing_private
 from redislab.sheets.records import Grade, Mark
+from redislab.sheets.results import PROVISIONAL_NOTE
 
 NEEDS_REVIEW_MARKER = "NEEDS REVIEW"
 """Marks a grade that stays out of the gradebook."""
@@ -44,46 +46,70 @@ def table(grades: Sequence[Grade], *, separator: str = ",", plain: bool = False)
             shown = ["", shown[1]]
         blank = [""] * (max_questions + 2 - len(shown))
         identity = (escape(grade.student.id), escape(grade.student.name), grade.sheet)
-        writer.writerow([*identity, *shown, *blank, escape(notes_for_instructor(grade))])
+        notes = notes_for_instructor(grade)
+        if not plain and as_text(notes).startswith("="):  # escaping costs the line breaks
+            notes = as_text(notes)
+        writer.writerow([*identity, *shown, *blank, notes])
     return out.getvalue()
 
 
 def notes_for_instructor(grade: Grade) -> str:
-    """Return everything that is noted about a grade, on one line."""
-    notes = dict.fromkeys((*grade.remarks, *grade.notes))
-    text = "; ".join(" ".join(each.split()).rstrip(".") for each in notes)
-    return f"{NEEDS_REVIEW_MARKER}: {text}" if grade.held else text
+    """Return everything that is noted about a grade, an item per line, with the decisions first."""
+    marked = [f"{NEEDS_REVIEW_MARKER}: {each}" for each in decisions(grade)]
+    others = _items(x for x in (*grade.remarks, *grade.notes) if x != PROVISIONAL_NOTE)
+    return "\n".join([*marked, *(each for each in others if each not in decisions(grade))])
+
+
+def decisions(grade: Grade) -> list[str]:
+    """Return what the instructor has to decide before a grade is final, each on one line."""
+    return _items(grade.decisions)
+
+
+def _items(notes: Iterable[str]) -> list[str]:
+    lines = (" ".join(each.replace(f"{NEEDS_REVIEW}: ", "", 1).split()) for each in notes)
+    return list(dict.fromkeys(lines))
 
 
 @dataclass(frozen=True)
 class QuestionResult:
-    """Class statistics for one question. The last four fields count students."""
+    """Class statistics for one question. The last five fields count students.
+
+    Those whose answer is not final are only in `review`. Without any others, `mean` is None.
+    """
 
     sheet: str
     number: int
     question: str
     possible: int
-    mean: float
+    mean: float | None
     full: int
     partial: int
     zero: int
     blank: int
+    review: int
 
 
 def by_question(grades: Sequence[Grade]) -> list[QuestionResult]:
-    """Summarize each question over the graded notebooks that do not need review."""
-    groups: dict[tuple[str, int, str, int], list[Mark]] = defaultdict(list)
+    """Summarize each question over the students whose answer to it is final."""
+    groups: dict[tuple[str, int, str, int], list[Mark]] = {}
+    to_review: Counter[tuple[str, int, str, int]] = Counter()
     for grade in grades:
-        for number, mark in enumerate(() if grade.held else grade.marks, 1):
-            groups[grade.sheet, number, mark.question, mark.possible].append(mark)
+        for number, mark in enumerate(grade.marks, 1):
+            question = (grade.sheet, number, mark.question, mark.possible)
+            final = groups.setdefault(question, [])
+            if mark.question in grade.open_questions:
+                to_review[question] += 1
+            else:
+                final.append(mark)
     return [
         QuestionResult(
             *question,
-            mean=round(sum(mark.points for mark in marks) / len(marks), 2),
+            mean=round(sum(mark.points for mark in marks) / len(marks), 2) if marks else None,
             full=sum(mark.points == mark.possible for mark in marks),
             partial=sum(0 < mark.points < mark.possible for mark in marks),
             zero=sum(not mark.points and bool(mark.answer) for mark in marks),
             blank=sum(not mark.points and not mark.answer for mark in marks),
+            review=to_review[question],
         )
         for question, marks in sorted(groups.items())
     ]
@@ -93,10 +119,12 @@ def question_table(results: Sequence[QuestionResult], *, separator: str = ",") -
     """Return the results per question as CSV, with numbers as in `table`."""
     out = io.StringIO()
     writer = csv.writer(out, delimiter=separator, lineterminator="\r\n")
-    writer.writerow(["sheet", "question", "name", "mean", "of", "full", "partial", "zero", "blank"])
+    counted = ("full", "partial", "zero", "blank", "review")
+    writer.writerow(["sheet", "question", "name", "mean", "of", *counted])
+    point = "," if separator == ";" else "."
     for each in results:
-        mean = f"{each.mean:g}".replace(".", "," if separator == ";" else ".")
-        counts = (each.full, each.partial, each.zero, each.blank)
+        mean = "" if each.mean is None else f"{each.mean:g}".replace(".", point)
+        counts = (getattr(each, name) for name in counted)
         writer.writerow([each.sheet, each.number, each.question, mean, each.possible, *counts])
     return out.getvalue()
 

@@ -318,7 +318,7 @@ def _judge_cache_config(numbers: Numbers, answer: str) -> Verdict:
     try:
         lab = SingleLab(config=directives(answer))
     except (StartupExit, WorldError, ValueError) as refusal:
-        return Verdict(0.0, f"Redis does not start with this file: {summarize_error(refusal)}")
+        return Verdict.refused(f"Redis does not start with this file: {summarize_error(refusal)}")
     with lab:
         anonymous_reply = lab.cli("GET page:1")
         if "NOAUTH" not in anonymous_reply:

@@ -175,7 +175,7 @@ class Overrides:
         for note in reversed(notes):
             grade = grade.with_note(note)
         grade = replace(grade, marks=tuple(marks), override=total)
-        return replace(grade, held=grade.held and not grade.is_decided)
+        return replace(grade, held=False, decisions=()) if grade.is_decided else grade
 
     def _reject(self, problems: Iterable[tuple[int, str]]) -> None:
         """Raise OverridesError listing the (row number, problem) pairs, if there are any."""

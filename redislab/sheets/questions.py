@@ -27,6 +27,7 @@ from redislab.i18n import join_list, join_sentences, tr, trc
 from redislab.i18n.typed_text import full_width_character, half_width_advice, unusual_character
 from redislab.sheets.forms import Data, Form, FormError, Number, Text
 from redislab.sheets.messages import PERIODS, as_sentence
+from redislab.sheets.pasted_text import clean, trailing_comment_advice
 from redislab.sheets.seeds import Draw
 
 # A question's randomly drawn parameters for one student, by name.
@@ -89,6 +90,11 @@ class Verdict:
         """Return the verdict for an answer that earns all points."""
         return cls(1.0, join_sentences([trc("verdict", "Right."), reason]), reason=reason)
 
+    @classmethod
+    def refused(cls, words: str) -> Verdict:
+        """Return the verdict for a file that its program can't read, so nothing was tested."""
+        return cls(0.0, words, is_understood=False)
+
 
 @dataclass(frozen=True, kw_only=True)
 class Question:
@@ -139,18 +145,46 @@ class Question:
         if self.trial is None:
             return compare(self.form, read, solved())
         verdict = self.trial(numbers, read)
-        if isinstance(self.form, Text) and verdict.share < 1 and (odd := unusual_character(read)):
+        if verdict.share == 1 or not isinstance(self.form, Text | Data):
+            return verdict
+        return self._with_decorations(numbers, read, self._with_characters(read, verdict))
+
+    def _with_characters(self, read: Any, verdict: Verdict) -> Verdict:
+        """Hold a verdict that may be due to a character from an input method."""
+        if isinstance(self.form, Text) and (odd := unusual_character(read)):
             is_ended = verdict.words[-1:] in f"{PERIODS}?\uff1f"
             first = verdict.words if is_ended else as_sentence(verdict.words)
             note = tr("Note that {oddity}.", oddity=odd)
             words = join_sentences([first, note, half_width_advice(read)])
             return replace(verdict, words=words, is_understood=False)
-        is_wrong_data = isinstance(self.form, Data) and verdict.share < 1
-        if is_wrong_data and (odd := full_width_character(read.decode("utf-8", "replace"))):
+        is_data = isinstance(self.form, Data)
+        if is_data and (odd := full_width_character(read.decode("utf-8", "replace"))):
             # The server's error would quote only the first byte of that character.
             words = tr("The answer has {character}.", character=odd)
             return replace(verdict, words=words, is_understood=False)
         return verdict
+
+    def _with_decorations(self, numbers: Numbers, read: str | bytes, verdict: Verdict) -> Verdict:
+        """Hold a verdict if the answer would earn more without line numbers, comments and such."""
+        assert self.trial is not None
+        text = read if isinstance(read, str) else read.decode("utf-8", "surrogateescape")
+        cleaned, decorations = clean(text)
+        is_for_redis = isinstance(self.form, Text) and self.form.is_redis_config
+        causes = [trailing_comment_advice(text) if is_for_redis else ""]
+        try:
+            share = self.trial(numbers, self.form.read(cleaned)).share if decorations else 0.0
+        except FormError:  # nothing is left
+            share = 0.0
+        if share > verdict.share:
+            gain = tr(
+                "Without {decorations}, the answer would earn {points:g} of {possible} points.",
+                decorations=join_list(decorations),
+                points=round(share * self.points, 2),
+                possible=self.points,
+            )
+            causes.append(gain)
+            verdict = replace(verdict, is_understood=False)
+        return replace(verdict, words=join_sentences([*causes, verdict.words]))
 
     def read(self, numbers: Numbers, answer: Any) -> Any:
         """Parse an answer into the value that is judged.

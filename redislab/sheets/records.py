@@ -53,6 +53,8 @@ class Grade:
         edition: The edition that was graded; None means the newest.
         language: The language of the marks and the feedback page. Notes and remarks are in English.
         translated_notes: The notes in that language, unless it is English.
+        decisions: Those remarks for which the grade is held.
+        open_questions: The names of the questions whose points are not final.
     """
 
     student: Student
@@ -67,6 +69,8 @@ class Grade:
     edition: int | None = None
     language: str = ENGLISH
     translated_notes: tuple[str, ...] = ()
+    decisions: tuple[str, ...] = ()
+    open_questions: tuple[str, ...] = ()
 
     @property
     def points(self) -> float:
@@ -84,6 +88,11 @@ class Grade:
     def notes_for_student(self) -> tuple[str, ...]:
         """The notes in the language of the feedback page."""
         return self.notes if self.language == ENGLISH else self.translated_notes
+
+    def held_for(self, *reasons: str) -> Grade:
+        """Return the grade held for review, if there are any reasons."""
+        remarks, decisions = (*self.remarks, *reasons), (*self.decisions, *reasons)
+        return replace(self, remarks=remarks, decisions=decisions, held=self.held or bool(reasons))
 
     def with_note(self, write: Callable[[], str], *, first: bool = True) -> Grade:
         """Return the grade with another note, which `write` returns in the current language."""

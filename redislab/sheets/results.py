@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
@@ -17,7 +18,9 @@ from redislab.sheets.seeds import normalize_id
 
 VERSION_RULE_NOTE = "All versions of a sheet are graded, and the one with the most points counts."
 NOTHING_SUBMITTED = "nothing was handed in"
-_PROVISIONAL_NOTE = tr_noop("This grade is provisional until the instructor has reviewed it.")
+PROVISIONAL_NOTE = tr_noop("This grade is provisional until the instructor has reviewed it.")
+
+_QUESTION_IN_DOUBT = re.compile(rf"{NEEDS_REVIEW}: Question \d+ \((\w+)\)")
 
 
 def finalize_grades(
@@ -56,7 +59,7 @@ def finalize_grades(
                 grade = overrides.apply(grade, questions)
             grade = _hold_if_review_needed(grade, own)
             if grade.held and grade.marks:
-                grade = grade.with_note(partial(tr, _PROVISIONAL_NOTE), first=False)
+                grade = grade.with_note(partial(tr, PROVISIONAL_NOTE), first=False)
             final.append(grade)
     return final
 
@@ -101,9 +104,9 @@ def _apply_flags(grade: Grade, flags: Sequence[Flag]) -> Grade:
         "if zero": not grade.points,
         "always": True,
     }
-    remarks = dict.fromkeys(each.text for each in flags if holds[each.hold] or not each.quiet)
-    held = grade.held or any(holds[each.hold] for each in flags)
-    return replace(grade, remarks=(*grade.remarks, *remarks), held=held)
+    reasons = dict.fromkeys(each.text for each in flags if holds[each.hold])
+    remarks = dict.fromkeys(x.text for x in flags if not x.quiet and x.text not in reasons)
+    return replace(grade, remarks=(*grade.remarks, *remarks)).held_for(*reasons)
 
 
 def _hold_if_total_differs(grade: Grade, possible: int) -> Grade:
@@ -111,20 +114,34 @@ def _hold_if_total_differs(grade: Grade, possible: int) -> Grade:
     if grade.possible == possible:
         return grade
     remark = f"its edition has {grade.possible} points, but the class's edition has {possible}"
-    return replace(grade, remarks=(*grade.remarks, remark), held=True)
+    return grade.held_for(remark)
 
 
 def _hold_if_review_needed(grade: Grade, versions: list[tuple[Task, Grade]]) -> Grade:
-    """Hold a grade if any version needs review, unless an override resolves the issue."""
+    """Hold a grade if any version needs review, unless an override resolves the issue.
+
+    A doubt that names no question, such as whose file it is, leaves all questions open.
+    """
     decided = [f"Question {n} (" for n, mark in enumerate(grade.marks, 1) if mark.overridden]
     remarks = tuple(each for each in grade.remarks if not each.startswith(tuple(decided)))
     grade, settled = replace(grade, remarks=remarks), [f": {label}" for label in decided]
     doubts = [
-        note if task.name == grade.file else f"{task.name}: {note}"
+        (task.name, note)
         for task, each in versions
         for note in each.notes
         if note.startswith(NEEDS_REVIEW) and not any(label in note for label in settled)
     ]
-    if not doubts or grade.is_decided or grade.points >= grade.possible:
+    if grade.override is None and grade.points >= grade.possible:
+        doubts = []
+    named = {found[1] if (found := _QUESTION_IN_DOUBT.match(note)) else "" for _, note in doubts}
+    open_questions = tuple(
+        mark.question
+        for mark in grade.marks
+        if not mark.overridden and (grade.held or named & {"", mark.question})
+    )
+    grade = replace(grade, open_questions=open_questions)
+    if grade.is_decided:
         return grade
-    return replace(grade, remarks=(*grade.remarks, *doubts), held=True)
+    return grade.held_for(
+        *(note if file == grade.file else f"{file}: {note}" for file, note in doubts)
+    )

@@ -488,8 +488,8 @@ def _judge_sentinel_conf(numbers: Numbers, answer: str) -> Verdict:
             for name in watchers:
                 lab.backend.start(NodeSpec(name, directives(answer), program="sentinel"))
         except (StartupExit, WorldError, ValueError) as refusal:
-            return Verdict(
-                0.0, f"Sentinel does not start with this file: {summarize_error(refusal)}"
+            return Verdict.refused(
+                f"Sentinel does not start with this file: {summarize_error(refusal)}"
             )
         names = re.findall(r"\+monitor master (\S+)", lab.log(watchers[0]))
         if numbers["service"] not in names:

@@ -338,9 +338,9 @@ def _judge_pool_config(numbers: Numbers, answer: str) -> Verdict:
             name, spec = proxy_spec(answer, numbers["service"])
             lab.backend.start(spec)
         except (ConfError, WorldError, ValueError, AttributeError, TypeError) as refusal:
-            return Verdict(
-                0.0, f"The proxy does not start with this file: {summarize_error(refusal)}"
-            )
+            words = f"The proxy does not start with this file: {summarize_error(refusal)}"
+            # A pool without `redis: true` is a valid file that misses a requirement.
+            return Verdict(0.0, words, is_understood="memcached protocol" in str(refusal))
         if name != numbers["service"]:
             return Verdict(0.0, f"The file has no pool named {numbers['service']}.")
         client = lab.backend.client("proxy-mine", CLIENT, **CLIENT_OPTIONS)

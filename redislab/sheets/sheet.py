@@ -26,6 +26,7 @@ from redislab.i18n.typed_text import unusual_character
 from redislab.sheets.catalog import find_sheet
 from redislab.sheets.forms import Choice, FormError, Text
 from redislab.sheets.messages import as_sentence, describe_error
+from redislab.sheets.pasted_text import trailing_comment_advice
 from redislab.sheets.questions import Question, Solution, Verdict
 from redislab.sheets.seeds import SAMPLE, Draw
 from redislab.sheets.translation import available_language
@@ -233,6 +234,8 @@ class Sheet:
             text = "\n".join(answer) if isinstance(answer, list | tuple) else str(answer)
             if odd := unusual_character(text):
                 problem = tr("Its {oddity}, which the real program may refuse.", oddity=odd)
+            elif question.form.is_redis_config:  # the lab skips some lines, such as `port`
+                problem = trailing_comment_advice(text)
         if not problem and question.trial is not None:
             from redislab.sheets.audits import AUDITS  # it imports the labs of all sheets
 

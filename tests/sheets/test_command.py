@@ -172,7 +172,7 @@ def test_overrides_reach_the_table_and_feedback_and_notebooks_cannot_read_secret
         "g.csv",
     )
     assert code == 0, output
-    _, _, bo, cy = (folder / "g.csv").read_text(encoding="utf-8-sig").splitlines()
+    _, _, bo, cy, _ = (folder / "g.csv").read_bytes().decode("utf-8-sig").split("\r\n")
     assert [path for path in secrets if f"may not open {path}" not in bo] == []
     assert bo.startswith("43;Bo;5;1,5;")
     assert cy.startswith("44;Cy;5;7;")

@@ -83,8 +83,10 @@ def tolerate_bad_line(program: str, trial: Trial) -> Trial:
                 words = join_sentences([refusal, omitted])
                 if rest.share == 1:
                     return Verdict(_CREDIT_WITH_BAD_LINE, words)
-                return Verdict(rest.share, join_sentences([words, rest.words]))
-        return Verdict(0.0, refusal)
+                words = join_sentences([words, rest.words])
+                # If the rest earns nothing, the omitted line may have been the answer.
+                return Verdict(rest.share, words) if rest.share else Verdict.refused(words)
+        return Verdict.refused(refusal)
 
     return judge
 
