@@ -39,7 +39,7 @@ from redislab.sheets.answers import (
     is_attempt,
     render_answer,
 )
-from redislab.sheets.forms import Number, Program
+from redislab.sheets.forms import Number, Program, Text
 from redislab.sheets.matching import ID_IN_PATH_MIN, match_submissions
 from redislab.sheets.messages import GraderError, as_sentence, describe_error
 from redislab.sheets.questions import Question, Verdict
@@ -306,11 +306,12 @@ def _mark_question(
     except Exception as failure:
         text = tr("the grader failed ({error}).", error=describe_error(failure))
         notes.append(_Note(text, name, needs_review=True))
+    is_blank = chosen.value and chosen.value.is_starter and not verdict.share
     mark = Mark(
         question=name,
         points=round(verdict.share * question.points, 2),
         possible=question.points,
-        answer=render_answer(form, answer),
+        answer="" if is_blank else render_answer(form, answer),
         words=verdict.words,
         right=right,
         why=explanation,
@@ -329,6 +330,8 @@ def _doubt_about_loss(sheet: Sheet, name: str, chosen: ChosenAnswer, verdict: Ve
         )
     if chosen.value and is_attempt(chosen.value) and not verdict.is_understood:
         shown = render_answer(form, chosen.value.answer)[:60]
+        if isinstance(form, Text) and "\n" in shown.strip():
+            return verdict.words  # it names the cause, and the start of a file would not
         doubt = tr("The grader did not understand {answer!r}.", answer=shown)
         return join_sentences([doubt, verdict.words])
     if chosen.unread:

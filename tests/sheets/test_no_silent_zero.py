@@ -12,6 +12,7 @@ from redislab.sheets.archives import collect
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.classlist import Student
 from redislab.sheets.forms import Choice, FormError, Name, Number, Text
+from redislab.sheets.grades import by_question
 from redislab.sheets.grading import NEEDS_REVIEW, Task, grade_task, match_submissions
 from redislab.sheets.report import summary
 from redislab.sheets.results import finalize_grades
@@ -193,6 +194,20 @@ def test_right_answers_in_full_width_earn_their_points(tmp_path, monkeypatch, na
     grade, _ = graded(tmp_path, sheet, right_answer, monkeypatch)
     assert [mark.question for mark in grade.marks if mark.points == mark.possible] == short
     assert not grade.held
+
+
+@pytest.mark.end_to_end
+def test_a_commented_config_is_held_and_leaves_the_other_questions_final(tmp_path, monkeypatch):
+    sheet = cached_sheet("3", 4711, 2)
+    config = sheet.solved("watcher").answer.replace("\n", "  # 说明\n")
+
+    def edit(name, cell):
+        return typed(f"NAME = {config!r}")(name, cell) if name == "watcher" else [cell]
+
+    grade, printed = graded(tmp_path, sheet, edit, monkeypatch)
+    assert (grade.held, grade.open_questions) == (True, ("watcher",))
+    assert "Question 6 (watcher): Redis rejects a comment after a directive" in printed
+    assert [each.question for each in by_question([grade]) if not each.blank] == ["watcher"]
 
 
 @pytest.mark.end_to_end
