@@ -1,11 +1,155 @@
 """The checkers and figures of lesson 3.2, Automatic Failover."""
 
-from redislab import SentinelLab
-from redislab.experiments.sentinel_tuning import sweep_failover_times
-from redislab.i18n import tr
-from redislab.views import Bar, Figure, Outcome, Slider, exercise, require
+import re
+from math import comb, exp
+from pathlib import Path
 
-__all__ = ["check_never_promoted", "downtime_figure"]
+import redis
+
+from redislab import SentinelLab
+from redislab.experiments.sentinel_tuning import (
+    count_concurrent_sdowns,
+    measure_failover,
+    measure_replica_resync,
+    sweep_failover_times,
+)
+from redislab.i18n import join_sentences, tr, trc
+from redislab.labs.core.arguments import WorldName
+from redislab.labs.sentinel.writer import SentinelWriter
+from redislab.lessons.sentinel.common import events_since, master_setting, send_answer
+from redislab.views import (
+    Bar,
+    Boxes,
+    Curve,
+    Figure,
+    Outcome,
+    SentinelView,
+    Slider,
+    Table,
+    exercise,
+    require,
+)
+from redislab.views.sliders import Color
+from redislab.worlds.base import Event
+
+__all__ = [
+    "check_never_promoted",
+    "check_planned_failover",
+    "check_quorum_fix",
+    "downtime_figure",
+    "false_alarm_figure",
+    "leader_log_table",
+    "opening_view",
+    "print_leader_config",
+    "quorum_cost_figure",
+    "quorum_filter_figure",
+    "report_downtime",
+    "resync_table",
+    "time_failover",
+]
+
+_MEAN_STALL_SECONDS = 1.5
+_FAULT_COUNT = 45
+_LINK_DOWN_PROBABILITY = 0.05
+
+
+def opening_view(seed: int) -> SentinelView:
+    """Record a failover under a writing client."""
+    lab = SentinelLab(world="sim", seed=seed, down_after_ms=2000)
+    view = lab.view()
+    view.watch.start_writer(rate=10)
+    view.watch.run_for(1.0)
+    view.open_at(lab.now - 0.5)
+    view.watch.kill(lab.master.name)
+    view.watch.run_for(5.0)
+    view.watch.find_lost()
+    view.feature("kill the master", "failover", "find lost writes")
+    view.suggest(
+        ("sentinel-1", "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"),
+        ("sentinel-1", "SENTINEL FAILOVER mymaster"),
+        ("redis-2", "ROLE"),
+    )
+    return view
+
+
+def report_downtime(
+    lab: SentinelLab, sentinel: redis.Redis, writer: SentinelWriter, killed_at: float
+) -> float:
+    """Wait until redis-1 has been replaced, and print what that cost the writer.
+
+    Returns:
+        The seconds by which the downtime exceeded the Sentinel's `down-after-milliseconds`.
+    """
+    lab.wait_until(
+        lambda _: (
+            _logged(lab, "+failover-end", killed_at) and writer.acknowledged[-1].node != "redis-1"
+        ),
+        timeout=120,
+        every=0.5,
+    )
+    resumed_at = min(
+        write.ended for write in writer.acknowledged if write.ended and write.node != "redis-1"
+    )
+    downtime, down_after = resumed_at - killed_at, _down_after_seconds(sentinel)
+    print(
+        tr(
+            "Writes failed for {downtime:.1f} s (down-after is {down_after:g} s).",
+            downtime=downtime,
+            down_after=down_after,
+        )
+    )
+    print(
+        tr(
+            "Failed writes: {failed}. Acknowledged but lost: {lost}.",
+            failed=len(writer.failed),
+            lost=len(writer.lost()),
+        )
+    )
+    return downtime - down_after
+
+
+def leader_log_table(lab: SentinelLab, killed_at: float) -> Table:
+    """List the leader's events during the failover, each with its meaning."""
+    meanings = {
+        "+sdown": tr("Subjectively down: I've had no valid reply for too long."),
+        "+odown": tr("Objectively down: a quorum of Sentinels agrees."),
+        "+new-epoch": tr("A new election round begins."),
+        "+try-failover": tr("I'm running for leader."),
+        "+vote-for-leader": tr("I cast my vote for this round."),
+        "+elected-leader": tr("A majority voted for me."),
+        "+failover-state-select-slave": tr("I'm looking for the best replica."),
+        "+selected-slave": tr("I've picked a replica."),
+        "+failover-state-send-slaveof-noone": tr("I'm about to promote it."),
+        "+failover-state-wait-promotion": tr("I've sent it REPLICAOF NO ONE."),
+        "+promoted-slave": tr("Its INFO now says role:master."),
+        "+failover-state-reconf-slaves": tr("On to the other replicas."),
+        "+slave-reconf-sent": tr("I've pointed a replica at the new master."),
+        "+slave-reconf-inprog": tr("That replica is syncing."),
+        "+slave-reconf-done": tr("Its replication link is up."),
+        "+failover-end": tr("Every reachable replica follows the new master."),
+        "+switch-master": tr("I now monitor the new master."),
+    }
+    leader = _leader(lab, killed_at)
+    switched_at = _logged(lab, "+switch-master", killed_at)[-1].time
+    return Table(
+        (trc("column", "seconds after the kill"), tr("event"), tr("meaning")),
+        tuple(
+            (f"{event.time - killed_at:.2f}", event.kind, meanings[event.kind])
+            for event in events_since(lab, killed_at)
+            if event.node == leader and event.kind in meanings and event.time <= switched_at
+        ),
+        caption=tr("What {leader} logged", leader=leader),
+    )
+
+
+def print_leader_config(lab: SentinelLab, killed_at: float) -> None:
+    """Print the `sentinel` lines of the leader's config file, with shortened IDs."""
+    leader = _leader(lab, killed_at)
+    path = lab.client(leader).info("server")["config_file"]
+    config = lab.disk(leader).files()[path] if lab.world == "sim" else Path(path).read_bytes()
+    for line in config.decode().splitlines():
+        if line.startswith("sentinel "):
+            print(re.sub(r"\b([0-9a-f]{8})[0-9a-f]{32}\b", r"\1...", line))
 
 
 def downtime_figure(seed: int) -> Figure:
@@ -19,7 +163,7 @@ def downtime_figure(seed: int) -> Figure:
         assert run.served - run.noticed < 2.5
         # Round first, so that the phases add up.
         noticed, elected, served = (round(at, 1) for at in (run.noticed, run.elected, run.served))
-        phases = (
+        phases: tuple[tuple[str, float, float, Color], ...] = (
             (tr("detect"), 0.0, noticed, "amber"),
             (tr("agree and elect"), noticed, elected, "violet"),
             (tr("promote, reconnect"), elected, served, "teal"),
@@ -48,12 +192,202 @@ def downtime_figure(seed: int) -> Figure:
     )
 
 
+def false_alarm_figure() -> Figure:
+    """Weigh the share of stalls that outlast a timeout against the time to detect a crash."""
+    timeouts = [step / 2 for step in range(1, 21)]
+    longer = {timeout: 100 * exp(-timeout / _MEAN_STALL_SECONDS) for timeout in timeouts}
+
+    def draw(timeout: float) -> Outcome:
+        return Outcome(
+            tr(
+                "{percent:.2g}% of the stalls outlast down-after, and can cause a needless "
+                "failover. In return, a dead master goes unnoticed for {timeout:g} s.",
+                percent=longer[timeout],
+                timeout=timeout,
+            ),
+            Curve(
+                tr("stalls that outlast down-after"),
+                list(longer.items()),
+                "red",
+                dot=(timeout, longer[timeout]),
+            ),
+            Bar(tr("time to detect a crash"), timeout, f"{timeout:g} s", "amber"),
+        )
+
+    return Figure(
+        tr("What does a short timeout cost?"),
+        draw,
+        Slider("down-after", timeouts, start=2, unit="s"),
+        x=tr("down-after (seconds)"),
+        y=tr("% of stalls"),
+        unit="s",
+        source=tr("Computed with the formula, for stalls that average 1.5 seconds."),
+    )
+
+
+def quorum_filter_figure(seed: int) -> tuple[Figure, float]:
+    """Count the false alarms that link failures and stalls cause with each quorum.
+
+    Returns:
+        The figure, and the stalls' alarms with quorum 3 as a share of those with quorum 1.
+    """
+    links = count_concurrent_sdowns("all links", _FAULT_COUNT, calm_seconds=5, seed=seed)
+    stalls = count_concurrent_sdowns("stalls", _FAULT_COUNT, calm_seconds=1.5, seed=seed)
+    assert links[2] < links[0] / 2, "the lesson says that a quorum filters out bad links"
+
+    def row(label: str, alarms: int) -> Boxes:
+        return Boxes(
+            label,
+            [("", "red" if fault < alarms else "gray") for fault in range(_FAULT_COUNT)],
+            trc("false alarms", "alarms: {alarms}", alarms=alarms),
+        )
+
+    def draw(quorum: int) -> Outcome:
+        return Outcome(
+            tr(
+                "An alarm takes {quorum} of the 3 Sentinels. Link failures, which each hit one "
+                "Sentinel, cause {links} false alarms. Stalls, which hit all three, cause "
+                "{stalls}.",
+                quorum=quorum,
+                links=links[quorum - 1],
+                stalls=stalls[quorum - 1],
+            ),
+            row(tr("{faults} link failures", faults=_FAULT_COUNT), links[quorum - 1]),
+            row(tr("{faults} master stalls", faults=_FAULT_COUNT), stalls[quorum - 1]),
+        )
+
+    figure = Figure(
+        tr("Which false alarms does a quorum filter out?"),
+        draw,
+        Slider("quorum", [1, 2, 3], start=2),
+        source=tr(
+            "Simulated, with the same faults for every quorum. A red square is a false alarm. "
+            "Many faults are too short to be noticed."
+        ),
+    )
+    return figure, stalls[2] / stalls[0]
+
+
+def quorum_cost_figure() -> Figure:
+    """Weigh the risk of a false alarm against the number of Sentinels that may fail."""
+
+    def draw(quorum: int, total: int) -> Outcome:
+        needed, risk = max(quorum, total // 2 + 1), 100 * _alarm_probability(quorum, total)
+
+        def row(label: str, count: int, color: Color) -> Boxes:
+            return Boxes(
+                label,
+                [(f"S{index + 1}", color if index < count else "gray") for index in range(total)],
+                trc("Sentinels", "{needed} of {total}", needed=count, total=total),
+            )
+
+        # With these sliders, the quorum exceeds the majority only where it takes all Sentinels.
+        tolerance = (
+            tr(
+                "A failover needs {needed} Sentinels for the majority, so you can lose {spare} of "
+                "the {total}.",
+                needed=needed,
+                spare=total - needed,
+                total=total,
+            )
+            if needed < total
+            else tr(
+                "A failover needs {total} Sentinels for the quorum, so you can lose none of the "
+                "{total}.",
+                total=total,
+            )
+        )
+        alarms = tr("Bad links alone reach the quorum {risk:.2g}% of the time.", risk=risk)
+        return Outcome(
+            join_sentences([alarms, tolerance]),
+            row(tr("needed to agree"), quorum, "amber"),
+            row(tr("needed to elect"), needed, "violet"),
+            Bar(tr("false alarm risk"), risk, f"{risk:.2g}%", "red"),
+        )
+
+    return Figure(
+        tr("What does a higher quorum cost?"),
+        draw,
+        Slider("quorum", [1, 2, 3]),
+        Slider(trc("number of", "Sentinels"), [3, 5, 7]),
+        unit="%",
+        source=tr("Computed with the formula and the binomial distribution."),
+    )
+
+
+def resync_table(seed: int) -> Table:
+    """Compare resyncing three replicas one at a time with resyncing them all at once."""
+    serial, parallel = (
+        measure_replica_resync(count, replicas=3, copy_seconds=0.5, seed=seed) for count in (1, 3)
+    )
+    assert parallel.seconds < serial.seconds, "the lesson says that parallel syncs are faster"
+    return Table(
+        ("parallel-syncs", tr("replicas unavailable at once"), tr("failover took")),
+        tuple(
+            (run.parallel_syncs, max(run.away), f"{run.seconds:.1f} s")
+            for run in (serial, parallel)
+        ),
+    )
+
+
+def time_failover(world: WorldName, seed: int) -> None:
+    """Kill a master with `down-after` at one second, and print when each phase ended."""
+    with SentinelLab(
+        world, replicas=1, seed=seed, down_after_ms=1000, failover_timeout_ms=6000
+    ) as lab:
+        print(tr("Server: {server}", server=lab.server))
+        run = measure_failover(lab)
+    print(
+        tr(
+            "+sdown after {noticed:.1f} s, +elected-leader after {elected:.1f} s, first write "
+            "after {served:.1f} s",
+            noticed=run.noticed,
+            elected=run.elected,
+            served=run.served,
+        )
+    )
+
+
+@exercise
+def check_planned_failover(command: str) -> str:
+    """Check a command for the master, after which `SENTINEL FAILOVER` loses no writes."""
+    for hesitation in (30, 1):
+        _check_switchover(command, hesitation)
+    return tr("The client switched masters, and no write was lost either time.")
+
+
+@exercise
+def check_quorum_fix(command: str) -> str:
+    """Check a command with which two of three Sentinels replace a master, but only a dead one."""
+    with SentinelLab(replicas=1, quorum=3, down_after_ms=1000) as trial:
+        trial.kill("sentinel-3")
+        for survivor in ("sentinel-1", "sentinel-2"):
+            send_answer(trial, command, survivor)
+        down_after = _down_after_seconds(trial.sentinel_client())
+        require(down_after < 60, tr("Detecting a failure now takes a minute or more."))
+        trial.cut("sentinel-1", "redis-1")
+        trial.run_for(down_after + 4)
+        require(
+            trial.snapshot().masters == ("redis-1",),
+            tr("With just one link cut, the healthy master was replaced."),
+        )
+        trial.kill("redis-1")
+        trial.run_for(down_after + 4)
+        require(
+            trial.master.name == "redis-2",
+            tr(
+                "The master was killed, and well after down-after it still hadn't been replaced. "
+                "How many Sentinels have to agree?"
+            ),
+        )
+    return tr("The Sentinels ignored a bad link and replaced a dead master.")
+
+
 @exercise
 def check_never_promoted(command: str) -> str:
     """Check a command that keeps Sentinel from promoting redis-3."""
     with SentinelLab(sentinels=1, quorum=1, down_after_ms=1000) as trial:
-        reply = trial.cli(command, "redis-3")
-        require(not reply.startswith("(error)"), tr("redis-3 said: {reply}", reply=reply))
+        reply = send_answer(trial, command, "redis-3")
         trial.run_for(11)  # Sentinel polls INFO every ten seconds
         require(trial.snapshot().settled, tr("redis-3 stopped replicating."))
         trial.kill("redis-2")
@@ -68,3 +402,64 @@ def check_never_promoted(command: str) -> str:
             ),
         )
     return tr("With only redis-3 left, Sentinel refused to promote it.")
+
+
+def _logged(lab: SentinelLab, kind: str, since: float) -> list[Event]:
+    """Return the Sentinels' events of one kind after a time, in order."""
+    return [event for event in events_since(lab, since) if event.kind == kind]
+
+
+def _leader(lab: SentinelLab, since: float) -> str:
+    """Return the Sentinel that completed the latest failover after a time."""
+    return _logged(lab, "+failover-end", since)[-1].node
+
+
+def _down_after_seconds(sentinel: redis.Redis) -> float:
+    return master_setting(sentinel, "down-after-milliseconds") / 1000
+
+
+def _alarm_probability(quorum: int, total: int) -> float:
+    """Return the probability that at least `quorum` of `total` independent links are down."""
+    down = _LINK_DOWN_PROBABILITY
+    return sum(
+        comb(total, count) * down**count * (1 - down) ** (total - count)
+        for count in range(quorum, total + 1)
+    )
+
+
+def _check_switchover(command: str, hesitation: int) -> None:
+    """Send the command, fail over `hesitation` seconds later, and require that nothing is lost."""
+    with SentinelLab(down_after_ms=5000) as trial:
+        for replica in trial.replicas:
+            trial.delay("redis-1", replica, 0.5)
+        writer = trial.writer(rate=5)
+        trial.run_for(1)
+        reply = trial.cli(command, "redis-1")
+        require(not reply.startswith("(error)"), tr("The master said: {reply}", reply=reply))
+        trial.run_for(hesitation)
+        require(
+            trial.master.name == "redis-1",
+            tr(
+                "You hesitated for {seconds} s. The Sentinels got no reply from the master and "
+                "replaced it, so SENTINEL FAILOVER would now hit the new master, which accepts "
+                "writes.",
+                seconds=hesitation,
+            ),
+        )
+        trial.failover()
+        trial.run_for(22)  # until Sentinel has demoted the old master
+        writer.stop()
+        total, lost = len(writer.acknowledged), len(writer.lost())
+    require(
+        not lost,
+        tr(
+            "{lost} of {total} acknowledged writes were lost, because the old master accepted "
+            "writes that never reached the promoted replica. When does it begin to reject them?",
+            lost=lost,
+            total=total,
+        ),
+    )
+    require(
+        writer.acknowledged[-1].node != "redis-1",
+        tr("Nothing was lost, but the client never reached the new master."),
+    )

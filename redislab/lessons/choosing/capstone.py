@@ -1,0 +1,283 @@
+"""The checkers and experiments of lesson 6.2, The Whole Stack."""
+
+import shutil
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from typing import Any
+
+from redislab import StackLab
+from redislab.i18n import join_list, tr, trc
+from redislab.labs.core.arguments import WorldName
+from redislab.labs.proxy.load import OutageImpact
+from redislab.ring import Placement, Server
+from redislab.views import StackView, StatesView, Table, exercise, require, vrrp
+
+__all__ = [
+    "bill_table",
+    "check_failover",
+    "check_rescue",
+    "check_script",
+    "crash_master",
+    "opening_views",
+    "run_experiment",
+    "split_proxies",
+]
+
+_Bill = dict[str, OutageImpact]
+
+
+def opening_views(seed: int) -> tuple[StackView, StatesView]:
+    """Record the death of a master and of a proxy; return the stack and proxy-2's VRRP states."""
+    with _stack("sim", seed) as lab:
+        view = lab.view()
+        lab.writer(rate=40, clients=4)
+        view.watch.run_for(1.5)
+        killed_at = lab.now
+        lab.kill("redis-1")
+        view.watch.run_for(4)
+        lab.kill("proxy-1")
+        view.watch.run_for(4)
+        view.watch.find_lost()
+        states = vrrp(lab, "proxy-2")
+    view.suggest(
+        ("sentinel-2", "SENTINEL get-master-addr-by-name shard-1"),
+        ("proxy-2", "GET set-1:0"),
+        ("redis-4", "ROLE"),
+    )
+    view.feature("split the racks", "heal all", "find lost writes")
+    view.open_at(killed_at - 0.5)
+    return view, states
+
+
+@contextmanager
+def run_experiment(
+    title: str, *, bill: _Bill, where: WorldName, seed: int, settle: bool = False, **options: Any
+) -> Iterator[StackLab]:
+    """Yield a stack under load, and then print what the client saw.
+
+    Args:
+        title: What the experiment breaks.
+        bill: The results by title, to which this one is added.
+        where: The world to run in.
+        seed: The lab's seed.
+        settle: Whether to wait at the end until each shard has one master. Lost writes show only
+            once the old masters resync.
+        **options: Further arguments for `StackLab`.
+    """
+    with _stack(where, seed, **options) as lab:
+        writer = lab.writer(rate=40, clients=4)
+        lab.run_for(1)
+        began = lab.now
+        yield lab
+        if settle:
+            lab.wait_until(lambda state: state.settled, timeout=90, every=1)
+        writer.stop()
+        bill[title] = impact = writer.outage_impact(began)
+    print(
+        tr(
+            "{title}: {errors} errors, {seconds:g} s of outage, {lost} writes lost",
+            title=title,
+            errors=impact.errors,
+            seconds=_outage_seconds(impact),
+            lost=impact.lost,
+        )
+    )
+
+
+def split_proxies(bill: _Bill, seed: int) -> tuple[int, int]:
+    """Cut the link between the proxies, repair it at a bad moment, and add that to the bill.
+
+    Returns:
+        The numbers of errors before and after the repair.
+    """
+    title = tr("the link between proxies")
+    with run_experiment(title, bill=bill, where="sim", seed=seed) as lab:
+        lab.cut("proxy-1", "proxy-2")
+        lab.run_for(5)
+        claimed_at = next(event.time for event in reversed(lab.events) if event.kind == "hold")
+        lab.run_until(claimed_at + 3.05)  # proxy-2 has just sent an advertisement
+        before = len(lab.loads[0].failed)
+        lab.heal("proxy-1", "proxy-2")
+        lab.run_for(42)
+    print(tr("{errors} of those errors came before the repair", errors=before))
+    return before, bill[title].errors - before
+
+
+def bill_table(bill: _Bill) -> Table:
+    """List what each experiment cost the client."""
+    return Table(
+        (
+            trc("bill", "what broke"),
+            trc("bill", "errors"),
+            trc("bill", "outage (s)"),
+            trc("bill", "writes lost"),
+        ),
+        tuple(
+            (title, impact.errors, _outage_seconds(impact), impact.lost)
+            for title, impact in bill.items()
+        ),
+        caption=tr("With 40 writes a second"),
+    )
+
+
+def crash_master(seed: int, *, has_redis: bool) -> None:
+    """Kill a master in real time, on Redis and nutcracker if both are here; print the errors."""
+    is_real = has_redis and shutil.which("nutcracker") is not None
+    print(
+        tr("These are Redis, Sentinel and nutcracker.")
+        if is_real
+        else tr("nutcracker or Redis is missing, so these are the book's own.")
+    )
+    title = tr("a master, in real time")
+    with run_experiment(title, bill={}, where="redis" if is_real else "live", seed=seed) as lab:
+        lab.kill("redis-1")
+        lab.run_for(8)
+    for error, times in lab.loads[0].errors.items():
+        print(f"{times:3} \N{MULTIPLICATION SIGN} {error}")
+
+
+@exercise
+def check_failover(auto_eject_hosts: bool, retry_seconds: float) -> str:
+    """Check a proxy setting and a retry time with which a master's death costs no write."""
+    require(0 <= retry_seconds <= 10, tr("Retry for 0 to 10 seconds."))
+    orders = [f"order:{number}" for number in range(12)]
+    with StackLab(shards=2, proxies=1, down_after_ms=2000, auto_eject=auto_eject_hosts) as trial:
+        trial.kill("redis-1")
+        failed = sum(not _write_with_retries(trial, order, retry_seconds) for order in orders)
+        require(
+            not failed,
+            tr(
+                "The client gave up on {failed} of 12 writes. How long does the failover take?",
+                failed=failed,
+            ),
+        )
+        trial.run_for(5)
+        lost = trial.client().mget(orders).count(None)
+    require(
+        not lost,
+        tr(
+            "Every write got an OK, but {lost} of 12 can't be read after the failover. Which "
+            "shard accepted them?",
+            lost=lost,
+        ),
+    )
+    return tr("All 12 writes succeeded, and all can be read after the failover.")
+
+
+@exercise
+def check_script(script: Callable[[list[str], str, str], Iterable[str]]) -> str:
+    """Check a function that gives a shard a new address in a pool, without remapping keys."""
+    lines = [f"10.0.0.{n}:6379:{n % 11 + 2} shard-{n}" for n in (2, 11, 1, 3, 10, 21)]
+    keys = [f"{number}:order".encode() for number in range(1000)]
+    for shard, address in (
+        ("shard-1", "10.0.0.9:6380"),
+        ("shard-10", "10.0.0.8:6379"),
+        ("shard-1", "10.0.0.1:6379"),
+    ):
+        before = [Server.parse(line) for line in lines]
+        successors = {
+            server.address: address if server.name == shard else server.address for server in before
+        }
+        lines = list(script(list(lines), shard, address))
+        after = [Server.parse(line) for line in lines]
+        addresses = sorted(server.address for server in after)
+        require(
+            addresses == sorted(successors.values()),
+            tr(
+                "After {shard} fails over to {address}, your pool has {addresses}.",
+                shard=shard,
+                address=address,
+                addresses=join_list(addresses, conjunction=False),
+            ),
+        )
+        old, new = Placement(before), Placement(after)
+        missed = sum(successors[old.owner(key).address] != new.owner(key).address for key in keys)
+        require(
+            not missed,
+            tr(
+                "The addresses are right, but {missed} of 1,000 keys go to the wrong shard. What "
+                "decides a shard's points on the ring?",
+                missed=missed,
+            ),
+        )
+    return tr("After each of three failovers, the proxy finds every key.")
+
+
+@exercise
+def check_rescue(node: str, command: str, move_to: str | None = None) -> str:
+    """Check the steps that bring shard-1 back for good while two of three Sentinels are dead."""
+    require(
+        move_to in (None, "redis-1", "redis-4"),
+        tr("move_to is one of shard-1's two servers, or None."),
+    )
+    dead = ("sentinel-1", "sentinel-2", "redis-1")
+    with StackLab(proxies=1, down_after_ms=2000) as trial:
+        orders = (f"order:{number}" for number in range(100))
+        order = next(key for key in orders if trial.shard_of(key) == "shard-1")
+        for victim in dead:
+            trial.kill(victim)
+        # The lab's script would follow a single Sentinel, so block it.
+        trial.cut("sentinel-3", "proxy-1")
+        trial.run_for(12)  # until the Sentinel has the replica's fresh INFO
+        reply = trial.cli(command, node)
+        require(
+            not reply.startswith(("(error)", "Error", "Could not")),
+            tr("The reply was: {reply}", reply=reply),
+        )
+        trial.run_for(4)
+        if move_to:
+            _move_shard(trial, move_to)
+        written = trial.cli(f"SET {order} paid", "proxy-1")
+        require(
+            written == "OK",
+            tr(
+                "{node} replied {reply}, but a write to shard-1 still gets {error}. Which server "
+                "is the master, and who reconfigures the proxy?",
+                node=node,
+                reply=reply[:40],
+                error=written,
+            ),
+        )
+        for victim in dead:
+            trial.restart(victim)
+        trial.run_for(25)  # until the Sentinels have demoted one master
+        require(
+            trial.cli(f"GET {order}", trial.master("shard-1")) == '"paid"',
+            tr(
+                "The write got an OK. But then the dead came back, the Sentinels kept redis-1 as "
+                "the master, and the write was lost. Did any of them know of a failover?"
+            ),
+        )
+    return tr(
+        "redis-4 is the master, the proxy sends shard-1's keys to it, and the write survived the "
+        "old master's return."
+    )
+
+
+def _stack(world: WorldName, seed: int, **options: Any) -> StackLab:
+    """Start a stack with the lesson's timeouts."""
+    return StackLab(world, seed=seed, down_after_ms=2000, failover_timeout_ms=10_000, **options)
+
+
+def _outage_seconds(impact: OutageImpact) -> float:
+    # Without errors, a gap between replies is just the pause between writes.
+    return round(impact.without_s, 1) if impact.errors else 0
+
+
+def _write_with_retries(trial: StackLab, key: str, seconds: float) -> bool:
+    """Try to set a key through the proxy for this long, and return whether that succeeded."""
+    deadline = trial.now + seconds
+    while trial.cli(f"SET {key} paid", "proxy-1") != "OK":
+        if trial.now >= deadline:
+            return False
+        trial.run_for(0.2)
+    return True
+
+
+def _move_shard(trial: StackLab, name: str) -> None:
+    """Point shard-1 at a server in the proxy's configuration."""
+    target, servers = trial.nodes[name], dict(trial.pool.servers)
+    servers["shard-1"] = replace(servers["shard-1"], host=target.host, port=target.port)
+    pool = replace(trial.pool, servers=servers)
+    trial.backend.reload(["proxy-1"], pool.directives(), "move-shard.sh")

@@ -1,0 +1,45 @@
+"""The experiments and tables of chapter 6 show what the lessons say about them."""
+
+import pytest
+
+from redislab import SentinelLab
+from redislab.choosing import recommend
+from redislab.labs.proxy.load import OutageImpact
+from redislab.lessons.choosing import capstone, which_mode
+
+
+def test_partition_table_puts_the_measurements_beside_the_plans_limits():
+    plan = recommend(writes=200, outage_s=60, lost_writes=1000)["sentinel"]
+    with SentinelLab(replicas=1, sentinels=1, quorum=1) as lab:
+        writer = lab.writer(rate=10)
+        lab.kill("redis-1")
+        lab.run_for(2.05)
+        outage, lost = which_mode.partition_table(plan, writer, range(1200)).rows
+    assert float(outage[2].removesuffix(" s")) == pytest.approx(2, abs=0.15)
+    assert lost[1:] == (f"{plan.failures[-1].lost:,.0f}", "1,200")
+
+
+def test_bill_shows_no_outage_without_errors():
+    bill = {"crash": OutageImpact(30, 2.46, 0), "split": OutageImpact(0, 0.3, 700)}
+    assert capstone.bill_table(bill).rows == (("crash", 30, 2.5, 0), ("split", 0, 0, 700))
+
+
+@pytest.mark.end_to_end
+def test_opening_replaces_a_master_and_then_a_proxy():
+    view, _ = capstone.opening_views(seed=7)
+    events = list(view.watch.lab.events)
+    switch = next(event for event in events if event.kind == "+switch-master")
+    takeover = next(event for event in reversed(events) if event.kind == "hold")
+    assert takeover.node == "proxy-2"
+    assert switch.time < takeover.time
+
+
+@pytest.mark.end_to_end
+def test_experiment_passes_options_to_the_stack_and_bills_the_result(capsys):
+    bill = {}
+    with capstone.run_experiment("proxy", bill=bill, where="sim", seed=7, check=False) as lab:
+        lab.kill("proxy-1")
+        lab.run_for(4)
+        assert lab.holders == ["proxy-1"]
+    assert bill["proxy"].errors > 100
+    assert capsys.readouterr().out.startswith(f"proxy: {bill['proxy'].errors} errors, 4")

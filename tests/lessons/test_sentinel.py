@@ -1,0 +1,228 @@
+"""The figures, tables and recordings of chapter 3 show what the lessons say about them."""
+
+import pytest
+
+from redislab import FixedWriter, ReplicationLab, SentinelLab
+from redislab.lessons.sentinel import (
+    automatic_failover,
+    clients_and_passwords,
+    how_sentinels_agree,
+    manual_failover,
+)
+
+plays_a_simulation = pytest.mark.end_to_end
+
+
+def sentence(figure, *position):
+    return figure.outcomes[position].sentence
+
+
+# -- 3.1 -----------------------------------------------------------------------------------------
+
+
+def test_budget_figure_names_the_highest_target_that_is_met():
+    figure = manual_failover.budget_figure()
+    assert sentence(figure, 600).endswith("40 min. The highest target that you meet is 99.99%.")
+    assert sentence(figure, 900).endswith("is 99.9%.")
+    assert sentence(figure, 86_400).endswith("4 days. You miss even 99%.")
+
+
+@plays_a_simulation
+def test_recorded_operator_loses_nothing_and_spends_the_downtime_thinking():
+    _, recorded = manual_failover.opening_view(seed=1)
+    assert (recorded.heir, recorded.lost) == ("redis-6380", ())
+    table, share = manual_failover.time_table(recorded, "sim", seed=1)
+    noticing, typing, _ = (float(time.replace(",", "")) for _, time in table.rows)
+    assert noticing + typing == pytest.approx(1000 * recorded.downtime, rel=0.05)
+    assert share < 0.1
+
+
+def test_outcome_is_printed_and_the_writer_stops(capsys):
+    with ReplicationLab(replicas=1) as lab:
+        writer = FixedWriter(lab, lab.master)
+        lab.run_for(0.5)
+        manual_failover.print_outcome(writer, lab.master, lab.now)
+        assert not writer.is_running
+    assert " acknowledged, 0 failed, 0 lost\n" in capsys.readouterr().out
+
+
+def test_replica_whose_link_is_up_misses_orders_after_the_crash(capsys):
+    manual_failover.crash_master("sim", seed=1)
+    _, noticed, isolated = capsys.readouterr().out.splitlines()
+    assert noticed.startswith("link down")
+    assert isolated.startswith("link up")
+    assert "missing 0 " in noticed
+    assert "missing 0 " not in isolated
+
+
+# -- 3.2 -----------------------------------------------------------------------------------------
+
+
+@plays_a_simulation
+def test_opening_view_ends_with_a_new_master():
+    with automatic_failover.opening_view(seed=1).watch.lab as lab:
+        assert lab.master.name != "redis-1"
+
+
+@plays_a_simulation
+def test_downtime_log_and_config_describe_the_same_failover(capsys):
+    with SentinelLab(seed=1, down_after_ms=1000, failover_timeout_ms=10_000) as lab:
+        writer = lab.writer(rate=10)
+        lab.run_for(1)
+        lab.kill("redis-1")
+        killed_at = lab.now
+        overhead = automatic_failover.report_downtime(lab, lab.sentinel_client(), writer, killed_at)
+        table = automatic_failover.leader_log_table(lab, killed_at)
+        automatic_failover.print_leader_config(lab, killed_at)
+        master = lab.master
+    printed = capsys.readouterr().out
+    assert 0 < overhead < 2.5
+    assert f"Writes failed for {1 + overhead:.1f} s (down-after is 1 s)." in printed
+    assert f"sentinel monitor mymaster {master.host} {master.port} 2" in printed
+    assert (table.rows[0][1], table.rows[-1][1]) == ("+sdown", "+switch-master")
+
+
+@plays_a_simulation
+def test_only_detection_grows_with_down_after():
+    outcomes = automatic_failover.downtime_figure(seed=1).outcomes
+    for (timeout, _), outcome in outcomes.items():
+        detection, *failover = outcome.marks
+        assert timeout - 0.1 <= detection.value <= timeout + 1.2
+        assert sum(phase.value for phase in failover) < 2.5
+
+
+def test_false_alarms_fall_exponentially_with_the_timeout():
+    figure = automatic_failover.false_alarm_figure()
+    assert sentence(figure, 1.5).startswith("37% of the stalls")
+    assert sentence(figure, 3).startswith("14% of the stalls")
+
+
+def test_quorum_cost_follows_the_formula():
+    figure = automatic_failover.quorum_cost_figure()
+    for quorum, total in figure.outcomes:
+        spare = total - max(quorum, total // 2 + 1)
+        assert sentence(figure, quorum, total).endswith(f"lose {spare or 'none'} of the {total}.")
+        assert ("for the quorum" in sentence(figure, quorum, total)) == (quorum > total // 2 + 1)
+    assert "14% of the time" in sentence(figure, 1, 3)  # 1 - 0.95**3
+
+
+@plays_a_simulation
+def test_parallel_syncs_take_more_replicas_away():
+    assert [row[:2] for row in automatic_failover.resync_table(seed=1).rows] == [(1, 1), (3, 3)]
+
+
+@plays_a_simulation
+def test_failover_is_timed_from_the_first_suspicion(capsys):
+    automatic_failover.time_failover("sim", seed=1)
+    assert "\n+sdown after 1." in capsys.readouterr().out
+
+
+# -- 3.3 -----------------------------------------------------------------------------------------
+
+
+@plays_a_simulation
+def test_opening_partition_gets_a_second_master():
+    lab = how_sentinels_agree.opening_view(seed=7).watch.lab
+    assert "+promoted-slave" in {event.kind for event in how_sentinels_agree.events_since(lab, 0)}
+
+
+@plays_a_simulation
+def test_two_surviving_sentinels_elect_a_leader_with_two_votes():
+    _, votes = how_sentinels_agree.election_diagram(seed=7)
+    assert votes == 2
+
+
+@plays_a_simulation
+def test_vote_is_split_only_between_distant_sentinels():
+    figure, is_split = how_sentinels_agree.vote_figure(seed=7)
+    assert is_split
+    assert "in time to win a majority" in sentence(figure, 1)
+    assert "all three vote for themselves" in sentence(figure, 150)
+
+
+@plays_a_simulation
+def test_cut_off_sentinels_need_both_a_quorum_and_a_majority():
+    figure, steps = how_sentinels_agree.threshold_figure(seed=7)
+    assert steps == 2
+    assert "not a majority of five" in sentence(figure, 2, 2)
+    assert "they elect a leader" in sentence(figure, 2, 3)
+    assert "never reach ODOWN" in sentence(figure, 4, 3)
+
+
+@plays_a_simulation
+def test_shorter_max_lag_loses_fewer_writes():
+    outcomes = how_sentinels_agree.max_lag_figure(seed=7).outcomes
+    positions = [(1, 1), (3, 1), (10, 1), (10, 0)]
+    lost_seconds = [outcomes[position].marks[0].value for position in positions]
+    assert lost_seconds == sorted(set(lost_seconds))
+
+
+def test_loss_table_puts_each_write_into_one_period():
+    with SentinelLab(replicas=1, sentinels=1, quorum=1) as lab:
+        writer, began = lab.writer(rate=10), lab.now
+        lab.run_for(3.95)
+        table = how_sentinels_agree.loss_table(writer, [], began + 0.95, began + 2.95)
+    assert [row[1:] for row in table.rows] == [(10, 0), (20, 0), (10, 0)]
+
+
+@plays_a_simulation
+def test_isolated_master_and_its_sentinel_both_refuse(capsys):
+    how_sentinels_agree.isolate_master("sim", seed=7)
+    _, minority, majority, _, write = capsys.readouterr().out.splitlines()
+    assert minority.startswith("sentinel-1: NOQUORUM")
+    assert majority.startswith("sentinel-2: OK")
+    assert "NOREPLICAS" in write
+
+
+# -- 3.4 -----------------------------------------------------------------------------------------
+
+
+def test_opening_diagram_shows_the_discovery_without_connection_setup():
+    text = str(clients_and_passwords.opening_view(seed=1).recording)
+    assert "SENTINEL MASTERS" in text
+    assert "mymaster is at redis-1" in text
+    assert "SETINFO" not in text
+
+
+def test_three_connections_use_one_password_and_two_the_other():
+    chart = clients_and_passwords.connections_chart()
+    server, sentinel = (trace.line.color for trace in chart.data)
+    arrows = [note.arrowcolor for note in chart.layout.annotations if note.arrowcolor]
+    assert arrows == [server] * 3 + [sentinel] * 2
+
+
+@plays_a_simulation
+def test_wrong_auth_pass_is_rejected_until_it_is_corrected(capsys):
+    with SentinelLab(sentinels=1, quorum=1, password="right", down_after_ms=1000) as lab:
+        assert clients_and_passwords.count_rejections(lab, "right", reconnect=True) == 0
+        lab.cli("SENTINEL SET mymaster auth-pass wrong", "sentinel-1")
+        clients_and_passwords.print_reaction(lab, lab.now)
+        assert clients_and_passwords.count_rejections(lab, "right", reconnect=True) > 0
+        lab.cli("SENTINEL SET mymaster auth-pass right", "sentinel-1")
+        clients_and_passwords.wait_for_recovery(lab)
+        assert lab.snapshot().settled
+    steps = capsys.readouterr().out.split()[3:]
+    assert steps == ["+sdown", "+odown", "+elected-leader", "-failover-abort-no-good-slave"]
+
+
+@plays_a_simulation
+def test_failover_needs_the_permission_to_rewrite_the_config(capsys):
+    assert not clients_and_passwords.try_permissions(seed=1)
+    verdicts = [line.split()[-1] for line in capsys.readouterr().out.splitlines()]
+    assert verdicts == ["succeeds.", "fails."]
+
+
+@plays_a_simulation
+def test_hung_master_blocks_a_client_for_its_timeout():
+    figure, delay = clients_and_passwords.timeout_figure(seed=1)
+    assert delay is None
+    assert sentence(figure, 10).startswith("The client writes again after 10.")
+    assert sentence(figure, None).startswith("The client is still waiting")
+
+
+def test_ioredis_demo_in_an_empty_folder_says_what_it_needs(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    assert clients_and_passwords.compare_clients("ioredis/writer.cjs", "live", 1) == (None, None)
+    assert capsys.readouterr().out == (
+        "This needs ioredis/writer.cjs, which is beside this lesson in the repository.\n"
+    )
