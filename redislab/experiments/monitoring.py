@@ -6,6 +6,7 @@ import json
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from importlib.resources import files
 from itertools import pairwise
 from pathlib import Path
 
@@ -47,9 +48,17 @@ class Night:
         ]
 
 
-def load_nights(path: str | Path) -> dict[str, Night]:
-    """Read a file with one night on each line, as JSON, and return the nights by name."""
-    lines = Path(path).read_text(encoding="utf-8").splitlines()
+def load_nights(path: str | Path | None = None) -> dict[str, Night]:
+    """Read a file with one night on each line, as JSON, and return the nights by name.
+
+    Without a path, these are the lesson's nights, which come with the package. They also stand in
+    for a missing "nights.jsonl", which earlier copies of the lesson expect beside them.
+    """
+    if path is None or (path == "nights.jsonl" and not Path(path).exists()):
+        text = files("redislab").joinpath("lessons/on_call/nights.jsonl").read_text("utf-8")
+    else:
+        text = Path(path).read_text(encoding="utf-8")
+    lines = text.splitlines()
     return {night.name: night for night in (Night(**json.loads(line)) for line in lines)}
 
 

@@ -136,8 +136,8 @@ def test_lesson_1_runs_and_its_widgets_respond(workbench):
     assert workbench.run("return book.content.activeCellIndex") == choice
 
     # The server view: each button has its labeled effect.
-    view = workbench.choose("view = simulated.view()")
-    before = workbench.python("loader.dbsize()")
+    view = workbench.choose("view = memory_view")
+    before = workbench.python("view.watch.lab.client().dbsize()")
     workbench.control(view, "write 1,000 keys").click()
     workbench.wait_for_text(view, ".rl-stage", f"{int(before) + 1000:,} keys")
     workbench.control(view, "kill -9").click()
@@ -177,12 +177,12 @@ def test_benchmark_dashboard_starts_and_stops_and_an_interrupt_leaves_no_worker(
     workbench, jupyterlab
 ):
     workbench.open(BENCHMARK_LESSON)
-    # `dashboard.wait` is only for the recording; here the buttons control the run.
-    board = workbench.choose("dashboard = BenchmarkDashboard.of")
+    # The opening runs are only for the recording; here the buttons control the run.
+    board = workbench.choose("dashboard = opening_view")
     source = "from redislab.views import BenchmarkDashboard\n"
     source += "dashboard = BenchmarkDashboard.of(lab, seconds=200)\ndashboard"
     workbench.run("cells[arguments[0]].model.sharedModel.source = arguments[1]", board, source)
-    for text in ("world = ", "lab = SingleLab(world=world"):
+    for text in ("world = ", "lab = start_lab"):
         workbench.choose(text)
         workbench.command("notebook:run-cell")
     board = workbench.choose("dashboard = BenchmarkDashboard.of")
@@ -201,7 +201,7 @@ def test_benchmark_dashboard_starts_and_stops_and_an_interrupt_leaves_no_worker(
     assert int(workbench.python(frames)) < 200 * 4
 
     # Interrupting a one-minute measurement also stops its load generator.
-    cell_index = workbench.choose("def simulate(")
+    cell_index = workbench.choose("simulated = simulate_loads")
     workbench.run(
         "cells[arguments[0]].model.sharedModel.source = 'lab.measure(\"GET\", duration_s=60.0)'",
         cell_index,
@@ -232,7 +232,7 @@ def test_benchmark_dashboard_starts_and_stops_and_an_interrupt_leaves_no_worker(
 @pytest.mark.exhaustive(repeats="test_lesson_1_runs_and_its_widgets_respond")
 def test_replication_view_buttons_and_stale_read_slider_work(workbench):
     workbench.open(READ_WRITE_SPLIT_LESSON)
-    view = workbench.choose("view = stage.view()")
+    view = workbench.choose("view = opening_view")
     workbench.command("notebook:run-all-above")
     workbench.command("notebook:run-cell")
     drawing = ".rl-stage > svg"

@@ -2,7 +2,7 @@
 
 import pytest
 
-from redislab.experiments.monitoring import Night, fires_at, rates
+from redislab.experiments.monitoring import Night, fires_at, load_nights, rates
 
 
 @pytest.mark.parametrize(
@@ -24,3 +24,14 @@ def test_series_are_selected_by_their_whole_name_and_labels():
     night = Night("night", False, 0, None, {}, {}, series)
     assert night.select("a", err="OOM|BUSY") == [[1]]
     assert night.select("a") == [[1], [2], [4]]
+
+
+def test_earlier_notebooks_get_the_packaged_nights_unless_they_have_a_file(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    assert "readonly" in load_nights()
+    assert load_nights("nights.jsonl") == load_nights()
+    with pytest.raises(FileNotFoundError):
+        load_nights("other.jsonl")
+    (tmp_path / "nights.jsonl").touch()
+    assert load_nights("nights.jsonl") == {}
+    assert "readonly" in load_nights()

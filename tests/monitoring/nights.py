@@ -2,7 +2,7 @@
 
     python -m tests.monitoring.nights [NAME ...]
 
-stores them beside the lesson, with the alerts that promtool finds. Time is not scaled. A node
+stores them in the package, with the alerts that promtool finds. Time is not scaled. A node
 counts as down if it doesn't answer within half a second, whereas the real exporter waits longer.
 """
 
@@ -20,7 +20,7 @@ from tests.conventions.source_files import ROOT
 from tests.monitoring.exporter import metrics_of
 from tests.monitoring.promtool import first_alerts
 
-NIGHTS = ROOT / "notebooks/08-on-call/nights.jsonl"
+NIGHTS = ROOT / "redislab/lessons/on_call/nights.jsonl"
 CALM_SECONDS, NIGHT_SECONDS = 130, 360
 SEED = 1
 

@@ -6,11 +6,12 @@ import subprocess
 
 import pytest
 import yaml
-
 from book.tools.solutions import read_notebook
+
 from redislab import ReplicationLab
 from redislab.experiments.monitoring import SCRAPE_SECONDS, fires_at, rates
 from redislab.incidents import incidents
+from redislab.lessons.on_call.what_to_watch import SERVER_ERRORS
 from tests.conventions.source_files import ROOT
 from tests.monitoring.exporter import METRICS
 from tests.monitoring.promtool import RULES, first_alerts, rules
@@ -19,13 +20,12 @@ from tests.monitoring.test_rules import STORED, needs_promtool
 CELLS = read_notebook(ROOT / "notebooks/08-on-call/what-to-watch.ipynb").cells
 TEXT = "\n".join(cell.source for cell in CELLS)
 SHOWN_RULE, PROMETHEUS_YML = re.findall(r"(?ms)^```yaml\n(.*?)^```", TEXT)
-(TROUBLE,) = re.findall(r'TROUBLE = "(.*)"', TEXT)
 
 
 def test_the_rules_that_the_lesson_quotes_are_those_of_the_file():
     (shown,) = yaml.safe_load(SHOWN_RULE)
     assert shown.items() <= rules()[shown["alert"]].items()
-    assert f'err=~"{TROUBLE}"' in rules()["RedisRejectsCommands"]["expr"]
+    assert f'err=~"{SERVER_ERRORS}"' in rules()["RedisRejectsCommands"]["expr"]
     assert rules()["RedisDown"]["expr"] in TEXT
     fired = {alert for night in STORED.values() for alert in night.alerts}
     assert set(rules()) - fired == {"RedisMemoryHigh", "RedisConnectionsHigh", "RedisExporterDown"}
@@ -46,7 +46,8 @@ def test_the_table_of_fields_has_every_incident_with_a_metric_that_fires_in_it()
 @pytest.mark.parametrize("night", STORED.values(), ids=STORED)
 def test_the_figures_fire_when_prometheus_does(night):
     links = [[value == 0 for value in x] for x in night.select("redis_master_link_up")]
-    errors = [[r > 0 for r in rates(x)] for x in night.select("redis_errors_total", err=TROUBLE)]
+    counters = night.select("redis_errors_total", err=SERVER_ERRORS)
+    errors = [[rate > 0 for rate in rates(counter)] for counter in counters]
     for alert, conditions in (("RedisReplicaLinkDown", links), ("RedisRejectsCommands", errors)):
         times = [fires_at(each, 120) for each in conditions]
         assert min(filter(None, times), default=None) == night.alerts.get(alert), alert

@@ -1,6 +1,5 @@
 """What lesson 8.2 says about versions, restores and addresses, on real servers."""
 
-import ast
 import re
 import shutil
 import subprocess
@@ -8,9 +7,10 @@ from contextlib import contextmanager
 
 import pytest
 import redis
-
 from book.tools.solutions import read_notebook
+
 from redislab import ClusterLab, SentinelLab
+from redislab.lessons.on_call.changing_a_running_system import RDB_VERSIONS
 from redislab.worlds.real.ports import free_port
 from tests.book.claims.test_appendix_since_7 import running
 from tests.conventions.source_files import ROOT
@@ -24,10 +24,7 @@ pytestmark = pytest.mark.redis
 
 CELLS = read_notebook(ROOT / "notebooks/08-on-call/changing-a-running-system.ipynb").cells
 TEXT = "\n".join(cell.source for cell in CELLS)
-FORMATS = {
-    name.lower().replace(" ", "-"): versions
-    for name, versions in ast.literal_eval(re.search(r"(?ms)^FORMATS = (.*?^})", TEXT)[1]).items()
-}
+FORMATS = {name.lower().replace(" ", "-"): versions for name, versions in RDB_VERSIONS.items()}
 REFUSED = "Can't handle RDB format|Wrong signature"
 
 

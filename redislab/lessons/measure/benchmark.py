@@ -1,0 +1,275 @@
+"""The checkers and figures of lesson 1.2, Measuring a Server."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any
+
+from redislab import Faults, SingleLab, Work
+from redislab.benchmark.results import Result
+from redislab.i18n import tr, tr_noop, trc
+from redislab.labs import WorldName
+from redislab.lessons.measure.speed import benchmark_options
+from redislab.views import (
+    Bar,
+    BenchmarkDashboard,
+    Curve,
+    Figure,
+    Outcome,
+    Slider,
+    Table,
+    exercise,
+    require,
+)
+
+if TYPE_CHECKING:
+    import plotly.graph_objects as go
+
+__all__ = [
+    "check_depth",
+    "check_pool",
+    "check_value_size",
+    "clients_figure",
+    "loads_table",
+    "measure_real_server",
+    "opening_view",
+    "outage_table",
+    "simulate_clients",
+    "simulate_loads",
+    "simulate_outage",
+    "start_lab",
+    "waiting_chart",
+]
+
+_CLIENTS = 50
+_LOADS: tuple[dict[str, Any], ...] = ({}, {"payload": 2048}, {"pipeline": 16})
+
+
+def start_lab(world: WorldName, seed: int) -> SingleLab:
+    """Start the server that the lesson measures."""
+    return SingleLab(world, seed=seed, **benchmark_options(world))
+
+
+def opening_view(lab: SingleLab, seconds: float) -> BenchmarkDashboard:
+    """Run GETs with small values, with large values and in a pipeline, on a dashboard."""
+    # A busy second is slow to simulate.
+    dashboard = BenchmarkDashboard.of(lab, seconds=seconds / 10 if lab.world == "sim" else seconds)
+    for load in _LOADS:
+        dashboard.start("GET", clients=_CLIENTS, **load)
+        dashboard.wait()
+    dashboard.recorder.set_meta(open=0)
+    dashboard.suggest((lab.node, "INFO commandstats"), (lab.node, "INFO stats"))
+    return dashboard
+
+
+def simulate_loads(seed: int) -> list[float]:
+    """Return the throughput of the three opening runs on a simulated server."""
+    return [_simulate(seed, clients=_CLIENTS, **load).throughput for load in _LOADS]
+
+
+def loads_table(dashboard: BenchmarkDashboard, simulated: Sequence[float]) -> Table:
+    """Compare the opening runs with their simulated throughput."""
+    return Table(
+        (
+            trc("benchmark heading", "run"),
+            trc("benchmark heading", "requests/s"),
+            tr("p50 (ms)"),
+            tr("p99 (ms)"),
+            tr("simulated requests/s"),
+        ),
+        tuple(
+            (total.label, round(total.throughput), total.p50_ms, total.p99_ms, round(rate))
+            # The reader may have started more runs on the dashboard.
+            for total, rate in zip(dashboard.runs.totals, simulated, strict=False)
+        ),
+    )
+
+
+def simulate_clients(seed: int) -> dict[int, Result]:
+    """Return a simulated run for each of several numbers of clients, from 1 to 100."""
+    runs = {clients: _simulate(seed, clients=clients) for clients in (1, 2, 3, 10, 30, 100)}
+    # The lesson's text says that Little's law holds in each.
+    assert all(0.85 < run.concurrency / clients < 1.02 for clients, run in runs.items())
+    return runs
+
+
+def clients_figure(runs: Mapping[int, Result]) -> Figure:
+    """Show the throughput and the latency in the runs of `simulate_clients`."""
+    points = [(clients, run.throughput) for clients, run in runs.items()]
+
+    def draw(clients: int) -> Outcome:
+        run = runs[clients]
+        reason = (
+            tr("The server is saturated, so requests wait in line.")
+            if run.throughput > 0.9 * runs[100].throughput
+            else tr("The server still idles between requests.")
+        )
+        latency = tr(
+            "{latency:.2f} ms ({factor:.1f}\N{MULTIPLICATION SIGN})",
+            latency=run.mean_ms,
+            factor=run.mean_ms / runs[1].mean_ms,
+        )
+        return Outcome(
+            tr(
+                "{reason} {throughput:,.0f} requests/s \N{MULTIPLICATION SIGN} {latency:.3f} ms "
+                "= {concurrency:.1f} requests in flight.",
+                reason=reason,
+                throughput=run.throughput,
+                latency=run.mean_ms,
+                concurrency=run.concurrency,
+            ),
+            Curve(tr("throughput"), points, dot=(clients, run.throughput)),
+            Bar(tr("mean latency"), run.mean_ms, latency, "amber"),
+        )
+
+    label = trc("number of", "clients")
+    return Figure(
+        tr("What do more clients buy?"),
+        draw,
+        Slider(label, list(runs), start=30),
+        x=label,
+        y=trc("benchmark heading", "requests/s"),
+        unit="ms",
+        source=tr(
+            "Simulated GETs, one run for each setting. The factor compares the latency with a "
+            "single client's."
+        ),
+    )
+
+
+def simulate_outage(seed: int) -> tuple[Result, Result]:
+    """Return the runs of a closed and an open loop whose server freezes for one second in ten."""
+
+    def run(**load: Any) -> Result:
+        network = Faults(latency_seconds=1e-3, jitter_seconds=1e-4)
+        with SingleLab("sim", seed=seed, faults=network) as lab:
+            lab.after(5.0, lab.pause)
+            lab.after(6.0, lab.resume)
+            return lab.measure("GET", duration_s=10.0, **load)
+
+    closed_loop, open_loop = run(clients=1), run(clients=10, rate=500)
+    # The lesson's text says that the open loop sees the outage.
+    assert 800 < open_loop.p99_ms < 1000
+    return closed_loop, open_loop
+
+
+def outage_table(closed_loop: Result, open_loop: Result) -> Table:
+    """Compare the latencies that the two loops report."""
+    return Table(
+        (
+            trc("benchmark heading", "load"),
+            trc("number of", "requests"),
+            tr("p50 (ms)"),
+            tr("p99 (ms)"),
+            tr("max (ms)"),
+        ),
+        tuple(
+            (label, run.requests, round(run.p50_ms, 1), round(run.p99_ms, 1), round(run.max_ms))
+            for label, run in _by_label(closed_loop, open_loop).items()
+        ),
+    )
+
+
+def waiting_chart(closed_loop: Result, open_loop: Result) -> go.Figure:
+    """Plot the queue of requests in the two loops."""
+    from redislab.views.diagrams import figures
+
+    title = tr_noop("Requests that are due but can't be sent yet")
+    return figures.waiting(_by_label(closed_loop, open_loop), title=title)
+
+
+def measure_real_server(seconds: float) -> None:
+    """Print the throughput of the three opening runs on the installed Redis."""
+    labels = (tr("3 bytes"), tr("2,048 bytes"), tr("3 bytes, pipeline 16"))
+    with SingleLab("redis") as lab:
+        print(tr("The real server is {server}", server=lab.server))
+        for label, load in zip(labels, _LOADS, strict=True):
+            lab.measure("SET", clients=1, requests=16, **load)  # the value that the GETs read
+            run = lab.measure("GET", clients=_CLIENTS, duration_s=seconds, **load)
+            print(tr("{label:21} {rate:9,.0f} requests/s", label=label, rate=run.throughput))
+
+
+@exercise
+def check_value_size(size: float) -> str:
+    """Check the value size at which a pipeline of 20 only doubles the throughput."""
+    require(1 <= size <= 50_000, tr("Choose a size from 1 to 50,000 bytes."))
+
+    def throughput(**load: Any) -> float:
+        with SingleLab("sim", work=Work()) as trial:
+            return trial.measure("SET", payload=int(size), requests=1000, **load).throughput
+
+    plain, pipelined = throughput(clients=50, pipeline=1), throughput(clients=10, pipeline=20)
+    speedup = pipelined / plain
+    observed = tr(
+        "With {size:,.0f}-byte values, the pipeline takes SET from {plain:,.0f} to "
+        "{pipelined:,.0f} requests/s, a speedup of {speedup:.1f}.",
+        size=size,
+        plain=plain,
+        pipelined=pipelined,
+        speedup=speedup,
+    )
+    require(speedup <= 2.2, tr("{observed} System calls still dominate.", observed=observed))
+    require(speedup >= 1.8, tr("{observed} Copying already dominates.", observed=observed))
+    return observed
+
+
+@exercise
+def check_depth(depth: int) -> str:
+    """Check the smallest pipeline depth for 5,000 requests per second over a slow link."""
+    require(depth in range(1, 201), tr("Choose a whole number from 1 to 200."))
+    with SingleLab("sim") as trial:
+        trial.delay("client", trial.node, 0.0152)
+        run = trial.measure("GET", clients=10, pipeline=int(depth), requests=50 * int(depth))
+    rate = run.throughput
+    observed = tr("A depth of {depth} gives {rate:,.0f} requests/s.", depth=depth, rate=rate)
+    require(
+        rate >= 5000,
+        tr("{observed} How many requests must be in flight at once?", observed=observed),
+    )
+    require(
+        rate * (depth - 1) / depth < 5000,
+        tr("{observed} A smaller depth will do, since you have 10 connections.", observed=observed),
+    )
+    return observed
+
+
+@exercise
+def check_pool(size: int) -> str:
+    """Check the smallest pool that keeps up with an open loop of 4,000 requests per second."""
+    require(size in range(1, 101), tr("Choose a whole number from 1 to 100."))
+
+    def offer_load(connections: int) -> Result:
+        with SingleLab("sim") as trial:
+            return trial.measure("GET", clients=int(connections), rate=4000, duration_s=0.4)
+
+    run = offer_load(size)
+    observed = tr(
+        "The pool served {throughput:,.0f} requests/s, with a median latency of {median:.1f} ms.",
+        throughput=run.throughput,
+        median=run.p50_ms,
+    )
+    require(
+        run.p50_ms < 3,
+        tr(
+            "{observed} After 0.4 seconds, {unanswered:,} requests were waiting, and the queue "
+            "was still growing.",
+            observed=observed,
+            unanswered=run.unanswered,
+        ),
+    )
+    require(
+        offer_load(size - 1).p50_ms >= 3,
+        tr("{observed} But a smaller pool keeps up too.", observed=observed),
+    )
+    return observed
+
+
+def _simulate(seed: int, **load: Any) -> Result:
+    """Measure GET on a simulated server, which no other program disturbs."""
+    with start_lab("sim", seed) as lab:
+        lab.client().set("key:__rand_int__", "x" * load.get("payload", 3))
+        return lab.measure("GET", duration_s=0.04, **load)
+
+
+def _by_label(closed_loop: Result, open_loop: Result) -> dict[str, Result]:
+    return {tr("closed loop"): closed_loop, tr("open loop"): open_loop}

@@ -1,0 +1,308 @@
+"""The checkers and figures of lesson 1.1, Your First Server."""
+
+import re
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import astuple
+from typing import Any
+
+import redis
+from redis.client import Pipeline
+
+from redislab import SingleLab
+from redislab.experiments.memory_release import MemoryStep
+from redislab.i18n import join_list, tr, trc
+from redislab.views import (
+    Bar,
+    Figure,
+    Outcome,
+    ServerView,
+    Slider,
+    Table,
+    WireView,
+    exercise,
+    require,
+)
+from redislab.views.sliders import Color
+from redislab.worlds.programs import Server
+
+__all__ = [
+    "check_allowed",
+    "check_pipeline",
+    "check_store",
+    "compare_replies",
+    "info_table",
+    "key_bytes_figure",
+    "memory_release_table",
+    "memory_view",
+    "opening_view",
+    "try_city_requests",
+]
+
+_SAMPLE_KEY = "user:0000042"
+_USERS = 2000
+_SAMPLE_REQUESTS = (
+    b"PING\r\n",
+    b"SET a 1\r\n",
+    b"INCR a\r\n",
+    b"LPUSH a x\r\n",
+    b"GET nothing\r\n",
+    b"SETEX a 0 x\r\n",
+    b"FOO bar\r\n",
+    b"CONFIG SET maxmemory lots\r\n",
+    b"*1\r\nhello\r\n",
+)
+
+
+def opening_view() -> WireView:
+    """Show the bytes of a SET and a GET."""
+    view = WireView(SingleLab("sim"))
+    view.say("SET greeting hello")
+    view.say("GET greeting")
+    return view
+
+
+def key_bytes_figure(seed: int) -> Figure:
+    """Split the memory of a key into its parts, for each length of its value."""
+    totals: dict[int, Any] = {}
+    with SingleLab("sim", seed=seed) as lab:
+        client = lab.client()
+        for length in range(5, 251, 5):
+            client.set(_SAMPLE_KEY, "x" * length)
+            totals[length] = client.memory_usage(_SAMPLE_KEY)
+
+    def draw(length: int) -> Outcome:
+        total = totals[length]
+        parts: tuple[tuple[str, int, Color], ...] = (
+            (tr("table entry"), 24, "gray"),
+            (trc("of a key", "name"), 16, "gray"),
+            (tr("object header"), 16, "gray"),
+            (tr("your value"), length, "blue"),
+            (tr("length, rounding"), total - 56 - length, "amber"),
+        )
+        bars, start = [], 0
+        for label, size, color in parts:
+            bars.append(Bar(label, size, tr("{size} bytes", size=size), color, start=start))
+            start += size
+        return Outcome(
+            tr(
+                "With a value of {length} bytes, the key takes {total} bytes, so {overhead:.0%} "
+                "of its memory goes to the name, bookkeeping and rounding.",
+                length=length,
+                total=total,
+                overhead=1 - length / total,
+            ),
+            *bars,
+        )
+
+    return Figure(
+        tr("Where do a key's bytes go?"),
+        draw,
+        Slider(tr("value length"), list(totals), start=10, unit=tr("bytes")),
+        unit=tr("bytes"),
+        source=tr("MEMORY USAGE on our server, which reports what Redis 7.0 uses."),
+    )
+
+
+def info_table(client: redis.Redis) -> Table:
+    """Explain the fields of INFO that people check first, with this server's values."""
+    meanings = {
+        "connected_clients": tr("open connections, including this one"),
+        "used_memory": tr("bytes allocated for data, buffers and bookkeeping"),
+        "used_memory_human": tr("the same, in units of 1,024"),
+        "used_memory_peak": tr("the highest used_memory so far"),
+        "used_memory_rss": tr(
+            "resident set size (RSS): the physical memory that the process occupies"
+        ),
+        "mem_fragmentation_ratio": tr("used_memory_rss divided by used_memory"),
+    }
+    info = client.info()
+    return Table(
+        (tr("field"), tr("your server"), tr("meaning")),
+        tuple((name, str(info[name]), meaning) for name, meaning in meanings.items()),
+    )
+
+
+def memory_view(seed: int) -> ServerView:
+    """Show a server's memory while 10,000 keys arrive, and FLUSHDB deletes them."""
+    lab = SingleLab("sim", seed=seed)
+    client = lab.client()
+    client.ping()
+    view = lab.view()
+    view.watch.run_for(0.5)
+    for start in range(0, 10_000, 1000):
+        batch = client.pipeline(transaction=False)
+        for number in range(start, start + 1000):
+            batch.set(f"user:{number:07d}", "x" * 100)
+        batch.execute()
+        lab.run_for(0.5)
+        view.watch.sample()
+    view.watch.run_for(1.0)
+    client.flushdb()
+    view.watch.run_for(1.5)
+    view.open_at(view.recording.frames[0].time + 1.6)
+    commands = ("INFO memory", f"MEMORY USAGE {_SAMPLE_KEY}", "FLUSHDB")
+    view.suggest(*((lab.node, command) for command in commands))
+    return view
+
+
+def memory_release_table(steps: Iterable[MemoryStep], server: Server | None) -> Table:
+    """List the result of `measure_memory_release`, which is a recording if there is no server."""
+    return Table(
+        (
+            trc("step of an experiment", "after"),
+            tr("used_memory (MB)"),
+            tr("used_memory_rss (MB)"),
+            tr("ratio"),
+        ),
+        tuple(astuple(step) for step in steps),
+        caption=tr("Measured on {server}", server=server)
+        if server
+        else tr("Recorded earlier on Redis 7.0.15, which isn't installed here"),
+    )
+
+
+def try_city_requests(lab: SingleLab, client: redis.Redis, requests: Sequence[str]) -> list[str]:
+    """Print the reply to each request, and return the requests that set `city` to Paris.
+
+    The requests spell their line endings with backslashes, as a question's choices do.
+    """
+    stored = []
+    for number, request in enumerate(requests, start=1):
+        client.delete("city")
+        reply = lab.exchange(request.replace(r"\r\n", "\r\n").encode(), wait_s=0.5).decode().strip()
+        if client.get("city") in ("Paris", b"Paris"):
+            stored.append(request)
+        print(f"{number}.", reply or tr("(no reply: the server is still waiting)"))
+    return stored
+
+
+def compare_replies() -> None:
+    """Print whether the installed Redis and our server give the same replies."""
+    with SingleLab("redis") as real, SingleLab("sim") as ours:
+        print(tr("The real server is {server}", server=real.server))
+        for request in _SAMPLE_REQUESTS:
+            reply = real.exchange(request)
+            is_same = reply == ours.exchange(request)
+            verdict = trc("replies", "same") if is_same else trc("replies", "differs").upper()
+            command = request.decode().strip().replace("\r\n", " ")
+            print(f"{verdict:7} {command:25} {reply.decode().strip():.44}")
+
+
+@exercise
+def check_store(store_value: Callable[[Pipeline, int, bytes], object]) -> str:
+    """Check a function that packs the users' small values into hashes."""
+    with SingleLab("sim") as trial:
+        client = trial.client()
+        empty_bytes = client.info("memory")["used_memory"]
+
+        def store_all(prefix: bytes) -> set[bytes]:
+            values = [b"%s%09d" % (prefix, user) for user in range(_USERS)]
+            pipeline = client.pipeline(transaction=False)
+            for user, value in enumerate(values):
+                store_value(pipeline, user, value)
+            pipeline.execute()
+            return set(values)
+
+        def stored() -> set[object]:
+            keys = client.keys()
+            return {value for key in keys for value in client.hvals(key)}
+
+        first = store_all(b"a")
+        cost = (client.info("memory")["used_memory"] - empty_bytes) / _USERS
+        keys = client.keys()
+        require(keys, tr("The server is still empty: nothing was stored."))
+        require(
+            cost < 25,
+            tr(
+                "Each value costs {cost:.0f} bytes. DBSIZE is {keys:,}, and OBJECT ENCODING says "
+                "{encoding}.",
+                cost=cost,
+                keys=len(keys),
+                encoding=client.object("encoding", keys[0]).decode(),
+            ),
+        )
+        require(
+            all(client.type(key) == b"hash" for key in keys),
+            tr("That's compact, but this exercise asks for hashes."),
+        )
+        kept = len(first & stored())
+        require(
+            kept == _USERS,
+            tr(
+                "Only {kept:,} of the 2,000 values are there. Do some users overwrite each other, "
+                "or are the values changed?",
+                kept=kept,
+            ),
+        )
+        second = store_all(b"b")
+        require(
+            stored() & (first | second) == second,
+            tr(
+                "New values didn't replace the old ones. The key and the field must follow from "
+                "the user ID alone."
+            ),
+        )
+    return tr("Each value costs {cost:.0f} bytes, in {keys} hashes.", cost=cost, keys=len(keys))
+
+
+@exercise
+def check_pipeline(payload: bytes) -> str:
+    """Check the bytes of a pipeline of three `INCR n` commands."""
+    require(isinstance(payload, bytes), tr('Hand in bytes, written b"...".'))
+    require(payload.startswith(b"*"), tr("A RESP request is an array, so it starts with *."))
+    with SingleLab("sim") as trial:
+        received = trial.exchange(payload)
+        counter = trial.client().get("n")
+    require(b"-ERR" not in received, tr("The server replied {received}.", received=received))
+    replies = received.count(b"\r\n")
+    require(
+        replies >= 3,
+        tr(
+            "You got {replies} of 3 replies, and the server is waiting for more bytes. Check the "
+            "count, the lengths and the line endings.",
+            replies=replies,
+        ),
+    )
+    require(
+        received == b":1\r\n:2\r\n:3\r\n" and counter == b"3",
+        tr("The server replied {received}, but n should count up to 3.", received=received),
+    )
+    require(
+        re.fullmatch(rb"(\*\d\r\n(\$\d+\r\n\w+\r\n)+){3}", payload),
+        tr(
+            "The server counted to 3, but these bytes aren't exactly three RESP arrays. Is there "
+            "an inline command, or something extra?"
+        ),
+    )
+    return tr("One write, three replies: {received}", received=received)
+
+
+@exercise
+def check_allowed(commands: Iterable[str]) -> str:
+    """Check a list of the commands that work before a client has authenticated."""
+    require(not isinstance(commands, str), tr("Hand in a list of strings."))
+    chosen = {command.upper() for command in commands}
+    offered = ["PING", "INFO", "AUTH", "QUIT", "DBSIZE", "RESET"]
+    require(
+        chosen <= set(offered),
+        tr("Choose from {offered}.", offered=join_list(offered, conjunction=False)),
+    )
+    with SingleLab("sim", config={"requirepass": "x"}) as trial:
+        replies = {command: trial.exchange(f"{command}\r\n".encode()) for command in offered}
+    allowed = {command for command, reply in replies.items() if b"NOAUTH" not in reply}
+    require(
+        chosen <= allowed,
+        tr(
+            "The server answered {commands} with NOAUTH.",
+            commands=join_list(sorted(chosen - allowed), conjunction=False),
+        ),
+    )
+    require(
+        chosen == allowed,
+        tr(
+            "You're missing {count}. Which commands affect nothing but the stranger's own "
+            "connection?",
+            count=len(allowed - chosen),
+        ),
+    )
+    return tr("A stranger can log in, start over or leave.")

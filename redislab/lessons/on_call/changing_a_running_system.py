@@ -1,0 +1,289 @@
+"""The checkers and figures of lesson 8.2, Changing a Running System."""
+
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any, NamedTuple
+
+from redislab import ClusterLab, ReplicationLab
+from redislab.i18n import join_list, tr, trc
+from redislab.labs import WorldName
+from redislab.views import Boxes, ClusterView, Figure, Outcome, Slider, exercise, require
+from redislab.worlds.base import NodeHandle
+
+__all__ = [
+    "check_nat",
+    "check_ready",
+    "check_slots",
+    "copies_after_reshard",
+    "moves_figure",
+    "opening_view",
+    "rdb_versions_figure",
+]
+
+
+class RdbVersions(NamedTuple):
+    """The RDB version that a server writes, and those that it loads."""
+
+    writes: int
+    loads: set[int]
+
+
+RDB_VERSIONS = {
+    "Redis 6.2": RdbVersions(9, {9}),
+    "Redis 7.0": RdbVersions(10, {9, 10}),
+    "Redis 7.4": RdbVersions(12, {9, 10, 11, 12}),
+    "Redis 8.8": RdbVersions(14, {9, 10, 11, 12, 14}),
+    "Valkey 8.1": RdbVersions(11, {9, 10, 11}),
+    "Valkey 9.1": RdbVersions(80, {9, 10, 11, 80}),
+}
+
+
+def opening_view(seed: int) -> ClusterView:
+    """Show the rolling restart of a shard, under a client that writes."""
+    lab = ClusterLab(seed=seed, node_timeout_ms=3000)
+    view = lab.view()
+    watch = view.watch
+
+    def restart(node: str) -> None:
+        watch.do(lambda: lab.cli("SHUTDOWN SAVE", node))
+        watch.run_for(1)
+        watch.restart(node)
+
+    writer = lab.writer(rate=15)
+    watch.run_for(1)
+    restart("redis-4")
+    watch.run_for(2.5)
+    watch.failover("redis-4")
+    watch.run_for(1.5)
+    restart("redis-1")
+    watch.run_for(2)
+    writer.stop()
+    # The lesson's text says that the replica takes over, and that no write is lost.
+    assert lab.owner(0).name == "redis-4"
+    assert not watch.find_lost()
+    view.feature("start a client", "find lost writes")
+    view.suggest(
+        ("redis-5", "INFO replication"), ("redis-5", "CLUSTER FAILOVER"), ("redis-2", "ROLE")
+    )
+    return view
+
+
+def rdb_versions_figure() -> Figure:
+    """Show which servers load the files from before and after an upgrade."""
+    # The answer to the lesson's question depends on these.
+    assert _loads("Valkey 9.1", "Redis 7.0")
+    assert not _loads("Valkey 9.1", "Redis 7.4")
+
+    def row(label: str, writer: str) -> Boxes:
+        readers = [name for name in RDB_VERSIONS if _loads(name, writer)]
+        return Boxes(
+            label,
+            [(name, "teal" if name in readers else "red") for name in RDB_VERSIONS],
+            tr(
+                "version {version}, loaded by {readers}",
+                version=RDB_VERSIONS[writer].writes,
+                readers=join_list(readers, conjunction=False),
+            ),
+        )
+
+    def draw(old: str, new: str) -> Outcome:
+        if not _loads(new, old):
+            sentence = tr(
+                "{new} refuses the files of {old}, so it can't start on them.", new=new, old=old
+            )
+        elif _loads(old, new):
+            sentence = tr("The format stays the same, so you can also go back.")
+        else:
+            sentence = tr(
+                "{new} loads the files of {old}, but not the other way around, so this is a "
+                "one-way trip.",
+                new=new,
+                old=old,
+            )
+        rows = row(tr("files before"), old), row(tr("files after"), new)
+        return Outcome(sentence, *rows, good=_loads(new, old))
+
+    return Figure(
+        tr("Can the new server load your data, and can you go back?"),
+        draw,
+        Slider(trc("version in an upgrade", "from"), list(RDB_VERSIONS), start="Redis 7.4"),
+        Slider(trc("version in an upgrade", "to"), list(RDB_VERSIONS), start="Valkey 9.1"),
+        source=tr(
+            "With default settings, we saved a string and a hash with each of these six servers, "
+            "and started each on each file."
+        ),
+    )
+
+
+def moves_figure(
+    shop: Callable[[WorldName], ClusterLab],
+    move: Callable[[ClusterLab, list[str]], list[NodeHandle]],
+    states: Callable[[ClusterLab, list[NodeHandle]], list[str]],
+) -> Figure:
+    """Show whether a cluster recovers when some of its three nodes move to new addresses.
+
+    The arguments are the lesson's functions of the same names, which the reader can edit.
+    """
+
+    def draw(count: int) -> Outcome:
+        with shop("sim") as lab:
+            names = list(lab.nodes)
+            handles = move(lab, names[:count]) + [lab.find(name) for name in names[count:]]
+            nodes = dict(zip(names, handles, strict=True))
+            lab.run_for(5)
+            rows = [_known_peers(lab, name, nodes) for name in nodes]
+            has_recovered = set(states(lab, handles)) == {"cluster_state:ok"}
+        sentence = (
+            tr("After {count} of 3 moved, they all find each other again.", count=count)
+            if has_recovered
+            else tr(
+                "After {count} of 3 moved, the nodes keep calling old addresses, and the cluster "
+                "stays down.",
+                count=count,
+            )
+        )
+        return Outcome(sentence, *rows, good=has_recovered)
+
+    return Figure(
+        tr("Do the nodes find each other?"),
+        draw,
+        Slider(tr("nodes that move at once"), [1, 2, 3], start=3),
+        source=tr(
+            "A simulated cluster, five seconds after the move, with a node timeout of one second."
+        ),
+    )
+
+
+def copies_after_reshard(
+    shop: Callable[[WorldName], ClusterLab],
+    snapshot: Callable[[ClusterLab, str], bytes],
+    orders: Iterable[str],
+) -> int:
+    """Move an order's slot in the middle of a backup, and count the files that have the order.
+
+    The arguments are the lesson's `shop`, `snapshot` and `ORDERS`, which the reader can edit.
+    """
+    with shop("sim") as lab:
+        key = next(key for key in orders if lab.owner(key).name == "redis-3")
+        stored = bytes([len(key)]) + key.encode()  # as an RDB file has it
+        assert stored in snapshot(lab, "redis-3")
+        files = [snapshot(lab, "redis-1")]
+        lab.reshard("redis-1", [lab.cluster_command("redis-1", "KEYSLOT", key)])
+        files += [snapshot(lab, "redis-2"), snapshot(lab, "redis-3")]
+    return sum(stored in file for file in files)
+
+
+@exercise
+def check_ready(is_ready: Callable[[dict[str, Any]], object]) -> str:
+    """Check a function that tells from INFO whether a restarted node has its data."""
+    with ReplicationLab("sim", replicas=1) as trial:
+        master, replica = trial.nodes.values()
+        trial.run_for(1.5)
+        serving, synced = trial.client(master).info(), trial.client(replica).info()
+        trial.cli("CONFIG SET repl-diskless-sync-delay 60", master)
+        trial.restart(replica, wipe=True)
+        trial.run_for(1)
+        waiting = trial.client(replica).info()
+    require(
+        not is_ready(waiting),
+        tr(
+            "You accepted an empty replica whose master hasn't begun to send the snapshot. Which "
+            "field says that the sync is over?"
+        ),
+    )
+    require(is_ready(synced), tr("You rejected a replica that is in sync."))
+    require(
+        is_ready(serving | {"connected_slaves": 0}),
+        tr("You rejected a master that has loaded its data, so the script would wait forever."),
+    )
+    require(
+        not is_ready(serving | {"loading": 1}),
+        tr("You accepted a master that is still loading its data."),
+    )
+    return tr("The script waits for the data, on a replica and on a master.")
+
+
+@exercise
+def check_slots(slots_command: Callable[[str], str | None]) -> str:
+    """Check a function that turns a line of CLUSTER NODES into CLUSTER ADDSLOTSRANGE."""
+    start = f"{'a' * 40} 10.0.0.1:6379@16379 master - 0 1700 7 connected"
+    for slots in ("0-5460", "0-99 200-299", "0-99 6000 12000-12001"):
+        command = slots_command(f"{start} {slots}")
+        require(
+            isinstance(command, str),
+            tr("For the slots {slots}, return a command as a string.", slots=slots),
+        )
+        with _empty_node() as trial:
+            reply = trial.cli(str(command))
+            require(
+                reply == "OK",
+                tr("For the slots {slots}, the node said: {reply}", slots=slots, reply=reply),
+            )
+            owned = " ".join(trial.cli("CLUSTER NODES").split()[8:])
+        require(
+            owned == slots,
+            tr(
+                "The file has the slots {slots}, but the node got {owned}.",
+                slots=slots,
+                owned=owned,
+            ),
+        )
+    for arrow in ("->-", "-<-"):
+        require(
+            slots_command(f"{start} 0-92 [93{arrow}{'b' * 40}]") is None,
+            tr(
+                "Slot 93 was moving ({arrow}), so some of its keys may be in no file. Return None "
+                "for such a backup.",
+                arrow=arrow,
+            ),
+        )
+    return tr("Each node gets exactly its slots, and a moving slot is caught.")
+
+
+@exercise
+def check_nat(settings: Mapping[str, object]) -> str:
+    """Check the settings with which a node behind NAT announces its host's address and ports."""
+    require(
+        not {"port", "cluster-port", "bind"} & set(settings),
+        tr(
+            "Leave the node listening where the host forwards to, and change only what it "
+            "announces."
+        ),
+    )
+    with _empty_node() as trial:
+        for name, value in settings.items():
+            reply = trial.cli(f"CONFIG SET {name} {value}")
+            require(reply == "OK", tr("The node said: {reply}", reply=reply))
+        trial.run_for(0.2)
+        address = trial.cli("CLUSTER NODES").split()[1].split(",")[0]
+    require(
+        address.startswith("203.0.113.7:"),
+        tr("The node doesn't announce the host's IP address to its peers."),
+    )
+    require(
+        ":30001@" in address,
+        tr("It announces {address}, so clients go to the wrong port.", address=address),
+    )
+    require(
+        address.endswith("@30002"),
+        tr("It announces {address}, so peers can't reach its bus.", address=address),
+    )
+    return tr("The node announces {address}.", address=address)
+
+
+def _loads(reader: str, writer: str) -> bool:
+    return RDB_VERSIONS[writer].writes in RDB_VERSIONS[reader].loads
+
+
+def _known_peers(lab: ClusterLab, name: str, nodes: Mapping[str, NodeHandle]) -> Boxes:
+    """Draw whose current address a node knows. `nodes` has each node under its original name."""
+    table = lab.cli("CLUSTER NODES", nodes[name])
+    knows = {peer: f":{node.port}@" in table for peer, node in nodes.items() if peer != name}
+    return Boxes(
+        trc("addresses", "{node} knows", node=name),
+        [(peer, "teal" if is_known else "red") for peer, is_known in knows.items()],
+        tr("{count} of 2 current addresses", count=sum(knows.values())),
+    )
+
+
+def _empty_node() -> ClusterLab:
+    return ClusterLab(masters=1, replicas=0, ready=False)

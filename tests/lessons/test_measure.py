@@ -1,0 +1,90 @@
+"""What the figures and tables of chapter 1 show."""
+
+import pytest
+
+from redislab import SingleLab
+from redislab.experiments.memory_release import RECORDED_STEPS
+from redislab.lessons.measure import benchmark, first_server
+from redislab.worlds.programs import own_server
+
+SEED = 2
+
+
+def test_first_animation_shows_two_requests_and_their_replies():
+    frames = first_server.opening_view().recording.frames
+    messages = ["".join(part["text"] for part in frame.state["segments"]) for frame in frames]
+    assert len(messages) == 4
+    assert "SET" in messages[0]
+    assert "hello" in messages[-1]
+
+
+def test_parts_of_a_key_follow_each_other_and_add_up_to_its_memory():
+    outcomes = first_server.key_bytes_figure(SEED).outcomes
+    for outcome in outcomes.values():
+        ends = [bar.start + bar.value for bar in outcome.marks]
+        assert [bar.start for bar in outcome.marks] == [0, *ends[:-1]]
+        assert f"takes {ends[-1]} bytes" in outcome.sentence
+    assert "takes 168 bytes" in outcomes[(100,)].sentence
+
+
+def test_info_table_has_the_servers_own_values():
+    with SingleLab("sim") as lab:
+        client, other = lab.client(), lab.client()
+        other.ping()
+        values = {name: value for name, value, _ in first_server.info_table(client).rows}
+        assert values["connected_clients"] == str(client.info()["connected_clients"])
+    assert int(values["used_memory_peak"]) >= int(values["used_memory"]) > 0
+
+
+@pytest.mark.end_to_end
+def test_memory_animation_fills_the_server_and_empties_it():
+    view = first_server.memory_view(SEED)
+    with view.watch.lab:
+        keys = [frame.state["keys"] for frame in view.recording.frames]
+    assert (keys[0], max(keys), keys[-1]) == (0, 10_000, 0)
+
+
+def test_memory_table_says_whether_it_was_measured_here():
+    recorded = first_server.memory_release_table(RECORDED_STEPS, None)
+    assert recorded.caption.startswith("Recorded earlier")
+    assert recorded.rows[1] == ("100,000 keys", 19.7, 31.3, 1.6)
+    server = own_server()
+    measured = first_server.memory_release_table(RECORDED_STEPS, server)
+    assert measured.caption == f"Measured on {server}"
+
+
+def test_only_a_complete_request_stores_the_city(capsys):
+    right = r"*3\r\n$3\r\nSET\r\n$4\r\ncity\r\n$5\r\nParis\r\n"
+    too_long = right.replace("$5", "$6")
+    with SingleLab("sim") as lab:
+        assert first_server.try_city_requests(lab, lab.client(), [right, too_long]) == [right]
+    assert capsys.readouterr().out == "1. +OK\n2. (no reply: the server is still waiting)\n"
+
+
+@pytest.mark.end_to_end
+def test_pipelining_matters_more_than_the_payload_in_both_columns():
+    with benchmark.start_lab("sim", SEED) as lab:
+        dashboard = benchmark.opening_view(lab, seconds=0.2)
+        table = benchmark.loads_table(dashboard, benchmark.simulate_loads(SEED))
+    for column in (1, 4):
+        plain, large, pipelined = (row[column] for row in table.rows)
+        assert large < plain < pipelined / 5
+
+
+@pytest.mark.end_to_end
+def test_more_clients_saturate_the_server_and_then_only_add_latency():
+    outcomes = benchmark.clients_figure(benchmark.simulate_clients(SEED)).outcomes
+    assert "still idles" in outcomes[(1,)].sentence
+    assert "saturated" in outcomes[(30,)].sentence
+    assert outcomes[(100,)].marks[1].value > 8 * outcomes[(10,)].marks[1].value
+
+
+@pytest.mark.end_to_end
+def test_only_the_open_loop_shows_the_outage_in_its_p99_and_its_queue():
+    runs = benchmark.simulate_outage(SEED)
+    p99 = {row[0]: row[3] for row in benchmark.outage_table(*runs).rows}
+    assert p99["closed loop"] < 3
+    assert p99["open loop"] > 800
+    queues = {line.name: max(line.y) for line in benchmark.waiting_chart(*runs).data}
+    assert queues["closed loop"] == 0
+    assert queues["open loop"] > 300

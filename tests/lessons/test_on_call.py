@@ -1,0 +1,97 @@
+"""What the figures and tables of chapter 8 show."""
+
+import pytest
+
+from book.tools.solutions import read_notebook
+from redislab import ClusterLab
+from redislab.incidents import incidents
+from redislab.lessons.on_call import changing_a_running_system, what_to_watch
+from tests.conventions.source_files import ROOT
+
+SEED = 2
+
+
+@pytest.fixture(autouse=True)
+def _empty_folder(tmp_path, monkeypatch):
+    """Run where a downloaded notebook does, without any of the chapter's files."""
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.fixture(scope="module")
+def lesson():
+    """Return the names that lesson 8.2's visible cells define, and pass to its helpers."""
+    cells = read_notebook(ROOT / "notebooks/08-on-call/changing-a-running-system.ipynb").cells
+    names = {"ClusterLab": ClusterLab, "world": "sim", "seed": SEED}
+    for cell in cells:
+        if "def shop(" in cell.source or "def move(" in cell.source:
+            exec(cell.source.partition("\nwith shop")[0], names)
+    return names
+
+
+def test_replica_in_the_animation_answers_without_its_link():
+    with what_to_watch.opening_view(SEED).watch.lab as lab:
+        assert not lab.snapshot().linked
+        assert lab.cli("PING", lab.replicas[0]) == "PONG"
+
+
+def test_link_alert_needs_a_wait_that_is_longer_than_a_healthy_sync():
+    outcomes = what_to_watch.link_alert_figure().outcomes
+    assert "new replica" in outcomes[(15,)].sentence
+    assert not outcomes[(15,)].good
+    assert outcomes[(120,)].sentence.startswith("False alarms: none. Missed incidents: none.")
+    assert outcomes[(120,)].good
+
+
+def test_error_alert_is_right_with_a_threshold_or_a_wait():
+    outcomes = what_to_watch.error_alert_figure().outcomes
+    assert "switchover" in outcomes[0, 0].sentence
+    assert outcomes[2, 0].good
+    assert outcomes[0, 120].good
+    assert "missed" in " ".join(bar.text for bar in outcomes[8, 120].marks[:-1])
+
+
+def test_table_of_alert_times_has_every_incident():
+    rows = {name: times for name, *times in what_to_watch.alert_times_table().rows}
+    assert set(rows) == set(incidents())
+    assert rows["stuck-replica"][1] == "never"
+    assert rows["no-takeover"][2:] == ["before", "RedisSentinelsMissing"]
+
+
+def test_replica_reports_a_cut_link_and_still_answers(capsys):
+    what_to_watch.cut_link("sim")
+    assert capsys.readouterr().out == "before: up\nafter: down\nanswers PING: True\n"
+
+
+@pytest.mark.end_to_end
+def test_rolling_restart_leaves_the_old_master_as_a_replica():
+    with changing_a_running_system.opening_view(SEED).watch.lab as lab:
+        assert [node.name for node in lab.replicas_of("redis-4")] == ["redis-1"]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "words"),
+    [
+        ("Redis 7.4", "Valkey 9.1", "refuses the files"),
+        ("Redis 7.0", "Valkey 9.1", "one-way trip"),
+        ("Redis 7.0", "Redis 7.0", "you can also go back"),
+    ],
+)
+def test_upgrade_is_impossible_one_way_or_reversible(old, new, words):
+    outcome = changing_a_running_system.rdb_versions_figure().outcomes[old, new]
+    assert words in outcome.sentence
+    assert outcome.good == (words != "refuses the files")
+
+
+@pytest.mark.end_to_end
+def test_cluster_recovers_unless_all_nodes_move(lesson):
+    functions = (lesson[name] for name in ("shop", "move", "states"))
+    outcomes = changing_a_running_system.moves_figure(*functions).outcomes
+    assert [outcome.good for outcome in outcomes.values()] == [True, True, False]
+    assert {row.text for row in outcomes[(2,)].marks} == {"2 of 2 current addresses"}
+    assert {row.text for row in outcomes[(3,)].marks} == {"0 of 2 current addresses"}
+
+
+@pytest.mark.end_to_end
+def test_order_that_moves_during_a_backup_is_in_no_file(lesson):
+    arguments = (lesson[name] for name in ("shop", "snapshot", "ORDERS"))
+    assert changing_a_running_system.copies_after_reshard(*arguments) == 0
