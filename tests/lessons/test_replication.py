@@ -31,9 +31,8 @@ def test_replicas_help_until_the_writes_saturate_the_master():
 
 def test_first_copy_and_its_handshake_are_shown():
     assert "FULLRESYNC" in str(how_replicas_sync.opening_view(SEED).recording.frames)
-    states = [
-        frame.state["state"] for frame in how_replicas_sync.handshake_view(SEED).recording.frames
-    ]
+    frames = how_replicas_sync.handshake_view(SEED).recording.frames
+    states = [frame.state["state"] for frame in frames]
     assert states[-3:] == ["receive-psync-reply", "transfer", "connected"]
 
 
