@@ -145,8 +145,8 @@ def cost_table(world: WorldName, seed: int, seconds: float) -> Table:
     duration = 0.05 if world == "sim" else seconds  # a busy second is slow to simulate
     labels: dict[_Policy, str] = {
         "none": trc("absence", "none"),
-        "everysec": tr("AOF, everysec"),
-        "always": tr("AOF, always"),
+        "everysec": trc("row heading", "AOF, everysec"),
+        "always": trc("row heading", "AOF, always"),
     }
     rows = []
     for policy, label in labels.items():
