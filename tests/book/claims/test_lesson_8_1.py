@@ -6,8 +6,8 @@ import subprocess
 
 import pytest
 import yaml
-from book.tools.solutions import read_notebook
 
+from book.tools.solutions import read_notebook
 from redislab import ReplicationLab
 from redislab.experiments.monitoring import SCRAPE_SECONDS, fires_at, rates
 from redislab.incidents import incidents

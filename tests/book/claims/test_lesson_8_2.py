@@ -7,8 +7,8 @@ from contextlib import contextmanager
 
 import pytest
 import redis
-from book.tools.solutions import read_notebook
 
+from book.tools.solutions import read_notebook
 from redislab import ClusterLab, SentinelLab
 from redislab.lessons.on_call.changing_a_running_system import RDB_VERSIONS
 from redislab.worlds.real.ports import free_port
