@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from redislab.i18n import set_language
     from redislab.labs.caches import CacheLab
     from redislab.labs.cluster.lab import ClusterLab
+    from redislab.labs.core.cell_advice import explain_errors
     from redislab.labs.proxy.ring_lab import RingLab
     from redislab.labs.replication.lab import ReplicationLab
     from redislab.labs.replication.router import mixed_load
@@ -52,6 +53,7 @@ __all__ = [
     "Work",
     "__version__",
     "attach",
+    "explain_errors",
     "key_slot",
     "load_ipython_extension",
     "mixed_load",
@@ -71,6 +73,7 @@ _MODULE_BY_EXPORT = {
     "StackLab": "labs.stack.lab",
     "Work": "worlds.sim",
     "attach": "attached.labs",
+    "explain_errors": "labs.core.cell_advice",
     "key_slot": "cluster.slots",
     "mixed_load": "labs.replication.router",
     "server_here": "worlds.programs",
@@ -79,7 +82,7 @@ _MODULE_BY_EXPORT = {
 
 
 def load_ipython_extension(shell: "InteractiveShell") -> None:
-    """Register the magics `%redis` and `%%redis`. `%load_ext redislab` calls this."""
+    """Register `%redis` and `%%redis`, and call `explain_errors`, for `%load_ext redislab`."""
     # Imported here, so that `from redislab import *` works without IPython.
     import_module("redislab.magics").load_ipython_extension(shell)
 

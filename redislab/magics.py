@@ -25,6 +25,7 @@ from redislab.i18n import (
     tr,
     tr_noop,
 )
+from redislab.labs.core.cell_advice import explain_errors
 from redislab.labs.core.cli_input import NoLabError, find_lab, run_command, run_session
 
 if TYPE_CHECKING:
@@ -70,7 +71,8 @@ def complete_command(shell: InteractiveShell, event: object) -> list[str]:
 
 
 def load_ipython_extension(shell: InteractiveShell) -> None:
-    """Register the magics and their completer. `%load_ext redislab` calls this."""
+    """Register the magics, their completer and the advice for failed cells."""
+    explain_errors()
     shell.register_magics(RedisMagics)
     shell.set_hook(  # type: ignore[no-untyped-call]
         "complete_command", complete_command, re_key=r"%{1,2}redis"

@@ -191,7 +191,7 @@ class Lab(ReadyLab):
             RuntimeError: The lab is closed, or this process is a fork of the one that created it.
         """
         if self.closed:
-            raise RuntimeError("the lab is closed")
+            raise RuntimeError("the lab is closed; create a new one, or run its cell again")
         self._origin.check()
         self.__world.check_thread()
         return self.__world

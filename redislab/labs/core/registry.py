@@ -45,6 +45,12 @@ def register(lab: Any) -> None:
     _labs_by_cell[cell] = [*alive, (run, weakref.ref(lab))]
 
 
+def registered() -> list[Any]:
+    """Return the labs and views of each cell's latest run that still exist."""
+    references = [reference for labs in _labs_by_cell.values() for _, reference in labs]
+    return [lab for reference in references if (lab := reference()) is not None]
+
+
 @contextmanager
 def untracked() -> Iterator[None]:
     """Skip registration in this block: new labs replace none, and the caller closes them."""

@@ -10,7 +10,7 @@ from redislab.labs.core import registry
 from redislab.labs.replication.writer import FixedWriter
 from redislab.views.lessons.partition import QUESTIONS, PartitionView
 
-CLOSED_ERROR_PATTERN = r"^the lab is closed$"
+CLOSED_ERROR_PATTERN = r"^the lab is closed; create a new one, or run its cell again$"
 LAB_FACTORIES = {
     "single": SingleLab,
     "caches": lambda **options: CacheLab(caches=2, **options),
@@ -135,7 +135,7 @@ def test_scheduled_call_does_not_run_after_close(capfd):
         lab.after(0.05, done.append, 1)
     with SingleLab("sim") as other:
         other.after(1, other.close)
-        with pytest.raises(RuntimeError, match=CLOSED_ERROR_PATTERN):
+        with pytest.raises(RuntimeError, match=r"^the lab is closed$"):
             other.run_for(2)
     with SingleLab("live") as later:
         later.run_for(0.1)

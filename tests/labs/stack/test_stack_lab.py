@@ -161,7 +161,7 @@ def test_closed_stack_rejects_operations_but_stays_readable():
         lab.writer,
         lab.view,
     ):
-        with pytest.raises(RuntimeError, match=r"^the lab is closed$"):
+        with pytest.raises(RuntimeError, match=r"^the lab is closed; create a new one"):
             act()
     assert [event.node for event in lab.events if event.kind == "kill"] == ["proxy-2"]
     assert lab.holder.name == "proxy-1"

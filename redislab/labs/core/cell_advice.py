@@ -1,0 +1,231 @@
+"""Tell a notebook's reader which cell to run first, when a cell fails because of the order.
+
+Two kinds of failure get a sentence under their traceback, and all others get none:
+
+- A cell uses the lab of another cell, and either that lab is closed, or the same code worked before
+  and the lab has changed since.
+- A name is undefined because the cell above that defines it hasn't run. A kernel only sees the
+  cells that it runs, so this comes from the saved notebook.
+
+A cell uses a lab if it reads a variable that comes from it: one that was assigned by the cell that
+created the lab, or by a cell that uses the lab, such as a client or a view.
+"""
+
+from __future__ import annotations
+
+import ast
+import dis
+import json
+import os
+import sys
+import warnings
+import weakref
+from collections.abc import Iterator
+from dataclasses import dataclass
+from html import escape
+from pathlib import Path
+from types import CodeType, FunctionType, ModuleType
+from typing import TYPE_CHECKING, Any
+
+from redislab.i18n import tr
+from redislab.labs.core import registry
+
+if TYPE_CHECKING:
+    from IPython.core.interactiveshell import ExecutionResult
+
+    from redislab.labs.core.lab import Lab
+
+FIRST_LINE_MAX = 80
+_BOX_STYLE = "margin:8px 0;padding:6px 12px;border-left:4px solid #e2b23f;background:#e2b23f26"
+# Values that can't lead to a lab, whichever cell assigned them.
+_PLAIN_TYPES = (str, bytes, int, float, type(None), type, ModuleType, FunctionType)
+
+
+def explain_errors() -> None:
+    """Make a notebook say which cell to run first, when a cell fails because of the order.
+
+    That happens if you skip cells, or run an earlier cell again after its lab has changed. Call
+    this in the first cell; `%load_ext redislab` calls it too. A second call does nothing, and
+    neither does a call outside IPython.
+    """
+    shell: Any = getattr(sys.modules.get("IPython"), "get_ipython", lambda: None)()
+    if not hasattr(shell, "events"):
+        return
+    if not any(isinstance(each, _Adviser) for each in shell.events.callbacks["post_run_cell"]):
+        shell.events.register("post_run_cell", _Adviser(shell))
+
+
+@dataclass(frozen=True)
+class _Origin:
+    """A cell that created labs and left them open."""
+
+    cell: str
+    labs: tuple[weakref.ref[Lab], ...]
+
+    @property
+    def has_closed_lab(self) -> bool:
+        return any((lab := reference()) is None or lab.closed for reference in self.labs)
+
+
+@dataclass(frozen=True)
+class _Run:
+    """One run of a cell, with the variables that it read and the origin of its lab."""
+
+    source: str
+    count: int | None
+    reads: frozenset[str]
+    origin: _Origin | None
+
+
+class _Adviser:
+    """The callback for IPython's `post_run_cell` event. It knows cells by their IDs."""
+
+    def __init__(self, shell: Any) -> None:
+        self._shell = shell
+        self._latest: dict[str, _Run] = {}  # in the order of the cells' first runs
+        self._succeeded: dict[str, _Run] = {}
+        self._origins: dict[str, _Origin] = {}  # by variable
+        self._known_labs: weakref.WeakSet[Lab] = weakref.WeakSet()
+
+    def __call__(self, result: ExecutionResult | None) -> None:
+        if result is None or result.info is None or result.error_before_exec:
+            return
+        source = result.info.raw_cell or ""
+        cell = result.info.cell_id or source
+        reads, assigns = self._variables(source)
+        run = _Run(source, result.execution_count, reads, self._earliest_origin(cell, reads))
+        self._record(cell, run, assigns)
+        if result.error_in_exec is None:
+            # Keep the first run's lab, since a later cell may put another one into the variable.
+            if cell not in self._succeeded or self._succeeded[cell].source != source:
+                self._succeeded[cell] = run
+        elif advice := self._advice(cell, run, result.error_in_exec):
+            _display(advice)
+
+    def _record(self, cell: str, run: _Run, assigns: frozenset[str]) -> None:
+        if cell in self._latest and self._latest[cell].source != run.source:
+            # If a cell that depends on an edited one fails, the edit is the likely cause.
+            self._succeeded = {
+                other: earlier
+                for other, earlier in self._succeeded.items()
+                if not earlier.reads & assigns
+            }
+        self._latest[cell] = run
+        labs = [lab for lab in _open_labs() if lab not in self._known_labs]
+        self._known_labs.update(labs)
+        origin = _Origin(cell, tuple(map(weakref.ref, labs))) if labs else run.origin
+        for name in assigns:
+            if origin is None or isinstance(self._shell.user_ns.get(name), _PLAIN_TYPES):
+                self._origins.pop(name, None)
+            else:
+                self._origins[name] = origin
+
+    def _earliest_origin(self, cell: str, reads: frozenset[str]) -> _Origin | None:
+        """Return the first of the other cells whose labs these variables come from."""
+        origins = (self._origins[name] for name in sorted(reads) if name in self._origins)
+        order = list(self._latest)
+        others = (origin for origin in origins if origin.cell != cell)
+        return min(others, key=lambda origin: order.index(origin.cell), default=None)
+
+    def _advice(self, cell: str, run: _Run, error: BaseException) -> str | None:
+        import redis
+
+        if isinstance(error, NameError):
+            return self._advice_for_name(cell, error.name)
+        earlier = self._succeeded.get(cell)
+        if isinstance(error, Exception) and earlier and earlier.source == run.source:
+            origin = earlier.origin
+        elif isinstance(error, RuntimeError | redis.ConnectionError):
+            origin = run.origin if run.origin and run.origin.has_closed_lab else None
+        else:
+            origin = None
+        if origin is None:
+            return None
+        creator = self._latest[origin.cell]
+        return tr(
+            "This cell's lab has changed or was closed, so run cell [{number}] again, which"
+            " begins with “{line}”, and then the cells after it.",
+            number=creator.count,
+            line=_first_line(creator.source),
+        )
+
+    def _advice_for_name(self, cell: str, name: str | None) -> str | None:
+        for other, source in reversed(_saved_cells_above(cell)):
+            if name and name in source and name in self._variables(source)[1]:
+                if other in self._succeeded:
+                    return None
+                return tr(
+                    "{name} comes from a cell above that hasn't run, which begins with “{line}”."
+                    " Select this cell, choose Run > Run All Above Selected Cell, and then run it"
+                    " again.",
+                    name=name,
+                    line=_first_line(source),
+                )
+        return None
+
+    def _variables(self, source: str) -> tuple[frozenset[str], frozenset[str]]:
+        """Return the variables that a cell takes from other cells, and those that it assigns."""
+        try:
+            python = self._shell.transform_cell(source)
+            with warnings.catch_warnings(action="ignore"):  # running the cell shows them
+                code = compile(python, "<cell>", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
+        except SyntaxError:
+            return frozenset(), frozenset()
+        reads, assigns = set[str](), set[str]()
+        for instruction in _instructions(code):
+            if instruction.opname in {"STORE_NAME", "STORE_GLOBAL"}:
+                assigns.add(instruction.argval)
+            elif _is_read(instruction) and instruction.argval not in assigns:
+                reads.add(instruction.argval)
+        # Calling one of the notebook's functions reads that function's variables too.
+        namespace, pending = self._shell.user_ns, list(reads)
+        while pending:
+            value = namespace.get(pending.pop())
+            if isinstance(value, FunctionType) and value.__globals__ is namespace:
+                names = {each.argval for each in _instructions(value.__code__) if _is_read(each)}
+                pending += names - reads - assigns
+                reads |= names - assigns
+        return frozenset(reads), frozenset(assigns)
+
+
+def _instructions(code: CodeType) -> Iterator[dis.Instruction]:
+    """Yield the instructions of compiled code, and then the reads of the functions inside it."""
+    yield from dis.get_instructions(code)
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from filter(_is_read, _instructions(constant))
+
+
+def _is_read(instruction: dis.Instruction) -> bool:
+    return instruction.opname in {"LOAD_NAME", "LOAD_GLOBAL"}
+
+
+def _open_labs() -> list[Lab]:
+    from redislab.labs.core.lab import Lab
+
+    # A lab whose constructor failed has no `closed`.
+    labs = (each for each in registry.registered() if isinstance(each, Lab))
+    return [lab for lab in labs if not getattr(lab, "closed", True)]
+
+
+def _saved_cells_above(cell: str) -> list[tuple[str, str]]:
+    """Return the ID and source of each code cell above one, or none if that isn't in the file."""
+    try:
+        # Jupyter Server passes the notebook's path to its kernel.
+        cells = json.loads(Path(os.environ["JPY_SESSION_NAME"]).read_bytes())["cells"]
+        above = cells[: [each.get("id") for each in cells].index(cell)]
+    except (KeyError, OSError, ValueError):
+        return []
+    return [(each["id"], "".join(each["source"])) for each in above if each["cell_type"] == "code"]
+
+
+def _first_line(source: str) -> str:
+    line = source.strip().partition("\n")[0]
+    return line if len(line) <= FIRST_LINE_MAX else f"{line[:FIRST_LINE_MAX]}…"
+
+
+def _display(advice: str) -> None:
+    from IPython.display import display
+
+    box = f'<p role="alert" style="{_BOX_STYLE}">{escape(advice)}</p>'
+    display({"text/plain": advice, "text/html": box}, raw=True)  # type: ignore[no-untyped-call]

@@ -1,0 +1,160 @@
+"""A failed cell says which cell to run first, unless the failure is the reader's own mistake."""
+
+import json
+import sys
+
+import pytest
+from IPython.core.displaypub import CapturingDisplayPublisher
+from IPython.core.interactiveshell import InteractiveShell
+from traitlets.config import Config
+
+from redislab import explain_errors
+from redislab.labs.core import registry
+
+CELLS = {
+    "setup": "from redislab import explain_errors\nexplain_errors()",
+    "intro": "from redislab import SingleLab\nstage = SingleLab()\nkey = 'a'",
+    "create": "# Start a server\nlab = SingleLab()",
+    "helpers": "client = lab.client()\ndef read():\n    return client.get(key)",
+    "direct": "lab.client().set(key, 1)",
+    "client": "client.ping()",
+    "function": "assert read() == b'1'",
+    "wait": "lab.wait_until(lambda state: client.exists(key), timeout=1)",
+    "own lab": "with SingleLab() as own:\n    own.client().ping()",
+    "no lab": "below = len(key)",
+}
+USERS_OF_THE_LAB = ["direct", "client", "function", "wait"]
+RERUN_ADVICE = "run cell [3] again, which begins with “# Start a server”, and then the cells after"
+
+
+class Notebook:
+    """Runs cells in IPython with their IDs, as JupyterLab does."""
+
+    def __init__(self, shell):
+        self.shell = shell
+        self.current = ("", 0)
+
+    def run(self, cell, source=None):
+        """Run a cell, and return its error and the advice that it got."""
+        self.shell.display_pub = publisher = CapturingDisplayPublisher()
+        self.current = (cell, self.shell.execution_count)
+        result = self.shell.run_cell(source or CELLS[cell], store_history=True, cell_id=cell)
+        advice = [output["data"]["text/plain"] for output in publisher.outputs]
+        return result.error_before_exec or result.error_in_exec, advice
+
+    def run_all(self, cells=CELLS):
+        for cell in cells:
+            assert self.run(cell) == (None, [])
+
+    def advice(self, cell, source=None):
+        """Run a cell that must fail, and return its advice, or None."""
+        error, advice = self.run(cell, source)
+        assert error is not None
+        assert len(advice) <= 1
+        return advice[0] if advice else None
+
+
+@pytest.fixture
+def notebook(tmp_path, monkeypatch):
+    cells = [{"id": cell, "cell_type": "code", "source": [code]} for cell, code in CELLS.items()]
+    (tmp_path / "lesson.ipynb").write_text(json.dumps({"cells": cells}))
+    monkeypatch.setenv("JPY_SESSION_NAME", str(tmp_path / "lesson.ipynb"))
+    monkeypatch.setitem(sys.modules, "__main__", sys.modules["__main__"])  # IPython replaces it
+    shell = InteractiveShell.instance(config=Config(HistoryManager={"enabled": False}))
+    shell.InteractiveTB.set_mode("Minimal")
+    notebook = Notebook(shell)
+    monkeypatch.setattr(registry, "_cell_provider", lambda: notebook.current)
+    monkeypatch.setattr(registry, "_labs_by_cell", {})
+    yield notebook
+    for lab in registry.registered():
+        lab.close()
+    InteractiveShell.clear_instance()
+
+
+@pytest.mark.parametrize("cell", USERS_OF_THE_LAB)
+@pytest.mark.parametrize("change", ["lab.close()", "lab.kill()", "lab.close(); lab = stage.nodes"])
+def test_second_run_names_the_cell_that_created_the_lab(notebook, cell, change):
+    notebook.run_all()
+    assert notebook.run("later", change) == (None, [])
+    assert RERUN_ADVICE in notebook.advice(cell)
+
+
+def test_timeout_in_a_second_run_names_the_cell_and_the_advice_works(notebook):
+    notebook.run_all()
+    notebook.run("later", "client.flushall()")
+    assert RERUN_ADVICE in notebook.advice("wait")
+    notebook.run_all(list(CELLS)[2:])
+
+
+def test_advice_has_the_latest_execution_count(notebook):
+    notebook.run_all([*CELLS, "create"])
+    assert f"run cell [{len(CELLS) + 1}] again" in notebook.advice("client")
+
+
+def test_new_cell_that_uses_a_closed_lab_gets_advice(notebook):
+    notebook.run_all()
+    notebook.run("later", "lab.close()")
+    assert RERUN_ADVICE in notebook.advice("new", "client.get('b')")
+
+
+@pytest.mark.parametrize(
+    ("cell", "source"),
+    [
+        ("direct", "lab.client().sett(key, 1)"),
+        ("direct", "lab.client("),
+        ("direct", "labb.client()"),
+        ("direct", "below"),  # running the cells above wouldn't help
+        ("new", "client.lpush(key, 1)"),
+        ("new", "lab.kill(); client.ping()"),
+        ("new", "own.client()"),  # its own cell closes it
+    ],
+)
+def test_ordinary_mistake_gets_no_advice_however_often_it_runs(notebook, cell, source):
+    notebook.run_all(list(CELLS)[:-1])
+    assert [notebook.advice(cell, source) for _ in range(2)] == [None, None]
+
+
+def test_mistake_in_an_edited_function_gets_no_advice(notebook):
+    notebook.run_all()
+    notebook.run("helpers", CELLS["helpers"].replace("get", "gte"))
+    assert notebook.advice("function") is None
+
+
+@pytest.mark.parametrize("cell", ["own lab", "no lab"])
+def test_second_run_without_another_cells_lab_gets_no_advice(notebook, cell):
+    notebook.run_all()
+    notebook.run("later", "key = SingleLab = None")
+    assert notebook.advice(cell) is None
+
+
+def test_name_from_a_skipped_cell_says_how_to_run_the_cells_above(notebook):
+    notebook.run_all(["setup"])
+    advice = notebook.advice("direct")
+    assert advice.startswith("lab comes from a cell above that hasn't run")
+    assert "“# Start a server”" in advice
+    assert "Run All Above Selected Cell" in advice
+
+
+def test_deleted_name_gets_no_advice(notebook):
+    notebook.run_all()
+    notebook.run("later", "del client")
+    assert notebook.advice("client") is None
+
+
+def test_name_error_without_a_saved_notebook_gets_no_advice(notebook, tmp_path):
+    (tmp_path / "lesson.ipynb").unlink()
+    notebook.run_all(["setup"])
+    assert notebook.advice("direct") is None
+
+
+@pytest.mark.parametrize("source", [CELLS["setup"], "%load_ext redislab"])
+def test_switching_it_on_twice_gives_the_advice_once(notebook, source):
+    for _ in range(2):
+        assert notebook.run("setup", source) == (None, [])
+    assert notebook.advice("direct")
+
+
+def test_outside_ipython_it_does_nothing(monkeypatch):
+    monkeypatch.delitem(sys.modules, "IPython")
+    explain_errors()
+    assert "IPython" not in sys.modules
