@@ -16,9 +16,8 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from book.tools.notices import add_failure_notice
-from redislab.views.core.static_html import for_site
+from redislab.views.core.static_html import WIDGET_MIME_TYPE, for_site
 
-WIDGET_MIME_TYPE = "application/vnd.jupyter.widget-view+json"
 PLOTLY_MIME_TYPE = "application/vnd.plotly.v1+json"
 CHART_HEIGHT = 420
 

@@ -144,7 +144,7 @@ class JupyterLabDriver:
     def open(self, path, min_cells=10):
         """Open a copy of a notebook, and wait for its kernel.
 
-        Also wait until more than `min_cells` cells have loaded.
+        Also wait until more than `min_cells` cells have loaded. Return the copy's path.
         """
         # Use a fresh copy and workspace. Otherwise JupyterLab restores what another test ran or
         # opened, and logs errors about widgets that no longer exist.
@@ -152,7 +152,12 @@ class JupyterLabDriver:
         notebooks = self.lab.folder / "notebooks"
         original, path = path, path.replace(".ipynb", f"-{token}.ipynb")
         shutil.copyfile(notebooks / original, notebooks / path)
-        workspace_url = f"{self.lab.origin}/lab/workspaces/{token}"
+        self.load(path, min_cells)
+        return path
+
+    def load(self, path, min_cells=0):
+        """Open a notebook itself in a new page, and wait for its kernel."""
+        workspace_url = f"{self.lab.origin}/lab/workspaces/{secrets.token_hex(4)}"
         self.browser.get(f"{workspace_url}/tree/{path}?token={self.lab.token}")
         self.wait(
             "return cells.length > arguments[1] && book.context.path === arguments[0]"
@@ -169,10 +174,36 @@ class JupyterLabDriver:
             text,
         )
         assert cell_index >= 0, text
+        return self.select(cell_index)
+
+    def select(self, cell_index):
+        """Select and scroll to a cell; return its index."""
         self.run("book.content.activeCellIndex = arguments[0]", cell_index)
         self.run("book.content.scrollToItem(arguments[0], 'start')", cell_index)
         self.wait("return cells[arguments[0]].node.isConnected", cell_index)
         return cell_index
+
+    def end_kernel(self, how):
+        """Call the session's "restartKernel" or "shutdown", as the menu does after its dialog."""
+        self.run(
+            "window.done = null;"
+            "book.sessionContext[arguments[0]]().then(() => { window.done = true; })",
+            how,
+        )
+        self.wait("return window.done")
+
+    def cells_with(self, mime_type):
+        """Return the indexes of the cells that have an output of this type."""
+        return self.run(
+            "return cells.flatMap((cell, at) => cell.model.outputs?.toJSON()"
+            ".some((one) => one.data?.[arguments[0]]) ? [at] : [])",
+            mime_type,
+        )
+
+    def visible_text(self, cell_index):
+        """Scroll to a cell, and return the text that a reader sees in it."""
+        self.select(cell_index)
+        return self.run("return cells[arguments[0]].node.innerText", cell_index)
 
     def within(self, cell_index, selector, match_index=0):
         """Wait for an element in a cell's output, scroll it into view, and return it."""

@@ -6,16 +6,21 @@ variable, which the last test uses to find leftovers.
 """
 
 import json
+import os
 import re
 import shutil
+import signal
 import time
 from pathlib import Path
 
 import nbformat
 import pytest
 
+from book.tools.lessons import lessons
+from book.tools.outputs import PLOTLY_MIME_TYPE, WIDGET_MIME_TYPE
 from tests.book.conftest import start_chromium
 from tests.browser.jupyterlab import JupyterLab, JupyterLabDriver
+from tests.tiers import sweep
 from tests.waiting import until
 
 ROOT = Path(__file__).parents[2]
@@ -23,6 +28,11 @@ FIRST_SERVER_LESSON = "01-measure/first-server.ipynb"
 BENCHMARK_LESSON = "01-measure/benchmark.ipynb"
 READ_WRITE_SPLIT_LESSON = "02-replication/read-write-split.ipynb"
 CONTROLS_NOTEBOOK = "controls.ipynb"
+LESSONS = [lesson.path.relative_to(ROOT / "notebooks").as_posix() for lesson in lessons(ROOT)]
+QUICK_LESSON = "04-cluster/build-a-cluster.ipynb"
+NEVER_EXECUTED = "(cell) => cell.model.type === 'code' && !cell.model.executionCount"
+NO_KERNEL_NOTICE = "run this cell again"
+SAVED_BYTES_MAX = 5_000_000
 
 pytestmark = [
     pytest.mark.browser,
@@ -108,8 +118,6 @@ def test_lesson_1_runs_and_its_widgets_respond(workbench):
 
     outputs = workbench.outputs()
     assert [output for output in outputs if output[1] == "error"] == []
-    never_executed = "(cell) => cell.model.type === 'code' && !cell.model.executionCount"
-    assert workbench.run(f"return cells.filter({never_executed}).length") == 0
     assert any(text.startswith("You said 33 bytes: right.") for _, _, text in outputs)
 
     # The wire view: typed commands go to the server, and the reply bytes are shown.
@@ -148,29 +156,133 @@ def test_lesson_1_runs_and_its_widgets_respond(workbench):
     workbench.wait_for_text(view, ".rl-stage", "holds 0 keys")
 
 
-def test_rerunning_a_cell_replaces_its_lab_and_its_view_and_a_chart_is_drawn(workbench):
-    workbench.open(FIRST_SERVER_LESSON)
-    workbench.choose("lab = SingleLab(world=world")
-    workbench.command("notebook:run-all-above")
-    workbench.command("notebook:run-cell")
-    workbench.python("globals().update(first=lab)")
-    workbench.command("notebook:run-cell")
-    assert workbench.python("(first.closed, lab.closed, first is lab)") == "(True, False, False)"
-    # A view refreshes after every later cell, until its own cell is rerun.
-    workbench.choose("bytes_guess = predict")
-    workbench.command("notebook:run-cell")
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize("name", sweep(LESSONS, always=[QUICK_LESSON]))
+def test_lesson_survives_skipping_rerunning_restarting_and_reopening(workbench, jupyterlab, name):
+    path = workbench.open(name)
+    file = jupyterlab.folder / "notebooks" / path
+    cells = nbformat.read(file, as_version=4).cells
+    code = [index for index, cell in enumerate(cells) if cell.cell_type == "code"]
+    visible = [at for at in code if not cells[at].metadata.get("jupyter", {}).get("source_hidden")]
+
+    # Skip the collapsed cells, up to the first error. An exercise needs its checker at the latest.
+    error = next(filter(None, (run_cell(workbench, index) for index in visible)))
+    assert "Run All Above Selected Cell" in error
+
+    workbench.command("notebook:run-all-cells", seconds=600)
+    assert workbench.run(f"return cells.filter({NEVER_EXECUTED}).length") == 0
+    outputs = workbench.outputs()
+    assert [output for output in outputs if output[1] == "error"] == []
+    assert [output for output in outputs if "Correct." in output[2]] == []
+    folds = [at for at, cell in enumerate(cells) if "<summary>Solution" in cell.source]
+    assert folds
+    for index in folds:
+        workbench.select(index)
+        assert not workbench.within(index, ".jp-RenderedMarkdown details pre").is_displayed()
+    for index in workbench.cells_with(PLOTLY_MIME_TYPE):
+        workbench.within(workbench.select(index), ".main-svg")
+    views = workbench.cells_with(WIDGET_MIME_TYPE)
+    assert views
+    for index in views:
+        wait_for_live_view(workbench, index)
+
+    # Go backward, so that no cell gets a new lab from the one above.
+    for index in reversed(visible[1:]):
+        error = run_cell(workbench, index)
+        assert error is None or "again, which begins with" in error, cells[index].source
+
+    views = workbench.cells_with(WIDGET_MIME_TYPE)
+    workbench.end_kernel("restartKernel")
+    for index in views:
+        wait_for_replay(workbench, index, ".rl-stopped")
+
+    workbench.command("docmanager:save")
+    assert file.stat().st_size < SAVED_BYTES_MAX
+    workbench.end_kernel("shutdown")
+    assert workbench.browser_errors() == []
+    workbench.load(path)
+    for index in views:
+        wait_for_replay(workbench, index, ".rl-saved")
+    wait_for_missing_widgets(workbench, views)
+    workbench.end_kernel("shutdown")
+
+
+def run_cell(workbench, index):
+    """Run a cell, and return the text of its outputs if it fails."""
+    workbench.select(index)
+    workbench.command("notebook:run-cell", seconds=300)
+    outputs = [output for output in workbench.outputs() if output[0] == index]
+    failed = any(kind == "error" for _, kind, _ in outputs)
+    return "\n".join(["failed:", *(text for _, _, text in outputs)]) if failed else None
+
+
+def wait_for_live_view(workbench, index):
+    workbench.within(workbench.select(index), ".jupyter-widgets .rl-stage")
+    assert NO_KERNEL_NOTICE not in workbench.visible_text(index)
+
+
+def wait_for_replay(workbench, index, selector):
+    """Wait for a view's replay, and check that it has a notice and no control for Python."""
+    workbench.within(workbench.select(index), f"{selector} .redislab-view")
+    assert workbench.within(index, f"{selector} .rl-stage").size["height"] > 0
+    assert NO_KERNEL_NOTICE in workbench.visible_text(index)
+    controls = "[data-control], .rl-cli, .rl-commit:not([hidden])"
+    script = "return cells[arguments[0]].node.querySelector(arguments[1])"
+    assert workbench.run(script, index, f"{selector} :is({controls})") is None
+
+
+def wait_for_missing_widgets(workbench, views):
+    """Wait until JupyterLab gives up on a reopened notebook's widgets, which no reader may see."""
+    for index in views:
+        workbench.wait_for_text(workbench.select(index), ".jp-OutputArea", "model not found")
+        assert "model not found" not in workbench.visible_text(index)
+    assert [error for error in workbench.browser_errors() if "model not found" not in error] == []
+
+
+@pytest.mark.parametrize("end", sweep(["killed", "shut down"]))
+def test_view_is_live_exactly_as_long_as_its_kernel(workbench, end):
+    path = workbench.open(CONTROLS_NOTEBOOK, min_cells=2)
+    workbench.command("notebook:run-all-cells")
+    # Running the cells again replaces the lab, and the old view no longer refreshes.
     callback_count = "len(get_ipython().events.callbacks['post_run_cell'])"
     before = workbench.python(callback_count)
-    workbench.command("notebook:run-cell")
-    workbench.command("notebook:run-cell")
+    workbench.python("globals().update(first=lab)")
+    workbench.command("notebook:run-all-cells")
+    assert workbench.python("first.closed, lab.closed") == "(True, False)"
     assert workbench.python(callback_count) == before
 
-    # A chart is drawn by JupyterLab's own plotly.
-    cell = workbench.choose("bytes_guess = predict")
-    source = "import plotly.graph_objects as go\ngo.Figure(go.Bar(y=[1]))"
-    workbench.run("cells[arguments[0]].model.sharedModel.source = arguments[1]", cell, source)
-    workbench.command("notebook:run-cell")
-    workbench.within(cell, ".main-svg")
+    workbench.command("docmanager:save")
+    workbench.load(path)
+    view = workbench.choose("view = lab.view()")
+    wait_for_live_view(workbench, view)
+    workbench.control(view, "run 1 s")
+
+    pid = int(workbench.python("__import__('os').getpid()"))
+    kernel = "book.sessionContext.session.kernel"
+    workbench.run(f"{kernel}.requestExecute({{code: 'import signal; signal.pause()'}})")
+    workbench.wait(f"return {kernel}.status === 'busy'")
+    wait_for_live_view(workbench, view)
+    if end == "killed":
+        os.kill(pid, signal.SIGKILL)
+    else:
+        workbench.end_kernel("shutdown")
+    wait_for_replay(workbench, view, ".rl-stopped")
+
+
+@pytest.mark.exhaustive(repeats="test_lesson_survives_skipping_rerunning_restarting_and_reopening")
+def test_untrusted_notebook_shows_a_views_table_and_the_notice(workbench, jupyterlab):
+    path = workbench.open(CONTROLS_NOTEBOOK, min_cells=2)
+    workbench.command("notebook:run-all-cells")
+    workbench.command("docmanager:save")
+    workbench.end_kernel("shutdown")
+    file = jupyterlab.folder / "notebooks" / path
+    file.write_text(file.read_text().replace("range(20)", "range(21)"))  # breaks its signature
+    workbench.load(path)
+    view = workbench.choose("view = lab.view()")
+    assert workbench.within(view, ".rl-saved table").is_displayed()
+    text = workbench.visible_text(view)
+    assert NO_KERNEL_NOTICE in text
+    assert "widget" not in text
 
 
 def test_benchmark_dashboard_starts_and_stops_and_an_interrupt_leaves_no_worker(

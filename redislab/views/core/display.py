@@ -1,10 +1,13 @@
 """`View`, the base class of the widgets that show a lab in a notebook and save their output.
 
-A view is displayed as one MIME bundle: a live widget for readers with a kernel, HTML that replays
-the recording for everyone else, and a line of text for a terminal. The HTML is generated when the
-cell runs, but a lab keeps running in later cells. So after each cell that changed the recording,
-the bundle is sent again under its display id, and the saved notebook (saved by a reader or by the
-website build) holds the whole run.
+A view has three forms: a live widget for readers with a kernel, HTML that replays the recording for
+everyone else, and a line of text for a terminal. JupyterLab shows an error for a widget without its
+kernel, even if the same output has HTML. So a notebook gets two outputs: the widget, and a saved
+copy with the other forms, which the widget hides.
+
+The HTML is generated when the cell runs, but a lab keeps running in later cells. So after each cell
+that changed the recording, the copy is sent again under its display id, and the saved notebook
+(saved by a reader or by the website build) holds the whole run.
 """
 
 from __future__ import annotations
@@ -25,7 +28,12 @@ from redislab.views.core.controls import Control, Panel
 from redislab.views.core.errors import describe
 from redislab.views.core.links import link_offer
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
-from redislab.views.core.static_html import recording_html
+from redislab.views.core.static_html import (
+    HAS_SAVED_COPY,
+    WIDGET_MIME_TYPE,
+    recording_html,
+    saved_copy_html,
+)
 from redislab.worlds.any_thread import any_thread
 
 if TYPE_CHECKING:
@@ -322,7 +330,17 @@ class View(metaclass=HidesOldNames):
         if self._replay is not None:
             self._replay.save_recording()
         self._displayed_revision = self.recorder.revision
-        display(self.bundle(), raw=True, display_id=self._display_id, update=True)  # type: ignore[no-untyped-call]
+        _, copy = self._outputs()
+        display(copy, raw=True, display_id=self._display_id, update=True)  # type: ignore[no-untyped-call]
+
+    def _outputs(self) -> tuple[dict[str, Any] | None, dict[str, Any]]:
+        """Split the bundle into the widget's output, if there is a widget, and the saved copy."""
+        copy = self.bundle()
+        widget = copy.pop(WIDGET_MIME_TYPE, None)
+        if self._replay is None:
+            return None, copy
+        copy["text/html"] = saved_copy_html(copy["text/html"], self._replay.comm_id)
+        return {WIDGET_MIME_TYPE: widget, "text/plain": ""}, copy
 
     def _send(self, frame: Frame) -> None:
         """Forward a new frame to all open front ends."""
@@ -340,7 +358,10 @@ class View(metaclass=HidesOldNames):
                 self._shell.events.register("post_run_cell", self._after_cell)
                 registry.register(self)  # running the cell again closes this view
         self._displayed_revision = self.recorder.revision
-        display(self.bundle(), raw=True, display_id=self._display_id)  # type: ignore[no-untyped-call]
+        widget, copy = self._outputs()
+        if widget is not None and _can_update(get_ipython()):
+            display(widget, raw=True, metadata={HAS_SAVED_COPY: True})  # type: ignore[no-untyped-call]
+        display(copy, raw=True, display_id=self._display_id)  # type: ignore[no-untyped-call]
 
     def close(self) -> None:
         """Stop updating the output after each cell; the recording stays displayed."""

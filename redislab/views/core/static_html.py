@@ -18,6 +18,7 @@ from __future__ import annotations
 
 import html
 import json
+import re
 from collections.abc import MutableMapping
 from typing import Any
 
@@ -28,9 +29,14 @@ from redislab.views.core.links import link_offer
 from redislab.views.core.recording import Recording
 
 STATIC_PATH = "_static/redislab/"
+WIDGET_MIME_TYPE = "application/vnd.jupyter.widget-view+json"
+HAS_SAVED_COPY = "redislab_has_saved_copy"
+"""The metadata key of a widget's output if the next output is its saved copy."""
 
 _PACKED_ASSETS_TAG = '<script type="text/plain" data-redislab-assets>'
-_WIDGET_MIME_TYPE = "application/vnd.jupyter.widget-view+json"
+_SAVED_COPY = re.compile(
+    r'<div class="rl-saved" [^>]*><p class="rl-notice">.*?</p>(.*)</div>', re.DOTALL
+)
 
 # Load the site's module if there is a site, or else the one embedded in the page's fragments. All
 # fragments chain on one promise, so the module is loaded once. A notebook adds fragments while
@@ -92,22 +98,39 @@ def page_html(recording: Recording) -> str:
     )
 
 
+def saved_copy_html(fragment: str, widget_id: str) -> str:
+    """Return a fragment as a notebook's stand-in for a widget, which hides it while it is there."""
+    notice = f'<p class="rl-notice">{html.escape(no_kernel_notice())}</p>'
+    return f'<div class="rl-saved" data-widget="{widget_id}">{notice}{fragment}</div>'
+
+
+def no_kernel_notice() -> str:
+    """Return the text above a view whose kernel is gone."""
+    return tr(
+        "This is only a recording, because its kernel has stopped or restarted. Run the cells"
+        " above, and then run this cell again."
+    )
+
+
 def for_site(notebook: MutableMapping[str, Any]) -> None:
     """Prepare an executed notebook (nbformat 4, as parsed JSON) for the website, in place.
 
-    Widgets would not work without their kernel, so an output with both a widget and HTML keeps only
-    the HTML. The widget state and the scripts embedded in fragments are removed.
+    Widgets would not work without their kernel, so only their HTML is kept, whether it is a saved
+    copy or in the same output. The widget state and the scripts embedded in fragments are removed.
     """
     notebook.get("metadata", {}).pop("widgets", None)
     for cell in notebook.get("cells", []):
-        for output in cell.get("outputs", []):
+        outputs = cell.get("outputs", [])
+        outputs[:] = [each for each in outputs if HAS_SAVED_COPY not in each.get("metadata", {})]
+        for output in outputs:
             data = output.get("data", {})
             page = data.get("text/html")
             if page is None:
                 continue
-            data.pop(_WIDGET_MIME_TYPE, None)
+            data.pop(WIDGET_MIME_TYPE, None)
             text = "".join(page) if isinstance(page, list) else page
-            data["text/html"] = _without_packed(text)
+            copy = _SAVED_COPY.fullmatch(text)
+            data["text/html"] = _without_packed(copy[1] if copy else text)
 
 
 def _without_packed(text: str) -> str:

@@ -8,6 +8,7 @@ updates travel through a channel, and a drawing that opens late requests the ful
 from __future__ import annotations
 
 import html
+import uuid
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -19,6 +20,7 @@ from redislab.i18n import tr, tr_label
 from redislab.views.core.assets import STYLESHEET, asset, core_script, modules
 from redislab.views.core.channel import Channel
 from redislab.views.core.controls import Control, Panel
+from redislab.views.core.static_html import no_kernel_notice
 
 if TYPE_CHECKING:
     from redislab.views.core.display import View
@@ -35,10 +37,16 @@ class ReplayWidget(anywidget.AnyWidget):
     modules = traitlets.Dict().tag(sync=True)
     live = traitlets.Bool(default_value=True).tag(sync=True)
     opens_rewound = traitlets.Bool().tag(sync=True)
+    comm_id = traitlets.Unicode().tag(sync=True)  # anywidget doesn't pass it to the script
+    no_kernel_notice = traitlets.Unicode().tag(sync=True)
 
     def __init__(self, view: View) -> None:
         first = view.recording
+        comm_id = uuid.uuid4().hex
         super().__init__(
+            model_id=comm_id,
+            comm_id=comm_id,
+            no_kernel_notice=no_kernel_notice(),
             recording=first.to_json(),
             modules=modules(first.kind),
             live=True,
@@ -49,7 +57,7 @@ class ReplayWidget(anywidget.AnyWidget):
         self.on_msg(self._on_message)
 
     def save_recording(self) -> None:
-        """Store the recording so far in the widget state that a notebook saves."""
+        """Store the recording so far in the widget state, from which the front end redraws."""
         self.recording = self._view.recording.to_json()
 
     def _on_message(self, _widget: object, message: Command, _buffers: object) -> None:

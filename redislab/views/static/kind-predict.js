@@ -75,6 +75,10 @@ export default function create({ html, tr }) {
       }
 
       stage.append(form);
+      if (meta.guess === null && stage.closest(".rl-saved, .rl-stopped")) { // a notebook without its kernel
+        fields.disabled = commit.hidden = skip.hidden = true;
+        return { show() {} };
+      }
       const kept = answers.get(meta.question); // from an earlier visit to the page (the book's progress.js)
       const fits = choices.length ? meta.choices.includes(kept) : typeof kept === "number";
       if (meta.guess !== null) lock(meta.guess);

@@ -312,17 +312,32 @@ export async function mountAll(root = document, fragments = root.querySelectorAl
   const fresh = [...fragments].filter((element) => !("mounted" in element.dataset));
   for (const element of fresh) element.dataset.mounted = ""; // before the first await: others call us too
   for (const element of fresh) {
-    const text = element.querySelector("script[type='application/json']").textContent;
-    try {
-      const recording = JSON.parse(text);
-      const view = await mount(element, recording, { resumable: window.redislabCanResume?.(recording) });
-      element.dispatchEvent(new CustomEvent("redislab:drawn", { bubbles: true, detail: { view, recording } }));
-    } catch (error) {
-      // What Python drew for pages without scripts is still there: leave it.
-      console.error("redislab: a view could not be drawn", error);
-    }
+    // A notebook's saved copy is usually hidden by its widget, and is replaced after many cells.
+    if (element.closest(".rl-saved")) whenInSight(element).then(() => mountFragment(element));
+    else await mountFragment(element);
   }
 }
+
+async function mountFragment(element) {
+  const text = element.querySelector("script[type='application/json']").textContent;
+  try {
+    const recording = JSON.parse(text);
+    const view = await mount(element, recording, { resumable: window.redislabCanResume?.(recording) });
+    element.dispatchEvent(new CustomEvent("redislab:drawn", { bubbles: true, detail: { view, recording } }));
+  } catch (error) {
+    // What Python drew for pages without scripts is still there: leave it.
+    console.error("redislab: a view could not be drawn", error);
+  }
+}
+
+const whenInSight = (element) => new Promise((resolve) => {
+  const watcher = new IntersectionObserver((seen) => {
+    if (!seen.some((one) => one.isIntersecting)) return;
+    watcher.disconnect();
+    resolve();
+  });
+  watcher.observe(element);
+});
 
 // ---- time in a simulation --------------------------------------------------------------------
 
@@ -382,10 +397,7 @@ export function grow(recording, { frames, events, meta, lists = {} }) {
  * Returns the view, and the function that disconnects it.
  */
 export async function connect({ model, el }) {
-  const files = model.get("modules");
-  use(files);
-  const language = Object.keys(files).map(languageOf).find(Boolean);
-  if (language) el.lang = language;
+  useModules(model, el);
   const recording = JSON.parse(model.get("recording"));
   const view = await mount(el, recording, {
     live: model.get("live"),
@@ -394,7 +406,7 @@ export async function connect({ model, el }) {
   });
   const time = metronome((message) => model.send(message));
   let whole = false; // what is new builds on what there was: first comes the answer to "hello"
-  // When an output is updated, JupyterLab draws it again and drops the old element without telling us.
+  // JupyterLab can take an output out of the document without telling us.
   // So a view that is not in the document ignores frames, and catches up if it ever returns.
   let hasMissedFrames = false;
   function catchUp() {
@@ -433,7 +445,69 @@ export async function connect({ model, el }) {
   return { view, disconnect };
 }
 
-/** anywidget's entry. */
-const render = async (widget) => (await connect(widget)).disconnect;
+function useModules(model, element) {
+  const files = model.get("modules");
+  use(files);
+  const language = Object.keys(files).map(languageOf).find(Boolean);
+  if (language) element.lang = language;
+}
+
+const ENDED_STATUSES = ["restarting", "autorestarting", "dead"];
+
+// Call `onGone` when a widget's kernel has ended, or at once if it already has. Returns a function that
+// stops watching. The kernel is an `IKernelConnection` of @jupyterlab/services, which other front ends lack.
+function watchKernel(model, onGone) {
+  const kernel = model.widget_manager?.kernel;
+  if (kernel === null || kernel?.hasComm?.(model.get("comm_id")) === false) onGone();
+  const onStatus = (_, status) => {
+    if (ENDED_STATUSES.includes(status)) onGone();
+  };
+  kernel?.statusChanged?.connect(onStatus);
+  kernel?.disposed?.connect(onGone);
+  return () => {
+    kernel?.statusChanged?.disconnect(onStatus);
+    kernel?.disposed?.disconnect(onGone);
+  };
+}
+
+/** anywidget's entry: draw the live view, and replace it with its replay when the kernel is gone. */
+async function render({ model, el }) {
+  const hideCopy = html("style", {}, `.rl-saved[data-widget="${model.get("comm_id")}"] { display: none; }`);
+  let isGone = false;
+  let drawn = null; // what `connect` returns
+  let queue = Promise.resolve();
+  const enqueue = (step) => (queue = queue.then(step, step));
+  const guarded = { ...model, send: (message) => isGone || model.send(message) }; // a closed comm throws
+
+  async function draw() {
+    const element = html("div");
+    const previous = drawn;
+    previous?.disconnect();
+    if (!isGone) {
+      el.replaceChildren(hideCopy, element);
+      drawn = await connect({ model: guarded, el: element });
+      return;
+    }
+    const notice = html("p", { class: "rl-notice", role: "status" }, model.get("no_kernel_notice"));
+    el.replaceChildren(hideCopy, html("div", { class: "rl-stopped" }, notice, element));
+    useModules(model, element);
+    const view = await mount(element, previous?.view.player.recording ?? JSON.parse(model.get("recording")));
+    if (previous) view.player.seek(previous.view.player.index);
+    drawn = { view, disconnect: view.destroy };
+  }
+
+  const redraw = () => enqueue(draw);
+  const stopWatching = watchKernel(model, () => {
+    if (isGone) return;
+    isGone = true;
+    redraw();
+  });
+  model.on("change:recording", redraw);
+  await (isGone ? queue : redraw());
+  return () => {
+    stopWatching();
+    enqueue(() => drawn?.disconnect());
+  };
+}
 
 export default { render };

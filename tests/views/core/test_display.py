@@ -12,6 +12,7 @@ from IPython.core.interactiveshell import InteractiveShell
 from traitlets.config import Config
 
 from redislab import SingleLab
+from redislab.views.core.static_html import WIDGET_MIME_TYPE, for_site, recording_html
 
 NOTEBOOK_CELLS = ["lab.view()", "client = lab.client()", "client.set('a', 1)", "1 + 1"]
 TERMINAL_SUMMARY = "One Redis node: redis-6379: 1 frame; a notebook shows it as a picture"
@@ -41,11 +42,25 @@ def test_notebook_output_is_updated_with_the_whole_run(shell: Any) -> None:
     shell.display_pub = publisher = CapturingDisplayPublisher()
     for cell in NOTEBOOK_CELLS:
         shell.run_cell(cell).raise_error()
-    shown = [each["data"]["text/plain"] for each in publisher.outputs]
+    widget, *copies = publisher.outputs
+    assert set(widget["data"]) == {WIDGET_MIME_TYPE, "text/plain"}
+    shown = [each["data"]["text/plain"] for each in copies]
     assert shown[0] == TERMINAL_SUMMARY
     assert len(shown) == 5
     assert "5 frames" in shown[-1]
     assert "pip install" not in publisher.outputs[-1]["data"]["text/html"]
+
+
+def test_website_gets_the_replay_without_the_widget_and_the_notice(shell: Any) -> None:
+    shell.display_pub = publisher = CapturingDisplayPublisher()
+    shell.run_cell("view = lab.view(); first = view.recording; view").raise_error()
+    cell = {"outputs": publisher.outputs[:2]}
+    assert "run this cell again" in cell["outputs"][1]["data"]["text/html"]
+    first_recording = shell.user_ns["first"]
+    for_site({"cells": [cell]})
+    assert [output["data"] for output in cell["outputs"]] == [
+        {"text/plain": TERMINAL_SUMMARY, "text/html": recording_html(first_recording, inline=False)}
+    ]
 
 
 @pytest.mark.parametrize("package", ["anywidget", "ipywidgets"])
