@@ -1,12 +1,15 @@
 """No lesson calls our server "real", whether or not the book was built with Redis installed."""
 
 import ast
+import inspect
 import re
+from importlib import import_module
 
 import pytest
 from IPython.core.inputtransformer2 import TransformerManager
 
 from tests.book.test_lessons import LESSON_PARAMS, read_cells
+from tests.lessons.test_structure import module_name
 
 # "Real sockets" and "real time" are true of our server, too.
 REAL_PROGRAM = re.compile(
@@ -21,10 +24,11 @@ def names_in(node):
     return {each.id for each in ast.walk(node) if isinstance(each, ast.Name)}
 
 
-def unguarded_claims(source):
-    """Return the strings that mention a real program, and can be shown when none is installed."""
-    if "real" not in source.lower():
-        return []
+def unguarded_claims(source, functions=()):
+    """Return the strings that mention a real program, and can be shown when none is installed.
+
+    A use of one of the `functions` counts as such a string.
+    """
     tree = ast.parse(TransformerManager().transform_cell(source))
     guards = {"server_here"}
     for node in ast.walk(tree):
@@ -46,12 +50,28 @@ def unguarded_claims(source):
         if isinstance(node, ast.If | ast.IfExp) and requires_redis(node.test):
             body = node.body if isinstance(node, ast.If) else [node.body]
             guarded |= {inner for each in body for inner in ast.walk(each)}
-    return [
+    guarded |= {node.value for node in ast.walk(tree) if is_docstring(node)}
+    uses = [node for node in ast.walk(tree) if isinstance(node, ast.Name) and node not in guarded]
+    return [node.id for node in uses if node.id in functions] + [
         node.value
         for node in ast.walk(tree)
         if isinstance(node, ast.Constant) and isinstance(node.value, str) and node not in guarded
         if REAL_PROGRAM.search(node.value) and "isn't installed" not in node.value
     ]
+
+
+def is_docstring(node):
+    return isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)
+
+
+def claiming_functions(lesson):
+    """Return the functions of a lesson's module that rely on their caller to check for Redis."""
+    module = ast.parse(inspect.getsource(import_module(module_name(lesson))))
+    sources = {x.name: ast.unparse(x) for x in module.body if isinstance(x, ast.FunctionDef)}
+    found = set()
+    while (more := {name for name in sources if unguarded_claims(sources[name], found)}) != found:
+        found = more
+    return found
 
 
 def introductions(lesson):
@@ -87,7 +107,8 @@ def test_only_a_check_for_redis_guards_a_claim(source, claims):
 def test_code_calls_a_program_real_only_if_redis_is_installed(lesson):
     cells = read_cells(lesson.path)
     sources = [cell.source for cell in cells if cell.cell_type == "code"]
-    assert [claim for source in sources for claim in unguarded_claims(source)] == []
+    functions = claiming_functions(lesson)
+    assert [claim for source in sources for claim in unguarded_claims(source, functions)] == []
 
 
 @pytest.mark.parametrize("lesson", LESSON_PARAMS)

@@ -1,14 +1,16 @@
 """Slider figures: their data, their forms without scripts, and their errors."""
 
 import ast
+import inspect
 import math
+from importlib import import_module
 
-import nbformat
 import pytest
 
 from book.tools.lessons import lessons
 from redislab.views import Bar, Boxes, Curve, Figure, Limit, Outcome, Slider, Ticks
 from tests.book.conftest import ROOT
+from tests.lessons.test_structure import collapsed_cells, module_name
 
 LESSONS_WITH_FIGURES = [each for each in lessons(ROOT) if "/06-" not in each.name]
 
@@ -75,22 +77,32 @@ def test_mistakes_name_their_cause(make, message):
         make()
 
 
-def shows_figure(cell):
-    if cell.cell_type != "code" or "\nFigure(" not in f"\n{cell.source}":
-        return False
-    return ast.unparse(ast.parse(cell.source).body[-1]).startswith("Figure(")
+def figure_functions(lesson):
+    """Return the calls in each function of a lesson's module that makes a figure, by its name."""
+    module = ast.parse(inspect.getsource(import_module(module_name(lesson))))
+    calls = {
+        function.name: {
+            ast.unparse(node.func): node
+            for node in ast.walk(function)
+            if isinstance(node, ast.Call)
+        }
+        for function in module.body
+        if isinstance(function, ast.FunctionDef)
+    }
+    return {name: found for name, found in calls.items() if "Figure" in found}
 
 
 @pytest.mark.parametrize("lesson", LESSONS_WITH_FIGURES, ids=lambda lesson: lesson.name)
 def test_lesson_has_a_figure_whose_code_is_hidden(lesson):
-    cells = list(filter(shows_figure, nbformat.read(lesson.path, as_version=4).cells))
-    assert cells
-    assert all("hide-input" in cell.metadata.tags for cell in cells)
+    hidden = "\n".join(cell.source for cell in collapsed_cells(lesson))
+    assert any(f"{name}(" in hidden for name in figure_functions(lesson))
 
 
 @pytest.mark.parametrize("lesson", LESSONS_WITH_FIGURES, ids=lambda lesson: lesson.name)
 def test_figures_with_bars_name_the_unit_of_their_scale(lesson):
-    cells = filter(shows_figure, nbformat.read(lesson.path, as_version=4).cells)
-    calls = [ast.parse(cell.source).body[-1].value for cell in cells if "Bar(" in cell.source]
-    without_unit = [call for call in calls if "unit" not in {each.arg for each in call.keywords}]
-    assert [ast.unparse(call.args[0]) for call in without_unit] == []
+    without_unit = [
+        name
+        for name, calls in figure_functions(lesson).items()
+        if "Bar" in calls and "unit" not in {each.arg for each in calls["Figure"].keywords}
+    ]
+    assert without_unit == []
