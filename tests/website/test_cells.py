@@ -177,7 +177,7 @@ def test_answer_from_an_edition_without_checks_can_get_the_starter_code(page):
 
 
 def test_resumed_lab_survives_running_later_cells_and_reports_when_blocked(page):
-    view_cell = page.find(".view()")
+    view_cell = page.find("opening_view(")
     page.wait("return cells[arguments[0]].querySelector('.lab-alive button')", view_cell).send_keys(
         Keys.ENTER
     )
@@ -193,7 +193,7 @@ def test_resumed_lab_survives_running_later_cells_and_reports_when_blocked(page)
 
 
 def test_endless_output_is_capped_and_can_be_stopped(page):
-    view_cell = page.find(".view()")
+    view_cell = page.find("opening_view(")
     page.run_cell(page.find(GET_CELL_CODE))
     assert count_elements(page, view_cell, ".lab-living") == 1
     cell = page.first_answer_index()

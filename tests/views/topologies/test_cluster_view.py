@@ -1,6 +1,5 @@
 """Tests for the Cluster widget: the slot map, failure flags, and the client's slot map."""
 
-import json
 import shutil
 from dataclasses import replace
 from itertools import pairwise
@@ -9,12 +8,12 @@ import pytest
 
 from redislab import ClusterLab
 from redislab.labs.cluster.snapshot import parse_cluster_nodes, to_slot_ranges
+from redislab.lessons.cluster.build_a_cluster import opening_view
 from redislab.views import slot_migration
 from redislab.views.core.fallback import fallback_html
 from redislab.views.core.static_html import page_html
 from redislab.views.resume import resume_recording
 from redislab.views.topologies.cluster_changes import SLOTS, changes_between
-from tests.conventions.source_files import ROOT
 
 needs_chromium = pytest.mark.skipif(
     not (shutil.which("chromium") and shutil.which("chromedriver")), reason="needs chromium"
@@ -174,10 +173,7 @@ def test_migrated_key_is_a_labeled_message():
 @pytest.fixture(scope="module")
 def building():
     """The recording that opens lesson 4.1."""
-    notebook = json.loads((ROOT / "notebooks/04-cluster/build-a-cluster.ipynb").read_text())
-    names = {"seed": 1}
-    exec("".join(notebook["cells"][2]["source"]), names)
-    return names["view"].recording
+    return opening_view(seed=1).recording
 
 
 @pytest.mark.end_to_end

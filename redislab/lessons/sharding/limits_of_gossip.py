@@ -1,0 +1,325 @@
+"""The checkers and figures of lesson 5.1, The Limits of Gossip."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING
+
+from redis.crc import key_slot
+
+from redislab import SingleLab
+from redislab.experiments.gossip import analysis as gossip
+from redislab.i18n import tr, trc
+from redislab.labs.core.arguments import WorldName
+from redislab.views import Bar, Curve, Figure, GossipView, Outcome, Slider, Table, exercise, require
+from redislab.views.sliders import Color
+
+if TYPE_CHECKING:
+    from redislab.experiments.big_key import MigrationStall, ValueType
+
+__all__ = [
+    "check_bus_budget",
+    "check_savings",
+    "check_split",
+    "compare_with_model",
+    "discovery_runs",
+    "message_figure",
+    "message_parts",
+    "newcomer_view",
+    "news_figure",
+    "opening_view",
+    "time_migrations",
+    "traffic_curves",
+    "traffic_table",
+]
+
+_KeyFor = Callable[[int], str | bytes]
+"""A reader's function that returns the key of a player's sorted set."""
+
+_NOT_MODELED = "\N{EN DASH}"
+
+
+def opening_view(seed: int) -> GossipView:
+    """Record twelve nodes that notice that one of them has frozen."""
+    view = GossipView(12, 5.0, seed=seed, title=tr("A node freezes"))
+    view.run_for(1)
+    view.silence("n4")
+    view.run_for(9)
+    assert any(event.kind == "n4: fail" for event in view.recording.events)
+    view.open_at(0.6)
+    view.suggest(("n1", "CLUSTER NODES"), ("n1", "CLUSTER INFO"))
+    return view
+
+
+def message_parts(nodes: int) -> tuple[int, int, int]:
+    """Return the bytes of a PING's sender details, slot bitmap and gossip entries."""
+    sizes = (208, 16_384 // 8, 104 * gossip.entries(nodes))
+    assert sum(sizes) == gossip.message_bytes(nodes)
+    return sizes
+
+
+def message_figure() -> Figure:
+    """Split a PING into its parts, for each size of cluster."""
+
+    def draw(nodes: int) -> Outcome:
+        sender, bitmap, entries = message_parts(nodes)
+        total = sender + bitmap + entries
+        parts: list[tuple[str, int, int, Color]] = [
+            (trc("part of a PING", "sender"), 0, sender, "gray"),
+            (tr("slot bitmap"), sender, bitmap, "blue"),
+            (trc("part of a PING", "gossip"), sender + bitmap, entries, "amber"),
+        ]
+        return Outcome(
+            tr(
+                "With {nodes:,} nodes, a message mentions {mentioned} of them and has {total:,} "
+                "bytes. The bitmap never grows, and is {share:.0%} of that.",
+                nodes=nodes,
+                mentioned=gossip.entries(nodes),
+                total=total,
+                share=bitmap / total,
+            ),
+            *(
+                Bar(label, size, tr("{size:,} bytes", size=size), color, start=start)
+                for label, start, size, color in parts
+            ),
+        )
+
+    return Figure(
+        tr("What fills a PING as the cluster grows?"),
+        draw,
+        Slider(trc("slider", "nodes"), [12, 30, 50, 100, 200, 300, 500, 750, 1000]),
+        unit=trc("unit", "bytes"),
+        source=tr("Computed from the message format of Redis 7.0."),
+    )
+
+
+def traffic_curves(seed: int) -> dict[float, list[gossip.Traffic]]:
+    """Model the bus traffic of growing clusters, for node timeouts of 15 seconds and 1 second."""
+    return {
+        15.0: [gossip.traffic(nodes, 15.0, seed=seed) for nodes in (6, 12, 20, 50, 100, 200)],
+        1.0: [gossip.traffic(nodes, 1.0, seed=seed, seconds=2) for nodes in (6, 12, 20, 50)],
+    }
+
+
+def traffic_table(runs: Iterable[gossip.Traffic]) -> Table:
+    """Compare what a node sends in runs with a 15-second timeout with the upper bound."""
+    modeled = {run.nodes: run for run in runs}
+    # The lesson's text says that each of 100 nodes receives about ten messages a second.
+    assert 8 < modeled[100].messages_per_node < 12
+    rows = []
+    for nodes in (12, 100, 200, 1000):
+        bound, run = gossip.max_messages_per_node(nodes), modeled.get(nodes)
+        rows.append(
+            {
+                trc("column", "nodes"): nodes,
+                tr("model: messages/s"): f"{run.messages_per_node:.0f}" if run else _NOT_MODELED,
+                tr("model: kB/s"): f"{run.bytes_per_node / 1000:,.0f}" if run else _NOT_MODELED,
+                tr("bound: messages/s"): f"{bound:.0f}",
+                tr("bound: kB/s"): f"{bound * gossip.message_bytes(nodes) / 1000:,.0f}",
+            }
+        )
+    caption = tr(
+        "What each node sends with a 15-second timeout (1,000 nodes are too many to model here)"
+    )
+    return Table.of(rows, caption=caption)
+
+
+def discovery_runs(seed: int) -> dict[int, list[list[float]]]:
+    """Return when the nodes hear of a newcomer: three runs for each size, the fastest first."""
+    return {
+        nodes: sorted(
+            (gossip.discovery_times(nodes, 15.0, seed=seed + run) for run in range(3)), key=max
+        )
+        for nodes in (12, 25, 50, 100)
+    }
+
+
+def news_figure(heard: Mapping[int, Sequence[Sequence[float]]]) -> Figure:
+    """Plot the share of nodes that know a newcomer over time, for the `discovery_runs`."""
+    styles: list[tuple[str, Color]] = [
+        (tr("fastest run"), "teal"),
+        (trc("one of three runs", "median"), "blue"),
+        (trc("one of three runs", "slowest"), "amber"),
+    ]
+
+    def draw(nodes: int) -> Outcome:
+        median = heard[nodes][1]
+        curves = []
+        for run, (label, color) in zip(heard[nodes], styles, strict=True):
+            points = [(at, 100 * count / len(run)) for count, at in enumerate(run, 1)]
+            curves.append(Curve(label, [(0, 0), *points], color))
+        return Outcome(
+            tr(
+                "In the median run, half of the {nodes} nodes know after {half:.1f} s, and the "
+                "last after {last:.1f} s. A message mentions only {mentioned} nodes, so a "
+                "straggler can get many messages before one names the newcomer.",
+                nodes=nodes,
+                half=median[nodes // 2 - 1],
+                last=median[-1],
+                mentioned=gossip.entries(nodes),
+            ),
+            *curves,
+        )
+
+    return Figure(
+        tr("How fast does news spread in a bigger cluster?"),
+        draw,
+        Slider(trc("slider", "nodes"), list(heard), start=max(heard)),
+        x=tr("seconds since CLUSTER MEET"),
+        y=tr("% of nodes that know"),
+        source=tr("The model with a 15-second timeout, three runs for each size."),
+    )
+
+
+def newcomer_view(seed: int) -> GossipView:
+    """Record twelve nodes that learn of a thirteenth by gossip."""
+    view = GossipView(12, 5.0, seed=seed, title=tr("A node joins"))
+    view.run_for(1)
+    view.add()
+    view.run_for(5)
+    view.open_at(1.0)
+    view.suggest(("n5", "CLUSTER INFO"))
+    return view
+
+
+def time_migrations(world: WorldName) -> list[MigrationStall]:
+    """Migrate lists and then sorted sets of growing sizes, in "live" or "redis"."""
+    from redislab.experiments.big_key import ServerPair
+
+    kinds: list[ValueType] = ["list", "sorted set"]
+    sizes = [2_000, 20_000, 200_000] if world == "redis" else [2_000, 20_000]
+    with ServerPair(world, own_process=True) as pair:
+        return [pair.move(kind, size) for kind in kinds for size in sizes]
+
+
+def compare_with_model(seconds: float, seed: int) -> tuple[float, str]:
+    """Measure twelve Redis servers; return their messages relative to the model's, and a report."""
+    from redislab.experiments.gossip.real import BusLab
+
+    with BusLab(12, 1.0, metered=True, seed=seed) as bus:
+        bus.run_for(1)
+        real = bus.traffic(seconds)
+        failed = bus.detection().failed
+    model = gossip.traffic(12, 1.0, seed=seed, seconds=4)
+    lines = (
+        tr(
+            "messages a second per node: {real:.1f} (model: {model:.1f})",
+            real=real.messages_per_node,
+            model=model.messages_per_node,
+        ),
+        tr(
+            "bytes per message: {real:.0f} (model: {model})",
+            real=real.bytes / (real.pings + real.pongs),
+            model=gossip.message_bytes(12),
+        ),
+        tr("a silent node is flagged as failed after {failed:.1f} timeouts", failed=failed),
+    )
+    return real.messages_per_node / model.messages_per_node, "\n".join(lines)
+
+
+@exercise
+def check_bus_budget(timeout_ms: int) -> str:
+    """Check the shortest node timeout that keeps each of 100 nodes within its budget."""
+    require(timeout_ms >= 100, tr("cluster-node-timeout is in milliseconds."))
+    require(timeout_ms % 1000 == 0, tr("Round up to a whole second."))
+    sent = gossip.max_messages_per_node(100, timeout_ms / 1000) * gossip.message_bytes(100)
+    result = tr("Each node sends up to {sent:,.0f} bytes a second.", sent=sent)
+    require(
+        sent < 215_000,
+        tr(
+            "{result} A node pings each peer twice per timeout, and it also sends a PONG for every "
+            "PING it gets.",
+            result=result,
+        ),
+    )
+    require(
+        sent <= 125_000,
+        tr(
+            "{result} That's over budget. Did you count the gossip entries, and the random PING "
+            "every second?",
+            result=result,
+        ),
+    )
+    require(timeout_ms <= 12_000, tr("{result} A shorter timeout fits, too.", result=result))
+    return result
+
+
+@exercise
+def check_savings(node_count: int, timeout_ms: int) -> str:
+    """Check a cluster in which counting gossip as a PONG saves more than half of the messages."""
+    require(3 <= node_count <= 100, tr("Choose 3 to 100 nodes."))
+    require(1000 <= timeout_ms <= 15_000, tr("Choose 1,000 to 15,000 ms."))
+    new, old = (
+        gossip.traffic(node_count, timeout_ms / 1000, trust_gossip=trusted).messages_per_node
+        for trusted in (True, False)
+    )
+    result = tr(
+        "Each node sends {new:.1f} messages a second instead of {old:.1f}, which saves "
+        "{saved:.0%}.",
+        new=new,
+        old=old,
+        saved=1 - new / old,
+    )
+    require(
+        new < old / 2,
+        tr(
+            "{result} Gossip saves a PING only if news of that peer arrives, and is still fresh "
+            "when it does.",
+            result=result,
+        ),
+    )
+    return result
+
+
+@exercise
+def check_split(key_for: _KeyFor) -> str:
+    """Check a function that spreads 2,000 players over a few small sorted sets."""
+    buckets: dict[str | bytes, dict[str, int]] = {}
+    for player in range(2000):
+        buckets.setdefault(key_for(player), {})[str(player)] = player
+    require(len(buckets) <= 20, tr("That makes {keys:,} keys.", keys=len(buckets)))
+    with SingleLab() as trial:
+        scores = trial.client()
+        for name, members in buckets.items():
+            scores.zadd(name, members)
+        biggest = max(map(len, buckets.values()))
+        require(biggest <= 250, tr("The biggest key has {biggest:,} members.", biggest=biggest))
+        require(
+            all(scores.zscore(key_for(player), player) == player for player in range(0, 2000, 40)),
+            tr("ZSCORE can't find some players. A player's key must be the same every time."),
+        )
+    players = range(0, 2000, 41)
+    require(
+        _keys_in_another_process(key_for, players) == [key_for(player) for player in players],
+        tr(
+            "Another process would look in other keys. Python's hash() of a string changes with "
+            "every start."
+        ),
+    )
+    per_slot = Counter[int]()
+    for name, members in buckets.items():
+        per_slot[key_slot(name if isinstance(name, bytes) else str(name).encode())] += len(members)
+    fullest_slot = max(per_slot.values())
+    require(
+        fullest_slot <= 250,
+        tr(
+            "{members:,} members are in one hash slot, so their keys migrate together.",
+            members=fullest_slot,
+        ),
+    )
+    return tr(
+        "{keys} keys, and the biggest has {biggest} members.", keys=len(buckets), biggest=biggest
+    )
+
+
+def _keys_in_another_process(key_for: _KeyFor, players: Iterable[int]) -> list[str | bytes]:
+    """Call `key_for` with a `hash` that salts strings differently, as another process would."""
+    names = getattr(key_for, "__globals__", {})
+    if "hash" in names:
+        return [key_for(player) for player in players]
+    names["hash"] = lambda value: hash(value[::-1] * 2 if isinstance(value, str | bytes) else value)
+    try:
+        return [key_for(player) for player in players]
+    finally:
+        del names["hash"]
