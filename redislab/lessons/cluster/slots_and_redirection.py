@@ -84,8 +84,7 @@ def migration_view(seed: int) -> ClusterView:
     """Record the lesson's migration of two keys, with a GET during it and one after it."""
     slot = key_slot(b"{paris}")
     with ClusterLab(replicas=0, seed=seed) as stage:
-        source = stage.owner(slot)
-        target = next(node for node in stage.masters if node != source)
+        source, target = stage.find("redis-3"), stage.find("redis-1")
         source_id, target_id = stage.id_of(source), stage.id_of(target)
         stage.cli("MSET {paris}:hotels 1600 {paris}:trains 7", source)
         view = stage.view()
