@@ -1,6 +1,8 @@
 """The search of lesson 7.9: which runs it tries, how it judges them, and where it gives up."""
 
 import asyncio
+from dataclasses import replace
+from itertools import permutations
 from math import comb
 
 import pytest
@@ -40,6 +42,47 @@ def test_every_interleaving_of_two_pipelines_is_tried_once():
 def test_nothing_gets_into_a_transaction():
     result = explore(pushes(2, transaction=True), recording("a", "b"), fault="crash")
     assert logs(result) == ["aabb", "bbaa"]
+
+
+async def push_with_gather(cache, _name):
+    await asyncio.gather(*(cache.rpush("log", each) for each in "123"), return_exceptions=True)
+    await cache.rpush("log", ".")
+
+
+async def push_with_task_group(cache, _name):
+    async with asyncio.TaskGroup() as group:
+        for each in "123":
+            group.create_task(cache.rpush("log", each))
+    await cache.rpush("log", ".")
+
+
+@pytest.mark.parametrize("function", [push_with_gather, push_with_task_group])
+def test_concurrent_commands_of_one_request_run_in_every_order_and_crash_anywhere(function):
+    finished = ["".join(each) + "." for each in permutations("123")]
+    crashed = ["".join(each) for count in (1, 2, 3) for each in permutations("123", count)]
+    assert logs(explore(function, recording("a"), fault="crash")) == sorted(finished + crashed)
+
+
+def test_concurrent_task_can_take_two_steps_before_its_sibling_takes_one():
+    async def push_twice(cache):
+        await asyncio.gather(cache.rpush("log", "1"))
+        await asyncio.gather(cache.rpush("log", "2"))
+
+    async def push(cache, _name):
+        await asyncio.gather(push_twice(cache), cache.rpush("log", "x"))
+
+    assert logs(explore(push, recording("a"))) == ["12x", "1x2", "x12"]
+
+
+def test_rivals_arrive_in_order_at_every_point_and_are_not_interrupted():
+    scenario = replace(recording("a", "b", "c"), rivals=("b", "c"))
+    result = explore(pushes(2, transaction=False), scenario)
+    assert logs(result) == ["aabbcc", "abbacc", "abbcca", "bbaacc", "bbacca", "bbccaa"]
+
+
+def test_lockstep_is_one_run_in_which_the_actors_take_turns():
+    scenario = replace(recording("a", "b", "c"), lockstep=True)
+    assert logs(explore(pushes(2, transaction=False), scenario)) == ["abcabc"]
 
 
 def test_transaction_prints_a_line_for_each_command():
@@ -93,13 +136,14 @@ def test_loading_a_script_is_not_a_step():
     assert logs(explore(push, recording("a", "b"))) == ["ab", "ba"]
 
 
-def test_request_that_polls_for_a_lock_lets_the_holder_finish():
+@pytest.mark.parametrize("rivals", [(), ("b",)])
+def test_request_that_polls_for_a_lock_lets_the_holder_finish(rivals):
     async def push(cache, name):
         while not await cache.set("lock", name, nx=True):
             continue
         await cache.pipeline().rpush("log", name).delete("lock").execute()
 
-    result = explore(push, recording("a", "b"))
+    result = explore(push, replace(recording("a", "b"), rivals=rivals))
     assert result.is_complete
     assert set(logs(result)) == {"ab", "ba"}
 
@@ -124,6 +168,11 @@ def test_search_that_is_cut_short_says_so(monkeypatch):
     monkeypatch.setattr(search, "RUNS_MAX", 3)
     result = explore(pushes(2, transaction=False), recording("a", "b"))
     assert str(result) == "None of the first 3 runs went wrong."
+
+
+def test_caller_can_limit_the_runs():
+    result = explore(pushes(2, transaction=False), recording("a", "b"), runs_max=2)
+    assert (len(result.runs), result.is_complete) == (2, False)
 
 
 async def forgets_await(cache, _name):

@@ -3,6 +3,8 @@
 A step is one command, or everything from MULTI to EXEC, because Redis runs none of a transaction
 before its EXEC. A pipeline without a transaction has a step for each command. The faults happen in
 the connection, below redis-py's retries, so that its own error handling runs.
+
+A request that uses `asyncio.gather` or starts tasks has several steps ready, and any can be next.
 """
 
 from __future__ import annotations
@@ -12,6 +14,7 @@ import inspect
 import io
 from collections import deque
 from collections.abc import Awaitable, Callable, Iterable, Iterator
+from contextlib import contextmanager
 from typing import Any
 
 import redis
@@ -25,6 +28,8 @@ Command = list[bytes]
 # These don't touch the data, so their order makes no difference.
 _HOUSEKEEPING = frozenset({b"AUTH", b"CLIENT", b"HELLO", b"PING", b"SCRIPT", b"SELECT", b"UNWATCH"})
 _REPLY_LENGTH_MAX = 40
+# The event loop's iterations for a result to pass through nested tasks, and lead to a new command.
+_SETTLE_ITERATIONS = 8
 
 
 class _Crash(BaseException):
@@ -44,18 +49,25 @@ class Actor:
         self._client = client
         self._run = Run()
         self._task: asyncio.Task[None] | None = None
-        self._turn: asyncio.Future[str] | None = None
-        self._stopped = asyncio.Event()
-        self._sending = asyncio.Lock()
+        self._turns: dict[asyncio.Future[str], list[Command]] = {}
+        self._in_flight = 0
+        self._changed = asyncio.Event()
         self._has_crashed = False
         self._kept_fault: str | None = None
-        make_connection = client.connection_pool.make_connection
-        client.connection_pool.make_connection = lambda: self._intercept(make_connection())
+        pool = client.connection_pool
+        make_connection, get_connection = pool.make_connection, pool.get_connection
+
+        async def connect(*args: Any, **options: Any) -> Any:
+            with self._using_network():
+                return await get_connection(*args, **options)
+
+        pool.make_connection = lambda: self._intercept(make_connection())
+        pool.get_connection = connect
 
     @property
-    def is_waiting(self) -> bool:
-        """Whether the request has another command to send."""
-        return self._turn is not None
+    def ready_steps(self) -> int:
+        """The number of steps that the request could take next."""
+        return len(self._turns)
 
     async def start(self, run: Run, function: Function, arguments: tuple[Any, ...]) -> None:
         """Run a new request up to its first command, and record its steps in `run`."""
@@ -63,26 +75,56 @@ class Actor:
         self._task = asyncio.create_task(self._request(function, arguments))
         await self._until_stopped()
 
-    async def advance(self, fault: str = "") -> None:
-        """Take one step, with the fault "crash", "lost reply" or none, and run up to the next."""
-        turn, self._turn = self._turn, None
-        if turn is not None:
+    async def advance(self, fault: str = "", index: int = 0) -> None:
+        """Take a ready step, with a "crash", a "lost reply" or no fault, and run up to the next."""
+        if fault == "crash":
+            self._record("", trc("request", "crashes"))
+            self._crash()
+        else:
+            # The order in which steps get ready depends on which connections are open already.
+            turn = sorted(self._turns, key=self._turns.__getitem__)[index]
+            del self._turns[turn]
             turn.set_result(fault)
-            await self._until_stopped()
+        await self._until_stopped()
 
     async def stop(self) -> None:
         """End the request wherever it is, and close its connections."""
-        self._has_crashed, self._turn = True, None
+        self._crash()
         if self._task is not None:
             self._task.cancel()
             await asyncio.gather(self._task, return_exceptions=True)
         await self._client.connection_pool.disconnect()
 
+    def _crash(self) -> None:
+        self._has_crashed = True
+        while self._turns:
+            turn, _ = self._turns.popitem()
+            if not turn.cancelled():
+                turn.set_result("crash")
+
     async def _until_stopped(self) -> None:
-        self._stopped.clear()
-        await self._stopped.wait()
-        if self._task is not None and self._task.done():
+        """Wait until the request has ended or waits for a turn, and so do its other tasks."""
+        assert self._task is not None
+        self._changed.set()
+        while self._changed.is_set():
+            self._changed.clear()
+            if self._in_flight or not (self._turns or self._task.done()):
+                await self._changed.wait()
+            else:
+                for _ in range(_SETTLE_ITERATIONS):
+                    await asyncio.sleep(0)
+        if self._task.done():
             self._task.result()  # raises the function's own errors
+
+    @contextmanager
+    def _using_network(self) -> Iterator[None]:
+        self._in_flight += 1
+        self._changed.set()
+        try:
+            yield
+        finally:
+            self._in_flight -= 1
+            self._changed.set()
 
     async def _request(self, function: Function, arguments: tuple[Any, ...]) -> None:
         try:
@@ -93,12 +135,14 @@ class Actor:
             if not self._has_crashed:
                 self._run.answers[self.name] = bool(result)
                 self._record("", trc("request", "returns {value!r}", value=result))
-        except _Crash:
+        except (_Crash, BaseExceptionGroup):  # a TaskGroup wraps the crash
+            if not self._has_crashed:
+                raise
             await self._client.connection_pool.disconnect()
         except (redis.ConnectionError, redis.TimeoutError) as error:
             self._record("", trc("request", "raises {exception}", exception=type(error).__name__))
         finally:
-            self._stopped.set()
+            self._changed.set()
 
     def _intercept(self, connection: Any) -> Any:
         """Make a connection read each step's replies at once, and keep them for redis-py."""
@@ -106,13 +150,14 @@ class Actor:
         unread: deque[Any] = deque()
 
         async def exchange(commands: list[Command]) -> list[Any]:
-            await send(connection.pack_commands(commands), check_health=False)
             replies = []
-            for _ in commands:
-                try:
-                    replies.append(await read())
-                except redis.ResponseError as error:
-                    replies.append(error)
+            with self._using_network():
+                await send(connection.pack_commands(commands), check_health=False)
+                for _ in commands:
+                    try:
+                        replies.append(await read())
+                    except redis.ResponseError as error:
+                        replies.append(error)
             return replies
 
         async def send_steps(packed: Iterable[bytes], *_: Any, **__: Any) -> None:
@@ -121,10 +166,9 @@ class Actor:
                 if commands[0][0].upper() in _HOUSEKEEPING:
                     replies += await exchange(commands)
                     continue
-                async with self._sending:
-                    fault = await self._wait_for_turn()
-                    replies += await exchange(commands)
-                    self._finish_step(commands, replies[-1], fault)
+                fault = await self._wait_for_turn(commands)
+                replies += await exchange(commands)
+                self._finish_step(commands, replies[-1], fault)
             unread.extend(replies)
 
         async def next_reply(*_: Any, **__: Any) -> Any:
@@ -135,17 +179,19 @@ class Actor:
         connection.send_packed_command, connection.read_response = send_steps, next_reply
         return connection
 
-    async def _wait_for_turn(self) -> str:
+    async def _wait_for_turn(self, commands: list[Command]) -> str:
         if self._has_crashed:
             raise _Crash
         fault, self._kept_fault = self._kept_fault, None
         if fault is None:
-            self._turn = asyncio.get_running_loop().create_future()
-            self._stopped.set()
-            fault = await self._turn
+            turn: asyncio.Future[str] = asyncio.get_running_loop().create_future()
+            self._turns[turn] = commands
+            self._changed.set()
+            try:
+                fault = await turn
+            finally:
+                self._turns.pop(turn, None)  # the request may have canceled this step
         if fault == "crash":
-            self._has_crashed = True
-            self._record("", trc("request", "crashes"))
             raise _Crash
         return fault
 

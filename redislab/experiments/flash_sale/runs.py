@@ -24,6 +24,11 @@ class Scenario:
         judge: Returns what is wrong with a finished run, or "".
         shown_key: A string key whose value is recorded after each step, for a diagram.
         first: An actor that finishes, without a fault, before the others begin.
+        rivals: Actors that arrive in this order, each at any point, and run without a fault or an
+            interruption unless they poll. That reaches a second conflict in dozens of runs, where
+            all interleavings of three requests would be thousands.
+        lockstep: Whether the actors take one step each in turn. That is a single run, in which
+            every request conflicts with all the others.
     """
 
     requests: Mapping[str, tuple[Any, ...]]
@@ -31,6 +36,8 @@ class Scenario:
     judge: Callable[[Run], str]
     shown_key: str = ""
     first: str = ""
+    rivals: tuple[str, ...] = ()
+    lockstep: bool = False
 
 
 @dataclass(frozen=True)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import replace
-from typing import Any
+from typing import Any, NamedTuple
 
 from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
@@ -29,10 +29,12 @@ def explore(
     fault: str = "",
     retries: int = 1,
     seed: int = 0,
+    runs_max: int | None = None,
 ) -> Search:
     """Run a scenario's requests in every order in which their commands can reach one server.
 
-    The search ends early after `RUNS_MAX` runs, or at a run that doesn't finish.
+    That includes every order of the commands that one request sends concurrently.
+    The search ends early after `runs_max` runs, or at a run that doesn't finish.
 
     Args:
         function: An async function of a redis-py client and a request's arguments.
@@ -42,6 +44,7 @@ def explore(
             between two commands. "lost reply" breaks the connection after Redis ran a command.
         retries: How often redis-py resends a command after a connection error.
         seed: The lab's seed.
+        runs_max: The most runs to try. None means `RUNS_MAX`.
 
     Raises:
         ValueError: There is no such fault.
@@ -52,7 +55,7 @@ def explore(
         stage = Stage(lab, function, scenario, retries=retries)
         runs: list[Run] = []
         choices: list[int] = []
-        while len(runs) < RUNS_MAX:
+        while len(runs) < (RUNS_MAX if runs_max is None else runs_max):
             run = Run()
             runs.append(run)
             widths = lab.run(stage.play(run, choices, fault))
@@ -65,6 +68,14 @@ def explore(
                 return Search(tuple(runs), is_complete=True)
             choices = [*choices[: untried[-1]], choices[untried[-1]] + 1]
         return Search(tuple(runs), is_complete=False)
+
+
+class _Move(NamedTuple):
+    """An actor, which of its ready steps it takes, and the fault that hits it."""
+
+    actor: Actor
+    step: int = 0
+    fault: str = ""
 
 
 class Stage:
@@ -114,9 +125,9 @@ class Stage:
                     choice = choices[len(widths)] if len(widths) < len(choices) else 0
                     widths.append(len(moves))
                     # Code that draws random numbers may have fewer moves than it had before.
-                    actor, injected = moves[min(choice, len(moves) - 1)]
-                    fault = "" if injected else fault
-                    await self._step(run, actor, injected)
+                    move = moves[min(choice, len(moves) - 1)]
+                    fault = "" if move.fault else fault
+                    await self._step(run, move)
                 is_finished = not moves
         except TimeoutError:
             if not deadline.expired():
@@ -134,20 +145,41 @@ class Stage:
         await self._read_data(run)
         return widths
 
-    def _moves(self, run: Run, fault: str) -> list[tuple[Actor, str]]:
-        waiting = [each for each in self._actors if each.is_waiting]
-        if first := [(each, "") for each in waiting if each.name == self._scenario.first]:
-            return first
-        if len(waiting) > 1 and len(run.steps) > 1 and run.steps[-1] == run.steps[-2]:
-            # An actor that polls has to let another one move.
-            waiting = [each for each in waiting if each.name != run.steps[-1].actor]
-        begun = {step.actor for step in run.steps}
-        victims = [each for each in waiting if fault != "crash" or each.name in begun]
-        return [(each, "") for each in waiting] + [(each, fault) for each in victims if fault]
+    def _moves(self, run: Run, fault: str) -> list[_Move]:
+        scenario, begun = self._scenario, {step.actor for step in run.steps}
+        moves, faulty = [], []
+        for actor in self._next_actors(run):
+            if actor.name in (scenario.first, *scenario.rivals) or scenario.lockstep:
+                moves.append(_Move(actor))
+                continue
+            moves += [_Move(actor, index) for index in range(actor.ready_steps)]
+            if fault == "lost reply":
+                faulty += [_Move(actor, index, fault) for index in range(actor.ready_steps)]
+            elif fault and actor.name in begun:
+                faulty.append(_Move(actor, fault=fault))
+        return moves + faulty
 
-    async def _step(self, run: Run, actor: Actor, fault: str) -> None:
+    def _next_actors(self, run: Run) -> list[Actor]:
+        """Return the actors that may take the next step."""
+        scenario = self._scenario
+        waiting = {each.name: each for each in self._actors if each.ready_steps}
+        if scenario.first in waiting:
+            return [waiting[scenario.first]]
+        if scenario.lockstep:
+            latest = {step.actor: at for at, step in enumerate(run.steps)}
+            return sorted(waiting.values(), key=lambda each: latest.get(each.name, -1))[:1]
+        for name in [name for name in scenario.rivals if name in waiting][1:]:
+            del waiting[name]
+        if len(waiting) > 1 and run.steps and (last := run.steps[-1].actor) in waiting:
+            if run.steps[-1:] == run.steps[-2:-1]:
+                del waiting[last]  # an actor that polls has to let another one move
+            elif last in scenario.rivals:
+                return [waiting[last]]
+        return list(waiting.values())
+
+    async def _step(self, run: Run, move: _Move) -> None:
         first = len(run.steps)
-        await actor.advance(fault)
+        await move.actor.advance(move.fault, move.step)
         if key := self._scenario.shown_key:
             shown = f"{key}: {await self._admin.get(key)}"
             run.steps[first:] = [replace(each, shown=shown) for each in run.steps[first:]]
