@@ -9,9 +9,13 @@ An exercise runs as it does on the website: in `sim`, after only the cells that 
       - code: check_quorum(4 - 2)
         right: true
         exhaustive: true
+      - code: check_quorum(0)
+        says: one bad link
+        misjudged: true
 
-An answer that a checker has ever misjudged is not `exhaustive`, so that CI tries it. In
-`SLOW_LESSONS`, CI tries only each exercise's first mistake; `test_runs.py` runs their solutions.
+CI tries the answers that are not `exhaustive`. In `SLOW_LESSONS`, it tries only each exercise's
+first mistake, and `test_runs.py` runs their solutions. Mark an answer that a checker has ever got
+wrong as `misjudged`, and CI tries it in any lesson.
 """
 
 from itertools import count
@@ -19,11 +23,11 @@ from pathlib import Path
 
 import pytest
 import yaml
+from book.tools.solutions import read_notebook
 
 from book.alive.cells import Cells
 from book.alive.syntax import required_cells
 from book.tools.lessons import lessons
-from book.tools.solutions import read_notebook
 from redislab.labs import Lab
 from redislab.views import Feedback
 from tests.conventions.source_files import ROOT
@@ -45,6 +49,12 @@ EXERCISES = [
 
 def other_answers(lesson):
     return yaml.safe_load((MISTAKES_FOLDER / f"{lesson.path.stem}.yml").read_text("utf-8"))
+
+
+def runs_in_ci(answer, index, is_slow):
+    if answer.get("misjudged"):
+        return True
+    return index == 0 if is_slow else not answer.get("exhaustive")
 
 
 def tags_of(cell):
@@ -103,10 +113,11 @@ def test_exercise_accepts_its_solution_and_explains_mistakes(lesson, number, is_
     answers = other_answers(lesson)[number]
     assert answers
     is_slow = lesson.path.stem in SLOW_LESSONS
-    if is_slow:
-        answers = answers[1:] if is_sweep else answers[:1]
-    else:
-        answers = [each for each in answers if each.get("exhaustive", False) == is_sweep]
+    answers = [
+        answer
+        for index, answer in enumerate(answers)
+        if runs_in_ci(answer, index, is_slow) != is_sweep
+    ]
 
     page = Page()
     try:
@@ -135,3 +146,5 @@ def test_every_exercise_is_tried_with_three_wrong_answers_and_another_right_one(
         assert verdicts.count(False) >= 3
         assert True in verdicts[1:]
         assert not verdicts[0]  # the website's tests use it as the mistake
+        for answer in answers:
+            assert answer.keys() <= {"code", "says", "right", "exhaustive", "misjudged"}
