@@ -19,6 +19,34 @@
       check_rename("config set lazyfree-lazy-user-del yes lazyfree-lazy-server-del yes")
     right: true
     exhaustive: true
+  - code: |
+      check_rename("CONFIG SET zset-max-listpack-entries 2000000")
+    says: one flat listpack
+    misjudged: true
+  - code: |
+      check_rename("CONFIG SET lazyfree-lazy-user-flush yes")
+    says: RENAME still blocked
+    exhaustive: true
+  - code: |
+      check_rename("CONFIG SET lazyfree-lazy-server-del no")
+    says: RENAME still blocked
+    exhaustive: true
+  - code: |
+      check_rename("FLUSHALL ASYNC")
+    says: RENAME still blocked
+    exhaustive: true
+  - code: |
+      check_rename("RENAME board:new board ASYNC")
+    says: Redis said
+    exhaustive: true
+  - code: |
+      check_rename('CONFIG SET "LAZYFREE-LAZY-SERVER-DEL" YES')
+    right: true
+    exhaustive: true
+  - code: |
+      check_rename("CONFIG SET lazyfree-lazy-expire yes lazyfree-lazy-server-del yes hz 20")
+    right: true
+    exhaustive: true
 2:
   - code: 'check_log_out(lambda client: client.unlink(*client.keys("session:*")))'
     says: KEYS blocked the server
@@ -51,6 +79,86 @@
               cursor, keys = client.scan(cursor or 0, "session:*", 20)
               if keys:
                   client.delete(*keys)
+      check_log_out(log_out)
+    right: true
+    exhaustive: true
+  - code: |
+      def log_out(client):
+          pipe = client.pipeline()
+          for key in client.scan_iter(match="session:*", count=50):
+              pipe.unlink(key)
+          pipe.execute()
+      check_log_out(log_out)
+    says: One transaction or script ran 500 commands
+    misjudged: true
+  - code: |
+      def log_out(client):
+          keys, pipe = list(client.scan_iter(match="session:*", count=50)), client.pipeline()
+          for first in range(0, len(keys), 50):
+              pipe.unlink(*keys[first:first + 50])
+          pipe.execute()
+      check_log_out(log_out)
+    says: EXEC blocked the server
+    misjudged: true
+  - code: |
+      def log_out(client):
+          keys = list(client.scan_iter(match="session:*", count=50))
+          client.eval("for _, key in ipairs(KEYS) do redis.call('UNLINK', key) end", len(keys), *keys)
+      check_log_out(log_out)
+    says: One transaction or script ran 500 commands
+    misjudged: true
+  - code: |
+      def log_out(client):
+          cursor = 0
+          while (reply := client.scan(cursor, "session:*", 50))[0]:
+              cursor, keys = reply
+              for key in keys:
+                  client.unlink(key)
+      check_log_out(log_out)
+    says: sessions are still there
+    exhaustive: true
+  - code: |
+      def log_out(client):
+          batch = []
+          for key in client.scan_iter(match="session:*", count=50):
+              batch.append(key)
+              if len(batch) == 50:
+                  client.unlink(*batch)
+                  batch = []
+      check_log_out(log_out)
+    says: sessions are still there
+    exhaustive: true
+  - code: |
+      def log_out(client):
+          batch = []
+          for key in client.scan_iter(match="session:*", count=50):
+              if len(batch) == 50:
+                  client.unlink(*batch)
+                  batch = []
+              batch.append(key)
+          client.unlink(*batch)
+      check_log_out(log_out)
+    says: wrong number of arguments
+    misjudged: true
+  - code: |
+      def log_out(client):
+          keys = sorted(set(client.scan_iter(match="session:*", count=50)))
+          for first in range(0, len(keys), 50):
+              pipe = client.pipeline()
+              for key in keys[first:first + 50]:
+                  pipe.unlink(key)
+              pipe.execute()
+      check_log_out(log_out)
+    right: true
+    exhaustive: true
+  - code: |
+      def log_out(client):
+          step = client.register_script(
+              "local reply = redis.call('SCAN', ARGV[1], 'MATCH', 'session:*', 'COUNT', 50) "
+              "for _, key in ipairs(reply[2]) do redis.call('UNLINK', key) end return reply[1]")
+          cursor = step(args=[0])
+          while cursor != "0":
+              cursor = step(args=[cursor])
       check_log_out(log_out)
     right: true
     exhaustive: true
@@ -89,3 +197,52 @@
           return f"carts:{crc32(customer.encode()) % 199}"
       check_split(cart_key)
     right: true
+  - code: |
+      def cart_key(customer, assigned={}):
+          return assigned.setdefault(customer, f"carts:{len(assigned) % 100}")
+      check_split(cart_key)
+    says: in another order
+    misjudged: true
+  - code: |
+      import random
+      def make_cart_key():
+          assigned = {}
+          return lambda customer: assigned.setdefault(customer, f"carts:{random.randrange(128)}")
+      check_split(make_cart_key())
+    says: in another order
+    misjudged: true
+  - code: |
+      class Directory:
+          def __init__(self):
+              self.assigned = {}
+          def cart_key(self, customer):
+              return self.assigned.setdefault(customer, f"carts:{len(self.assigned) // 200}")
+      check_split(Directory().cart_key)
+    says: in another order
+    misjudged: true
+  - code: |
+      check_split(lambda customer: f"carts:{id(customer) % 199}")
+    says: in another order
+    misjudged: true
+  - code: |
+      from functools import cache
+      @cache
+      def cart_key(customer):
+          return f"carts:{hash(customer[2:]) % 128}"
+      check_split(cart_key)
+    says: differs from process to process
+    exhaustive: true
+  - code: |
+      check_split(lambda customer: f"carts:{hash((int(customer[2:]), 7)) % 128}")
+    right: true
+    misjudged: true
+  - code: |
+      import random
+      NAMES = [f"carts:{number}" for number in range(128)]
+      def cart_key(customer, known={}):
+          if customer not in known:
+              known[customer] = random.Random(customer).choice(NAMES)
+          return known[customer]
+      check_split(cart_key)
+    right: true
+    exhaustive: true

@@ -47,6 +47,77 @@
               await cache.pexpire("lock", 2000)
       check_watchdog(renew)
     says: changed hands between two of your commands
+  - code: |
+      import redis
+      async def renew(cache, db, owner):
+          async with cache.pipeline() as pipe:
+              try:
+                  await pipe.watch("lock")
+                  if await pipe.get("lock") == owner:
+                      pipe.multi()
+                      await pipe.pexpire("lock", 2000).execute()
+              except redis.WatchError:
+                  if await cache.get("lock") == owner:
+                      await cache.pexpire("lock", 2000)
+      check_watchdog(renew)
+    says: changed hands between two of your commands
+    misjudged: true
+  - code: |
+      import asyncio
+      import redis
+      async def renew(cache, db, owner):
+          async with cache.pipeline() as pipe:
+              try:
+                  _, holder = await asyncio.gather(pipe.watch("lock"), cache.get("lock"))
+                  if holder == owner:
+                      pipe.multi()
+                      await pipe.pexpire("lock", 2000).execute()
+              except redis.WatchError:
+                  pass
+      check_watchdog(renew)
+    says: changed hands between two of your commands
+    misjudged: true
+  - code: |
+      async def renew(cache, db, owner):
+          await cache.eval("if string.find(redis.call('GET', KEYS[1]) or '', ARGV[1], 1, true) then "
+                           "redis.call('PEXPIRE', KEYS[1], 2000) end", 1, "lock", owner)
+      check_watchdog(renew)
+    says: "The owners were bob:1 and bob:12"
+    misjudged: true
+  - code: |
+      async def renew(cache, db, owner):
+          await cache.eval("if redis.call('GET', KEYS[1]) == ARGV[1] and redis.call('PTTL', KEYS[1]) < 1000 "
+                           "then redis.call('PEXPIRE', KEYS[1], 2000) end", 1, "lock", owner)
+      check_watchdog(renew)
+    says: After a renewal, PTTL says
+    misjudged: true
+  - code: |
+      async def renew(cache, db, owner):
+          return await cache.getex("lock", px=2000) == owner
+      check_watchdog(renew)
+    says: renewed the next holder's
+    exhaustive: true
+  - code: |
+      import redis
+      async def renew(cache, db, owner):
+          async with cache.pipeline() as pipe:
+              try:
+                  await pipe.watch("lock")
+                  if await pipe.get("lock") == owner:
+                      pipe.multi()
+                      await pipe.set("lock", owner, px=2000).execute()
+              except redis.WatchError:
+                  return False
+      check_watchdog(renew)
+    right: true
+    exhaustive: true
+  - code: |
+      async def renew(cache, db, owner):
+          lock = cache.lock("lock", timeout=2, thread_local=False)
+          return await lock.lua_reacquire(keys=["lock"], args=[owner, 2000], client=cache)
+      check_watchdog(renew)
+    right: true
+    exhaustive: true
 2:
   - code: |
       async def acquire_replicated(cache, db, owner):
@@ -116,6 +187,78 @@
       check_replicated(acquire_replicated)
     says: Two workers
     exhaustive: true
+  - code: |
+      import asyncio
+      async def acquire_replicated(cache, db, owner):
+          is_set, copies = await asyncio.gather(
+              cache.set("lock", owner, nx=True, px=2000), cache.wait(1, 100))
+          if is_set and copies:
+              return True
+          await release(cache, db, owner)
+      check_replicated(acquire_replicated)
+    says: Two workers held the lock at once
+    exhaustive: true
+  - code: |
+      async def acquire_replicated(cache, db, owner):
+          if await cache.set("lock", owner, nx=True, px=2000):
+              for _ in range(30):
+                  if await cache.wait(1, 100):
+                      return True
+              await release(cache, db, owner)
+      check_replicated(acquire_replicated)
+    says: had expired by then
+    misjudged: true
+  - code: |
+      async def acquire_replicated(cache, db, owner):
+          if await cache.set("lock", owner, nx=True, px=2000):
+              copies, holder = await cache.pipeline(transaction=False).wait(1, 100).get("lock").execute()
+              if not copies and holder == owner:
+                  await cache.pipeline().delete("lock").execute()
+              return bool(copies)
+      check_replicated(acquire_replicated)
+    says: deleted the next holder's lock
+    misjudged: true
+  - code: |
+      async def acquire_replicated(cache, db, owner):
+          if await cache.set("lock", owner, nx=True, ex=20):
+              if await cache.wait(1, 100):
+                  return True
+              await release(cache, db, owner)
+      check_replicated(acquire_replicated)
+    says: should last two seconds
+    misjudged: true
+  - code: |
+      async def acquire_replicated(cache, db, owner):
+          if await cache.set("lock", owner, nx=True, px=2000):
+              return bool(await cache.wait(1, 100)) or await cache.get("lock") == owner
+      check_replicated(acquire_replicated)
+    says: Two workers held the lock at once
+    exhaustive: true
+  - code: |
+      async def acquire_replicated(cache, db, owner):
+          async with cache.client() as pinned:
+              if await pinned.set("lock", owner, nx=True, px=2000):
+                  for _ in range(3):
+                      if await pinned.wait(1, 100):
+                          return True
+                  await release(pinned, db, owner)
+          return False
+      check_replicated(acquire_replicated)
+    right: true
+    exhaustive: true
+  - code: |
+      async def acquire_replicated(cache, db, owner):
+          async def give_back(pipe):
+              if await pipe.get("lock") == owner:
+                  pipe.multi()
+                  pipe.delete("lock")
+          if await cache.set("lock", owner, nx=True, ex=2):
+              if await cache.wait(1, 100):
+                  return True
+              await cache.transaction(give_back, "lock")
+      check_replicated(acquire_replicated)
+    right: true
+    exhaustive: true
 3:
   - code: check_read_fence(fence)
     says: An update was lost after a failover
@@ -153,6 +296,61 @@
       def claim(row, token):
           highest, row.token = row.token, max(row.token, token)
           return token > highest
+      check_read_fence(claim)
+    right: true
+    exhaustive: true
+  - code: |
+      def claim(row, token):
+          if token <= row.token and row.token - token < 100:
+              return False
+          row.token = token
+          return True
+      check_read_fence(claim)
+    says: accepted token 1 at the end
+    misjudged: true
+  - code: |
+      def claim(row, token):
+          if not row.token < token <= row.token + 1000:
+              return False
+          row.token = token
+          return True
+      check_read_fence(claim)
+    says: refused token 1000000
+    misjudged: true
+  - code: |
+      def claim(row, token):
+          if str(token) <= str(row.token):
+              return False
+          row.token = token
+          return True
+      check_read_fence(claim)
+    says: refused token 10
+    misjudged: true
+  - code: |
+      def claim(row, token):
+          previous, row.token = row.token, token
+          return token > previous
+      check_read_fence(claim)
+    says: An update was lost
+    exhaustive: true
+  - code: |
+      def claim(row, token):
+          if token <= row.token and token != 1:
+              return False
+          row.token = token
+          return True
+      check_read_fence(claim)
+    says: An update was lost
+    exhaustive: true
+  - code: |
+      check_read_fence(lambda row, token: token != row.token and fence(row, token))
+    right: true
+    exhaustive: true
+  - code: |
+      def claim(row, token):
+          if is_new := token - row.token >= 1:
+              row.token += token - row.token
+          return is_new
       check_read_fence(claim)
     right: true
     exhaustive: true

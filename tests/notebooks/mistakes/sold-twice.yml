@@ -59,6 +59,122 @@
           return await take([first, second])
       check_bundle(buy_bundle)
     right: true
+  - code: |
+      async def buy_bundle(cache, first, second):
+          async with cache.pipeline() as pipe:
+              await pipe.watch(first, second)
+              while True:
+                  try:
+                      if min(map(int, await cache.mget(first, second))) < 1:
+                          return False
+                      pipe.multi()
+                      await pipe.decr(first).decr(second).execute()
+                      return True
+                  except redis.WatchError:
+                      continue
+      check_bundle(buy_bundle)
+    says: more than there were
+    misjudged: true
+  - code: |
+      async def buy_bundle(cache, first, second):
+          async with cache.pipeline() as pipe:
+              for _ in range(2):
+                  try:
+                      await pipe.watch(first, second)
+                      if min(map(int, await pipe.mget(first, second))) < 1:
+                          return False
+                      pipe.multi()
+                      await pipe.decr(first).decr(second).execute()
+                      return True
+                  except redis.WatchError:
+                      continue
+          return False
+      check_bundle(buy_bundle)
+    says: was refused although
+    misjudged: true
+  - code: |
+      async def buy_bundle(cache, first, second):
+          async with cache.pipeline() as pipe:
+              await pipe.watch(first, second)
+              while True:
+                  try:
+                      if min(map(int, await pipe.mget(first, second))) < 1:
+                          return False
+                      pipe.multi()
+                      await pipe.decr(first).decr(second).execute()
+                      return True
+                  except redis.WatchError:
+                      await pipe.watch(first)
+      check_bundle(buy_bundle)
+    says: more than there were
+    misjudged: true
+  - code: |
+      import asyncio
+      async def buy_bundle(cache, first, second):
+          async with cache.pipeline() as pipe:
+              while True:
+                  try:
+                      _, left = await asyncio.gather(pipe.watch(first, second), cache.mget(first, second))
+                      if min(map(int, left)) < 1:
+                          return False
+                      pipe.multi()
+                      await pipe.decr(first).decr(second).execute()
+                      return True
+                  except redis.WatchError:
+                      continue
+      check_bundle(buy_bundle)
+    says: more than there were
+    misjudged: true
+  - code: |
+      import asyncio
+      async def buy_bundle(cache, first, second):
+          if min(await asyncio.gather(cache.decr(first), cache.decr(second))) >= 0:
+              return True
+          await asyncio.gather(cache.incr(first), cache.incr(second))
+          return False
+      check_bundle(buy_bundle)
+    says: crashes
+    exhaustive: true
+  - code: |
+      async def buy_bundle(cache, first, second):
+          return await cache.eval(
+              "if redis.call('EXISTS', KEYS[3]) == 1 then return 1 end "
+              "for i = 1, 2 do if tonumber(redis.call('GET', KEYS[i])) < 1 then return 0 end end "
+              "redis.call('DECR', KEYS[1]) redis.call('DECR', KEYS[2]) "
+              "redis.call('SET', KEYS[3], 1, 'EX', 60) return 1",
+              3, first, second, f"done:{first}:{second}")
+      check_bundle(buy_bundle)
+    says: doesn't match what was sold
+    misjudged: true
+  - code: |
+      async def buy_bundle(cache, first, second):
+          async def take(pipe):
+              left = [int(each) for each in await pipe.mget(first, second)]
+              if min(left) > 0:
+                  pipe.multi()
+                  pipe.mset({first: left[0] - 1, second: left[1] - 1})
+              return min(left) > 0
+          return await cache.transaction(take, first, second, value_from_callable=True)
+      check_bundle(buy_bundle)
+    right: true
+    exhaustive: true
+  - code: |
+      import asyncio
+      async def buy_bundle(cache, first, second):
+          for attempt in range(20):
+              async with cache.pipeline() as pipe:
+                  await pipe.watch(first, second)
+                  if min(map(int, await asyncio.gather(cache.get(first), cache.get(second)))) < 1:
+                      return False
+                  pipe.multi()
+                  try:
+                      return bool(await pipe.decr(first).decr(second).execute())
+                  except redis.WatchError:
+                      await asyncio.sleep(0.001 * attempt)
+          raise TimeoutError("too many conflicts")
+      check_bundle(buy_bundle)
+    right: true
+    exhaustive: true
 2:
   - code: |
       async def cancel(cache, order):
@@ -106,6 +222,96 @@
                   pipe.multi()
                   pipe.lrem("orders", 1, order).incr("stock")
           await cache.transaction(give_back, "orders")
+      check_cancel(cancel)
+    right: true
+    exhaustive: true
+  - code: |
+      import redis
+      async def cancel(cache, order):
+          async with cache.pipeline() as pipe:
+              await pipe.watch("orders")
+              while order in await cache.lrange("orders", 0, -1):
+                  try:
+                      pipe.multi()
+                      return await pipe.lrem("orders", 1, order).incr("stock").execute()
+                  except redis.WatchError:
+                      continue
+      check_cancel(cancel)
+    says: add up to
+    misjudged: true
+  - code: |
+      import redis
+      async def cancel(cache, order):
+          for _ in range(2):
+              async with cache.pipeline() as pipe:
+                  try:
+                      await pipe.watch("orders")
+                      if order in await pipe.lrange("orders", 0, -1):
+                          pipe.multi()
+                          await pipe.lrem("orders", 1, order).incr("stock").execute()
+                      return
+                  except redis.WatchError:
+                      continue
+      check_cancel(cancel)
+    says: the order is still there
+    misjudged: true
+  - code: |
+      async def cancel(cache, order):
+          await cache.eval(
+              "if redis.call('EXISTS', KEYS[3]) == 1 and redis.call('SET', KEYS[4], 1, 'NX', 'EX', 3600) "
+              "then redis.call('LREM', KEYS[2], 1, ARGV[1]) redis.call('INCR', KEYS[1]) end",
+              4, "stock", "orders", f"done:{order}", f"canceled:{order}", order)
+      check_cancel(cancel)
+    says: clicked again 23 hours later
+    misjudged: true
+  - code: |
+      async def cancel(cache, order):
+          await cache.eval("if redis.call('LREM', KEYS[2], 1, ARGV[1]) == 1 then "
+                           "redis.call('INCR', KEYS[1]) redis.call('SET', KEYS[3], 0, 'EX', 60) end",
+                           3, "stock", "orders", f"done:{order}", order)
+      check_cancel(cancel)
+    says: "the TTL of done:alice"
+    misjudged: true
+  - code: |
+      async def cancel(cache, order):
+          await cache.eval("if redis.call('SET', KEYS[3], 1, 'NX', 'EX', 5) and "
+                           "redis.call('LREM', KEYS[2], 1, ARGV[1]) == 1 then "
+                           "redis.call('INCR', KEYS[1]) end", 3, "stock", "orders", "canceling", order)
+      check_cancel(cancel)
+    says: the order is still there
+    misjudged: true
+  - code: |
+      async def cancel(cache, order):
+          await cache.eval("if redis.call('SET', KEYS[3], 1, 'NX') and "
+                           "redis.call('LREM', KEYS[2], 1, ARGV[1]) == 1 then "
+                           "redis.call('INCR', KEYS[1]) end",
+                           3, "stock", "orders", f"canceled:{order}", order)
+      check_cancel(cancel)
+    says: before his purchase
+    misjudged: true
+  - code: |
+      import asyncio
+      async def cancel(cache, order):
+          if order in await cache.lrange("orders", 0, -1):
+              await asyncio.gather(cache.lrem("orders", 1, order), cache.incr("stock"))
+      check_cancel(cancel)
+    says: add up to
+    exhaustive: true
+  - code: |
+      async def cancel(cache, order):
+          await cache.eval("if redis.call('GET', KEYS[3]) == '1' then "
+                           "redis.call('SET', KEYS[3], 'canceled', 'KEEPTTL') "
+                           "redis.call('INCRBY', KEYS[1], redis.call('LREM', KEYS[2], 0, ARGV[1])) end",
+                           3, "stock", "orders", f"done:{order}", order)
+      check_cancel(cancel)
+    right: true
+    exhaustive: true
+  - code: |
+      async def cancel(cache, order):
+          undo = cache.register_script(
+              "redis.call('INCRBY', KEYS[1], redis.call('LREM', KEYS[2], -1, ARGV[1])) "
+              "redis.call('SET', KEYS[3], 'canceled', 'EX', 86400)")
+          await undo(["stock", "orders", f"done:{order}"], [order])
       check_cancel(cancel)
     right: true
     exhaustive: true
@@ -164,6 +370,134 @@
               pipe.zadd(user, {request: now}).expire(user, 60)
               return True
           return await cache.transaction(count, user, value_from_callable=True)
+      check_sliding(allow_sliding)
+    right: true
+    exhaustive: true
+  - code: |
+      import redis
+      async def allow_sliding(cache, key, request, now):
+          async with cache.pipeline() as pipe:
+              await pipe.watch(key)
+              while True:
+                  recent = await cache.zrangebyscore(key, f"({now - 60}", "+inf")
+                  if request in recent or len(recent) >= 2:
+                      return request in recent
+                  try:
+                      pipe.multi()
+                      return await pipe.zadd(key, {request: now}).expire(key, 60).execute()
+                  except redis.WatchError:
+                      continue
+      check_sliding(allow_sliding)
+    says: 3 requests were allowed
+    misjudged: true
+  - code: |
+      import redis
+      async def allow_sliding(cache, key, request, now):
+          async with cache.pipeline() as pipe:
+              await pipe.watch(key)
+              recent = await cache.zrangebyscore(key, f"({now - 60}", "+inf")
+              if request in recent or len(recent) >= 2:
+                  return request in recent
+              try:
+                  pipe.multi()
+                  return await pipe.zadd(key, {request: now}).expire(key, 60).execute()
+              except redis.WatchError:
+                  return await cache.zscore(key, request) is not None
+      check_sliding(allow_sliding)
+    says: Only 1 got through
+    misjudged: true
+  - code: |
+      async def allow_sliding(cache, key, request, now):
+          return await cache.eval(
+              "redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', ARGV[1] - 60) "
+              "if redis.call('ZSCORE', KEYS[1], ARGV[1]) then return 1 end "
+              "if redis.call('ZCARD', KEYS[1]) >= 2 then return 0 end "
+              "redis.call('ZADD', KEYS[1], ARGV[1], ARGV[1]) "
+              "return redis.call('EXPIRE', KEYS[1], 60)", 1, key, now)
+      check_sliding(allow_sliding)
+    says: 3 requests were allowed
+    exhaustive: true
+  - code: |
+      async def allow_sliding(cache, key, request, now):
+          return await cache.eval(
+              "if redis.call('EXISTS', KEYS[2]) == 1 then return 1 end "
+              "redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', ARGV[2] - 60) "
+              "if redis.call('ZCARD', KEYS[1]) >= 2 then return 0 end "
+              "redis.call('ZADD', KEYS[1], ARGV[2], ARGV[1]) redis.call('SET', KEYS[2], 1, 'EX', 10) "
+              "return redis.call('EXPIRE', KEYS[1], 60)", 2, key, f"seen:{request}", request, now)
+      check_sliding(allow_sliding)
+    says: its retry at 55 s was refused
+    misjudged: true
+  - code: |
+      async def allow_sliding(cache, key, request, now):
+          return await cache.eval(
+              "redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', ARGV[2] - 60) "
+              "if not redis.call('ZSCORE', KEYS[1], ARGV[1]) and redis.call('ZCARD', KEYS[1]) >= 2 "
+              "then return 0 end redis.call('ZADD', KEYS[1], ARGV[2], ARGV[1]) "
+              "return redis.call('EXPIRE', KEYS[1], 60)", 1, key, request, now)
+      check_sliding(allow_sliding)
+    says: at 61 s was refused
+    misjudged: true
+  - code: |
+      async def allow_sliding(cache, key, request, now):
+          if (await cache.zscore(key, request) or 0) > now - 60:
+              return True
+          return await cache.eval(
+              "redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', ARGV[2] - 60) "
+              "if redis.call('ZCARD', KEYS[1]) >= 2 then return 0 end "
+              "redis.call('ZADD', KEYS[1], ARGV[2], ARGV[1]) "
+              "return redis.call('EXPIRE', KEYS[1], 60)", 1, key, request, now)
+      check_sliding(allow_sliding)
+    says: After a retry
+    exhaustive: true
+  - code: |
+      async def allow_sliding(cache, key, request, now):
+          pipe = cache.pipeline().zremrangebyscore(key, "-inf", now - 60)
+          pipe.zadd(key, {request: now}, nx=True).expire(key, 60).zcard(key)
+          _, is_new, _, count = await pipe.execute()
+          if is_new and count > 2:
+              await cache.zrem(key, request)
+              return False
+          return True
+      check_sliding(allow_sliding)
+    says: a third one got through
+    misjudged: true
+  - code: |
+      import asyncio
+      async def allow_sliding(cache, key, request, now):
+          allowed, _ = await asyncio.gather(cache.eval(
+              "redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', ARGV[2] - 60) "
+              "if redis.call('ZSCORE', KEYS[1], ARGV[1]) then return 1 end "
+              "if redis.call('ZCARD', KEYS[1]) >= 2 then return 0 end "
+              "return redis.call('ZADD', KEYS[1], ARGV[2], ARGV[1])", 1, key, request, now),
+              cache.expire(key, 60))
+          return allowed
+      check_sliding(allow_sliding)
+    says: has no TTL
+    exhaustive: true
+  - code: |
+      async def allow_sliding(cache, key, request, now):
+          return await cache.eval(
+              "local time = redis.call('TIME') local now = time[1] + time[2] / 1e6 "
+              "redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', now - 60) "
+              "if redis.call('ZADD', KEYS[1], 'NX', now, ARGV[1]) == 0 then return 1 end "
+              "if redis.call('ZCARD', KEYS[1]) > 2 then redis.call('ZREM', KEYS[1], ARGV[1]) return 0 end "
+              "return redis.call('EXPIRE', KEYS[1], 61)", 1, key, request)
+      check_sliding(allow_sliding)
+    right: true
+    exhaustive: true
+  - code: |
+      import json
+      async def allow_sliding(cache, key, request, now):
+          async def count(pipe):
+              times = json.loads(await pipe.get(key) or "{}")
+              times = {name: at for name, at in times.items() if at > now - 60}
+              if request not in times and len(times) < 2:
+                  times[request] = now
+                  pipe.multi()
+                  pipe.set(key, json.dumps(times), ex=60)
+              return request in times
+          return await cache.transaction(count, key, value_from_callable=True)
       check_sliding(allow_sliding)
     right: true
     exhaustive: true

@@ -86,6 +86,133 @@
       check_never_wait(read)
     right: true
     exhaustive: true
+  - code: |
+      async def read(cache, db, key):
+          entry = await cache.get(key)
+          if entry is None:
+              return await refresh(cache, db, key)
+          value, expiry = json.loads(entry)
+          if time.time() >= expiry:
+              if not await cache.exists(f"lock:{key}"):
+                  await cache.set(f"lock:{key}", 1, ex=1)
+                  asyncio.create_task(refresh(cache, db, key))
+          return value
+
+      check_never_wait(read)
+    says: at almost the same moment
+    misjudged: true
+  - code: |
+      async def read(cache, db, key):
+          entry = await cache.get(key)
+          if entry is None:
+              return await refresh(cache, db, key)
+          value, expiry = json.loads(entry)
+          if time.time() >= expiry:
+              await cache.set(key, json.dumps([value, time.time() + 1]), ex=30)
+              asyncio.create_task(refresh(cache, db, key))
+          return value
+
+      check_never_wait(read)
+    says: at almost the same moment
+    misjudged: true
+  - code: |
+      async def read(cache, db, key):
+          entry = await cache.get(key)
+          if entry is None:
+              return await refresh(cache, db, key)
+          value, expiry = json.loads(entry)
+          if time.time() >= expiry:
+              if await cache.setnx(f"lock:{key}", 1):
+                  await cache.expire(f"lock:{key}", 1)
+                  asyncio.create_task(refresh(cache, db, key))
+          return value
+
+      check_never_wait(read)
+    says: A reader crashed right after SETNX
+    misjudged: true
+  - code: |
+      async def read(cache, db, key):
+          entry = await cache.get(key)
+          if entry is None:
+              return await refresh(cache, db, key)
+          value, expiry = json.loads(entry)
+          if time.time() >= expiry:
+              async def work():
+                  try:
+                      await refresh(cache, db, key)
+                  finally:
+                      await cache.delete(f"lock:{key}")
+              if await cache.set(f"lock:{key}", 1, nx=True):
+                  asyncio.create_task(work())
+          return value
+
+      check_never_wait(read)
+    says: A reader crashed
+    misjudged: true
+  - code: |
+      async def read(cache, db, key):
+          entry = await cache.get(key)
+          if entry is None:
+              return await refresh(cache, db, key)
+          value, expiry = json.loads(entry)
+          if time.time() >= expiry:
+              if await cache.set("lock", 1, nx=True, ex=1):
+                  asyncio.create_task(refresh(cache, db, key))
+          return value
+
+      check_never_wait(read)
+    says: its own lock
+    misjudged: true
+  - code: |
+      async def read(cache, db, key):
+          entry = await cache.get(key)
+          if entry is None:
+              return await refresh(cache, db, key)
+          value, expiry = json.loads(entry)
+          if time.time() >= expiry:
+              async def work():
+                  try:
+                      if await cache.set(f"lock:{key}", 1, nx=True, ex=1):
+                          await refresh(cache, db, key)
+                  finally:
+                      await cache.delete(f"lock:{key}")
+              asyncio.create_task(work())
+          return value
+
+      check_never_wait(read)
+    says: Three expiries caused
+    exhaustive: true
+  - code: |
+      async def read(cache, db, key):
+          entry = await cache.get(key)
+          if entry is None:
+              return await refresh(cache, db, key)
+          value, expiry = json.loads(entry)
+          if time.time() >= expiry:
+              async def work():
+                  if await cache.set(f"lock:{key}:{expiry}", 1, nx=True, ex=4):
+                      await refresh(cache, db, key)
+              asyncio.create_task(work())
+          return value
+
+      check_never_wait(read)
+    right: true
+    exhaustive: true
+  - code: |
+      async def read(cache, db, key):
+          entry = await cache.get(key)
+          if entry is None:
+              return await refresh(cache, db, key)
+          value, expiry = json.loads(entry)
+          if time.time() >= expiry:
+              pipe = cache.pipeline().incr(f"lock:{key}").expire(f"lock:{key}", 2, nx=True)
+              if (await pipe.execute())[0] == 1:
+                  asyncio.ensure_future(refresh(cache, db, key))
+          return value
+
+      check_never_wait(read)
+    right: true
+    exhaustive: true
 2:
   - code: |
       async def insert(cache, db, key, value):
@@ -138,6 +265,78 @@
       check_insert(insert)
     right: true
     exhaustive: true
+  - code: |
+      import asyncio
+      async def insert(cache, db, key, value):
+          await asyncio.gather(add_to_filter(cache, [key]), db.write(key, value))
+      check_insert(insert)
+    says: can finish in any order
+    misjudged: true
+  - code: |
+      import asyncio
+      async def insert(cache, db, key, value):
+          adding = asyncio.create_task(add_to_filter(cache, [key]))
+          await asyncio.sleep(0)
+          await db.write(key, value)
+          await adding
+      check_insert(insert)
+    says: can finish in any order
+    misjudged: true
+  - code: |
+      async def insert(cache, db, key, value):
+          pipe = cache.pipeline()
+          for position in positions(key):
+              pipe.setbit("bloom", position, 1)
+          if not all(await pipe.execute()):
+              await db.write(key, value)
+      check_insert(insert)
+    says: was then retried
+    misjudged: true
+  - code: |
+      async def insert(cache, db, key, value):
+          if await cache.set(f"inserted:{value}", 1, nx=True, ex=60):
+              await add_to_filter(cache, [key])
+              await db.write(key, value)
+      check_insert(insert)
+    says: without saving the value
+    misjudged: true
+  - code: |
+      async def insert(cache, db, key, value):
+          await cache.copy("bloom", f"bloom:{key}")
+          for position in positions(key):
+              await cache.setbit(f"bloom:{key}", position, 1)
+          await cache.rename(f"bloom:{key}", "bloom")
+          await db.write(key, value)
+      check_insert(insert)
+    says: inserted at the same time
+    misjudged: true
+  - code: |
+      async def insert(cache, db, key, value):
+          await cache.delete("bloom")
+          await add_to_filter(cache, [each for each in db.keys() if each > "product:5"][-200:] + [key])
+          await db.write(key, value)
+      check_insert(insert)
+    says: left a row that nobody can read
+    misjudged: true
+  - code: |
+      import asyncio
+      async def insert(cache, db, key, value):
+          await asyncio.gather(*(cache.setbit("bloom", bit, 1) for bit in positions(key)))
+          await db.write(key, value)
+          await cache.delete(key)
+      check_insert(insert)
+    right: true
+    exhaustive: true
+  - code: |
+      async def insert(cache, db, key, value):
+          await cache.eval("for _, bit in ipairs(ARGV) do redis.call('SETBIT', KEYS[1], bit, 1) end",
+                           1, "bloom", *positions(key))
+          if await db.read(key) != value:
+              await db.write(key, value)
+          await cache.set(key, value, ex=TTL)
+      check_insert(insert)
+    right: true
+    exhaustive: true
 3:
   - code: |
       import random
@@ -168,5 +367,42 @@
   - code: |
       import random
       check_ttl(lambda: round(3400 * random.uniform(0.35, 1)))
+    right: true
+    exhaustive: true
+  - code: |
+      import random
+      drawn_once = random.randint(2500, 3500)
+      check_ttl(lambda: drawn_once)
+    says: queries were waiting
+    exhaustive: true
+  - code: |
+      import random
+      check_ttl(lambda: random.choice([1750, 3500]))
+    says: queries were waiting
+    exhaustive: true
+  - code: |
+      import random
+      check_ttl(lambda: min(3500, random.randint(2500, 6000)))
+    says: queries were waiting
+    exhaustive: true
+  - code: |
+      import time
+      check_ttl(lambda: 3500 - int(time.time() * 1000) % 100)
+    says: queries were waiting
+    exhaustive: true
+  - code: |
+      import random
+      check_ttl(lambda: random.uniform(1000, 3500))
+    says: positive integer
+    exhaustive: true
+  - code: |
+      from itertools import cycle
+      ttls = cycle(range(1000, 3500, 25))
+      check_ttl(lambda: next(ttls))
+    right: true
+    exhaustive: true
+  - code: |
+      import random
+      check_ttl(lambda: 3500 - 100 * random.randrange(25))
     right: true
     exhaustive: true

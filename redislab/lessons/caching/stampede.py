@@ -1,0 +1,521 @@
+"""The checkers, figures and tables of lesson 7.2, Stampede, Penetration, Avalanche."""
+
+import math
+import random
+from collections import Counter
+from collections.abc import Callable, Iterable
+from functools import cache as memoized
+from itertools import count
+from typing import Any
+
+from redislab import SingleLab
+from redislab.caching import Application, Arrival, Database, Request, Workload
+from redislab.caching.schedules import STEPS_MAX
+from redislab.experiments import overload
+from redislab.experiments.overload import Function
+from redislab.i18n import join_sentences, tr, tr_noop, trc
+from redislab.views import (
+    ApplicationView,
+    Bar,
+    Boxes,
+    Curve,
+    Figure,
+    Limit,
+    Outcome,
+    Slider,
+    Table,
+    exercise,
+    require,
+)
+
+__all__ = [
+    "avalanche_table",
+    "bloom_figure",
+    "check_insert",
+    "check_never_wait",
+    "check_ttl",
+    "jitter_figure",
+    "opening_view",
+    "penetration_table",
+    "stampede_table",
+]
+
+_SHOWN_BITS = 120
+_CAPACITY = 80  # the queries per second of the database in `run_avalanche`
+
+_QUERY_SECONDS = 0.2
+_EXPIRED_SECONDS = 3.5  # after a value was cached
+_OVERTAKE_SECONDS = 0.05  # less than a query, so the overtaken reader's value is still the latest
+_BURST_SIZE = 20
+
+_INSERT_STEPS_MAX = 20
+_STALL_SECONDS = 0.5
+_NEW_VALUE = "in stock"  # the same for all rows, since only their keys are unique
+
+
+def opening_view(seed: int) -> ApplicationView:
+    """Expire a hot key under cache-aside, and again under single flight."""
+    lab = SingleLab(world="sim", seed=seed)
+    view = ApplicationView.start(
+        lab,
+        *("cache-aside", "single flight", "TTL jitter"),
+        ttl=30,
+        workload=Workload(rate=100, keys=50, zipf=2, timeout=3),
+        database=Database(workers=6, latency=0.4),
+    )
+    watch = view.watch
+    watch.run_for(1.5)
+    view.open_at(lab.now - 0.5)
+    watch.expire()
+    watch.say(
+        tr("The most popular key expires, and every request for it sends the same query."), 2, "bad"
+    )
+    watch.run_for(4)
+    watch.deploy("single flight")
+    watch.expire()
+    watch.say(
+        tr("It expires again, but now one request queries the database while the others wait."),
+        2.5,
+        "good",
+    )
+    watch.run_for(2.5)
+    start, stop = tr_noop("start a scraper"), tr_noop("stop the scraper")
+    hint = tr("30% of the reads ask for rows that don't exist")
+    view.add_button(start, "change", missing=0.3, hint=hint)
+    view.add_button(stop, "change", missing=0)
+    view.feature("expire the hot key", "strategy", start, stop)
+    view.suggest((lab.node, "TTL product:1"), (lab.node, "DEL product:1 product:2 product:3"))
+    return view
+
+
+def stampede_table(
+    plain: overload.Outcome,
+    locked: overload.Outcome,
+    stale: overload.Outcome,
+    early: overload.Outcome,
+) -> Table:
+    """Compare cache-aside, single flight, serving stale and XFetch on a hot key."""
+    runs = (
+        (tr("cache-aside"), plain),
+        (tr("single flight"), locked),
+        (tr("serve stale"), stale),
+        ("XFetch", early),
+    )
+    head = (
+        tr("strategy"),
+        tr("refreshes"),
+        trc("column", "queries"),
+        tr("reads that waited"),
+        tr("slowest read"),
+        tr("stale for"),
+    )
+    rows = tuple(
+        (
+            name,
+            len(run.bursts),
+            run.queries,
+            run.slow_reads,
+            f"{run.slowest:.2f} s",
+            f"{run.staleness:.1f} s",
+        )
+        for name, run in runs
+    )
+    return Table(head, rows, caption=tr("One hot key, read 100 times a second for 11 seconds"))
+
+
+def penetration_table(
+    unprotected: overload.Outcome,
+    dead_links: overload.Outcome,
+    scraped: overload.Outcome,
+    filtered: overload.Outcome,
+) -> Table:
+    """Compare negative caching and a Bloom filter on reads of rows that don't exist."""
+    runs = (
+        (tr("cache-aside"), tr("dead links"), unprotected),
+        (tr("negative caching"), tr("dead links"), dead_links),
+        (tr("negative caching"), tr("scraper"), scraped),
+        (tr("Bloom filter"), tr("scraper"), filtered),
+    )
+    head = (
+        tr("strategy"),
+        tr("traffic"),
+        tr("missing rows queried"),
+        tr("extra memory"),
+        tr("new product hidden"),
+    )
+    rows = tuple(
+        (
+            name,
+            traffic,
+            f"{run.missing_queries / run.missing_reads:.1%}",
+            tr("{size:,} bytes", size=run.extra_bytes),
+            f"{run.staleness:.1f} s",
+        )
+        for name, traffic, run in runs
+    )
+    return Table(head, rows, caption=tr("100 reads a second for missing rows, for 4 seconds"))
+
+
+def avalanche_table(
+    together: overload.Outcome, coalesced: overload.Outcome, spread: overload.Outcome
+) -> Table:
+    """Compare cache-aside, single flight and TTL jitter on keys that were cached at once."""
+    runs = (
+        (tr("cache-aside"), together),
+        (tr("single flight"), coalesced),
+        (tr("TTL jitter"), spread),
+    )
+    head = (
+        tr("strategy"),
+        tr("longest queue"),
+        tr("slowest read"),
+        tr("failed reads"),
+        tr("stale for"),
+    )
+    rows = tuple(
+        (name, run.longest_queue, f"{run.slowest:.2f} s", run.failures, f"{run.staleness:.1f} s")
+        for name, run in runs
+    )
+    return Table(head, rows, caption=tr("100 keys cached at once; users give up after one second"))
+
+
+def bloom_figure(positions: Callable[[str, int, int], Iterable[int]]) -> Figure:
+    """Fill Bloom filters of several sizes, using `positions(key, bits, hashes)`."""
+    # Hash each key once, for all sizes.
+    digests = [list(positions(f"product:{number}", 2**64, 10)) for number in range(4000)]
+
+    def draw(bits_per_key: float, added: int) -> Outcome:
+        size, hashes = round(1000 * bits_per_key), math.ceil(bits_per_key * math.log(2))
+        ones = {each % size for key in digests[:added] for each in key[:hashes]}
+        full = len(ones) / size
+        passed = full**hashes
+        rate = f"{passed:.2%}" if passed < 0.01 else f"{passed:.1%}"
+        return Outcome(
+            tr(
+                "{added:,} keys have set {full:.0%} of the {size:,} bits. A missing key gets "
+                "through only if its {hashes} bits happen to be among them, so {rate} of the "
+                "scraper's reads reach the database.",
+                added=added,
+                full=full,
+                size=size,
+                hashes=hashes,
+                rate=rate,
+            ),
+            Boxes(
+                tr("the first 120 bits"),
+                [("", "blue" if bit in ones else "gray") for bit in range(_SHOWN_BITS)],
+                tr("{bits} set", bits=sum(bit in ones for bit in range(_SHOWN_BITS))),
+            ),
+            Bar(tr("all bits"), 100 * full, tr("{share:.0%} set", share=full)),
+            Bar(tr("false positives"), 100 * passed, rate, "red"),
+        )
+
+    return Figure(
+        tr("How big does a Bloom filter for 1,000 keys have to be?"),
+        draw,
+        Slider(tr("bits per planned key"), [2.4, 4.8, 7.2, 9.6, 12, 14.4], start=9.6),
+        Slider(tr("keys added"), [750, 1000, 1500, 2000, 3000, 4000], start=1000),
+        unit="%",
+        source=tr(
+            "A bitmap filled with the hashes above. The false positive rate is the share of set "
+            "bits to the power of the hashes."
+        ),
+    )
+
+
+def jitter_figure(ttl: float, seed: int) -> Figure:
+    """Draw the database's load in an avalanche, for each amount of jitter around a TTL."""
+
+    @memoized
+    def run_with(percent: int) -> overload.Outcome:
+        def ttl_ms() -> int:
+            return round(1000 * ttl * (1 + random.uniform(-percent, percent) / 100))
+
+        return overload.run_avalanche(_cache_aside(ttl_ms), "sim", seed, seconds=5)
+
+    def curve(percent: int) -> list[tuple[float, float]]:
+        loads = enumerate(run_with(percent).load)
+        return [((index + 0.5) * overload.WINDOW_SECONDS, load) for index, load in loads]
+
+    def draw(percent: int) -> Outcome:
+        run = run_with(percent)
+        fits = max(run.load) <= _CAPACITY
+        expiry = (
+            tr("The 100 keys expire within {seconds:g} s.", seconds=ttl * percent / 50)
+            if percent
+            else tr("The 100 keys expire at once.")
+        )
+        effect = tr(
+            "In this run, the load peaks at {load:.0f} queries a second, {capacity}, and "
+            "{timeouts}.",
+            load=max(run.load),
+            capacity=tr("within the database's capacity")
+            if fits
+            else tr("above the database's capacity"),
+            timeouts=tr("some reads time out") if run.failures else tr("no reads time out"),
+        )
+        return Outcome(
+            join_sentences([expiry, effect]),
+            Curve(tr("no jitter"), curve(0), "gray"),
+            Curve(tr("this jitter"), curve(percent)),
+            Limit(tr("the database's capacity"), _CAPACITY),
+            Bar(tr("longest queue"), run.longest_queue, color="amber"),
+            good=fits and not run.failures,
+        )
+
+    return Figure(
+        tr("How much jitter flattens the avalanche?"),
+        draw,
+        Slider(tr("TTL jitter"), [0, 10, 20, 30, 50], start=20, unit="±{}%".format),
+        x=tr("seconds after the warm-up"),
+        y=tr("queries per second"),
+        unit=tr("queries"),
+        source=tr("One simulated run for each setting."),
+    )
+
+
+@exercise
+def check_never_wait(get: Function) -> str:
+    """Check a read that refreshes in the background, under traffic, races and failures."""
+    trial = overload.run_stampede(get, max_staleness=3.5)
+    require(not trial.problems, join_sentences(trial.problems))
+    require(
+        len(trial.bursts) >= 3,
+        tr(
+            "In 11 s the value should be refreshed three times, but it was out of date after the "
+            "second expiry. When does your lock end?"
+        ),
+    )
+    require(
+        trial.queries == 3, tr("Three expiries caused {queries} queries.", queries=trial.queries)
+    )
+    require(
+        not trial.slow_reads,
+        tr(
+            "{reads} of the reads waited for the database, for up to {seconds:.1f} s.",
+            reads=trial.slow_reads,
+            seconds=trial.slowest,
+        ),
+    )
+    for check in (_check_failed_refresh, _check_competing_readers, _check_crashed_refresh):
+        with SingleLab() as lab:
+            check(Application(lab, get, database=Database(workers=100, latency=_QUERY_SECONDS)))
+    return tr("One query per expiry, and none of {reads} reads waited.", reads=trial.reads)
+
+
+@exercise
+def check_insert(insert: Function, *, get: Function, prepare: Function) -> str:
+    """Check an insert, where `get` reads through a Bloom filter that `prepare` fills."""
+    with SingleLab() as lab:
+        _InsertTrial(Application(lab, get, insert)).check_each_step()
+    trial = overload.run_penetration(
+        get, prepare=prepare, update=insert, seconds=1.5, missing_keys=1_000_000
+    )
+    require(not trial.problems, join_sentences(trial.problems))
+    return tr("The new product was visible at once, and the filter still works.")
+
+
+@exercise
+def check_ttl(ttl_ms: Callable[[], int]) -> str:
+    """Check a jittered TTL against the deadline, and then in an avalanche."""
+    ttls = [ttl_ms() for _ in range(200_000)]
+    if invalid := [ttl for ttl in ttls if not (isinstance(ttl, int) and ttl > 0)]:
+        require(False, tr("Redis needs a positive integer, and got {ttl!r}.", ttl=invalid[0]))
+    require(
+        max(ttls) + 500 <= 4000,
+        tr(
+            "One TTL was {ttl} ms, and it only starts with the SET, so a price can be out of date "
+            "for more than four seconds.",
+            ttl=max(ttls),
+        ),
+    )
+    trial = overload.run_avalanche(_cache_aside(ttl_ms), seconds=8)
+    require(
+        not trial.problems,
+        tr(
+            "With TTLs from {shortest} to {longest} ms, up to {queue} queries were waiting. How "
+            "many keys expire per second, and how many can the database reload?",
+            shortest=min(ttls),
+            longest=max(ttls),
+            queue=trial.longest_queue,
+        ),
+    )
+    return tr("The queue never grew beyond {queue}.", queue=trial.longest_queue)
+
+
+def _cache_aside(ttl_ms: Callable[[], int]) -> Function:
+    """Return a cache-aside read that asks `ttl_ms` for each key's TTL."""
+
+    async def get(cache: Any, db: Database, key: str) -> Any:
+        if (value := await cache.get(key)) is None:
+            value = await db.read(key)
+            await cache.set(key, value, px=ttl_ms())
+        return value
+
+    return get
+
+
+def _expired_keys(shop: Application, number: int) -> list[str]:
+    """Cache some rows, and wait until they have logically expired."""
+    keys = shop.workload.all_keys()[:number]
+    shop.play([Arrival(0, "get", key) for key in keys])
+    shop.advance(_EXPIRED_SECONDS)
+    return keys
+
+
+def _five_seconds_of_reads(key: str) -> list[Arrival]:
+    return [Arrival(tenth / 10, "get", key) for tenth in range(1, 53)]
+
+
+def _check_failed_refresh(shop: Application) -> None:
+    (key,) = _expired_keys(shop, 1)
+    shop.lab.run(shop.database.restart(0.1))
+    report = shop.play([Arrival(0, "get", key), *_five_seconds_of_reads(key)])
+    require(
+        any(not query.is_refused for query in report.queries),
+        tr(
+            "A refresh failed, and no other followed within five seconds. What becomes of the lock?"
+        ),
+    )
+
+
+def _check_competing_readers(shop: Application) -> None:
+    """Let many readers find one expired key at once, and two overtake a third at each step."""
+    burst_key, *keys = _expired_keys(shop, STEPS_MAX)
+    plan = [Arrival(0, "get", burst_key)] * _BURST_SIZE
+    for step, key in enumerate(keys, 1):
+        plan.append(Arrival(0, "get", key, pauses=(0,) * step + (_OVERTAKE_SECONDS,)))
+        plan += [Arrival(_OVERTAKE_SECONDS / 2, "get", key)] * 2
+    start = shop.lab.now
+    shop.play(plan)
+    shop.advance(1)
+    report = shop.report(start)
+    for failure, _ in report.causes:
+        require(False, tr("{failure}.", failure=failure))
+    queries = Counter(query.key for query in report.queries)
+    for key, readers in Counter(each.key for each in plan).items():
+        require(
+            queries[key] <= 1,
+            tr(
+                "{readers} readers found an expired value at almost the same moment, and sent "
+                "{queries} queries. Can another reader get in between your check and your lock?",
+                readers=readers,
+                queries=queries[key],
+            ),
+        )
+        require(
+            queries[key],
+            tr(
+                "Several keys expired together, and {key} was read but not refreshed. Does each "
+                "key have its own lock?",
+                key=key,
+            ),
+        )
+
+
+def _check_crashed_refresh(shop: Application) -> None:
+    """Crash the reader that finds an expired key, before each of its steps."""
+    (key,) = _expired_keys(shop, 1)
+    for step in range(1, STEPS_MAX):
+        crashed = shop.submit(Arrival(0, "get", key, crash_before=step))
+        report = shop.play(_five_seconds_of_reads(key))
+        if len(crashed.steps) < step:
+            return  # it has no such step
+        require(
+            any(query.request is not crashed for query in report.queries),
+            tr(
+                "A reader crashed right after {command}, and no refresh followed within five "
+                "seconds. What becomes of the lock?",
+                command=crashed.steps[-1].command,
+            ),
+        )
+        shop.advance(_EXPIRED_SECONDS)
+
+
+class _InsertTrial:
+    """Stalls, overtakes and crashes an insert at each of its steps, with a new row every time."""
+
+    def __init__(self, shop: Application) -> None:
+        self._shop = shop
+        self._keys = (f"product:{number}" for number in count(5000))
+
+    def check_each_step(self) -> None:
+        first = self._insert(next(self._keys))
+        self._require_success(first)
+        steps = range(min(len(first.steps), _INSERT_STEPS_MAX))
+        for step in steps:
+            self._require_success(self._insert(next(self._keys), pauses=_stall_before(step)))
+        for step in steps:
+            self._check_crash(step, first.key)
+        for step in steps:
+            self._check_overtaking(step)
+
+    def _check_crash(self, step: int, old_key: str) -> None:
+        call = self._insert(next(self._keys), crash_before=step)
+        require(
+            not self._is_hidden(call.key) and not self._is_hidden(old_key),
+            tr(
+                "{failure}, and left a row that nobody can read. Which step should come first?",
+                failure=call.failure,
+            ),
+        )
+        self._insert(call.key)
+        require(
+            self._shop.database.peek(call.key) and not self._is_hidden(call.key),
+            tr(
+                "{failure}. The insert was then retried, but the product still can't be read. Does "
+                "a trace of the first attempt prove that the row was stored?",
+                failure=call.failure,
+            ),
+        )
+
+    def _check_overtaking(self, step: int) -> None:
+        shop, key = self._shop, next(self._keys)
+        slow = shop.submit(Arrival(0, "update", key, _NEW_VALUE, pauses=_stall_before(step)))
+        shop.advance(_STALL_SECONDS / 5)
+        require(
+            not self._is_hidden(key),
+            tr(
+                "While one of your steps was held up, the row was already in the database, but not "
+                "in the filter. A crash at that moment leaves a row that nobody can read. Steps "
+                "that run concurrently can finish in any order."
+            ),
+        )
+        others = shop.play(Arrival(0, "update", next(self._keys), _NEW_VALUE) for _ in range(2))
+        shop.advance(_STALL_SECONDS)
+        for call in (slow, *others.requests):
+            require(not call.failure, tr("{failure}.", failure=call.failure))
+            require(
+                not self._is_hidden(call.key),
+                tr(
+                    "Three products were inserted at the same time, and afterward one of them was "
+                    "reported missing. Can one insert undo the bits of another?"
+                ),
+            )
+
+    def _insert(self, key: str, **fault: Any) -> Request:
+        (call,) = self._shop.play([Arrival(0, "update", key, _NEW_VALUE, **fault)]).requests
+        return call
+
+    def _require_success(self, call: Request) -> None:
+        require(not call.failure, tr("{failure}.", failure=call.failure))
+        require(
+            not self._is_hidden(call.key),
+            tr(
+                "After the insert, the new product was still reported missing when it wasn't "
+                "cached. What does the filter say about it at that moment?"
+            ),
+        )
+
+    def _is_hidden(self, key: str) -> bool:
+        """Return whether a row exists, but an uncached read doesn't find it."""
+        shop = self._shop
+        if (stored := shop.database.peek(key)) is None:
+            return False
+        shop.lab.client().delete(key)
+        (read,) = shop.play([Arrival(0, "get", key)]).reads
+        return bool(read.value != stored)
+
+
+def _stall_before(step: int) -> tuple[float, ...]:
+    return (0,) * step + (_STALL_SECONDS,)

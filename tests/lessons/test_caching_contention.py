@@ -1,0 +1,165 @@
+"""The figures, tables and opening views of lessons 7.2, 7.4, 7.5 and 7.9."""
+
+from dataclasses import replace
+from zlib import crc32
+
+import pytest
+import redis
+
+from redislab.experiments.overload import Outcome
+from redislab.lessons.caching import hot_keys, locks, sold_twice, stampede
+from redislab.lessons.caching.new_process import new_process
+
+RUN = Outcome(
+    reads=1000,
+    queries=60,
+    missing_reads=400,
+    missing_queries=50,
+    bursts=(20, 20, 20),
+    load=(),
+    longest_queue=7,
+    slow_reads=40,
+    slowest=0.25,
+    staleness=3.0,
+    extra_keys=1,
+    extra_bytes=1200,
+    failures=2,
+    problems=(),
+)
+
+
+async def buy_with_watch(cache, _order):
+    async with cache.pipeline() as pipe:
+        while True:
+            try:
+                await pipe.watch("stock")
+                pipe.multi()
+                return await pipe.decr("stock").execute()
+            except redis.WatchError:
+                continue
+
+
+def sentence(figure, *position):
+    return figure.outcomes[position].sentence
+
+
+def test_sale_opens_with_two_buyers_of_one_item():
+    caption = sold_twice.opening_view(1).recording.frames[-1].state["caption"]
+    assert "the stock was 1, and alice and bob got a yes" in caption
+
+
+@pytest.mark.end_to_end
+def test_watch_conflicts_grow_with_the_customers():
+    figure = sold_twice.conflicts_figure(buy_with_watch, 1)
+    assert "no attempt fails" in sentence(figure, 1)
+    few, many = (len(figure.outcomes[(count,)].marks[1].boxes) for count in (3, 12))
+    assert 0 < 4 * few < many
+
+
+def test_fixed_window_lets_a_burst_of_three_through():
+    async def allow(cache, user):
+        _, count = await cache.pipeline().set(user, 0, ex=60, nx=True).incr(user).execute()
+        return count <= 2
+
+    assert sold_twice.count_burst(allow, 1) == 3
+
+
+@pytest.mark.end_to_end
+def test_searches_print_a_verdict_each(capsys):
+    async def refuse(_cache, _order):
+        return False
+
+    sold_twice.print_searches(refuse, refuse, refuse, "sim")
+    assert capsys.readouterr().out.splitlines() == [
+        *["refuse, no fault: 1 of 1 possible run went wrong."] * 2,
+        *["refuse, lost reply: 1 of 1 possible run went wrong."] * 2,
+        "buy_once, failover: Nothing went wrong.",
+    ]
+
+
+@pytest.mark.end_to_end
+def test_stampede_opens_with_a_stampede_and_offers_a_scraper():
+    view = stampede.opening_view(1)
+    with view.app.lab:
+        assert view.app.report().longest_queue > 6
+        assert "start a scraper" in view.featured
+
+
+def test_tables_put_each_run_into_its_own_row():
+    other = replace(RUN, queries=3, missing_queries=4, longest_queue=99)
+    table = stampede.stampede_table(RUN, other, RUN, RUN)
+    assert table.rows[1] == ("single flight", 3, 3, 40, "0.25 s", "3.0 s")
+    table = stampede.penetration_table(RUN, RUN, RUN, other)
+    assert table.rows[3] == ("Bloom filter", "scraper", "1.0%", "1,200 bytes", "3.0 s")
+    table = stampede.avalanche_table(RUN, RUN, other)
+    assert table.rows[2] == ("TTL jitter", 99, "0.25 s", 2, "3.0 s")
+
+
+def test_bloom_filter_passes_one_percent_at_its_planned_size():
+    def positions(key, bits, hashes):
+        return [crc32(f"{number}:{key}".encode()) % bits for number in range(hashes)]
+
+    figure = stampede.bloom_figure(positions)
+    planned, overfull = (figure.outcomes[9.6, keys].marks[-1].value for keys in (1000, 4000))
+    assert planned == pytest.approx(1, abs=0.3)
+    assert overfull > 50
+
+
+@pytest.mark.end_to_end
+def test_only_wide_jitter_fits_the_database():
+    figure = stampede.jitter_figure(3, 1)
+    assert "expire at once" in sentence(figure, 0)
+    assert "above the database's capacity" in sentence(figure, 0)
+    assert "within the database's capacity, and no reads time out" in sentence(figure, 50)
+
+
+def test_locks_open_with_an_overwritten_counter():
+    watch = locks.opening_view(1).watch
+    with watch.lab:
+        assert [event.kind for event in watch.workers.events].count("overwrite") >= 1
+
+
+@pytest.mark.end_to_end
+def test_slow_job_is_safe_only_with_a_longer_ttl():
+    async def release(cache, _db, owner):
+        if await cache.get("lock") == owner:
+            await cache.delete("lock")
+
+    for (ttl,), outcome in locks.ttl_figure(release, 1).outcomes.items():
+        assert outcome.good == (ttl > 3)
+
+
+@pytest.mark.end_to_end
+def test_hot_keys_open_with_a_stall_and_its_buttons():
+    view = hot_keys.opening_view(1)
+    with view.app.lab:
+        assert view.app.report().percentile(100) > 0.5
+        assert view.featured == ("KEYS", "SCAN", "DEL carts", "UNLINK wishlists")
+
+
+def test_get_waits_only_behind_a_slow_command(capsys):
+    with hot_keys.start_lab("sim", 1) as lab:
+        lab.client().hset("carts", mapping=dict.fromkeys(range(20_000), "socks"))
+        slow, quick = (hot_keys.wait_behind(lab, f"{name} carts") for name in ("HGETALL", "HLEN"))
+    assert slow > 2 > quick
+    assert f"behind HGETALL carts took {slow:.1f} ms" in capsys.readouterr().out
+
+
+def test_summary_drops_the_progress_lines(capsys):
+    hot_keys.summary("[00.00%] a\n-------- summary -------\n\none\ntwo\nthree", lines=2)
+    assert capsys.readouterr().out == "one\ntwo\n"
+
+
+def test_scan_figure_has_one_call_for_the_largest_count():
+    figure = hot_keys.scan_figure(1)
+    assert "a single call" in sentence(figure, 50_000)
+    assert " calls" in sentence(figure, 500)
+
+
+def test_new_process_leaves_the_readers_cell_as_it_was():
+    names = {"__name__": "cell", "seen": ["old"]}
+    exec("def note(word):\n    seen.append(word)\n    return hash(word)", names)
+    with new_process(names["note"], salt=1):
+        assert names["note"]("new") != hash("new")
+    assert names["seen"] == ["old"]
+    assert names["note"]("new") == hash("new")
