@@ -19,13 +19,14 @@ parse:
     - colon_fence
     - deflist
     - dollarmath
+    - html_image
     - substitution
     - tasklist
 
-# The only place for the repository's address: the GitHub and Binder links and the clone command of
-# book/how-to-run.md follow it.
+# The address that readers clone, and that the GitHub and Binder buttons lead to. If it is empty, the
+# build takes the clone's remote `origin`, provided that its host is public. `false` names none.
 repository:
-  url: https://github.com/redislab/redislab
+  url: ""
   branch: main
   path_to_book: ""
 
@@ -78,7 +79,6 @@ sphinx:
     myst_heading_anchors: 3
     html_theme_options:
       logo:
-        text: The Redis Lab
         image_light: _static/logo.svg
         image_dark: _static/logo.svg
         alt_text: ""

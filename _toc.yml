@@ -64,6 +64,7 @@ parts:
       - file: book/exercise-sheets
       - file: book/solve-a-sheet
       - file: book/instructors
+      - file: book/make-it-your-course
       - file: book/write-an-incident
       - file: book/run
   - caption: Reference

@@ -19,6 +19,10 @@ jobs:
       options: --init
     steps:
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the history tells a deleted page from a dead link
+      # The container runs as another user, and the build asks Git for the repository's address.
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: apt-get update && apt-get install --yes --no-install-recommends redis-server redis-sentinel nutcracker
       - run: make site EDITIONS=all
       - uses: actions/upload-pages-artifact@v5

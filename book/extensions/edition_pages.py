@@ -45,6 +45,8 @@ def _add_texts(
     labels = {str(theme(english)): ours for english, ours in context["theme_labels"].items()}
     _translate_buttons(context.get("header_buttons", []), context["theme_labels"] | labels)
     _point_launch_buttons(context.get("header_buttons", []), context["reader_folder"])
+    if page in context["original_pages"]:
+        return
     if page in context["english_pages"]:
         context["translation_notice"] = tr("This page is only available in English.")
         return

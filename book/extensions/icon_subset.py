@@ -11,7 +11,8 @@ from sphinx.application import Sphinx
 SCRIPT = "_static/scripts/fontawesome.js"
 ICONS = frozenset({
     "angle-left", "angle-right", "arrow-up", "bars", "circle-half-stroke", "download", "file",
-    "file-pdf", "github", "lightbulb", "list", "magnifying-glass", "moon", "rocket", "sun", "xmark",
+    "file-pdf", "github", "gitlab", "lightbulb", "list", "magnifying-glass", "moon", "rocket",
+    "sun", "xmark",
 })  # fmt: skip
 """The icons to keep. A test of the website finds any that a page uses and that is missing here."""
 

@@ -8,6 +8,7 @@ from typing import Any
 
 from docutils import nodes
 from docutils.utils.math.latex2mathml import tex2mathml
+from dropped_links import set_up_dropped_links
 from edition_pages import set_up_edition
 from icon_subset import subset_built_script
 from lesson_layout import arrange
@@ -15,8 +16,9 @@ from sphinx.application import Sphinx
 
 
 def setup(app: Sphinx) -> dict[str, bool]:
-    """Register the editions, the lesson layout, the icon subset and the MathML renderer."""
+    """Register editions, dropped links, the lesson layout, the icon subset and MathML."""
     set_up_edition(app)
+    set_up_dropped_links(app)
     app.connect("doctree-read", arrange)
     app.connect("build-finished", subset_built_script)
     # Paths in _config.yml would be relative to a conf.py, which this project does not have.

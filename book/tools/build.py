@@ -27,6 +27,7 @@ from functools import partial
 from pathlib import Path
 from typing import TypeVar
 
+from book.tools.course_notices import course_notices
 from book.tools.editions import Edition, chosen_editions, write_project
 from book.tools.execute import Run
 from book.tools.lessons import WORLDS, Lesson, LessonError, available_worlds, lessons
@@ -127,6 +128,8 @@ def _build(options: argparse.Namespace, terminal: Terminal) -> int:
     for site in sites:
         if site is not english:
             site.write_licenses_and_manifest()  # it lists the labs' files too
+    for notice in course_notices(english):
+        terminal.write_line(f"\n{notice}\n")
     took = format_duration(time.monotonic() - started)
     state = "was built without labs" if labs_problem else "is complete"
     terminal.write_line(f"The website {state} after {took}: {english.html}")

@@ -125,7 +125,7 @@ def sheet_templates(language: str = ENGLISH) -> bytes:
         for cell in source["cells"]:
             text = notebooks.strip_solutions(notebooks.text_of(cell))
             # Python in a page has no `_config.yml` to look the address up in.
-            cell["source"] = notebooks.fill_in_repository(text)
+            cell["source"] = notebooks.fill_in_repository(text, language)
         with use_language(language):
             templates.append({"name": entry.name, "title": entry.heading, "template": source})
     return _compact_json(templates)

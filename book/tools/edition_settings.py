@@ -5,15 +5,18 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 from io import BytesIO
 from typing import Any
+from urllib.parse import urlsplit
 
 import yaml
 from babel.messages import Catalog
 from babel.messages.mofile import write_mo
 
+from book.tools.dropped import dropped_script_targets
 from book.tools.editions import Edition
-from book.tools.lessons import pages
-from redislab.i18n import ENGLISH, tr, tr_noop, use_language
+from book.tools.lessons import pages, read_contents
+from redislab.i18n import ENGLISH, tr, tr_label, tr_noop, use_language
 from redislab.i18n.messages import read_catalog
+from redislab.sheets.repository import repository_url
 
 THEME_LABELS = (
     tr_noop("Back to top"),
@@ -41,8 +44,12 @@ _NO_DATE = datetime.fromtimestamp(0, UTC)  # a file that differs would cause a f
 
 def settings_files(edition: Edition, published: Sequence[Edition]) -> dict[str, bytes]:
     """Return the files by their paths among Jupyter Book's sources."""
-    config, contents = (_read_yaml(edition, name) for name in ("_config.yml", "_toc.yml"))
+    config, contents = _read_yaml(edition, "_config.yml"), read_contents(edition.root)
+    _set_repository(config, repository_url(edition.root))
     sphinx = config["sphinx"]["config"]
+    sphinx["project_root"] = str(edition.root)
+    logo = sphinx["html_theme_options"]["logo"]
+    logo.setdefault("text", config["title"])
     is_english = edition.language == ENGLISH
     about = {
         "language": edition.language,
@@ -53,21 +60,25 @@ def settings_files(edition: Edition, published: Sequence[Edition]) -> dict[str, 
         ],
     }
     sphinx["html_context"]["edition"] = dict(about)
+    about["dropped"] = dropped_script_targets(edition.root)
     files: dict[str, bytes] = {}
     script = ""
     if not is_english:
         with use_language(edition.language):
             labels = {label: tr(label) for label in THEME_LABELS}
-            config["title"] = sphinx["html_theme_options"]["logo"]["text"] = tr(config["title"])
-            config["author"] = tr(config["author"])
+            # These may be an instructor's own words, in any language.
+            config["title"] = logo["text"] = tr_label(config["title"])
+            config["author"] = tr_label(config["author"])
             sphinx["html_theme_options"]["search_bar_text"] = labels["Search the book"]
             for part in contents.get("parts", []):
-                part["caption"] = tr(part["caption"])
+                if "caption" in part:
+                    part["caption"] = tr_label(part["caption"])
         sphinx["language"] = edition.locale
         untranslated = [page for page in pages(edition.root) if not edition.has_translation(page)]
         sphinx["html_context"] |= {
             "theme_labels": labels,
             "english_pages": untranslated,
+            "original_pages": [page for page in untranslated if edition.is_original(page)],
             "reader_folder": edition.reader_folder.as_posix(),
         }
         files[f"locales/{edition.locale}/LC_MESSAGES/sphinx.mo"] = _compiled(labels)
@@ -80,6 +91,20 @@ def settings_files(edition: Edition, published: Sequence[Edition]) -> dict[str, 
         "_toc.yml": yaml.safe_dump(contents, sort_keys=False).encode(),
         "_extra/_static/edition.js": script.encode(),
     }
+
+
+def _set_repository(config: dict[str, Any], url: str | None) -> None:
+    """Fill in the repository's address, or turn off the buttons that lead there."""
+    parts = urlsplit(url or "")
+    # The theme fails on an address of any other service.
+    has_buttons = parts.path.count("/") >= 2 and any(
+        service in parts.netloc for service in ("github", "gitlab")
+    )
+    config["repository"] = (config.get("repository") or {}) | {"url": url if has_buttons else ""}
+    if not has_buttons:
+        buttons = ("use_repository_button", "use_issues_button", "use_edit_page_button")
+        config["html"] |= dict.fromkeys(buttons, False)
+        config.pop("launch_buttons", None)
 
 
 def _read_yaml(edition: Edition, name: str) -> Any:

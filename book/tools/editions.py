@@ -3,7 +3,8 @@
     python -m book.tools.editions zh
 
 writes an edition's notebooks to `translations/zh`, for JupyterLab, and prints their folder. It
-never replaces a file that you have changed; delete one to get it afresh.
+never replaces a file that you have changed; delete one to get it afresh. The website doesn't read
+that folder.
 
 The build generates the same files into `_build/editions/zh`. It then runs those notebooks and
 builds their pages as it does the English ones.
@@ -19,6 +20,7 @@ from pathlib import Path
 from typing import Any
 
 from babel import Locale
+from nbformat.v4 import new_code_cell
 
 from book.tools.lessons import LessonError, pages
 from book.tools.node import prepare_lessons
@@ -26,6 +28,7 @@ from book.tools.published import lesson_files
 from book.tools.solutions import read_notebook
 from book.tools.translation.catalogs import read
 from book.tools.translation.sources import page_catalog
+from book.tools.written_in import is_page_written_in, is_written_in
 from redislab.i18n import ENGLISH, UNTRANSLATED_MARK, tr_noop
 from redislab.i18n.catalog import CatalogError
 from redislab.i18n.markdown import Translate, translate_markdown
@@ -34,6 +37,9 @@ from redislab.i18n.notebook import UNTRANSLATED_TAG, lookup, translate_notebook
 
 LINKED_FILES = ("redislab/choosing/rules.toml",)
 """Files of the package that a lesson links to."""
+
+WRITTEN_RECORD = ".written.json"
+"""The file in a reader's folder that has the checksum of each file as it was written."""
 
 _PROJECTS = ("_build", "editions")
 _COPIED_FILES = ("_config.yml", "_toc.yml", "book/released-questions.json")
@@ -86,7 +92,11 @@ class Edition:
 
     def has_translation(self, page: str) -> bool:
         """Return whether a page is translated, rather than copied."""
-        return page_catalog(self.root, self.language, page).exists()
+        return page_catalog(self.root, self.language, page).exists() and not self.is_original(page)
+
+    def is_original(self, page: str) -> bool:
+        """Return whether an instructor wrote a page in this edition's language, not in English."""
+        return is_page_written_in(self.language, self.root, page)
 
 
 def chosen_editions(root: Path, names: Sequence[str]) -> list[Edition]:
@@ -110,7 +120,7 @@ def write_project(edition: Edition) -> None:
 
 def write_for_reader(edition: Edition, folder: Path) -> list[str]:
     """Write an edition's files into a reader's folder. Return the edited ones that were kept."""
-    record = folder / ".written.json"
+    record = folder / WRITTEN_RECORD
     written = json.loads(record.read_text(encoding="utf-8")) if record.exists() else {}
     kept = []
     files = translated_files(edition) | _read_existing(edition.root, LINKED_FILES)
@@ -132,12 +142,15 @@ def translated_files(edition: Edition) -> dict[str, bytes]:
     files = {file.relative_to(root).as_posix(): file.read_bytes() for file in lesson_files(root)}
     for page in pages(root):
         try:
-            translate = lookup(read(page_catalog(root, edition.language, page)))
+            translate = _translator(edition, page)
         except CatalogError as problem:
             raise LessonError(str(problem)) from None
         if (file := root / f"{page}.ipynb").exists():
-            english = read_notebook(file)
-            notebook = _translated_lesson(english, translate, edition.language)
+            notebook = read_notebook(file)
+            if edition.has_translation(page):
+                notebook = _translated_lesson(notebook, translate, edition.language)
+            else:
+                _select_language(notebook, edition.language)
             files[f"{page}.ipynb"] = json.dumps(notebook, ensure_ascii=False, indent=1).encode()
         elif (file := root / f"{page}.md").exists():
             text = file.read_text(encoding="utf-8")
@@ -149,6 +162,27 @@ def translated_files(edition: Edition) -> dict[str, bytes]:
 
 def _read_existing(root: Path, names: Sequence[str]) -> dict[str, bytes]:
     return {name: (root / name).read_bytes() for name in names if (root / name).exists()}
+
+
+def _translator(edition: Edition, page: str) -> Translate:
+    """Return a function that translates a page, and keeps passages in the edition's language."""
+    in_catalog = lookup(read(page_catalog(edition.root, edition.language, page)))
+    return lambda text, context: (
+        in_catalog(text, context) or (text if is_written_in(edition.language, text) else None)
+    )
+
+
+def _select_language(notebook: Any, language: str) -> None:
+    """Make the labs of a lesson that isn't translated use the edition's language, in place."""
+    code = f'from redislab import set_language\nset_language("{language}")'
+    for cell in notebook.cells:
+        if "parameters" in cell.metadata.get("tags", []):
+            cell.source += "" if code in cell.source else f"\n\n{code}"
+            return
+    cell = new_code_cell(code, id="set-language", metadata={"tags": ["parameters"]})  # type: ignore[no-untyped-call]
+    if "id" not in notebook.cells[0]:  # an older version of the format
+        del cell["id"]
+    notebook.cells.insert(int(notebook.cells[0].cell_type == "markdown"), cell)
 
 
 def _translated_lesson(english: Any, translate: Translate, language: str) -> dict[str, Any]:

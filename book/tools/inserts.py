@@ -2,7 +2,7 @@
 
 A line `<!-- expand_insert: NAME -->` is replaced with one of these:
 
-- `clone`: the commands that clone the repository, from the address in `_config.yml`.
+- `clone`: the commands that clone the repository, or a sentence if it has no address.
 - `failover`: a recording of a master that is killed and replaced. It is recorded during the build.
   If the in-browser runtime was built (`alive.py`), a button plays the kill and starts the lab.
   A second recording, in which the network is cut instead, stays hidden until the reader asks.
@@ -24,14 +24,15 @@ from importlib import metadata
 from pathlib import Path
 
 import nbformat
-import yaml
 
 import redislab
+from book.tools.editions import Edition
 from book.tools.incidents import incident_list
 from book.tools.lessons import Lesson, LessonError
 from book.tools.playground import playground_form
 from redislab.i18n import current_language, tr, trc
 from redislab.i18n.messages import read_catalog
+from redislab.sheets.repository import repository_url
 from redislab.views.core.recording import Recording
 from redislab.views.core.static_html import STATIC_PATH, recording_html
 from redislab.views.lessons.failover_demo import record_failover, record_partition
@@ -80,8 +81,12 @@ def first_lab(folder: Path) -> dict[str, object]:
 
 
 def _clone_commands(_lessons: Sequence[Lesson], folder: Path) -> str:
-    config = yaml.safe_load((folder.parent / "_config.yml").read_text(encoding="utf-8"))
-    return f"```console\n$ git clone {config['repository']['url']} redislab\n$ cd redislab\n```"
+    if address := repository_url(Edition.in_folder(folder.parent).root):
+        return f"```console\n$ git clone {address} redislab\n$ cd redislab\n```"
+    return tr(
+        "Ask whoever gave you this book for a copy of the project, and open a terminal in its"
+        " folder."
+    )
 
 
 def _failover_demo(_lessons: Sequence[Lesson], folder: Path) -> str:
@@ -127,7 +132,7 @@ def _lessons_table(lessons: Sequence[Lesson], _folder: Path) -> str:
     rows = [tr("| lesson | minutes | you need |"), "| --- | --: | --- |"]
     for lesson in lessons:
         minutes = "" if lesson.minutes is None else str(lesson.minutes)
-        rows.append(f"| [{lesson.title}](/{lesson.name}) | {minutes} | {_prerequisites(lesson)} |")
+        rows.append(f"| {lesson.link} | {minutes} | {_prerequisites(lesson)} |")
     return "\n".join(rows)
 
 

@@ -11,15 +11,19 @@ set in the cell tagged `parameters`. Parameters named `seconds`, `requests` and 
 length and the number of the lesson's measurements.
 
 `minutes` is the reading time, which the lesson also states in its first lines.
+
+An instructor's lesson needs none of this. One that sets no `world` runs once, as it is written.
 """
 
 import ast
+import posixpath
 import zlib
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 from typing import Any
+from urllib.parse import quote
 
 import nbformat
 import yaml
@@ -27,6 +31,7 @@ import yaml
 from redislab.worlds.programs import server_here
 
 WORLDS = ("sim", "live", "redis")
+PAGE_SUFFIXES = (".md", ".ipynb")
 MEASUREMENT_PARAMETERS = ("seconds", "requests", "trials")
 """The parameters that set the length and the number of a lesson's measurements."""
 
@@ -65,6 +70,12 @@ class Lesson:
     minutes: int | None = None
     cells: int = 1
 
+    @property
+    def link(self) -> str:
+        """A Markdown link to the lesson, which works on any page and in a table."""
+        title = self.title.replace("|", "\\|")
+        return f"[{title}](/{quote(self.name)})"
+
     def brief_parameters(self, world: str) -> dict[str, float]:
         """Return the parameters of a brief run in a world.
 
@@ -79,8 +90,19 @@ class Lesson:
 
 def pages(root: Path) -> list[str]:
     """Return every page of `_toc.yml` in reading order, without file extensions."""
-    contents = yaml.safe_load((root / "_toc.yml").read_text(encoding="utf-8"))
-    return list(_toc_pages(contents))
+    return list(_listed_pages((root / "_toc.yml").read_text(encoding="utf-8")))
+
+
+def read_contents(root: Path) -> dict[str, Any]:
+    """Return `_toc.yml` without the parts whose pages have all been dropped."""
+    contents = _parse_contents((root / "_toc.yml").read_text(encoding="utf-8"))
+    parts = [part for part in contents.pop("parts", None) or [] if part.get("chapters")]
+    return contents | ({"parts": parts} if parts else {})
+
+
+def page_name(path: str) -> str:
+    """Return a page's path without its extension, if it has one."""
+    return next((path.removesuffix(each) for each in PAGE_SUFFIXES if path.endswith(each)), path)
 
 
 def lessons(root: Path) -> list[Lesson]:
@@ -125,14 +147,19 @@ def read_lesson(root: Path, name: str) -> Lesson:
 @cache
 def _parse_lesson(path: Path, name: str, text: str) -> Lesson:
     """Parse a notebook's text into a `Lesson`. Cached, because lessons are read many times."""
-    notebook = nbformat.reads(text, as_version=4)  # type: ignore[no-untyped-call]
+    try:
+        notebook = nbformat.reads(text, as_version=4)  # type: ignore[no-untyped-call]
+    except (ValueError, nbformat.ValidationError) as problem:
+        raise LessonError(f"{name}.ipynb is not a valid notebook: {problem}") from None
     metadata = notebook.metadata.get("redislab", {})
     worlds = tuple(metadata.get("worlds", WORLDS))
     unknown = [world for world in worlds if world not in WORLDS]
     if unknown:
         raise LessonError(f"{name}.ipynb: unknown world {unknown[0]!r} in its metadata")
     settings = parameters(notebook, name)
-    world = settings.get("world")
+    if "world" not in settings:  # so no run could choose another one
+        worlds = WORLDS[:1]
+    world = settings.get("world", WORLDS[0])
     if world not in worlds:
         raise LessonError(
             f"{name}.ipynb: its parameters choose world {world!r}, not one of {worlds}"
@@ -153,13 +180,19 @@ def _parse_lesson(path: Path, name: str, text: str) -> Lesson:
 def parameters(notebook: Any, name: str) -> dict[str, Any]:
     """Return the constants that the cell tagged `parameters` assigns.
 
-    Raises LessonError unless there is exactly one such cell.
+    Raises LessonError if there are several such cells, or if the cell isn't plain Python.
     """
     cells = [cell for cell in notebook.cells if "parameters" in cell.metadata.get("tags", [])]
-    if len(cells) != 1:
+    if len(cells) > 1:
         raise LessonError(f"{name}.ipynb: {len(cells)} cells are tagged parameters, expected 1")
+    try:
+        statements = ast.parse(cells[0].source if cells else "").body
+    except SyntaxError as problem:
+        raise LessonError(
+            f"{name}.ipynb: the cell tagged parameters must be plain Python: {problem}"
+        ) from None
     values = {}
-    for statement in ast.parse(cells[0].source).body:
+    for statement in statements:
         match statement:
             case ast.Assign(targets=[ast.Name(id=key)], value=ast.Constant(value=value)):
                 values[key] = value
@@ -173,11 +206,30 @@ def available_worlds(lesson: Lesson) -> list[str]:
     return [world for world in lesson.worlds if world != "redis" or server_here() is not None]
 
 
+@cache
+def _listed_pages(text: str) -> tuple[str, ...]:
+    """Return the pages of a table of contents. Cached, because every step of a build asks."""
+    names = tuple(_toc_pages(_parse_contents(text)))
+    for name in names:
+        if set(name) & set("#?%"):
+            raise LessonError(f"_toc.yml lists {name}. Rename it: links can't have #, ? or %.")
+    return names
+
+
+def _parse_contents(text: str) -> dict[str, Any]:
+    try:
+        return dict(yaml.safe_load(text))
+    except (yaml.YAMLError, TypeError, ValueError) as problem:
+        raise LessonError(f"_toc.yml is not a valid table of contents: {problem}") from None
+
+
 def _toc_pages(node: Any) -> Iterator[str]:
     if isinstance(node, dict):
+        if "glob" in node:
+            raise LessonError("_toc.yml has a `glob`. List each page with `file` instead.")
         for key in ("root", "file"):
             if key in node:
-                yield node[key]
+                yield page_name(posixpath.normpath(str(node[key])))
         for key in ("parts", "chapters", "sections"):
             yield from _toc_pages(node.get(key, []))
     elif isinstance(node, list):

@@ -14,6 +14,7 @@ import json
 import re
 from collections.abc import Iterator, Sequence
 from typing import Any
+from urllib.parse import quote
 
 from book.tools.notices import add_failure_notice
 from redislab.views.core.static_html import for_site
@@ -98,6 +99,16 @@ def make_static(notebook: Any, name: str) -> None:
             outputs.append(output)
         cell.outputs = outputs
     tag_predictions([cell for cell in notebook.cells if cell.cell_type == "code"])
+
+
+def embed_attachments(notebook: Any) -> None:
+    """Move the images that were pasted into Markdown cells into their links, in place."""
+    for cell in notebook.cells:
+        for name, bundle in cell.pop("attachments", {}).items():
+            kind, data = next(iter(bundle.items()))
+            address = f"data:{kind};base64,{''.join(data.split())}"
+            for spelling in (name, quote(name)):
+                cell.source = cell.source.replace(f"attachment:{spelling}", address)
 
 
 def tag_predictions(cells: Sequence[Any]) -> None:

@@ -5,12 +5,18 @@ work, under any name and in any folder.
 """
 
 import json
+import os.path
+import posixpath
 import re
 from collections.abc import Iterable
 from fnmatch import fnmatchcase
+from functools import cache
 from pathlib import Path
+from urllib.parse import unquote
 
-from book.tools.lessons import pages
+from markdown_it import MarkdownIt
+
+from book.tools.lessons import PAGE_SUFFIXES, pages
 
 WEB_FILES = (
     *("*.js", "*.css", "*.woff", "*.woff2"),
@@ -27,14 +33,25 @@ PACKAGE_FILES = (
 )
 """The files of redislab that Python in a page needs, besides its `WEB_FILES`."""
 
-LESSON_FILES = (
-    *(f"03-sentinel/ioredis/{name}" for name in ("*.cjs", "package.json", "package-lock.json")),
-    "04-cluster/two-ways-to-move.json",
-    *(f"06-choosing/stack/*.{kind}" for kind in ("conf", "env", "service", "sh", "timer", "yml")),
-    "08-on-call/alerts/*.yml",
-)
-"""The files under `notebooks` that are published even if no lesson names them."""
+_IOREDIS = ("03-sentinel/ioredis/package.json", "03-sentinel/ioredis/package-lock.json")
+LESSON_FILES = {
+    "03-sentinel/clients-and-passwords": ("03-sentinel/ioredis/writer.cjs", *_IOREDIS),
+    "04-cluster/clients": ("03-sentinel/ioredis/cluster.cjs", *_IOREDIS),
+    "06-choosing/capstone": tuple(
+        f"06-choosing/stack/*.{kind}" for kind in ("conf", "env", "service", "sh", "timer", "yml")
+    ),
+    "08-on-call/what-to-watch": ("08-on-call/alerts/*.yml",),
+}
+"""The files that a lesson uses even if it doesn't name them. All paths are under `notebooks`."""
 
+_STRINGS = re.compile(r'"([^"\n]+)(?=")'), re.compile(r"'([^'\n]+)(?=')")
+_IMPORT = re.compile(r"(?m)^\s*(?:from|import) ([\w.]+)")
+# Parsing is slow, and most cells link only to pages, if at all.
+_MAY_LINK = re.compile(r"\]\((?!https?:|[^)]*\.(?:md|ipynb)[#)])|\]: |(?:src|href)=")
+# An attribute of an HTML tag, and the argument of a directive that shows a file.
+_ATTRIBUTE = re.compile(r"""\b(?:src|href)=["']([^"']+)""")
+_DIRECTIVE = re.compile(r"(?m)^[ >]*[`:~]{3,}\{(?:figure|image|literalinclude)\} +(.*\S)")
+_DOWNLOAD_ROLE = re.compile(r"\{download\}`(?:[^`<]*<)?([^`<>]+)>?`")
 _GENERATED_FOLDERS = {"__pycache__", "node_modules"}
 
 
@@ -44,37 +61,68 @@ def matching_files(folder: Path, patterns: Iterable[str]) -> list[Path]:
 
 
 def lesson_files(root: Path) -> list[Path]:
-    """Return the data files of the chapters: `LESSON_FILES`, and those that a lesson names.
+    """Return the files that the pages of `_toc.yml` use.
 
-    A lesson names a file in its own folder or below it with a string or a link that has the whole
-    relative path, or by importing it.
+    Those are a lesson's `LESSON_FILES`, and the files that a page names by their whole relative
+    path: in a link or an image, or in a lesson also in a string or an import. They have to be in
+    the page's top folder, such as `notebooks`. Pages and notebooks don't count as files.
     """
-    notebooks, found = root / "notebooks", []
-    lessons = [path for page in pages(root) if (path := root / f"{page}.ipynb").exists()]
-    for chapter in sorted(notebooks.glob("[0-9]*")):
-        texts = {path: _text_of(path) for path in lessons if path.is_relative_to(chapter)}
-        found += [
-            path
-            for path in _files(chapter)
-            if _matches(path.relative_to(notebooks), LESSON_FILES)
-            or any(_names(lesson, text, path) for lesson, text in texts.items())
-        ]
-    return found
+    found: set[Path] = set()
+    for page in pages(root):
+        if patterns := LESSON_FILES.get(page.removeprefix("notebooks/")):
+            found.update(matching_files(root / "notebooks", patterns))
+        folder = posixpath.dirname(page)
+        top = folder and f"{folder.partition('/')[0]}/"
+        for name in _names_in_page(root, page):
+            path = posixpath.normpath(posixpath.join(folder, name)).lstrip("/")
+            if (
+                path.startswith(top)
+                and not path.endswith(PAGE_SUFFIXES)
+                and not any(map(_is_hidden, path.split("/")))
+                and os.path.isfile(root / path)  # noqa: PTH113 any string can be here
+            ):
+                found.add(root / path)
+    return sorted(found)
 
 
-def _names(lesson: Path, text: str, file: Path) -> bool:
-    if file.suffix == ".ipynb" or not file.is_relative_to(lesson.parent):
-        return False
-    name = file.relative_to(lesson.parent).as_posix()
-    if name.endswith(".py"):
-        module = re.escape(name.removesuffix(".py").removesuffix("/__init__").replace("/", "."))
-        if re.search(rf"(?m)^\s*(?:from|import) {module}\b", text):
-            return True
-    return any(form in text for form in (f'"{name}"', f"'{name}'", f"]({name})"))
+def _names_in_page(root: Path, page: str) -> frozenset[str]:
+    """Return everything in a page that may be the path of a file."""
+    if (file := root / f"{page}.ipynb").exists():
+        return _names_in_notebook(file.read_text(encoding="utf-8"))
+    file = root / f"{page}.md"
+    return _link_targets(file.read_text(encoding="utf-8")) if file.exists() else frozenset()
 
 
-def _text_of(lesson: Path) -> str:
-    return "\n".join("".join(cell["source"]) for cell in json.loads(lesson.read_bytes())["cells"])
+@cache
+def _names_in_notebook(text: str) -> frozenset[str]:
+    names: set[str] = set()
+    for cell in json.loads(text)["cells"]:
+        source = "".join(cell["source"])
+        names.update(name for pattern in _STRINGS for name in pattern.findall(source))
+        for module in _IMPORT.findall(source):
+            path = module.replace(".", "/")
+            names.update((f"{path}.py", f"{path}/__init__.py"))
+        names.update(_link_targets(source))
+    return frozenset(names)
+
+
+@cache
+def _link_targets(markdown: str) -> frozenset[str]:
+    """Return the targets of a text's links and images, also of those inside MyST's directives."""
+    names = {*_DIRECTIVE.findall(markdown), *_DOWNLOAD_ROLE.findall(markdown)}
+    for block in MarkdownIt().parse(markdown) if _MAY_LINK.search(markdown) else ():
+        for token in (block, *(block.children or ())):
+            addresses = [str(token.attrs[key]) for key in ("href", "src") if key in token.attrs]
+            if token.type.startswith("html_"):
+                addresses += _ATTRIBUTE.findall(token.content)
+            elif token.type == "fence" and token.info.startswith("{"):
+                names |= _link_targets(token.content)
+            names.update(unquote(address.partition("#")[0]) for address in addresses)
+    return frozenset(names)
+
+
+def _is_hidden(name: str) -> bool:
+    return name.startswith(".") or name in _GENERATED_FOLDERS
 
 
 def _matches(path: Path, patterns: Iterable[str]) -> bool:
@@ -85,6 +133,6 @@ def _files(folder: Path) -> list[Path]:
     """Return the files under a folder, except hidden and generated ones."""
     found: list[Path] = []
     for path in sorted(folder.iterdir()) if folder.is_dir() else ():
-        if not path.name.startswith(".") and path.name not in _GENERATED_FOLDERS:
+        if not _is_hidden(path.name):
             found += _files(path) if path.is_dir() else [path]
     return found

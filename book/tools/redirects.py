@@ -4,11 +4,13 @@
 section, because the URL fragment is preserved.
 """
 
-import os.path
+import posixpath
 from pathlib import Path
+from urllib.parse import quote
 
 import yaml
 
+from book.tools.dropped import is_dropped
 from book.tools.lessons import LessonError, pages
 
 _REDIRECT_TEMPLATE = """\
@@ -27,21 +29,28 @@ _REDIRECT_TEMPLATE = """\
 """
 
 
+def moves(root: Path) -> dict[str, str]:
+    """Return the new name of each page that has moved, with its anchor if it has one."""
+    return yaml.safe_load((root / "book" / "moved.yml").read_text(encoding="utf-8")) or {}
+
+
 def redirect_pages(root: Path) -> dict[str, str]:
     """Return the HTML of each redirect page, by its path on the website.
 
-    Raises LessonError if an old name is still a page, or if a target is not.
+    A page that was dropped gets no redirect. Raises LessonError if an old name is still a page, or
+    if a target never was one.
     """
-    listed = yaml.safe_load((root / "book" / "moved.yml").read_text(encoding="utf-8")) or {}
     known = pages(root)
     found = {}
-    for old, new in listed.items():
+    for old, new in moves(root).items():
         page, hash_, section = new.partition("#")
         if old in known:
             raise LessonError(f"book/moved.yml says that {old} has moved, but _toc.yml lists it")
+        if is_dropped(root, page):
+            continue
         if page not in known:
             raise LessonError(f"book/moved.yml redirects to {page}, which _toc.yml does not list")
-        relative_url = os.path.relpath(f"{page}.html", Path(old).parent).replace(os.sep, "/")
+        relative_url = quote(posixpath.relpath(f"{page}.html", posixpath.dirname(old) or "."))
         found[f"{old}.html"] = _REDIRECT_TEMPLATE.format(
             page=relative_url, section=hash_ + section, address=relative_url + hash_ + section
         )

@@ -23,6 +23,7 @@ from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path, PurePosixPath
+from urllib.parse import quote
 
 import nbformat
 import plotly
@@ -39,7 +40,7 @@ from book.tools.inputs import python_environment
 from book.tools.inserts import expand_inserts
 from book.tools.lessons import Lesson, pages
 from book.tools.notices import add_not_run_notice, error_output, placeholder_page
-from book.tools.outputs import OutputError, make_static, with_outputs
+from book.tools.outputs import OutputError, embed_attachments, make_static, with_outputs
 from book.tools.pages import SphinxProcess
 from book.tools.parser_race import retry_on_parser_race
 from book.tools.published import EXTENSION_FILES, WEB_FILES, lesson_files, matching_files
@@ -336,6 +337,8 @@ class Site:
             *(Path(__file__).with_name(name) for name in ("pages.py", "site.py", "manifest.py")),
         ):
             digest.update(path.name.encode() + b"\0" + path.read_bytes())
+        # Sphinx never deletes its copy of an image or a download that is no longer used.
+        digest.update(repr(lesson_files(root)).encode())
         digest.update(python_environment().encode())
         return digest.hexdigest()[:32]
 
@@ -374,6 +377,7 @@ def _lesson_page(root: Path, lesson: Lesson, run: Run | None) -> tuple[str, list
                 problems.append(str(problem))
                 problem.cell.outputs = [error_output("OutputError", str(problem))]
         add_rewordings(root, lesson.name, notebook)
+    embed_attachments(notebook)
     return nbformat.writes(notebook), problems  # type: ignore[no-untyped-call]
 
 
@@ -385,7 +389,7 @@ def _index_pages(edition: Edition) -> dict[str, bytes]:
     for page in pages(edition.root):
         for folder in PurePosixPath(page).parents:
             targets = {"page": f"{page}.html", "icon": "_static/favicon.svg"}
-            links = {key: posixpath.relpath(path, folder) for key, path in targets.items()}
+            links = {key: quote(posixpath.relpath(path, folder)) for key, path in targets.items()}
             index = INDEX_PAGE.format(**links, **texts)
             found.setdefault(str(folder / "index.html"), index.encode())
     return found

@@ -99,7 +99,7 @@ def _runs_table(lessons: Iterable[Lesson], runs: Sequence[Run]) -> list[str]:
         shown = next((run for run in runs if run.name == lesson.name), None)
         finished = shown.finished if shown else NOT_RUN_MARK
         lines.append(
-            f"| [{lesson.title}](/{lesson.name}) | `{shown.world if shown else lesson.world}` | "
+            f"| {lesson.link} | `{shown.world if shown else lesson.world}` | "
             f"{' | '.join(times)} | {finished} |"
         )
     return lines

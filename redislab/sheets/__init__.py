@@ -19,7 +19,8 @@ Read the files in this order:
   one student.
 - Handing out. `classlist.py` reads a class list with the steps in `roster/`. `notebooks.py`
   generates the student's and the instructor's notebook from a source, and `printing.py` prints
-  them. `translation.py` provides a source in another language.
+  them. `translation.py` provides a source in another language, and `repository.py` the address
+  that students clone.
 - Submissions. `archives.py` reads folders and zip files, `submission.py` reads a notebook,
   `uploaders.py` identifies who uploaded it, and `matching.py` matches it to a student.
 - Running a notebook. `sandbox.py` starts `child.py`, which runs cells with `cellcode.py` and

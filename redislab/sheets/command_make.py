@@ -21,7 +21,7 @@ from redislab.sheets.seeds import SAMPLE, normalize_id, seed_of
 from redislab.sheets.sheet import Sheet
 
 _PAGE_SUFFIXES = (".html", ".pdf")
-_INSTALL_STEPS = re.compile(r"```console\ngit clone .*?(?=\n\*\*)", re.DOTALL)
+_INSTALL_STEPS = re.compile(r"```console\n(?:git clone|python3 -m venv) .*?(?=\n\*\*)", re.DOTALL)
 
 
 def list_sheets(_: argparse.Namespace) -> int:

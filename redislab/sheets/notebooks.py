@@ -23,13 +23,12 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-import yaml
-
 import redislab
 from redislab.i18n import ENGLISH, join_sentences, tr, trc, use_language
 from redislab.i18n.catalog import Catalog
 from redislab.i18n.messages import language_code
 from redislab.sheets.catalog import CatalogEntry
+from redislab.sheets.repository import repository_url
 from redislab.sheets.seeds import SAMPLE
 from redislab.sheets.sheet import Sheet
 from redislab.sheets.translation import fingerprint, translate_source
@@ -41,6 +40,7 @@ FORMAT_VERSION = 1
 """The format version of the `redislab` section in a notebook's metadata."""
 
 _REPOSITORY_PLACEHOLDER = "REPOSITORY_ADDRESS"
+_CLONE_COMMAND = re.compile(rf"git clone {_REPOSITORY_PLACEHOLDER} redislab\n(.*?```)", re.DOTALL)
 _VALUE_PLACEHOLDER = re.compile(
     r"(?P<begin><!--=(?P<name>\w+)-->)(?P<before>\n?(?:```\w*\n|`)?)(?P<old>.*?)"
     r"(?P<after>(?:\n```|`)?\n?)(?P<end><!--/-->)",
@@ -62,15 +62,6 @@ def folder() -> Path:
     package = Path(redislab.__file__).parent
     inside = package / "sheets" / "sources"
     return inside if inside.is_dir() else package.parent / "notebooks" / "sheets"
-
-
-@cache
-def repository() -> str:
-    """Return the address that students clone, from `_config.yml` or the package's copy of it."""
-    for path in (folder() / "_config.yml", folder().parent.parent / "_config.yml"):
-        if path.is_file():
-            return str(yaml.safe_load(_read(path))["repository"]["url"])
-    return _REPOSITORY_PLACEHOLDER
 
 
 @cache
@@ -199,9 +190,15 @@ def strip_solutions(text: str) -> str:
     return _HIDDEN_TESTS_BLOCK.sub("", _SOLUTION_BLOCK.sub("", text))
 
 
-def fill_in_repository(text: str) -> str:
-    """Replace the placeholder for the repository's address in the text of a cell."""
-    return text.replace(_REPOSITORY_PLACEHOLDER, repository())
+def fill_in_repository(text: str, language: str) -> str:
+    """Put the repository's address into a cell's text, or say how to install without one."""
+    if _REPOSITORY_PLACEHOLDER not in text:
+        return text
+    if address := repository_url():
+        return text.replace(_REPOSITORY_PLACEHOLDER, address)
+    with use_language(language):
+        advice = tr("`./redislab` is the folder with the course. Ask your instructor for a copy.")
+    return _CLONE_COMMAND.sub(lambda found: f"{found[1]}\n\n{advice}", text)
 
 
 def for_instructor(entry: CatalogEntry, sheet: Sheet) -> Notebook:
@@ -314,7 +311,7 @@ def _personalize(
             set_text(cell, text)
         elif cell["cell_type"] == "markdown":
             text = _collapse_blank_lines(re.sub(r"<!--(?:=\w+|/)-->", "", text_of(cell)))
-            set_text(cell, fill_in_repository(text))
+            set_text(cell, fill_in_repository(text, sheet.language))
     notebook["metadata"]["redislab"] = {
         "format": FORMAT_VERSION,
         "sheet": entry.name,

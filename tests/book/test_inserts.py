@@ -36,6 +36,13 @@ def test_the_clone_command_follows_the_configured_address(tmp_path):
     assert {line.split()[3] for line in clones} == {"https://example.org/me/fork"}
 
 
+@pytest.mark.parametrize("page", ["book/how-to-run", "book/make-it-your-course"])
+def test_a_page_has_no_clone_command_without_an_address(tmp_path, page):
+    text = expand_inserts((ROOT / f"{page}.md").read_text("utf-8"), page, [], tmp_path / "_build")
+    assert "git clone" not in text
+    assert "Ask whoever gave you this book for a copy" in text
+
+
 def test_unknown_insert_error_names_the_page():
     with pytest.raises(LessonError, match=r"book/about\.md uses unknown insert 'picture'"):
         expand_inserts("# About\n\n<!-- insert: picture -->\n", "book/about", [], ROOT)

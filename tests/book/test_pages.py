@@ -7,6 +7,8 @@ import pytest
 import yaml
 from bs4 import BeautifulSoup
 
+from book.tools.edition_settings import settings_files
+from book.tools.editions import Edition
 from book.tools.lessons import lessons, pages
 from redislab.i18n.spacing import columns
 from tests.book.conftest import ROOT
@@ -110,13 +112,13 @@ def test_every_lesson_has_a_view_or_a_chart(soups):
         assert soup.select(".redislab-view, .lab-chart"), lesson.name
 
 
-def test_every_lesson_can_be_opened_on_binder(soups):
-    repository = yaml.safe_load((ROOT / "_config.yml").read_text(encoding="utf-8"))["repository"]
-    project = urlsplit(repository["url"]).path.strip("/")
+def test_every_lesson_can_be_opened_on_binder_if_the_book_has_an_address(soups):
+    config = yaml.safe_load(settings_files(Edition(ROOT), [])["_config.yml"])
+    repository = config["repository"]
     for lesson in lessons(ROOT):
         links = [link.get("href", "") for link in soups[f"{lesson.name}.html"].find_all("a")]
-        expected = f"/v2/gh/{project}/{repository['branch']}?urlpath=lab/tree/{lesson.name}.ipynb"
-        assert any(link.endswith(expected) for link in links), lesson.name
+        found = [link.rpartition("?")[2] for link in links if "mybinder.org" in link]
+        assert found == [f"urlpath=lab/tree/{lesson.name}.ipynb"] * bool(repository["url"])
 
 
 def test_status_page_lists_the_run_time_of_every_lesson(soups):

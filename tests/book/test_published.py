@@ -1,13 +1,20 @@
 """An instructor's private files never reach the website or a catalog, wherever they are."""
 
+import shutil
+
+import nbformat
 import pytest
+from nbformat.v4 import new_markdown_cell
 
 import redislab
 from book.tools import bundle
 from book.tools.editions import Edition, translated_files
+from book.tools.lessons import pages
+from book.tools.published import LESSON_FILES, lesson_files, matching_files
 from book.tools.site import Site
 from book.tools.translation.sources import catalog_sources
 from tests.book.minimal_book import notebook, write_book
+from tests.conventions.source_files import ROOT
 from tests.sheets.submissions import write_files
 
 SECRET = b"a private file of the course"
@@ -51,3 +58,41 @@ def test_a_lessons_files_are_published_and_private_ones_are_not(root, collect):
 def test_only_the_books_notebooks_get_a_catalog(root):
     names = {path.name for path in catalog_sources(root, "zh")}
     assert names == {"python.po", "javascript.po", "lesson.po"}
+
+
+@pytest.mark.parametrize(
+    ("text", "is_used"),
+    [
+        ("![a](图%201.png)", True),
+        ('[a](<./图 1.png> "A title")', True),
+        ("![a](../mine/图%201.png)", True),
+        ("![a](/notebooks/mine/图%201.png)", True),
+        ("![a][b]\n\n[b]: 图%201.png", True),
+        ('<img src="图%201.png">', True),
+        (":::{figure} 图 1.png\n:::", True),
+        ("```{note}\n![a](图%201.png)\n```", True),
+        ("{download}`a <图 1.png>`", True),
+        ("Draw 图 1.png, or `![a](图%201.png)`.", False),
+        ("[a](../../course.key), [b](.secret), [c](draft.md)", False),
+    ],
+)
+def test_a_file_is_published_however_a_lesson_links_to_it(tmp_path, text, is_used):
+    folder = tmp_path / "notebooks" / "mine"
+    write_files(folder, dict.fromkeys(("图 1.png", ".secret", "draft.md"), b""))
+    write_files(tmp_path, {"course.key": SECRET, "_toc.yml": b"root: notebooks/mine/lesson"})
+    lesson = notebook()
+    lesson.cells.append(new_markdown_cell(text))
+    nbformat.write(lesson, folder / "lesson.ipynb")
+    assert lesson_files(tmp_path) == [folder / "图 1.png"] * is_used
+
+
+@pytest.mark.parametrize("kept", LESSON_FILES)
+def test_a_lessons_listed_files_are_published_only_with_that_lesson(tmp_path, kept):
+    assert f"notebooks/{kept}" in pages(ROOT)
+    notebooks = tmp_path / "notebooks"
+    shutil.copytree(ROOT / "notebooks", notebooks, ignore=shutil.ignore_patterns("node_modules"))
+    assert all(matching_files(notebooks, [pattern]) for pattern in LESSON_FILES[kept])
+    (tmp_path / "_toc.yml").write_text(f"root: notebooks/{kept}", encoding="utf-8")
+    assert set(lesson_files(tmp_path)) >= set(matching_files(notebooks, LESSON_FILES[kept]))
+    (tmp_path / "_toc.yml").write_text("root: notebooks/01-measure/first-server", encoding="utf-8")
+    assert lesson_files(tmp_path) == []

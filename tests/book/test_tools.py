@@ -65,11 +65,19 @@ def test_the_table_of_contents_is_read_in_its_order():
     assert names.index("notebooks/01-measure/first-server") < names.index("book/glossary")
 
 
-def test_lesson_without_a_parameters_cell_is_rejected(project):
+def test_lesson_without_a_parameters_cell_has_one_world(project):
     _, write = project
     book = notebook()
     del book.cells[1]
-    with pytest.raises(LessonError, match=r"lesson\.ipynb: 0 cells are tagged parameters"):
+    lesson = write(book)
+    assert (lesson.world, lesson.worlds) == ("sim", ("sim",))
+
+
+def test_lesson_with_two_parameters_cells_is_rejected(project):
+    _, write = project
+    book = notebook("seed = 1")
+    book.cells[2].metadata["tags"] = ["parameters"]
+    with pytest.raises(LessonError, match=r"lesson\.ipynb: 2 cells are tagged parameters"):
         write(book)
 
 

@@ -1,4 +1,4 @@
-"""No instructions install redislab by name, and only `_config.yml` has the repository's URL.
+"""No instructions install redislab by name, and no file has a URL for the repository.
 
 The project is not on PyPI, so it must be installed from a clone.
 """
@@ -8,7 +8,6 @@ import subprocess
 from functools import cache
 
 import pytest
-import yaml
 
 from tests.conventions.source_files import ROOT
 
@@ -22,7 +21,8 @@ INSTALL_BY_NAME = re.compile(
     """,
     re.VERBOSE,
 )
-REPOSITORY_URL = yaml.safe_load((ROOT / "_config.yml").read_text(encoding="utf-8"))["repository"]
+# The address comes from the clone (`redislab/sheets/repository.py`).
+REPOSITORY_URL = re.compile(r"git clone (https:|git@)|git(hub|lab)\.com[/:]redislab\b")
 
 
 @cache
@@ -65,11 +65,5 @@ def test_nothing_installs_the_project_by_name():
     assert found == []
 
 
-def test_only_the_configuration_names_the_repository():
-    address = REPOSITORY_URL["url"].partition("://")[2]
-    naming = [
-        path
-        for path, text in tracked_files().items()
-        if address in text or re.search(r"git clone (https:|git@)", text)
-    ]
-    assert naming == ["_config.yml"]
+def test_no_file_names_the_repository():
+    assert [path for path, text in tracked_files().items() if REPOSITORY_URL.search(text)] == []

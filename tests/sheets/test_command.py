@@ -13,6 +13,7 @@ from redislab.sheets.submission import read
 from tests.sheets.students import COURSE_KEY
 from tests.sheets.submissions import moodle_path, notebook_json, write_files
 from tests.sheets.test_frozen_editions import frozen_sheet_path
+from tests.sheets.test_repository import ADDRESS
 
 
 @pytest.fixture(autouse=True)
@@ -141,6 +142,16 @@ def test_a_blank_sheet_with_earlier_steps_to_install_is_replaced(folder, capsys)
     path.write_text(notebooks.dumps(old), encoding="utf-8")
     assert run_sheets_command(capsys, *command)[0] == 0
     assert path.read_text(encoding="utf-8") == fresh
+
+
+@pytest.mark.parametrize("addresses", [(None, ADDRESS), (ADDRESS, None)])
+def test_a_blank_sheet_is_replaced_after_the_address_changes(
+    folder, capsys, monkeypatch, addresses
+):
+    for address in addresses:
+        monkeypatch.setattr(notebooks, "repository_url", lambda address=address: address)
+        assert run_sheets_command(capsys, "make", "5", "--student", "7")[0] == 0
+        assert ("git clone" in (folder / "sheet-5-7.ipynb").read_text("utf-8")) == bool(address)
 
 
 def test_a_wrong_key_writes_no_grades(folder, capsys):

@@ -77,7 +77,7 @@ def write_frozen_sheet(name, edition):
             is_program = isinstance(sheet.question(question).form, Program)
             code = f"import time\n\nimport redis\n{answer}" if is_program else answer
             notebooks.set_text(cell, code if is_program else f"{question} = {answer!r}")
-    text = notebooks.dumps(notebook).replace(notebooks.repository(), "ADDRESS")
+    text = re.sub(r"git clone \S+", "git clone ADDRESS", notebooks.dumps(notebook))
     frozen_sheet_path(name, edition).write_text(text, encoding="utf-8")
 
 

@@ -5,7 +5,6 @@ import re
 from itertools import pairwise
 
 import pytest
-import yaml
 
 from redislab.sheets import Sheet, notebooks, printing
 from redislab.sheets.catalog import SHEETS
@@ -66,8 +65,6 @@ def test_the_printed_sheet_has_a_name_field_and_needs_no_notebook(entry):
 @pytest.mark.parametrize("entry", ALL_SHEETS, ids=lambda each: each.name)
 def test_notebook_has_instructions_and_the_cells_it_mentions(entry):
     cells = notebooks.for_student(entry, Sheet(entry.name))["cells"]
-    address = yaml.safe_load((ROOT / "_config.yml").read_text())["repository"]["url"]
-    assert f"git clone {address} redislab\n" in notebooks.text_of(cells[1])
     assert "-m venv .venv\n.venv/bin/python -m pip install" in notebooks.text_of(cells[1])
     assert "**To hand in,**" in notebooks.text_of(cells[1])
     for cell, following in pairwise(cells[2:]):

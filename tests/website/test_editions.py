@@ -230,8 +230,10 @@ def test_every_binder_link_opens_a_notebook_of_its_edition(site, tmp_path):
     for lesson in LESSONS:
         for edition, root in (("", ROOT), ("zh", tmp_path)):
             page = (site / edition / f"{lesson}.html").read_text(encoding="utf-8")
-            (path,) = set(re.findall(r'urlpath=lab/tree/([^"]*)', page))
-            assert path.endswith(f"{lesson}.ipynb")
+            path = (Edition(ROOT, edition or "en").reader_folder / f"{lesson}.ipynb").as_posix()
+            # A clone without an address has no links. `test_make_it_your_course.py` has them.
+            expected = {path} if "source-repository-button" in page else set()
+            assert set(re.findall(r'urlpath=lab/tree/([^"]*)', page)) == expected
             assert (root / path).is_file()
 
 
