@@ -11,14 +11,16 @@ from docutils.utils.math.latex2mathml import tex2mathml
 from dropped_links import set_up_dropped_links
 from edition_pages import set_up_edition
 from icon_subset import subset_built_script
+from image_names import ImageNames
 from lesson_layout import arrange
 from sphinx.application import Sphinx
 
 
 def setup(app: Sphinx) -> dict[str, bool]:
-    """Register editions, dropped links, the lesson layout, the icon subset and MathML."""
+    """Register the book's transforms, its event handlers and the MathML renderer."""
     set_up_edition(app)
     set_up_dropped_links(app)
+    app.add_transform(ImageNames)
     app.connect("doctree-read", arrange)
     app.connect("build-finished", subset_built_script)
     # Paths in _config.yml would be relative to a conf.py, which this project does not have.

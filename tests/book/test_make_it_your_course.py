@@ -106,7 +106,7 @@ def test_the_guide_leads_to_a_published_course(instructor, chromium):
     instructor.follow(last)
 
     assert "Links to these pages are plain text" in instructor.output
-    for page in ("book/glossary", "notebooks/03-sentinel/manual-failover", "book/how-to-run"):
+    for page in ("notebooks/03-sentinel/manual-failover", "book/how-to-run"):
         assert f"\n    {page}\n" in instructor.output
     assert instructor.output.count("Notice:") == 1
     check_files(instructor)

@@ -5,6 +5,7 @@ import json
 import shutil
 import subprocess
 from contextlib import closing
+from urllib.parse import unquote
 
 import nbformat
 import pytest
@@ -19,7 +20,6 @@ from book.tools.editions import Edition, translated_files, write_for_reader
 from book.tools.lessons import LessonError, lessons, pages
 from book.tools.redirects import redirect_pages
 from book.tools.site import Site
-from book.tools.written_in import is_written_in
 from tests.book.conftest import ROOT
 from tests.book.minimal_book import notebook, write_book
 from tests.sheets.submissions import write_files
@@ -70,7 +70,7 @@ def test_links_to_dropped_pages_become_text_and_dead_links_are_problems(course):
     lesson = nbformat.read(course / f"{LESSON}.ipynb", as_version=4)
     lesson.metadata["language_info"] = {"name": "python"}
     pasted = {"a b.png": {"image/png": base64.b64encode(PICTURE).decode()}}
-    images = '![pasted](attachment:a%20b.png)\n\n<img src="../图 1.png" alt="shared">'
+    images = '![pasted](attachment:a%20b.png)\n\n<img src="../图 1.png">\n\n![](<../图 1.png>)'
     lesson.cells.append(new_markdown_cell(images, attachments=pasted))
     nbformat.write(lesson, course / f"{LESSON}.ipynb")
     (course / "notebooks" / "图 1.png").write_bytes(PICTURE)
@@ -94,10 +94,12 @@ def test_links_to_dropped_pages_become_text_and_dead_links_are_problems(course):
     assert plain["book/unlisted"].strong
     assert not any(each.find_parent("a") or each.a for each in plain.values())
     assert all(f"\n    {name}\n" in notices(course) for name in plain)
-    assert [each["src"][:10] for each in page.select("article img")] == ["data:image", "../../_ima"]
+    embedded, *shared = (unquote(each["src"]) for each in page.select("article img"))
+    assert embedded.startswith("data:image/png;base64,")
+    assert [(site.html / LESSON).parent.joinpath(x).read_bytes() for x in shared] == [PICTURE] * 2
     assert status.select_one("article td a").text == "库存 | Stock"
     # This clone has no remote.
-    assert [link["href"] for link in page.select("a[href^=http]") if link["href"]] == []
+    assert page.select("a[href^=http]") == []
 
 
 def test_a_redirect_to_a_dropped_page_is_left_out_with_a_notice(course):
@@ -176,17 +178,6 @@ def test_only_the_english_passages_of_a_translated_page_are_marked(course):
     translated = translated_files(Edition(course, "zh"))["book/news.md"].decode()
     assert "\n[EN] The course" in translated
     assert "\n周五在 B2 教室上课。" in translated
-
-
-@pytest.mark.translated
-def test_each_of_our_lessons_counts_as_chinese_only_in_translation():
-    edition = Edition(ROOT, "zh")
-    assert [page for page in pages(ROOT) if edition.is_original(page)] == []
-    files = translated_files(edition)
-    for lesson in lessons(ROOT):
-        cells = json.loads(files[f"{lesson.name}.ipynb"])["cells"]
-        texts = ["".join(cell["source"]) for cell in cells if cell["cell_type"] == "markdown"]
-        assert is_written_in("zh", "\n\n".join(texts)), lesson.name
 
 
 def test_an_edit_in_the_translated_copies_gets_a_notice_until_it_is_in_the_book(course):

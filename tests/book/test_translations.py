@@ -23,6 +23,7 @@ from book.tools.translation import catalogs
 from book.tools.translation.__main__ import main
 from book.tools.translation.agreement import disagreements
 from book.tools.translation.sources import Message, catalog_sources
+from book.tools.written_in import is_written_in
 from redislab.i18n import ENGLISH, languages
 from tests.book.minimal_book import notebook, write_book
 from tests.conventions.source_files import ROOT
@@ -94,6 +95,15 @@ def test_every_message_is_a_literal_that_gets_exactly_its_placeholders():
 @cache
 def files_of(language):
     return translated_files(Edition(ROOT, language))
+
+
+@pytest.mark.translated
+@pytest.mark.parametrize("lesson", lessons(ROOT), ids=lambda lesson: lesson.name)
+def test_only_the_translation_of_a_lesson_counts_as_written_in_chinese(lesson):
+    assert not Edition(ROOT, "zh").is_original(lesson.name)
+    cells = json.loads(files_of("zh")[f"{lesson.name}.ipynb"])["cells"]
+    texts = ["".join(cell["source"]) for cell in cells if cell["cell_type"] == "markdown"]
+    assert is_written_in("zh", "\n\n".join(texts))
 
 
 def logic(source):

@@ -5,7 +5,7 @@ import subprocess
 import pytest
 
 from redislab.i18n import UNTRANSLATED_MARK, languages
-from redislab.sheets import Sheet, notebooks
+from redislab.sheets import notebooks
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.repository import public_url, repository_url
 
@@ -82,8 +82,8 @@ def test_the_configuration_comes_before_the_remote(tmp_path, configured, remote,
 def test_a_sheet_says_how_to_install_with_and_without_an_address(monkeypatch, entry, language):
     def instructions(address):
         monkeypatch.setattr(notebooks, "repository_url", lambda: address)
-        sheet = Sheet(entry.name, language=language)
-        return notebooks.text_of(notebooks.for_student(entry, sheet)["cells"][1])
+        cell = notebooks.source(entry, language=language)["cells"][1]
+        return notebooks.fill_in_repository(notebooks.text_of(cell), language)
 
     assert f"```console\ngit clone {ADDRESS} redislab\npython3 -m venv" in instructions(ADDRESS)
     without = instructions(None)
