@@ -79,9 +79,9 @@ site: venv ## run the notebooks and build the website into _build/html
 serve: venv ## serve the website that was built last
 	@exec $(PY) -m book.tools.serve --port $(PORT)
 
-lab: venv ## open JupyterLab, at the first lesson
-	@folder=$$($(PY) -m book.tools.editions $(firstword $(EDITIONS))) && \
-	exec $(WITH_NODE) $(BIN)/jupyter lab --LabApp.default_url=/lab/tree/$$folder/01-measure/first-server.ipynb
+lab: venv ## open JupyterLab, at the index of the lessons
+	@index=$$($(WITH_NODE) $(PY) -m book.tools.editions $(firstword $(EDITIONS))) && \
+	exec $(WITH_NODE) $(BIN)/jupyter lab --LabApp.default_url=/lab/tree/$$index
 
 test: lint ## run the linters and the unit tests of the Python and the JavaScript (5 minutes)
 ifeq ($(TESTS),tests)

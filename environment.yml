@@ -15,6 +15,8 @@ dependencies:
   - pip:
       # what the package needs
       - fakeredis==2.40.0
+      - markdown-it-py==3.0.0
+      - mdit-py-plugins==0.7.0
       - redis==8.1.0
       - sortedcontainers==2.4.0
       # fast

@@ -240,4 +240,6 @@ document.addEventListener("DOMContentLoaded", () => {
   stackWideTables();
   coverOutcomes();
   drawCharts();
+  // The theme's link would open a notebook as text, if the host calls it JSON.
+  document.querySelector(".btn-download-source-button")?.setAttribute("download", "");
 });

@@ -251,11 +251,15 @@
     const notebook = await (await fetch(new URL(`${here}.ipynb`, SOURCE))).json();
     const remaining = [...list];
     const cells = notebook.cells.map((cell) => {
-      if (cell.cell_type !== "code") return cell;
-      const code = [cell.source].flat().join("");
-      const at = remaining.findIndex(({ original }) => original.trim() === code.trim());
-      const source = at < 0 ? code : remaining.splice(at, 1)[0].code;
-      return { ...cell, execution_count: null, outputs: [], source };
+      const source = [cell.source].flat().join("");
+      // In the notebook, a solution is a block in a Markdown cell.
+      const isIn = ({ original, role }) => cell.cell_type === "code"
+        ? original.trim() === source.trim()
+        : role === "solution" && source.includes(`\n${original}\n\`\`\``);
+      const at = remaining.findIndex(isIn);
+      if (at < 0) return cell;
+      const [{ original, code }] = remaining.splice(at, 1);
+      return { ...cell, source: source.replace(original.trim(), () => code) };
     });
     const file = new Blob([JSON.stringify({ ...notebook, cells }, null, 1)], { type: "application/x-ipynb+json" });
     const link = make("a", { href: URL.createObjectURL(file), download: `${here.split("/").at(-1)}.ipynb` });

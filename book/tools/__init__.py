@@ -15,6 +15,9 @@ Python 3.11 in the steps that run in parallel.
 `editions.py` generates a translated edition's pages and notebooks, `edition_settings.py` its
 settings, and `translation/` maintains the catalogs.
 
+`solutions.py` makes cells of a lesson's folded solutions, and `reader_notebooks.py` makes the
+downloads and the index for JupyterLab.
+
 For an instructor's own course, `dropped.py` finds the pages that it leaves out, `written_in.py`
 those that need no translation, and `course_notices.py` reports what may be a mistake.
 

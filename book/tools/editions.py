@@ -2,9 +2,9 @@
 
     python -m book.tools.editions zh
 
-writes an edition's notebooks to `translations/zh`, for JupyterLab, and prints their folder. It
-never replaces a file that you have changed; delete one to get it afresh. The website doesn't read
-that folder.
+prepares an edition for JupyterLab, and prints the path of its index of lessons. A translation's
+notebooks go to `translations/zh`, where it never replaces a file that you have changed; delete one
+to get it afresh. The website doesn't read that folder.
 
 The build generates the same files into `_build/editions/zh`. It then runs those notebooks and
 builds their pages as it does the English ones.
@@ -14,22 +14,25 @@ import argparse
 import hashlib
 import json
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
+import nbformat
 from babel import Locale
 from nbformat.v4 import new_code_cell
 
-from book.tools.lessons import LessonError, pages
+from book.tools.lessons import LessonError, lessons, pages
 from book.tools.node import prepare_lessons
 from book.tools.published import lesson_files
+from book.tools.reader_notebooks import INDEX_FILE, reader_copy, write_index
 from book.tools.solutions import read_notebook
 from book.tools.translation.catalogs import read
 from book.tools.translation.sources import page_catalog
 from book.tools.written_in import is_page_written_in, is_written_in
-from redislab.i18n import ENGLISH, UNTRANSLATED_MARK, tr_noop
+from redislab.i18n import ENGLISH, UNTRANSLATED_MARK, tr_noop, use_language
 from redislab.i18n.catalog import CatalogError
 from redislab.i18n.markdown import Translate, translate_markdown
 from redislab.i18n.messages import language_code, languages, read_catalog
@@ -118,12 +121,28 @@ def write_project(edition: Edition) -> None:
             path.write_bytes(content)
 
 
+def prepare_for_jupyter(edition: Edition, report: Callable[[str], None]) -> None:
+    """Write an edition's notebooks and their index, and install the lessons' npm packages."""
+    folder = edition.root / edition.reader_folder
+    if edition.language != ENGLISH:
+        write_project(
+            edition
+        )  # the index takes the titles from there, since a reader may edit them
+        for name in write_for_reader(edition, folder):
+            report(f"Keeping your {edition.reader_folder / name}, although there is a newer one.")
+    with use_language(edition.language):
+        write_index(folder, edition.root, lessons(edition.folder))
+    prepare_lessons(folder, report)
+
+
 def write_for_reader(edition: Edition, folder: Path) -> list[str]:
     """Write an edition's files into a reader's folder. Return the edited ones that were kept."""
     record = folder / WRITTEN_RECORD
     written = json.loads(record.read_text(encoding="utf-8")) if record.exists() else {}
     kept = []
     files = translated_files(edition) | _read_existing(edition.root, LINKED_FILES)
+    for name in files.keys() & {f"{page}.ipynb" for page in pages(edition.root)}:
+        files[name] = reader_copy(nbformat.reads(files[name].decode(), as_version=4))  # type: ignore[no-untyped-call]
     for name, content in files.items():
         path, digest = folder / name, hashlib.sha256(content).hexdigest()
         if not path.exists() or hashlib.sha256(path.read_bytes()).hexdigest() == written.get(name):
@@ -202,7 +221,7 @@ def _translated_lesson(english: Any, translate: Translate, language: str) -> dic
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Write an edition's notebooks, print their folder, and return the exit code."""
+    """Prepare an edition for JupyterLab, print the path of its index, and return the exit code."""
     parser = argparse.ArgumentParser(
         prog="python -m book.tools.editions",
         description=__doc__,
@@ -213,16 +232,11 @@ def main(arguments: Sequence[str] | None = None) -> int:
     options = parser.parse_args(arguments)
     try:
         editions = chosen_editions(options.root, [options.language])
-        for edition in (each for each in editions if each.language != ENGLISH):
-            folder = edition.reader_folder
-            for name in write_for_reader(edition, options.root / folder):
-                print(
-                    f"Keeping your {folder / name}, although there is a newer one.", file=sys.stderr
-                )
-            prepare_lessons(options.root / folder, lambda text: print(text, file=sys.stderr))
+        for edition in editions:
+            prepare_for_jupyter(edition, partial(print, file=sys.stderr))
     except LessonError as problem:
         parser.exit(2, f"{problem}\n")
-    print((editions[0].reader_folder / "notebooks").as_posix())
+    print((editions[0].reader_folder / INDEX_FILE).as_posix())
     return 0
 
 

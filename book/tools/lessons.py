@@ -28,6 +28,7 @@ from urllib.parse import quote
 import nbformat
 import yaml
 
+from redislab.i18n.myst import headings
 from redislab.worlds.programs import server_here
 
 WORLDS = ("sim", "live", "redis")
@@ -246,7 +247,7 @@ def _shorten(length: float) -> float:
 def _title(notebook: Any, name: str) -> str:
     for cell in notebook.cells:
         if cell.cell_type == "markdown":
-            for line in cell.source.splitlines():
-                if line.startswith("# "):
-                    return str(line[2:].partition("<!--")[0].strip())  # a translation's anchor
+            for heading in headings(cell.source):
+                if heading.level == 1:
+                    return heading.title.partition("<!--")[0].strip()  # a translation's anchor
     raise LessonError(f"{name}.ipynb: no title (a '# ...' line in a Markdown cell)")

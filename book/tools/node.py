@@ -20,6 +20,7 @@ import sys
 import sysconfig
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import partial
 from importlib import metadata
 from pathlib import Path
 
@@ -223,13 +224,13 @@ def main(command: Sequence[str]) -> int:
     if not command:
         print(__doc__, file=sys.stderr)
         return 2
+    report = partial(print, file=sys.stderr)  # the standard output is the command's
     try:
-        provide()
+        provide(report=report)
     except NodeError as problem:
-        print(problem, file=sys.stderr)
+        report(str(problem))
     else:
-        prepare_lessons(ROOT)
-    sys.stdout.flush()
+        prepare_lessons(ROOT, report)
     return os.execvp(command[0], list(command))  # noqa: S606 - so it gets the signals
 
 

@@ -11,6 +11,7 @@ from typing import Any
 from nbformat.v4 import new_markdown_cell, new_output
 
 from redislab.i18n import tr
+from redislab.i18n.myst import headings
 
 ERROR_ANCHOR = "lab-failed"
 
@@ -101,10 +102,10 @@ def _error_box(error: Any) -> Any:
 
 def _add_notice(notebook: Any, notice: str) -> None:
     for index, cell in enumerate(notebook.cells):
-        title = re.search(r"(?m)^# .*$", cell.source) if cell.cell_type == "markdown" else None
-        if title:
-            rest = cell.source[title.end() :].strip()
-            cell.source = cell.source[: title.end()]
+        found = headings(cell.source) if cell.cell_type == "markdown" else ()
+        if title := next((each for each in found if each.level == 1), None):
+            rest = cell.source[title.end :].strip()
+            cell.source = cell.source[: title.end]
             notebook.cells[index + 1 : index + 1] = [
                 # Fixed cell ids keep the page reproducible.
                 new_markdown_cell(text, id=name)  # type: ignore[no-untyped-call]

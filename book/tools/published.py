@@ -85,6 +85,13 @@ def lesson_files(root: Path) -> list[Path]:
     return sorted(found)
 
 
+def files_in_strings(folder: Path, code: str) -> set[str]:
+    """Return the strings in a lesson's code that are the relative paths of files."""
+    names = {name for pattern in _STRINGS for name in pattern.findall(code)}
+    # Unlike Path.is_file, this accepts any string.
+    return {x for x in names if not x.startswith("/") and os.path.isfile(folder / x)}  # noqa: PTH113
+
+
 def _names_in_page(root: Path, page: str) -> frozenset[str]:
     """Return everything in a page that may be the path of a file."""
     if (file := root / f"{page}.ipynb").exists():

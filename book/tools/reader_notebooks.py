@@ -10,7 +10,8 @@ import nbformat
 import yaml
 from nbformat.v4 import new_markdown_cell, new_notebook
 
-from book.tools.lessons import Lesson
+from book.tools.lessons import Lesson, page_name, read_contents
+from book.tools.published import files_in_strings
 from book.tools.solutions import fold_solutions, read_notebook
 from redislab.i18n import join_list, join_sentences, tr, tr_label
 
@@ -20,34 +21,21 @@ EXTRAS = "book,fast,scripts"
 """The extras of the package that the lessons need."""
 
 
-def index_notebook(root: Path, lessons: Sequence[Lesson]) -> bytes:
-    """Return a notebook that says how to run a cell, and links to the lessons in order."""
-    parts = yaml.safe_load((root / "_toc.yml").read_text(encoding="utf-8")).get("parts", [])
-    captions = {
-        chapter.get("file"): part.get("caption", "")
-        for part in parts
-        for chapter in part.get("chapters", [])
-    }
-    title = yaml.safe_load((root / "_config.yml").read_text(encoding="utf-8"))["title"]
-    sections = [f"# {tr_label(title)}", _how_to_run()]
-    for caption, chapter in groupby(lessons, lambda lesson: captions.get(lesson.name, "")):
-        links = [f"- [{each.title}]({quote(each.name)}.ipynb)" for each in chapter]
-        sections += [f"## {tr_label(caption) or tr('Lessons')}", "\n".join(links)]
-    cell = new_markdown_cell("\n\n".join(sections), id="index")  # type: ignore[no-untyped-call]
-    # Without a kernel's name, JupyterLab opens with a dialog that asks for one.
-    kernel = {"name": "python3", "display_name": "Python 3", "language": "python"}
-    return _serialize(new_notebook(cells=[cell], metadata={"kernelspec": kernel}))  # type: ignore[no-untyped-call]
+def write_index(folder: Path, root: Path, lessons: Sequence[Lesson]) -> None:
+    """Write the index into a folder, unless a reader has made that notebook their own."""
+    path = folder / INDEX_FILE
+    if path.exists():
+        cells = nbformat.read(path, as_version=4).cells  # type: ignore[no-untyped-call]
+        if [cell.get("id") for cell in cells if cell.source] != ["index"]:
+            return
+    path.write_bytes(_index_notebook(root, lessons))
 
 
-def downloaded_notebook(lesson: Lesson, address: str | None, files: Sequence[str]) -> bytes:
-    """Return a lesson without outputs, with a note on what it needs.
-
-    Args:
-        lesson: The lesson, in the edition's language.
-        address: The repository's address, if it has one.
-        files: The data files that the lesson's code reads from its folder.
-    """
+def downloaded_notebook(lesson: Lesson, address: str | None) -> bytes:
+    """Return a lesson without outputs, with a note on what to install from the repository."""
     notebook = read_notebook(lesson.path)
+    code = [cell.source for cell in notebook.cells if cell.cell_type == "code"]
+    files = sorted(files_in_strings(lesson.path.parent, "\n".join(code)))
     for cell in notebook.cells:
         if cell.cell_type == "code":  # an instructor may have saved the lesson after a run
             cell.outputs, cell.execution_count = [], None
@@ -65,6 +53,24 @@ def reader_copy(notebook: Any) -> bytes:
     for cell in notebook.cells:
         cell.metadata.pop("redislab", None)  # only the website needs the English source
     return _serialize(notebook)
+
+
+def _index_notebook(root: Path, lessons: Sequence[Lesson]) -> bytes:
+    """Return a notebook that says how to run a cell, and links to the lessons in order."""
+    captions = {
+        page_name(chapter.get("file", "")): part.get("caption", "")
+        for part in read_contents(root).get("parts", [])
+        for chapter in part["chapters"]
+    }
+    title = yaml.safe_load((root / "_config.yml").read_text(encoding="utf-8"))["title"]
+    sections = [f"# {tr_label(title)}", _how_to_run()]
+    for caption, chapter in groupby(lessons, lambda lesson: captions.get(lesson.name, "")):
+        links = [f"- [{each.title}]({quote(each.name)}.ipynb)" for each in chapter]
+        sections += [f"## {tr_label(caption) or tr('Lessons')}", "\n".join(links)]
+    cell = new_markdown_cell("\n\n".join(sections), id="index")  # type: ignore[no-untyped-call]
+    # Without a kernel's name, JupyterLab opens with a dialog that asks for one.
+    kernel = {"name": "python3", "display_name": "Python 3", "language": "python"}
+    return _serialize(new_notebook(cells=[cell], metadata={"kernelspec": kernel}))  # type: ignore[no-untyped-call]
 
 
 def _how_to_run() -> str:
@@ -93,7 +99,9 @@ def _what_to_install(address: str | None, files: Sequence[str]) -> str:
     after = [tr("Then open the notebook with `jupyter lab`.")]
     if files:
         names = join_list(f"`{name}`" for name in files)
-        after.append(tr("It reads {files} from its own folder.", files=names))
+        after.append(
+            tr("It also uses {files} from the lesson's folder in the book's source.", files=names)
+        )
     return "\n\n".join([opening, f"```bash\n{command}\n```", join_sentences(after), _how_to_run()])
 
 

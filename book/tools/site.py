@@ -15,7 +15,6 @@ own, and is published in a subfolder of the English one, whose runtime it shares
 import hashlib
 import json
 import posixpath
-import re
 import shutil
 import tempfile
 import threading
@@ -45,10 +44,13 @@ from book.tools.pages import SphinxProcess
 from book.tools.parser_race import retry_on_parser_race
 from book.tools.published import EXTENSION_FILES, WEB_FILES, lesson_files, matching_files
 from book.tools.questions import add_rewordings
+from book.tools.reader_notebooks import downloaded_notebook
 from book.tools.redirects import redirect_pages
 from book.tools.solutions import read_notebook
 from book.tools.status import STATUS_TITLE, status_page
 from redislab.i18n import ENGLISH, tr, use_language
+from redislab.i18n.myst import headings
+from redislab.sheets.repository import repository_url
 from redislab.views.core.static_html import STATIC_PATH
 
 STATUS_PAGE = "book/status"
@@ -172,6 +174,7 @@ class Site:
         # Save the state only after a clean build, since Sphinx warns only when it rebuilds a page.
         self._state_file.unlink(missing_ok=True)
         self._warnings += self._sphinx.make()
+        self._write_downloads()
         with _PUBLISHING:
             self._publish(self._pages)
         if not self._warnings:
@@ -207,6 +210,14 @@ class Site:
             self.html / LICENSES, {PurePosixPath(path).name: texts[path] for path in texts}
         )
         _write_atomically(self.html / MANIFEST_FILE, manifest.manifest(self.html))
+
+    def _write_downloads(self) -> None:
+        """Replace Sphinx's copies of the lessons, whose outputs would answer the questions."""
+        address = repository_url(self._root)
+        with use_language(self.edition.language):
+            for lesson in self.lessons:
+                content = downloaded_notebook(lesson, address)
+                _write_atomically(self._pages / "_sources" / f"{lesson.name}.ipynb", content)
 
     def _assets(self) -> dict[str, bytes]:
         """Return the sources that are not pages: settings, scripts, images and downloads."""
@@ -277,7 +288,7 @@ class Site:
         title = _GENERATED_TITLES.get(page)
         if title is None:
             text = (self.edition.folder / f"{page}.md").read_text(encoding="utf-8")
-            title = next(iter(re.findall(r"(?m)^# (.+)$", text)), page)
+            title = next((each.title for each in headings(text) if each.level == 1), page)
         return f"{page}.md", placeholder_page(title).encode()
 
     def _cached_lesson_page(self, lesson: Lesson, run: Run | None) -> tuple[str, list[str]]:

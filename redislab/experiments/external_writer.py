@@ -3,7 +3,7 @@
 Like the client that `lab.writer()` starts, the program writes numbered keys to the master that the
 Sentinels report, or to a cluster. It prints the outcome of each write as a line of JSON, so that
 the two clients can be compared. The book and the tests run
-`notebooks/03-sentinel/ioredis/writer.cjs` and `notebooks/04-cluster/ioredis/writer.cjs`. Such a
+`notebooks/03-sentinel/ioredis/writer.cjs` and `notebooks/03-sentinel/ioredis/cluster.cjs`. Such a
 program needs real sockets, so the lab must be in "live" or "redis".
 """
 

@@ -23,11 +23,11 @@ from pathlib import Path
 
 import pytest
 import yaml
-from book.tools.solutions import read_notebook
 
 from book.alive.cells import Cells
 from book.alive.syntax import required_cells
 from book.tools.lessons import lessons
+from book.tools.solutions import read_notebook
 from redislab.labs import Lab
 from redislab.views import Feedback
 from tests.conventions.source_files import ROOT

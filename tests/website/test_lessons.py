@@ -99,7 +99,7 @@ def code_cells(notebook):
 
 def reference_run(lesson, site, folder, processors):
     """Return the page's notebook with the outputs of a Jupyter kernel in the world `sim`."""
-    notebook = nbformat.read(site / "_sources" / f"{lesson.name}.ipynb", as_version=4)
+    notebook = nbformat.read(site.parent / "source" / f"{lesson.name}.ipynb", as_version=4)
     settings = [cell for cell in notebook.cells if "parameters" in " ".join(cell_tags(cell))]
     if re.findall(r'(?m)^world = "(\w+)"', "\n".join(c.source for c in settings))[-1] == "sim":
         return notebook

@@ -83,7 +83,9 @@ def slide_number(reader):
 def test_lesson_works_on_screen_as_slides_and_on_paper(reader, site, labs, lesson):
     """One test, because loading the page takes longer than all of the checks."""
     open_lesson(reader, f"{lesson.name}.html")
-    check_screen(reader, nbformat.read(site / "_sources" / f"{lesson.name}.ipynb", as_version=4))
+    check_screen(
+        reader, nbformat.read(site.parent / "source" / f"{lesson.name}.ipynb", as_version=4)
+    )
     check_fit(reader, has_player=lesson.name != LESSON_WITHOUT_PLAYER)
     check_slides(reader)
     check_paper(reader)
