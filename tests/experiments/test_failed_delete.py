@@ -3,11 +3,12 @@
 import asyncio
 
 import pytest
+import redis
 
 from redislab.caching import ApplicationError, watchdog
 from redislab.caching.invalidation import delete_then_write, get
 from redislab.caching.strategies import write_then_delete
-from redislab.experiments.failed_delete import Design, Store, run_trial
+from redislab.experiments.failed_delete import WORKER_FAULTS, Design, Store, run_trial
 
 PLAIN = Design(get, write_then_delete)
 
@@ -54,6 +55,41 @@ def test_transaction_that_raises_commits_nothing():
     with pytest.raises(KeyError):
         asyncio.run(update(db))
     assert (db.rows, asyncio.run(db.outbox())) == ({"tea": "$10"}, [])
+
+
+def test_outbox_ids_are_taken_before_the_commit():
+    async def update(_cache, db, key, value):
+        async with db.transaction() as transaction:
+            transaction.write(key, value)
+            transaction.add_to_outbox(key)
+
+    async def remove_up_to_the_last(cache, db):
+        if rows := await db.outbox():
+            await cache.delete(*[row.key for row in rows])
+            await db.remove_from_outbox(*range(rows[-1].id + 1))
+
+    design = Design(get, update, remove_up_to_the_last)
+    assert run_trial(design, "two writers").outcome == "ok"
+    assert run_trial(design, "late commit").outcome == "stale"
+
+
+@pytest.mark.parametrize("fault", [each for each in WORKER_FAULTS if "outage" not in each])
+def test_worker_fault_leaves_a_design_without_a_worker_alone(fault):
+    assert run_trial(PLAIN, fault).outcome == "ok"
+
+
+def test_command_that_times_out_on_a_frozen_redis_still_runs():
+    async def count(cache, db):
+        if await db.changes():
+            await db.confirm(1)
+            try:
+                await cache.incr("count")
+            except redis.TimeoutError:
+                await cache.incr("count")
+
+    calls = run_trial(Design(get, write_then_delete, count), "frozen Redis").calls
+    increments = [call.text for call in calls if call.text.startswith("INCR")]
+    assert increments == ["INCRBY count 1 -> TimeoutError", "INCRBY count 1 -> 2"]
 
 
 async def polls_forever(_cache, db):

@@ -9,6 +9,16 @@ time, and returns the worst case. The `Store` has an outbox and a change log for
 
 from redislab.experiments.failed_delete.run import Design, Trial
 from redislab.experiments.failed_delete.store import Change, OutboxRow, Store, Transaction
-from redislab.experiments.failed_delete.trials import FAULTS, run_trial
+from redislab.experiments.failed_delete.trials import FAULTS, WORKER_FAULTS, run_trial
 
-__all__ = ["FAULTS", "Change", "Design", "OutboxRow", "Store", "Transaction", "Trial", "run_trial"]
+__all__ = [
+    "FAULTS",
+    "WORKER_FAULTS",
+    "Change",
+    "Design",
+    "OutboxRow",
+    "Store",
+    "Transaction",
+    "Trial",
+    "run_trial",
+]

@@ -34,6 +34,8 @@ _ROUND_SECONDS = 0.5  # between two calls of the worker
 _ROUNDS = 2  # that the worker gets to catch up
 _POLL_SECONDS = 0.02
 _CALL_SECONDS_MAX = 10.0
+_OVERTAKING_SECONDS = 0.1
+_FREEZE_SECONDS = 0.35  # one command times out, and its retry doesn't
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,6 +95,7 @@ class Process:
     stall_before: float  # the index of a step
     remark: str  # on the stall
     is_stalled: bool = False
+    holds_one_step: bool = False  # whether steps that run concurrently may overtake the stalled one
     coroutine: Any = None
     task: asyncio.Task[None] | None = None
 
@@ -165,9 +168,26 @@ class Run:
         for _ in range(_ROUNDS):
             self.work()
 
-    def resume(self, process: Process) -> None:
-        """Let a stalled process finish."""
+    def resume(self, process: Process, *, stall_before: float = math.inf) -> None:
+        """Let a stalled process finish, or continue up to a later step."""
+        process.stall_before, process.is_stalled = stall_before, False
+        self._wait_for(process)
+
+    def overtake(self, process: Process, *, crashes: bool = False) -> None:
+        """Give a process time for the steps that don't wait for its stalled one, and stop it."""
+        self._advance(_OVERTAKING_SECONDS)
+        process.holds_one_step = False
+        if crashes:
+            self._remark(process.actor, trc("request", "crashes"))
+
+    def freeze_during(self, process: Process) -> None:
+        """Resume a process while Redis is frozen, so that a command runs after its timeout."""
+        self.lab.pause(self.master)
+        self._remark("lab", tr("Redis freezes"))
         process.stall_before, process.is_stalled = math.inf, False
+        self._advance(_FREEZE_SECONDS)
+        self.lab.resume(self.master)
+        self._remark("lab", tr("Redis wakes up"))
         self._wait_for(process)
 
     def cut_off(self, seconds: float) -> None:
@@ -212,14 +232,18 @@ class Run:
         *arguments: str,
         stall_before: float = math.inf,
         crashes: bool = False,
+        holds_one_step: bool = False,
     ) -> Process:
         """Run a function until it ends or stalls."""
         remark = trc("request", "crashes") if crashes else trc("request", "stalls")
-        process = Process(actor, request, stall_before, remark)
+        process = Process(actor, request, stall_before, remark, holds_one_step=holds_one_step)
         self._processes.append(process)
 
         async def before_step(_request: Request, step: Step) -> None:
-            if request.steps.index(step) >= process.stall_before and not process.is_stalled:
+            index = request.steps.index(step)
+            if process.holds_one_step and index != process.stall_before:
+                return
+            if index >= process.stall_before and not process.is_stalled:
                 process.is_stalled = self.may_have_later_point = True
                 self._remark(actor, remark)
             while process.is_stalled:  # noqa: ASYNC110 - `resume` runs outside the event loop
@@ -245,10 +269,13 @@ class Run:
         return process
 
     def _wait_for(self, process: Process) -> None:
-        deadline = self.lab.now + _CALL_SECONDS_MAX
+        # A call may wait out an outage, and with exponential backoff that takes twice as long.
+        outage = self.outage_end - self.lab.now if self.outage_end < math.inf else 0.0
+        limit = _CALL_SECONDS_MAX + round(2 * outage)
+        deadline = self.lab.now + limit
         while process.request.ended is None and not process.is_stalled:
             if self.lab.now > deadline:
-                problem = NOT_RETURNED.format(seconds=f"{_CALL_SECONDS_MAX:g}")
+                problem = NOT_RETURNED.format(seconds=f"{limit:g}")
                 failure = self._guard.waiting(process.actor, process.coroutine, problem)
                 raise ApplicationError(str(failure))
             self._advance(_POLL_SECONDS)

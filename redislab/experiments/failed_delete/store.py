@@ -90,7 +90,7 @@ class Store:
 
     async def write(self, key: str, value: str) -> None:
         """Change a row, in a transaction of its own."""
-        await _query(f"db.write {key} {value}", lambda: self._commit(Transaction({key: value})))
+        await _query(f"db.write {key} {value}", lambda: self._commit({key: value}, []))
 
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[Transaction]:
@@ -98,7 +98,10 @@ class Store:
         yield (made := Transaction())
         parts = [f"{key} {value}" for key, value in made.writes.items()]
         text = " + ".join(parts + [tr("outbox row")] * len(made.outbox))
-        await _query(f"db.commit {text}", lambda: self._commit(made))
+        # As with a sequence in SQL, the IDs are taken before the commit, so they can commit out of
+        # order.
+        rows = [OutboxRow(next(self._ids), key) for key in made.outbox]
+        await _query(f"db.commit {text}", lambda: self._commit(made.writes, rows))
 
     async def outbox(self) -> list[OutboxRow]:
         """Return the rows of the outbox, the oldest first."""
@@ -122,13 +125,11 @@ class Store:
         """Record that the log has been handled up to and including a position."""
         await _query(f"db.confirm {position}", lambda: setattr(self, "_confirmed", position))
 
-    def _commit(self, transaction: Transaction) -> None:
-        for key, value in transaction.writes.items():
+    def _commit(self, writes: dict[str, str], outbox: list[OutboxRow]) -> None:
+        for key, value in writes.items():
             self.rows[key] = value
             self._log.append(Change(len(self._log) + 1, key, value))
-        for key in transaction.outbox:
-            row = OutboxRow(next(self._ids), key)
-            self._outbox[row.id] = row
+        self._outbox.update((row.id, row) for row in outbox)
 
 
 async def _query(text: str, action: Callable[[], T]) -> T:
