@@ -61,14 +61,6 @@ def outcome(design, fault):
     return run_trial(design, fault).outcome
 
 
-def test_opening_lab_begins_at_the_stale_reads():
-    names = {}
-    exec(CELLS[1].source + "\n" + CELLS[2].source, names)
-    with names["stage"]:
-        recording = names["board"].recording
-        assert "stale values" in recording.frames[recording.meta["open"]].state["caption"]
-
-
 def test_table_has_every_design_and_every_fault(lesson):
     designs = [name for name, value in lesson.items() if isinstance(value, Design)]
     assert set(TABLE) == {(name, fault) for name in designs for fault in FAULTS if fault != "none"}

@@ -151,3 +151,193 @@
       check_marker(read, mark)
     right: true
     exhaustive: true
+  - code: |
+      # After a refused fill, it tries again without a lease.
+      async def mark(cache, db, key, value):
+          await db.write(key, value)
+          await cache.set(key, "just written", px=500)
+      async def read(cache, db, key):
+          value = await cache.get(key)
+          if value == "just written":
+              return await db.read(key, primary=True)
+          if value is not None and not value.startswith("lease:"):
+              return value
+          lease = f"lease:{random.getrandbits(48):x}"
+          granted = await cache.set(key, lease, nx=True, ex=10)
+          value = await db.read(key)
+          if granted and not await cache.eval(FILL, 1, key, lease, value):
+              value = await db.read(key, primary=True)
+              await cache.set(key, value, nx=True)
+          return value
+      check_marker(read, mark)
+    says: which is stale
+    misjudged: true
+  - code: |
+      # A reader without the lease fills an empty key.
+      async def mark(cache, db, key, value):
+          await db.write(key, value)
+          await cache.set(key, "just written", px=500)
+      async def read(cache, db, key):
+          value = await cache.get(key)
+          if value == "just written":
+              return await db.read(key, primary=True)
+          if value is not None and not value.startswith("lease:"):
+              return value
+          lease = f"lease:{random.getrandbits(48):x}"
+          granted = await cache.set(key, lease, nx=True, ex=10)
+          value = await db.read(key)
+          if granted:
+              await cache.eval(FILL, 1, key, lease, value)
+          else:
+              await cache.set(key, value, nx=True)
+          return value
+      check_marker(read, mark)
+    says: which is stale
+    misjudged: true
+  - code: |
+      # A reader without the lease borrows a later one.
+      async def mark(cache, db, key, value):
+          await db.write(key, value)
+          await cache.set(key, "just written", px=500)
+      async def read(cache, db, key):
+          value = await cache.get(key)
+          if value == "just written":
+              return await db.read(key, primary=True)
+          if value is not None and not value.startswith("lease:"):
+              return value
+          lease = f"lease:{random.getrandbits(48):x}"
+          granted = await cache.set(key, lease, nx=True, ex=10)
+          value = await db.read(key)
+          if not granted:
+              lease = await cache.get(key) or ""
+          if lease.startswith("lease:"):
+              await cache.eval(FILL, 1, key, lease, value)
+          return value
+      check_marker(read, mark)
+    says: which is stale
+    misjudged: true
+  - code: |
+      # The marker serves as a lease, although every update writes the same one.
+      async def mark(cache, db, key, value):
+          await db.write(key, value)
+          await cache.set(key, "just written", px=500)
+      async def read(cache, db, key):
+          value = await cache.get(key)
+          if value == "just written":
+              value = await db.read(key, primary=True)
+              await cache.eval(FILL, 1, key, "just written", value)
+              return value
+          if value is not None and not value.startswith("lease:"):
+              return value
+          lease = f"lease:{random.getrandbits(48):x}"
+          granted = await cache.set(key, lease, nx=True, ex=10)
+          value = await db.read(key)
+          if granted:
+              await cache.eval(FILL, 1, key, lease, value)
+          return value
+      check_marker(read, mark)
+    says: A read was stale
+    exhaustive: true
+  - code: |
+      # The lease and the query run concurrently.
+      async def mark(cache, db, key, value):
+          await db.write(key, value)
+          await cache.set(key, "just written", px=500)
+      async def read(cache, db, key):
+          value = await cache.get(key)
+          if value == "just written":
+              return await db.read(key, primary=True)
+          if value is not None and not value.startswith("lease:"):
+              return value
+          lease = f"lease:{random.getrandbits(48):x}"
+          granted, value = await asyncio.gather(cache.set(key, lease, nx=True, ex=10), db.read(key))
+          if granted:
+              await cache.eval(FILL, 1, key, lease, value)
+          return value
+      check_marker(read, mark)
+    says: A read was stale
+    exhaustive: true
+  - code: |
+      # The write and the marker run concurrently.
+      async def mark(cache, db, key, value):
+          await asyncio.gather(db.write(key, value), cache.set(key, "just written", px=500))
+      async def read(cache, db, key):
+          value = await cache.get(key)
+          if value == "just written":
+              return await db.read(key, primary=True)
+          if value is not None and not value.startswith("lease:"):
+              return value
+          lease = f"lease:{random.getrandbits(48):x}"
+          granted = await cache.set(key, lease, nx=True, ex=10)
+          value = await db.read(key)
+          if granted:
+              await cache.eval(FILL, 1, key, lease, value)
+          return value
+      check_marker(read, mark)
+    says: which is stale
+    misjudged: true
+  - code: |
+      # A waiter takes the marker for a value.
+      async def mark(cache, db, key, value):
+          await db.write(key, value)
+          await cache.set(key, "just written", px=500)
+      async def read(cache, db, key):
+          value = await cache.get(key)
+          if value == "just written":
+              return await db.read(key, primary=True)
+          if value is not None and not value.startswith("lease:"):
+              return value
+          lease = f"lease:{random.getrandbits(48):x}"
+          if not await cache.set(key, lease, nx=True, ex=10):
+              if await cache.get(key) == "just written":
+                  return await db.read(key, primary=True)
+              await asyncio.sleep(0.05)
+              value = await cache.get(key)
+              return await db.read(key) if not value or value.startswith("lease:") else value
+          value = await db.read(key)
+          await cache.eval(FILL, 1, key, lease, value)
+          return value
+      check_marker(read, mark)
+    says: returned a wrong value
+    exhaustive: true
+  - code: |
+      # After a refused fill, it starts over.
+      async def mark(cache, db, key, value):
+          await db.write(key, value)
+          await cache.set(key, "just written", px=500)
+      async def read(cache, db, key):
+          value = await cache.get(key)
+          if value == "just written":
+              return await db.read(key, primary=True)
+          if value is not None and not value.startswith("lease:"):
+              return value
+          lease = f"lease:{random.getrandbits(48):x}"
+          granted = await cache.set(key, lease, nx=True, ex=10)
+          value = await db.read(key)
+          if granted and not await cache.eval(FILL, 1, key, lease, value):
+              return await read(cache, db, key)
+          return value
+      check_marker(read, mark)
+    right: true
+    exhaustive: true
+  - code: |
+      # Readers wait for the one that has the lease.
+      async def mark(cache, db, key, value):
+          await db.write(key, value)
+          await cache.set(key, "just written", px=500)
+      async def read(cache, db, key):
+          value = await cache.get(key)
+          if value == "just written":
+              return await db.read(key, primary=True)
+          if value is not None and not value.startswith("lease:"):
+              return value
+          lease = f"lease:{random.getrandbits(48):x}"
+          if not await cache.set(key, lease, nx=True, ex=2):
+              await asyncio.sleep(0.05)
+              return await read(cache, db, key)
+          value = await db.read(key)
+          await cache.eval(FILL, 1, key, lease, value)
+          return value
+      check_marker(read, mark)
+    right: true
+    exhaustive: true

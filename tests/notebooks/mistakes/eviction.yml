@@ -58,6 +58,68 @@
       check_export(lambda cache, query, key: cache.mget([key])[0] or query(key))
     right: true
     exhaustive: true
+  - code: |
+      # The key can vanish between the two commands.
+      def read_product(cache, query, key):
+          return cache.get(key) if cache.exists(key) else query(key)
+      check_export(read_product)
+    says: can vanish
+    misjudged: true
+  - code: |
+      # A hit is stored again.
+      def read_product(cache, query, key):
+          if (value := cache.get(key)) is None:
+              return query(key)
+          cache.set(key, value)
+          return value
+      check_export(read_product)
+    says: put the old value back
+    misjudged: true
+  - code: |
+      # Only keys that exist are overwritten.
+      def read_product(cache, query, key):
+          value = cache.get(key) or query(key)
+          cache.set(key, value, xx=True)
+          return value
+      check_export(read_product)
+    says: put the old value back
+    misjudged: true
+  - code: |
+      # A miss is stored, and deleted right away.
+      def read_product(cache, query, key):
+          if (value := cache.get(key)) is None:
+              value = query(key)
+              cache.set(key, value)
+              cache.delete(key)
+          return value
+      check_export(read_product)
+    says: put the old value back
+    misjudged: true
+  - code: |
+      # Misses are remembered in the process.
+      rows = {}
+      def read_product(cache, query, key):
+          if key not in rows:
+              rows[key] = cache.get(key) or query(key)
+          return rows[key]
+      check_export(read_product)
+    says: still got the old value
+    misjudged: true
+  - code: |
+      # Both commands are in one transaction.
+      def read_product(cache, query, key):
+          is_cached, value = cache.pipeline().exists(key).get(key).execute()
+          return value if is_cached else query(key)
+      check_export(read_product)
+    right: true
+    exhaustive: true
+  - code: |
+      # It allows for a key that vanishes.
+      def read_product(cache, query, key):
+          return (cache.exists(key) and cache.get(key)) or query(key)
+      check_export(read_product)
+    right: true
+    exhaustive: true
 3:
   - code: check_memory(miss_ratio_curve(peak_trace).size_for(0.75))
     says: number of keys

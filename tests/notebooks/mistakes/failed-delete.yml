@@ -70,6 +70,129 @@
       check_relay(unlink)
     right: true
     exhaustive: true
+  - code: |
+      # Both calls run concurrently.
+      import asyncio
+      import redis
+      async def worker(cache, db):
+          if not (rows := await db.outbox()):
+              return
+          keys, ids = [row.key for row in rows], [row.id for row in rows]
+          await asyncio.gather(cache.delete(*keys), db.remove_from_outbox(*ids))
+      check_relay(worker)
+    says: long outage
+    exhaustive: true
+  - code: |
+      # The DEL retries in the background while the rows are removed.
+      import asyncio
+      import redis
+      async def worker(cache, db):
+          if not (rows := await db.outbox()):
+              return
+          keys, ids = [row.key for row in rows], [row.id for row in rows]
+          async def delete():
+              while True:
+                  try:
+                      return await cache.delete(*keys)
+                  except redis.RedisError:
+                      await asyncio.sleep(0.1)
+          await asyncio.gather(delete(), db.remove_from_outbox(*ids))
+      check_relay(worker)
+    says: crash in a slow call
+    misjudged: true
+  - code: |
+      # It removes every ID up to the last.
+      import asyncio
+      import redis
+      async def worker(cache, db):
+          if not (rows := await db.outbox()):
+              return
+          keys, ids = [row.key for row in rows], [row.id for row in rows]
+          await cache.delete(*keys)
+          await db.remove_from_outbox(*range(1, max(ids) + 1))
+      check_relay(worker)
+    says: late commit
+    misjudged: true
+  - code: |
+      # After some retries, it removes the rows anyway.
+      import asyncio
+      import redis
+      async def worker(cache, db):
+          if not (rows := await db.outbox()):
+              return
+          keys, ids = [row.key for row in rows], [row.id for row in rows]
+          for attempt in range(5):
+              try:
+                  await cache.delete(*keys)
+                  break
+              except redis.RedisError:
+                  await asyncio.sleep(0.2 * 2**attempt)
+          await db.remove_from_outbox(*ids)
+      check_relay(worker)
+    says: long outage
+    misjudged: true
+  - code: |
+      # It allows for one update while it works, but not for two.
+      import asyncio
+      import redis
+      async def worker(cache, db):
+          if not (rows := await db.outbox()):
+              return
+          keys, ids = [row.key for row in rows], [row.id for row in rows]
+          await cache.delete(*keys)
+          if (again := await db.outbox()) != rows:
+              await cache.delete(*[row.key for row in again])
+              ids = [row.id for row in await db.outbox()]
+          await db.remove_from_outbox(*ids)
+      check_relay(worker)
+    says: busy writers
+    misjudged: true
+  - code: |
+      # It removes rows by their key.
+      import asyncio
+      import redis
+      async def worker(cache, db):
+          if not (rows := await db.outbox()):
+              return
+          keys, ids = [row.key for row in rows], [row.id for row in rows]
+          await cache.delete(*keys)
+          await db.remove_from_outbox(*[row.id for row in await db.outbox() if row.key in keys])
+      check_relay(worker)
+    says: two writers
+    exhaustive: true
+  - code: |
+      # It retries until Redis is back.
+      import asyncio
+      import redis
+      async def worker(cache, db):
+          if not (rows := await db.outbox()):
+              return
+          keys, ids = [row.key for row in rows], [row.id for row in rows]
+          pause = 0.1
+          while True:
+              try:
+                  await cache.delete(*keys)
+                  break
+              except redis.RedisError:
+                  await asyncio.sleep(pause := 2 * pause)
+          await db.remove_from_outbox(*ids)
+      check_relay(worker)
+    right: true
+    exhaustive: true
+  - code: |
+      # It removes the rows concurrently, and starts over.
+      import asyncio
+      import redis
+      async def worker(cache, db):
+          if not (rows := await db.outbox()):
+              return
+          keys, ids = [row.key for row in rows], [row.id for row in rows]
+          await cache.delete(*keys)
+          await asyncio.gather(*map(db.remove_from_outbox, ids))
+          await worker(cache, db)
+      check_relay(worker)
+    right: true
+    exhaustive: true
 2:
   - code: |
       async def overwrite(cache, change):
@@ -135,6 +258,141 @@
           await cache.transaction(attempt, change.key)
       check_apply(with_watch)
     right: true
+  - code: |
+      # WATCH is outside the retry loop.
+      import asyncio
+      import redis
+      async def apply(cache, change):
+          key, fields = change.key, {"value": change.value, "position": change.position}
+          async with cache.pipeline() as pipe:
+              await pipe.watch(key)
+              while True:
+                  if int(await cache.hget(key, "position") or 0) >= change.position:
+                      return
+                  pipe.multi()
+                  pipe.hset(key, mapping=fields)
+                  try:
+                      return await pipe.execute()
+                  except redis.WatchError:
+                      continue
+      check_apply(apply)
+    says: went back to an older change
+    misjudged: true
+  - code: |
+      # It gives up silently after three conflicts.
+      import asyncio
+      import redis
+      async def apply(cache, change):
+          key, fields = change.key, {"value": change.value, "position": change.position}
+          async with cache.pipeline() as pipe:
+              for _ in range(3):
+                  await pipe.watch(key)
+                  if int(await pipe.hget(key, "position") or 0) >= change.position:
+                      return
+                  pipe.multi()
+                  pipe.hset(key, mapping=fields)
+                  try:
+                      return await pipe.execute()
+                  except redis.WatchError:
+                      continue
+      check_apply(apply)
+    says: was dropped
+    misjudged: true
+  - code: |
+      # WATCH and the read run concurrently.
+      import asyncio
+      import redis
+      async def apply(cache, change):
+          key, fields = change.key, {"value": change.value, "position": change.position}
+          async with cache.pipeline() as pipe:
+              while True:
+                  _, stored = await asyncio.gather(pipe.watch(key), cache.hget(key, "position"))
+                  if int(stored or 0) >= change.position:
+                      return
+                  pipe.multi()
+                  pipe.hset(key, mapping=fields)
+                  try:
+                      return await pipe.execute()
+                  except redis.WatchError:
+                      continue
+      check_apply(apply)
+    says: went back to an older change
+    misjudged: true
+  - code: |
+      # A change with the same value is skipped.
+      import asyncio
+      import redis
+      async def apply(cache, change):
+          key, fields = change.key, {"value": change.value, "position": change.position}
+          await cache.eval("""
+          if redis.call('HGET', KEYS[1], 'value') == ARGV[2] then return end
+          if tonumber(redis.call('HGET', KEYS[1], 'position') or 0) < tonumber(ARGV[1]) then
+              redis.call('HSET', KEYS[1], 'position', ARGV[1], 'value', ARGV[2])
+          end""", 1, key, change.position, change.value)
+      check_apply(apply)
+    says: even if its value isn't new
+    misjudged: true
+  - code: |
+      # The position expires before the value.
+      import asyncio
+      import redis
+      async def apply(cache, change):
+          key, fields = change.key, {"value": change.value, "position": change.position}
+          await cache.eval("""
+          if tonumber(redis.call('GET', KEYS[2]) or 0) < tonumber(ARGV[1]) then
+              redis.call('SET', KEYS[2], ARGV[1], 'EX', 30)
+              redis.call('HSET', KEYS[1], 'value', ARGV[2])
+          end""", 2, key, f"position:{key}", change.position, change.value)
+      check_apply(apply)
+    says: 45 s late
+    misjudged: true
+  - code: |
+      # It writes first, and repairs afterward.
+      import asyncio
+      import redis
+      async def apply(cache, change):
+          key, fields = change.key, {"value": change.value, "position": change.position}
+          await cache.zadd(f"log:{key}", {f"{change.position}={change.value}": change.position})
+          written = None
+          while (newest := (await cache.zrange(f"log:{key}", -1, -1))[0]) != written:
+              await cache.hset(key, "value", newest.partition("=")[2])
+              written = newest
+      check_apply(apply)
+    says: went back to an older change
+    misjudged: true
+  - code: |
+      # It watches again for every try.
+      import asyncio
+      import redis
+      async def apply(cache, change):
+          key, fields = change.key, {"value": change.value, "position": change.position}
+          async with cache.pipeline() as pipe:
+              while True:
+                  await pipe.watch(key)
+                  if int(await pipe.hget(key, "position") or 0) >= change.position:
+                      return
+                  pipe.multi()
+                  pipe.hset(key, mapping=fields)
+                  try:
+                      return await pipe.execute()
+                  except redis.WatchError:
+                      continue
+      check_apply(apply)
+    right: true
+    exhaustive: true
+  - code: |
+      # A script copies the newest entry of a sorted set.
+      import asyncio
+      import redis
+      async def apply(cache, change):
+          key, fields = change.key, {"value": change.value, "position": change.position}
+          await cache.zadd(f"log:{key}", {change.value: change.position}, gt=True)
+          await cache.eval("""
+          local newest = redis.call('ZRANGE', KEYS[2], -1, -1)[1]
+          redis.call('HSET', KEYS[1], 'value', newest)""", 2, key, f"log:{key}")
+      check_apply(apply)
+    right: true
+    exhaustive: true
 3:
   - code: |
       async def put_back(cache, db):
@@ -190,5 +448,105 @@
                   await db.write(key, value)
               await cache.ltrim("pending", len(entries), -1)
       check_flush(trim)
+    right: true
+    exhaustive: true
+  - code: |
+      # All entries are saved concurrently.
+      import asyncio
+      import redis
+      async def worker(cache, db):
+          if entries := await cache.lrange("pending", 0, -1):
+              await asyncio.gather(*[db.write(*entry.split("=", 1)) for entry in entries])
+              await cache.ltrim("pending", len(entries), -1)
+      check_flush(worker)
+    says: slow call
+    misjudged: true
+  - code: |
+      # The write and the LPOP run concurrently.
+      import asyncio
+      import redis
+      async def worker(cache, db):
+          while entry := await cache.lindex("pending", 0):
+              await asyncio.gather(db.write(*entry.split("=", 1)), cache.lpop("pending"))
+      check_flush(worker)
+    says: crash in a slow call
+    misjudged: true
+  - code: |
+      # An LPOP that timed out is sent again.
+      import asyncio
+      import redis
+      async def worker(cache, db):
+          while entry := await cache.lindex("pending", 0):
+              await db.write(*entry.split("=", 1))
+              try:
+                  await cache.lpop("pending")
+              except redis.TimeoutError:
+                  await cache.lpop("pending")
+      check_flush(worker)
+    says: frozen Redis
+    misjudged: true
+  - code: |
+      # After a batch, it removes equal entries too.
+      import asyncio
+      import redis
+      async def worker(cache, db):
+          if entries := await cache.lrange("pending", 0, -1):
+              for entry in entries:
+                  await db.write(*entry.split("=", 1))
+              for entry in entries:
+                  await cache.lrem("pending", 0, entry)
+      check_flush(worker)
+    says: busy writers
+    misjudged: true
+  - code: |
+      # The recovery can't survive a crash itself.
+      import asyncio
+      import redis
+      async def worker(cache, db):
+          while entry := await cache.lpop("working"):
+              await db.write(*entry.split("=", 1))
+          while entry := await cache.lmove("pending", "working", "LEFT", "RIGHT"):
+              await db.write(*entry.split("=", 1))
+              await cache.rpop("working")
+      check_flush(worker)
+    says: second crash
+    misjudged: true
+  - code: |
+      # The recovery comes after newer entries.
+      import asyncio
+      import redis
+      async def worker(cache, db):
+          while entry := await cache.lmove("pending", "working", "LEFT", "RIGHT"):
+              await db.write(*entry.split("=", 1))
+              await cache.rpop("working")
+          while entry := await cache.lindex("working", 0):
+              await db.write(*entry.split("=", 1))
+              await cache.lpop("working")
+      check_flush(worker)
+    says: worker crash
+    exhaustive: true
+  - code: |
+      # The newest values are saved concurrently.
+      import asyncio
+      import redis
+      async def worker(cache, db):
+          if entries := await cache.lrange("pending", 0, -1):
+              newest = dict(entry.split("=", 1) for entry in entries)
+              await asyncio.gather(*[db.write(*row) for row in newest.items()])
+              await cache.ltrim("pending", len(entries), -1)
+      check_flush(worker)
+    right: true
+    exhaustive: true
+  - code: |
+      # A second list is recovered first.
+      import asyncio
+      import redis
+      async def worker(cache, db):
+          while await cache.lmove("working", "pending", "RIGHT", "LEFT"):
+              pass
+          while entry := await cache.lmove("pending", "working", "LEFT", "RIGHT"):
+              await db.write(*entry.split("=", 1))
+              await cache.rpop("working")
+      check_flush(worker)
     right: true
     exhaustive: true

@@ -109,3 +109,137 @@
       check_self_healing(get)
     right: true
     exhaustive: true
+  - code: |
+      # A finished query is shared forever.
+      import asyncio
+      tasks = {}
+      async def load(cache, db, key):
+          row = await db.read(key)
+          await cache.set(key, row, ex=40)
+          return row
+      async def get(cache, db, key):
+          if (value := await cache.get(key)) is not None:
+              return value
+          if key not in tasks:
+              tasks[key] = asyncio.create_task(load(cache, db, key))
+          return await asyncio.shield(tasks[key])
+      check_self_healing(get)
+    says: still had its old value
+    misjudged: true
+  - code: |
+      # A failed query is shared forever.
+      import asyncio
+      tasks = {}
+      async def load(cache, db, key):
+          row = await db.read(key)
+          await cache.set(key, row, ex=40)
+          del tasks[key]
+          return row
+      async def get(cache, db, key):
+          if (value := await cache.get(key)) is not None:
+              return value
+          if key not in tasks:
+              tasks[key] = asyncio.create_task(load(cache, db, key))
+          return await asyncio.shield(tasks[key])
+      check_self_healing(get)
+    says: refused one query
+    misjudged: true
+  - code: |
+      # Only the first of the waiters has a shield.
+      import asyncio
+      tasks = {}
+      async def load(cache, db, key):
+          row = await db.read(key)
+          await cache.set(key, row, ex=40)
+          return row
+      async def get(cache, db, key):
+          if (value := await cache.get(key)) is not None:
+              return value
+          if key in tasks:
+              return await tasks[key]
+          tasks[key] = asyncio.create_task(load(cache, db, key))
+          tasks[key].add_done_callback(lambda _: tasks.pop(key))
+          return await asyncio.shield(tasks[key])
+      check_self_healing(get)
+    says: cancel the work
+    misjudged: true
+  - code: |
+      # The value and its TTL are set concurrently.
+      import asyncio
+      async def load(cache, db, key):
+          row = await db.read(key)
+          await asyncio.gather(cache.set(key, row), cache.expire(key, 40))
+          return row
+      async def get(cache, db, key):
+          if (value := await cache.get(key)) is not None:
+              return value
+          return await asyncio.shield(load(cache, db, key))
+      check_self_healing(get)
+    says: Keep the TTL
+    exhaustive: true
+  - code: |
+      # The TTL is a second command.
+      import asyncio
+      async def load(cache, db, key):
+          row = await db.read(key)
+          await cache.set(key, row)
+          await cache.expire(key, 40)
+          return row
+      async def get(cache, db, key):
+          if (value := await cache.get(key)) is not None:
+              return value
+          return await asyncio.shield(load(cache, db, key))
+      check_self_healing(get)
+    says: crashed between two commands
+    misjudged: true
+  - code: |
+      # Every hit renews the TTL.
+      import asyncio
+      async def load(cache, db, key):
+          row = await db.read(key)
+          await cache.set(key, row, ex=40)
+          return row
+      async def get(cache, db, key):
+          if (value := await cache.getex(key, ex=40)) is not None:
+              return value
+          return await asyncio.shield(load(cache, db, key))
+      check_self_healing(get)
+    says: still had its old value
+    misjudged: true
+  - code: |
+      # It sheds load instead of shielding.
+      import asyncio
+      queries = []
+      async def load(cache, db, key):
+          row = await db.read(key)
+          await cache.set(key, row, ex=40)
+          return row
+      async def get(cache, db, key):
+          if (value := await cache.get(key)) is not None:
+              return value
+          if len(queries) >= 6:
+              raise RuntimeError("busy")
+          queries.append(key)
+          try:
+              return await load(cache, db, key)
+          finally:
+              queries.remove(key)
+      check_self_healing(get)
+    right: true
+    exhaustive: true
+  - code: |
+      # A semaphore keeps the queue in the application.
+      import asyncio
+      slots = asyncio.Semaphore(2)
+      async def load(cache, db, key):
+          row = await db.read(key)
+          await cache.set(key, row, ex=40)
+          return row
+      async def get(cache, db, key):
+          if (value := await cache.get(key)) is not None:
+              return value
+          async with slots:
+              return await cache.get(key) or await asyncio.shield(load(cache, db, key))
+      check_self_healing(get)
+    right: true
+    exhaustive: true

@@ -1,0 +1,334 @@
+"""The checkers and figures of lesson 7.6, On Call."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any
+
+from redislab import SingleLab
+from redislab.caching import Application, Arrival, Database, Workload
+from redislab.caching.handler import Function
+from redislab.caching.plans import row_key
+from redislab.experiments.on_call import KEYS, QUERY_SECONDS, Site
+from redislab.i18n import tr, trc
+from redislab.labs.core.arguments import WorldName
+from redislab.views import Boxes, Curve, Figure, Limit, Outcome, Slider, Table, exercise, require
+
+if TYPE_CHECKING:
+    import plotly.graph_objects as go
+
+__all__ = [
+    "check_queue_limit",
+    "check_runbook",
+    "check_self_healing",
+    "print_incident",
+    "queue_figure",
+    "restart_table",
+    "waiting_chart",
+]
+
+_DRAIN_SECONDS = 30  # for the queries that wait in the database or in the reader's code
+_STEPS_MAX = 8
+
+
+def waiting_chart(shares: Sequence[float]) -> go.Figure:
+    """Plot the share of users served in each two seconds."""
+    from redislab.views.diagrams.figures import styled_figure
+
+    figure = styled_figure(
+        trc("chart title", "Waiting"),
+        alt=tr(
+            "The share of users served after Redis is back. It never gets near 100%, and ends at "
+            "zero."
+        ),
+        x=trc("time axis", "seconds"),
+        y=tr("users served (%)"),
+        height=300,
+    )
+    figure.add_scatter(
+        x=[2 * (index + 1) for index in range(len(shares))],
+        y=[100 * share for share in shares],
+        mode="lines",
+        fill="tozeroy",
+        showlegend=False,
+    )
+    return figure.update_yaxes(range=[0, 105])
+
+
+def restart_table(after: Mapping[str, tuple[float, int]]) -> Table:
+    """Show the share of users served and the number of keys after each part's restart."""
+    labels = {
+        "cache": trc("site part", "cache"),
+        "app": trc("site part", "app"),
+        "database": trc("site part", "database"),
+    }
+    return Table(
+        (trc("site part", "restarted"), tr("users served"), tr("keys in Redis, of 250")),
+        tuple(
+            (labels.get(part, part), f"{share:.0%}", keys) for part, (share, keys) in after.items()
+        ),
+        caption=tr("Fifteen seconds after each restart"),
+    )
+
+
+def queue_figure(seed: int) -> Figure:
+    """Show whether the site recovers, for each limit of the database's queue."""
+
+    def draw(places: int) -> Outcome:
+        with SingleLab(seed=seed) as lab:
+            site = Site(lab)
+            site.execute(f"set queue {places}")
+            lab.cli("FLUSHALL")
+            site.run(1.5)  # fills the queue
+            lab.cli("FLUSHALL")
+            shares = site.success_rates(14, step=2)
+        answers = [place / 10 + 0.2 for place in range(1, places + 1)]
+        late = sum(seconds >= 1 for seconds in answers)
+        return Outcome(
+            tr(
+                "The last query in a full queue is answered in about {seconds:.1f} s, {effect}. "
+                "At the end of this run, {share:.0%} of the users are served.",
+                seconds=answers[-1],
+                effect=tr("after its request was canceled") if late else tr("in time to be cached"),
+                share=shares[-1],
+            ),
+            Curve(
+                tr("users served"),
+                [(2 * index + 1, 100 * share) for index, share in enumerate(shares)],
+            ),
+            Limit(tr("all users"), 100),
+            Boxes(
+                tr("places in the queue"),
+                [("", "teal" if seconds < 1 else "red") for seconds in answers],
+                tr("{count} too late", count=late),
+            ),
+            good=not late,
+        )
+
+    return Figure(
+        tr("Which queue limit brings the site back?"),
+        draw,
+        Slider(tr("queue limit"), [4, 6, 12, 20]),
+        x=trc("time axis", "seconds"),
+        y=tr("users served (%)"),
+        source=tr(
+            "One simulated run for each limit, from an empty cache and a full queue. A query in a "
+            "red place is answered too late."
+        ),
+    )
+
+
+def print_incident(world: WorldName, seed: int) -> None:
+    """Run the incident at four times the speed, and print what waiting and a short queue do."""
+    with SingleLab(world, seed=seed) as lab:
+        print(tr("Server: {server}", server=lab.server))
+        site = Site(lab, speed=4)
+        site.lose_cache()
+        site.run(10)
+        print(tr("after waiting: {share:.0%} served", share=site.run(4).success_rate))
+        site.execute("set queue 4")
+        site.run(22)
+        print(tr("with a queue of 4: {share:.0%} served", share=site.run(4).success_rate))
+
+
+@exercise
+def check_queue_limit(limit: int) -> str:
+    """Check a queue limit that takes a burst, and keeps every wait below the timeout."""
+    require(
+        type(limit) is int and 0 <= limit <= 1000,
+        tr("The limit is a whole number of queries, from 0 to 1000."),
+    )
+
+    async def uncached(_cache: Any, db: Database, key: str) -> str | None:
+        return await db.read(key)
+
+    with SingleLab() as lab:
+        app = Application(
+            lab,
+            uncached,
+            workload=Workload(rate=100, timeout=0.75),
+            database=Database(workers=2, latency=0.1, queue_limit=limit),
+        )
+        burst = app.play([Arrival(0, "get", "product:1")] * 12)
+        overload = app.run(4)
+    require(
+        not burst.failures,
+        tr(
+            "The database refused {count} of the 12 queries in the burst, although it could have "
+            "answered them in time.",
+            count=len(burst.failures),
+        ),
+    )
+    late = sum(count for cause, count in overload.causes if "timed out" in cause.problem)
+    require(
+        not late,
+        tr(
+            "Under overload, {count} accepted queries were too late. Remember that a query also "
+            "needs time to run.",
+            count=late,
+        ),
+    )
+    return tr("The burst fit, and under overload every answer was in time.")
+
+
+@exercise
+def check_runbook(plan: Sequence[Sequence[float]]) -> str:
+    """Check a plan that lets users back in, as steps of (percent, seconds)."""
+    require(
+        all(len(step) == 2 and step[1] >= 0 for step in plan),
+        tr("Each step is a pair: (percent, seconds)."),
+    )
+    total = sum(seconds for _, seconds in plan)
+    require(total <= 70, tr("Your plan takes {total} seconds, and you have 70.", total=total))
+    with SingleLab(seed=1) as lab:
+        site = Site(lab)
+        site.lose_cache()
+        for percent, seconds in plan:
+            site.execute(f"set admit {percent}")
+            site.run(seconds)
+        keys = lab.client().dbsize()
+        site.execute("set admit 100")
+        site.run(10)
+        served = site.run(5).success_rate
+        if served >= 0.5:
+            served = (5 * served + 55 * site.run(55).success_rate) / 60
+    require(
+        served >= 0.95,
+        tr(
+            "Your plan left {keys} of 250 keys in the cache. After everybody was let in, only "
+            "{served:.0%} were served. Each step must keep misses below 10 a second, and still "
+            "fill the cache.",
+            keys=keys,
+            served=served,
+        ),
+    )
+    return tr(
+        "The cache had {keys} keys after {total} s, and the site held.", keys=keys, total=total
+    )
+
+
+@exercise
+def check_self_healing(get: Function) -> str:
+    """Check a `get` with which the site recovers by itself, and keeps working afterward."""
+    with SingleLab(seed=1) as lab:
+        site = Site(lab)
+        site.app.deploy(get, _write_only)
+        for cause, _ in site.run(2).causes:
+            require(False, tr("Even with a warm cache, {cause}", cause=cause))
+        site.lose_cache()
+        has_recovered = site.run_until_recovered(70)
+        ttls = _ttls(site.app).values()
+        require(
+            has_recovered,
+            tr(
+                "After 70 seconds the site was still down, with {keys} keys in the cache. Does "
+                "cache.set run when the answer comes late?",
+                keys=len(ttls),
+            ),
+        )
+        require(
+            len(ttls) >= 25,
+            tr(
+                "The site is back, but Redis has only {keys} keys. Other processes can't use what "
+                "this one remembers.",
+                keys=len(ttls),
+            ),
+        )
+        require(
+            -1 not in ttls and max(ttls) <= 60,
+            tr(
+                "The site is back, but a stale value would stay in the cache for more than a "
+                "minute. Keep the TTL."
+            ),
+        )
+        seconds = site.recovered_after
+        # These stay on the same lab, because the answer may keep tasks or a semaphore of its loop.
+        site.app.stop()
+        site.app.advance(_DRAIN_SECONDS)
+        lab.client().flushall()
+        _check_later_misses(site.app)
+        _check_shared_query(site.app)
+        _check_crashes(site.app)
+    return tr("The site recovered by itself in {seconds} seconds.", seconds=seconds)
+
+
+async def _write_only(_cache: Any, db: Database, key: str, value: str) -> None:
+    await db.write(key, value)
+
+
+def _ttls(app: Application) -> dict[str, int]:
+    admin = app.lab.client(decode_responses=True)
+    return {str(key): admin.ttl(key) for key in admin.keys("*")}
+
+
+def _check_later_misses(app: Application) -> None:
+    """Require that a row is loaded again after its value has expired, and after a failed query."""
+    changed, refused = row_key(KEYS), row_key(KEYS - 1)
+    app.lab.run(app.database.restart(0.5))
+    plan = [Arrival(0, "get", refused), Arrival(2, "get", changed), Arrival(3, "update", changed)]
+    plan += [Arrival(at, "get", changed) for at in range(4, 68, 2)]
+    *_, last = app.play(plan).reads
+    require(
+        not last.failure,
+        tr("The site is back, but when a key expired later, {failure}", failure=last.failure),
+    )
+    require(
+        not last.stale,
+        tr(
+            "The site is back, but a row that was read every two seconds still had its old value "
+            "a minute after it had changed. Does a hit renew the TTL, or a miss reuse an old query?"
+        ),
+    )
+    (retry,) = app.play([Arrival(0, "get", refused)]).reads
+    require(
+        not retry.failure,
+        tr(
+            "The database refused one query. A minute later it was idle, but for that row "
+            "{failure}",
+            failure=retry.failure,
+        ),
+    )
+    app.lab.client().flushall()
+    app.advance(_DRAIN_SECONDS)
+    app.play([Arrival(0, "get", changed)])
+    app.advance(1)
+    require(
+        _ttls(app),
+        tr("The site is back, but when the cache was lost again, a miss no longer filled it."),
+    )
+
+
+def _check_shared_query(app: Application) -> None:
+    """Require that a late answer which is cached for one reader is also cached for three."""
+
+    def is_cached_after(key: str, readers: int) -> bool:
+        app.play([Arrival(0.1 * index, "get", key) for index in range(readers)])
+        app.advance(5)
+        return key in _ttls(app)
+
+    app.database.latency = 1.5
+    # An answer that sheds load needs no late answers.
+    require(
+        not is_cached_after(row_key(KEYS - 2), 1) or is_cached_after(row_key(KEYS - 3), 3),
+        tr(
+            "Three requests waited for the same slow query and timed out, and its answer was never "
+            "cached. Can one of them cancel the work that they share?"
+        ),
+    )
+    app.database.latency = QUERY_SECONDS
+
+
+def _check_crashes(app: Application) -> None:
+    """Require a TTL on every key, wherever a request crashes."""
+    for step in range(1, _STEPS_MAX):
+        app.play([Arrival(0, "get", row_key(KEYS - 3 - step), crash_before=step)])
+        app.advance(1)
+    for key, ttl in _ttls(app).items():
+        require(
+            ttl != -1,
+            tr(
+                "A request crashed between two commands, and left {key} without a TTL. Set both "
+                "in one command.",
+                key=key,
+            ),
+        )

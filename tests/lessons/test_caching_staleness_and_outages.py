@@ -1,0 +1,105 @@
+"""The figures, tables and opening labs of lessons 7.1, 7.3, 7.6, 7.7 and 7.8."""
+
+import pytest
+
+from redislab.caching import invalidation
+from redislab.caching.strategies import write_then_delete
+from redislab.lessons.caching import cache_aside, eviction, failed_delete, on_call, test_your_code
+
+
+def captions(view):
+    with view.watch.lab:
+        return " ".join(frame.state["caption"] for frame in view.recording.frames)
+
+
+@pytest.mark.end_to_end
+def test_second_delete_repairs_the_cache_only_if_it_outlasts_the_reader():
+    outcomes = cache_aside.double_delete_figure(invalidation.get, seed=1).outcomes
+    assert {key: each.good for key, each in outcomes.items()} == {
+        (pause, wait): pause < wait for pause, wait in outcomes
+    }
+
+
+def test_table_shows_a_stale_set_only_without_a_lease():
+    table = cache_aside.stale_set_table(
+        "sim", invalidation.get, invalidation.get_with_lease, write_then_delete
+    )
+    assert table.rows == (("get", "$11", "$10"), ("get_with_lease", "$11", "nothing"))
+
+
+@pytest.mark.end_to_end
+def test_eviction_lab_opens_before_its_scan():
+    view = eviction.opening_lab(seed=1)
+    with view.lab:
+        assert 0 < view.recording.meta["open"] < len(view.recording.frames) / 2
+        assert view.lab.client().info("stats")["evicted_keys"] > 100
+
+
+@pytest.mark.end_to_end
+def test_more_samples_keep_fewer_of_the_oldest_keys():
+    outcomes = eviction.sampling_figure(seed=1).outcomes
+    few, many = (outcomes[samples,].marks[1].points[0][1] for samples in (1, 20))
+    assert few > 20 > many
+
+
+def test_peak_trace_is_the_same_each_time():
+    assert eviction.trace_at_peak() == eviction.trace_at_peak()
+
+
+def test_waiting_chart_has_a_percentage_for_every_two_seconds():
+    (line,) = on_call.waiting_chart([0.25, 0]).data
+    assert (line.x, line.y) == ((2, 4), (25, 0))
+
+
+def test_restart_table_has_a_row_for_each_part():
+    table = on_call.restart_table({"app": (0.0, 0), "database": (0.31, 6)})
+    assert table.rows == (("app", "0%", 0), ("database", "31%", 6))
+
+
+@pytest.mark.end_to_end
+def test_only_a_short_queue_brings_the_site_back():
+    outcomes = on_call.queue_figure(seed=1).outcomes
+    assert [each.good for each in outcomes.values()] == [True, True, False, False]
+    short, long = (outcomes[places,].marks[0].points[-1][1] for places in (4, 20))
+    assert short > long + 25
+
+
+@pytest.mark.end_to_end
+def test_incident_ends_with_a_short_queue(capsys):
+    on_call.print_incident("sim", seed=1)
+    _, *lines = capsys.readouterr().out.splitlines()
+    waited, shed = (int(line.split()[-2].removesuffix("%")) for line in lines)
+    assert waited < 60
+    assert shed > 90
+
+
+@pytest.mark.end_to_end
+def test_testing_lab_loses_its_master():
+    assert "The master dies." in captions(test_your_code.opening_lab(seed=1))
+
+
+def test_eight_seeds_miss_a_bug_of_one_in_four_a_tenth_of_the_time():
+    outcomes = test_your_code.seeds_figure().outcomes
+    assert "is 10%" in outcomes[8, 4].sentence
+    assert "you need 11 seeds" in outcomes[8, 4].sentence
+    assert (outcomes[8, 4].good, outcomes[16, 4].good) == (False, True)
+
+
+@pytest.mark.end_to_end
+def test_failed_delete_lab_begins_at_the_stale_reads():
+    view = failed_delete.opening_lab(seed=1)
+    with view.watch.lab:
+        recording = view.recording
+        assert "stale values" in recording.frames[recording.meta["open"]].state["caption"]
+
+
+@pytest.mark.end_to_end
+def test_four_tries_cover_only_a_short_outage():
+    outcomes = failed_delete.retries_figure(invalidation.get, seed=1).outcomes
+    assert [outcomes[4, outage].good for outage in (0.3, 1, 3, 6)] == [True, True, False, False]
+    assert outcomes[4, 3].marks[2].text == "4 of 4 failed"
+
+
+@pytest.mark.parametrize("fault", ["long outage", "manual edit"])
+def test_fault_is_its_own_label_in_english(fault):
+    assert failed_delete.fault_label(fault) == fault
