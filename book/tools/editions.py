@@ -125,9 +125,7 @@ def prepare_for_jupyter(edition: Edition, report: Callable[[str], None]) -> None
     """Write an edition's notebooks and their index, and install the lessons' npm packages."""
     folder = edition.root / edition.reader_folder
     if edition.language != ENGLISH:
-        write_project(
-            edition
-        )  # the index takes the titles from there, since a reader may edit them
+        write_project(edition)  # for the titles, since a reader may have broken a copy
         for name in write_for_reader(edition, folder):
             report(f"Keeping your {edition.reader_folder / name}, although there is a newer one.")
     with use_language(edition.language):

@@ -249,5 +249,5 @@ def _title(notebook: Any, name: str) -> str:
         if cell.cell_type == "markdown":
             for heading in headings(cell.source):
                 if heading.level == 1:
-                    return heading.title.partition("<!--")[0].strip()  # a translation's anchor
+                    return heading.title
     raise LessonError(f"{name}.ipynb: no title (a '# ...' line in a Markdown cell)")

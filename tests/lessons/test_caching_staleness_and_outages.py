@@ -69,7 +69,8 @@ def test_incident_ends_with_a_short_queue(capsys):
     on_call.print_incident("sim", seed=1)
     _, *lines = capsys.readouterr().out.splitlines()
     waited, shed = (int(line.split()[-2].removesuffix("%")) for line in lines)
-    assert waited < 60 < 90 < shed
+    assert waited < 60
+    assert shed > 90
 
 
 @pytest.mark.end_to_end

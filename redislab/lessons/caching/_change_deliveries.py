@@ -130,7 +130,7 @@ def check_repeated_conflicts(apply: Function) -> None:
         async def observe(request: Request, _step: Step) -> None:
             async with turns[request.key]:  # so that the replies are in order
                 if value := await observer.hget(request.key, "value"):
-                    seen[request.key].append(value)
+                    seen[request.key].append(str(value))
 
         app.before_step = observe
         rounds = [

@@ -121,7 +121,7 @@ def queue_figure(seed: int) -> Figure:
 def print_incident(world: WorldName, seed: int) -> None:
     """Run the incident at four times the speed, and print what waiting and a short queue do."""
     with SingleLab(world, seed=seed) as lab:
-        print(tr("Server:"), lab.server)
+        print(tr("Server: {server}", server=lab.server))
         site = Site(lab, speed=4)
         site.lose_cache()
         site.run(10)
