@@ -51,7 +51,7 @@ def settings_files(edition: Edition, published: Sequence[Edition]) -> dict[str, 
     logo = sphinx["html_theme_options"]["logo"]
     logo.setdefault("text", config["title"])
     is_english = edition.language == ENGLISH
-    about = {
+    about: dict[str, Any] = {
         "language": edition.language,
         "root": "./" if is_english else "../",
         "editions": [

@@ -27,7 +27,8 @@ def test_bundle_contains_all_tracked_package_and_lesson_data_files():
     ).stdout.splitlines()  # fmt: skip
     tracked = {name for name in listed if not name.endswith((".ipynb", ".po"))}
     assert {"redislab/choosing/rules.toml", "redislab/views/static/redislab-view.js"} <= tracked
-    assert tracked <= bundle.own_files(ROOT).keys()
+    # No lesson reads these measurements.
+    assert tracked - bundle.own_files(ROOT).keys() == {"notebooks/04-cluster/two-ways-to-move.json"}
 
 
 def test_bundle_has_no_catalogs():

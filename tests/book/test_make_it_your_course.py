@@ -19,7 +19,7 @@ from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook
 from book.tools.lessons import pages
 from book.tools.serve import open_server
 from tests.book.conftest import ROOT, Reader, skip_or_fail
-from tests.website.lesson_page import LessonPage
+from tests.website.lesson_page import RUN_SECONDS, LessonPage
 
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(1800)]
 
@@ -28,6 +28,7 @@ FOLDER = "notebooks/my-course"
 ENGLISH_LESSON, CHINESE_LESSON = f"{FOLDER}/stock", f"{FOLDER}/库存 练习"
 PICTURE = ROOT / "book" / "images" / "failover.png"
 REPOSITORY = "https://github.example.org/you/redis-course"
+RUN_BUTTON = "document.querySelector('.lab-run')"
 # What a build needs from the caches of an earlier one, which saves a minute here.
 CACHES = ("alive/node_modules", "alive/python-*", "*-*.json", "editions/*/_build/*-*.json")
 
@@ -171,7 +172,7 @@ def check_lessons(address):
         english, chinese = (
             open_page(f"{edition}/{lesson}.html") for lesson in (ENGLISH_LESSON, CHINESE_LESSON)
         )
-        assert "GET returns text" in english.select_one("article .admonition.warning").text
+        assert "GET returns a string" in english.select_one("article .admonition.warning").text
         assert "2 items in stock" in english.select_one(".cell_output").text
         assert "One pen is sold." in english.select_one(".lab-solution .lab-feedback").text
         assert "def check_sale" not in english.article.text
@@ -189,11 +190,13 @@ def check_lessons(address):
 def check_in_browser(reader):
     reader.open(quote(f"zh/{CHINESE_LESSON}.html"))
     page = LessonPage(reader.browser)
-    reader.run("document.querySelector('.cell_output pre').textContent = ''")
-    reader.run("document.querySelector('.lab-cell-bar button').click()")
-    page.wait(
-        "return document.querySelector('.cell_output').textContent.includes('2')", seconds=300
-    )
+    number, label = page.find("stock.csv"), reader.run(f"return {RUN_BUTTON}.textContent")
+    published = page.cells()[number]
+    page.press(number, label)
+    page.wait(f"return {RUN_BUTTON}.textContent === arguments[0]", label, seconds=RUN_SECONDS)
+    cell = page.cells()[number]
+    assert (cell["text"], cell["error"], cell["status"]) == (published["text"], "", "")
+    assert cell["html"] != published["html"]
     # The planner and the incidents make their links like this.
     reader.run(
         "document.querySelector('article').insertAdjacentHTML('beforeend', arguments[0])",

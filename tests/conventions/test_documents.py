@@ -30,7 +30,7 @@ EXTERNAL_NAMES_BY_DOCUMENT = {
     "appendix-errata.md": {"SpringBootApplication"},
     "appendix-spring-boot.md": {"RunWith", "SpringRunner"},
     "deploy-the-stack.md": {"authorized_keys", "ssh_host_ed25519_key"},
-    "make-it-your-course.md": {"stock.ipynb"},
+    "make-it-your-course.md": {"stock.ipynb", "book/credits", "book/run"},
     "test-your-application.md": {"django_db"},
     "write-an-incident.md": {"leak.py"},
     "instructors.md": {
