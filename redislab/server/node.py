@@ -528,9 +528,11 @@ class Node:
 
     def _end_sleep(self) -> None:
         """Wake the node when the sleep timer fires; set the timer again if it was early."""
+        # uvloop rounds to milliseconds, so its timers may be early. Read the clock before `_wake`
+        # does: if the sleep ended in between the other way around, nothing would wake the node.
+        rest = self._awake_at - self.loop_time()
         self._wake()
-        # uvloop rounds to milliseconds, so its timers may be early.
-        if self.asleep and (rest := self._awake_at - self.loop_time()) > 0:
+        if self.asleep and rest > 0:
             self.call_later(max(rest, 0.001), self._end_sleep)
 
     def sleep_remaining(self) -> float:
