@@ -42,8 +42,10 @@ OTHER_PROGRAMS = (
     *("chromium", "chromedriver", "openssl", "shellcheck", "systemd-analyze"),
     *("promtool", "prometheus-redis-exporter"),
 )
-# These wait for minutes. They start first, so that no worker is left alone with one at the end.
+# These take minutes. They start first, so that no worker is left alone with one at the end.
 LONGEST_FILES = (
+    "test_exercises.py",
+    "test_make_it_your_course.py",
     "test_runbooks.py",
     "test_real_servers.py",
     "test_redis_py.py",

@@ -8,6 +8,7 @@ import pytest
 from book.tools.lessons import lessons
 from book.tools.serve import open_server
 from tests.book.conftest import LAPTOP_SIZE, PHONE_SIZE, ROOT, Reader
+from tests.tiers import sweep
 from tests.waiting import TIMEOUT_SCALE
 
 pytestmark = [pytest.mark.site, pytest.mark.browser]
@@ -102,7 +103,7 @@ def test_recording_resumed_midway_can_take_a_different_course(reader, labs):
     assert reader.browser_errors() == []
 
 
-@pytest.mark.parametrize("size", [LAPTOP_SIZE, PHONE_SIZE], ids=["laptop", "phone"])
+@pytest.mark.parametrize("size", sweep([[*PHONE_SIZE], [*LAPTOP_SIZE]]))
 def test_switching_between_recording_and_lab_keeps_the_scroll_position(reader, labs, size):
     reader.open(FAILOVER_LESSON, size)
     reader.wait("return document.querySelector('.lab-alive button')")

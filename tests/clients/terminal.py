@@ -104,8 +104,12 @@ class Terminal:
 
     @property
     def output(self) -> bytes:
-        """All output so far, with the port replaced by "<port>"."""
-        return self._output.replace(b"%d" % self._port, b"<port>")
+        """All output so far, with the port replaced by "<port>".
+
+        It lacks the duration that redis-cli adds to a reply that took over half a second.
+        """
+        output = re.sub(rb"(?m)^\(\d+\.\d\ds\)\r\n", b"", self._output)
+        return output.replace(b"%d" % self._port, b"<port>")
 
     def _read(self, wait_s: float) -> bool:
         if not select.select([self._fd], [], [], wait_s)[0]:

@@ -15,7 +15,7 @@ An exercise runs as it does on the website: in `sim`, after only the cells that 
 
 CI tries the answers that are not `exhaustive`. In `SLOW_LESSONS`, it tries only each exercise's
 first mistake, and `test_runs.py` runs their solutions. Mark an answer that a checker has ever got
-wrong as `misjudged`, and CI tries it in any lesson.
+wrong as `misjudged`, and CI tries it in any lesson, unless an earlier one gets the same feedback.
 """
 
 from itertools import count
@@ -51,9 +51,11 @@ def other_answers(lesson):
     return yaml.safe_load((MISTAKES_FOLDER / f"{lesson.path.stem}.yml").read_text("utf-8"))
 
 
-def runs_in_ci(answer, index, is_slow):
+def runs_in_ci(answers, index, is_slow):
+    answer = answers[index]
     if answer.get("misjudged"):
-        return True
+        earlier = [each.get("says") for each in answers[:index] if each.get("misjudged")]
+        return answer.get("says") not in earlier
     return index == 0 if is_slow else not answer.get("exhaustive")
 
 
@@ -95,7 +97,7 @@ class Page:
         return feedback
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize(("lesson", "number", "is_sweep"), EXERCISES)
 def test_exercise_accepts_its_solution_and_explains_mistakes(lesson, number, is_sweep, monkeypatch):
@@ -116,7 +118,7 @@ def test_exercise_accepts_its_solution_and_explains_mistakes(lesson, number, is_
     answers = [
         answer
         for index, answer in enumerate(answers)
-        if runs_in_ci(answer, index, is_slow) != is_sweep
+        if runs_in_ci(answers, index, is_slow) != is_sweep
     ]
 
     page = Page()

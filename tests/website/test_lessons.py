@@ -24,11 +24,8 @@ from tests.tiers import sweep
 from tests.website.lesson_page import LessonPage
 
 LESSONS = lessons(ROOT)
-# One lesson of each chapter. That of chapter 7 brings pytest into the browser.
-IN_CI = {
-    *("first-server", "persistence", "manual-failover", "slots-and-redirection"),
-    *("ring-proxy", "which-mode", "test-your-code", "changing-a-running-system"),
-}
+# One lesson of each kind: published from `live`, with the planner's form, and with pytest.
+IN_CI = {"first-server", "which-mode", "test-your-code"}
 LESSON_PARAMS = sweep(LESSONS, always=[each for each in LESSONS if each.path.stem in IN_CI])
 MISTAKES_FOLDER = ROOT / "tests" / "notebooks" / "mistakes"
 NEEDS_MACHINE_TAG = "needs-machine"
@@ -170,10 +167,8 @@ def test_the_site_has_every_lesson_of_the_table_of_contents(site):
     assert {lesson.name for lesson in LESSONS} == listed == with_cells
 
 
-def test_ci_runs_a_lesson_of_every_chapter():
-    chosen = [lesson.path for lesson in LESSONS if lesson.path.stem in IN_CI]
-    assert len(chosen) == len(IN_CI)
-    assert {path.parent for path in chosen} == {lesson.path.parent for lesson in LESSONS}
+def test_lessons_that_ci_runs_exist():
+    assert {lesson.path.stem for lesson in LESSONS} >= IN_CI
 
 
 @pytest.mark.timeout(900)

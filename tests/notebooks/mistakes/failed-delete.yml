@@ -316,7 +316,7 @@
                   except redis.WatchError:
                       continue
       check_apply(apply)
-    says: went back to an older change
+    says: the newest change didn't win
     misjudged: true
   - code: |
       # A change with the same value is skipped.

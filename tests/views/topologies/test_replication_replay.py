@@ -13,6 +13,7 @@ from redislab.views.diagrams.state_machines import handshake
 from redislab.views.lessons.durability import DurabilityView
 from redislab.views.lessons.stale_reads import StaleReadMeter
 from redislab.views.topologies.replication import BacklogState
+from tests.tiers import sweep
 
 pytestmark = [
     pytest.mark.browser,
@@ -165,7 +166,7 @@ RECORDING_NAMES = ["topology", "backlog", "spacetime", "states", "stale", "durab
 
 
 @pytest.mark.parametrize("name", RECORDING_NAMES)
-@pytest.mark.parametrize("dark", [False, True])
+@pytest.mark.parametrize("dark", sweep([True, False]))
 def test_every_view_fits_a_phone_and_a_screen(show, recordings, name, dark):
     for width in (360, 900):
         driver = show(page_html(recordings[name]), width=width, dark=dark)
