@@ -10,6 +10,8 @@ from redislab.sheets.forms import Data, Text
 from tests.sheets.students import EDITIONS, sheet_of
 from tests.tiers import sweep
 
+pytestmark = pytest.mark.end_to_end
+
 cached_sheet = cache(sheet_of)
 FORMS = {
     (name, edition, question.name): question.form
@@ -53,7 +55,6 @@ CASES = [
 ]
 
 
-@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("name", "edition", "question", "style"),
     sweep(
@@ -83,7 +84,6 @@ def test_pasted_solution_earns_its_points_or_is_held(name, edition, question, st
         assert ("Redis rejects a comment" in verdict.words) == form.is_redis_config
 
 
-@pytest.mark.end_to_end
 def test_comment_that_costs_nothing_is_mentioned_and_holds_nothing():
     sheet = cached_sheet("3", 4711, 2)
     answer = "port 26379 # the usual one\n" + sheet.solved("watcher").answer
