@@ -81,6 +81,7 @@ serve: venv ## serve the website that was built last
 
 lab: venv ## open JupyterLab, at the index of the lessons
 	@index=$$($(WITH_NODE) $(PY) -m book.tools.editions $(firstword $(EDITIONS))) && \
+	PYTHONSTARTUP="$(CURDIR)/book/tools/kernel_startup.py" \
 	exec $(WITH_NODE) $(BIN)/jupyter lab --LabApp.default_url=/lab/tree/$$index
 
 test: lint ## run the linters and the unit tests of the Python and the JavaScript (5 minutes)

@@ -52,6 +52,8 @@ def reader_copy(notebook: Any) -> bytes:
     fold_solutions(notebook)
     for cell in notebook.cells:
         cell.metadata.pop("redislab", None)  # only the website needs the English source
+        if "hide-input" in cell.metadata.get("tags", []):  # Jupyter ignores the tag
+            cell.metadata.setdefault("jupyter", {})["source_hidden"] = True
     return _serialize(notebook)
 
 
@@ -87,15 +89,12 @@ def _how_to_run() -> str:
 
 
 def _what_to_install(address: str | None, files: Sequence[str]) -> str:
-    if address:
-        opening = tr("**This notebook needs the package redislab.** Install it once:")
-        command = f'pip install "redislab[{EXTRAS}] @ git+{address}"'
-    else:
-        opening = tr(
-            "**This notebook needs the package redislab.** Install it once, in the book's source "
-            "folder:"
-        )
-        command = f'pip install ".[{EXTRAS}]"'
+    opening = tr(
+        "**This notebook needs the package redislab.** Install it once, in the book's source "
+        "folder:"
+    )
+    clone = f"git clone {address} redislab\ncd redislab\n" if address else ""
+    command = f'{clone}pip install ".[{EXTRAS}]"'
     after = [tr("Then open the notebook with `jupyter lab`.")]
     if files:
         names = join_list(f"`{name}`" for name in files)

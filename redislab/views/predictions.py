@@ -37,7 +37,8 @@ Answer: TypeAlias = str | float
 Outcome = Literal["right", "wrong", "not answered"]
 
 DEFAULT_MISMATCH_NOTE = tr_noop(
-    "A single run can be off, especially on a busy machine, so try it again."
+    "A single run can be off, on a busy machine or after you went back to an earlier cell, so run "
+    "the lesson again from the top."
 )
 """The default explanation for a run that differs from the rule."""
 

@@ -195,7 +195,7 @@ def test_restart_clears_the_variables():
 
 
 USES_REAL_PROGRAMS = re.compile(
-    r'server_here\(|missing_program\(|attach\(|measure_memory_release\(|"live"|"redis"'
+    r'server_here\(|missing_program\(|attach\(|measure_memory_release\(|\.cjs"|"live"|"redis"'
 )
 
 

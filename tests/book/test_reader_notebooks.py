@@ -4,7 +4,6 @@ import os
 import re
 import subprocess
 import sys
-from functools import cache
 from urllib.parse import unquote
 
 import nbformat
@@ -24,7 +23,6 @@ LESSONS = {lesson.path.stem: lesson for lesson in lessons(ROOT)}
 RELATIVE_LINK = re.compile(r"\]\((?![a-z]+:|#)([^)#\s]+)")
 
 
-@cache
 def download(lesson, address=None):
     return nbformat.reads(downloaded_notebook(lesson, address).decode(), as_version=4)
 
@@ -41,12 +39,14 @@ def test_download_is_the_lesson_with_a_note_on_what_to_install(name):
 def test_download_of_a_saved_run_has_no_outputs_and_names_the_repository_and_the_data(tmp_path):
     saved = notebook('open("stock.csv")')
     saved.cells[2].outputs = [new_output("stream", text="the answer")]
+    saved.cells[2].metadata.tags = ["hide-input"]
     nbformat.write(saved, tmp_path / "mine.ipynb")
     (tmp_path / "stock.csv").touch()
     cells = download(read_lesson(tmp_path, "mine"), "https://example.org/a/b").cells
-    assert '"redislab[book,fast,scripts] @ git+https://example.org/a/b"' in cells[1].source
+    assert "git clone https://example.org/a/b redislab" in cells[1].source
     assert "`stock.csv`" in cells[1].source
     assert cells[3].outputs == []
+    assert cells[3].metadata.jupyter.source_hidden
 
 
 @pytest.fixture(scope="module")

@@ -90,7 +90,10 @@ class Run:
     def story(self) -> str:
         """The problem and the steps in one paragraph, for an exercise's feedback."""
         separator = trc("clause separator", "; ")
-        steps = separator.join(each.caption for each in self.steps[:_LINES_MAX])
+        captions = [each.caption for each in self.steps]
+        if len(captions) > _LINES_MAX:  # the problem usually shows at the end
+            captions[_LINES_MAX // 2 : -_LINES_MAX // 2] = ["..."]
+        steps = separator.join(captions)
         return join_sentences([self.verdict, tr("The run: {steps}", steps=steps)])
 
     def __repr__(self) -> str:

@@ -14,21 +14,20 @@ created the lab, or by a cell that uses the lab, such as a client or a view.
 from __future__ import annotations
 
 import ast
-import dis
 import json
 import os
 import sys
 import warnings
 import weakref
-from collections.abc import Iterator
 from dataclasses import dataclass
 from html import escape
 from pathlib import Path
-from types import CodeType, FunctionType, ModuleType
+from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any
 
 from redislab.i18n import tr
 from redislab.labs.core import registry
+from redislab.labs.core.cell_names import NameUsage, name_usage
 
 if TYPE_CHECKING:
     from IPython.core.interactiveshell import ExecutionResult
@@ -85,6 +84,7 @@ class _Adviser:
         self._latest: dict[str, _Run] = {}  # in the order of the cells' first runs
         self._succeeded: dict[str, _Run] = {}
         self._origins: dict[str, _Origin] = {}  # by variable
+        self._captured: dict[str, set[str]] = {}  # the globals of each function
         self._known_labs: weakref.WeakSet[Lab] = weakref.WeakSet()
 
     def __call__(self, result: ExecutionResult | None) -> None:
@@ -92,7 +92,9 @@ class _Adviser:
             return
         source = result.info.raw_cell or ""
         cell = result.info.cell_id or source
-        reads, assigns = self._variables(source)
+        usage = self._name_usage(source)
+        reads, assigns = self._reads(usage), frozenset(usage.bound)
+        self._captured |= {name: usage.captured.get(name, set()) for name in assigns}
         run = _Run(source, result.execution_count, reads, self._earliest_origin(cell, reads))
         self._record(cell, run, assigns)
         if result.error_in_exec is None:
@@ -151,7 +153,7 @@ class _Adviser:
 
     def _advice_for_name(self, cell: str, name: str | None) -> str | None:
         for other, source in reversed(_saved_cells_above(cell)):
-            if name and name in source and name in self._variables(source)[1]:
+            if name and name in source and name in self._name_usage(source).bound:
                 if other in self._succeeded:
                     return None
                 return tr(
@@ -163,41 +165,20 @@ class _Adviser:
                 )
         return None
 
-    def _variables(self, source: str) -> tuple[frozenset[str], frozenset[str]]:
-        """Return the variables that a cell takes from other cells, and those that it assigns."""
+    def _name_usage(self, source: str) -> NameUsage:
         try:
-            python = self._shell.transform_cell(source)
             with warnings.catch_warnings(action="ignore"):  # running the cell shows them
-                code = compile(python, "<cell>", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
-        except SyntaxError:
-            return frozenset(), frozenset()
-        reads, assigns = set[str](), set[str]()
-        for instruction in _instructions(code):
-            if instruction.opname in {"STORE_NAME", "STORE_GLOBAL"}:
-                assigns.add(instruction.argval)
-            elif _is_read(instruction) and instruction.argval not in assigns:
-                reads.add(instruction.argval)
-        # Calling one of the notebook's functions reads that function's variables too.
-        namespace, pending = self._shell.user_ns, list(reads)
-        while pending:
-            value = namespace.get(pending.pop())
-            if isinstance(value, FunctionType) and value.__globals__ is namespace:
-                names = {each.argval for each in _instructions(value.__code__) if _is_read(each)}
-                pending += names - reads - assigns
-                reads |= names - assigns
-        return frozenset(reads), frozenset(assigns)
+                return name_usage(ast.parse(self._shell.transform_cell(source)))
+        except (SyntaxError, RecursionError):
+            return NameUsage()
 
-
-def _instructions(code: CodeType) -> Iterator[dis.Instruction]:
-    """Yield the instructions of compiled code, and then the reads of the functions inside it."""
-    yield from dis.get_instructions(code)
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from filter(_is_read, _instructions(constant))
-
-
-def _is_read(instruction: dis.Instruction) -> bool:
-    return instruction.opname in {"LOAD_NAME", "LOAD_GLOBAL"}
+    def _reads(self, usage: NameUsage) -> frozenset[str]:
+        """Return the variables that a cell takes from others, also through their functions."""
+        reads, more = set[str](), usage.read
+        while more:
+            reads |= more
+            more = {each for name in more for each in self._captured.get(name, ())} - reads
+        return frozenset(reads)
 
 
 def _open_labs() -> list[Lab]:

@@ -42,6 +42,7 @@ _RATE_KEY = "rate:alice"
 _EPOCH = 1000.0
 # The time and the ID of each request that a user sends.
 _DISTINCT_REQUESTS = [(at, f"id-{at}") for at in (0, 59, 59.5, 61, 62, 120, 120.5)]
+_OVERTAKING_REQUESTS = [(at, f"id-{at}") for at in (0.003, 0.002, 0.001)]
 _REPEATED_REQUESTS = [
     *((0.7, "id-9"), (0.7, "id-9"), (0.7, "id-8")),  # equal times, and an immediate retry
     *((0.7, "id-7"), (1, "id-7")),  # a refused request, and its retry
@@ -191,6 +192,7 @@ def check_sliding(allow_sliding: Function) -> str:
     )
     count = sum(require_correct_runs(ask, scenario, fault) for scenario, fault in searches)
     _check_timeline(allow_sliding, _REPEATED_REQUESTS)
+    _check_timeline(allow_sliding, _OVERTAKING_REQUESTS)
     return tr("The window slides, and the limit held in all {count} runs.", count=count)
 
 

@@ -501,3 +501,15 @@
       check_sliding(allow_sliding)
     right: true
     exhaustive: true
+  - code: |
+      # It doesn't count a request that has overtaken this one.
+      async def allow_sliding(cache, key, request, now):
+          return await cache.eval("""
+          redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', ARGV[2] - 60)
+          if redis.call('ZSCORE', KEYS[1], ARGV[1]) then return 1 end
+          if redis.call('ZCOUNT', KEYS[1], ARGV[2] - 60, ARGV[2]) >= 2 then return 0 end
+          redis.call('ZADD', KEYS[1], ARGV[2], ARGV[1])
+          return redis.call('EXPIRE', KEYS[1], 60)""", 1, key, request, now) == 1
+      check_sliding(allow_sliding)
+    says: The request at 0.001 s was allowed
+    misjudged: true
