@@ -42,8 +42,9 @@ def test_download_of_a_saved_run_has_no_outputs_and_names_the_repository_and_the
     saved.cells[2].metadata.tags = ["hide-input"]
     nbformat.write(saved, tmp_path / "mine.ipynb")
     (tmp_path / "stock.csv").touch()
-    cells = download(read_lesson(tmp_path, "mine"), "https://example.org/a/b").cells
-    assert "git clone https://example.org/a/b redislab" in cells[1].source
+    address = "https://example.org/a/b"
+    cells = download(read_lesson(tmp_path, "mine"), address).cells
+    assert f"git clone {address} redislab" in cells[1].source
     assert "`stock.csv`" in cells[1].source
     assert cells[3].outputs == []
     assert cells[3].metadata.jupyter.source_hidden
