@@ -80,9 +80,9 @@ serve: venv ## serve the website that was built last
 	@exec $(PY) -m book.tools.serve --port $(PORT)
 
 lab: venv ## open JupyterLab, at the index of the lessons
-	@index=$$($(WITH_NODE) $(PY) -m book.tools.editions $(firstword $(EDITIONS))) && \
+	@folder=$$($(WITH_NODE) $(PY) -m book.tools.editions $(firstword $(EDITIONS))) && \
 	PYTHONSTARTUP="$(CURDIR)/book/tools/kernel_startup.py" \
-	exec $(WITH_NODE) $(BIN)/jupyter lab --LabApp.default_url=/lab/tree/$$index
+	exec $(WITH_NODE) $(BIN)/jupyter lab --LabApp.default_url=/lab/tree/$${folder%notebooks}index.ipynb
 
 test: lint ## run the linters and the unit tests of the Python and the JavaScript (5 minutes)
 ifeq ($(TESTS),tests)

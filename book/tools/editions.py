@@ -2,9 +2,9 @@
 
     python -m book.tools.editions zh
 
-prepares an edition for JupyterLab, and prints the path of its index of lessons. A translation's
-notebooks go to `translations/zh`, where it never replaces a file that you have changed; delete one
-to get it afresh. The website doesn't read that folder.
+prepares an edition for JupyterLab, and prints the folder of its notebooks, beside which it writes
+`index.ipynb`. A translation goes to `translations/zh`, where it never replaces a file that you have
+changed; delete one to get it afresh. The website doesn't read that folder.
 
 The build generates the same files into `_build/editions/zh`. It then runs those notebooks and
 builds their pages as it does the English ones.
@@ -27,7 +27,7 @@ from nbformat.v4 import new_code_cell
 from book.tools.lessons import LessonError, lessons, pages
 from book.tools.node import prepare_lessons
 from book.tools.published import lesson_files
-from book.tools.reader_notebooks import INDEX_FILE, reader_copy, write_index
+from book.tools.reader_notebooks import reader_copy, write_index
 from book.tools.solutions import read_notebook
 from book.tools.translation.catalogs import read
 from book.tools.translation.sources import page_catalog
@@ -219,7 +219,7 @@ def _translated_lesson(english: Any, translate: Translate, language: str) -> dic
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Prepare an edition for JupyterLab, print the path of its index, and return the exit code."""
+    """Prepare an edition for JupyterLab, print its notebooks' folder, and return the exit code."""
     parser = argparse.ArgumentParser(
         prog="python -m book.tools.editions",
         description=__doc__,
@@ -234,7 +234,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
             prepare_for_jupyter(edition, partial(print, file=sys.stderr))
     except LessonError as problem:
         parser.exit(2, f"{problem}\n")
-    print((editions[0].reader_folder / INDEX_FILE).as_posix())
+    print((editions[0].reader_folder / "notebooks").as_posix())
     return 0
 
 
