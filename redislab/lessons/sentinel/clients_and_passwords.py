@@ -281,7 +281,7 @@ def check_finder(acl_rules: str) -> str:
 def check_visit_counter(
     record_visit: Callable[[redis.Redis, str], object], count_visits: Callable[[redis.Redis], Any]
 ) -> str:
-    """Check a counter that stays exact whichever reply is lost, and whoever comes in between."""
+    """Check a counter that stays exact with any lost reply and any concurrent client."""
     with SingleLab() as trial:
         other = trial.client()
         other_replies = _intercept_replies(other, {})  # only to stop an endless loop
