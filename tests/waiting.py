@@ -47,16 +47,27 @@ def until(
     """Poll `condition` until it returns a true value, and return that value.
 
     Args:
-        condition: Called fifty times per second.
+        condition: Called fifty times per second, or less often if it is expensive.
         message: The assertion message on timeout, or a function that returns it.
         seconds: The timeout, before scaling by `TIMEOUT_SCALE`.
     """
-    deadline = time.monotonic() + seconds * TIMEOUT_SCALE
+    began = asked = time.monotonic()
     while not (found := condition()):
-        if time.monotonic() > deadline:
+        now = time.monotonic()
+        if now - began > seconds * TIMEOUT_SCALE:
             raise AssertionError(message if isinstance(message, str) else message())
-        time.sleep(0.02)
+        time.sleep(poll_interval(cost=now - asked, waited=now - began))
+        asked = time.monotonic()
     return found
+
+
+def poll_interval(cost: float, waited: float) -> float:
+    """Return the seconds until the next poll, after one that took `cost` seconds.
+
+    A question to a browser takes 10 ms of CPU time from the page that the test is waiting for. So
+    expensive polls get rarer, but never by so much that they prolong a wait by over a quarter.
+    """
+    return max(0.02, min(20 * cost, waited / 4, 0.4))
 
 
 async def async_until(condition: Callable[[], object], seconds: float = 20.0) -> None:

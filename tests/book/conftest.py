@@ -17,7 +17,7 @@ from selenium.webdriver.chrome.service import Service
 
 from book.tools.serve import open_server
 from redislab.worlds.real.ports import free_port
-from tests.waiting import TIMEOUT_SCALE
+from tests.waiting import TIMEOUT_SCALE, until
 
 ROOT = Path(__file__).resolve().parents[2]
 SECURE_HOST = "book.localhost"
@@ -33,6 +33,7 @@ _DISABLED_FEATURES = (
     # Even without a window, the address bar loads its own pages, for over a second of CPU time.
     *("WebUIOmniboxPopup", "WebUIOmniboxAimPopup", "InitialWebUI", "WebUIReloadButton"),
     "PreloadTopChromeWebUI",
+    "SpareRendererForSitePerProcess",  # a process for a next site, which no test visits
 )
 CHROMIUM_FLAGS = (
     "--headless",
@@ -44,8 +45,8 @@ CHROMIUM_FLAGS = (
     "--disable-component-update",
     "--disable-sync",
     "--disable-smooth-scrolling",  # every frame is rendered on the CPU here
-    # A test's page is gone before the optimization of rarely used WebAssembly code pays off.
-    "--js-flags=--wasm-tiering-budget=200000000",
+    # A test's page is gone before optimizing its WebAssembly code pays off.
+    "--js-flags=--liftoff-only",
     f"--disable-features={','.join(_DISABLED_FEATURES)}",
     f"--host-resolver-rules={_HOST_RULES}, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
     *(["--no-sandbox"] if _AS_ROOT else []),  # Chromium refuses to start its sandbox as root
@@ -163,10 +164,7 @@ class Reader:
 
     def wait(self, script, seconds=20):
         """Wait until a script in the page returns a true value, and return that value."""
-        from selenium.webdriver.support.ui import WebDriverWait
-
-        waiting = WebDriverWait(self.browser, seconds * TIMEOUT_SCALE, poll_frequency=0.05)
-        return waiting.until(lambda browser: browser.execute_script(script), script)
+        return until(lambda: self.run(script), script, seconds)
 
     def browser_errors(self):
         """Return new console errors and warnings, and failed or external requests."""

@@ -5,6 +5,7 @@ import pytest
 from redislab.i18n import languages, use_language
 from tests.book.conftest import start_chromium
 from tests.views.captions import CaptionReader
+from tests.waiting import until
 
 
 @pytest.fixture(scope="module")
@@ -28,7 +29,6 @@ def show(browser, tmp_path):
 
     A recording without an opening frame of its own is moved to its end, unless `as_opened` is set.
     """
-    from selenium.webdriver.support.ui import WebDriverWait
 
     def open_page(text, *, width=900, dark=False, as_opened=False):
         page = tmp_path / "page.html"
@@ -38,8 +38,8 @@ def show(browser, tmp_path):
         scheme = {"name": "prefers-color-scheme", "value": "dark" if dark else "light"}
         browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [scheme]})
         browser.get(page.as_uri())
-        WebDriverWait(browser, 20).until(
-            lambda driver: driver.execute_script(
+        until(
+            lambda: browser.execute_script(
                 "return document.querySelectorAll('.rl-stage > *').length > 0 &&"
                 " !document.querySelector('.redislab-view > script')"
             )

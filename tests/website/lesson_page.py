@@ -1,8 +1,6 @@
 """Page object for a lesson's cells. It uses only standard WebDriver, so any browser works."""
 
-from selenium.webdriver.support.ui import WebDriverWait
-
-from tests.waiting import TIMEOUT_SCALE
+from tests.waiting import until
 
 # The timeout for a running cell to finish.
 RUN_SECONDS = 300
@@ -50,8 +48,7 @@ class LessonPage:
 
     def wait(self, script, *arguments, seconds=60):
         """Poll a JavaScript snippet until it returns a true value, and return that value."""
-        waiting = WebDriverWait(self.browser, seconds * TIMEOUT_SCALE, poll_frequency=0.1)
-        return waiting.until(lambda _: self.run(script, *arguments), script)
+        return until(lambda: self.run(script, *arguments), script, seconds)
 
     def reload(self):
         self.browser.refresh()
