@@ -10,6 +10,7 @@ import subprocess
 import sys
 import time
 from pathlib import Path
+from urllib.request import ProxyHandler, Request, build_opener
 
 import psutil
 import pytest
@@ -82,6 +83,17 @@ class JupyterLab:
             time.sleep(0.1)
         pytest.fail((self.folder / "log").read_text())
 
+    def request(self, method, path):
+        """Call the server's REST API, and return the decoded reply."""
+        headers = {"Authorization": f"token {self.token}"}
+        request = Request(f"{self.origin}/api/{path}", headers=headers, method=method)
+        with build_opener(ProxyHandler({})).open(request) as reply:
+            return json.loads(reply.read() or "null")
+
+    def shut_down_kernels(self):
+        for session in self.request("GET", "sessions"):
+            self.request("DELETE", f"sessions/{session['id']}")
+
     def processes(self, *words):
         """Return the command lines of its running processes that contain all of these words."""
         found = []
@@ -123,14 +135,12 @@ class JupyterLabDriver:
 
     def wait(self, script, *arguments, seconds=60):
         """Wait until a script in the page returns a true value, and return that value."""
-        deadline = time.monotonic() + seconds * TIMEOUT_SCALE
-        while time.monotonic() < deadline:
-            found = self.run(script, *arguments)
-            if found:
-                return found
-            time.sleep(0.05)
-        self.browser.save_screenshot(str(self.lab.folder / "late.png"))
-        raise TimeoutError(script)
+
+        def describe():
+            self.browser.save_screenshot(str(self.lab.folder / "late.png"))
+            return script
+
+        return until(lambda: self.run(script, *arguments), describe, seconds)
 
     def command(self, name, seconds=120):
         """Run a JupyterLab command and wait for it to finish."""

@@ -100,7 +100,10 @@ def workbench(browser, jupyterlab):
     browser.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": extend_timeouts})
     driver = JupyterLabDriver(browser, jupyterlab)
     yield driver
-    assert driver.browser_errors() == []
+    errors = driver.browser_errors()
+    browser.get("about:blank")
+    jupyterlab.shut_down_kernels()  # or their labs would keep running during later tests
+    assert errors == []
 
 
 def test_lesson_1_runs_and_its_widgets_respond(workbench):
@@ -478,8 +481,13 @@ def test_forking_before_a_kill_leaves_the_shard_running(workbench):
     assert workbench.python(states) == "('killed', 'running', 3)"
 
 
-def test_stopping_jupyterlab_leaves_no_processes_or_temp_files(jupyterlab):
+def test_stopping_jupyterlab_leaves_no_processes_or_temp_files(browser, jupyterlab):
+    workbench = JupyterLabDriver(browser, jupyterlab)
+    workbench.open(CONTROLS_NOTEBOOK, min_cells=2)
+    start = "__import__('redislab').SingleLab(world='live', own_process=True)"
+    workbench.python(f"globals().update(lab={start})")
     assert jupyterlab.processes("ipykernel_launcher")
+    assert jupyterlab.processes("redislab server")
     assert jupyterlab.stop() == []
     leftovers = [
         path.name for path in jupyterlab.folder.iterdir() if path.name.startswith("redislab")
