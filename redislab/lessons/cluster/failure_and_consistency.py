@@ -6,6 +6,7 @@ from redislab import ClusterLab
 from redislab.experiments.cluster_steps import failover_times
 from redislab.i18n import join_sentences, tr, trc
 from redislab.labs.cluster.writer import ClusterWriter
+from redislab.lessons.cluster.common import require_no_lost_writes
 from redislab.views import Bar, ClusterView, Figure, Outcome, Slider, exercise, require
 from redislab.views.sliders import Color
 
@@ -87,15 +88,7 @@ def check_switchover(send: str, to: str) -> str:
             trial.topology().owner(0) == "redis-4",
             tr("redis-4 didn't take over the slots of redis-1."),
         )
-        missing = len(writer.missing())
-    require(
-        not missing,
-        tr(
-            "redis-4 took over, but lost {missing} of the acknowledged writes, because it didn't "
-            "catch up with its master first.",
-            missing=missing,
-        ),
-    )
+        require_no_lost_writes(writer)
     return tr("redis-4 took over, and no acknowledged write was lost.")
 
 

@@ -10,6 +10,7 @@ from redislab import ClusterLab, server_here
 from redislab.experiments.cluster_commands import send_commands
 from redislab.i18n import tr
 from redislab.labs.core.arguments import WorldName
+from redislab.lessons.cluster.common import require_no_lost_writes
 from redislab.views import Bar, ClusterView, Figure, Outcome, Slider, exercise, require
 
 if TYPE_CHECKING:
@@ -169,15 +170,7 @@ def check_replacement(steps: _Steps) -> str:
         old = trial.topology().members[0]
         if old.node.up:
             trial.kill("redis-1")  # the machine is retired
-        missing = len(writer.missing())
-    require(
-        not missing,
-        tr(
-            "redis-4 took over, but lost {missing} of the acknowledged writes, because it didn't "
-            "catch up with its master first.",
-            missing=missing,
-        ),
-    )
+        require_no_lost_writes(writer)
     require(len(old.sights) <= 1, tr("redis-1 still thinks that it's part of the cluster."))
     return tr("redis-4 has the slots and every write, and redis-1 is forgotten.")
 
