@@ -4,6 +4,9 @@ Jupyter shows the first line of a collapsed cell, and Run All runs it. So a note
 solution in Markdown: the cell after an exercise is a `<details>` that opens with a Python block.
 The build makes a cell of that block, tagged `hide-cell`, so that every solution goes through its
 checker, and so that the website can show its output and run it.
+
+Jupyter draws no box around a block, so a horizontal rule separates it from the explanation. The
+website has a box, so the build drops the rule.
 """
 
 import re
@@ -16,7 +19,10 @@ import nbformat
 SOLUTION_TAG = "hide-cell"
 
 _OPENING = r"\s*<details>\s*<summary>[^\n]*?</summary>"
-_FOLDED = re.compile(rf"({_OPENING})\s*(`{{3,}}) *python *\n(.*?)\n\2 *\n", re.DOTALL)
+_RULE = "---"
+_FOLDED = re.compile(
+    rf"({_OPENING})\s*(`{{3,}}) *python *\n(.*?)\n\2 *\n(?:\s*{_RULE} *\n)?", re.DOTALL
+)
 
 
 def read_notebook(path: Path) -> Any:
@@ -40,7 +46,8 @@ def fold_solutions(notebook: Any) -> None:
         if SOLUTION_TAG in _tags(cell) and (opening := re.match(_OPENING, after.source)):
             fence = "`" * max(3, *(len(run) + 1 for run in re.findall("`*", cell.source)))
             explanation = after.source[opening.end() :]
-            after.source = f"{opening[0]}\n\n{fence}python\n{cell.source}\n{fence}{explanation}"
+            block = f"{fence}python\n{cell.source}\n{fence}"
+            after.source = f"{opening[0]}\n\n{block}\n\n{_RULE}{explanation}"
             notebook.cells = [each for each in notebook.cells if each is not cell]
 
 

@@ -21,6 +21,7 @@ def read(tmp_path, *cells):
     "fold",
     [
         f"{OPENING}```python\nx = 1\n\ncheck(x)\n```\n\nBecause.\n</details>",
+        f"{OPENING}```python\nx = 1\n\ncheck(x)\n```\n\n---\n\nBecause.\n</details>",
         "<details><summary>答案</summary>\n``` python \nx = 1\n\ncheck(x)\n```\nBecause.</details>",
         f"\n{OPENING}\n````python\nx = 1\n\ncheck(x)\n````\nBecause.\n</details>",
         f"{OPENING}```python\nx = 1\n\ncheck(x)\n```\nBecause.\n</details>".replace("\n", "\r\n"),
@@ -30,6 +31,7 @@ def test_python_block_at_the_start_of_the_fold_becomes_a_cell(tmp_path, fold):
     _, solution, explanation = read(tmp_path, STARTER, new_markdown_cell(fold)).cells
     assert (solution.source, solution.metadata.tags) == ("x = 1\n\ncheck(x)", ["hide-cell"])
     assert "check(x)" not in explanation.source
+    assert "---" not in explanation.source
     assert "Because." in explanation.source
 
 
@@ -44,6 +46,13 @@ def test_python_block_at_the_start_of_the_fold_becomes_a_cell(tmp_path, fold):
 def test_other_code_blocks_stay_text(tmp_path, before, text):
     cells = read(tmp_path, before, new_markdown_cell(text)).cells
     assert [cell.source for cell in cells] == [before.source, text]
+
+
+def test_folding_puts_a_rule_between_the_code_and_the_explanation(tmp_path):
+    code = f"{OPENING}```python\nx = 1\n```\n\n"
+    notebook = read(tmp_path, STARTER, new_markdown_cell(f"{code}So.\n</details>"))
+    fold_solutions(notebook)
+    assert notebook.cells[1].source == f"{code}---\n\nSo.\n</details>"
 
 
 def test_solution_with_a_fence_in_it_survives_folding(tmp_path):
