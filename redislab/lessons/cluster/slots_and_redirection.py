@@ -11,11 +11,13 @@ from redislab.experiments.cluster_steps import migration_steps
 from redislab.i18n import tr, trc
 from redislab.views import Boxes, ClusterView, Figure, Outcome, Slider, exercise, require
 from redislab.views.sliders import Color
+from redislab.worlds.base import NodeHandle
 
 __all__ = [
     "check_key_names",
     "check_replica_read",
     "check_split_read",
+    "ensure_half_migrated",
     "migration_figure",
     "migration_view",
     "opening_view",
@@ -41,6 +43,20 @@ def opening_view(seed: int) -> ClusterView:
             ("redis-3", "SET city Paris"),
         )
     return view
+
+
+def ensure_half_migrated(lab: ClusterLab, key: str, source: NodeHandle, target: NodeHandle) -> None:
+    """If the key's slot has reached the target, move it back and migrate only this key again."""
+    slot = key_slot(key.encode())
+    if lab.owner(slot) != target:
+        return
+    lab.wait_until(lambda cluster: cluster.settled, timeout=60)
+    lab.reshard(source, [slot])
+    lab.wait_until(lambda cluster: cluster.settled, timeout=60)
+    lab.cluster_command(target, "SETSLOT", slot, "IMPORTING", lab.id_of(source))
+    lab.cluster_command(source, "SETSLOT", slot, "MIGRATING", lab.id_of(target))
+    with lab.client(source) as client:
+        client.migrate(target.host, target.port, key, 0, timeout=5000)
 
 
 def migration_figure(seed: int) -> Figure:
