@@ -30,7 +30,10 @@ def download(lesson, address=None):
 @pytest.mark.parametrize("name", LESSONS)
 def test_download_is_the_lesson_with_a_note_on_what_to_install(name):
     first, note, *others = download(LESSONS[name]).cells
-    assert [first, *others] == nbformat.read(LESSONS[name].path, as_version=4).cells
+    stored = nbformat.read(LESSONS[name].path, as_version=4).cells
+    for cell in stored:
+        cell.metadata.pop("redislab", None)  # the key of a reader's edit, for the website only
+    assert [first, *others] == stored
     assert 'pip install ".[book,fast,scripts]"' in note.source
     assert "Shift+Enter" in note.source
     assert ("also uses" in note.source) == (name in {"clients-and-passwords", "clients"})
