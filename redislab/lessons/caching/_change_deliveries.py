@@ -29,6 +29,7 @@ from redislab.lessons.caching._interruptions import (
     interrupted_runs,
     story,
 )
+from redislab.lessons.caching.searching import explain
 from redislab.views import require
 
 _POSITIONS = (8, 9, 10)
@@ -113,7 +114,7 @@ def check_two_at_once(apply: Function) -> None:
         }
         search = flash_sale.explore(apply, flash_sale.Scenario(requests, (), judge, first=first))
         if search.failure:
-            require(False, search.failure.story)
+            require(False, explain(search.failure))
 
 
 def check_repeated_conflicts(apply: Function) -> None:

@@ -9,15 +9,20 @@ from redislab.caching import (
     ApplicationError,
     Arrival,
     Database,
+    DatabaseBusyError,
+    Request,
+    Step,
     Stepper,
     Workload,
     find_stale_read,
     invalidation,
 )
+from redislab.caching.database import QUEUE_FULL
 from redislab.caching.expiries import expiry_times
 from redislab.caching.handler import Function
 from redislab.caching.interleaving import interleave
 from redislab.caching.plans import row_key
+from redislab.caching.requests import DATABASE
 from redislab.caching.wording import TIMED_OUT
 from redislab.experiments.cache_tuning import run_double_delete
 from redislab.i18n import join_sentences, tr, trc
@@ -161,6 +166,7 @@ def check_marker(get: Function, update: Function) -> str:
     )
     _check_lone_readers(get, update)
     _check_contention(get, update)
+    _check_unused_leases(get, update)
     return tr("No read was stale, wherever a request stalled, and quiet rows use the replica.")
 
 
@@ -280,3 +286,33 @@ def _check_contention(get: Function, update: Function) -> None:
                 if request.stale:
                     found = interleave(request.stale, requests)
                     require(False, join_sentences([found.summary, story(found.calls)]))
+
+
+def _check_unused_leases(get: Function, update: Function) -> None:
+    """Require fresh reads when an update overtakes a reader that has no value to store."""
+    refused: set[str] = set()
+
+    async def refuse_first_query(request: Request, step: Step) -> None:
+        if request.kind == "get" and step.target == DATABASE and request.key not in refused:
+            refused.add(request.key)
+            raise DatabaseBusyError(QUEUE_FULL)
+
+    existing = {row_key(number): "$10" for number in range(1, ROWS_MAX + 1)}
+    cases = (
+        (existing, refuse_first_query, tr("A reader's query failed.")),
+        ({}, None, tr("A reader found no row, just before it was inserted.")),
+    )
+    advice = tr("Can giving up a lease remove a marker?")
+    starts = [Schedule(Arrival(0, "get", ""))] * 2  # the workload always creates the first row
+    rounds = [[Interruption(0.06, (Arrival(0.005, "update", "", "$11"),))]]
+    for rows, hook, situation in cases:
+        with SingleLab() as lab:
+            database = Database(workers=ROWS_MAX, replica_lag=_LAG_SECONDS, rows=rows)
+            app = Application(lab, get, update, workload=Workload(keys=1), database=database)
+            app.before_step = hook
+            for requests in interrupted_runs(app, starts, rounds, witnesses=(0.08,)):
+                # The exercise allows these reads to fail, but not to be stale.
+                for stale in (each.stale for each in requests if each.stale):
+                    found = interleave(stale, requests)
+                    sentences = [situation, found.summary, advice, story(found.calls)]
+                    require(False, join_sentences(sentences))

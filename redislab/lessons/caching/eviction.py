@@ -150,6 +150,10 @@ def check_export(read_product: _ReadProduct) -> str:
             ),
         )
         require(
+            all(client.ttl(key) == -1 for key in popular),
+            tr("The export gave the popular products a TTL, so they will expire together."),
+        )
+        require(
             queried.isdisjoint(popular),
             tr("The export queried the database for products that were cached."),
         )

@@ -3,6 +3,7 @@
 import inspect
 from collections.abc import Sequence
 from typing import Any
+from unittest.mock import patch
 
 from redislab import SingleLab
 from redislab.caching import ApplicationError, Database, Workload, invalidation
@@ -179,7 +180,28 @@ def check_flush(flush: Function) -> str:
     ):
         _try_worker(update, flush, fault, one_row)
     _try_worker(update, flush, "second crash", two_rows)
+    _check_failed_write(update, flush)
     return tr("Every update was saved, wherever the worker crashed or stalled.")
+
+
+def _check_failed_write(update: Function, flush: Function) -> None:
+    """Let the first write raise. Unlike a crash, that runs `finally` and `except` blocks."""
+    errors = [TimeoutError("the database didn't answer")]
+
+    async def worker(cache: Any, db: Store) -> None:
+        write = db.write
+
+        async def fail_once(key: str, value: str) -> None:
+            if errors:
+                raise errors.pop()
+            await write(key, value)
+
+        with patch.object(db, "write", fail_once):
+            await flush(cache, db)
+
+    trial = run_trial(Design(invalidation.get, update, worker), "none", updates=_BACKLOG)
+    cause = tr("One db.write raised an error. Does its entry stay in the list?")
+    require(trial.outcome == "ok", join_sentences([trial.summary, cause]))
 
 
 def _try_worker(

@@ -12,6 +12,7 @@ from redislab.caching import Workload
 from redislab.experiments.cache_tuning import time_hash_scan
 from redislab.i18n import tr
 from redislab.labs.core.arguments import WorldName
+from redislab.lessons.caching._restarts import after_restart
 from redislab.lessons.caching.new_process import new_process
 from redislab.views import ApplicationView, Curve, Figure, Outcome, Slider, exercise, require
 
@@ -217,6 +218,13 @@ def check_split(cart_key: Callable[[str], str]) -> str:
         keys == keys_in_new_process(customers, salt=2),
         tr("Python's hash() of a string differs from process to process."),
     )
+    require(
+        not _changes_with_restart(cart_key, customers[:50]),
+        tr(
+            "Your cell computes a value that is different each time it runs, such as a random "
+            "salt. Another process would get its own, and look for the carts in other hashes."
+        ),
+    )
     sizes = Counter(keys)
     ((biggest, fields),) = sizes.most_common(1)
     require(len(sizes) <= 200, tr("That makes {hashes:,} hashes.", hashes=len(sizes)))
@@ -234,12 +242,27 @@ def check_split(cart_key: Callable[[str], str]) -> str:
     )
 
 
+def _changes_with_restart(cart_key: Callable[[str], str], customers: list[str]) -> bool:
+    def keys_after_restart(salt: int) -> list[str]:
+        with new_process(cart_key, salt):
+            return list(map(after_restart(cart_key), customers))
+
+    try:
+        # Compare two copies, because both lack the statements that aren't repeated.
+        return keys_after_restart(salt=1) != keys_after_restart(salt=2)
+    except Exception:
+        return False  # it needs such a statement, which doesn't make it wrong
+
+
 def _try_log_out(log_out: Callable[[redis.Redis], object], sessions: int) -> None:
     products = [f"product:{number}" for number in range(_KEY_COUNT - len(_LOOKALIKES) - sessions)]
     session_keys = [f"session:{number:x}" for number in range(sessions)]
     with SingleLab(work=Work(element_scale=_KEY_SCALE)) as trial:
         admin: Any = trial.client(decode_responses=True)
         admin.mset(dict.fromkeys([*products, *_LOOKALIKES, *session_keys], 1))
+        for key in session_keys[:1]:  # a session can have any type
+            admin.delete(key)
+            admin.hset(key, "user", "alice")
         admin.slowlog_reset()
         admin.config_set("latency-monitor-threshold", _STALL_MS)
         with admin.monitor() as monitor:
@@ -253,6 +276,10 @@ def _try_log_out(log_out: Callable[[redis.Redis], object], sessions: int) -> Non
     for key in _LOOKALIKES:
         require(key in remaining, tr("{key} was deleted too.", key=key))
     left = len(remaining.intersection(session_keys))
+    require(
+        not left or left > 1 or session_keys[0] not in remaining,
+        tr("One session is a hash instead of a string, and it's still there."),
+    )
     require(
         not left,
         tr(

@@ -1,7 +1,7 @@
 """Call a reader's function as a new Python process would, where none can be started.
 
 A new process has another `hash()` for strings, and remembers nothing. A value that the reader's
-cell has already drawn at random stays the same, so this doesn't find every difference.
+cell has already drawn at random stays the same; `_restarts` draws it again.
 """
 
 import builtins

@@ -3,7 +3,8 @@
 from collections.abc import Callable, Coroutine
 from typing import Any
 
-from redislab.experiments.flash_sale import Scenario, explore
+from redislab.experiments.flash_sale import Run, Scenario, explore
+from redislab.i18n import join_sentences, tr
 from redislab.views import require
 
 Function = Callable[..., Coroutine[Any, Any, Any]]
@@ -19,8 +20,19 @@ def require_correct_runs(function: Function, scenario: Scenario, fault: str = ""
         function, scenario, fault=fault, runs_max=None if scenario.rivals else _RUNS_MAX
     )
     if failure := search.failure:
-        require(False, failure.story)
+        require(False, explain(failure))
     return len(search.runs)
+
+
+def explain(failure: Run) -> str:
+    """Return the feedback for a run that went wrong."""
+    if failure.steps:
+        return failure.story
+    hint = tr(
+        "A request was stuck before its first command. Does it wait for an asyncio lock? Each "
+        "request stands for another process, so they can only coordinate through Redis."
+    )
+    return join_sentences([failure.problem, hint])
 
 
 async def dispatch(cache: Any, function: Function, *arguments: object) -> Any:

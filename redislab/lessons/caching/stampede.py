@@ -8,8 +8,20 @@ from functools import cache as memoized
 from itertools import count
 from typing import Any
 
+import redis
+
 from redislab import SingleLab
-from redislab.caching import Application, Arrival, Database, Request, Workload
+from redislab.caching import (
+    Application,
+    Arrival,
+    Database,
+    DatabaseBusyError,
+    Request,
+    Step,
+    Workload,
+)
+from redislab.caching.database import QUEUE_FULL
+from redislab.caching.requests import DATABASE
 from redislab.caching.schedules import STEPS_MAX
 from redislab.experiments import overload
 from redislab.experiments.overload import Function
@@ -433,7 +445,7 @@ def _check_crashed_refresh(shop: Application) -> None:
 
 
 class _InsertTrial:
-    """Stalls, overtakes and crashes an insert at each of its steps, with a new row every time."""
+    """Stalls, overtakes, fails and crashes an insert at each of its steps."""
 
     def __init__(self, shop: Application) -> None:
         self._shop = shop
@@ -442,6 +454,7 @@ class _InsertTrial:
     def check_each_step(self) -> None:
         first = self._insert(next(self._keys))
         self._require_success(first)
+        self._check_expiry(first.key)
         steps = range(min(len(first.steps), _INSERT_STEPS_MAX))
         for step in steps:
             self._require_success(self._insert(next(self._keys), pauses=_stall_before(step)))
@@ -449,6 +462,9 @@ class _InsertTrial:
             self._check_crash(step, first.key)
         for step in steps:
             self._check_overtaking(step)
+        for step in steps:
+            self._check_error(step, next(self._keys))
+            self._check_error(step, first.key)  # a repeated insert shares all bits with a row
 
     def _check_crash(self, step: int, old_key: str) -> None:
         call = self._insert(next(self._keys), crash_before=step)
@@ -492,6 +508,36 @@ class _InsertTrial:
                     "reported missing. Can one insert undo the bits of another?"
                 ),
             )
+
+    def _check_error(self, index: int, key: str) -> None:
+        async def fail(request: Request, step: Step) -> None:
+            if request.steps.index(step) == index:
+                is_query = step.target == DATABASE
+                raise DatabaseBusyError(QUEUE_FULL) if is_query else redis.ConnectionError()
+
+        self._shop.before_step = fail
+        self._insert(key)
+        self._shop.before_step = None
+        require(
+            not self._is_hidden(key),
+            tr(
+                "One of your steps raised an error, and afterward a row in the database was "
+                "reported missing. Don't write a row without its bits, and never clear a bit, "
+                "because an existing row may need it."
+            ),
+        )
+
+    def _check_expiry(self, key: str) -> None:
+        admin: Any = self._shop.lab.client()
+        if expiring := [each for each in admin.keys("*") if admin.pttl(each) > 0]:
+            admin.delete(*expiring)  # much quicker than waiting for them
+        require(
+            not self._is_hidden(key),
+            tr(
+                "Once all keys with a TTL had expired, the new product was reported missing. What "
+                "does an expired filter say about a row?"
+            ),
+        )
 
     def _insert(self, key: str, **fault: Any) -> Request:
         (call,) = self._shop.play([Arrival(0, "update", key, _NEW_VALUE, **fault)]).requests

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from unittest.mock import patch
 
 from redislab import SentinelLab, SingleLab
-from redislab.caching import Application, Arrival, Database, Request, Step, Workload
+from redislab.caching import Application, Arrival, Database, Query, Request, Step, Workload
 from redislab.caching.handler import Function
 from redislab.caching.plans import row_key
 from redislab.caching.strategies import write_then_delete
@@ -220,7 +220,12 @@ def _check_slow_query(app: Application) -> None:
         count=_CROWD,
     )
     plan = [Arrival(0.015 * index, "get", row_key(200)) for index in range(_CROWD)]
-    _require_calm(app, plan, situation, _QUERIES_MAX)
+    first, *later = _require_calm(app, plan, situation, _QUERIES_MAX)
+    overlap = tr("A second query began while the first was running. Does the lock last that long?")
+    require(
+        all((query.started or 0) >= (first.ended or 0) for query in later),
+        join_sentences([situation, overlap]),
+    )
     app.database.latency = _QUERY_SECONDS
 
 
@@ -245,14 +250,18 @@ def _check_second_miss(app: Application, step: int) -> None:
     app.before_step = None
 
 
-def _require_calm(app: Application, plan: list[Arrival], situation: str, queries_max: int) -> None:
+def _require_calm(
+    app: Application, plan: list[Arrival], situation: str, queries_max: int
+) -> list[Query]:
+    """Require that all requests succeed with few reads of the database, and return those."""
     report = app.play(plan)
     for cause, _ in report.causes:
         require(False, join_sentences([situation, str(cause)]))
-    queries = sum(query.kind == "read" for query in report.queries)
+    queries = [query for query in report.queries if query.kind == "read"]
     flood = tr(
         "The database got {count} queries for that row, so a cold cache can still overload it. "
         "Does only one request at a time get past the lock?",
-        count=queries,
+        count=len(queries),
     )
-    require(queries <= queries_max, join_sentences([situation, flood]))
+    require(len(queries) <= queries_max, join_sentences([situation, flood]))
+    return queries

@@ -19,6 +19,10 @@
       check_two_writers(["other writer", "writer", "writer", "other writer"])
     right: true
     exhaustive: true
+  - code: |
+      check_two_writers(["other writer", "other writer", "writer", "writer"])
+    says: in the same order
+    exhaustive: true
 2:
   - code: check_delay(0.5)
     says: arrived after your second delete
@@ -41,6 +45,10 @@
   - code: |
       check_delay(1.1)
     right: true
+    exhaustive: true
+  - code: |
+      check_delay(0.5 + 0.1)
+    says: arrived after your second delete
     exhaustive: true
 3:
   - code: |
@@ -337,6 +345,101 @@
               return await read(cache, db, key)
           value = await db.read(key)
           await cache.eval(FILL, 1, key, lease, value)
+          return value
+      check_marker(read, mark)
+    right: true
+    exhaustive: true
+  - code: |
+      # After a failed query, a plain DEL releases the lease.
+      async def mark(cache, db, key, value):
+          await db.write(key, value)
+          await cache.set(key, "just written", px=500)
+      async def read(cache, db, key):
+          value = await cache.get(key)
+          if value == "just written":
+              return await db.read(key, primary=True)
+          if value is not None and not value.startswith("lease:"):
+              return value
+          lease = f"lease:{random.getrandbits(48):x}"
+          granted = await cache.set(key, lease, nx=True, ex=10)
+          try:
+              value = await db.read(key)
+          except Exception:
+              if granted:
+                  await cache.delete(key)
+              raise
+          if granted and value is not None:
+              await cache.eval(FILL, 1, key, lease, value)
+          return value
+      check_marker(read, mark)
+    says: Can giving up a lease remove a marker?
+    misjudged: true
+  - code: |
+      # The release is a GET, and then a DEL.
+      async def mark(cache, db, key, value):
+          await db.write(key, value)
+          await cache.set(key, "just written", px=500)
+      async def read(cache, db, key):
+          value = await cache.get(key)
+          if value == "just written":
+              return await db.read(key, primary=True)
+          if value is not None and not value.startswith("lease:"):
+              return value
+          lease = f"lease:{random.getrandbits(48):x}"
+          granted = await cache.set(key, lease, nx=True, ex=10)
+          value = None
+          try:
+              value = await db.read(key)
+          finally:
+              if value is None and await cache.get(key) == lease:
+                  await cache.delete(key)
+          if granted and value is not None:
+              await cache.eval(FILL, 1, key, lease, value)
+          return value
+      check_marker(read, mark)
+    says: Can giving up a lease remove a marker?
+    misjudged: true
+  - code: |
+      # For a missing row, a plain DEL releases the lease.
+      async def mark(cache, db, key, value):
+          await db.write(key, value)
+          await cache.set(key, "just written", px=500)
+      async def read(cache, db, key):
+          value = await cache.get(key)
+          if value == "just written":
+              return await db.read(key, primary=True)
+          if value is not None and not value.startswith("lease:"):
+              return value
+          lease = f"lease:{random.getrandbits(48):x}"
+          granted = await cache.set(key, lease, nx=True, ex=10)
+          value = await db.read(key)
+          if granted and value is None:
+              await cache.delete(key)
+          if granted and value is not None:
+              await cache.eval(FILL, 1, key, lease, value)
+          return value
+      check_marker(read, mark)
+    says: Can giving up a lease remove a marker?
+    misjudged: true
+  - code: |
+      # A failed query is tried again, and the lease is left to expire.
+      async def mark(cache, db, key, value):
+          await db.write(key, value)
+          await cache.set(key, "just written", px=500)
+      async def read(cache, db, key):
+          value = await cache.get(key)
+          if value == "just written":
+              return await db.read(key, primary=True)
+          if value is not None and not value.startswith("lease:"):
+              return value
+          lease = f"lease:{random.getrandbits(48):x}"
+          granted = await cache.set(key, lease, nx=True, ex=10)
+          try:
+              value = await db.read(key)
+          except Exception:
+              value = await db.read(key, primary=True)
+          if granted and value is not None:
+              await cache.eval(FILL, 1, key, lease, value)
           return value
       check_marker(read, mark)
     right: true

@@ -21,6 +21,10 @@
       check_carts("config set maxmemory-policy volatile-lfu")
     right: true
     exhaustive: true
+  - code: |
+      check_carts("CONFIG SET maxmemory-policy allkeys-random")
+    says: carts are gone
+    exhaustive: true
 2:
   - code: |
       def read_product(cache, query, key):
@@ -120,6 +124,20 @@
       check_export(read_product)
     right: true
     exhaustive: true
+  - code: |
+      # A miss is stored with NX and a short TTL.
+      def read_product(cache, query, key):
+          if (value := cache.get(key)) is None:
+              value = query(key)
+              cache.set(key, value, nx=True, px=1)
+          return value
+      check_export(read_product)
+    says: What pushed them out?
+    exhaustive: true
+  - code: |
+      check_export(lambda cache, query, key: cache.getex(key, ex=60) or query(key))
+    says: a TTL, so they will expire
+    misjudged: true
 3:
   - code: check_memory(miss_ratio_curve(peak_trace).size_for(0.75))
     says: number of keys
@@ -142,4 +160,8 @@
       check_memory(400 * next(size for size in range(1, 10_000)
                               if 2000 * curve.miss_ratio(size) <= 500))
     right: true
+    exhaustive: true
+  - code: |
+      check_memory(miss_ratio_curve(peak_trace).size_for(0.75) * 400 * 1.1)
+    says: A smaller cache would do
     exhaustive: true

@@ -193,6 +193,18 @@
       check_relay(worker)
     right: true
     exhaustive: true
+  - code: |
+      # It swallows the error of the DEL.
+      async def worker(cache, db):
+          if rows := await db.outbox():
+              try:
+                  await cache.delete(*[row.key for row in rows])
+              except redis.RedisError:
+                  pass
+              await db.remove_from_outbox(*[row.id for row in rows])
+      check_relay(worker)
+    says: long outage
+    exhaustive: true
 2:
   - code: |
       async def overwrite(cache, change):
@@ -393,6 +405,39 @@
       check_apply(apply)
     right: true
     exhaustive: true
+  - code: |
+      # The lock covers only one consumer's process.
+      import asyncio
+      locks = {}
+      async def apply(cache, change):
+          async with locks.setdefault((asyncio.get_running_loop(), change.key), asyncio.Lock()):
+              if int(await cache.hget(change.key, "position") or 0) < change.position:
+                  await cache.hset(change.key, mapping={"value": change.value, "position": change.position})
+      check_apply(apply)
+    says: Does it wait for an asyncio lock?
+    exhaustive: true
+  - code: |
+      # One asyncio.Lock guards the comparison.
+      import asyncio
+      lock = asyncio.Lock()
+      async def apply(cache, change):
+          async with lock:
+              if int(await cache.hget(change.key, "position") or 0) < change.position:
+                  await cache.hset(change.key, mapping={"value": change.value, "position": change.position})
+      check_apply(apply)
+    says: Does it wait for an asyncio lock?
+    exhaustive: true
+  - code: |
+      # The position is stored only with the first change.
+      async def apply(cache, change):
+          await cache.eval("""
+              redis.call('HSETNX', KEYS[1], 'position', ARGV[1])
+              if tonumber(ARGV[1]) >= tonumber(redis.call('HGET', KEYS[1], 'position')) then
+                  redis.call('HSET', KEYS[1], 'value', ARGV[2])
+              end""", 1, change.key, change.position, change.value)
+      check_apply(apply)
+    says: went back
+    exhaustive: true
 3:
   - code: |
       async def put_back(cache, db):
@@ -550,3 +595,24 @@
       check_flush(worker)
     right: true
     exhaustive: true
+  - code: |
+      # It trims a full batch, however many entries it read.
+      async def worker(cache, db):
+          while entries := await cache.lrange("pending", 0, 99):
+              for entry in entries:
+                  await db.write(*entry.split("=", 1))
+              await cache.ltrim("pending", 100, -1)
+      check_flush(worker)
+    says: two writers
+    exhaustive: true
+  - code: |
+      # It removes the entry even if the write fails.
+      async def worker(cache, db):
+          while entry := await cache.lindex("pending", 0):
+              try:
+                  await db.write(*entry.split("=", 1))
+              finally:
+                  await cache.lpop("pending")
+      check_flush(worker)
+    says: One db.write raised an error
+    misjudged: true

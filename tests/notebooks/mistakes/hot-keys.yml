@@ -47,6 +47,10 @@
       check_rename("CONFIG SET lazyfree-lazy-expire yes lazyfree-lazy-server-del yes hz 20")
     right: true
     exhaustive: true
+  - code: |
+      check_rename("CONFIG SET replica-lazy-flush yes")
+    says: RENAME still blocked
+    exhaustive: true
 2:
   - code: 'check_log_out(lambda client: client.unlink(*client.keys("session:*")))'
     says: KEYS blocked the server
@@ -162,6 +166,22 @@
       check_log_out(log_out)
     right: true
     exhaustive: true
+  - code: |
+      # The scan's batches are too big.
+      def log_out(client):
+          for key in client.scan_iter(match="session:*", count=1000):
+              client.unlink(key)
+      check_log_out(log_out)
+    says: SCAN blocked the server
+    exhaustive: true
+  - code: |
+      # It takes every session for a string.
+      def log_out(client):
+          for key in client.scan_iter(match="session:*", count=50, _type="string"):
+              client.unlink(key)
+      check_log_out(log_out)
+    says: One session is a hash
+    misjudged: true
 3:
   - code: 'check_split(lambda customer: f"carts:{int(customer[2:]) % 100}")'
     says: has 20,000 fields
@@ -243,6 +263,67 @@
           if customer not in known:
               known[customer] = random.Random(customer).choice(NAMES)
           return known[customer]
+      check_split(cart_key)
+    right: true
+    exhaustive: true
+  - code: |
+      # Each process draws its own salt.
+      import random
+      from zlib import crc32
+      SALT = random.getrandbits(32)
+      def cart_key(customer):
+          return f"carts:{crc32(f'{SALT}{customer}'.encode()) % 128}"
+      check_split(cart_key)
+    says: different each time it runs
+    misjudged: true
+  - code: |
+      # The salt is a default argument.
+      from uuid import uuid4
+      from zlib import crc32
+      def cart_key(customer, SALT=uuid4().hex):
+          return f"carts:{crc32(f'{SALT}{customer}'.encode()) % 128}"
+      check_split(cart_key)
+    says: different each time it runs
+    misjudged: true
+  - code: |
+      # The salt comes from hash().
+      from zlib import crc32
+      SALT = hash('carts')
+      def cart_key(customer):
+          return f"carts:{crc32(f'{SALT}{customer}'.encode()) % 128}"
+      check_split(cart_key)
+    says: different each time it runs
+    misjudged: true
+  - code: |
+      # Every call draws a salt.
+      import random
+      from zlib import crc32
+      def cart_key(customer):
+          SALT = random.random()
+          return f"carts:{crc32(f'{SALT}{customer}'.encode()) % 128}"
+      check_split(cart_key)
+    says: in another order
+    exhaustive: true
+  - code: |
+      # A seeded salt is the same everywhere.
+      from random import Random
+      from zlib import crc32
+      source = Random()
+      source.seed(7)
+      SALT = source.getrandbits(32)
+      def cart_key(customer):
+          return f"carts:{crc32(f'{SALT}{customer}'.encode()) % 128}"
+      check_split(cart_key)
+    right: true
+    exhaustive: true
+  - code: |
+      # A loop fills the table of names.
+      from zlib import crc32
+      NAMES = []
+      for number in range(128):
+          NAMES.append(f'carts:{number}')
+      def cart_key(customer):
+          return NAMES[crc32(customer.encode()) % len(NAMES)]
       check_split(cart_key)
     right: true
     exhaustive: true

@@ -118,6 +118,14 @@
       check_watchdog(renew)
     right: true
     exhaustive: true
+  - code: |
+      # The script only checks that there is a lock.
+      async def renew(cache, db, owner):
+          await cache.eval("if redis.call('GET', KEYS[1]) then "
+                           "redis.call('PEXPIRE', KEYS[1], 2000) end", 1, "lock", owner)
+      check_watchdog(renew)
+    says: renewed the next holder's
+    exhaustive: true
 2:
   - code: |
       async def acquire_replicated(cache, db, owner):
@@ -259,6 +267,23 @@
       check_replicated(acquire_replicated)
     right: true
     exhaustive: true
+  - code: |
+      # It gives up without a release.
+      async def acquire_replicated(cache, db, owner):
+          return await cache.set("lock", owner, nx=True, px=2000) and await cache.wait(1, 100) == 1
+      check_replicated(acquire_replicated)
+    says: kept the key
+    exhaustive: true
+  - code: |
+      # It waits without a timeout.
+      async def acquire_replicated(cache, db, owner):
+          if await cache.set("lock", owner, nx=True, px=2000):
+              if await cache.wait(1, 0):
+                  return True
+              await release(cache, db, owner)
+      check_replicated(acquire_replicated)
+    says: had expired by then
+    exhaustive: true
 3:
   - code: check_read_fence(fence)
     says: An update was lost after a failover
@@ -353,4 +378,14 @@
           return is_new
       check_read_fence(claim)
     right: true
+    exhaustive: true
+  - code: |
+      # It remembers the tokens in the process.
+      seen = set()
+      def claim(row, token):
+          is_new = token not in seen
+          seen.add(token)
+          return is_new and fence(row, token)
+      check_read_fence(claim)
+    says: No job gets through
     exhaustive: true

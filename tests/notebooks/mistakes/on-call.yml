@@ -19,6 +19,10 @@
       check_queue_limit(10)
     right: true
     exhaustive: true
+  - code: |
+      check_queue_limit(9)
+    says: refused 1 of the 12
+    exhaustive: true
 2:
   - code: check_runbook([(0, 5)])
     says: left 0 of 250 keys
@@ -37,6 +41,10 @@
   - code: |
       check_runbook([(percent, 8) for percent in (10, 20, 30, 45, 60, 80)])
     right: true
+    exhaustive: true
+  - code: |
+      check_runbook([(10, 10), (100, 60)])
+    says: After everybody was let in
     exhaustive: true
 3:
   - code: |
@@ -242,4 +250,28 @@
               return await cache.get(key) or await asyncio.shield(load(cache, db, key))
       check_self_healing(get)
     right: true
+    exhaustive: true
+  - code: |
+      # The TTL is a minute plus jitter.
+      import asyncio
+      import random
+      async def get(cache, db, key):
+          async def load():
+              row = await db.read(key)
+              await cache.set(key, row, ex=60 + random.randint(0, 5))
+              return row
+          return await cache.get(key) or await asyncio.shield(load())
+      check_self_healing(get)
+    says: Keep the TTL
+    exhaustive: true
+  - code: |
+      # The query and the SET each have a shield.
+      import asyncio
+      async def get(cache, db, key):
+          if (value := await cache.get(key)) is None:
+              value = await asyncio.shield(db.read(key))
+              await asyncio.shield(cache.set(key, value, ex=40))
+          return value
+      check_self_healing(get)
+    says: the site was still down
     exhaustive: true

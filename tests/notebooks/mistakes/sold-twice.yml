@@ -175,6 +175,27 @@
       check_bundle(buy_bundle)
     right: true
     exhaustive: true
+  - code: |
+      # An asyncio.Lock takes the place of WATCH.
+      import asyncio
+      lock = asyncio.Lock()
+      async def buy_bundle(cache, first, second):
+          async with lock:
+              if min(map(int, await cache.mget(first, second))) < 1:
+                  return False
+              await cache.pipeline().decr(first).decr(second).execute()
+              return True
+      check_bundle(buy_bundle)
+    says: Does it wait for an asyncio lock?
+  - code: |
+      # It refuses only if both are sold out.
+      async def buy_bundle(cache, first, second):
+          return 1 == await cache.eval(
+              "if redis.call('GET', KEYS[1]) == '0' and redis.call('GET', KEYS[2]) == '0' then return 0 end "
+              "redis.call('DECR', KEYS[1]) redis.call('DECR', KEYS[2]) return 1", 2, first, second)
+      check_bundle(buy_bundle)
+    says: more than there were
+    exhaustive: true
 2:
   - code: |
       async def cancel(cache, order):
@@ -314,6 +335,28 @@
           await undo(["stock", "orders", f"done:{order}"], [order])
       check_cancel(cancel)
     right: true
+    exhaustive: true
+  - code: |
+      # An asyncio.Lock keeps the clicks apart.
+      import asyncio
+      lock = asyncio.Lock()
+      async def cancel(cache, order):
+          async with lock:
+              if order in await cache.lrange("orders", 0, -1):
+                  await cache.pipeline().lrem("orders", 1, order).incr("stock").execute()
+      check_cancel(cancel)
+    says: Does it wait for an asyncio lock?
+    exhaustive: true
+  - code: |
+      # It takes LPOS's index 0 for a missing order.
+      async def cancel(cache, order):
+          async def give_back(pipe):
+              if await pipe.lpos("orders", order):
+                  pipe.multi()
+                  pipe.lrem("orders", 1, order).incr("stock")
+          await cache.transaction(give_back, "orders")
+      check_cancel(cancel)
+    says: the order is still there
     exhaustive: true
 3:
   - code: |
@@ -513,3 +556,28 @@
       check_sliding(allow_sliding)
     says: The request at 0.001 s was allowed
     misjudged: true
+  - code: |
+      # Only the first request sets the TTL.
+      async def allow_sliding(cache, key, request, now):
+          return 1 == await cache.eval("""
+              redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', ARGV[2] - 60)
+              if redis.call('ZSCORE', KEYS[1], ARGV[1]) then return 1 end
+              if redis.call('ZCARD', KEYS[1]) >= 2 then return 0 end
+              redis.call('ZADD', KEYS[1], ARGV[2], ARGV[1])
+              redis.call('EXPIRE', KEYS[1], 60, 'NX')
+              return 1""", 1, key, request, now)
+      check_sliding(allow_sliding)
+    says: at 62 s was allowed
+    exhaustive: true
+  - code: |
+      # It recognizes a retry before it drops the old entries.
+      async def allow_sliding(cache, key, request, now):
+          return 1 == await cache.eval("""
+              if redis.call('ZSCORE', KEYS[1], ARGV[1]) then return 1 end
+              if redis.call('ZCARD', KEYS[1]) >= 2 then return 0 end
+              redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', ARGV[2] - 60)
+              redis.call('ZADD', KEYS[1], ARGV[2], ARGV[1])
+              return redis.call('EXPIRE', KEYS[1], 60)""", 1, key, request, now)
+      check_sliding(allow_sliding)
+    says: at 61 s was refused
+    exhaustive: true

@@ -213,6 +213,89 @@
       check_never_wait(read)
     right: true
     exhaustive: true
+  - code: |
+      # A dict of tasks is enough, because the exercise doesn't ask for several processes.
+      tasks = {}
+      async def read(cache, db, key):
+          entry = await cache.get(key)
+          if entry is None:
+              return await refresh(cache, db, key)
+          value, expiry = json.loads(entry)
+          if time.time() >= expiry and key not in tasks:
+              tasks[key] = asyncio.create_task(refresh(cache, db, key))
+              tasks[key].add_done_callback(lambda _: tasks.pop(key))
+          return value
+      check_never_wait(read)
+    right: true
+    exhaustive: true
+  - code: |
+      # An asyncio.Lock for each key is enough too.
+      locks = {}
+      async def read(cache, db, key):
+          entry = await cache.get(key)
+          if entry is None:
+              return await refresh(cache, db, key)
+          value, expiry = json.loads(entry)
+          async def work():
+              if not (lock := locks.setdefault(key, asyncio.Lock())).locked():
+                  async with lock:
+                      await refresh(cache, db, key)
+          if time.time() >= expiry:
+              asyncio.create_task(work())
+          return value
+      check_never_wait(read)
+    right: true
+    exhaustive: true
+  - code: |
+      # The refreshes queue up at an asyncio.Lock.
+      locks = {}
+      async def read(cache, db, key):
+          entry = await cache.get(key)
+          if entry is None:
+              return await refresh(cache, db, key)
+          value, expiry = json.loads(entry)
+          async def work():
+              async with locks.setdefault(key, asyncio.Lock()):
+                  await refresh(cache, db, key)
+          if time.time() >= expiry:
+              asyncio.create_task(work())
+          return value
+      check_never_wait(read)
+    says: Three expiries caused
+    exhaustive: true
+  - code: |
+      # A failed refresh stays in the dict.
+      tasks = {}
+      async def read(cache, db, key):
+          entry = await cache.get(key)
+          if entry is None:
+              return await refresh(cache, db, key)
+          value, expiry = json.loads(entry)
+          async def work():
+              await refresh(cache, db, key)
+              del tasks[key]
+          if time.time() >= expiry and key not in tasks:
+              tasks[key] = asyncio.create_task(work())
+          return value
+      check_never_wait(read)
+    says: A refresh failed
+    exhaustive: true
+  - code: |
+      # The lock lasts ten seconds unless the refresh succeeds.
+      async def read(cache, db, key):
+          entry = await cache.get(key)
+          if entry is None:
+              return await refresh(cache, db, key)
+          value, expiry = json.loads(entry)
+          async def work():
+              await refresh(cache, db, key)
+              await cache.delete(f"lock:{key}")
+          if time.time() >= expiry and await cache.set(f"lock:{key}", 1, nx=True, ex=10):
+              asyncio.create_task(work())
+          return value
+      check_never_wait(read)
+    says: A refresh failed
+    exhaustive: true
 2:
   - code: |
       async def insert(cache, db, key, value):
@@ -337,6 +420,39 @@
       check_insert(insert)
     right: true
     exhaustive: true
+  - code: |
+      # A failed write clears the bits again.
+      async def insert(cache, db, key, value):
+          await add_to_filter(cache, [key])
+          try:
+              await db.write(key, value)
+          except Exception:
+              for position in positions(key):
+                  await cache.setbit("bloom", position, 0)
+              raise
+      check_insert(insert)
+    says: One of your steps raised an error
+    misjudged: true
+  - code: |
+      # The filter gets a TTL.
+      async def insert(cache, db, key, value):
+          await add_to_filter(cache, [key])
+          await cache.expire("bloom", 3600)
+          await db.write(key, value)
+      check_insert(insert)
+    says: an expired filter
+    misjudged: true
+  - code: |
+      # The row is written even if the bits couldn't be set.
+      async def insert(cache, db, key, value):
+          try:
+              await add_to_filter(cache, [key])
+          except Exception:
+              pass
+          await db.write(key, value)
+      check_insert(insert)
+    says: One of your steps raised an error
+    misjudged: true
 3:
   - code: |
       import random
@@ -405,4 +521,9 @@
       import random
       check_ttl(lambda: 3500 - 100 * random.randrange(25))
     right: true
+    exhaustive: true
+  - code: |
+      import random
+      check_ttl(lambda: int(random.gauss(2500, 400)))
+    says: more than four seconds
     exhaustive: true

@@ -286,6 +286,20 @@
       check_safe_price(safe_price)
     right: true
     exhaustive: true
+  - code: |
+      # A PING decides whether Redis is up.
+      import redis
+      def safe_price(cache, db, product):
+          try:
+              cache.ping()
+          except redis.RedisError:
+              return db[product]
+          if (price := cache.get(product)) is None:
+              cache.set(product, price := db[product], ex=4)
+          return price
+      check_safe_price(safe_price)
+    says: TimeoutError
+    exhaustive: true
 2:
   - code: |
       # The line is counted from the top of the cell.
@@ -424,6 +438,15 @@
           assert accepted == ["A", "B"]
       check_test(test_coupon)
     right: true
+    exhaustive: true
+  - code: |
+      # The second call gets another database.
+      def test_coupon_works_once(lab_client, cold_cache):
+          assert redeem(lab_client, {}, "WELCOME")
+          cold_cache()
+          assert not redeem(lab_client, {}, "WELCOME")
+      check_test(test_coupon_works_once)
+    says: doesn't pass on correct code
     exhaustive: true
 3:
   - code: |
@@ -680,3 +703,35 @@
       check_cold_cache(calm_get)
     right: true
     exhaustive: true
+  - code: |
+      # The lock outlasts a crash by ten seconds.
+      import asyncio
+      async def calm_get(cache, db, key):
+          while (value := await cache.get(key)) is None:
+              if await cache.set(f"lock:{key}", 1, nx=True, ex=10):
+                  try:
+                      await cache.set(key, value := await db.read(key), ex=60)
+                      return value
+                  finally:
+                      await cache.delete(f"lock:{key}")
+              await asyncio.sleep(0.05)
+          return value
+      check_cold_cache(calm_get)
+    says: reads still failed
+    exhaustive: true
+  - code: |
+      # The lock expires during a slow query.
+      import asyncio
+      async def calm_get(cache, db, key):
+          while (value := await cache.get(key)) is None:
+              if await cache.set(f"lock:{key}", 1, nx=True, px=200):
+                  try:
+                      await cache.set(key, value := await db.read(key), ex=60)
+                      return value
+                  finally:
+                      await cache.delete(f"lock:{key}")
+              await asyncio.sleep(0.05)
+          return value
+      check_cold_cache(calm_get)
+    says: while the first was running
+    misjudged: true
