@@ -298,7 +298,7 @@ def _check_unused_leases(get: Function, update: Function) -> None:
             raise DatabaseBusyError(QUEUE_FULL)
 
     existing = {row_key(number): "$10" for number in range(1, ROWS_MAX + 1)}
-    cases = (
+    cases: tuple[tuple[dict[str, str], Function | None, str], ...] = (
         (existing, refuse_first_query, tr("A reader's query failed.")),
         ({}, None, tr("A reader found no row, just before it was inserted.")),
     )
