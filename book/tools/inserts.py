@@ -24,6 +24,8 @@ from importlib import metadata
 from pathlib import Path
 
 import nbformat
+from markdown_it import MarkdownIt
+from markdown_it.token import Token
 
 import redislab
 from book.tools.editions import Edition
@@ -38,9 +40,7 @@ from redislab.views.core.static_html import STATIC_PATH, recording_html
 from redislab.views.lessons.failover_demo import record_failover, record_partition
 
 _INSERT_DIRECTIVE = re.compile(r"(?m)^<!-- insert: (\S+) -->$")
-# Captures the second sentence of a lesson's first line in italics, in any language.
-_PREREQUISITES = re.compile(r"(?m)^\*[^*]+?(?:\. |\u3002)(.+?)(?:\.(?=\s|\*)|\u3002)")
-_MARKDOWN_LINK = re.compile(r"\[([^\]]*)\]\([^)]*\)")
+_SENTENCE_END = re.compile(r"\.(?:\s|$)|\u3002")
 # The pages and the labs are built in parallel, and both need the first page's recording.
 _RECORDING_LOCK = threading.Lock()
 # A recording's own script runs only after the theme's deferred ones, which have 1.5 MB of icons.
@@ -137,13 +137,19 @@ def _lessons_table(lessons: Sequence[Lesson], _folder: Path) -> str:
 
 
 def _prerequisites(lesson: Lesson) -> str:
-    """Return the prerequisites that a lesson states, or "" if it states none."""
+    """Return the second sentence of a lesson's first paragraph in italics, or ""."""
     notebook = nbformat.read(lesson.path, as_version=4)  # type: ignore[no-untyped-call]
-    for cell in notebook.cells:
-        found = _PREREQUISITES.search(_MARKDOWN_LINK.sub(r"\1", cell.source))
-        if cell.cell_type == "markdown" and found:
-            return found[1].removeprefix(trc("before prerequisites", "You need")).strip()
+    prose = (cell.source for cell in notebook.cells if cell.cell_type == "markdown")
+    for parts in (block.children for source in prose for block in MarkdownIt().parse(source)):
+        if parts and parts[0].type == "em_open":
+            text = "".join(map(_plain_text, parts))
+            for sentence in _SENTENCE_END.split(text)[1:-1]:
+                return sentence.removeprefix(trc("before prerequisites", "You need")).strip()
     return ""
+
+
+def _plain_text(token: Token) -> str:
+    return {"code_inline": f"`{token.content}`", "softbreak": " "}.get(token.type, token.content)
 
 
 def _sheet_examples(_lessons: Sequence[Lesson], _folder: Path) -> str:

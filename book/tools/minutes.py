@@ -26,8 +26,10 @@ from pathlib import Path
 from typing import Any
 
 import nbformat
+from markdown_it import MarkdownIt
 
 from book.tools.lessons import Lesson, lessons
+from redislab.i18n.myst import headings
 
 WORDS_PER_MINUTE = 175
 MINUTES_PER_CHOICE_PREDICTION = 0.5
@@ -36,8 +38,7 @@ MINUTES_PER_OUTPUT = 1 / 3
 ROUNDING_MINUTES = 5
 """Reading times are rounded up to a multiple of this many minutes."""
 
-_EXERCISES_HEADING = "## Exercises\n"
-_LINK_TARGET = re.compile(r"\]\([^)]*\)")
+_MARKDOWN = MarkdownIt()
 _WORD = re.compile(r"[^\W_]+(?:['.,-][^\W_]+)*")
 _MINUTES_IN_TEXT = re.compile(r"(?<=\*About )\d+ minutes(?:, plus exercises)?(?=\.)")
 _MINUTES_IN_METADATA = re.compile(r'(?<="minutes": )\d+')
@@ -73,9 +74,12 @@ def reading_effort(notebook: Any) -> ReadingEffort:
     words = choices = numbers = outputs = 0
     for cell in notebook.cells:
         if cell.cell_type == "markdown":
-            text, exercises, _ = cell.source.partition(_EXERCISES_HEADING)
-            words += _count_words(_LINK_TARGET.sub("]", text))
-            if exercises:
+            ends = [
+                x.start for x in headings(cell.source) if (x.level, x.title) == (2, "Exercises")
+            ]
+            for block in _MARKDOWN.parse(cell.source[: min(ends, default=None)]):
+                words += sum(_count_words(each.content) for each in block.children or [block])
+            if ends:
                 break
             continue
         calls, shows = _analyze_cell(cell.source)
