@@ -16,7 +16,8 @@ Python 3.11 in the steps that run in parallel.
 settings, and `translation/` maintains the catalogs.
 
 `solutions.py` makes cells of a lesson's folded solutions, and `reader_notebooks.py` makes the
-downloads and the index for JupyterLab.
+index and the copies for JupyterLab. `downloads.py` makes a lesson's download, in which `links.py`
+changes the links.
 
 For an instructor's own course, `dropped.py` finds the pages that it leaves out, `written_in.py`
 those that need no translation, and `course_notices.py` reports what may be a mistake.

@@ -46,6 +46,8 @@ def settings_files(edition: Edition, published: Sequence[Edition]) -> dict[str, 
     """Return the files by their paths among Jupyter Book's sources."""
     config, contents = _read_yaml(edition, "_config.yml"), read_contents(edition.root)
     _set_repository(config, repository_url(edition.root))
+    if website := edition.website:  # for each page's canonical link
+        config["html"]["baseurl"] = website
     sphinx = config["sphinx"]["config"]
     sphinx["project_root"] = str(edition.root)
     logo = sphinx["html_theme_options"]["logo"]

@@ -21,13 +21,14 @@ from pathlib import Path
 from typing import Any
 
 import nbformat
+import yaml
 from babel import Locale
 from nbformat.v4 import new_code_cell
 
 from book.tools.lessons import LessonError, lessons, pages
 from book.tools.node import prepare_lessons
 from book.tools.published import lesson_files
-from book.tools.reader_notebooks import reader_copy, write_index
+from book.tools.reader_notebooks import insert_after_title, reader_copy, write_index
 from book.tools.solutions import read_notebook
 from book.tools.translation.catalogs import read
 from book.tools.translation.sources import page_catalog
@@ -74,6 +75,13 @@ class Edition:
         return "" if self.language == ENGLISH else f"{self.language}/"
 
     @property
+    def website(self) -> str:
+        """The edition's address, from `html.baseurl` in `_config.yml`, or "" if that isn't set."""
+        config = yaml.safe_load((self.root / "_config.yml").read_text(encoding="utf-8"))
+        address = config.get("html", {}).get("baseurl")
+        return f"{address.rstrip('/')}/{self.path}" if address else ""
+
+    @property
     def reader_folder(self) -> Path:
         """The folder with the edition's files for JupyterLab, relative to the project."""
         return Path() if self.language == ENGLISH else Path("translations", self.language)
@@ -111,34 +119,43 @@ def chosen_editions(root: Path, names: Sequence[str]) -> list[Edition]:
     return [Edition(root, code) for code in dict.fromkeys([*codes, ENGLISH])]
 
 
-def write_project(edition: Edition) -> None:
-    """Generate a translated edition's folder. Files that haven't changed keep their times."""
-    files = translated_files(edition) | _read_existing(edition.root, _COPIED_FILES)
-    for name, content in files.items():
+def write_project(edition: Edition) -> dict[str, bytes]:
+    """Generate a translated edition's folder, and return its `translated_files`.
+
+    Files that haven't changed keep their times.
+    """
+    files = translated_files(edition)
+    for name, content in (files | _read_existing(edition.root, _COPIED_FILES)).items():
         path = edition.folder / name
         if not path.exists() or path.read_bytes() != content:
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_bytes(content)
+    return files
 
 
 def prepare_for_jupyter(edition: Edition, report: Callable[[str], None]) -> None:
     """Write an edition's notebooks and their index, and install the lessons' npm packages."""
     folder = edition.root / edition.reader_folder
     if edition.language != ENGLISH:
-        write_project(edition)  # for the titles, since a reader may have broken a copy
-        for name in write_for_reader(edition, folder):
+        # The index takes its titles from the project, since a reader may have broken a copy.
+        for name in write_for_reader(edition, folder, write_project(edition)):
             report(f"Keeping your {edition.reader_folder / name}, although there is a newer one.")
     with use_language(edition.language):
         write_index(folder, edition.root, lessons(edition.folder))
     prepare_lessons(folder, report)
 
 
-def write_for_reader(edition: Edition, folder: Path) -> list[str]:
-    """Write an edition's files into a reader's folder. Return the edited ones that were kept."""
+def write_for_reader(
+    edition: Edition, folder: Path, translated: dict[str, bytes] | None = None
+) -> list[str]:
+    """Write an edition's files into a reader's folder. Return the edited ones that were kept.
+
+    A caller that already has the `translated_files` can pass them.
+    """
     record = folder / WRITTEN_RECORD
     written = json.loads(record.read_text(encoding="utf-8")) if record.exists() else {}
     kept = []
-    files = translated_files(edition) | _read_existing(edition.root, LINKED_FILES)
+    files = (translated or translated_files(edition)) | _read_existing(edition.root, LINKED_FILES)
     for name in files.keys() & {f"{page}.ipynb" for page in pages(edition.root)}:
         files[name] = reader_copy(nbformat.reads(files[name].decode(), as_version=4))  # type: ignore[no-untyped-call]
     for name, content in files.items():
@@ -197,9 +214,7 @@ def _select_language(notebook: Any, language: str) -> None:
             cell.source += "" if code in cell.source else f"\n\n{code}"
             return
     cell = new_code_cell(code, id="set-language", metadata={"tags": ["parameters"]})  # type: ignore[no-untyped-call]
-    if "id" not in notebook.cells[0]:  # an older version of the format
-        del cell["id"]
-    notebook.cells.insert(int(notebook.cells[0].cell_type == "markdown"), cell)
+    insert_after_title(notebook, cell)
 
 
 def _translated_lesson(english: Any, translate: Translate, language: str) -> dict[str, Any]:

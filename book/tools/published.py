@@ -61,35 +61,32 @@ def matching_files(folder: Path, patterns: Iterable[str]) -> list[Path]:
 
 
 def lesson_files(root: Path) -> list[Path]:
-    """Return the files that the pages of `_toc.yml` use.
+    """Return the files that the pages of `_toc.yml` use."""
+    return sorted({file for page in pages(root) for file in page_files(root, page)})
+
+
+def page_files(root: Path, page: str) -> list[Path]:
+    """Return the files that a page uses.
 
     Those are a lesson's `LESSON_FILES`, and the files that a page names by their whole relative
     path: in a link or an image, or in a lesson also in a string or an import. They have to be in
     the page's top folder, such as `notebooks`. Pages and notebooks don't count as files.
     """
     found: set[Path] = set()
-    for page in pages(root):
-        if patterns := LESSON_FILES.get(page.removeprefix("notebooks/")):
-            found.update(matching_files(root / "notebooks", patterns))
-        folder = posixpath.dirname(page)
-        top = folder and f"{folder.partition('/')[0]}/"
-        for name in _names_in_page(root, page):
-            path = posixpath.normpath(posixpath.join(folder, name)).lstrip("/")
-            if (
-                path.startswith(top)
-                and not path.endswith(PAGE_SUFFIXES)
-                and not any(map(_is_hidden, path.split("/")))
-                and os.path.isfile(root / path)  # noqa: PTH113 any string can be here
-            ):
-                found.add(root / path)
+    if patterns := LESSON_FILES.get(page.removeprefix("notebooks/")):
+        found.update(matching_files(root / "notebooks", patterns))
+    folder = posixpath.dirname(page)
+    top = folder and f"{folder.partition('/')[0]}/"
+    for name in _names_in_page(root, page):
+        path = posixpath.normpath(posixpath.join(folder, name)).lstrip("/")
+        if (
+            path.startswith(top)
+            and not path.endswith(PAGE_SUFFIXES)
+            and not any(map(_is_hidden, path.split("/")))
+            and os.path.isfile(root / path)  # noqa: PTH113 any string can be here
+        ):
+            found.add(root / path)
     return sorted(found)
-
-
-def files_in_strings(folder: Path, code: str) -> set[str]:
-    """Return the strings in a lesson's code that are the relative paths of files."""
-    names = {name for pattern in _STRINGS for name in pattern.findall(code)}
-    # Unlike Path.is_file, this accepts any string.
-    return {x for x in names if not x.startswith("/") and os.path.isfile(folder / x)}  # noqa: PTH113
 
 
 def _names_in_page(root: Path, page: str) -> frozenset[str]:

@@ -1,4 +1,4 @@
-"""Make the notebooks that readers open in Jupyter: the index of the lessons, and downloads."""
+"""Make the notebooks that readers open in Jupyter: the index, and their copies of the lessons."""
 
 from collections.abc import Sequence
 from itertools import groupby
@@ -11,14 +11,10 @@ import yaml
 from nbformat.v4 import new_markdown_cell, new_notebook
 
 from book.tools.lessons import Lesson, page_name, read_contents
-from book.tools.published import files_in_strings
-from book.tools.solutions import fold_solutions, read_notebook
-from redislab.i18n import join_list, join_sentences, tr, tr_label
+from book.tools.solutions import fold_solutions
+from redislab.i18n import tr, tr_label
 
 INDEX_FILE = "index.ipynb"
-
-EXTRAS = "book,fast,scripts"
-"""The extras of the package that the lessons need."""
 
 
 def write_index(folder: Path, root: Path, lessons: Sequence[Lesson]) -> None:
@@ -31,20 +27,14 @@ def write_index(folder: Path, root: Path, lessons: Sequence[Lesson]) -> None:
     path.write_bytes(_index_notebook(root, lessons))
 
 
-def downloaded_notebook(lesson: Lesson, address: str | None) -> bytes:
-    """Return a lesson without outputs, with a note on what to install from the repository."""
-    notebook = read_notebook(lesson.path)
-    code = [cell.source for cell in notebook.cells if cell.cell_type == "code"]
-    files = sorted(files_in_strings(lesson.path.parent, "\n".join(code)))
-    for cell in notebook.cells:
-        if cell.cell_type == "code":  # an instructor may have saved the lesson after a run
-            cell.outputs, cell.execution_count = [], None
-    notebook.metadata.pop("widgets", None)
-    note = new_markdown_cell(_what_to_install(address, files), id="what-to-install")  # type: ignore[no-untyped-call]
-    if "id" not in notebook.cells[0]:  # an older version of the format
-        del note["id"]
-    notebook.cells.insert(1, note)
-    return reader_copy(notebook)
+def insert_after_title(notebook: Any, *cells: Any) -> None:
+    """Insert new cells before all of a lesson's code, in place."""
+    first = notebook.cells[0]
+    if "id" not in first:  # an older version of the format
+        for cell in cells:
+            del cell["id"]
+    at = int(first.cell_type == "markdown")
+    notebook.cells[at:at] = cells
 
 
 def reader_copy(notebook: Any) -> bytes:
@@ -57,25 +47,8 @@ def reader_copy(notebook: Any) -> bytes:
     return _serialize(notebook)
 
 
-def _index_notebook(root: Path, lessons: Sequence[Lesson]) -> bytes:
-    """Return a notebook that says how to run a cell, and links to the lessons in order."""
-    captions = {
-        page_name(chapter.get("file", "")): part.get("caption", "")
-        for part in read_contents(root).get("parts", [])
-        for chapter in part["chapters"]
-    }
-    title = yaml.safe_load((root / "_config.yml").read_text(encoding="utf-8"))["title"]
-    sections = [f"# {tr_label(title)}", _how_to_run()]
-    for caption, chapter in groupby(lessons, lambda lesson: captions.get(lesson.name, "")):
-        links = [f"- [{each.title}]({quote(each.name)}.ipynb)" for each in chapter]
-        sections += [f"## {tr_label(caption) or tr('Lessons')}", "\n".join(links)]
-    cell = new_markdown_cell("\n\n".join(sections), id="index")  # type: ignore[no-untyped-call]
-    # Without a kernel's name, JupyterLab opens with a dialog that asks for one.
-    kernel = {"name": "python3", "display_name": "Python 3", "language": "python"}
-    return _serialize(new_notebook(cells=[cell], metadata={"kernelspec": kernel}))  # type: ignore[no-untyped-call]
-
-
-def _how_to_run() -> str:
+def how_to_run() -> str:
+    """Return a Markdown list of tips for a reader who is new to Jupyter."""
     tips = (
         tr("Press **Shift+Enter** to run a cell and move to the next one. Go from top to bottom."),
         tr(
@@ -88,20 +61,22 @@ def _how_to_run() -> str:
     return "\n".join(f"- {tip}" for tip in tips)
 
 
-def _what_to_install(address: str | None, files: Sequence[str]) -> str:
-    opening = tr(
-        "**This notebook needs the package redislab.** Install it once, in the book's source "
-        "folder:"
-    )
-    clone = f"git clone {address} redislab\ncd redislab\n" if address else ""
-    command = f'{clone}pip install ".[{EXTRAS}]"'
-    after = [tr("Then open the notebook with `jupyter lab`.")]
-    if files:
-        names = join_list(f"`{name}`" for name in files)
-        after.append(
-            tr("It also uses {files} from the lesson's folder in the book's source.", files=names)
-        )
-    return "\n\n".join([opening, f"```bash\n{command}\n```", join_sentences(after), _how_to_run()])
+def _index_notebook(root: Path, lessons: Sequence[Lesson]) -> bytes:
+    """Return a notebook that says how to run a cell, and links to the lessons in order."""
+    captions = {
+        page_name(chapter.get("file", "")): part.get("caption", "")
+        for part in read_contents(root).get("parts", [])
+        for chapter in part["chapters"]
+    }
+    title = yaml.safe_load((root / "_config.yml").read_text(encoding="utf-8"))["title"]
+    sections = [f"# {tr_label(title)}", how_to_run()]
+    for caption, chapter in groupby(lessons, lambda lesson: captions.get(lesson.name, "")):
+        links = [f"- [{each.title}]({quote(each.name)}.ipynb)" for each in chapter]
+        sections += [f"## {tr_label(caption) or tr('Lessons')}", "\n".join(links)]
+    cell = new_markdown_cell("\n\n".join(sections), id="index")  # type: ignore[no-untyped-call]
+    # Without a kernel's name, JupyterLab opens with a dialog that asks for one.
+    kernel = {"name": "python3", "display_name": "Python 3", "language": "python"}
+    return _serialize(new_notebook(cells=[cell], metadata={"kernelspec": kernel}))  # type: ignore[no-untyped-call]
 
 
 def _serialize(notebook: Any) -> bytes:

@@ -32,6 +32,7 @@ from book.tools import alive, command_reference, manifest, reference
 from book.tools.credits import CREDITS_PAGE as CREDITS
 from book.tools.credits import CREDITS_TITLE, credits_page, license_files
 from book.tools.credits import FOLDER as LICENSES
+from book.tools.downloads import downloaded_notebook
 from book.tools.edition_settings import settings_files
 from book.tools.editions import LINKED_FILES, Edition
 from book.tools.execute import Run, executed_path
@@ -44,7 +45,6 @@ from book.tools.pages import SphinxProcess
 from book.tools.parser_race import retry_on_parser_race
 from book.tools.published import EXTENSION_FILES, WEB_FILES, lesson_files, matching_files
 from book.tools.questions import add_rewordings
-from book.tools.reader_notebooks import downloaded_notebook
 from book.tools.redirects import redirect_pages
 from book.tools.solutions import read_notebook
 from book.tools.status import STATUS_TITLE, status_page
@@ -213,10 +213,10 @@ class Site:
 
     def _write_downloads(self) -> None:
         """Replace Sphinx's copies of the lessons, whose outputs would answer the questions."""
-        address = repository_url(self._root)
+        repository, website = repository_url(self._root), self.edition.website
         with use_language(self.edition.language):
             for lesson in self.lessons:
-                content = downloaded_notebook(lesson, address)
+                content = downloaded_notebook(lesson, repository, website)
                 _write_atomically(self._pages / "_sources" / f"{lesson.name}.ipynb", content)
 
     def _assets(self) -> dict[str, bytes]:

@@ -28,6 +28,7 @@ FOLDER = "notebooks/my-course"
 ENGLISH_LESSON, CHINESE_LESSON = f"{FOLDER}/stock", f"{FOLDER}/库存 练习"
 PICTURE = ROOT / "book" / "images" / "failover.png"
 REPOSITORY = "https://github.example.org/you/redis-course"
+WEBSITE = "https://example.org/redis"
 RUN_BUTTON = "document.querySelector('.lab-run')"
 # What a build needs from the caches of an earlier one, which saves a minute here.
 CACHES = ("alive/node_modules", "alive/python-*", "*-*.json", "editions/*/_build/*-*.json")
@@ -104,6 +105,9 @@ def test_the_guide_leads_to_a_published_course(instructor, chromium):
     shutil.copy(PICTURE, instructor.fork / FOLDER / "shelf.png")
     (instructor.fork / FOLDER / "marks.csv").write_text("Ada,12\n", encoding="utf-8")
     shutil.rmtree(instructor.fork / "notebooks" / "03-sentinel")
+    config = instructor.fork / "_config.yml"
+    text = config.read_text(encoding="utf-8").replace("\nhtml:", f"\nhtml:\n  baseurl: {WEBSITE}")
+    config.write_text(text, encoding="utf-8")
     instructor.follow(last)
 
     assert "Links to these pages are plain text" in instructor.output
@@ -117,6 +121,7 @@ def test_the_guide_leads_to_a_published_course(instructor, chromium):
             address = f"http://127.0.0.1:{server.server_port}/redis"
             check_links(address, pages(instructor.fork))
             check_lessons(address)
+            check_downloads(address)
             check_in_browser(Reader(chromium, address))
         finally:
             server.shutdown()
@@ -187,6 +192,20 @@ def check_lessons(address):
             assert "[EN]" not in page.text
 
 
+def check_downloads(address):
+    for edition in ("", "zh/"):
+        content = fetch(f"{address}/{edition}_sources/{ENGLISH_LESSON}.ipynb").decode()
+        first, _, _, files, *_ = nbformat.reads(content, as_version=4).cells
+        assert len(first.attachments) == 1
+        assert (
+            f"({WEBSITE}/{edition}notebooks/04-cluster/slots-and-redirection.html)" in first.source
+        )
+        assert "'stock.csv': b'item,count" in files.source
+        page = f"{edition}{ENGLISH_LESSON}.html"
+        canonical = open_page(f"{address}/{page}").select_one("link[rel=canonical]")
+        assert canonical["href"] == f"{WEBSITE}/{page}"
+
+
 def check_in_browser(reader):
     reader.open(quote(f"zh/{CHINESE_LESSON}.html"))
     page = LessonPage(reader.browser)
@@ -201,7 +220,7 @@ def check_in_browser(reader):
     reader.run(
         "document.querySelector('article').insertAdjacentHTML('beforeend', arguments[0])",
         '<p id="made"><a href="../04-cluster/maintenance.html#summary">dropped</a>'
-        '<a href="../01-measure/first-server.html">kept</a></p>',
+        '<a href="../04-cluster/slots-and-redirection.html">kept</a></p>',
     )
     made = BeautifulSoup(reader.run("return made.innerHTML"), "html.parser")
     assert (made.text, [link.text for link in made("a")]) == ("droppedkept", ["kept"])

@@ -1,5 +1,6 @@
 """The notebooks that readers open in Jupyter: downloads, the index, and a translation's copies."""
 
+import base64
 import os
 import re
 import subprocess
@@ -9,11 +10,12 @@ from urllib.parse import unquote
 import nbformat
 import pytest
 from nbclient import NotebookClient
-from nbformat.v4 import new_code_cell, new_output
+from nbformat.v4 import new_code_cell, new_markdown_cell, new_output
 
+from book.tools.downloads import FILE_BYTES_MAX, downloaded_notebook
 from book.tools.editions import Edition, write_for_reader
 from book.tools.lessons import lessons, read_lesson
-from book.tools.reader_notebooks import INDEX_FILE, downloaded_notebook, write_index
+from book.tools.reader_notebooks import INDEX_FILE, write_index
 from redislab.i18n import languages
 from tests.book.minimal_book import notebook
 from tests.conventions.source_files import ROOT
@@ -21,33 +23,138 @@ from tests.tiers import sweep
 
 LESSONS = {lesson.path.stem: lesson for lesson in lessons(ROOT)}
 RELATIVE_LINK = re.compile(r"\]\((?![a-z]+:|#)([^)#\s]+)")
+LINK_MARKUP = re.compile(r"\]\([^)]*\)|\[")
+FILES = {
+    "shelf.png": b"\x89PNG\r\n",
+    "stock.csv": b"item,count\r\npen,3\r\n",
+    "data/价格.bin": bytes(range(256)),
+    "large.bin": bytes(FILE_BYTES_MAX + 1),
+    "../shared.csv": b"shared",
+    "grades.csv": b"private",
+}
 
 
-def download(lesson, address=None):
-    return nbformat.reads(downloaded_notebook(lesson, address).decode(), as_version=4)
+def download(lesson, *addresses):
+    content = downloaded_notebook(lesson, *addresses or [None])
+    return nbformat.reads(content.decode(), as_version=4)
+
+
+@pytest.fixture
+def write_lesson(tmp_path):
+    """Return a function that writes an instructor's lesson, beside files that it may use."""
+    folder = tmp_path / "notebooks" / "mine"
+    for name, content in FILES.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_bytes(content)
+    (tmp_path / "_toc.yml").write_text("root: book/run\nchapters: [file: notebooks/mine/a b]")
+
+    def write(content):
+        nbformat.write(content, folder / "stock.ipynb")
+        return read_lesson(tmp_path, "notebooks/mine/stock")
+
+    return write
+
+
+def with_prose(text, *code):
+    content = notebook(*code)
+    content.cells.append(new_markdown_cell(text))
+    return content
 
 
 @pytest.mark.parametrize("name", LESSONS)
-def test_download_is_the_lesson_with_a_note_on_what_to_install(name):
-    first, note, *others = download(LESSONS[name]).cells
-    assert [first, *others] == nbformat.read(LESSONS[name].path, as_version=4).cells
+def test_download_has_the_lessons_cells_a_note_and_no_dead_link(name):
+    cells = {cell.id: cell for cell in download(LESSONS[name]).cells}
+    note, files = cells.pop("what-to-install"), cells.pop("write-files", {"source": ""})
+    cells.pop("about-files", None)
+    originals = nbformat.read(LESSONS[name].path, as_version=4).cells
+    for cell, original in zip(cells.values(), originals, strict=True):
+        if original.cell_type == "markdown" and RELATIVE_LINK.search(original.source):
+            assert all(f"'{x}': " in files["source"] for x in RELATIVE_LINK.findall(cell.source))
+            assert LINK_MARKUP.sub("", cell.source) == LINK_MARKUP.sub("", original.source)
+        else:
+            assert cell == original
     assert 'pip install ".[book,fast,scripts]"' in note.source
     assert "Shift+Enter" in note.source
-    assert ("also uses" in note.source) == (name in {"clients-and-passwords", "clients"})
+    assert ("also uses" in note.source) == (name == "clients")
 
 
-def test_download_of_a_saved_run_has_no_outputs_and_names_the_repository_and_the_data(tmp_path):
-    saved = notebook('open("stock.csv")')
+def test_download_of_a_saved_run_has_no_outputs_and_names_the_repository(write_lesson):
+    saved = notebook("print(42)")
     saved.cells[2].outputs = [new_output("stream", text="the answer")]
     saved.cells[2].metadata.tags = ["hide-input"]
-    nbformat.write(saved, tmp_path / "mine.ipynb")
-    (tmp_path / "stock.csv").touch()
     address = "https://example.org/a/b"
-    cells = download(read_lesson(tmp_path, "mine"), address).cells
-    assert f"git clone {address} redislab" in cells[1].source
-    assert "`stock.csv`" in cells[1].source
-    assert cells[3].outputs == []
-    assert cells[3].metadata.jupyter.source_hidden
+    _, note, _, cell = download(write_lesson(saved), address).cells
+    assert f"git clone {address} redislab" in note.source
+    assert cell.outputs == []
+    assert cell.metadata.jupyter.source_hidden
+
+
+def test_download_writes_the_files_that_it_uses_and_keeps_a_readers_own(write_lesson, tmp_path):
+    code = 'open("stock.csv"), open("large.bin"), open("../shared.csv")'
+    lesson = write_lesson(with_prose("![A shelf](shelf.png) [prices](data/价格.bin)", code))
+    _, install, note, writer, *_ = download(lesson).cells
+    assert "also uses `large.bin` and `../shared.csv`" in install.source
+    assert "writes `data/价格.bin` and `stock.csv` into" in note.source
+    assert writer.source.startswith("# Write the lesson's files\n")
+    assert writer.metadata.jupyter.source_hidden
+    (empty := tmp_path / "empty").mkdir()
+
+    def run():
+        subprocess.run([sys.executable, "-"], input=writer.source.encode(), cwd=empty, check=True)
+        return {x.relative_to(empty).as_posix(): x.read_bytes() for x in empty.rglob("*.*")}
+
+    assert run() == {name: FILES[name] for name in ("data/价格.bin", "stock.csv")}
+    (empty / "stock.csv").write_bytes(b"mine")
+    assert run()["stock.csv"] == b"mine"
+
+
+@pytest.mark.parametrize("code", ["", 'open("shelf.png")'])
+def test_download_attaches_an_image_and_also_writes_it_if_code_reads_it(write_lesson, code):
+    cells = download(write_lesson(with_prose("[![A shelf](shelf.png)](gone.md)", code))).cells
+    [(name, bundle)] = cells[-1].attachments.items()
+    assert cells[-1].source == f"![A shelf](attachment:{name})"
+    assert base64.b64decode(bundle["image/png"]) == FILES["shelf.png"]
+    assert any("'shelf.png': " in cell.source for cell in cells) == bool(code)
+
+
+@pytest.mark.parametrize(
+    ("text", "without_website", "with_website"),
+    [
+        ("[`a[0]`](../../book/run.md#top)", "`a[0]`", "[`a[0]`](https://x.org/book/run.html#top)"),
+        ("[](/book/run)", "/book/run", "[](https://x.org/book/run.html)"),
+        (
+            "> x\r\n> [a\r\n> b][c]\r\n\r\n[c]: <a b.ipynb>",
+            "> x\r\n> a\r\n> b\r\n\r\n[c]: <a b.ipynb>",
+            "> x\r\n> [a\r\n> b](https://x.org/notebooks/mine/a%20b.html)\r\n\r\n[c]: <a b.ipynb>",
+        ),
+        (":::{note}\n[a](dropped.ipynb) [b](large.bin)\n:::", *[":::{note}\na b\n:::"] * 2),
+        ("[a](stock.csv) [b](#b) [c](https://redis.io) `[d](d.md)`\n```\n[e](e.md)\n```",) * 3,
+    ],
+)
+def test_download_links_to_the_website_or_has_plain_text(
+    write_lesson, text, without_website, with_website
+):
+    lesson = write_lesson(with_prose(text))
+    assert download(lesson).cells[-1].source == without_website
+    assert download(lesson, None, "https://x.org/").cells[-1].source == with_website
+
+
+def test_download_in_an_older_format_is_valid_and_writes_files_before_any_code(write_lesson):
+    old = with_prose("# Stock", 'open("stock.csv")')
+    old.nbformat_minor, old.cells = 4, old.cells[2:]
+    for cell in old.cells:
+        del cell["id"]
+    cells = download(write_lesson(old)).cells
+    assert not [cell for cell in cells if "id" in cell]
+    assert [cell.source[:7] for cell in cells[2:]] == ["# Write", 'open("s', "# Stock"]
+
+
+@pytest.mark.parametrize(
+    ("setting", "expected"), [("", ""), ("https://x.org/redis", "https://x.org/redis/zh/")]
+)
+def test_editions_address_follows_the_configuration(tmp_path, setting, expected):
+    (tmp_path / "_config.yml").write_text(f"html:\n  baseurl: {setting}\n")
+    assert Edition(tmp_path, "zh").website == expected
 
 
 @pytest.fixture(scope="module")

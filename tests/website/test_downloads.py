@@ -3,8 +3,9 @@
 import nbformat
 import pytest
 
+from book.tools.downloads import downloaded_notebook
+from book.tools.editions import Edition
 from book.tools.lessons import lessons
-from book.tools.reader_notebooks import downloaded_notebook
 from redislab.sheets.repository import repository_url
 from tests.conventions.source_files import ROOT
 from tests.waiting import until
@@ -16,7 +17,9 @@ def test_every_published_notebook_is_the_readers_version(site):
     address = repository_url(ROOT)
     for lesson in lessons(ROOT):
         name = f"_sources/{lesson.name}.ipynb"
-        assert (site / name).read_bytes() == downloaded_notebook(lesson, address)
+        assert (site / name).read_bytes() == downloaded_notebook(
+            lesson, address, Edition(ROOT).website
+        )
         cells = nbformat.read(site / "zh" / name, as_version=4).cells
         assert "pip install" in cells[1].source
         assert not [cell for cell in cells if cell.get("outputs")]
