@@ -37,7 +37,9 @@ def _arrange_cell(cell: nodes.container) -> None:
     classes = set(cell["classes"])
     parts = {part.get("nb_element"): part for part in cell if isinstance(part, nodes.container)}
     cell.attributes.pop("hide_mode", None)  # or myst-nb would add its own folds
-    english = cell.get("cell_metadata", {}).get("redislab", {}).get("english_source")
+    # A reader's edit is stored under the English code that the cell had when it was released.
+    sources = cell.get("cell_metadata", {}).get("redislab", {})
+    english = sources.get("released_source") or sources.get("english_source")
     if english and not classes & HIDDEN_CODE_CLASSES:
         parts.get("cell_code_source", cell).append(_code_holder("lab-english-source", english))
     if "tag_hide-cell" in classes:
