@@ -13,9 +13,10 @@ An exercise runs as it does on the website: in `sim`, after only the cells that 
         says: one bad link
         misjudged: true
 
-CI tries the answers that are not `exhaustive`. In `SLOW_LESSONS`, it tries only each exercise's
-first mistake, and `test_runs.py` runs their solutions. Mark an answer that a checker has ever got
-wrong as `misjudged`, and CI tries it in any lesson, unless an earlier one gets the same feedback.
+CI tries the answers that are not `exhaustive`, and in `SLOW_LESSONS` only each exercise's first
+mistake. Mark an answer that a checker has ever got wrong as `misjudged`, and CI tries it in any
+lesson, unless an earlier one gets the same feedback. In CI, papermill checks every solution
+(`test_runs.py`), so they are repeated here only in the exhaustive tier.
 """
 
 from itertools import count
@@ -125,7 +126,6 @@ def test_exercise_accepts_its_solution_and_explains_mistakes(lesson, number, is_
     try:
         if is_sweep:
             assert page.check(starter.source, before).outcome == "not answered"
-        if is_sweep == is_slow:
             feedback = page.check(solution.source, before)
             assert feedback.outcome == "right", feedback
         for answer in answers:
