@@ -18,6 +18,8 @@ from typing import Any
 import nbformat
 import yaml
 
+from book.tools.solutions import SOLUTION_TAG
+
 ANSWERS_FOLDER = Path(__file__).parent / "answers"
 _EMBEDDED_RECORDING = re.compile(
     r'<script type="application/json">(\{"events":.*?)</script>', re.DOTALL
@@ -45,6 +47,15 @@ def check_results(executed: Path) -> dict[str, Mapping[str, Any]]:
     """
     notebook = nbformat.read(executed, as_version=4)
     return {name: _check_result_of(cell) for name, cell in checks(notebook)}
+
+
+def solution_outcomes(executed: Path) -> list[list[str]]:
+    """Return what the checker said about each solution in an executed notebook."""
+    return [
+        re.findall(r'data-outcome=\\"([a-z ]+)', json.dumps(cell.outputs))
+        for cell in nbformat.read(executed, as_version=4).cells
+        if SOLUTION_TAG in cell.metadata.get("tags", [])
+    ]
 
 
 def _check_result_of(cell: Any) -> Mapping[str, Any]:

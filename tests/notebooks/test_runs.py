@@ -18,7 +18,7 @@ from book.tools.execute import execute, executed_path
 from book.tools.lessons import available_worlds, lessons
 from book.tools.questions import RELEASED_QUESTIONS
 from tests.conventions.source_files import ROOT
-from tests.notebooks.answers import check_results, checks, expected_answers
+from tests.notebooks.answers import check_results, checks, expected_answers, solution_outcomes
 
 LESSONS = lessons(ROOT)
 RELEASED = json.loads((ROOT / RELEASED_QUESTIONS).read_text(encoding="utf-8"))
@@ -41,6 +41,7 @@ def test_runs_from_top_to_bottom_and_gives_the_right_answers(lesson, world):
     answers = expected_answers(lesson.name)
     results = check_results(executed_path(ROOT, lesson.name, world))
     assert {name: check["answer"] for name, check in results.items()} == answers
+    assert solution_outcomes(executed_path(ROOT, lesson.name, world)) == [["right"]] * 3
     # Stored answers are migrated by variable name and position. If a lesson drops a question on
     # purpose, remove it from the released ones.
     for name, released in RELEASED.get(lesson.name, {}).items():
