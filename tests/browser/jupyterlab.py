@@ -21,6 +21,8 @@ from tests.waiting import TIMEOUT_SCALE, until
 # An environment variable that the server's descendants inherit, which identifies them.
 MARKER_ENV_VAR = "REDISLAB_TEST_MARK"
 NO_NOTIFICATIONS = {"fetchNews": "false", "checkForUpdates": False}  # no pop-up over the page
+# It queries each new kernel on a channel of its own, and logs errors if the kernel ends first.
+NO_DEBUGGER = {"disabledExtensions": {"@jupyterlab/debugger-extension": True}}
 
 
 class JupyterLab:
@@ -35,6 +37,8 @@ class JupyterLab:
         settings = folder / "settings" / "@jupyterlab" / "apputils-extension"
         settings.mkdir(parents=True)
         (settings / "notification.jupyterlab-settings").write_text(json.dumps(NO_NOTIFICATIONS))
+        (folder / "config" / "labconfig").mkdir(parents=True)
+        (folder / "config" / "labconfig" / "page_config.json").write_text(json.dumps(NO_DEBUGGER))
         (folder / "home").mkdir()
         with (folder / "log").open("w") as log:
             self.process = subprocess.Popen(self.command(), stdout=log, stderr=log, env=self.env())
@@ -201,6 +205,9 @@ class JupyterLabDriver:
             how,
         )
         self.wait("return window.done")
+        if how == "restartKernel":
+            self.wait("return book.sessionContext.session.kernel.status === 'idle'")
+            self.python("None")  # the kernel has now answered JupyterLab's earlier requests
 
     def cells_with(self, mime_type):
         """Return the indexes of the cells that have an output of this type."""
