@@ -229,7 +229,8 @@ def wait_for_replay(workbench, index, selector):
     workbench.within(workbench.select(index), f"{selector} .redislab-view")
     assert workbench.within(index, f"{selector} .rl-stage").size["height"] > 0
     assert NO_KERNEL_NOTICE in workbench.visible_text(index)
-    controls = "[data-control], .rl-cli, .rl-commit:not([hidden])"
+    # A partition's questions stay open, because its recording has the answers.
+    controls = "[data-control], .rl-cli, :not(.rl-questions) > .rl-commit:not([hidden])"
     script = "return cells[arguments[0]].node.querySelector(arguments[1])"
     assert workbench.run(script, index, f"{selector} :is({controls})") is None
 
