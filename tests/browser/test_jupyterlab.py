@@ -32,6 +32,7 @@ LESSONS = [lesson.path.relative_to(ROOT / "notebooks").as_posix() for lesson in 
 QUICK_LESSON = "04-cluster/build-a-cluster.ipynb"
 NEVER_EXECUTED = "(cell) => cell.model.type === 'code' && !cell.model.executionCount"
 NO_KERNEL_NOTICE = "run this cell again"
+GO_BACK_ADVICE = "and run the cells from there"
 SAVED_BYTES_MAX = 5_000_000
 
 pytestmark = [
@@ -177,6 +178,7 @@ def test_lesson_survives_skipping_rerunning_restarting_and_reopening(workbench, 
     outputs = workbench.outputs()
     assert [output for output in outputs if output[1] == "error"] == []
     assert [output for output in outputs if "Correct." in output[2]] == []
+    assert [output for output in outputs if GO_BACK_ADVICE in output[2]] == []
     folds = [at for at, cell in enumerate(cells) if "<summary>Solution" in cell.source]
     assert folds
     for index in folds:
@@ -192,7 +194,7 @@ def test_lesson_survives_skipping_rerunning_restarting_and_reopening(workbench, 
     # Go backward, so that no cell gets a new lab from the one above.
     for index in reversed(visible[1:]):
         error = run_cell(workbench, index)
-        assert error is None or "again, which begins with" in error, cells[index].source
+        assert error is None or GO_BACK_ADVICE in error, cells[index].source
 
     views = workbench.cells_with(WIDGET_MIME_TYPE)
     workbench.end_kernel("restartKernel")

@@ -1,11 +1,14 @@
-"""Tell a notebook's reader which cell to run first, when a cell fails because of the order.
+"""Tell a notebook's reader which cell to run first, when the order of the cells matters.
 
 Two kinds of failure get a sentence under their traceback, and all others get none:
 
 - A cell uses the lab of another cell, and either that lab is closed, or the same code worked before
   and the lab has changed since.
-- A name is undefined because the cell above that defines it hasn't run. A kernel only sees the
-  cells that it runs, so this comes from the saved notebook.
+- A name or `%redis` is undefined because the cell above that defines it hasn't run. A kernel only
+  sees the cells that it runs, so this comes from the saved notebook.
+
+A cell that succeeds gets a sentence if it runs again, unedited, on a lab that later cells have used
+or replaced, because its output may then contradict the lesson.
 
 A cell uses a lab if it reads a variable that comes from it: one that was assigned by the cell that
 created the lab, or by a cell that uses the lab, such as a client or a view.
@@ -35,6 +38,7 @@ if TYPE_CHECKING:
     from redislab.labs.core.lab import Lab
 
 FIRST_LINE_MAX = 80
+_MAGIC = "%redis"
 _BOX_STYLE = "margin:8px 0;padding:6px 12px;border-left:4px solid #e2b23f;background:#e2b23f26"
 # Values that can't lead to a lab, whichever cell assigned them.
 _PLAIN_TYPES = (str, bytes, int, float, type(None), type, ModuleType, FunctionType)
@@ -43,9 +47,10 @@ _PLAIN_TYPES = (str, bytes, int, float, type(None), type, ModuleType, FunctionTy
 def explain_errors() -> None:
     """Make a notebook say which cell to run first, when a cell fails because of the order.
 
-    That happens if you skip cells, or run an earlier cell again after its lab has changed. Call
-    this in the first cell; `%load_ext redislab` calls it too. A second call does nothing, and
-    neither does a call outside IPython.
+    That happens if you skip cells, or run an earlier cell again after its lab has changed. Such a
+    cell also gets a note if it doesn't fail, since its result may differ. Call this in the first
+    cell; `%load_ext redislab` calls it too. A second call does nothing, and neither does a call
+    outside IPython.
     """
     shell: Any = getattr(sys.modules.get("IPython"), "get_ipython", lambda: None)()
     if not hasattr(shell, "events"):
@@ -71,7 +76,6 @@ class _Run:
     """One run of a cell, with the variables that it read and the origin of its lab."""
 
     source: str
-    count: int | None
     reads: frozenset[str]
     origin: _Origin | None
 
@@ -95,13 +99,17 @@ class _Adviser:
         usage = self._name_usage(source)
         reads, assigns = self._reads(usage), frozenset(usage.bound)
         self._captured |= {name: usage.captured.get(name, set()) for name in assigns}
-        run = _Run(source, result.execution_count, reads, self._earliest_origin(cell, reads))
+        run = _Run(source, reads, self._earliest_origin(cell, reads))
         self._record(cell, run, assigns)
-        if result.error_in_exec is None:
+        advice = None
+        if result.error_in_exec is not None:
+            advice = self._advice(cell, run, result.error_in_exec)
+        elif cell in self._succeeded and self._succeeded[cell].source == source:
             # Keep the first run's lab, since a later cell may put another one into the variable.
-            if cell not in self._succeeded or self._succeeded[cell].source != source:
-                self._succeeded[cell] = run
-        elif advice := self._advice(cell, run, result.error_in_exec):
+            advice = self._advice_for_rerun(cell, run)
+        else:
+            self._succeeded[cell] = run
+        if advice:
             _display(advice)
 
     def _record(self, cell: str, run: _Run, assigns: frozenset[str]) -> None:
@@ -134,6 +142,8 @@ class _Adviser:
 
         if isinstance(error, NameError):
             return self._advice_for_name(cell, error.name)
+        if type(error).__name__ == "UsageError" and f"{_MAGIC}` not found" in str(error):
+            return self._advice_for_name(cell, _MAGIC)
         earlier = self._succeeded.get(cell)
         if isinstance(error, Exception) and earlier and earlier.source == run.source:
             origin = earlier.origin
@@ -143,17 +153,28 @@ class _Adviser:
             origin = None
         if origin is None:
             return None
-        creator = self._latest[origin.cell]
         return tr(
-            "This cell's lab has changed or was closed, so run cell [{number}] again, which"
-            " begins with “{line}”, and then the cells after it.",
-            number=creator.count,
-            line=_first_line(creator.source),
+            "This cell's lab has changed or was closed. Go back to the cell that begins with"
+            " “{line}”, and run the cells from there.",
+            line=_first_line(self._latest[origin.cell].source),
+        )
+
+    def _advice_for_rerun(self, cell: str, run: _Run) -> str | None:
+        first = self._succeeded[cell].origin
+        if first is None or run.origin is None:
+            return None
+        later = list(self._latest.values())[list(self._latest).index(cell) + 1 :]
+        if run.origin.cell == first.cell and all(each.origin is not run.origin for each in later):
+            return None
+        return tr(
+            "Later cells have used this lab, so the result may differ from the text. To start over,"
+            " go back to the cell that begins with “{line}”, and run the cells from there.",
+            line=_first_line(self._latest[first.cell].source),
         )
 
     def _advice_for_name(self, cell: str, name: str | None) -> str | None:
         for other, source in reversed(_saved_cells_above(cell)):
-            if name and name in source and name in self._name_usage(source).bound:
+            if name and self._defines(source, name):
                 if other in self._succeeded:
                     return None
                 return tr(
@@ -164,6 +185,11 @@ class _Adviser:
                     line=_first_line(source),
                 )
         return None
+
+    def _defines(self, source: str, name: str) -> bool:
+        if name == _MAGIC:
+            return "%load_ext redislab" in source
+        return name in source and name in self._name_usage(source).bound
 
     def _name_usage(self, source: str) -> NameUsage:
         try:

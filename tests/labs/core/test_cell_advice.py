@@ -1,4 +1,4 @@
-"""A failed cell says which cell to run first, unless the failure is the reader's own mistake."""
+"""A cell that runs out of order says which cell to run first. A reader's mistake doesn't."""
 
 import json
 import sys
@@ -21,10 +21,11 @@ CELLS = {
     "function": "assert read() == b'1'",
     "wait": "lab.wait_until(lambda state: client.exists(key), timeout=1)",
     "own lab": "with SingleLab() as own:\n    own.client().ping()",
+    "magic": "%load_ext redislab",
     "no lab": "below = len(key)",
 }
 USERS_OF_THE_LAB = ["direct", "client", "function", "wait"]
-RERUN_ADVICE = "run cell [3] again, which begins with “# Start a server”, and then the cells after"
+RERUN_ADVICE = "the cell that begins with “# Start a server”, and run the cells from there"
 
 
 class Notebook:
@@ -86,9 +87,26 @@ def test_timeout_in_a_second_run_names_the_cell_and_the_advice_works(notebook):
     notebook.run_all(list(CELLS)[2:])
 
 
-def test_advice_has_the_latest_execution_count(notebook):
-    notebook.run_all([*CELLS, "create"])
-    assert f"run cell [{len(CELLS) + 1}] again" in notebook.advice("client")
+@pytest.mark.parametrize("later", ["client.delete('b')", "lab = SingleLab()"])
+def test_second_run_that_succeeds_after_a_later_cell_says_where_to_start_over(notebook, later):
+    notebook.run_all([*list(CELLS)[:5], "direct"])
+    notebook.run("later", later)
+    error, [advice] = notebook.run("direct")
+    assert error is None
+    assert advice.startswith("Later cells have used this lab")
+    assert RERUN_ADVICE in advice
+    notebook.run_all(list(CELLS)[2:])
+
+
+def test_running_all_cells_again_or_an_edited_cell_gets_no_advice(notebook):
+    notebook.run_all([*CELLS, *CELLS, "own lab", "no lab"])
+    assert notebook.run("direct", "lab.client().set(key, 2)") == (None, [])
+
+
+@pytest.mark.parametrize("source", ["%redis PING", "%%redis\nPING"])
+def test_magic_from_a_skipped_cell_names_that_cell(notebook, source):
+    notebook.run_all(["setup"])
+    assert "“%load_ext redislab”" in notebook.advice("no lab", source)
 
 
 def test_new_cell_that_uses_a_closed_lab_gets_advice(notebook):
