@@ -73,7 +73,7 @@ export default function create({ svg, html, ticks, tr, columns }) {
     const step = ticks(end - start, Math.max(3, Math.floor((right - left) / 70)))[1] ?? 1;
     for (let seconds = Math.ceil(start / step - 0.02) * step; seconds <= end; seconds += step) {
       const x = xOf(seconds);
-      parts.push(svg("path", { class: "rl-axis", d: `M${x},${floor}v4` }), note(x, floor + 16, `${Number(seconds.toFixed(3))} s`, "muted", x > right - 16 ? "end" : "middle"));
+      parts.push(svg("path", { class: "rl-axis", d: `M${x},${floor}v4` }), note(x, floor + 16, `${Number(seconds.toFixed(8))} s`, "muted", x > right - 16 ? "end" : "middle"));
     }
     let labelsEnd = -Infinity;
     for (const { time, label, tone } of marks.filter((mark) => mark.time <= now)) {

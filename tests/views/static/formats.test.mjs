@@ -18,6 +18,15 @@ test("ticks are round, and include the top", () => {
   assert.equal(kit.path([[0, 1], [2.26, 3]]), "M0.0,1.0L2.3,3.0");
 });
 
+test("a time axis has the digits that tell its ticks apart, and no more", async () => {
+  const { runChart } = await create("run-chart.js");
+  const labels = (/** @type {number[]} */ ...times) => runChart({
+    frames: times.map((time) => ({ time, state: {} })), index: 0, box: { x: 0, y: 0, width: 272, height: 100 }, title: "", series: [], formatValue: () => "",
+  }).map((/** @type {any} */ part) => part.textContent).filter(Boolean);
+  assert.deepEqual(labels(0.004_75, 0.005_3), ["0.0048 s", "0.005 s", "0.0052 s"]);
+  assert.deepEqual(labels(0.05, 0.33), ["0.1 s", "0.2 s", "0.3 s"]);
+});
+
 test("a text is shortened to its room, where a Chinese character takes two columns", () => {
   assert.deepEqual(["abcde", "abcdef", "主节点"].map((text) => kit.fit(text, 50, 10)), ["abcde", "abcd…", "主节…"]);
 });
