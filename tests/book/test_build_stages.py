@@ -197,7 +197,7 @@ def test_without_a_reader_the_pages_are_built_once_alongside_the_labs(start_buil
     stages.expect("labs", "pages")
 
 
-@pytest.mark.notebook
+@pytest.mark.end_to_end
 def test_welcome_page_is_published_with_its_navigation_and_placeholders(tmp_path):
     write_book(tmp_path, {"lesson": notebook("print(1)", title="The Lesson")})
     (tmp_path / "welcome.md").write_text("# Welcome\n\n[Start](lesson.ipynb)\n", encoding="utf-8")

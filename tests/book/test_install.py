@@ -97,7 +97,7 @@ def install(tmp_path):
     return run_installer
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_packages_without_wheels_are_never_compiled(install, tmp_path):
     refused = install("required")
     assert refused.returncode == 1

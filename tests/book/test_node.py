@@ -76,7 +76,7 @@ def test_recent_system_node_is_used_silently(tmp_path):
     assert done.stdout.split() == ["v18.0.0", "v18.0.0", f"{path}/node"], done.stderr
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 def test_a_missing_or_unusable_node_is_replaced_by_the_pinned_one(tmp_path):
     python = make_venv(tmp_path / "venv")
     pin = node._pinned_version()
@@ -101,7 +101,7 @@ def test_a_missing_or_unusable_node_is_replaced_by_the_pinned_one(tmp_path):
     shutil.rmtree(tmp_path / "venv")  # 200 MB
 
 
-@pytest.mark.notebook
+@pytest.mark.end_to_end
 @pytest.mark.timeout(600)
 def test_a_build_without_labs_fails_and_says_why_in_its_last_lines(tmp_path):
     root = tmp_path / "book"

@@ -226,7 +226,7 @@ def test_the_example_of_the_first_page_runs(capsys):
     assert capsys.readouterr().out in {"redis-2\n", "redis-3\n"}
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.timeout(600)
 def test_mypy_accepts_every_example(tmp_path):
     examples = {name: lab_examples(name) for name in LABS}

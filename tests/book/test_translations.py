@@ -214,7 +214,7 @@ def test_notebooks_for_jupyterlab_follow_the_book_but_keep_edits(german_book):
     assert lesson.read_text(encoding="utf-8") == "my work"
 
 
-@pytest.mark.notebook
+@pytest.mark.end_to_end
 @pytest.mark.timeout(600)
 def test_third_language_needs_only_catalogs(german_book):
     # The build and its kernels import the package from the project, with the new catalogs.

@@ -15,7 +15,7 @@ from tests.browser.test_pyodide import ROOT, run_command
 from tests.differential.harness import read_cases
 from tests.tiers import sweep
 
-pytestmark = [pytest.mark.integration, pytest.mark.node, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.end_to_end, pytest.mark.node, pytest.mark.timeout(300)]
 
 HERE = Path(__file__).parent
 SCRIPTING_COMMANDS = (b"EVAL", b"FCALL", b"FUNCTION", b"SCRIPT")

@@ -12,7 +12,7 @@ PYODIDE_CACHE = ROOT / ".cache" / "pyodide"
 PYODIDE_VERSION = "314.0.6"
 DEPENDENCIES = ["redis==8.1.0", "fakeredis==2.40.0", "sortedcontainers==2.4.0"]
 
-pytestmark = [pytest.mark.integration, pytest.mark.node, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.end_to_end, pytest.mark.node, pytest.mark.timeout(300)]
 
 
 @pytest.fixture(scope="module")

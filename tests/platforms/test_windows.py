@@ -216,7 +216,7 @@ def test_chaos_command_works_on_windows():
     assert "2 schedules, 0 failed" in done.stdout
 
 
-@pytest.mark.integration
+@pytest.mark.end_to_end
 @pytest.mark.timeout(TIMEOUT_SECONDS)
 def test_book_builds_on_windows(tmp_path: Path):
     lesson = notebook(

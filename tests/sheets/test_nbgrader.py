@@ -8,7 +8,7 @@ from redislab.sheets.forms import Program
 from tests.sheets.nbgrader_course import Course, install
 from tests.tiers import sweep
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.end_to_end
 
 # With these numbers, a lab of sheet 3 warns about its own settings.
 SEED = "1d438c07cb56635d4eef48cae68a3c4d"
@@ -39,7 +39,6 @@ def solved_noisily(entry, language="en"):
     return notebook
 
 
-@pytest.mark.notebook
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize(("name", "students"), sweep(CASES, always=CASES[:1]), ids=str)
 def test_nbgrader_generates_and_grades_each_source(name, students, tmp_path):

@@ -9,7 +9,7 @@ import pytest
 
 from tests.conventions.source_files import ROOT
 
-pytestmark = pytest.mark.integration
+pytestmark = pytest.mark.end_to_end
 
 PRIVATE_FILES = ("course.key", "marks.csv", "sheet-1-ada.ipynb", "answers.ipynb", "ada/1.html")
 SOURCES = {"redislab/": "redislab/", "notebooks/sheets/": "redislab/sheets/sources/"}
