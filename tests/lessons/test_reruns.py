@@ -7,6 +7,8 @@ import pytest
 from book.tools.solutions import read_notebook
 from tests.conventions.source_files import ROOT
 
+pytestmark = pytest.mark.end_to_end
+
 RERUNS = {
     "04-cluster/slots-and-redirection": (
         ["lab = ", "client = ", "lab.reshard", "IMPORTING"],
@@ -28,7 +30,6 @@ def run(source, names):
     exec(re.sub(r"(?m)^(lab\.exchange.*)\Z", r"print(\1)", source), names)
 
 
-@pytest.mark.end_to_end
 @pytest.mark.parametrize("lesson", RERUNS)
 def test_cells_show_their_result_again_after_later_cells(lesson, capsys):
     once, repeated, expected = RERUNS[lesson]

@@ -8,29 +8,26 @@ import ast
 import inspect
 import linecache
 from collections.abc import Callable
-from types import FunctionType
 from typing import Any
 
 
 def after_restart(function: Callable[..., Any]) -> Callable[..., Any]:
     """Return a copy of a function whose global values and defaults have been computed again.
 
-    A callable that isn't a plain function, such as a method, is returned as it is.
+    A callable that has no global name, or isn't a plain function, is returned as it is.
 
     Raises:
         Exception: Whatever the reader's statements raise when they run without the others.
     """
     plain = inspect.unwrap(function)
-    if not isinstance(plain, FunctionType):
+    if not inspect.isfunction(plain):
         return function
     code, names = plain.__code__, dict(plain.__globals__)
     cell = ast.parse("".join(linecache.getlines(code.co_filename)))
-    statements = _dependencies(cell.body, {plain.__name__, *code.co_names})
+    own = {name for name, value in names.items() if value is function}
+    statements = _dependencies(cell.body, own)
     exec(compile(ast.Module(statements, []), code.co_filename, "exec"), names)  # noqa: S102
-    if plain.__globals__.get(plain.__name__) is function:
-        copy: Callable[..., Any] = names[plain.__name__]
-        return copy
-    return FunctionType(code, names, None, plain.__defaults__, plain.__closure__)
+    return next((names[name] for name in sorted(own) if names[name] is not function), function)
 
 
 def _dependencies(cell: list[ast.stmt], needed: set[str]) -> list[ast.stmt]:
