@@ -25,7 +25,8 @@ def test_a_review_changes_the_rating_in_every_order(version, find_race):
     def check():
         assert Client().get(url).text == "3.0", "the rating is stale"
 
-    find_race(reader, reviewer, setup=create_product, check=check)
+    # With the fix, a review only changes the database.
+    find_race(reader, reviewer, setup=create_product, check=check, all_use_redis=False)
 
 
 def test_the_fix_holds_when_a_failover_loses_writes(client, partition, failover):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 
 from redislab.deployment.endpoint import Command
@@ -17,13 +18,16 @@ _BLOCKING = frozenset(
     {"BLPOP", "BRPOP", "BRPOPLPUSH", "BLMOVE", "BLMPOP", "BZPOPMIN", "BZPOPMAX", "BZMPOP"}
     | {"XREAD", "XREADGROUP"}
 )
+_PUBLISHING = frozenset({"PUBLISH", "SPUBLISH"})
 _SCRIPTS = frozenset({"EVAL", "EVALSHA", "EVAL_RO", "EVALSHA_RO"})
 # Clients split a pipeline into writes of a few kilobytes; redis-py does so at 6000 bytes.
 _LARGE_PIPELINE_BYTES = 2000
+_NUMBER = re.compile(rb"[-(]?[0-9.]+")
 _WORD_BYTES = 40
 _REPLY_ITEMS = 6
 
 Shape = tuple[str, ...]
+Request = tuple[tuple[bytes, ...], ...]
 
 
 def is_housekeeping(command: Command) -> bool:
@@ -55,22 +59,55 @@ def shape_of(commands: Sequence[Command]) -> Shape:
     return tuple("EVAL" if each.name in _SCRIPTS else each.name for each in commands)
 
 
+def reaches_subscriber(command: Command) -> bool:
+    """Return whether a command published a message that a subscriber received."""
+    reply = command.reply
+    return (
+        command.name in _PUBLISHING
+        and reply is not None
+        and (reply.text or b"").lstrip(b"0").isdigit()
+    )
+
+
+def request_of(commands: Sequence[Command]) -> Request:
+    """Return a round trip without what may differ from one poll to the next: tokens and numbers."""
+
+    def words_of(command: Command) -> tuple[bytes, ...]:
+        if command.name in _SCRIPTS or _is_set_nx(command):
+            return (b"", *_target(command))
+        rest = (b"0" if _NUMBER.fullmatch(word) else word for word in command.words[2:])
+        return (*_target(command), *rest)
+
+    return tuple(map(words_of, commands))
+
+
 def is_polling(commands: Sequence[Command], history: Sequence[Sequence[Command]]) -> bool:
     """Return whether an actor only asks again, given the commands of its earlier round trips.
 
-    That is so if it retries a `SET NX` that failed, or if the same commands on the same keys got
-    the same replies the last two times. A second `GET` may just be a double check.
+    That is so if it retries a `SET NX` that failed, or if the same request got the same replies the
+    last two times. A second `GET` may just be a double check.
     """
-    replies = [[x.reply for x in past] for past in history if _targets(past) == _targets(commands)]
-    if replies and shape_of(commands) == ("SET",) and all(x and x.is_null for x in replies[-1]):
+    replies = _replies_to(request_of(commands), history)
+    is_retry = len(commands) == 1 and _is_set_nx(commands[0])
+    if replies and is_retry and all(each and each.is_null for each in replies[-1]):
         return True
     return len(replies) > 1 and replies[-1] == replies[-2]
 
 
+def false_polls(history: Sequence[Sequence[Command]]) -> set[Request]:
+    """Return the requests that only looked like polls, given all round trips of a finished actor.
+
+    It wasn't waiting for another actor if it went on although none of their replies had changed.
+    """
+    polls = {request_of(each) for at, each in enumerate(history) if is_polling(each, history[:at])}
+    replies = (_replies_to(each, history) for each in polls)
+    return polls if all(each[-1] == each[-2] for each in replies) else set()
+
+
 def may_end_poll(commands: Sequence[Command], poll: Sequence[Command]) -> bool:
     """Return whether commands name a key that is being polled, and aren't such a poll."""
-    keys = {target[-1] for target in _targets(poll)}
-    return _targets(commands) != _targets(poll) and any(keys & {*x.words} for x in commands)
+    keys = {_target(each)[-1] for each in poll}
+    return request_of(commands) != request_of(poll) and any(keys & {*x.words} for x in commands)
 
 
 def format_command(command: Command) -> str:
@@ -82,9 +119,17 @@ def format_command(command: Command) -> str:
     return f"{' '.join(words)} -> {reply}"
 
 
-def _targets(commands: Sequence[Command]) -> list[list[bytes]]:
-    """Return each command up to its first key."""
-    return [each.words[: 4 if each.name in _SCRIPTS else 2] for each in commands]
+def _target(command: Command) -> list[bytes]:
+    """Return a command up to its first key."""
+    return command.words[: 4 if command.name in _SCRIPTS else 2]
+
+
+def _is_set_nx(command: Command) -> bool:
+    return command.name == "SET" and b"NX" in map(bytes.upper, command.words[3:])
+
+
+def _replies_to(request: Request, history: Sequence[Sequence[Command]]) -> list[list[Reply | None]]:
+    return [[each.reply for each in past] for past in history if request_of(past) == request]
 
 
 def _format_word(word: bytes) -> str:

@@ -63,6 +63,7 @@ class RaceResult:
         notes: What else you need to know to read the result.
         seconds: How long the search took.
         is_replay: Whether only one named order was asked for.
+        mistakes: The notes that suggest that the search didn't test what you meant it to.
     """
 
     orders_tried: int
@@ -73,6 +74,7 @@ class RaceResult:
     seconds: float
     is_replay: bool
     _replay: Callable[[str], RaceResult] = field(compare=False)
+    mistakes: tuple[str, ...] = ()
 
     @property
     def passed(self) -> bool:

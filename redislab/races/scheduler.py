@@ -8,7 +8,7 @@ thread, process or connection it comes from. All of this runs on the endpoint's 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from concurrent.futures import Future
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -24,6 +24,11 @@ from redislab.races.actors import Actor
 _WAKE_SECONDS = 0.05
 # No event announces that a connection has closed.
 _RECHECK_SECONDS = 0.05
+# An actor that takes so long between two commands may be waiting for something, with a timeout.
+_LONG_SECONDS = 0.1
+
+FalsePoll = tuple[int, kinds.Request]
+"""An actor, and a request that it repeats a few times without waiting for anybody."""
 
 
 @dataclass(frozen=True)
@@ -39,6 +44,7 @@ class Limits:
         settle_seconds: Commands that follow each other within this time are one round trip.
         overtaking: Whether an actor's command may overtake another's on a connection that they
             share, as it does if the other pauses before sending, or runs in a second process.
+        all_use_redis: Whether an actor that sends no command to the URL is a likely mistake.
     """
 
     max_orders: int = 5000
@@ -48,10 +54,11 @@ class Limits:
     stall_seconds: float = 1.0
     settle_seconds: float = 0.001
     overtaking: bool = True
+    all_use_redis: bool = True
 
     def __post_init__(self) -> None:
         for name, value in vars(self).items():
-            if name != "overtaking" and not value > 0:
+            if name not in {"overtaking", "all_use_redis"} and not value > 0:
                 raise ValueError(f"{name} must be positive, not {value!r}")
 
 
@@ -74,6 +81,7 @@ class Taken:
         commands: The commands that it sent, or whose replies it delivered.
         overtook: Whether they overtook another actor's on the same connection.
         finished: The actors that finished before the next step.
+        waited: The seconds until its actor went on, if that was long and others were held.
     """
 
     step: Step
@@ -81,6 +89,7 @@ class Taken:
     commands: list[Command]
     overtook: bool = False
     finished: list[int] = field(default_factory=list)
+    waited: float = 0.0
 
 
 @dataclass(eq=False)
@@ -125,6 +134,7 @@ class Scheduler(Interceptor):
     Args:
         actors: Who runs.
         limits: The bounds.
+        false_polls: The requests that are never postponed.
 
     Attributes:
         trace: The steps so far.
@@ -135,14 +145,17 @@ class Scheduler(Interceptor):
         has_timed_out: Whether a client gave up on a command, because it was held for too long.
     """
 
-    def __init__(self, actors: Sequence[Actor], limits: Limits) -> None:
+    def __init__(
+        self, actors: Sequence[Actor], limits: Limits, false_polls: Collection[FalsePoll] = ()
+    ) -> None:
         self.trace: list[Taken] = []
         self.outcomes: dict[int, Future[object]] = {}
         self.unfinished: list[int] = []
         self.gaps: list[str] = []
         self.shares_connection = False
         self.has_timed_out = False
-        self._actors, self._limits = actors, limits
+        self._actors, self._limits, self._false_polls = actors, limits, false_polls
+        self._wanted: int | None = None
         self._held: dict[int, _RoundTrip] = {}  # by actor, in the order of arrival
         self._done: set[int] = set()
         self._resumed: int | None = None
@@ -155,8 +168,9 @@ class Scheduler(Interceptor):
         self._is_holding = True
         try:
             while len(self.trace) < self._limits.max_steps and monotonic() < self._deadline:
-                await self._wait(lambda: bool(self._options()) or self._is_over())
                 wanted = plan[len(self.trace)] if len(self.trace) < len(plan) else None
+                self._wanted = wanted
+                await self._wait(lambda: bool(self._options()) or self._is_over())
                 if wanted in self._running():  # it may only be slower than last time
                     await self._wait_for(wanted)
                 if not (options := self._options()):
@@ -167,6 +181,24 @@ class Scheduler(Interceptor):
             await self._finish()
         finally:
             self._let_go()
+
+    def false_polls(self) -> set[FalsePoll]:
+        """Return the requests that this order has shown to be no polls."""
+        if self.unfinished or len(self.trace) >= self._limits.max_steps:
+            return set()
+        return {
+            (actor, request)
+            for actor in self.outcomes
+            for request in kinds.false_polls(self._history(actor))
+        }
+
+    def wait_for_held_message(self) -> float:
+        """Return how long an actor waited for a message that was published only afterward, or 0."""
+        for at, taken in enumerate(self.trace):
+            later = (x for x in self.trace[at:] if x.step.actor != taken.step.actor)
+            if taken.waited and any(kinds.reaches_subscriber(y) for x in later for y in x.commands):
+                return taken.waited
+        return 0.0
 
     def holds(self, commands: Sequence[Command]) -> bool:
         """Add commands to the round trip of the actor that must have sent them."""
@@ -236,10 +268,15 @@ class Scheduler(Interceptor):
 
     def _is_polling(self, actor: int) -> bool:
         poll, sends = self._held[actor].visible, [x for x in self.trace if x.step.kind == "send"]
-        own = [each.commands for each in sends if each.step.actor == actor]
+        if actor == self._wanted or (actor, kinds.request_of(poll)) in self._false_polls:
+            return False
         since = takewhile(lambda each: each.step.actor != actor, reversed(sends))
         has_news = any(kinds.may_end_poll(each.commands, poll) for each in since)
-        return kinds.is_polling(poll, own) and not has_news
+        return kinds.is_polling(poll, self._history(actor)) and not has_news
+
+    def _history(self, actor: int) -> list[list[Command]]:
+        """Return the commands of each round trip that an actor has sent."""
+        return [x.commands for x in self.trace if (x.step.actor, x.step.kind) == (actor, "send")]
 
     def _choose(self, options: list[Step], wanted: int | None) -> Step:
         last = self.trace[-1].step.actor if self.trace else None
@@ -250,7 +287,11 @@ class Scheduler(Interceptor):
         taken = Taken(step, options, self._held[actor].visible if actor in self._held else [])
         self.trace.append(taken)
         if step.kind != "send":
+            began = monotonic()
             await self._resume(actor)
+            seconds = monotonic() - began
+            if seconds > _LONG_SECONDS and len(options) > 1 and actor not in self._running():
+                taken.waited = seconds
             return
         taken.overtook = self._overtakes(actor)
         await self._send(actor)
@@ -268,8 +309,16 @@ class Scheduler(Interceptor):
             await self._wait(lambda: trip.is_answered)
         sent = {x: y for x, y in self._held.items() if y.is_sent}
         await self._wait(lambda: all(x.is_answered for x in sent.values()), _WAKE_SECONDS)
+        name = self._actors[actor].name
         if not trip.is_answered:
-            self.gaps.append(f"{self._actors[actor].name} waited in a blocking command")
+            self.gaps.append(f"{name} waited in a blocking command")
+        if len({each.connection for each in trip.visible}) > 1:
+            self.gaps.append(
+                f"{name} sent commands on several connections at once, and nothing was tried"
+                " between them. Await them one by one, or make each an actor"
+            )
+        if any(map(kinds.reaches_subscriber, trip.commands)):
+            self.gaps.append(f"{name} published to a subscriber, whose messages aren't held")
 
     async def _resume(self, actor: int) -> None:
         """Let an actor run until it sends commands, finishes or stalls."""

@@ -14,9 +14,10 @@ from time import monotonic
 from typing import TYPE_CHECKING, Any
 
 from redislab.races.actors import LETTERS, Actor, Caller, EventLoopError, names_of
-from redislab.races.commands import format_command
+from redislab.races.commands import format_command, reaches_subscriber
+from redislab.races.mistakes import EarlierData, Verdicts
 from redislab.races.result import REDIS, Order, RaceResult, Row, name_of, plan_of
-from redislab.races.scheduler import Limits, Scheduler, Step, Taken
+from redislab.races.scheduler import FalsePoll, Limits, Scheduler, Step, Taken
 
 if TYPE_CHECKING:
     from redislab.deployment import Deployment
@@ -98,6 +99,29 @@ class _Branch:
 
 
 @dataclass
+class _Tally:
+    """What the orders of one search have shown."""
+
+    orders: list[Order] = field(default_factory=list)
+    reasons: list[str] = field(default_factory=list)
+    senders: set[int] = field(default_factory=set)
+    words: set[bytes] = field(default_factory=set)
+    waits: dict[str, Taken] = field(default_factory=dict)  # each order's longest, by its name
+    is_shared: bool = False
+    has_subscriber: bool = False
+
+    def add(self, order: Order, scheduler: Scheduler) -> None:
+        commands = [command for each in scheduler.trace for command in each.commands]
+        self.orders.append(order)
+        self.senders |= {each.step.actor for each in scheduler.trace if each.commands}
+        self.words |= {word for each in commands for word in each.words[1:]}
+        self.is_shared |= scheduler.shares_connection
+        self.has_subscriber |= any(map(reaches_subscriber, commands))
+        if waits := [each for each in scheduler.trace if each.waited]:
+            self.waits[order.name] = max(waits, key=lambda each: each.waited)
+
+
+@dataclass
 class _Search:
     deployment: Deployment
     functions: Sequence[Callable[[], object]]
@@ -106,6 +130,7 @@ class _Search:
     limits: Limits
     loop: asyncio.AbstractEventLoop | None
     is_canceled: bool = False
+    false_polls: set[FalsePoll] = field(default_factory=set)
 
     def __post_init__(self) -> None:
         if not 2 <= len(self.functions) <= len(LETTERS):
@@ -117,63 +142,65 @@ class _Search:
     def run(self, name: str | None) -> RaceResult:
         plan = None if name is None else plan_of(name, len(self.functions))
         caller, start = Caller(self.loop), monotonic()
+        self._earlier, self._verdicts = EarlierData(self.deployment), Verdicts(self.check)
         with ExitStack() as stack:
             actors = [
                 stack.enter_context(closing(Actor(label, function, caller)))
                 for label, function in zip(names_of(self.functions), self.functions, strict=True)
             ]
             run = partial(self._run_order, actors, caller)
-            reasons: list[str] = []
-            runs = self._explore(run, reasons) if plan is None else self._replay(run, plan, reasons)
-            orders, is_shared, senders = [], False, set[int]()
-            for order, scheduler in runs:
-                orders.append(order)
-                reasons += dict.fromkeys(scheduler.gaps if plan is None else ())
-                is_shared |= scheduler.shares_connection
-                senders |= {each.step.actor for each in scheduler.trace if each.commands}
-        failed = [each for each in orders if each.failure]
-        shown = min(failed, key=_length) if failed else orders[0]
-        if not senders:
+            deadline = start + self.limits.max_seconds
+            tally = self._explore(run, deadline) if plan is None else _replay(run, plan)
+        failed = [each for each in tally.orders if each.failure]
+        shown = min(failed, key=_length) if failed else tally.orders[0]
+        if not tally.senders:
             message = _NO_COMMANDS_MESSAGE.format(*self.deployment.endpoint.address)
             raise RuntimeError(f"{message}. {shown.failure}".rstrip()) from shown.error
-        notes = tuple(_notes(shown, senders, is_shared=is_shared))
-        unique = tuple(dict.fromkeys(reasons))
-        seconds, is_replay = monotonic() - start, plan is not None
+        mistakes = (
+            *(_bypasses(shown, tally) if self.limits.all_use_redis else ()),
+            *self._earlier.mistakes(tally.words),
+            *self._verdicts.mistakes(),
+        )
         return RaceResult(
-            len(orders), len(failed), shown, unique, notes, seconds, is_replay, self.run
+            len(tally.orders),
+            len(failed),
+            shown,
+            tuple(dict.fromkeys(tally.reasons)),
+            (*mistakes, *_notes(shown, tally)),
+            monotonic() - start,
+            plan is not None,
+            self.run,
+            mistakes,
         )
 
-    def _explore(self, run: _Runner, reasons: list[str]) -> Iterator[tuple[Order, Scheduler]]:
-        limits, queue, tried = self.limits, [_Branch()], 0
-        deadline = monotonic() + limits.max_seconds
+    def _explore(self, run: _Runner, deadline: float) -> _Tally:
+        limits, queue, tally = self.limits, [_Branch()], _Tally()
+        reasons = tally.reasons
         while queue and not self.is_canceled:
-            branch = heapq.heappop(queue)
+            branch, tried = heapq.heappop(queue), len(tally.orders)
             is_spent = tried >= limits.max_orders or (tried and monotonic() >= deadline)
             if branch.is_redundant and (is_spent or tried >= _SMALL_SEARCH_ORDERS):
-                return
+                break
             if is_spent:
                 limit = "max_orders" if tried >= limits.max_orders else "max_seconds"
                 reasons.append(f"it reached {limit}={getattr(limits, limit):g}")
-                return
+                break
             order, scheduler = run([each.actor for each in branch.steps], not tried)
-            tried += 1
-            yield order, scheduler
+            tally.add(order, scheduler)
+            reasons += dict.fromkeys(scheduler.gaps)
             if scheduler.unfinished:
                 reasons.append("it stopped at an actor that hung, which would disturb other orders")
-                return
+                break
+            learned = scheduler.false_polls() - self.false_polls
+            if learned and not any(each.failure for each in tally.orders):
+                self.false_polls |= learned
+                return self._explore(run, deadline)  # the orders so far have postponed them
             if tuple(each.step for each in scheduler.trace[: len(branch.steps)]) != branch.steps:
                 reasons.append(_VARYING_REASON)
                 continue
             for each in _branches(scheduler.trace, branch):
                 heapq.heappush(queue, each)
-
-    def _replay(
-        self, run: _Runner, plan: list[int], reasons: list[str]
-    ) -> Iterator[tuple[Order, Scheduler]]:
-        order, scheduler = run(plan, True)
-        if order.name != name_of(plan):
-            reasons.append(f"the actors no longer fit {name_of(plan)}, and ran as {order.name}")
-        yield order, scheduler
+        return tally
 
     def _run_order(
         self, actors: Sequence[Actor], caller: Caller, plan: Sequence[int], is_first: bool
@@ -181,8 +208,11 @@ class _Search:
         self.deployment.faults.cold_cache()
         if self.setup is not None:
             caller.call(self.setup)
+            if is_first:
+                self._earlier.note_setup()
         stall_seconds = self.limits.stall_seconds * (_WARM_UP_FACTOR if is_first else 1)
-        scheduler = Scheduler(actors, replace(self.limits, stall_seconds=stall_seconds))
+        limits = replace(self.limits, stall_seconds=stall_seconds)
+        scheduler = Scheduler(actors, limits, self.false_polls)
         endpoint = self.deployment.endpoint
         with endpoint.intercepting(scheduler):
             endpoint.thread.call(scheduler.run(plan))
@@ -194,24 +224,45 @@ class _Search:
         order = _order_of(scheduler, [each.name for each in actors], self.limits)
         if isinstance(order.error, EventLoopError):
             raise order.error
-        return order if order.failure else self._checked(order, caller), scheduler
+        if not order.failure:
+            order = self._checked(order, caller)
+        waited = min(scheduler.wait_for_held_message(), stall_seconds) if order.failure else 0
+        if waited > _LEAST_STALL_SECONDS:
+            # A subscriber that gave up while we held its publisher has found no race.
+            before, self.limits = self.limits, replace(self.limits, stall_seconds=waited / 4)
+            again = self._run_order(actors, caller, plan, False)
+            if not again[0].failure:
+                return again
+            self.limits = before
+        return order, scheduler
 
     def _checked(self, order: Order, caller: Caller) -> Order:
         arguments = [list(order.results)] if _takes_argument(self.check) else []
         try:
-            verdict = caller.call(self.check, *arguments)
+            with self._verdicts.watching(self.deployment.endpoint):
+                verdict = caller.call(self.check, *arguments)
         except AssertionError as error:
             failure = f"The check failed: {error}" if str(error) else "The check failed."
             return replace(order, failure=failure, error=error)
         except BaseException as error:
             error.add_note(f"The check raised this after the order {order.name}:\n{_table(order)}")
             raise
+        self._verdicts.add(order.name, verdict)
         if verdict is None or verdict:
             return order
         return replace(order, failure=f"The check returned {verdict!r}.")
 
 
 _Runner = Callable[[Sequence[int], bool], tuple[Order, Scheduler]]
+
+
+def _replay(run: _Runner, plan: list[int]) -> _Tally:
+    tally = _Tally()
+    order, scheduler = run(plan, True)
+    tally.add(order, scheduler)
+    if order.name != name_of(plan):
+        tally.reasons.append(f"the actors no longer fit {name_of(plan)}, and ran as {order.name}")
+    return tally
 
 
 def _branches(trace: Sequence[Taken], parent: _Branch) -> Iterator[_Branch]:
@@ -271,13 +322,25 @@ def _length(order: Order) -> tuple[bool, int, int, int, str]:
     return order.overtakes, len(steps), order.name.count("-"), len(order.rows), order.name
 
 
-def _notes(shown: Order, senders: set[int], *, is_shared: bool) -> Iterator[str]:
+def _bypasses(shown: Order, tally: _Tally) -> Iterator[str]:
+    """Describe the actors without commands, unless they may be waiting for a message."""
     for actor, name in enumerate(shown.actors):
-        if actor not in senders:
-            yield f"{name} sent no command to the URL."
+        if actor not in tally.senders and not tally.has_subscriber:
+            yield (
+                f"{name} sent no command to the URL, so it ran as one step. If it uses Redis, point"
+                " its client at the URL. If not, pass all_use_redis=False."
+            )
+
+
+def _notes(shown: Order, tally: _Tally) -> Iterator[str]:
     if shown.failure and shown.name.count("-") < len(shown.actors):
         yield "The actors don't overlap here. If that should pass, does `setup` reset all state?"
-    if is_shared:
+        if wait := tally.waits.get(shown.name):
+            yield (
+                f"{shown.actors[wait.step.actor]} took {wait.waited:.1f} s while the others were"
+                " held. If it was waiting for one of them, pass a shorter stall_seconds than that."
+            )
+    if tally.is_shared:
         yield "The actors share a connection, so orders that would swap its replies were skipped."
     if shown.failure and shown.overtakes:
         yield (

@@ -30,13 +30,17 @@ class IncompleteSearchWarning(UserWarning):
     """No order failed, but there are orders that weren't tried."""
 
 
+class InconclusiveSearchWarning(UserWarning):
+    """No order failed, but probably because of a mistake in the test."""
+
+
 @pytest.fixture
 def find_race(redis_lab: object, _redislab_deployment: Deployment) -> Callable[..., RaceResult]:
     """Return `find_race(*actors, check, setup=None, order=None, raises=True, **limits)`.
 
     It fails the test with the shortest failing order, and warns if it passes without having tried
-    every order. With `raises=False` it only returns the result. Redis is emptied before each order,
-    so write your data in `setup`.
+    every order or with a likely mistake. With `raises=False` it only returns the result. Redis is
+    emptied before each order, so write your data in `setup`.
     """
     from redislab import races
 
@@ -68,6 +72,8 @@ def find_race_async(
 def _enforced(result: RaceResult) -> RaceResult:
     __tracebackhide__ = True
     result.raise_if_failed()
+    if result.mistakes:
+        warnings.warn(repr(result), InconclusiveSearchWarning, stacklevel=3)
     if not result.is_complete:
         warnings.warn(repr(result), IncompleteSearchWarning, stacklevel=3)
     return result

@@ -28,11 +28,41 @@ def command(line, reply=b""):
         ("GET page", [("GET page", NIL)], False),
         ("GET page", [("GET page", NIL), ("PTTL lock", b":9\r\n"), ("GET page", NIL)], True),
         ("GET page", [("GET page", NIL), ("GET page", ONE)], False),
+        ("SET lock b", [("SET lock a NX", NIL)], False),
+        ("HSET cart z 1", [("HSET cart x 1", OK), ("HSET cart y 1", OK)], False),
+        ("ZCOUNT jobs 0 1.7", [("ZCOUNT jobs 0 1.5", NIL), ("ZCOUNT jobs 0 1.6", NIL)], True),
     ],
 )
 def test_only_a_repeated_request_with_no_news_is_polling(line, history, is_polling):
     round_trips = [[command(*each)] for each in history]
     assert commands.is_polling([command(line)], round_trips) is is_polling
+
+
+@pytest.mark.parametrize(
+    ("history", "is_false"),
+    [
+        ([("GET a", NIL)] * 3 + [("SET b 1", OK)], True),
+        ([("GET a", NIL)] * 2, False),
+        ([("GET a", NIL)] * 3 + [("GET a", ONE)], False),
+        ([("GET a", NIL), ("GET b", NIL)] * 3 + [("GET a", NIL), ("GET b", ONE)], False),
+    ],
+)
+def test_an_actor_that_goes_on_without_news_was_not_polling(history, is_false):
+    found = commands.false_polls([[command(*each)] for each in history])
+    assert found == ({commands.request_of([command("GET a")])} if is_false else set())
+
+
+@pytest.mark.parametrize(
+    ("line", "reply", "reaches"),
+    [
+        ("PUBLISH news a", b":10\r\n", True),
+        ("PUBLISH news a", b":0\r\n", False),
+        ("PUBLISH news", b"-ERR wrong number\r\n", False),
+        ("INCR n", b":1\r\n", False),
+    ],
+)
+def test_only_a_message_with_a_receiver_reaches_a_subscriber(line, reply, reaches):
+    assert commands.reaches_subscriber(command(line, reply)) is reaches
 
 
 @pytest.mark.parametrize(

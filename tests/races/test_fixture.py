@@ -36,6 +36,11 @@ def test_unfinished(find_race, actors):
     find_race(*actors, check=lambda: True, max_orders=1)
 
 
+def test_erased_data(find_race, actors, client):
+    client.set("n", 5)
+    find_race(*actors, check=lambda: True, order="b3-a3")
+
+
 def test_async_race(find_race_async, actors):
     with pytest.raises(AssertionError, match="1 of 1 order failed"):
         asyncio.run(find_race_async(*actors, check=lambda: False, order="b3-a3"))
@@ -47,5 +52,6 @@ def test_a_failure_raises_and_an_incomplete_search_warns(pytester, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
     pytester.makepyfile(TESTS)
     run = pytester.runpytest_subprocess("-p", "redislab.testing", "--redislab-topology=single")
-    run.assert_outcomes(failed=1, passed=3, warnings=1)
+    run.assert_outcomes(failed=1, passed=4, warnings=2)
     run.stdout.fnmatch_lines(['E*To replay it, pass order="b3-a3".', "*it reached max_orders=1"])
+    run.stdout.fnmatch_lines(["*InconclusiveSearchWarning*", "*write them in `setup`."])
