@@ -6,6 +6,7 @@ and a collapsed cell writes the other files.
 
 import hashlib
 import os.path
+import re
 from base64 import b64encode
 from collections.abc import Collection, Sequence
 from pathlib import Path
@@ -15,7 +16,7 @@ from urllib.parse import quote, unquote, urlsplit
 from nbformat.v4 import new_code_cell, new_markdown_cell
 
 from book.tools.lessons import Lesson, page_name, pages
-from book.tools.links import Link, find_links, replace_links
+from book.tools.links import Link, find_html, find_links, replace_links
 from book.tools.published import page_files
 from book.tools.reader_notebooks import how_to_run, insert_after_title, reader_copy
 from book.tools.solutions import read_notebook
@@ -35,6 +36,8 @@ _ATTACHMENT_TYPES = {
     ".png": "image/png",
     ".webp": "image/webp",
 }
+
+_IMAGE_SOURCE = re.compile(r"""(<img\b[^>]*?\ssrc=["'])([^"':]+)(?=["'])""")
 
 _WRITE_FILES = """\
 # {label}
@@ -79,22 +82,29 @@ def downloaded_notebook(lesson: Lesson, repository: str | None, website: str = "
 
 def _attach_images(cell: Any, lesson: Lesson, files: Collection[Path]) -> list[Path]:
     """Make attachments of the files that a cell shows as images, in place, and return those."""
-    attached, targets = [], {}
-    for link in _local_links(cell) if "![" in cell.source else ():
-        file = _linked_path(link, lesson)
-        if link.is_image and file in files and (kind := _ATTACHMENT_TYPES.get(file.suffix.lower())):
-            content = file.read_bytes()
-            name = hashlib.sha256(content).hexdigest()[:12] + file.suffix  # needs no quoting
-            cell.setdefault("attachments", {})[name] = {kind: b64encode(content).decode()}
-            targets[link] = f"attachment:{name}"
-            attached.append(file)
-    cell.source = replace_links(cell.source, targets)
+    attached = []
+
+    def attach(target: str) -> str:
+        file = _linked_path(target, lesson)
+        if file not in files or not (kind := _ATTACHMENT_TYPES.get(file.suffix.lower())):
+            return target
+        content = file.read_bytes()
+        name = hashlib.sha256(content).hexdigest()[:12] + file.suffix  # needs no quoting
+        cell.setdefault("attachments", {})[name] = {kind: b64encode(content).decode()}
+        attached.append(file)
+        return f"attachment:{name}"
+
+    images = [x for x in _local_links(cell) if x.is_image] if "![" in cell.source else []
+    cell.source = replace_links(cell.source, {each: attach(each.target) for each in images})
+    for html in find_html(cell.source) if "<img" in cell.source else ():
+        changed = _IMAGE_SOURCE.sub(lambda found: found[1] + attach(found[2]), html)
+        cell.source = cell.source.replace(html, changed)
     return attached
 
 
 def _new_target(link: Link, lesson: Lesson, written: Collection[Path], website: str) -> str | None:
     """Return a target that works from the reader's folder, or None if there is none."""
-    path, root = _linked_path(link, lesson), _root(lesson)
+    path, root = _linked_path(link.target, lesson), _root(lesson)
     if path in written:
         return quote(_relative(path, lesson.path.parent))
     if website and (page := page_name(_relative(path, root))) in pages(root):
@@ -109,8 +119,8 @@ def _local_links(cell: Any) -> list[Link]:
     return [link for link, url in parts.items() if url.path and not (url.scheme or url.netloc)]
 
 
-def _linked_path(link: Link, lesson: Lesson) -> Path:
-    path = unquote(urlsplit(link.target).path)
+def _linked_path(target: str, lesson: Lesson) -> Path:
+    path = unquote(urlsplit(target).path)
     folder = _root(lesson) if path.startswith("/") else lesson.path.parent
     return Path(os.path.normpath(folder / path.lstrip("/")))
 

@@ -35,6 +35,12 @@ def find_links(text: str) -> list[Link]:
     return found
 
 
+def find_html(text: str) -> list[str]:
+    """Return a text's HTML blocks and tags, except those in code."""
+    tokens = [each for block in MarkdownIt().parse(text) for each in block.children or [block]]
+    return [each.content.strip() for each in tokens if each.type in {"html_block", "html_inline"}]
+
+
 def replace_links(text: str, targets: Mapping[Link, str | None]) -> str:
     """Return the text with new targets for these links. None makes a link plain text."""
     edits = []

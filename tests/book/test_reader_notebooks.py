@@ -90,6 +90,18 @@ def test_download_of_a_saved_run_has_no_outputs_and_names_the_repository(write_l
     assert cell.metadata.jupyter.source_hidden
 
 
+@pytest.mark.parametrize("text", ["{}", "A shelf: {} Look.", "<center>\n{}\n</center>"])
+def test_download_attaches_an_html_image(write_lesson, text):
+    tag = '<img width="200" src="shelf.png">'
+    cells = download(
+        write_lesson(with_prose(text.format(tag) + '\n\n`<img src="shelf.png">`'))
+    ).cells
+    [cell] = [each for each in cells if "attachments" in each]
+    [name] = cell.attachments
+    assert tag.replace("shelf.png", f"attachment:{name}") in cell.source
+    assert '`<img src="shelf.png">`' in cell.source
+
+
 def test_download_writes_the_files_that_it_uses_and_keeps_a_readers_own(write_lesson, tmp_path):
     code = 'open("stock.csv"), open("large.bin"), open("../shared.csv")'
     lesson = write_lesson(with_prose("![A shelf](shelf.png) [prices](data/价格.bin)", code))
