@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-import dis
+import ast
+import inspect
 from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
-from itertools import islice, pairwise
+from itertools import islice
+from textwrap import dedent
 from typing import TYPE_CHECKING, Any
 from weakref import WeakKeyDictionary
 
@@ -105,7 +107,10 @@ def _returns_a_value(function: Callable[..., object]) -> bool:
     code = getattr(getattr(function, "func", function), "__code__", None)
     if code is None or any("assert" in name for name in code.co_names):
         return False
-    return any(
-        step.opname == "RETURN_VALUE" and (before.opname, before.argval) != ("LOAD_CONST", None)
-        for before, step in pairwise(dis.get_instructions(code))
-    )
+    if code.co_name == "<lambda>":
+        return True
+    try:
+        tree = ast.parse(dedent(inspect.getsource(code)))
+    except (OSError, SyntaxError):
+        return False
+    return any(isinstance(each, ast.Return) and each.value for each in ast.walk(tree))
