@@ -15,6 +15,7 @@ from urllib.parse import quote, unquote, urlsplit
 
 from nbformat.v4 import new_code_cell, new_markdown_cell
 
+from book.tools.admonitions import admonitions_as_quotes
 from book.tools.lessons import Lesson, page_name, pages
 from book.tools.links import Link, find_html, find_links, replace_links
 from book.tools.published import page_files
@@ -68,6 +69,8 @@ def downloaded_notebook(lesson: Lesson, repository: str | None, website: str = "
         cell.outputs, cell.execution_count = [], None
     folder, files = lesson.path.parent, page_files(_root(lesson), lesson.name)
     prose = [cell for cell in notebook.cells if cell.cell_type == "markdown"]
+    for cell in prose:
+        cell.source = admonitions_as_quotes(cell.source)
     attached = {file for cell in prose for file in _attach_images(cell, lesson, files)}
     needed = [x for x in files if x not in attached or any(x.name in cell.source for cell in code)]
     written = [x for x in needed if folder in x.parents and x.stat().st_size <= FILE_BYTES_MAX]

@@ -90,6 +90,26 @@ def test_download_of_a_saved_run_has_no_outputs_and_names_the_repository(write_l
     assert cell.metadata.jupyter.source_hidden
 
 
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        (
+            ":::{warning}\nOne.\n\nTwo.\n:::\nAfter.",
+            "> **Warning**\n>\n> One.\n>\n> Two.\n\nAfter.",
+        ),
+        ("```{admonition} Why?\n:class: tip\nSo.\n```", "> **Why?**\n>\n> So.\n"),
+        ("- :::{tip} One.\n  Two.\n  :::", "- > **Note**\n  >\n  > One.\n  > Two.\n  "),
+        (
+            "::::{note}\n:::{danger}\nNo.\n:::\n::::",
+            "> **Note**\n>\n> > **Warning**\n> >\n> > No.\n",
+        ),
+        ("````md\n```{note}\nAn example.\n```\n````", None),
+    ],
+)
+def test_download_has_an_admonition_as_a_quote(write_lesson, text, expected):
+    assert download(write_lesson(with_prose(text))).cells[-1].source == (expected or text)
+
+
 @pytest.mark.parametrize("text", ["{}", "A shelf: {} Look.", "<center>\n{}\n</center>"])
 def test_download_attaches_an_html_image(write_lesson, text):
     tag = '<img width="200" src="shelf.png">'

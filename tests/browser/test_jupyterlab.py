@@ -235,6 +235,11 @@ def wait_for_replay(workbench, index, selector):
     controls = "[data-control], .rl-cli, :not(.rl-questions) > .rl-commit:not([hidden])"
     script = "return cells[arguments[0]].node.querySelector(arguments[1])"
     assert workbench.run(script, index, f"{selector} :is({controls})") is None
+    icons = "[...cells[arguments[0]].node.querySelectorAll('.jupyter-widgets-disconnected')]"
+    shown = (
+        f"return {icons}.filter((each) => getComputedStyle(each, '::before').display !== 'none')"
+    )
+    assert workbench.run(shown, index) == []
 
 
 def wait_for_missing_widgets(workbench, views):

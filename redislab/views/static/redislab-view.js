@@ -472,7 +472,9 @@ function watchKernel(model, onGone) {
 
 /** anywidget's entry: draw the live view, and replace it with its replay when the kernel is gone. */
 async function render({ model, el }) {
-  const hideCopy = html("style", {}, `.rl-saved[data-widget="${model.get("comm_id")}"] { display: none; }`);
+  // Our notice explains a missing kernel, so the broken-link icon of ipywidgets is hidden too.
+  const duplicates = `.rl-saved[data-widget="${model.get("comm_id")}"], .jupyter-widgets-disconnected:has(.rl-stopped)::before`;
+  const hideCopy = html("style", {}, `${duplicates} { display: none; }`);
   let isGone = false;
   let drawn = null; // what `connect` returns
   let queue = Promise.resolve();
