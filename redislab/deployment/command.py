@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import argparse
 import errno
-import inspect
 import os
 import re
 import shutil
@@ -12,18 +11,20 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 from itertools import takewhile
 from textwrap import fill
-from typing import Any
 
 from redislab.deployment.control import ControlPort, help_lines
 from redislab.deployment.deployment import Deployment
+from redislab.deployment.evidence import Evidence, likely_cause
+from redislab.deployment.options import add_options, deployment_arguments
 from redislab.deployment.scripting import missing_lua
 from redislab.deployment.signals import Signals
 from redislab.deployment.topologies import TOPOLOGIES
 from redislab.worlds.base import WorldError
+from redislab.worlds.real.workspace import Workspace
 
 # The environment variable for each field of `Addresses`, and for the control port.
 VARIABLES = {
@@ -33,12 +34,16 @@ VARIABLES = {
     "sentinels": "REDIS_SENTINELS",
     "service": "REDIS_SERVICE",
     "nodes": "REDIS_NODES",
+    "reader_url": "REDIS_READER_URL",
+    "username": "REDIS_USERNAME",
+    "password": "REDIS_PASSWORD",
+    "ca_file": "REDIS_CA_FILE",
     "control": "REDISLAB_CONTROL_URL",
 }
 # As in a shell.
 NOT_EXECUTABLE, NOT_FOUND, SIGNALED = 126, 127, 128
 
-_LAB_OPTIONS = ("replicas", "sentinels", "password")
+_TOPOLOGY_OPTIONS = ("replicas", "sentinels", "service")
 _PORT_MAX = 65535
 _SIGNAL_POLL_SECONDS = 0.05
 _DESCRIPTION = """\
@@ -47,17 +52,22 @@ for faults. Run until Ctrl-C, or run COMMAND and return its exit code. COMMAND
 gets the addresses in these environment variables:
 
 {variables}
+
+If a fault is followed by no traffic, COMMAND probably uses another server,
+so you get a warning, which --strict turns into a failure.
 """
 _EPILOG = """\
 The control port takes these commands from redis-cli or any other Redis client.
 A fault replies OK once it has taken effect, and lasts until HEAL or RESET.
 Without a node, it hits the master, or the first one if there are several.
+An optional argument can be skipped with *, as in LOSE-REPLY * mykey.
 
 {commands}
 
 examples:
   redislab up --control-port 7000         then: redis-cli -p 7000 failover
   redislab up -- npm test
+  redislab up --tls --env NODE_EXTRA_CA_CERTS=ca_file -- npm test
   redislab up cluster --env SEED_NODES=nodes -- go test ./...
 
 To play an incident of chapter 8 instead, see `redislab up --incident --help`.
@@ -77,10 +87,11 @@ def main(argv: list[str]) -> int:
     options, command = _parse(argv)
     if command and not (shutil.which(command[0]) or os.path.exists(command[0])):  # noqa: PTH110
         return _fail(f"{command[0]}: command not found", NOT_FOUND)
+    report = _Report(options)
     with Signals() as signals, ExitStack() as running:
         try:
             with signals.interrupting():
-                deployment, control = _start(options, running)
+                deployment, control = _start(options, running, report)
                 variables = _variables(deployment, control, options.env)
                 banner = _banner(options, variables, control.port, is_alone=not command)
                 output = sys.stderr if command else sys.stdout
@@ -94,27 +105,50 @@ def main(argv: list[str]) -> int:
             return SIGNALED + signals.received[0] if command else 0
         except (OSError, ValueError, RuntimeError, WorldError) as error:
             return _fail(str(error), 1)
-        return _run(command, {**os.environ, **variables}, signals)
+        code = _run(command, {**os.environ, **variables}, signals)
+        report(control.controller.evidence)
+        return code or int(options.strict and report.has_warned)
 
 
-def _start(options: argparse.Namespace, running: ExitStack) -> tuple[Deployment, ControlPort]:
-    with _naming_port("--port", options.port):
-        deployment = Deployment(
-            options.topology, options.world, port=options.port, **_lab_arguments(options)
-        )
-        running.enter_context(deployment)
-    with _naming_port("--control-port", options.control_port):
-        return deployment, running.enter_context(ControlPort(deployment, options.control_port))
+class _Report:
+    """Prints what a test should know: at each `RESET`, and when the command has ended."""
+
+    def __init__(self, options: argparse.Namespace) -> None:
+        self.has_warned = False
+        self._options = options
+
+    def __call__(self, evidence: Evidence) -> None:
+        options = self._options
+        lines = [*evidence.lost_replies(), *evidence.later_commands("redislab up", "--server")]
+        if problem := evidence.unnoticed_faults(uses_nodes=True):
+            names = [VARIABLES["url"], *(name for name, _ in options.env)]
+            cause = likely_cause(names, "--env NAME", has_tls=bool(options.tls))
+            lines.append(f"warning: {problem} {cause}")
+            self.has_warned = True
+        sys.stderr.write("".join(f"redislab up: {line}\n" for line in lines))
+
+
+def _start(
+    options: argparse.Namespace, running: ExitStack, report: _Report
+) -> tuple[Deployment, ControlPort]:
+    ports = {"port": options.port, "reader_port": options.reader_port}
+    with _naming_port(options, ("port", "reader_port", "bind")):
+        arguments = ports | deployment_arguments(options)
+        deployment = running.enter_context(Deployment(options.topology, options.world, **arguments))
+    with _naming_port(options, ("control_port",)):
+        control = ControlPort(deployment, options.control_port, report)
+    return deployment, running.enter_context(control)
 
 
 @contextmanager
-def _naming_port(option: str, port: int) -> Iterator[None]:
+def _naming_port(options: argparse.Namespace, names: Collection[str]) -> Iterator[None]:
+    given = [f"--{x.replace('_', '-')} {getattr(options, x)}" for x in names if getattr(options, x)]
     try:
         yield
     except OSError as error:
-        if not port or error.errno not in {errno.EADDRINUSE, errno.EACCES}:
+        if not given or error.errno not in {errno.EADDRINUSE, errno.EACCES, errno.EADDRNOTAVAIL}:
             raise
-        raise OSError(f"can't listen on {option} {port}: {os.strerror(error.errno)}") from None
+        raise OSError(f"can't listen on {' or '.join(given)}: {os.strerror(error.errno)}") from None
 
 
 def _variables(
@@ -165,12 +199,18 @@ def _run(command: list[str], environment: Mapping[str, str], signals: Signals) -
         if not _came_from_keyboard(number):  # then the command has received it, too
             send(number)
 
+    # If this process gets SIGKILL, a watchdog ends the command. A negative ID is a process group.
+    watchdog, target = Workspace(), -child.pid if has_own_group else child.pid
+    watchdog.ensure_directory("command")
+    watchdog.register_process(target)
     early, signals.action = list(signals.received), forward
     for number in early:
         send(number)
     # Python runs a handler in the main thread, which a signal to another thread doesn't wake.
     while child.poll() is None:
         time.sleep(_SIGNAL_POLL_SECONDS)
+    watchdog.unregister_process(target)
+    watchdog.close()
     code = child.returncode
     signals.action = None
     return code if code >= 0 else SIGNALED - code
@@ -196,10 +236,6 @@ def _fail(message: str, code: int) -> int:
     return code
 
 
-def _lab_arguments(options: argparse.Namespace) -> dict[str, Any]:
-    return {name: value for name in _LAB_OPTIONS if (value := getattr(options, name)) is not None}
-
-
 def _parse(argv: list[str]) -> tuple[argparse.Namespace, list[str]]:
     """Return the options and the command, or exit with a message."""
     end = argv.index("--") if "--" in argv else len(argv)
@@ -214,20 +250,17 @@ def _parse(argv: list[str]) -> tuple[argparse.Namespace, list[str]]:
         parser.error(f"unrecognized arguments: {' '.join(unknown)}. A command goes after --")
     if argv[end:] == ["--"]:
         parser.error("expected a command after --")
-    if options.port and options.port == options.control_port:
-        parser.error("--port and --control-port must differ")
-    for name in _lab_arguments(options):
-        if options.topology not in (suitable := _topologies_with(name)):
+    ports = [each for each in (options.port, options.reader_port, options.control_port) if each]
+    if len(set(ports)) < len(ports):
+        parser.error("--port, --reader-port and --control-port must differ")
+    for name in (each for each in _TOPOLOGY_OPTIONS if getattr(options, each) is not None):
+        suitable = [topology for topology, each in TOPOLOGIES.items() if each.takes(name)]
+        if options.topology not in suitable:
             parser.error(f"--{name} is only for these topologies: {', '.join(suitable)}")
+    if options.server and options.world == "live":
+        parser.error("--server runs a real program, so it doesn't go with --world live")
+    options.world = options.world or ("redis" if options.server else "live")
     return options, argv[end + 1 :]
-
-
-def _topologies_with(argument: str) -> list[str]:
-    return [
-        name
-        for name, each in TOPOLOGIES.items()
-        if argument in inspect.signature(each.lab_class).parameters
-    ]
 
 
 def _parser() -> argparse.ArgumentParser:
@@ -251,14 +284,23 @@ def _parser() -> argparse.ArgumentParser:
     add(
         "--world",
         choices=("live", "redis"),
-        default="live",
-        help="redislab's own servers, or the real programs (default: %(default)s)",
+        help="redislab's own servers, or the real programs (default: live)",
     )
-    for option, what in (("--port", "the port of the URL"), ("--control-port", "the control port")):
-        add(option, type=_port, default=0, metavar="N", help=f"{what} (default: a free one)")
-    add("--replicas", type=int, metavar="N", help="the replicas of each master (default: 1)")
-    add("--sentinels", type=int, metavar="N", help="the Sentinels (default: 1, or 3 in a stack)")
-    add("--password", help="the password of the servers; the URL includes it")
+    ports = {
+        "": "the port of the URL",
+        "reader-": "that of the reader URL",
+        "control-": "the control port",
+    }
+    for prefix, what in ports.items():
+        add(
+            f"--{prefix}port",
+            type=_port,
+            default=0,
+            metavar="N",
+            help=f"{what} (default: a free one)",
+        )
+    add_options(add)
+    add("--strict", action="store_true", help="exit with 1 if a fault never reached COMMAND")
     add(
         "--env",
         type=_assignment,

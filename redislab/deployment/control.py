@@ -12,13 +12,16 @@ from collections.abc import Callable, Sequence
 from contextlib import nullcontext, suppress
 from dataclasses import dataclass
 from difflib import get_close_matches
+from functools import partial
 from threading import Lock, Thread
 from typing import TYPE_CHECKING, Self
 
 import redis
 
 from redislab import __version__
-from redislab.deployment.faults import LATENCY_SECONDS_MAX, SIDES, Fault
+from redislab.deployment.evidence import Evidence
+from redislab.labs.core.faults.faults import LATENCY_SECONDS_MAX, Fault
+from redislab.labs.core.faults.table import COMMAND_FAULTS, FaultType
 from redislab.wire import resp
 from redislab.wire.requests import ProtocolError, RequestParser
 from redislab.worlds.base import WorldError
@@ -26,6 +29,8 @@ from redislab.worlds.real.ports import LOCALHOST, free_port
 
 if TYPE_CHECKING:
     from redislab.deployment.deployment import Deployment
+
+Report = Callable[[Evidence], None]
 
 REQUEST_BYTES_MAX = 4096
 
@@ -38,16 +43,25 @@ _INFO = b"# Server\r\nredis_version:%b\r\nredis_mode:standalone\r\nredislab_vers
 _INFO += b"\r\n# Persistence\r\nloading:0\r\n\r\n# Replication\r\nrole:master\r\n"
 # A browser lets any web page send an HTTP request here, whose body would be read as commands.
 _HTTP_WORDS = frozenset({"POST", "HOST:"})
-_READ_ONLY = frozenset({"STATUS", "HELP"})
+_READ_ONLY = frozenset({"STATUS", "FAULTS", "HELP"})
 _NO_PASSWORD = "the control port has no password"  # noqa: S105
 _SHUTDOWN_POLL_SECONDS = 0.05
 
 
 class Controller:
-    """Runs the commands of `COMMANDS` on a deployment, one at a time."""
+    """Runs the commands of `COMMANDS` on a deployment, one at a time.
 
-    def __init__(self, deployment: Deployment) -> None:
-        self._deployment = deployment
+    Args:
+        deployment: The deployment.
+        report: Called before each `RESET`, with what has happened since the previous one.
+
+    Attributes:
+        evidence: What has happened since then.
+    """
+
+    def __init__(self, deployment: Deployment, report: Report = lambda _evidence: None) -> None:
+        self.evidence = Evidence(deployment.lab)
+        self._deployment, self._report = deployment, report
         self._lock = Lock()
         self._losses: list[Fault] = []
 
@@ -69,40 +83,11 @@ class Controller:
         with nullcontext() if name.upper() in _READ_ONLY else self._lock:
             return command.run(self, *arguments)
 
-    def _failover(self, *words: str) -> None:
-        nodes = [word for word in words if word.upper() != "NOWAIT"]
-        if len(nodes) > 1:
-            raise ValueError(f"expected NOWAIT, not {nodes[1]!r}")
-        self._deployment.faults.failover(*nodes, wait=len(nodes) == len(words))
-
-    def _switchover(self, node: str | None = None) -> None:
-        self._deployment.faults.switchover(node)
-
-    def _crash(self, node: str | None = None) -> None:
-        self._deployment.faults.crash(node)
-
-    def _freeze(self, node: str | None = None) -> None:
-        self._deployment.faults.freeze(node)
-
-    def _partition(self, side: str = SIDES[0], node: str | None = None) -> None:
-        if side.lower() == "client" and node is not None:
-            raise ValueError("the side 'client' is cut off from all nodes, so it takes no node")
-        self._deployment.faults.partition(side.lower(), node)
-
-    def _latency(self, milliseconds: str) -> None:
-        limit = LATENCY_SECONDS_MAX * 1000
-        if not re.fullmatch(r"[0-9]+(\.[0-9]+)?", milliseconds) or float(milliseconds) > limit:
-            raise ValueError(f"latency must be 0 to {limit:g} milliseconds, not {milliseconds!r}")
-        self._deployment.faults.latency(float(milliseconds) / 1000)
-
-    def _lose_reply(self, command: str | None = None) -> None:
-        self._losses.append(self._deployment.faults.lose_reply(command))
-
-    def _full_memory(self) -> None:
-        self._deployment.faults.full_memory()
-
-    def _cold_cache(self) -> None:
-        self._deployment.faults.cold_cache()
+    def _inject(self, *words: str, row: FaultType) -> None:
+        arguments = _fault_arguments(row, words)
+        fault: Fault = getattr(self._deployment.faults, row.method)(**arguments)
+        if row.needs_url:
+            self._losses.append(fault)
 
     def _heal(self) -> None:
         missed = []
@@ -117,7 +102,14 @@ class Controller:
 
     def _start_over(self) -> None:
         self._losses.clear()
+        self._report(self.evidence)
         self._deployment.reset()
+        self.evidence = Evidence(self._deployment.lab)
+
+    def _faults(self) -> list[str]:
+        active = self._deployment.faults.active
+        lines = [" ".join([name.removeprefix("faults."), *hosts]) for name, hosts in active]
+        return lines + self.evidence.lost_replies()
 
     def _status(self) -> list[str]:
         lab, masters = self._deployment.lab, self._deployment.faults.masters()
@@ -152,22 +144,45 @@ class ControlCommand:
         return self.usage.split()[1:]
 
 
+def _fault_arguments(row: FaultType, words: Sequence[str]) -> dict[str, object]:
+    """Return the keyword arguments for a fault's method. "*" skips an optional one."""
+    names, arguments = re.findall(r"\w+", row.arguments), dict[str, object]()
+    if "NOWAIT" in names:
+        nodes = [word for word in words if word.upper() != "NOWAIT"]
+        if len(nodes) >= len(names):
+            raise ValueError(f"expected NOWAIT, not {nodes[-1]!r}")
+        arguments["wait"], words = len(nodes) == len(words), nodes
+    given = {name: word for name, word in zip(names, words, strict=False) if word != "*"}
+    if "milliseconds" in names:
+        arguments["seconds"] = _seconds(given.pop("milliseconds", "*"))
+    if "side" in given:
+        given["side"] = given["side"].lower()
+        if given["side"] == "client" and "node" in given:
+            raise ValueError("the side 'client' is cut off from all nodes, so it takes no node")
+    return arguments | given
+
+
+def _seconds(milliseconds: str) -> float:
+    limit = LATENCY_SECONDS_MAX * 1000
+    if not re.fullmatch(r"[0-9]+(\.[0-9]+)?", milliseconds) or float(milliseconds) > limit:
+        raise ValueError(f"latency must be 0 to {limit:g} milliseconds, not {milliseconds!r}")
+    return float(milliseconds) / 1000
+
+
+def _fault_command(row: FaultType) -> ControlCommand:
+    usage = f"{row.method.upper().replace('_', '-')} {row.arguments}".strip()
+    return ControlCommand(usage, row.summary, partial(Controller._inject, row=row))
+
+
 COMMANDS = {
-    usage.split()[0]: ControlCommand(usage, summary, run)
-    for usage, summary, run in (
-        ("FAILOVER [node] [NOWAIT]", "kill a master; wait for its successor", Controller._failover),
-        ("SWITCHOVER [node]", "swap a master and its replica, as planned", Controller._switchover),
-        ("CRASH [node]", "kill a node", Controller._crash),
-        ("FREEZE [node]", "suspend a node; its connections stay open", Controller._freeze),
-        ("PARTITION [side] [node]", f"cut off a side: {', '.join(SIDES)}", Controller._partition),
-        ("LATENCY milliseconds", "add this to every round trip", Controller._latency),
-        ("LOSE-REPLY [command]", "apply the next write; lose its reply", Controller._lose_reply),
-        ("FULL-MEMORY", "refuse writes with OOM", Controller._full_memory),
-        ("COLD-CACHE", "delete every key", Controller._cold_cache),
-        ("HEAL", "end every fault, and restart the dead nodes", Controller._heal),
-        ("RESET", "start over, empty, at the same addresses", Controller._start_over),
-        ("STATUS", "list the nodes, and mark the masters", Controller._status),
-        ("HELP", "list these commands", Controller._help),
+    each.usage.split()[0]: each
+    for each in (
+        *map(_fault_command, COMMAND_FAULTS),
+        ControlCommand("HEAL", "end every fault, and restart the dead nodes", Controller._heal),
+        ControlCommand("RESET", "start over, empty, at the same addresses", Controller._start_over),
+        ControlCommand("STATUS", "list the nodes, and mark the masters", Controller._status),
+        ControlCommand("FAULTS", "list the active faults and the lost replies", Controller._faults),
+        ControlCommand("HELP", "list these commands", Controller._help),
     )
 }
 
@@ -184,8 +199,10 @@ class ControlPort:
     Args:
         deployment: The deployment.
         port: The port to listen on; 0 picks a free one.
+        report: As for `Controller`.
 
     Attributes:
+        controller: What runs the commands.
         port: The port that it listens on.
         url: Its `redis://` URL.
 
@@ -193,10 +210,13 @@ class ControlPort:
         OSError: The port is in use.
     """
 
-    def __init__(self, deployment: Deployment, port: int = 0) -> None:
+    def __init__(
+        self, deployment: Deployment, port: int = 0, report: Report = lambda _evidence: None
+    ) -> None:
+        self.controller = Controller(deployment, report)
         self.port = port or free_port()
         self.url = f"redis://{LOCALHOST}:{self.port}"
-        self._server = _Server(self.port, Controller(deployment))
+        self._server = _Server(self.port, self.controller)
         Thread(
             target=self._server.serve_forever,
             args=(_SHUTDOWN_POLL_SECONDS,),

@@ -2,7 +2,7 @@
 
 A member of a lab without a leading underscore is public and documented. In reading order:
 
-- `core/`: the `Lab` base class (`lab.py`), with time control, network faults and writer clients.
+- `core/`: the `Lab` base class (`lab.py`), with time control, faults and writer clients.
 - `scenarios/`: recording the actions on a lab, and replaying them on a new one.
 - `writer_lab.py`: the base class of labs with `writer()` and no proxies.
 - `single.py`, `caches.py`: one server, and several independent ones.

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from redislab.deployment.endpoint import Command
 from redislab.wire.clitext import quote
 from redislab.wire.replies import BULK, Reply
+from redislab.worlds.real.endpoint import Command
 
 # These touch no key, and whether a client sends them depends on the age of its connection.
 _HOUSEKEEPING = frozenset(

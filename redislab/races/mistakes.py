@@ -11,7 +11,7 @@ from textwrap import dedent
 from typing import TYPE_CHECKING, Any
 from weakref import WeakKeyDictionary
 
-from redislab.deployment.endpoint import Command, Endpoint, Interceptor
+from redislab.worlds.real.endpoint import Command, Endpoint, Interceptor
 
 if TYPE_CHECKING:
     from redislab.deployment import Deployment

@@ -16,9 +16,9 @@ from itertools import takewhile
 from time import monotonic
 from typing import Literal
 
-from redislab.deployment.endpoint import Command, Connection, Interceptor
 from redislab.races import commands as kinds
 from redislab.races.actors import Actor
+from redislab.worlds.real.endpoint import Command, Connection, Interceptor
 
 # How long to wait for what is likely but not certain: an actor waking up, or more of a pipeline.
 _WAKE_SECONDS = 0.05

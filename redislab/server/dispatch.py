@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from redislab.engine.errors import CommandError, RedirectError, error_arg, wrong_arity
 from redislab.engine.table import Block
 from redislab.server import prechecks
+from redislab.server.later_commands import report_if_later
 from redislab.wire.resp import QUEUED, error
 
 if TYPE_CHECKING:
@@ -58,6 +59,7 @@ def _dispatch(client: Client, args: list[bytes]) -> Reply:
         client.executing = entry
         prechecks.check(client, entry, args)
     except CommandError as refused:
+        report_if_later(node.environment, args, refused.message)
         return _reject(client, refused)
     if prechecks.is_postponed(client, entry, args):
         return node.postpone(client, args)
@@ -106,6 +108,7 @@ def execute(client: Client, entry: Command, args: list[bytes]) -> Reply:
     try:
         reply: Reply = entry.handler(client, args)
     except CommandError as failed:
+        report_if_later(node.environment, args, failed.message)
         reply = node.failure_reply(entry, failed)
     except Exception as bug:
         reply = node.crash_reply(args, bug)

@@ -174,6 +174,7 @@ class Environment:
         spend: Keeps a simulated node busy for some seconds, which advances `clock`. None if
             commands are not charged for their work (see `costs/`).
         element_scale: With `spend`, the number of real elements that each one stands for.
+        on_later_command: Called with the name of a refused command that a later Redis has.
     """
 
     name: str
@@ -194,3 +195,4 @@ class Environment:
     make_tls: MakeContexts | None = None
     spend: Callable[[float], None] | None = None
     element_scale: float = 1.0
+    on_later_command: Callable[[str], None] = lambda _name: None

@@ -5,21 +5,28 @@ top-level `conftest.py`. There is no entry point, so installing redislab changes
 
 Begin with `fixtures.py`, whose faults are those of `redislab.deployment`. `session.py` gives each
 test its lab, and keeps the URL for the whole run. `options.py` adds the command-line options and
-reports the seed of a failure, with the command from `reproduce.py`. `notebook.py` runs
-pytest on functions that were defined in cells, and `mistakes.py` helps exercises name a wrong line.
+reports the seed of a failure, with the command from `reproduce.py`. `report.py` warns of faults
+that never reached the application. `notebook.py` runs pytest on functions that were defined in
+cells, and `mistakes.py` helps exercises name a wrong line.
 
 PYTEST_DONT_REWRITE keeps pytest from warning if the package was imported before it started.
 """
 
+from typing import TYPE_CHECKING
+
 from redislab.lazy import lazy_exports
 
-__all__ = ["fixtures", "mistakes", "notebook"]
+if TYPE_CHECKING:
+    from redislab.testing.report import NoEvidenceWarning
+
+__all__ = ["NoEvidenceWarning", "fixtures", "mistakes", "notebook"]
 
 pytest_plugins = [
     "redislab.testing.options",
+    "redislab.testing.report",
     "redislab.testing.session",
     "redislab.testing.fixtures",
     "redislab.testing.race_fixtures",
 ]
 
-__getattr__, __dir__ = lazy_exports(globals())
+__getattr__, __dir__ = lazy_exports(globals(), {"NoEvidenceWarning": "report"})

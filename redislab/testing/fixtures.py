@@ -23,9 +23,12 @@ Any other test runs in a simulation, with blocking redis-py code (`lab_client`) 
 | `--redislab-seeds=COUNT` | Run each test with so many seeds, counting up from that one. |
 | `--redislab-world=WORLD` | Run every test in `live`, or on real Redis with `redis`. |
 
+`pytest --help` also lists the options for TLS, a password, an ACL user and the servers.
+
 A failure prints its seed, and the command that reproduces it. To change the lab, give a test
 arguments for it, as in `@pytest.mark.redislab(replicas=2, sentinels=3)` or
-`@pytest.mark.redislab(topology="cluster")`. Each fault is a method of `redislab.deployment.Faults`.
+`@pytest.mark.redislab(topology="cluster")`. Each fault is a method of `redislab.deployment.Faults`,
+and a fixture with the same name.
 
 This module has no assertions for pytest to rewrite (`PYTEST_DONT_REWRITE`).
 """
@@ -40,6 +43,7 @@ from typing import TYPE_CHECKING, Any, cast
 import pytest
 
 import redislab.worlds.clock  # noqa: F401 - it must load before a test starts freezegun
+from redislab.labs.core.faults.table import COMMAND_FAULTS, FaultType
 from redislab.testing import options, session
 
 if TYPE_CHECKING:
@@ -60,9 +64,15 @@ def redis_url(_redislab_deployment: Deployment) -> str:
     return _redislab_deployment.url
 
 
+@pytest.fixture(scope="session")
+def redislab_url(_redislab_deployment: Deployment) -> str:
+    """Return the same URL, for a project that has a fixture `redis_url` of its own."""
+    return _redislab_deployment.url
+
+
 @pytest.fixture
 def redis_addresses(_redislab_deployment: Deployment, _redislab_clean_lab: None) -> Addresses:
-    """Return the addresses for Sentinel (`sentinels`, `service`) or for a cluster (`nodes`)."""
+    """Return the Sentinels' and the nodes' addresses, the reader URL, the login and the CA."""
     return _redislab_deployment.addresses
 
 
@@ -118,70 +128,27 @@ def application(redis_lab: SentinelLab, redis_faults: Faults) -> Callable[..., A
 
 @pytest.fixture
 def redis_faults(request: pytest.FixtureRequest, redis_lab: SentinelLab) -> Faults:
-    """Return the object that has all faults as methods, and also `crash()` and `heal()`."""
+    """Return the object that has all faults as methods, and also `heal()`."""
     return session.faults_for(request.node, redis_lab)
 
 
-@pytest.fixture
-def failover(redis_faults: Faults) -> Callable[..., Fault]:
-    """Return `failover(wait=True)`, which kills the master and waits for its successor.
+def _fault_fixture(row: FaultType) -> object:
+    def fault(redis_faults: Faults) -> Callable[..., Fault]:
+        method: Callable[..., Fault] = getattr(redis_faults, row.method)
+        return method
 
-    With `wait=False` it returns at once, so that your code runs during the outage. The old master
-    stays down, so each failover uses up one replica.
-    """
-    return redis_faults.failover
+    def fault_at_url(
+        redis_faults: Faults, _redislab_deployment: Deployment
+    ) -> Callable[..., Fault]:
+        return fault(redis_faults)
 
-
-@pytest.fixture
-def switchover(redis_faults: Faults) -> Callable[..., Fault]:
-    """Return `switchover()`, after which open connections are on a replica and get `READONLY`."""
-    return redis_faults.switchover
-
-
-@pytest.fixture
-def partition(redis_faults: Faults) -> Callable[..., Fault]:
-    """Return `partition(side="client")`, which cuts the network until its `with` block ends.
-
-    Packets vanish without an error, and what was written earlier has reached the replicas. Without
-    `with`, the cut lasts until the end of the test.
-
-    | side | what is cut |
-    | --- | --- |
-    | `"client"` | Your code reaches no server and no Sentinel. |
-    | `"replicas"` | The master can't reach its replicas, so a `failover()` loses writes. |
-    | `"master"` | Only your code reaches the master, which is soon replaced: a split brain. |
-    """
-    return redis_faults.partition
+    function = fault_at_url if row.needs_url else fault
+    function.__name__ = function.__qualname__ = row.method
+    function.__doc__ = f"Return `redis_faults.{row.method}`: {row.summary}."
+    return pytest.fixture(function)
 
 
-@pytest.fixture
-def latency(redis_faults: Faults) -> Callable[[float], Fault]:
-    """Return `latency(seconds)`, which slows each round trip until its `with` block ends."""
-    return redis_faults.latency
-
-
-@pytest.fixture
-def freeze(redis_faults: Faults) -> Callable[..., Fault]:
-    """Return `freeze()`, which suspends the master until its `with` block ends."""
-    return redis_faults.freeze
-
-
-@pytest.fixture
-def lose_reply(redis_faults: Faults, _redislab_deployment: Deployment) -> Callable[..., Fault]:
-    """Return `lose_reply(command=None)`: the URL's next write is applied, but gets no reply."""
-    return redis_faults.lose_reply
-
-
-@pytest.fixture
-def full_memory(redis_faults: Faults) -> Callable[[], Fault]:
-    """Return `full_memory()`, which makes writes fail with `OOM` until its `with` block ends."""
-    return redis_faults.full_memory
-
-
-@pytest.fixture
-def cold_cache(redis_faults: Faults) -> Callable[[], Fault]:
-    """Return `cold_cache()`, which deletes every key, as a restart without persistence would."""
-    return redis_faults.cold_cache
+globals().update({row.method: _fault_fixture(row) for row in COMMAND_FAULTS})
 
 
 @pytest.hookimpl(wrapper=True)

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from redislab.deployment.options import ACCESS_ARGUMENTS, add_options
 from redislab.testing.reproduce import reproducing_arguments
 
 if TYPE_CHECKING:
@@ -25,7 +26,11 @@ SEEDS_MAX = 10_000
 
 # Repeated here, so that `pytest --help` doesn't import the servers.
 TOPOLOGY_NAMES = ("sentinel", "cluster", "single", "replication", "ring", "stack", "caches")
-ADDRESS_FIELDS = ("url", "host", "port", "sentinels", "service", "nodes")
+ADDRESS_FIELDS = (
+    *("url", "host", "port", "sentinels", "service", "nodes"),
+    *("reader_url", "username", "password", "ca_file"),
+)
+PREFIX = "redislab-"
 
 _SEED_FIXTURE = "lab_seed"
 _SEED_PROPERTY = "redislab_seed"
@@ -42,8 +47,19 @@ def seed_of(item: pytest.Item) -> int:
 
 def world_of(config: pytest.Config) -> WorldName:
     """Return the world of this run, for the tests that need no sockets."""
-    world: WorldName = config.getoption("redislab_world") or "sim"
-    return world
+    return chosen_world(config.option) or "sim"
+
+
+def chosen_world(settings: argparse.Namespace) -> WorldName | None:
+    """Return the world that the options ask for.
+
+    Raises:
+        pytest.UsageError: They contradict each other.
+    """
+    world: WorldName | None = settings.redislab_world
+    if settings.redislab_server and world not in {None, "redis"}:
+        raise pytest.UsageError(f"--redislab-server runs a real program, which {world} doesn't")
+    return "redis" if settings.redislab_server else world
 
 
 def needs_sockets(item: pytest.Item) -> bool:
@@ -61,13 +77,13 @@ def lab_arguments(item: pytest.Item) -> dict[str, Any]:
     """Return the lab's arguments from a test's markers, of which the closest wins.
 
     Raises:
-        TypeError: A marker has positional arguments, a seed or a world.
+        TypeError: A marker has positional arguments, or one that holds for the whole run.
     """
     arguments: dict[str, Any] = {}
     for marker in item.iter_markers("redislab"):
         if marker.args:
             raise TypeError("the redislab marker takes keyword arguments, such as replicas=2")
-        for name in ("seed", "world"):
+        for name in ("seed", "world", *ACCESS_ARGUMENTS):
             if name in marker.kwargs:
                 raise TypeError(f"choose the {name} with --redislab-{name}, not in the marker")
         arguments = {**marker.kwargs, **arguments}
@@ -107,10 +123,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         help="a simulation (default, unless a test needs real sockets), redislab's servers on real"
         " ports, or real Redis",
     )
+    add_options(group.addoption, PREFIX)
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Register the marker."""
+    """Check the options, and register the marker."""
+    chosen_world(config.option)
     config.addinivalue_line("markers", "redislab(**arguments): arguments for the test's lab")
 
 
@@ -155,7 +173,7 @@ def pytest_terminal_summary(terminalreporter: Any, config: pytest.Config) -> Non
     terminalreporter.section("redislab")
     for arguments, seed in seeds.items():
         terminalreporter.line(f"Failed with seed {seed}. To reproduce it:")
-        terminalreporter.line(f"  {_program()} {arguments}")
+        terminalreporter.line(f"  {program()} {arguments}")
     if world_of(config) != "sim" or any(_REAL_TIME_PROPERTY in each for each in ours):
         terminalreporter.line("In real time, the same seed may not give the same timing.")
 
@@ -176,7 +194,7 @@ def _rerun_arguments(item: pytest.Item) -> str:
     )
 
 
-def _program() -> str:
+def program() -> str:
     """Return how pytest was started, which an xdist worker cannot know.
 
     It matters because only `python -m` puts the working directory on the import path.

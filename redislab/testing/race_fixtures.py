@@ -21,6 +21,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from redislab.testing.report import NoEvidenceWarning
+
 if TYPE_CHECKING:
     from redislab.deployment import Deployment
     from redislab.races import RaceResult
@@ -30,7 +32,7 @@ class IncompleteSearchWarning(UserWarning):
     """No order failed, but there are orders that weren't tried."""
 
 
-class InconclusiveSearchWarning(UserWarning):
+class InconclusiveSearchWarning(NoEvidenceWarning):
     """No order failed, but probably because of a mistake in the test."""
 
 

@@ -12,11 +12,12 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from redislab.testing import options
+from redislab.deployment.options import ACCESS_ARGUMENTS, deployment_arguments
+from redislab.testing import options, report
 
 if TYPE_CHECKING:
     from redislab.deployment import Deployment, Faults
-    from redislab.labs.core.lab import Lab
+    from redislab.labs.core.network import NetworkLab
 
 _DOWN_AFTER_MS = 1000  # of a test's own lab; released tests rely on its timing
 _TOO_LATE_MESSAGE = (
@@ -31,10 +32,11 @@ _SIMULATED_MESSAGE = (
 
 @dataclass
 class _Shared:
-    """The run's deployment, the arguments of its lab, and whether a test may have changed that."""
+    """The run's deployment, and what tells whether a test may have changed its lab."""
 
     deployment: Deployment
     arguments: dict[str, Any]
+    traffic: int
     is_used: bool = False
 
 
@@ -56,10 +58,13 @@ def deployment_of(config: pytest.Config, settings: Any = None) -> Deployment:
         from redislab.deployment import Deployment
 
         settings = settings or config.option
-        arguments = {"topology": settings.redislab_topology, "seed": settings.redislab_seed}
-        world: Any = "redis" if settings.redislab_world == "redis" else "live"
-        config.stash[_SHARED] = _Shared(Deployment(world=world, **arguments), arguments)
-        config.add_cleanup(config.stash[_SHARED].deployment.close)
+        given = deployment_arguments(settings, options.PREFIX)
+        access = {name: given[name] for name in ACCESS_ARGUMENTS if name in given}
+        arguments = _lab_arguments(settings, {"seed": settings.redislab_seed})
+        world: Any = "redis" if options.chosen_world(settings) == "redis" else "live"
+        deployment = Deployment(world=world, **access, **arguments)
+        config.add_cleanup(deployment.close)
+        config.stash[_SHARED] = _Shared(deployment, arguments, deployment.faults.traffic)
     return config.stash[_SHARED].deployment
 
 
@@ -74,22 +79,25 @@ def prepare(item: pytest.Item) -> None:
     arguments = _arguments_of(item, options.seed_of(item))
     fixtures = set(getattr(item, "fixturenames", ()))
     fields = {field for _, field in item.config.getoption("redislab_env")}
-    if "password" in arguments and (fields or "redis_url" in fixtures):
-        raise TypeError("the URL stays the same for the whole run, so a test can't set a password")
+    has_url = fields or fixtures & {"redis_url", "redislab_url"}
+    if "password" in options.lab_arguments(item) and has_url:
+        raise TypeError(
+            "the URL stays the same for the whole run, so a test can't set a password."
+            " Use --redislab-password"
+        )
     deployment = deployment_of(item.config)
     shared = item.config.stash[_SHARED]
-    if shared.is_used or deployment.endpoint.has_traffic or arguments != shared.arguments:
+    is_as_new = not shared.is_used and arguments == shared.arguments and not deployment.lab.closed
+    if not (is_as_new and deployment.faults.traffic == shared.traffic):
         shared.is_used = True  # in case the reset fails
         deployment.reset(**arguments)
-    # The endpoint sees neither faults nor connections to the nodes' own addresses.
-    shared.is_used = bool(
-        fixtures & {"redis_lab", "redis_addresses"} or fields & {"sentinels", "nodes"}
-    )
-    shared.arguments, deployment.endpoint.has_traffic = arguments, False
+    shared.is_used, shared.arguments = False, arguments
+    shared.traffic = deployment.faults.traffic
+    report.watch(item, deployment.lab, deployment.addresses)
 
 
 @contextmanager
-def lab_for(item: pytest.Item, seed: int) -> Generator[Lab]:
+def lab_for(item: pytest.Item, seed: int) -> Generator[NetworkLab]:
     """Return a context with a test's lab: the deployment's, or a new one that it closes."""
     from redislab.deployment.topologies import TOPOLOGIES, with_defaults
 
@@ -104,17 +112,16 @@ def lab_for(item: pytest.Item, seed: int) -> Generator[Lab]:
     create: Any = TOPOLOGIES[topology].lab_class
     with create(options.world_of(item.config), **settings) as lab:
         item.config.stash[_OWN_LAB] = True
+        report.watch(item, lab, None)
         yield lab
 
 
-def faults_for(item: pytest.Item, lab: Lab) -> Faults:
+def faults_for(item: pytest.Item, lab: NetworkLab) -> Faults:
     """Return the faults for a test's lab."""
-    from redislab.deployment import Faults
-
-    if not options.needs_sockets(item):
-        return Faults(lab)
-    item.stash[_FAULTS] = deployment_of(item.config).faults
-    return item.stash[_FAULTS]
+    faults = lab.faults
+    if options.needs_sockets(item):
+        item.stash[_FAULTS] = faults
+    return faults
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
@@ -122,11 +129,11 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> Generator[None
     """Set the variables of `--redislab-env` before any conftest.py or Django's settings load."""
     settings = early_config.known_args_namespace
     if settings.redislab_env:
-        from redislab.worlds.base import ProgramMissingError
+        from redislab.worlds.base import WorldError
 
         try:
             fields = deployment_of(early_config, settings).addresses.as_text()
-        except ProgramMissingError as failure:
+        except (WorldError, ValueError, OSError) as failure:
             raise pytest.UsageError(str(failure)) from None
         patch = pytest.MonkeyPatch()
         early_config.add_cleanup(patch.undo)
@@ -161,5 +168,19 @@ def pytest_runtest_teardown(item: pytest.Item) -> Generator[None]:
 
 
 def _arguments_of(item: pytest.Item, seed: int) -> dict[str, Any]:
-    topology = item.config.getoption("redislab_topology")
-    return {"topology": topology, "seed": seed, **options.lab_arguments(item)}
+    return _lab_arguments(item.config.option, {"seed": seed, **options.lab_arguments(item)})
+
+
+def _lab_arguments(settings: Any, own: dict[str, Any]) -> dict[str, Any]:
+    """Return the topology and the arguments of a lab: a test's own, and the run's that fit it."""
+    from redislab.deployment.topologies import TOPOLOGIES
+
+    topology = own.get("topology", settings.redislab_topology)
+    given = deployment_arguments(settings, options.PREFIX)
+    shared = {
+        name: value
+        for name, value in given.items()
+        if name == "program" or (topology in TOPOLOGIES and TOPOLOGIES[topology].takes(name))
+    }
+    config = {"config": shared["config"] | (own.get("config") or {})} if "config" in shared else {}
+    return {"topology": topology, **shared, **own, **config}

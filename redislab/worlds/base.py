@@ -141,6 +141,10 @@ class Journal(Protocol):
         """The events so far."""
         ...
 
+    def event(self, node: str, kind: str, detail: str = "") -> None:
+        """Record an event at the current time."""
+        ...
+
     def to_json(self) -> str:
         """Serialize the journal as JSON."""
         ...
@@ -155,10 +159,12 @@ class WorldRecord(Protocol):
     Attributes:
         name: "sim", "live" or "redis".
         began_at: The world's start time in seconds since the epoch, on the nodes' clocks.
+        later_commands: The commands of later Redis versions that redislab's servers have refused.
     """
 
     name: str
     began_at: float
+    later_commands: list[str]
 
     @property
     def now(self) -> float:
@@ -226,11 +232,12 @@ class World(WorldRecord, Protocol):
         """
         ...
 
-    def restart(self, name: str, *, wipe: bool = False) -> None:
+    def restart(self, name: str, *, wipe: bool = False, until_loaded: bool = True) -> None:
         """Restart a node with its spec at the same address, killing it first if it is running.
 
         Its files are preserved, including any rewrites of its configuration file. With `wipe`, all
-        files except the configuration file are deleted.
+        files except the configuration file are deleted. Without `until_loaded`, it returns as soon
+        as the node answers `LOADING`.
         """
         ...
 
@@ -322,6 +329,10 @@ class World(WorldRecord, Protocol):
             data: The payload.
             on_arrival: Called with the payload on delivery. Lost datagrams are not retransmitted.
         """
+        ...
+
+    def client_traffic(self) -> int:
+        """Return a number that grows whenever a client connects to a node or sends it something."""
         ...
 
     def client(self, node: str, at: str = CLIENT, **options: Any) -> redis.Redis:

@@ -89,6 +89,7 @@ class CommonWorld(ABC, Generic[NodeT]):
         # Clients are referenced until the world closes. If the garbage collector closed one, the
         # simulation would depend on when it runs.
         self._clients: list[AnyClient] = []
+        self.later_commands: list[str] = []
 
     @property
     def nodes(self) -> dict[str, NodeHandle]:
@@ -108,6 +109,11 @@ class CommonWorld(ABC, Generic[NodeT]):
     def hosts(self) -> tuple[str, ...]:
         """The names of all hosts except the observer."""
         return tuple(name for name in self._hosts() if name != OBSERVER)
+
+    def note_later_command(self, name: str) -> None:
+        """Remember that a server has refused a command of a later Redis version."""
+        if name not in self.later_commands:
+            self.later_commands.append(name)
 
     # -- proxies -------------------------------------------------------------------------------
 

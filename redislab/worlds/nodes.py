@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import asyncio
 import re
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, Protocol, cast
 
 from redislab.worlds.base import Address, LogLine, NodeHandle, NodeSpec, WorldError
 from redislab.worlds.proxies import CONFIG_NAME, PROXY_PROGRAM, arguments, is_proxy, pool_file
@@ -14,6 +15,7 @@ from redislab.worlds.proxies import CONFIG_NAME, PROXY_PROGRAM, arguments, is_pr
 if TYPE_CHECKING:
     from redislab.ring.proxy import ProxyConfig
     from redislab.server import Environment
+    from redislab.server.node import Node
 
 LOG_LINES_MAX = 100_000
 LOG_TAIL_MAX = 2000  # characters
@@ -22,6 +24,7 @@ _QUOTED_EMPTY_STRING = '""'
 _PATH_DIRECTIVE = re.compile(
     r"dir|include|unixsocket|(acl|log|pid)file|(db|append)filename|appenddirname|.*-(file|dir)"
 )
+_LOADING_POLL_SECONDS = 0.001
 
 
 class Word(str):
@@ -173,8 +176,8 @@ def node_factory(spec: NodeSpec, port: int) -> NodeFactory:
     return _NODE_FACTORIES[spec.program]
 
 
-async def start(node: Runnable, name: str, log: LogLines) -> None:
-    """Start a node.
+async def start(node: Runnable, name: str, log: LogLines, *, until_loaded: bool = True) -> None:
+    """Start a node. Without `until_loaded`, leave a server loading its data in the background.
 
     Raises:
         OSError: If its address cannot be bound.
@@ -184,10 +187,20 @@ async def start(node: Runnable, name: str, log: LogLines) -> None:
     from redislab.server.exits import ExitError
 
     try:
-        await node.start()
+        await (node.start() if until_loaded else _start_loading(cast("Node", node)))
     except ExitError as end:
         log_tail = log.text()[-LOG_TAIL_MAX:]
         raise WorldError(f"{name} exited with code {end.code}:\n{log_tail}") from end
+
+
+async def _start_loading(node: Node) -> None:
+    task = asyncio.get_running_loop().create_task(node.start())
+    # A later failure stops the node, which its world notices.
+    task.add_done_callback(lambda done: done.cancelled() or done.exception())
+    while not (task.done() or node.engine.loading):
+        await asyncio.wait([task], timeout=_LOADING_POLL_SECONDS)
+    if task.done():
+        task.result()
 
 
 class LogLines:

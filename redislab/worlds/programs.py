@@ -4,7 +4,7 @@ Use this module to start a real server, or to find out which one a lesson would 
 search order is:
 
 1. the path, or name on the PATH, in the environment variable `REDISLAB_SERVER`; the value `pip`
-   selects item 4, whatever else is installed;
+   selects item 4, whatever else is installed, and `valkey` item 3 or 4;
 2. `redis-server` on the PATH;
 3. `valkey-server` on the PATH;
 4. the Valkey from the project's `server` extra.
@@ -137,6 +137,8 @@ def real_proxy() -> str:
 
 def _named_server(named: str, error_prefix: str) -> Server:
     """Return the server that was requested by name or path."""
+    if named == "valkey":
+        named = "valkey-server" if shutil.which("valkey-server") else PACKAGED
     path = _packaged_path() if named == PACKAGED else shutil.which(str(Path(named).expanduser()))
     if path is None:
         reason = (

@@ -14,8 +14,8 @@ from redis.retry import Retry
 
 from redislab.deployment import Deployment
 from redislab.deployment.control import COMMANDS, Controller
-from redislab.deployment.faults import SIDES
 from redislab.deployment.topologies import TOPOLOGIES
+from redislab.labs.core.faults.faults import SIDES
 from redislab.worlds.proxies import CLIENT_OPTIONS
 from tests.tiers import sweep
 from tests.waiting import TIMEOUT_SCALE, until

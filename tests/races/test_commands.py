@@ -5,11 +5,11 @@ from functools import partial
 
 import pytest
 
-from redislab.deployment.endpoint import Command
 from redislab.races import commands
 from redislab.races.actors import names_of
 from redislab.races.result import name_of, plan_of
 from redislab.wire.replies import ReplyParser
+from redislab.worlds.real.endpoint import Command
 
 NIL, OK, ONE = b"$-1\r\n", b"+OK\r\n", b"$1\r\n1\r\n"
 

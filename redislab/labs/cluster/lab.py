@@ -24,6 +24,7 @@ from redislab.labs.cluster.migration import (
 )
 from redislab.labs.cluster.migration import MIGRATE_TIMEOUT_SECONDS
 from redislab.labs.cluster.resharding import Resharding
+from redislab.labs.cluster.roles import ClusterRoles
 from redislab.labs.cluster.snapshot import ClusterSnapshot, Member, NodeView, parse_cluster_nodes
 from redislab.labs.cluster.writer import ClusterWriter, shard_master_history
 from redislab.labs.core.arguments import WorldName, WorldOptions, warn
@@ -90,9 +91,9 @@ class ClusterLab(ClusterClients):
     """
 
     _kind = CLUSTER
+    _roles_class = ClusterRoles
     _ready_poll_seconds = formation.POLL_SECONDS
     resharding: Resharding | None = None
-    _removed: frozenset[str] = frozenset()  # the nodes that `remove` has taken out
 
     def __init__(
         self,
@@ -329,9 +330,7 @@ class ClusterLab(ClusterClients):
                     self.cluster_command(other, "FORGET", node_id)
             if name in peers:
                 self.cluster_command(name, "RESET")
-            if self._world.state(name) in {"running", "paused"}:
-                super().kill(name)
-        self._removed |= {name}
+            self._retire(name)
 
     def configure(
         self, config: Mapping[str, Any] | None = None, *, node_timeout_ms: int | None = None

@@ -88,12 +88,17 @@ def open_slot(move: Move) -> Steps:
 def move_keys(move: Move, options: MigrateOptions) -> Steps:
     """Move all keys of a slot, in batches."""
     listing = ("CLUSTER", "GETKEYSINSLOT", move.slot, options.batch_size)
+    while keys := (yield Request(move.source.name, listing)):
+        yield migrate_request(move, options, keys)
+
+
+def migrate_request(move: Move, options: MigrateOptions, keys: Sequence[str | bytes]) -> Request:
+    """Return the MIGRATE for some keys of a slot."""
     migrate = ["MIGRATE", move.target.host, move.target.port, "", 0, round(1000 * options.timeout)]
     migrate += ["REPLACE"] if options.replace else []
     if options.login:
         migrate += ["AUTH" if len(options.login) == 1 else "AUTH2", *options.login]
-    while keys := (yield Request(move.source.name, listing)):
-        yield Request(move.source.name, (*migrate, "KEYS", *keys))
+    return Request(move.source.name, (*migrate, "KEYS", *keys))
 
 
 def assign_slot(move: Move, masters: Iterable[str]) -> Steps:

@@ -49,6 +49,7 @@ from redislab.worlds.base import (
     Relayed,
     World,
     WorldRecord,
+    both_or_none,
     check_seconds,
 )
 from redislab.worlds.forks import ForkGuard
@@ -241,7 +242,7 @@ class Lab(ReadyLab):
 
     def kill(self, node: NodeRef | None = None) -> None:
         """Kill a node, like `kill -9`. The process ends immediately; its files remain."""
-        self._world.kill(self._node_name(node))
+        self._apply("kill", self._node_name(node))
 
     def power_off(
         self, node: NodeRef | None = None, *, unsynced_fraction: float | None = None
@@ -256,7 +257,7 @@ class Lab(ReadyLab):
         Raises:
             WorldError: The world is not "sim". Use `kill` instead.
         """
-        self._world.power_off(self._node_name(node), unsynced_fraction)
+        self._apply("power_off", self._node_name(node), unsynced_fraction=unsynced_fraction)
 
     def restart(self, node: NodeRef | None = None, *, wipe: bool = False) -> None:
         """Restart a node at the same address, with its existing files.
@@ -266,16 +267,16 @@ class Lab(ReadyLab):
             wipe: Delete the files first.
         """
         name = self._node_name(node)
-        self._world.restart(name, wipe=wipe)
+        self._apply("restart", name, wipe=wipe)
         self._paused_until.pop(name, None)
 
     def pause(self, node: NodeRef | None = None) -> None:
         """Suspend a node, like `kill -STOP`. Its connections stay open."""
-        self._world.pause(self._node_name(node))
+        self._apply("pause", self._node_name(node))
 
     def resume(self, node: NodeRef | None = None) -> None:
         """Resume a paused node, like `kill -CONT`."""
-        self._world.resume(self._node_name(node))
+        self._apply("resume", self._node_name(node))
 
     def cut(self, a: NodeRef, b: NodeRef, direction: str = BOTH) -> None:
         """Block all traffic between two hosts.
@@ -288,7 +289,7 @@ class Lab(ReadyLab):
             b: The second host.
             direction: "both", or one direction only: "a->b" or "b->a".
         """
-        self._world.cut(str(a), str(b), direction)
+        self._apply("cut", str(a), str(b), direction=direction)
 
     def delay(self, a: NodeRef, b: NodeRef, seconds: float, jitter: float = 0.0) -> None:
         """Add latency between two hosts.
@@ -299,14 +300,14 @@ class Lab(ReadyLab):
             seconds: The latency to add in each direction.
             jitter: The maximum additional random latency, in seconds.
         """
-        self._world.delay(str(a), str(b), seconds, jitter)
+        self._apply("delay", str(a), str(b), seconds=seconds, jitter=jitter)
 
     def drop(self, a: NodeRef, b: NodeRef) -> None:
         """Reset the open connections between two hosts.
 
         Data in flight is lost, and both ends see a reset. New connections work.
         """
-        self._world.drop(str(a), str(b))
+        self._apply("drop", str(a), str(b))
 
     def heal(self, a: NodeRef | None = None, b: NodeRef | None = None) -> None:
         """Remove all cuts and delays, or only those between two hosts.
@@ -316,7 +317,11 @@ class Lab(ReadyLab):
         Raises:
             ValueError: Only one host is given.
         """
-        self._world.heal(*(None if host is None else str(host) for host in (a, b)))
+        self._apply("heal", *((str(a), str(b)) if both_or_none(a, b) else ()))
+
+    def _apply(self, fault: str, *hosts: str, **arguments: Any) -> None:
+        """Call the world's method for a row of `faults/table.py`."""
+        getattr(self._world, fault)(*hosts, **arguments)
 
     # -- inspection ------------------------------------------------------------------------------
 

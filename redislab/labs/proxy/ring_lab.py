@@ -24,6 +24,7 @@ from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.network import RealNodes, is_real
 from redislab.labs.proxy.base import ProxyLab, decode_label
 from redislab.labs.proxy.pool import PoolChanges, PoolConfig, check_weight
+from redislab.labs.proxy.roles import RingRoles
 from redislab.labs.proxy.snapshot import RingSnapshot, shard_state
 from redislab.labs.scenarios.kinds import RING
 from redislab.ring.servers import Server
@@ -92,6 +93,7 @@ class RingLab(ProxyLab):
     """
 
     _kind = RING
+    _roles_class = RingRoles
 
     def __init__(
         self,
@@ -319,3 +321,4 @@ class RingLab(ProxyLab):
             self.run_for(_DRAIN_POLL_SECONDS)
         if self._world.state(name) in {"running", "paused"}:
             self.kill(name)
+        self._ledger.clear({"down"}, name)

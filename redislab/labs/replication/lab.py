@@ -20,6 +20,7 @@ from redislab.labs.core.limits import MAX_REQUESTS, MAX_VALUE_BYTES, check_amoun
 from redislab.labs.core.network import RealNodes, check_can_replicate, is_real
 from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.labs.core.snapshot import NodeSnapshot
+from redislab.labs.replication.roles import ReplicationRoles
 from redislab.labs.replication.router import Router
 from redislab.labs.replication.writer import MasterWriter
 from redislab.labs.scenarios.history import suppress_recording
@@ -167,8 +168,8 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
     """
 
     _kind = REPLICATION
-    # The master as last seen. Empty until then, which means the first server.
-    _known_master = ""
+    _roles_class = ReplicationRoles
+    roles: ReplicationRoles
 
     def __init__(
         self,
@@ -208,6 +209,7 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
                 handle = self._start(NodeSpec(config=directives | replicaof, real=real))
                 if upstream is not None:
                     check_can_replicate(self, handle, upstream)
+                    self.roles.note_role(handle.name, upstream.name)
                 if upstream is None or chain:
                     upstream = handle
             if ready:
@@ -218,6 +220,9 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
     @property
     def master(self) -> NodeHandle:
         """The current master, according to the servers themselves.
+
+        If several say that they are, it's the one that has replaced a failed master, or else the
+        one with the most replicas.
 
         Raises:
             LookupError: No responding server is a master.
@@ -252,6 +257,7 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
         with self._record_after("add_replica", master.name):
             handle = self._start(NodeSpec(config=directives))
         check_can_replicate(self, handle, master)
+        self.roles.note_role(handle.name, master.name)
         return handle
 
     def remove(self, node: NodeRef) -> None:
@@ -266,7 +272,7 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
             raise translated_refusal(
                 ValueError, tr_noop("{name} has already been removed"), name=name
             )
-        if name == self._last_known_master() or len(now.nodes) == 1:
+        if name == self.roles.last_known_master or len(now.nodes) == 1:
             message = tr_noop("{name} is the master, and only a replica can be removed")
             raise translated_refusal(ValueError, message, name=name)
         if any(each.master == name for each in now.followers):
@@ -279,8 +285,7 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
         """Promote a replica with `REPLICAOF NO ONE`. The other servers are not reconfigured."""
         with self._record_before("promote", self.find(node).name):
             self._admin_command(node, "REPLICAOF", "NO", "ONE")
-        if self._world.state(self._last_known_master()) != "running":
-            self._known_master = self.find(node).name
+        self.roles.note_role(self.find(node).name, "")
 
     def follow(self, node: NodeRef, master: NodeRef) -> None:
         """Make a server a replica of another one with `REPLICAOF`."""
@@ -288,8 +293,7 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
         check_can_replicate(self, node, handle)
         with self._record_before("follow", self.find(node).name, b=handle.name):
             self._admin_command(node, "REPLICAOF", handle.host, str(handle.port))
-        if self.find(node).name == self._last_known_master():
-            self._known_master = handle.name
+        self.roles.note_role(self.find(node).name, handle.name)
 
     def _admin_command(self, node: NodeRef, *words: str) -> None:
         """Send a command from the observer host, which injected faults do not affect."""
@@ -323,7 +327,7 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
             try:
                 self._world.check_idle()
             except RuntimeError:
-                node = self._last_known_master()
+                node = self.roles.last_known_master
         return super().async_client(node, at=at, **options)
 
     def router(self, **options: Any) -> Router:
@@ -487,8 +491,10 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
         followers = tuple(
             replica_status(each, by_address) for each in nodes if each.role == "slave"
         )
-        master = _master_of(nodes, followers)
-        self._known_master = master or self._known_master
+        master = self.roles.choose_master(
+            [each.name for each in nodes if each.role == "master"],
+            {each.name: each.master for each in followers},
+        )
         return ReplicationSnapshot(
             self.now,
             nodes,
@@ -510,9 +516,6 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
     def _node_or_default(self, node: NodeRef | None) -> str:
         """Return the name of a node, or of the master if `node` is None."""
         return self._node_name(self.master if node is None else node)
-
-    def _last_known_master(self) -> str:
-        return self._known_master or next(iter(self.nodes))
 
     def _new_writer(self, name: str, **options: Any) -> MasterWriter:
         return MasterWriter(self, self.master, name=name, **options)
@@ -542,10 +545,3 @@ def replica_status(
         lag=lag,
         syncing=bool(int(info.get("master_sync_in_progress", 0))),
     )
-
-
-def _master_of(nodes: tuple[NodeSnapshot, ...], followers: tuple[ReplicaStatus, ...]) -> str:
-    """Return the master with the most replicas; the first one wins a tie."""
-    masters = [each.name for each in nodes if each.role == "master"]
-    following = [each.master for each in followers]
-    return max(masters, key=following.count, default="")

@@ -7,17 +7,20 @@ or a shard pool. `kinds.py` lists the actions that each type of lab supports. Ch
 ```json
 {"at": 4.2, "do": "kill", "a": "redis-1"}
 {"at": 9.0, "do": "cut", "a": "redis-2", "b": "sentinel-1", "direction": "a->b"}
+{"at": 9.5, "do": "faults.partition", "a": "redis-3", "options": {"side": "master"}}
 ```
 """
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from numbers import Integral, Real
-from typing import TYPE_CHECKING, Any, Literal
+from operator import attrgetter
+from typing import TYPE_CHECKING, Any
 
+from redislab.labs.core.faults.table import FAULT_TYPES, FaultType
 from redislab.labs.scenarios.cli_sessions import CliSessions, is_session_command
 from redislab.labs.scenarios.client_traffic import traffic_code
 from redislab.worlds.base import BOTH, CLIENT
@@ -25,67 +28,19 @@ from redislab.worlds.base import BOTH, CLIENT
 if TYPE_CHECKING:
     from redislab.labs.scenarios.recorded import RecordedLab
 
-ActionName = Literal[
-    "kill",
-    "power_off",
-    "restart",
-    "pause",
-    "resume",
-    "cut",
-    "delay",
-    "heal",
-    "drift",
-    "jump",
-    "drop",
-    "partition",
-    "failover",
-    "write",
-    "stop",
-    "find_lost",
-    "host",
-    "look",
-    "ask",
-    "load",
-    "stop_load",
-    "add_shard",
-    "remove_shard",
-    "reload",
-    "reshard",
-    "start_reshard",
-    "stop_reshard",
-    "resume_reshard",
-    "start_node",
-    "add_master",
-    "add_replica",
-    "remove",
-    "say",
-    "cli",
-    "write_for",
-    "promote",
-    "follow",
-    "configure",
-    "add_sentinel",
-]
+ActionName = str
+"""A name in the table of faults, one of a lab's `extra_actions`, "host", "look", "ask" or "cli"."""
 
-# The actions that inject or undo a fault on a node or a link.
-FAULTS: tuple[ActionName, ...] = (
-    "kill",
-    "power_off",
-    "restart",
-    "pause",
-    "resume",
-    "cut",
-    "delay",
-    "heal",
-    "drift",
-    "jump",
-    "drop",
+# The lab's own methods that inject or undo a fault on one host or link.
+FAULTS = tuple(
+    name for name, row in FAULT_TYPES.items() if not row.is_composite and row.target != "lab"
 )
 # The lab's own queries to its nodes. They send messages and take time, so they are recorded too.
 POLL_ACTIONS: tuple[ActionName, ...] = ("look", "ask")
 
 # Actions that only the simulation supports.
-SIM_ONLY_ACTIONS = frozenset({"power_off", "drift", "jump"})
+SIM_ONLY_ACTIONS = frozenset(name for name, row in FAULT_TYPES.items() if row.needs_sim)
+_ALIVE = frozenset({"running", "paused"})
 # The node that a "host" action creates a client for, in order to register the new host.
 _FIRST_NODE = "redis-1"
 
@@ -137,6 +92,17 @@ class Action:
     every: float = 0.0
     refused: str = ""
 
+    @classmethod
+    def of_fault(
+        cls, at: float, name: str, hosts: Sequence[str], arguments: Mapping[str, Any]
+    ) -> Action:
+        """Return the action for a call of a method in the table of faults."""
+        fields = FAULT_TYPES[name].fields
+        stored = {fields[key]: value for key, value in arguments.items() if key in fields}
+        options = {key: value for key, value in arguments.items() if key not in fields}
+        a, b, *_ = *hosts, "", ""
+        return cls(at, name, a, b, **stored, options=options)
+
     def apply(self, lab: RecordedLab) -> None:
         """Perform the action on a lab. Killing, pausing or resuming a dead node does nothing.
 
@@ -145,20 +111,11 @@ class Action:
         """
         any_lab: Any = lab  # some methods exist only in subclasses
         match self.do:
-            case "heal":
-                lab.heal(self.a or None, self.b or None)
-            case "cut":
-                lab.cut(self.a, self.b, self.direction)
-            case "delay":
-                lab.delay(self.a, self.b, self.seconds, self.jitter)
-            case "drift":
-                lab.drift(self.a, self.rate)
-            case "jump":
-                lab.jump(self.a, self.seconds)
-            case "drop":
-                lab.drop(self.a, self.b)
-            case "partition":
-                lab.partition(*self.sides, between=self.between)
+            case "kill" | "pause" | "resume" if lab.backend.state(self.a) not in _ALIVE:
+                pass  # but a dead process can lose power, with its last writes not yet on disk
+            case name if name in FAULT_TYPES:
+                positional, named = self._fault_call(FAULT_TYPES[name])
+                attrgetter(name)(lab)(*positional, **named)
             case "write":
                 any_lab.writer(rate=self.rate, at=self.a or CLIENT, **self.options)
             case "stop":
@@ -179,16 +136,15 @@ class Action:
                 lab.cli(self.options["command"], self.a, password=self.options.get("password"))
             case "follow":
                 any_lab.follow(self.a, self.b)
-            case "restart":
-                lab.restart(self.a, wipe=self.wipe)
-            case "power_off":
-                # Applies to a dead process too: its last writes may not be on disk yet.
-                lab.power_off(self.a, unsynced_fraction=self.kept)
-            case "kill" | "pause" | "resume":
-                if lab.backend.state(self.a) in {"running", "paused"}:
-                    getattr(lab, self.do)(self.a)
             case _:
                 getattr(any_lab, self.do)(*([self.a] if self.a else []), **self.options)
+
+    def _fault_call(self, row: FaultType) -> tuple[list[Any], dict[str, Any]]:
+        """Return the positional and the keyword arguments of a fault's method."""
+        if row.is_composite:
+            return [], ({"node": self.a} if self.a else {}) | dict(self.options)
+        named = {argument: getattr(self, name) for argument, name in row.fields.items()}
+        return [*named.pop("sides", ()), *filter(None, (self.a, self.b))], named
 
     def renamed(self, names: Mapping[str, str]) -> Action:
         """Return a copy with host names replaced according to a mapping."""
@@ -209,8 +165,11 @@ class Action:
 
     def _code_line(self) -> str:
         match self.do:
-            case "look" | "ask":
+            case "look" | "ask" | "faults.masters":
                 return ""
+            case name if name in FAULT_TYPES and FAULT_TYPES[name].is_composite:
+                named = self._fault_call(FAULT_TYPES[name])[1]
+                return f"lab.{name}({', '.join(f'{key}={x!r}' for key, x in named.items())})"
             case "drift" | "jump":
                 value = self.rate if self.do == "drift" else self.seconds
                 return f"lab.{self.do}({self.a!r}, {value!r})"

@@ -4,8 +4,7 @@ A `LabKind` describes a type of lab: its name in scenario files, its initial nod
 that it supports beyond the common ones. Argument names and types come from the lab's constructor;
 the kind adds the bounds of the numeric ones.
 
-To support another lab, add an entry to `LAB_KIND_BY_NAME`, and add its specific actions to
-`actions.py`.
+To support another lab, add an entry to `LAB_KIND_BY_NAME`.
 """
 
 from __future__ import annotations
@@ -19,8 +18,9 @@ from types import UnionType
 from typing import Any, Literal, Union, Unpack, get_args, get_origin, get_type_hints
 
 from redislab.labs.core.arguments import did_you_mean
+from redislab.labs.core.faults.table import FAULT_TYPES
 from redislab.labs.core.limits import check_config
-from redislab.labs.scenarios.actions import FAULTS, ActionName, builtin_number
+from redislab.labs.scenarios.actions import ActionName, builtin_number
 from redislab.labs.scenarios.validation import require, require_int
 
 NODES_MAX = 50
@@ -68,7 +68,8 @@ class LabKind:
     @property
     def supported_actions(self) -> tuple[ActionName, ...]:
         """The names of all actions that this type of lab supports."""
-        return (*FAULTS, "partition", "host", "look", "ask", *self.extra_actions, "cli")
+        faults = (name for name, row in FAULT_TYPES.items() if not row.needs_url)
+        return (*faults, "host", "look", "ask", *self.extra_actions, "cli")
 
     @property
     def lab_class(self) -> Any:

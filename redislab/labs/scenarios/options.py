@@ -11,14 +11,17 @@ import redis.asyncio
 from redis.asyncio.connection import AbstractConnection
 
 from redislab.labs.core.arguments import did_you_mean
+from redislab.labs.core.faults.faults import Faults
+from redislab.labs.core.faults.table import FAULT_TYPES
 from redislab.labs.proxy.pool import PoolChanges
-from redislab.labs.scenarios.actions import FAULTS, Action
+from redislab.labs.scenarios.actions import Action
 from redislab.labs.scenarios.kinds import SENTINEL, LabKind
 from redislab.labs.scenarios.validation import require, require_number
 
 # The actions whose options are not simply the arguments of the lab's method of the same name.
 _FIXED_OPTIONS: dict[str, tuple[str, ...]] = {
-    **dict.fromkeys((*FAULTS, "partition", "host", "stop", "find_lost", "follow"), ()),
+    **{name: () for name, row in FAULT_TYPES.items() if not row.is_composite},
+    **dict.fromkeys(("host", "stop", "find_lost", "follow"), ()),
     "look": ("brief",),
     "say": ("line", "begins", "commands", "packed"),
     "cli": ("command", "password"),
@@ -68,6 +71,11 @@ def check_options(action: Action, kind: LabKind) -> None:
 def _arguments(action: Action, kind: LabKind) -> tuple[list[str], list[str]]:
     """Return the names that an action's method takes as options, and those that it requires."""
     do = action.do
+    if do in FAULT_TYPES:  # its node is the field 'a'
+        parameters = _parameters(getattr(Faults, FAULT_TYPES[do].method))
+        require(not action.a or FAULT_TYPES[do].target == "node", f"{do} has no field 'a'")
+        required = [each.name for each in parameters if each.default is each.empty]
+        return [each.name for each in parameters if each.name != "node"], required
     method = getattr(kind.lab_class, "topology" if do == "ask" else do, None)
     if method is None:
         raise ValueError(f"a {kind.lab} cannot {do}")

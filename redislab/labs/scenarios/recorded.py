@@ -23,9 +23,10 @@ from weakref import ref
 import redis
 
 from redislab import redis_adapter
-from redislab.labs.core.arguments import check_number, config_directives
+from redislab.labs.core.arguments import config_directives
+from redislab.labs.core.faults.table import FAULT_TYPES
 from redislab.labs.core.lab import NodeRef
-from redislab.labs.core.network import NetworkLab, Side, host_names
+from redislab.labs.core.network import NetworkLab
 from redislab.labs.scenarios.actions import Action, ActionName
 from redislab.labs.scenarios.client_traffic import (
     TRAFFIC_BYTES_MAX,
@@ -38,7 +39,7 @@ from redislab.labs.scenarios.history import History, copy_containers, suppress_r
 from redislab.labs.scenarios.kinds import LabKind
 from redislab.labs.scenarios.scenario import Scenario, serialize_actions
 from redislab.labs.scenarios.validation import require_number
-from redislab.worlds.base import BOTH, CLIENT, OBSERVER, NodeHandle, WorldError, host_name
+from redislab.worlds.base import CLIENT, OBSERVER, NodeHandle, WorldError, host_name
 
 if TYPE_CHECKING:
     from redislab.views.core.display import View
@@ -48,10 +49,7 @@ class RecordedLab(NetworkLab):
     """A lab that records its actions, so that it can be replayed and forked."""
 
     _kind: ClassVar[LabKind]
-    # What has changed since the start. Each change replaces the object.
-    _removed: frozenset[str] = frozenset()
-    _changed_arguments: Mapping[str, Any] = {}
-    _changed_config: Mapping[str, str] = {}
+    _changed_arguments: Mapping[str, Any] = {}  # each change replaces the object
 
     def __init__(self, arguments: Mapping[str, Any], **options: Any) -> None:
         """Validate and record the constructor arguments, then create the world."""
@@ -67,8 +65,6 @@ class RecordedLab(NetworkLab):
         self._arguments = arguments
         self._history = History()
         self._adopted: list[ref[RecordedLab]] = []
-        # During a replay, the lab time at which to stop.
-        self._horizon = math.inf
         self._traffic_recorder, self._traffic_replayer = TrafficRecorder(), TrafficReplayer()
         self._hosts_known = {CLIENT, OBSERVER}
 
@@ -85,99 +81,25 @@ class RecordedLab(NetworkLab):
         super().run_for(seconds)
         self._history.add_elapsed(seconds)
 
-    def kill(self, node: NodeRef | None = None) -> None:
-        at, name = self.now, self._node_name(node)
-        super().kill(name)
-        self._history.add(Action(at, "kill", name))
-
-    def power_off(
-        self, node: NodeRef | None = None, *, unsynced_fraction: float | None = None
-    ) -> None:
-        at, name = self.now, self._node_name(node)
-        super().power_off(name, unsynced_fraction=unsynced_fraction)
-        self._history.add(Action(at, "power_off", name, kept=unsynced_fraction))
-
-    def restart(self, node: NodeRef | None = None, *, wipe: bool = False) -> None:
-        at, name = self.now, self._node_name(node)
-        super().restart(name, wipe=wipe)
-        self._removed -= {name}
-        self._history.add(Action(at, "restart", name, wipe=wipe))
-
-    def pause(self, node: NodeRef | None = None) -> None:
-        at, name = self.now, self._node_name(node)
-        super().pause(name)
-        self._history.add(Action(at, "pause", name))
-
-    def resume(self, node: NodeRef | None = None) -> None:
-        at, name = self.now, self._node_name(node)
-        super().resume(name)
-        self._history.add(Action(at, "resume", name))
-
-    def drift(self, node: NodeRef, rate: float) -> None:
-        """Make a host's clock run fast or slow.
-
-        Args:
-            node: The host.
-            rate: The seconds that its clock advances per second of lab time, such as 1.01.
-
-        Raises:
-            WorldError: The world is not "sim", so clocks cannot be set.
-        """
-        check_number(rate, "rate must be a number, such as 1.01")
-        at = self.now
-        self._require_sim_clocks().drift(str(node), rate)
-        self._history.add(Action(at, "drift", str(node), rate=rate))
-
-    def jump(self, node: NodeRef, seconds: float) -> None:
-        """Step a host's clock forward or backward.
-
-        Args:
-            node: The host.
-            seconds: The size of the step. A negative number sets the clock back.
-
-        Raises:
-            ValueError: The host's jumps would add up to more than 10,000,000,000 seconds ahead
-                (2,500,000,000 in a cluster) or 1,700,000,000 back.
-            WorldError: The world is not "sim", so clocks cannot be set.
-        """
-        check_number(seconds, "seconds must be a number")
-        at = self.now
-        self._require_sim_clocks().jump(str(node), seconds)
-        self._history.add(Action(at, "jump", str(node), seconds=seconds))
-
-    def cut(self, a: NodeRef, b: NodeRef, direction: str = BOTH) -> None:
-        at = self.now
-        super().cut(a, b, direction)
-        self._history.add(Action(at, "cut", str(a), str(b), direction))
-
-    def partition(self, *sides: Side, between: Side = ()) -> None:
-        at = self.now
-        named, others = tuple(tuple(host_names(side)) for side in sides), tuple(host_names(between))
-        super().partition(*named, between=others)
-        self._history.add(Action(at, "partition", sides=named, between=others))
-
-    def delay(self, a: NodeRef, b: NodeRef, seconds: float, jitter: float = 0.0) -> None:
-        at = self.now
-        super().delay(a, b, seconds, jitter)
-        self._history.add(Action(at, "delay", str(a), str(b), seconds=seconds, jitter=jitter))
-
-    def heal(self, a: NodeRef | None = None, b: NodeRef | None = None) -> None:
-        at = self.now
-        super().heal(a, b)
-        first, second = ("" if end is None else str(end) for end in (a, b))
-        self._history.add(Action(at, "heal", first, second))
-
-    def drop(self, a: NodeRef, b: NodeRef) -> None:
-        at = self.now
-        super().drop(a, b)
-        self._history.add(Action(at, "drop", str(a), str(b)))
-
-    def _require_sim_clocks(self) -> Any:
-        """Return the world; raise WorldError unless its clocks can be set."""
-        world = self._world
-        if world.name != "sim":
-            raise WorldError(f"the world {world.name!r} cannot set a clock: use world='sim'")
-        return world
+    @contextmanager
+    def _applying(self, fault: str, *hosts: str, **arguments: Any) -> Iterator[None]:
+        """Record a fault or a repair as one action, whose steps a replay repeats by itself."""
+        row, began, refusal = FAULT_TYPES[fault], self.now, None
+        try:
+            with suppress_recording():
+                yield
+        except Exception as failure:
+            # If it has queried the nodes before it gave up, a replay must do that too.
+            is_simulated = row.is_composite and self.world == "sim"
+            if not (is_simulated and self.now > began):
+                raise
+            refusal = failure
+        is_idle_query = fault == "faults.masters" and (self.world != "sim" or self.now == began)
+        if not (is_idle_query or row.needs_url):
+            action = Action.of_fault(began, fault, hosts, arguments)
+            self._history.add(action if refusal is None else _mark_refused(action, refusal))
+        if refusal is not None:
+            raise refusal
 
     def view(self, name: str = "") -> View:
         """Return a view of the lab: interactive in a notebook, and a recording on a book page.
@@ -290,6 +212,7 @@ class RecordedLab(NetworkLab):
         if self._world.state(name) in {"running", "paused"}:
             self.kill(name)
         self._removed |= {name}
+        self._ledger.clear({"down"}, name)
 
     def _set_config(self, servers: Iterable[NodeHandle], config: Mapping[str, Any]) -> list[str]:
         """Set directives on servers and in their files; return those that did not answer."""
@@ -424,6 +347,6 @@ class RecordedLab(NetworkLab):
             self._traffic_replayer.close()
 
 
-def _mark_refused(action: Action, failure: redis.RedisError) -> Action:
-    """Return a copy of an action with the Redis error's first line in `refused`."""
+def _mark_refused(action: Action, failure: Exception) -> Action:
+    """Return a copy of an action with an error's first line in `refused`."""
     return replace(action, refused=str(failure).partition("\n")[0] or "no answer")

@@ -34,6 +34,7 @@ from typing import TYPE_CHECKING, Any, Self
 import redis
 
 from redislab.i18n import tr
+from redislab.labs.core.faults.table import FAULT_TYPES
 from redislab.labs.core.lab import Lab
 from redislab.labs.core.limits import check_sentinels
 from redislab.labs.scenarios.actions import POLL_ACTIONS, Action, actions_json, code_with_timestamps
@@ -71,7 +72,8 @@ _MICROSECOND = 1e-6
 # Version 2 adds client traffic and labs without Sentinels. A run that uses neither is still saved
 # as version 1, which older releases can read.
 # Version 3 adds changes to the nodes and settings of a running lab, and `redis-cli --cluster`.
-FORMAT_VERSIONS = (1, 2, 3)
+# Version 4 adds the methods of `lab.faults`.
+FORMAT_VERSIONS = (1, 2, 3, 4)
 _VERSION_2_ACTIONS = frozenset({"say", "cli", "write_for", "promote", "follow"})
 _VERSION_2_LABS = frozenset({SINGLE.name, REPLICATION.name})
 _VERSION_3_ACTIONS_BY_LAB = {
@@ -269,6 +271,8 @@ class Scenario:
     def _format_version(self) -> int:
         """Return the oldest format that can hold this run."""
         done = {each.do for each in self.actions}
+        if any(FAULT_TYPES[name].is_composite for name in done & FAULT_TYPES.keys()):
+            return 4
         has_new_actions = not done.isdisjoint(_VERSION_3_ACTIONS_BY_LAB.get(self.lab, ()))
         if has_new_actions or any(map(_manages_cluster, self.actions)):
             return 3
@@ -289,7 +293,7 @@ class Scenario:
             )
         version = document["version"]
         require(
-            version in FORMAT_VERSIONS, f"unsupported scenario version {version!r}; expected 1 to 3"
+            version in FORMAT_VERSIONS, f"unsupported scenario version {version!r}; expected 1 to 4"
         )
         known = ("version", "lab", "seed", "seconds", "setup", "actions")
         unknown = [name for name in document if name not in known]
@@ -342,6 +346,10 @@ def _do_once(do: Callable[[Action, RecordedLab], object], action: Action, lab: R
         do(action, lab)
     except (redis.RedisError, OSError):
         return
+    except RuntimeError as failure:
+        if action.do not in FAULT_TYPES:
+            raise
+        require(action.refused, f"{action.do} at {action.at:g} s: {failure}")
     except (TypeError, KeyError, ValueError) as failure:
         if isinstance(failure, ValueError) and action.refused:
             return  # the action was also rejected when it was recorded

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field, fields, replace
 from numbers import Real
 from typing import Any
 
+from redislab.labs.core.faults.table import FAULT_TYPES
 from redislab.labs.core.limits import MAX_CLUSTER_NODES, MAX_NODES, MAX_RUN_SECONDS
 from redislab.labs.scenarios.actions import Action
 from redislab.labs.scenarios.client_traffic import decode_traffic
@@ -20,7 +21,7 @@ from redislab.wire.plaintext import TextError, check_utf8, first_smart_quote, no
 from redislab.worlds.base import add_jump, directions
 
 # These actions refer to a pair of hosts.
-_LINK_ACTIONS = frozenset({"cut", "delay", "heal", "drop", "follow"})
+_LINK_ACTIONS = {"follow", *(name for name, row in FAULT_TYPES.items() if row.target == "link")}
 # These actions refer to a writer or a load by name.
 _CLIENT_ACTIONS = frozenset({"stop", "find_lost", "stop_load"})
 # These actions do not refer to an existing node, host or client.
@@ -281,8 +282,11 @@ class _KnownNames:
 def _check_names(action: Action, known_names: _KnownNames) -> None:
     """Raise ValueError if an action refers to a node, host or client that does not exist yet."""
     known, named = known_names.nodes, [action.a]
-    if action.do in _UNTARGETED_ACTIONS:
+    row = FAULT_TYPES.get(action.do)
+    if action.do in _UNTARGETED_ACTIONS or (row and row.is_composite and not action.a):
         named = []
+    elif row and row.target == "host":
+        known = known_names.hosts
     elif action.do in _CLIENT_ACTIONS:
         known = known_names.clients
     elif action.do == "partition":

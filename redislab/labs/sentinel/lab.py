@@ -31,6 +31,7 @@ from redislab.labs.replication.lab import replica_status
 from redislab.labs.scenarios.kinds import SENTINEL
 from redislab.labs.sentinel.changes import MonitoredLab, is_sentinel
 from redislab.labs.sentinel.changes import monitor_directives as monitor_directives  # noqa: PLC0414
+from redislab.labs.sentinel.roles import SentinelRoles
 from redislab.labs.sentinel.snapshot import (
     SentinelSnapshot,
     SentinelStatus,
@@ -109,6 +110,7 @@ class SentinelLab(MonitoredLab, FailoverLab[SentinelWriter]):
     """
 
     _kind = SENTINEL
+    _roles_class = SentinelRoles
 
     def __init__(
         self,

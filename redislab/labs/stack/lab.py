@@ -41,6 +41,7 @@ from redislab.labs.scenarios.kinds import STACK
 from redislab.labs.sentinel.changes import MonitoredLab, is_sentinel
 from redislab.labs.sentinel.snapshot import SentinelStatus, parse_sentinel_event
 from redislab.labs.sentinel.writer import master_history_from_logs
+from redislab.labs.stack.roles import StackRoles
 from redislab.labs.stack.snapshot import (
     ShardGroup,
     StackSnapshot,
@@ -120,6 +121,7 @@ class StackLab(MonitoredLab, ProxyLab):
     """
 
     _kind = STACK
+    _roles_class = StackRoles
 
     def __init__(
         self,

@@ -337,17 +337,18 @@ class Loading:
         node = self.node
         keep_expired = is_base or node.config.replicaof is not None
         rdb_loader = create_loader(node, keep_expired=keep_expired, merge=merge)
-        reader, delay_us = rdb_loader.reader, node.config.key_load_delay
+        reader = rdb_loader.reader
         self.keys_loaded = self.keys_expired = 0
         try:
             while not reader.done:
+                delay_us = node.config.key_load_delay  # CONFIG SET works during loading
                 if not piece:
                     piece = file.read(_SLOW_CHUNK_BYTES if delay_us else _CHUNK_BYTES)
                 self.position += len(piece)
-                before = rdb_loader.loaded
+                before = reader.progress.keys
                 rdb_loader.feed(piece) if piece else rdb_loader.finish()
                 piece = b""
-                await self.tick(delay_us * (rdb_loader.loaded - before))
+                await self.tick(delay_us * (reader.progress.keys - before))
         except RdbError as error:
             if quietly:
                 for line in error.log_before.splitlines():

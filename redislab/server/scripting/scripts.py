@@ -20,6 +20,7 @@ from redislab.server import dispatch, prechecks
 from redislab.server.access import users
 from redislab.server.clients.client import Client
 from redislab.server.help import help_reply, subcommand_syntax_error
+from redislab.server.later_commands import report_if_later
 from redislab.server.monitor import feed
 from redislab.server.propagation import ALL_TARGETS
 from redislab.server.replication.replication import MASTERDOWN
@@ -276,6 +277,7 @@ class Scripts:
             if entry is not None:
                 entry.rejected += 1
             self.node.count_error(refused.message)
+            report_if_later(self.node.environment, argv, refused.message)
             raise
         assert entry is not None, "_check must reject unknown commands"
         running.wrote |= entry.writes

@@ -56,12 +56,12 @@ class InProcessNode(RealNode):
         self._files: FileSystem | None = None
         self._log = LogLines()
 
-    def launch(self) -> None:
+    def launch(self, *, until_loaded: bool = True) -> None:
         """Start the node on the loop, with a new `Owner`."""
         self.owner = Owner(self.handle.name)
         background = self.world.background()
         try:
-            background.call(self._start_instance(self.owner), self.owner)
+            background.call(self._start_instance(self.owner, until_loaded), self.owner)
         except BaseException:
             background.run_callback(self.owner.kill)
             raise
@@ -110,9 +110,9 @@ class InProcessNode(RealNode):
         config.pop("bind-source-addr", None)
         return config
 
-    async def _start_instance(self, owner: Owner) -> None:
+    async def _start_instance(self, owner: Owner, until_loaded: bool) -> None:
         running = self._make_node(str(self.configure()), self._environment(owner))
-        await start(running, self.handle.name, self._log)
+        await start(running, self.handle.name, self._log, until_loaded=until_loaded)
         self._instance = running
         stopped = getattr(running, "stopped", None)
         if stopped is not None:
@@ -172,4 +172,5 @@ class InProcessNode(RealNode):
             programs=world.provided.calls,
             compress=lzf.compress,
             make_tls=make_contexts,
+            on_later_command=world.note_later_command,
         )

@@ -59,7 +59,7 @@ class RealNode(ABC):
         self.disk_bytes: int | None = None
 
     @abstractmethod
-    def launch(self) -> None:
+    def launch(self, *, until_loaded: bool = True) -> None:
         """Start the node and wait until it listens; raise OSError or WorldError on failure."""
 
     @abstractmethod

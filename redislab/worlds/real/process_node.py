@@ -96,7 +96,7 @@ class ProcessNode(RealNode):
         self._last_log: str | None = None
         self._limit_lock = Lock()  # so that a timer can't set a limit that is out of date
 
-    def launch(self) -> None:
+    def launch(self, *, until_loaded: bool = True) -> None:
         """Start the process; the first run gets a new configuration file, which it may rewrite."""
         self.configure()
         self._wait_for_address()
@@ -116,7 +116,7 @@ class ProcessNode(RealNode):
         self.world.workspace.register_process(self._process.pid)
         try:
             self.update_disk_limit()
-            self._wait_until_ready(self._process)
+            self._wait_until_ready(self._process, until_loaded)
         except BaseException:
             self.kill()
             raise
@@ -270,7 +270,7 @@ class ProcessNode(RealNode):
                     return
             time.sleep(READY_STEP_SECONDS)
 
-    def _wait_until_ready(self, process: subprocess.Popen[bytes]) -> None:
+    def _wait_until_ready(self, process: subprocess.Popen[bytes], until_loaded: bool) -> None:
         """Wait for a reply to PING; raise WorldError with the end of the log on exit or timeout.
 
         The deadline is extended for as long as the server replies that it is loading its data.
@@ -293,6 +293,8 @@ class ProcessNode(RealNode):
                 except (redis.AuthenticationError, redis.ResponseError):
                     return  # It rejects the password, so it is up.
                 except redis.BusyLoadingError:
+                    if not until_loaded:
+                        return
                     deadline = time.monotonic() + READY_SECONDS_MAX
                     time.sleep(READY_STEP_SECONDS)
                 except (redis.ConnectionError, redis.TimeoutError):

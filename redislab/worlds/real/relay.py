@@ -9,7 +9,8 @@ uses two, one per direction. A `_Pipe` carries one direction of one connection. 
 delayed is forwarded in the callback that received it.
 
 Two effects of a real cut cannot be reproduced outside the kernel. A connection opened across a cut
-is established immediately (and then stalls). And while any link of a stopped node is cut, its relay
+is established immediately, and then stalls; if its client gives up, nothing that it sent arrives.
+And while any link of a stopped node is cut, its relay
 keeps listening, so hosts that can still reach the node get a reset instead of "connection refused".
 If none of its links is cut, the relay stops listening and connections are refused as usual.
 """
@@ -24,22 +25,35 @@ import struct
 import sys
 import time
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from random import Random
-from typing import Any, Literal, NamedTuple
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from redislab.worlds.real import descriptors
+from redislab.worlds.real.tls_session import TlsSession, is_client_hello
+
+if TYPE_CHECKING:
+    from ssl import SSLContext
 
 Address = tuple[str, int]
 
 # The most bytes queued per direction; beyond this, the relay stops reading from the sender.
 HELD_BYTES_MAX = 1024 * 1024
+# The same before the handshake, where it has to notice that a client has given up.
+_HELD_UNCONNECTED_BYTES_MAX = 64 * HELD_BYTES_MAX
+_DRAIN_ITERATIONS = 16
 # uvloop's timers have millisecond resolution and may fire slightly early.
 TICK_SECONDS = 0.001
 
 _EOF_MARKER = object()
 _RESET_MARKER = object()
 _NO_LINGER = struct.pack("ii", 1, 0)
+
+
+async def drain_sockets() -> None:
+    """Let the loop accept the connections that are waiting, and read what they have sent."""
+    for _ in range(_DRAIN_ITERATIONS):
+        await asyncio.sleep(0)
 
 
 class Link:
@@ -49,12 +63,14 @@ class Link:
         is_cut: Whether all traffic is blocked.
         delay_seconds: The added latency.
         jitter_seconds: The maximum extra latency, drawn uniformly.
+        packets: The number of connections and chunks of data that have come from the first host.
     """
 
     def __init__(self, random: Random) -> None:
         self.is_cut = False
         self.delay_seconds = 0.0
         self.jitter_seconds = 0.0
+        self.packets = 0
         self._random = random
         self._pipes: dict[_Pipe, None] = {}
         self._heal_waiters: list[asyncio.Future[None]] = []
@@ -158,7 +174,8 @@ class _Pipe:
         self._queue.append((due, item))
         if isinstance(item, bytes):
             self._queued_bytes += len(item)
-            if self._queued_bytes > HELD_BYTES_MAX:
+            limit = HELD_BYTES_MAX if self.target else _HELD_UNCONNECTED_BYTES_MAX
+            if self._queued_bytes > limit:
                 self.source.pause_reading(self)
         self.pump()
 
@@ -212,6 +229,8 @@ class _Endpoint(asyncio.Protocol):
         self.connection = connection
         self.is_lost = False
         self._pause_reasons: dict[object, None] = {}
+        self._is_new = True
+        self._tls: TlsSession | None = None
 
     def connection_made(self, transport: Any) -> None:
         self.transport = transport
@@ -220,6 +239,13 @@ class _Endpoint(asyncio.Protocol):
         self.connection.on_connected(self)
 
     def data_received(self, data: bytes) -> None:
+        self.out.link.packets += 1
+        if self._is_new and self is self.connection.client_end:
+            self._is_new = False
+            if is_client_hello(data) and (context := self.connection.relay.tls()):
+                self._tls = TlsSession(context, self.transport)
+        if self._tls is not None and not (data := self._tls.decrypt(data)):
+            return
         if (
             self.connection.disposition is None
             or self is self.connection.node_end
@@ -228,7 +254,10 @@ class _Endpoint(asyncio.Protocol):
             self.out.feed(bytes(data))
 
     def eof_received(self) -> bool:
-        self.out.feed(_EOF_MARKER)
+        if self.connection.is_stalled:
+            self.connection.close()
+        else:
+            self.out.feed(_EOF_MARKER)
         return True
 
     def connection_lost(self, exc: Exception | None) -> None:
@@ -264,13 +293,15 @@ class _Endpoint(asyncio.Protocol):
     def write(self, data: bytes) -> None:
         """Write data from the other endpoint."""
         if self.is_open:
-            self.transport.write(data)
+            (self._tls or self.transport).write(data)
 
     def finish_writing(self) -> None:
         """Forward the other endpoint's EOF, and close the connection once both have sent one."""
         if self.out.ended and self.inward.ended:
             self.connection.finish()
         elif self.is_open:
+            if self._tls is not None:
+                self._tls.notify_close()
             # The peer may have just disconnected.
             with contextlib.suppress(OSError):
                 self.transport.write_eof()
@@ -293,6 +324,7 @@ class _Connection:
         self.node_end = _Endpoint(self)
         self.is_closed = False
         self.target = relay.target
+        self.peer: Address | None = None
         self.disposition: Callable[[], str] | None = None
         self._is_unanswered = False
         self._dialing: asyncio.Task[None] | None = None
@@ -308,13 +340,19 @@ class _Connection:
             end.transport.abort()
             return
         self.relay.connections[self] = None
-        forward, back, target, self.disposition = RelayPath(
-            *self.relay.find_path((peer[0], peer[1]))
-        )
+        self.peer = peer[0], peer[1]
+        forward, back, target, self.disposition = RelayPath(*self.relay.find_path(self.peer))
         self.target = target or self.target
         self.client_end.out = self.node_end.inward = _Pipe(forward, self.client_end)
         self.node_end.out = self.client_end.inward = _Pipe(back, self.node_end)
         self._dialing = asyncio.get_running_loop().create_task(self._dial(forward, back))
+        forward.packets += 1
+
+    @property
+    def is_stalled(self) -> bool:
+        """Whether a cut keeps the TCP handshake from happening."""
+        links = self.client_end.out.link, self.node_end.out.link
+        return self._dialing is not None and any(link.is_cut for link in links)
 
     def check_route(self) -> bool:
         """Return whether data for a floating address reaches this node; reset if it has moved."""
@@ -398,6 +436,7 @@ class Relay:
         find_path: Maps a peer address to the links to and from the node, or to a full `RelayPath`.
         address: The address to listen on; port 0 picks a free port.
         on_refused: Called when the node refuses a connection.
+        tls: Returns the context for clients that begin with TLS, or None to forward it unread.
 
     Attributes:
         address: The address that the relay listens on.
@@ -411,7 +450,9 @@ class Relay:
         *,
         address: Address = ("127.0.0.1", 0),
         on_refused: Callable[[], None] = lambda: None,
+        tls: Callable[[], SSLContext | None] = lambda: None,
     ) -> None:
+        self.tls = tls
         self.target = target
         self.find_path = find_path
         self.address = address
@@ -436,6 +477,14 @@ class Relay:
             self._make_protocol, *self.address, backlog=511
         )
         self.address = self._server.sockets[0].getsockname()[:2]
+
+    def forwarding_addresses(self, clients: Collection[Address]) -> list[Address]:
+        """Return the local address of the connection to the node, for each of these peers."""
+        return [
+            each.node_end.transport.get_extra_info("sockname")[:2]
+            for each in list(self.connections)
+            if each.peer in clients and hasattr(each.node_end, "transport")
+        ]
 
     def refuse(self) -> None:
         """Stop listening, so that the kernel refuses new connections."""

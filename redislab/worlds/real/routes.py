@@ -57,10 +57,12 @@ from redislab.worlds.base import (
 from redislab.worlds.floating_ip import FloatingAddress
 from redislab.worlds.real import descriptors
 from redislab.worlds.real.ports import LOCALHOST, free_port, source_port
-from redislab.worlds.real.relay import Link, Relay, RelayPath
+from redislab.worlds.real.relay import Link, Relay, RelayPath, drain_sockets
 from redislab.worlds.real.socket_owner import OwnerFinder
 
 if TYPE_CHECKING:
+    from ssl import SSLContext
+
     from redislab.worlds.real.loop_thread import LoopThread
 
 
@@ -110,6 +112,9 @@ class Routes:
         background: Returns the thread that relays run in; not called until one is needed.
         relayed: Whether every node is behind a relay from the start.
         own_addresses: Whether each host has its own address; None enables that if supported.
+
+    Attributes:
+        tls: If set, the nodes' relays also accept TLS, with this context.
     """
 
     def __init__(
@@ -121,6 +126,8 @@ class Routes:
         own_addresses: bool | None = None,
     ) -> None:
         self.relayed = relayed
+        self.tls: SSLContext | None = None
+        self._unseen_traffic = 0  # that no relay counts
         self._random = random
         self._background = background
         self._own_addresses = own_addresses
@@ -300,15 +307,15 @@ class Routes:
 
     def heal(self) -> None:
         """Remove all cuts and delays. The relays stay in place."""
-        for link in list(self._links.values()):
-            self._background().run_callback(link.heal)
+        if links := list(self._links.values()):
+            self._heal(links)
         self._update_all_relays()
 
     def heal_one(self, source: str, target: str) -> None:
         """Remove the cut and the delay from `source` to `target`."""
         link = self._links.get((source, target))
         if link is not None:
-            self._background().run_callback(link.heal)
+            self._heal([link])
             self._update_all_relays()
 
     def close(self) -> None:
@@ -337,6 +344,7 @@ class Routes:
         site = self._sites[name]
         if source in {OBSERVER, name}:
             return Route((site.private_address[0], site.private_address[1] + offset), None, _ignore)
+        self._unseen_traffic += source not in self._sites  # a dead node's relay doesn't listen
         if site.is_direct:
             return Route(
                 (site.private_address[0], site.private_address[1] + offset),
@@ -346,6 +354,13 @@ class Routes:
         relay = site.relays[1 if offset and len(site.relays) > 1 else 0]
         return Route(relay.address, self._local_address(source), _ignore)
 
+    def client_traffic(self) -> int:
+        """Return a number that grows with the clients' traffic, and always if some bypass us."""
+        sites, links = list(self._sites.values()), list(self._links.items())
+        self._unseen_traffic += any(any(x.direct_connections.values()) for x in sites)
+        relayed = (x.packets for (host, _), x in links if host not in {OBSERVER, *self._sites})
+        return self._unseen_traffic + sum(relayed)
+
     @property
     def has_own_addresses(self) -> bool:
         """Whether each host has its own loopback address."""
@@ -354,6 +369,15 @@ class Routes:
         return self._own_addresses
 
     # -- internals ----------------------------------------------------------------------------
+
+    def _heal(self, links: list[Link]) -> None:
+        async def heal() -> None:
+            if any(link.is_cut for link in links):
+                await drain_sockets()  # a connection that ended during the cut must not pass
+            for link in links:
+                link.heal()
+
+        self._background().run_or_schedule(heal())
 
     def _link(self, source: str, target: str) -> Link:
         """Return the link from one host to another, creating it on first use."""
@@ -373,7 +397,9 @@ class Routes:
                 for relay in self._sites[name].relays:
                     relay.refuse()
 
-        relay = Relay(target, find_path, address=address, on_refused=on_refused)
+        relay = Relay(
+            target, find_path, address=address, on_refused=on_refused, tls=lambda: self.tls
+        )
         return relay
 
     def _divert(self, source: str, target: str) -> None:

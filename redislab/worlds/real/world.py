@@ -11,7 +11,7 @@ import socket
 import time
 import warnings
 from abc import abstractmethod
-from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Coroutine, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path, PurePosixPath
 from random import Random
@@ -72,6 +72,8 @@ from redislab.worlds.real.workspace import Workspace
 from redislab.worlds.retries import set_async_retry
 
 if TYPE_CHECKING:
+    from ssl import SSLContext
+
     from redislab.worlds.sim.disk import SimDisk
 
 T = TypeVar("T")
@@ -196,7 +198,7 @@ class RealWorld(CommonWorld[RealNode]):
             " world 'sim'"
         )
 
-    def restart(self, name: str, *, wipe: bool = False) -> None:
+    def restart(self, name: str, *, wipe: bool = False, until_loaded: bool = True) -> None:
         """Restart a node at the same address, with its existing files unless `wipe` is set."""
         self.kill(name)
         node = self._node(name)
@@ -204,7 +206,7 @@ class RealWorld(CommonWorld[RealNode]):
             if not node.directory.is_relative_to(self.workspace.path):
                 raise WorldError(f"the lab did not create {node.directory}: wipe it yourself")
             clear_directory(node.directory, keep=node.support_files)
-        self._launch(node)
+        self._launch(node, until_loaded=until_loaded)
 
     def pause(self, name: str) -> None:
         """Suspend a node like `SIGSTOP`."""
@@ -256,6 +258,34 @@ class RealWorld(CommonWorld[RealNode]):
                 self.background().call(self._script_server.open())
             self._script_server.write(path)
         return str(path)
+
+    # -- clients -------------------------------------------------------------------------------
+
+    def client_traffic(self) -> int:
+        """Return a number that grows whenever a client connects to a node or sends it something."""
+        return self._routes.client_traffic()
+
+    def addresses_seen_by(self, name: str, clients: Collection[Address]) -> list[Address]:
+        """Return the source addresses that a node sees for these connections to its relay."""
+        relays = self._routes.site(name).relays
+        return relays[0].forwarding_addresses(clients) if relays else list(clients)
+
+    def accept_tls(self, context: SSLContext) -> None:
+        """Let clients also use TLS at the nodes' addresses. The relays decrypt it."""
+        self._routes.tls = context
+
+    def close_clients(self, keep: Collection[object]) -> None:
+        """Close the clients that this world has created, except some."""
+        closing = [each for each in self._clients if not any(each is x for x in keep)]
+        self._clients = [each for each in self._clients if any(each is x for x in keep)]
+        for client in closing:
+            close_client(client)
+
+    @property
+    def has_background_work(self) -> bool:
+        """Whether a scheduled call is pending, or a task of the lab's clients is running."""
+        is_running = any(not task.done() for task in list(self._owner.tasks))
+        return is_running or any(timer.is_alive() for timer in self._timers)
 
     # -- floating addresses -------------------------------------------------------------------
 
@@ -427,11 +457,11 @@ class RealWorld(CommonWorld[RealNode]):
             self._routes.remove(name)
             raise
 
-    def _launch(self, node: RealNode) -> None:
+    def _launch(self, node: RealNode, *, until_loaded: bool = True) -> None:
         """Start a node's next run, mark its routes as up, and record a "start" event."""
         descriptors.require(_DESCRIPTORS_TO_START)
         node.runs += 1
-        node.launch()
+        node.launch(until_loaded=until_loaded)
         node.state = "running"
         if self._closed.is_set():  # another thread closed the world during startup
             node.kill()

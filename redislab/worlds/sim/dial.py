@@ -42,6 +42,7 @@ class ConnectAttempt:
 
     def start(self) -> None:
         """Send the first SYN; each SYN schedules the next."""
+        self.forward.packets += 1
         self._send_syn(0)
 
     def cancel(self) -> None:

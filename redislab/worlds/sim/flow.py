@@ -83,6 +83,7 @@ class Flow:
         segment.sent = self.network.loop._now
         segment.number = self.sent
         self.sent += 1
+        link.packets += kind == "data"
         self.unread += len(data)
         self.network.journal.record_segment(segment)
         if self.lost:

@@ -18,6 +18,7 @@ class Link:
         "faults",
         "free_at",
         "is_cut",
+        "packets",
         "random",
         "source",
         "target",
@@ -30,6 +31,7 @@ class Link:
         self.random = random
         self.is_cut = False
         self.cuts = 0
+        self.packets = 0
         self.extra_seconds = 0.0
         self.extra_jitter = 0.0
         # With limited bandwidth: the time at which the last queued byte has been transmitted.

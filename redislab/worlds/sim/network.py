@@ -149,6 +149,10 @@ class Network:
             link = self._links[source.name, target.name] = Link(source, target, faults, self.random)
         return link
 
+    def packets_from(self, hosts: set[str]) -> int:
+        """Return the number of SYNs and data segments that some hosts have sent."""
+        return sum(link.packets for (source, _), link in self._links.items() if source in hosts)
+
     def cut(self, source: str, target: str) -> None:
         """Block traffic from `source` to `target`, including data in flight."""
         link = self.link(self.host(source), self.host(target))

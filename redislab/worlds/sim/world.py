@@ -208,7 +208,7 @@ class SimWorld(CommonWorld[_SimNode]):
         self._record_exit(node, "crashed", "crash")
         node.disk.lose_power(unsynced_fraction)
 
-    def restart(self, name: str, *, wipe: bool = False) -> None:
+    def restart(self, name: str, *, wipe: bool = False, until_loaded: bool = True) -> None:
         """Restart a node at the same address, with its existing disk unless `wipe` is set."""
         node = self._node(name)
         self.loop.check_idle()  # before changing anything
@@ -219,7 +219,7 @@ class SimWorld(CommonWorld[_SimNode]):
             node.disk.wipe()
             node.disk.put({node.file: config})
         self.network.boot(name)
-        self._launch(node)
+        self._launch(node, until_loaded=until_loaded)
 
     def pause(self, name: str) -> None:
         """Suspend a node like `SIGSTOP`."""
@@ -353,6 +353,10 @@ class SimWorld(CommonWorld[_SimNode]):
             coroutine = _run_with_timeout(coroutine, timeout)
         return self._run_as(self.network.process(CLIENT), coroutine)
 
+    def client_traffic(self) -> int:
+        """Return the number of packets that hosts other than the nodes have sent."""
+        return self.network.packets_from(self.network.hosts.keys() - {OBSERVER, *self._nodes})
+
     def check_thread(self) -> None:
         """Warn or raise RuntimeError in a second thread; see `SingleThreadGuard.note_use`."""
         self.loop.one_thread.note_use()
@@ -391,7 +395,7 @@ class SimWorld(CommonWorld[_SimNode]):
 
     # -- internals ----------------------------------------------------------------------------
 
-    def _launch(self, node: _SimNode) -> None:
+    def _launch(self, node: _SimNode, *, until_loaded: bool = True) -> None:
         """Start a node's simulated process, writing its configuration file on the first run."""
         name = node.handle.name
         process = self.network.process(name)
@@ -404,7 +408,7 @@ class SimWorld(CommonWorld[_SimNode]):
         make_node = self._make_node or node_factory(node.spec, node.handle.port)
         running = process.context.run(make_node, node.file, self._environment(node, process))
         try:
-            self._run_as(process, start(running, name, node.log))
+            self._run_as(process, start(running, name, node.log, until_loaded=until_loaded))
         except BaseException:
             self.network.kill(name)
             node.disk.detach()
@@ -445,6 +449,7 @@ class SimWorld(CommonWorld[_SimNode]):
             programs=self._provided.calls,
             spend=metered.spend if metered else None,
             element_scale=scale,
+            on_later_command=self.note_later_command,
         )
 
     def _watch(self, node: _SimNode, running: Runnable) -> None:

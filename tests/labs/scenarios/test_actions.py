@@ -12,11 +12,14 @@ from redislab.wire.resp import bulks
 @pytest.mark.parametrize(
     ("action", "expected"),
     [
-        (Action(0, "heal"), call.heal(None, None)),
-        (Action(0, "cut", "a", "b", "b->a"), call.cut("a", "b", "b->a")),
-        (Action(0, "delay", "a", "b", seconds=2, jitter=1), call.delay("a", "b", 2, 1)),
-        (Action(0, "drift", "a", rate=2), call.drift("a", 2)),
-        (Action(0, "jump", "a", seconds=-2), call.jump("a", -2)),
+        (Action(0, "heal"), call.heal()),
+        (Action(0, "cut", "a", "b", "b->a"), call.cut("a", "b", direction="b->a")),
+        (
+            Action(0, "delay", "a", "b", seconds=2, jitter=1),
+            call.delay("a", "b", seconds=2, jitter=1),
+        ),
+        (Action(0, "drift", "a", rate=2), call.drift("a", rate=2)),
+        (Action(0, "jump", "a", seconds=-2), call.jump("a", seconds=-2)),
         (Action(0, "restart", "a", wipe=True), call.restart("a", wipe=True)),
         (Action(0, "power_off", "a", kept=0), call.power_off("a", unsynced_fraction=0)),
         (Action(0, "write", rate=5, options={"db": 1}), call.writer(rate=5, at="client", db=1)),

@@ -6,7 +6,7 @@ import pytest
 import redis
 
 from redislab import SingleLab
-from redislab.deployment.endpoint import Endpoint, Interceptor
+from redislab.worlds.real.endpoint import Endpoint, Interceptor
 from tests.waiting import until
 
 pytestmark = pytest.mark.integration

@@ -15,7 +15,9 @@ from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
+from functools import partial
 from itertools import count
+from typing import TYPE_CHECKING
 
 from redislab.wire import resp
 from redislab.wire.replies import ATTRIBUTE, PUSH, Reply, ReplyParser
@@ -24,7 +26,14 @@ from redislab.worlds.base import Address
 from redislab.worlds.real import descriptors
 from redislab.worlds.real.loop_thread import LoopThread
 from redislab.worlds.real.ports import LOCALHOST, free_port
+from redislab.worlds.real.relay import drain_sockets
 
+if TYPE_CHECKING:
+    from ssl import SSLContext
+
+Resolve = Callable[[], Address | None]
+
+_SETTLE_SECONDS = 5.0
 _CHUNK_BYTES = 256 * 1024
 _NO_LINGER = struct.pack("ii", 1, 0)
 # After one of these, a connection no longer gets exactly one reply for each command.
@@ -83,37 +92,73 @@ class Interceptor:
 
 
 class Endpoint:
-    """Listens on loopback until it is closed, and forwards connections.
+    """Listens until it is closed, and forwards connections.
 
     Args:
         resolve: Returns the address for a new connection, or None to reset it. It may block.
         port: The port to listen on; 0 picks a free one.
+        host: The IP address to listen on.
+        tls: The context for TLS, which every client must then use.
 
     Attributes:
         address: The address that it listens on.
         thread: The thread whose event loop runs the interceptors.
         interceptors: The active interceptors; use `intercepting` to add one.
-        has_traffic: Whether a client has sent anything since this was last set to False.
+        traffic: The number of connections and chunks of data that have come from clients.
 
     Raises:
         OSError: The port is in use.
     """
 
-    def __init__(self, resolve: Callable[[], Address | None], port: int = 0) -> None:
-        self.address: Address = (LOCALHOST, port or free_port())
+    def __init__(
+        self,
+        resolve: Resolve,
+        port: int = 0,
+        *,
+        host: str = LOCALHOST,
+        tls: SSLContext | None = None,
+    ) -> None:
         self.interceptors: tuple[Interceptor, ...] = ()
-        self.has_traffic = False
-        self._resolve = resolve
+        self.traffic = 0
+        self._host, self._tls = host, tls
+        self._servers: list[asyncio.Server] = []
         self._connections: dict[Connection, None] = {}
         self._numbers = count(1)
         self.thread = LoopThread("redislab-endpoint")
         try:
-            self._server = self.thread.call(
-                self.thread.loop.create_server(self._make_protocol, *self.address, backlog=511)
-            )
+            self.address = self.listen(resolve, port)
         except BaseException:
             self.thread.close()
             raise
+
+    def listen(self, resolve: Resolve, port: int = 0) -> Address:
+        """Listen on one more port, whose connections go elsewhere, and return its address."""
+        address, accept = (self._host, port or free_port()), partial(self._make_protocol, resolve)
+        serving = self.thread.loop.create_server(accept, *address, backlog=511, ssl=self._tls)
+        self._servers.append(self.thread.call(serving))
+        return address
+
+    @property
+    def has_waiting_client(self) -> bool:
+        """Whether a client is subscribed, or waits for a reply."""
+        return any(each.is_waiting for each in list(self._connections))
+
+    def sources(self) -> set[Address]:
+        """Return the local addresses of its connections to the servers."""
+        return {each.source for each in list(self._connections) if each.source}
+
+    def settle(self) -> None:
+        """Wait until it has passed on what its clients have done so far."""
+
+        async def wait() -> None:
+            await drain_sockets()
+            dialing = [asyncio.create_task(each.dialed.wait()) for each in self._connections]
+            if dialing:
+                await asyncio.wait(dialing, timeout=_SETTLE_SECONDS)
+            await drain_sockets()
+
+        if not self.thread.loop.is_closed():
+            self.thread.call(wait())
 
     @contextmanager
     def intercepting(self, interceptor: Interceptor) -> Iterator[None]:
@@ -138,21 +183,26 @@ class Endpoint:
     def close(self) -> None:
         """Stop listening, and close all connections. This method is idempotent."""
         if not self.thread.loop.is_closed():
-            self.thread.run_callback(self._server.close)
+            for server in self._servers:
+                self.thread.run_callback(server.close)
             self.disconnect()
             self.thread.close()
 
-    def _make_protocol(self) -> asyncio.Protocol:
+    def _make_protocol(self, resolve: Resolve) -> asyncio.Protocol:
         # The hops to the relay and to the node, and one to refuse the next client on.
         if descriptors.has_room(3 * descriptors.PER_HOP):
-            return asyncio.StreamReaderProtocol(asyncio.StreamReader(), self._serve)
+            serve = partial(self._serve, resolve)
+            return asyncio.StreamReaderProtocol(asyncio.StreamReader(), serve)
         return descriptors.Refusal()
 
-    async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def _serve(
+        self, resolve: Resolve, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
+    ) -> None:
+        self.traffic += 1
         connection = Connection(self, next(self._numbers), reader, writer)
         self._connections[connection] = None
         try:
-            await connection.run(self._resolve)
+            await connection.run(resolve)
         finally:
             del self._connections[connection]
 
@@ -163,6 +213,8 @@ class Connection:
     Attributes:
         number: Its position among the endpoint's connections, from 1.
         closed: Set once both sockets are closed.
+        dialed: Set once the connection to the server is open, or has failed.
+        source: The local address of that connection.
         has_hung_up: Whether the client has closed its side.
     """
 
@@ -175,6 +227,8 @@ class Connection:
     ) -> None:
         self.number = number
         self.closed = asyncio.Event()
+        self.dialed = asyncio.Event()
+        self.source: Address | None = None
         self.has_hung_up = False
         self._endpoint = endpoint
         self._reader, self._client = reader, writer
@@ -186,6 +240,11 @@ class Connection:
         self._all_sent = asyncio.Event()
         self._is_streaming = False
         self._ending = asyncio.Event()
+
+    @property
+    def is_waiting(self) -> bool:
+        """Whether the client is subscribed, or waits for a reply."""
+        return self._is_streaming or bool(self._undelivered)
 
     def close(self, *, reset: bool = False) -> None:
         """Close the connection, optionally with RST. Call it on the endpoint's loop."""
@@ -209,7 +268,7 @@ class Connection:
         self._collect_replies()
         self._flush()
 
-    async def run(self, resolve: Callable[[], Address | None]) -> None:
+    async def run(self, resolve: Resolve) -> None:
         """Forward in both directions, until the server is done or `close` is called."""
         forwarding = asyncio.create_task(self._forward(resolve))
         forwarding.add_done_callback(lambda _: self._ending.set())
@@ -217,18 +276,21 @@ class Connection:
             await self._ending.wait()
         finally:
             forwarding.cancel()
+            self.dialed.set()
             self._client.close()
             if self._server is not None:
                 self._server.transport.abort()
             await asyncio.wait([forwarding])
             self.closed.set()
 
-    async def _forward(self, resolve: Callable[[], Address | None]) -> None:
+    async def _forward(self, resolve: Resolve) -> None:
         try:
             if (address := await asyncio.to_thread(resolve)) is None:
                 self.close(reset=True)
                 return
             reader, self._server = await asyncio.open_connection(*address)
+            self.source = self._server.get_extra_info("sockname")[:2]
+            self.dialed.set()
             async with asyncio.TaskGroup() as group:
                 sending = group.create_task(self._send_commands(self._server))
                 await self._send_replies(reader)
@@ -244,7 +306,7 @@ class Connection:
     async def _send_commands(self, server: asyncio.StreamWriter) -> None:
         parser, held = RequestParser(), bytearray()
         while data := await self._reader.read(_CHUNK_BYTES):
-            self._endpoint.has_traffic = True
+            self._endpoint.traffic += 1
             held += data
             try:
                 parsed = [] if self._is_streaming else parser.feed(data)

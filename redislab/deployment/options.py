@@ -1,0 +1,71 @@
+"""The command-line options of a deployment, which `redislab up` and the pytest plugin share.
+
+It imports no server, so that `pytest --help` stays quick.
+"""
+
+from __future__ import annotations
+
+import argparse
+import re
+from collections.abc import Callable
+from typing import Any
+
+ACCESS_ARGUMENTS = ("tls", "user", "acl", "bind")
+"""The arguments of `Deployment` that aren't its lab's."""
+
+
+def _setting(text: str) -> tuple[str, str]:
+    """Parse a directive, written as in redis.conf or as NAME=VALUE."""
+    if not (found := re.fullmatch(r"\s*([A-Za-z][\w-]*)(?:\s*=|\s)\s*(.*?)\s*", text)):
+        raise argparse.ArgumentTypeError(f"expected a setting such as maxmemory=10mb, not {text!r}")
+    return found[1].lower(), found[2]
+
+
+OPTIONS: dict[str, dict[str, Any]] = {
+    "replicas": {"type": int, "metavar": "N", "help": "the replicas of each master (default: 1)"},
+    "sentinels": {
+        "type": int,
+        "metavar": "N",
+        "help": "the Sentinels (default: 1, or 3 in a stack)",
+    },
+    "service": {"metavar": "NAME", "help": "the master's name in Sentinel (default: mymaster)"},
+    "server": {
+        "metavar": "PROGRAM",
+        "help": "run a real server: valkey, or a program's name or path, such as redis-server",
+    },
+    "config": {
+        "type": _setting,
+        "action": "append",
+        "metavar": "NAME=VALUE",
+        "help": "a redis.conf setting for every server (repeatable)",
+    },
+    "password": {"metavar": "TEXT", "help": "the password, which the URL includes"},
+    "user": {"metavar": "NAME", "help": "an ACL user with that password, instead of the default"},
+    "acl": {"metavar": "RULES", "help": "the user's rules (default: '~* &* +@all')"},
+    "tls": {
+        "action": "store_true",
+        "default": None,
+        "help": "use TLS, with a new CA whose certificate is in the field ca_file",
+    },
+    "bind": {
+        "metavar": "IP",
+        "help": "let containers reach the URLs at this address, such as 0.0.0.0; needs a password",
+    },
+}
+
+
+def add_options(add: Callable[..., object], prefix: str = "") -> None:
+    """Add the options to a parser, with a prefix such as "redislab-"."""
+    for name, details in OPTIONS.items():
+        add(f"--{prefix}{name}", **details)
+
+
+def deployment_arguments(parsed: argparse.Namespace, prefix: str = "") -> dict[str, Any]:
+    """Return the arguments for `Deployment` that the given options stand for."""
+    values = {name: getattr(parsed, prefix.replace("-", "_") + name) for name in OPTIONS}
+    arguments = {name: value for name, value in values.items() if value is not None}
+    if "config" in arguments:
+        arguments["config"] = dict(arguments["config"])
+    if "server" in arguments:
+        arguments["program"] = arguments.pop("server")
+    return arguments

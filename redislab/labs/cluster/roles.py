@@ -1,0 +1,130 @@
+"""The roles in a `ClusterLab`, whose nodes elect their masters."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from itertools import islice
+from typing import TYPE_CHECKING, Any
+
+import redis
+
+from redislab.cluster.slots import key_slot
+from redislab.labs.cluster import migration
+from redislab.labs.cluster.snapshot import OwnedRange, overlay_ranges
+from redislab.labs.core.faults.roles import Roles
+from redislab.worlds.base import NodeHandle
+
+if TYPE_CHECKING:
+    from redislab.labs.cluster.lab import ClusterLab  # noqa: F401 - the base class names it
+
+_OPEN_SLOTS_MAX = 100
+_KEYS_MAX = 10_000  # that are looked at, or moved before the end
+
+
+class ClusterRoles(Roles["ClusterLab"]):
+    """Masters that own slots, and their replicas."""
+
+    is_replicated = redirects_clients = True
+
+    def entry(self) -> NodeHandle:
+        """Return a running node, from which a cluster client learns of the others."""
+        return self.lab.find(next(filter(self.is_running, self.servers()), None))
+
+    def masters(self) -> list[str]:
+        """Return the owners of the slots, in slot order."""
+        return list(dict.fromkeys(name for _, _, name in self._ranges()))
+
+    def replicas_of(self, master: str) -> list[str]:
+        """Return the nodes that say that they replicate a master."""
+        return [each.name for each in self.lab.replicas_of(master)]
+
+    def replace(self, master: str, *, wait: bool) -> None:
+        """Wait until every running node has other owners for all slots."""
+        own_id = self.lab.id_of(master)
+
+        def has_moved_on(node: str) -> bool:
+            slots = str(self.lab.cluster_command(node, "SLOTS"))
+            return own_id not in slots and bool(self.lab._is_ok(node))
+
+        if wait:
+            running = list(filter(self.is_running, self.servers()))
+            self.wait(lambda: all(map(has_moved_on, running)), f"no replica replaced {master}")
+
+    def switch(self, master: str, replica: str) -> None:
+        """Use `CLUSTER FAILOVER`, after which the old master redirects with `MOVED`."""
+        self.lab.failover(replica)
+        self.wait(
+            lambda: master in self.replicas_of(replica) and self.lab.snapshot().settled,
+            f"{replica} did not take over from {master}",
+        )
+
+    def open_slots(self, key: str | None) -> Callable[[], bool]:
+        """Migrate slots halfway, and return the function that finishes, if the nodes are up."""
+        ranges, masters = self._ranges(), self.masters()
+        if len(masters) < 2:
+            raise ValueError("slots can only move between several masters")
+        if not all(map(self.is_running, masters)):
+            raise RuntimeError("a master is dead or frozen, so slots can't move")
+        slots = self._slots_with_keys(masters) if key is None else [key_slot(str(key).encode())]
+        if not slots:
+            raise RuntimeError("the cluster has no keys; write some first, or name a key")
+        already_open = {slot for slot, _, _ in self.lab.topology().migrations()}
+        # A failover may replace the target, so it's remembered by a slot that it keeps.
+        anchors: dict[int, int] = {}
+        for slot in (each for each in slots if each not in already_open):
+            source = _owner(ranges, slot)
+            target = masters[(masters.index(source) + 1) % len(masters)]
+            owned = (x for a, b, name in ranges if name == target for x in range(a, b + 1))
+            anchors[slot] = next((x for x in owned if x not in slots), slot)
+            self._move_half(slot, source, target)
+        return partial(self._finish, anchors)
+
+    def _finish(self, anchors: dict[int, int]) -> bool:
+        ranges = self._ranges()
+        if not all(self.is_running(name) for _, _, name in ranges):
+            return False
+        moves: dict[str, list[int]] = {}
+        for slot, anchor in anchors.items():
+            if (target := _owner(ranges, anchor)) != _owner(ranges, slot):
+                moves.setdefault(target, []).append(slot)
+        try:
+            for target, slots in moves.items():
+                self.lab.reshard(target, slots)
+        except (ValueError, redis.RedisError):  # the masters disagree, or can't reach each other
+            return False
+        return True
+
+    def _move_half(self, slot: int, source: str, target: str) -> None:
+        lab = self.lab
+        move = migration.Move(
+            slot, lab.find(source), lab.find(target), *map(lab.id_of, (source, target))
+        )
+        send = partial(lab._send_request, timeout=migration.MIGRATE_TIMEOUT_SECONDS)
+        migration.run_blocking(migration.open_slot(move), send)
+        with self.patient_client(source) as client:
+            keys: Any = client.execute_command("CLUSTER", "GETKEYSINSLOT", slot, _KEYS_MAX)
+        if keys:
+            options = migration.MigrateOptions(login=[lab._password] if lab._password else [])
+            send(migration.migrate_request(move, options, sorted(keys)[::2]))
+
+    def _slots_with_keys(self, masters: list[str]) -> list[int]:
+        slots: set[int] = set()
+        for name in masters:
+            with self.patient_client(name) as client:
+                slots.update(map(key_slot, islice(client.scan_iter(count=1000), _KEYS_MAX)))
+        return sorted(slots)[:_OPEN_SLOTS_MAX]
+
+    def _ranges(self) -> tuple[OwnedRange, ...]:
+        """Return the owners of all slots. The newest claim that any node knows wins."""
+        claims = sorted(
+            (view.epoch, view.name, first, last)
+            for member in self.lab.topology().members
+            for view in member.sights.values()
+            for first, last in view.slots
+        )
+        return overlay_ranges([(first, last, name) for _, name, first, last in claims])
+
+
+def _owner(ranges: tuple[OwnedRange, ...], slot: int) -> str:
+    return next((name for first, last, name in ranges if first <= slot <= last), "")

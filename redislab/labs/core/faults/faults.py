@@ -1,0 +1,466 @@
+"""`lab.faults`: the faults that production causes, for any kind of lab."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Generator, Iterator
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
+from functools import partial, wraps
+from inspect import signature
+from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, Self, TypeVar, cast
+
+from redislab.labs.core.faults import servers
+from redislab.labs.core.faults.ledger import Entry, Injection, Undo
+from redislab.labs.core.faults.table import FAULT_TYPES, LOST_REPLY_EVENT, REPAIR_EVENT
+from redislab.worlds.base import CLIENT
+
+if TYPE_CHECKING:
+    from redislab.labs.core.lab import Lab, NodeRef
+    from redislab.labs.core.network import NetworkLab
+    from redislab.worlds.real.endpoint import Endpoint
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+SIDES = ("client", "replicas", "master")
+LATENCY_SECONDS_MAX = 60.0
+
+
+class Fault(ExitStack):
+    """A fault that has begun. It lasts until `close()`, or until its `with` block ends.
+
+    In an async test, `async with` and `await` work too. The call that begins a fault blocks even
+    there, so use `asyncio.to_thread` if other tasks must run during a failover.
+
+    Attributes:
+        number: Its position among the lab's lasting faults, for `Faults.end`; 0 if it is over.
+        hit: The command whose reply `lose_reply` has lost, such as "INCRBY n 1"; "" until then.
+    """
+
+    number = 0
+    hit = ""
+
+    def __await__(self) -> Generator[None, None, Self]:
+        yield from ()
+        return self
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        self.__exit__(*cast("Any", exception))
+
+
+def _through_the_lab(
+    method: Callable[Concatenate[Faults, P], T],
+) -> Callable[Concatenate[Faults, P], T]:
+    """Make a method of `Faults` one action of the lab, as its row in the table describes it."""
+    name, parameters = f"faults.{method.__name__}", signature(method)
+
+    @wraps(method)
+    def call(self: Faults, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        _, *given = parameters.bind(self, *args, **kwargs).arguments.items()
+        arguments = {key: value for key, value in given if value is not None}
+        hosts = [self._lab.find(arguments.pop("node")).name] if "node" in arguments else []
+        with ExitStack() as guards:
+            for guard in self.guards:
+                guards.enter_context(guard())
+            with self._lab._applying(name, *hosts, **arguments):
+                return method(self, *args, **kwargs)
+
+    return cast("Callable[Concatenate[Faults, P], T]", call)
+
+
+class Faults:
+    """Injects faults into a lab. They can overlap, and each can be ended by itself.
+
+    The lab keeps track of them, so `Faults(lab)` and `lab.faults` are the same thing, and mix with
+    the lab's own methods. Where a method takes a `node`, None means the master, or the first one if
+    there are several.
+
+    Args:
+        lab: The lab.
+        endpoint: The endpoint in front of it, which `lose_reply` needs.
+
+    Attributes:
+        guards: Functions that return a context to hold while a fault lets the lab's time pass.
+    """
+
+    def __init__(self, lab: Lab, endpoint: Endpoint | None = None) -> None:
+        self.guards: list[Callable[[], AbstractContextManager[object]]] = []
+        self._lab = cast("NetworkLab", lab)
+        self._roles, self._ledger = self._lab.roles, self._lab._ledger
+        if endpoint is not None:
+            self._lab._endpoint = endpoint
+
+    @property
+    def active(self) -> list[tuple[str, tuple[str, ...]]]:
+        """The name and the hosts of each active fault, such as `("faults.freeze", ("redis-1",))`.
+
+        Those of the lab's own methods are "cut", "delay", "pause", "down" and "drift".
+        """
+        return self._ledger.active()
+
+    @property
+    def history(self) -> tuple[Injection, ...]:
+        """Every fault so far, with its `name`, and the `traffic` that had reached the lab."""
+        return tuple(self._ledger.history)
+
+    @property
+    def traffic(self) -> int:
+        """A number that grows whenever a client connects to the lab or sends it something."""
+        return self._lab._traffic
+
+    @_through_the_lab
+    def masters(self) -> list[str]:
+        """Return the names of the current masters."""
+        return self._roles.masters()
+
+    @_through_the_lab
+    def failover(self, node: NodeRef | None = None, *, wait: bool = True) -> Fault:
+        """Kill a master, and wait for its successor. The old master stays down until `heal`.
+
+        In real time, earlier writes first reach the replicas, unless a partition is in the way.
+        In a `Deployment` with one Sentinel, waiting skips the Sentinel's timeout.
+
+        Args:
+            node: The master.
+            wait: False returns at once, so that your code runs during the outage.
+
+        Raises:
+            RuntimeError: No replica is running, or in real time too few Sentinels are.
+            TimeoutError: No replica was promoted within a minute, or two in "sim".
+        """
+        master = self._master(node)
+        self._require_replica(master, "promote")
+        if self._lab.world != "sim":
+            if wait:
+                self._roles.check_failover()
+            self._roles.let_replicas_catch_up(master)
+        with self._happening("faults.failover", master):
+            self._lab.kill(master)
+        self._roles.replace(master, wait=wait)
+        return Fault()
+
+    @_through_the_lab
+    def switchover(self, node: NodeRef | None = None) -> Fault:
+        """Swap a master and its replica, as planned maintenance does. No write is lost.
+
+        Open connections to the URL stay on the old master, where writes get `READONLY`, and new
+        ones reach the new master. Sentinel clients get `+switch-master` and are disconnected, and
+        cluster clients get `MOVED`.
+
+        Raises:
+            RuntimeError: No replica is running and connected, or no Sentinel is.
+            TimeoutError: The replica did not catch up.
+            ValueError: The topology has no switchover.
+        """
+        master = self._master(node)
+        self._require_replica(master, "switch to")
+        if not (replicas := self._roles.connected_replicas(master)):
+            raise RuntimeError(f"{master} is cut off from its replicas, so it can't hand over")
+        self._require_running(master, "can't hand over")
+        self._roles.let_replicas_catch_up(master)
+        with self._happening("faults.switchover", master):
+            self._roles.switch(master, replicas[0])
+        return Fault()
+
+    @_through_the_lab
+    def crash(self, node: NodeRef | None = None) -> Fault:
+        """Kill a node, and restart it when the fault ends. Without persistence, it returns empty.
+
+        If it stays down for a second or two, Sentinel or the cluster replaces it. A master that
+        returns empty before that wipes its replicas, as it does in production.
+        """
+        name = self._node(node)
+        return self._begin("faults.crash", name, partial(self._lab.kill, name))
+
+    @_through_the_lab
+    def freeze(self, node: NodeRef | None = None) -> Fault:
+        """Suspend a node. Its connections stay open, and it answers them when the fault ends.
+
+        If it stays frozen for a second or two, Sentinel or the cluster replaces it.
+
+        Raises:
+            RuntimeError: The node is dead.
+        """
+        name = self._node(node)
+        if self._roles.is_dead(name):
+            raise RuntimeError(f"{name} is dead, so freezing it would have no effect")
+        return self._begin("faults.freeze", name, partial(self._lab.pause, name))
+
+    @_through_the_lab
+    def partition(self, side: str = "client", node: NodeRef | None = None) -> Fault:
+        """Cut the network. Packets vanish without an error, and earlier writes are replicated.
+
+        Args:
+            side: With "client", your code reaches no node. With "replicas", the master can't reach
+                its replicas. With "master", only your code reaches the master: a split brain.
+            node: The master.
+
+        Raises:
+            ValueError: There is no such side, or the master has no replica to be cut off from.
+        """
+        if side not in SIDES:
+            raise ValueError(f"side must be one of {', '.join(map(repr, SIDES))}, not {side!r}")
+        if side == "client":
+            masters, host, others = self._roles.masters(), CLIENT, list(self._lab.nodes)
+        else:
+            host = self._master(node)
+            find = self._roles.peers_of if side == "master" else self._roles.replicas_of
+            masters, others = [host], find(host)
+            if not others:
+                raise ValueError(f"{host} has no replica that it could be cut off from")
+        for master in masters:
+            self._roles.let_replicas_catch_up(master)
+
+        def cut() -> None:
+            for other in others:
+                self._lab.cut(host, other)
+
+        return self._begin("faults.partition", host, cut)
+
+    @_through_the_lab
+    def latency(self, seconds: float) -> Fault:
+        """Add so many seconds to each round trip between your code and a node.
+
+        Raises:
+            ValueError: The latency is not a number from 0 to 60.
+        """
+        given: object = seconds
+        if not isinstance(given, int | float) or not 0 <= given <= LATENCY_SECONDS_MAX:
+            raise ValueError(f"latency must be 0 to {LATENCY_SECONDS_MAX:g} seconds, not {given!r}")
+
+        def delay() -> None:
+            for name in self._lab.nodes:
+                self._lab.delay(CLIENT, name, seconds / 2)
+
+        return self._begin("faults.latency", "", delay)
+
+    @_through_the_lab
+    def lose_reply(self, command: str | None = None, *, key: str | bytes | None = None) -> Fault:
+        """Apply the next write that changes something, and reset its connection before the reply.
+
+        A client that retries applies the write twice. Only connections to the URL are affected. If
+        a `with` block ends before a reply was lost, it raises AssertionError. The result's `hit`
+        says which command it was.
+
+        Args:
+            command: Wait for this command, such as "INCRBY", whether or not it changes anything.
+                Inside `MULTI`, the reply to `EXEC` is lost.
+            key: Wait for a command on this key.
+
+        Raises:
+            RuntimeError: There is no URL, or clients only use it to find the nodes of a cluster.
+            ValueError: The server has no such command.
+        """
+        from redislab.labs.core.faults.lost_reply import LostReply
+
+        endpoint, journal = self._lab._endpoint, self._lab.journal
+        if endpoint is None or self._roles.redirects_clients:
+            raise RuntimeError("a reply can only be lost at the URL, which these clients don't use")
+
+        def on_hit(text: str) -> None:
+            fault.hit = text
+            journal.event(CLIENT, LOST_REPLY_EVENT, text)
+
+        def require_loss(kind: type[BaseException] | None, *_: object) -> None:
+            __tracebackhide__ = True  # pytest then shows the caller's line
+            if kind is None and not loss.has_happened and fault.number in self._ledger.entries:
+                wanted = f"{command or 'write'}{'' if key is None else f' on {key!r}'}"
+                raise AssertionError(
+                    f"no reply was lost, because no {wanted}"
+                    f" {'succeeded' if command else 'changed anything'} on a connection to the"
+                    f" URL. The commands were: {', '.join(loss.seen) or 'none'}"
+                )
+
+        loss, stack = LostReply(self._roles, command, key, on_hit), ExitStack()
+        fault = self._begin("faults.lose_reply", "", lambda: Undo(stack.close), is_shared=False)
+        stack.enter_context(endpoint.intercepting(loss))
+        fault.push(require_loss)
+        return fault
+
+    @_through_the_lab
+    def full_memory(self) -> Fault:
+        """Put the servers at their memory limit, without eviction, so that writes get `OOM`.
+
+        A replica ignores its limit until it is promoted, so the fault outlasts a failover.
+        """
+        return self._begin("faults.full_memory", "", partial(servers.fill_memory, self._roles))
+
+    @_through_the_lab
+    def slow_restart(self, node: NodeRef | None = None) -> Fault:
+        """Restart a server with its data. It answers `LOADING` until the fault ends, or for 60 s.
+
+        Raises:
+            RuntimeError: The server is dead or frozen, or can't save its data.
+        """
+        name = self._server(node)
+        self._require_running(name, "can't save its data")
+        start = partial(servers.restart_slowly, self._roles, name)
+        return self._begin("faults.slow_restart", name, start)
+
+    @_through_the_lab
+    def reshard(self, key: str | None = None) -> Fault:
+        """Move half of the keys of a cluster's slots to the next master, and the rest at the end.
+
+        Meanwhile, clients get `ASK`, or `TRYAGAIN` for several keys. Afterward, they get `MOVED`.
+
+        Args:
+            key: Move the slot of this key. None moves the first 100 slots that have keys.
+
+        Raises:
+            RuntimeError: A master is down, or there is no key.
+            ValueError: The lab is not a cluster with several masters.
+        """
+        return self._begin(
+            "faults.reshard", "", lambda: Undo(self._roles.open_slots(key)), is_shared=False
+        )
+
+    @_through_the_lab
+    def cold_cache(self) -> Fault:
+        """Delete every key, as a restart without persistence would, even during a partition."""
+        masters = self._roles.masters()
+        for name in masters:
+            self._require_running(name, "takes no command")
+        with self._happening("faults.cold_cache", ""):
+            for name in masters:
+                self._roles.send(name, "FLUSHALL")
+        return Fault()
+
+    @_through_the_lab
+    def end(self, number: int) -> None:
+        """End the fault that has this number, as its `close` does."""
+        self._end(number)
+
+    @_through_the_lab
+    def end_all(self) -> None:
+        """End every fault of this class that is still active, newest first."""
+        for number in reversed([*self._ledger.entries]):
+            self._end(number)
+
+    @_through_the_lab
+    def heal(self) -> Fault:
+        """End every fault, also the lab's own, and wait until the lab is ready again.
+
+        Dead nodes restart. A master that nobody has replaced gets its replica's data first, unless
+        it died of `crash`. Your own changes stay, such as promotions, settings and removed nodes.
+
+        Raises:
+            TimeoutError: The nodes did not recover within a minute, or two in "sim".
+        """
+        lab, roles, cuts = self._lab, self._roles, set(self._lab.cuts)
+        self.end_all()
+        lab.heal()
+        for drift in self._ledger.find("drift"):
+            lab.drift(drift.hosts[0], 1.0)
+        for name in roles.named():
+            lab.resume(name)
+        for name in filter(roles.is_dead, roles.named("sentinel", "proxy")):
+            lab.restart(name)  # first, because the Sentinels know who the masters are
+        for name in filter(roles.is_dead, roles.masters()):
+            with self._keeping_data(name, cuts):
+                lab.restart(name)
+            roles.resume_role(name)
+        for name in filter(roles.is_dead, roles.servers()):
+            lab.restart(name)
+        for name in roles.servers():
+            roles.rejoin(name)
+        roles.wait_until_recovered()
+        if self._ledger.entries:  # these needed all nodes
+            self.end_all()
+            roles.wait_until_recovered()
+        return Fault()
+
+    def _begin(
+        self, name: str, node: str, start: Callable[[], Undo | None], *, is_shared: bool = True
+    ) -> Fault:
+        """Start a fault that lasts. If it's already active, the two share their undo."""
+        with self._entering(name, node) as entry:
+            twin = self._ledger.twin_of(entry) if is_shared else None
+            entry.undo = twin.undo if twin and twin.undo else start()
+        fault = Fault()
+        fault.number = entry.number
+        fault.callback(self._close, entry)
+        return fault
+
+    def _close(self, entry: Entry) -> None:
+        if entry.number in self._ledger.entries and not self._lab.closed:
+            self.end(entry.number)
+
+    @contextmanager
+    def _happening(self, name: str, node: str) -> Iterator[None]:
+        """Run the steps of a fault that has no end of its own. Its effects last until `heal`."""
+        with self._entering(name, node) as entry:
+            yield
+        del self._ledger.entries[entry.number]
+
+    @contextmanager
+    def _entering(self, name: str, node: str) -> Iterator[Entry]:
+        injection = self._lab._injection(name)
+        with self._ledger.beginning(name, node) as entry:
+            try:
+                yield entry
+            except BaseException:
+                self._end(entry.number)
+                raise
+        self._ledger.history.append(injection)
+        if event := FAULT_TYPES[name].event:
+            self._lab.journal.event(node, event)
+
+    def _end(self, number: int) -> None:
+        entries = self._ledger.entries
+        if (entry := entries.pop(number, None)) is None or self._lab.closed:
+            return
+        self._lab._release(number)
+        if entry.undo is None or any(each.undo is entry.undo for each in entries.values()):
+            return
+        if entry.undo.end() is False:
+            entries[number] = entry
+        elif event := FAULT_TYPES[entry.name].event:
+            self._lab.journal.event(entry.node, REPAIR_EVENT, event)
+
+    def _keeping_data(
+        self, master: str, cuts: set[tuple[str, str]]
+    ) -> AbstractContextManager[None]:
+        """Return a context in which a dead master starts with the newest data that there is."""
+        roles = self._roles
+        infos = {name: roles.info(name) for name in roles.connected_replicas(master)}
+        usable = [name for name, info in infos.items() if info.get("loading") == 0]
+        if not usable:
+            return nullcontext()
+        best = max(usable, key=lambda name: infos[name].get("master_repl_offset", 0))
+        has_own = roles.setting(best, "dbfilename") in self._lab.files(master)
+        if infos[best].get("aof_enabled") or (has_own and (master, best) in cuts):
+            return nullcontext()
+        return servers.lending_snapshot(roles, best, master)
+
+    def _node(self, node: NodeRef | None) -> str:
+        return self._master(None) if node is None else self._lab.find(node).name
+
+    def _server(self, node: NodeRef | None) -> str:
+        if (name := self._node(node)) not in (names := self._roles.servers()):
+            raise ValueError(f"{name} has no data; the servers are {', '.join(names)}")
+        return name
+
+    def _master(self, node: NodeRef | None) -> str:
+        if not (masters := self._roles.masters()):
+            raise RuntimeError("no master is running")
+        name = masters[0] if node is None else self._lab.find(node).name
+        if name not in masters:
+            raise ValueError(f"{name} is not a master; available: {', '.join(masters)}")
+        return name
+
+    def _require_running(self, name: str, consequence: str) -> None:
+        if not self._roles.is_running(name):
+            raise RuntimeError(f"{name} is dead or frozen, so it {consequence}")
+
+    def _require_replica(self, master: str, purpose: str) -> None:
+        if any(map(self._roles.is_running, self._roles.replicas_of(master))):
+            return
+        if not self._roles.is_replicated:
+            kind = type(self._lab).__name__
+            raise RuntimeError(f"a {kind} has no replica to {purpose}; use a crash")
+        raise RuntimeError(
+            f"no replica is left to {purpose}; each failover uses up one, so heal the lab, or ask"
+            " for more, as with `@pytest.mark.redislab(replicas=2)` or `redislab up --replicas 2`"
+        )

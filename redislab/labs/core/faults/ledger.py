@@ -1,0 +1,162 @@
+"""The record of a lab's active faults, as plain state that does nothing to the lab.
+
+Faults overlap, so a link stays cut, and a node paused, for as long as any of them holds that
+effect. The lab's own repairs, such as `lab.heal()`, end an effect whoever holds it.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Collection, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass
+from typing import Literal
+
+EffectKind = Literal["cut", "delay", "pause", "down", "drift"]
+
+# Not an attribute, because a call that `Lab.after` has scheduled may run during a fault.
+_HOLDER: ContextVar[int] = ContextVar("redislab_fault", default=0)
+
+
+@dataclass(frozen=True, slots=True)
+class Effect:
+    """A lasting change to a host, or to the link from one host to another.
+
+    Attributes:
+        kind: What has changed.
+        hosts: The host, or the two hosts.
+        holder: The number of the fault that holds it; 0 for a method of the lab.
+        seconds, jitter: Those of a delay.
+    """
+
+    kind: EffectKind
+    hosts: tuple[str, ...]
+    holder: int
+    seconds: float = 0.0
+    jitter: float = 0.0
+
+
+@dataclass(frozen=True, slots=True)
+class Undo:
+    """How to end a fault that is more than its effects.
+
+    Attributes:
+        end: Ends it. False means that it can't until the nodes are back.
+        on_restart: Applies it again to a node that has restarted.
+    """
+
+    end: Callable[[], bool | None]
+    on_restart: Callable[[str], object] = lambda _node: None
+
+
+@dataclass(slots=True)
+class Entry:
+    """A fault of `lab.faults` that has begun.
+
+    Attributes:
+        number: Its position among the lab's faults, from 1.
+        name: Its name in the table.
+        node: The node that it hit, or "".
+        undo: Faults with the same name and node share one, which the last of them runs.
+    """
+
+    number: int
+    name: str
+    node: str
+    undo: Undo | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Injection:
+    """A fault in a lab's history.
+
+    Attributes:
+        name: Its name in the table.
+        traffic: The lab's count of client traffic when it was injected.
+    """
+
+    name: str
+    traffic: int
+
+
+class Ledger:
+    """A lab's active faults and their effects.
+
+    Attributes:
+        effects: The effects, oldest first.
+        entries: The faults of `lab.faults` that haven't ended, by number.
+        history: Every fault so far.
+    """
+
+    def __init__(self) -> None:
+        self.effects: list[Effect] = []
+        self.entries: dict[int, Entry] = {}
+        self.history: list[Injection] = []
+        self._last_number = 0
+
+    @property
+    def is_inside_fault(self) -> bool:
+        """Whether the caller is a step of a fault of `lab.faults`."""
+        return bool(_HOLDER.get())
+
+    @contextmanager
+    def beginning(self, name: str, node: str) -> Iterator[Entry]:
+        """Add a fault, which holds the effects that this block adds."""
+        self._last_number += 1
+        entry = self.entries[self._last_number] = Entry(self._last_number, name, node)
+        token = _HOLDER.set(entry.number)
+        try:
+            yield entry
+        finally:
+            _HOLDER.reset(token)
+
+    def add(self, kind: EffectKind, *hosts: str, seconds: float = 0.0, jitter: float = 0.0) -> None:
+        """Add an effect. It replaces the same holder's earlier one."""
+        new = Effect(kind, hosts, _HOLDER.get(), seconds, jitter)
+        replaced = [each for each in self.find(kind, *hosts) if each.holder == new.holder]
+        if new not in replaced:
+            self.effects = [*(each for each in self.effects if each not in replaced), new]
+
+    def find(self, kind: EffectKind, *hosts: str) -> list[Effect]:
+        """Return the effects of a kind, on these hosts if any are given. Only cuts are one-way."""
+        same = {hosts} if kind == "cut" else {hosts, hosts[::-1]}
+        return [x for x in self.effects if x.kind == kind and (not hosts or x.hosts in same)]
+
+    def held_by_others(self, kind: EffectKind, *hosts: str) -> list[Effect]:
+        """Return the effects that `add` would leave in place."""
+        return [each for each in self.find(kind, *hosts) if each.holder != _HOLDER.get()]
+
+    def clear(self, kinds: Collection[EffectKind], *hosts: str) -> None:
+        """Remove effects, whoever holds them: all of these kinds, or those on these hosts."""
+        self.effects = [
+            each
+            for each in self.effects
+            if each.kind not in kinds or (hosts and set(each.hosts) != set(hosts))
+        ]
+
+    def release(self, number: int) -> list[Effect]:
+        """Remove the effects that a fault holds, and return them."""
+        held = [each for each in self.effects if each.holder == number]
+        self.effects = [each for each in self.effects if each.holder != number]
+        return held
+
+    def delay_between(self, a: str, b: str) -> tuple[float, float]:
+        """Return the sum of the delays between two hosts, and that of their jitters."""
+        delays = self.find("delay", a, b)
+        return math.fsum(x.seconds for x in delays), math.fsum(x.jitter for x in delays)
+
+    def twin_of(self, entry: Entry) -> Entry | None:
+        """Return another active fault with the same name and node."""
+        others = (each for each in self.entries.values() if each is not entry)
+        return next((x for x in others if (x.name, x.node) == (entry.name, entry.node)), None)
+
+    def active(self) -> list[tuple[str, tuple[str, ...]]]:
+        """Return the name and the hosts of each fault that still has an effect."""
+        holders = {each.holder for each in self.effects}
+        faults = [x for x in self.entries.values() if x.undo or x.number in holders]
+        loose = [each for each in self.effects if each.holder not in self.entries]
+        return [
+            *((each.name, (each.node,) if each.node else ()) for each in faults),
+            *((each.kind, each.hosts) for each in loose),
+        ]

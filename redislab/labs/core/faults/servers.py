@@ -1,0 +1,168 @@
+"""The faults that change a server's settings or files. Each returns how to undo that."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from typing import TYPE_CHECKING
+
+from redislab.labs.core.faults.ledger import Undo
+
+if TYPE_CHECKING:
+    from redislab.labs.core.faults.roles import Roles
+    from redislab.labs.core.network import NetworkLab
+
+# The policy comes first, and last on the way back, or it would evict every key.
+_FULL_MEMORY = {"maxmemory-policy": "noeviction", "maxmemory": "1"}
+
+LOADING_SECONDS = 60
+_KEY_LOAD_DELAY_US = 20_000
+_EVENT_INTERVAL_BYTES = 1024  # the least; Redis answers clients once in so many bytes
+_SLOW_LOADING = {
+    "loading-process-events-interval-bytes": str(_EVENT_INTERVAL_BYTES),
+    "key-load-delay": str(_KEY_LOAD_DELAY_US),
+}
+# A set without members, which takes the delay to load and is then skipped. In the RDB format: the
+# type, a 14-bit length, the key, and the number of members.
+_EMPTY_SET = b"\x02\x44\x00" + b"-" * _EVENT_INTERVAL_BYTES + b"\x00"
+_RDB_END = b"\xff" + bytes(8)  # a checksum of zero isn't verified
+_LONG_PAUSE_MS = 60_000
+
+
+class Override:
+    """Settings that replace the servers' own for a while. The last one must be distinctive."""
+
+    def __init__(self, roles: Roles[NetworkLab], settings: Mapping[str, str]) -> None:
+        self._roles = roles
+        self._settings = settings
+        self._saved: dict[str, dict[str, str]] = {}
+        self._configured = roles.lab._changed_config
+
+    def apply(self, server: str) -> None:
+        """Change the settings of a server, unless it is dead. A frozen one wakes up for that."""
+        roles = self._roles
+        if server in roles.servers() and not roles.is_dead(server):
+            with roles.awake(server):
+                own = {name: roles.setting(server, name) for name in reversed([*self._settings])}
+                self._saved.setdefault(server, own)
+                for setting in self._settings.items():
+                    roles.send(server, "CONFIG SET", *setting)
+
+    def lift(self) -> None:
+        """Restore the settings, except those that somebody has changed in the meantime."""
+        roles, now = self._roles, self._roles.lab._changed_config
+        chosen = {x: now[x] for x in self._settings if now.get(x) != self._configured.get(x)}
+        for server, saved in self._saved.items():
+            wanted = saved | chosen
+            if not roles.is_dead(server):
+                with roles.awake(server):
+                    for name in saved:
+                        if (value := roles.setting(server, name)) == self._settings[name]:
+                            roles.send(server, "CONFIG SET", name, wanted[name])
+                        else:
+                            wanted[name] = value
+            self._restore_file(server, wanted)
+
+    def _restore_file(self, server: str, wanted: Mapping[str, str]) -> None:
+        """Correct a file that `CONFIG REWRITE` has written meanwhile, as in a Sentinel failover."""
+        world = self._roles.lab.backend
+        text = world.config_file(server)
+        if _lines(self._settings).splitlines()[-1] in text.splitlines():
+            ours = b"(?m)^(%b) .*\n" % "|".join(wanted).encode()
+            world.put_config_file(server, re.sub(ours, b"", text) + _lines(wanted))
+
+
+def fill_memory(roles: Roles[NetworkLab]) -> Undo:
+    """Put all servers at their memory limit, without eviction."""
+    override = Override(roles, _FULL_MEMORY)
+    for server in roles.servers():
+        override.apply(server)
+    return Undo(override.lift, override.apply)
+
+
+def restart_slowly(roles: Roles[NetworkLab], server: str) -> Undo:
+    """Restart a server from a snapshot that takes `LOADING_SECONDS` to load, until it is undone.
+
+    Raises:
+        RuntimeError: The server's append-only file doesn't begin with a snapshot.
+    """
+    lab, world = roles.lab, roles.lab.backend
+    path, before = _file_to_load(roles, server), world.files(server)
+    with roles.patient_client(server) as client:
+        client.execute_command("CLIENT", "PAUSE", _LONG_PAUSE_MS, "WRITE")
+        try:
+            if not path.endswith(".base.rdb"):
+                client.save()
+        except BaseException:
+            roles.send(server, "CLIENT", "UNPAUSE")
+            raise
+    override = Override(roles, _SLOW_LOADING)
+    override.apply(server)
+    lab.kill(server)
+    padding = _EMPTY_SET * (LOADING_SECONDS * 1_000_000 // _KEY_LOAD_DELAY_US)
+    padded = world.files(server)[path][: -len(_RDB_END)] + padding + _RDB_END
+    world.put_files(server, {path: padded})
+    config = world.config_file(server)
+    world.put_config_file(server, config + b"\n" + _lines(_SLOW_LOADING))
+    try:
+        lab._apply("restart", server, wipe=False, until_loaded=False)
+    finally:
+        world.put_config_file(server, config)
+
+    def end() -> None:
+        override.lift()
+        if not roles.is_dead(server):
+            with roles.awake(server):
+                _wait_until_loaded(roles, server)
+        _put_back(roles, server, path, padded, before.get(path))
+
+    return Undo(end)
+
+
+@contextmanager
+def lending_snapshot(roles: Roles[NetworkLab], replica: str, master: str) -> Iterator[None]:
+    """Give a dead master its replica's data to start from, or it would wipe that replica."""
+    world, path = roles.lab.backend, roles.setting(replica, "dbfilename")
+    own, replicas_own = (world.files(each).get(path) for each in (master, replica))
+    with roles.patient_client(replica) as client:
+        client.save()
+    snapshot = world.files(replica)[path]
+    _put_back(roles, replica, path, snapshot, replicas_own)
+    world.put_files(master, {path: snapshot})
+    try:
+        yield
+    finally:
+        _put_back(roles, master, path, snapshot, own)
+
+
+def _file_to_load(roles: Roles[NetworkLab], server: str) -> str:
+    if roles.setting(server, "appendonly") != "yes":
+        return roles.setting(server, "dbfilename")
+    roles.wait(
+        lambda: roles.info(server).get("aof_rewrite_in_progress") == 0,
+        f"{server} did not finish rewriting its append-only file",
+    )
+    for path in roles.lab.files(server):
+        if path.endswith(".base.rdb"):
+            return path
+    raise RuntimeError("with an append-only file, this needs Redis 7.0 and aof-use-rdb-preamble")
+
+
+def _wait_until_loaded(roles: Roles[NetworkLab], server: str) -> None:
+    roles.wait(lambda: roles.info(server).get("loading") == 0, f"{server} did not finish loading")
+
+
+def _put_back(
+    roles: Roles[NetworkLab], node: str, path: str, ours: bytes, original: bytes | None
+) -> None:
+    """Restore a file, unless the server has replaced it. A later crash must not find our data."""
+    world = roles.lab.backend
+    if world.files(node).get(path) == ours:
+        world.remove_file(node, path)
+        if original is not None:
+            world.put_files(node, {path: original})
+
+
+def _lines(settings: Mapping[str, str]) -> bytes:
+    return "".join(f"{name} {value}\n" for name, value in settings.items()).encode()

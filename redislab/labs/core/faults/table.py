@@ -1,0 +1,136 @@
+"""The table of all faults, and of the methods that end them.
+
+It imports no server, because pytest reads it when it loads the plugin.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Literal
+
+_PREFIX = "faults."
+
+
+@dataclass(frozen=True, slots=True)
+class FaultType:
+    """A method that injects or ends a fault.
+
+    Attributes:
+        name: The method's path from the lab, such as "faults.crash". Scenarios store it.
+        target: What it acts on. A method of `lab.faults` may be called without its node.
+        fields: The field of a scenario's action that stores each argument. Other arguments go into
+            the action's options.
+        is_repair: Whether it injects nothing.
+        needs_sim: Whether only a simulation can do it.
+        needs_url: Whether it acts at a deployment's URL, so that a scenario can't hold it.
+        arguments: Its arguments on the control port, with the optional ones in brackets.
+        summary: What it does. With one, it's a command of the control port and a pytest fixture.
+        event: The kind of its event, unless the cuts, kills and pauses that it causes say it all.
+    """
+
+    name: str
+    target: Literal["node", "host", "link", "lab"]
+    fields: Mapping[str, str] = field(default_factory=dict)
+    is_repair: bool = False
+    needs_sim: bool = False
+    needs_url: bool = False
+    arguments: str = ""
+    summary: str = ""
+    event: str = ""
+
+    @property
+    def method(self) -> str:
+        """The method's own name."""
+        return self.name.removeprefix(_PREFIX)
+
+    @property
+    def is_composite(self) -> bool:
+        """Whether it's a method of `lab.faults`, and not of the lab."""
+        return self.name.startswith(_PREFIX)
+
+
+FAULT_TYPES = {
+    each.name: each
+    for each in (
+        FaultType("kill", "node"),
+        FaultType("power_off", "node", {"unsynced_fraction": "kept"}, needs_sim=True),
+        FaultType("restart", "node", {"wipe": "wipe"}, is_repair=True),
+        FaultType("pause", "node"),
+        FaultType("resume", "node", is_repair=True),
+        FaultType("cut", "link", {"direction": "direction"}),
+        FaultType("delay", "link", {"seconds": "seconds", "jitter": "jitter"}),
+        FaultType("heal", "link", is_repair=True),
+        FaultType("drift", "host", {"rate": "rate"}, needs_sim=True),
+        FaultType("jump", "host", {"seconds": "seconds"}, needs_sim=True),
+        FaultType("drop", "link"),
+        FaultType("partition", "lab", {"sides": "sides", "between": "between"}),
+        FaultType(
+            "faults.failover",
+            "node",
+            arguments="[node] [NOWAIT]",
+            summary="kill a master; wait for its successor",
+        ),
+        FaultType(
+            "faults.switchover",
+            "node",
+            arguments="[node]",
+            summary="swap a master and its replica, as planned",
+            event="switchover",
+        ),
+        FaultType("faults.crash", "node", arguments="[node]", summary="kill a node"),
+        FaultType(
+            "faults.freeze",
+            "node",
+            arguments="[node]",
+            summary="suspend a node; its connections stay open",
+        ),
+        FaultType(
+            "faults.partition",
+            "node",
+            arguments="[side] [node]",
+            summary="cut off a side: client, replicas, master",
+        ),
+        FaultType(
+            "faults.latency", "lab", arguments="milliseconds", summary="slow every round trip down"
+        ),
+        FaultType(
+            "faults.lose_reply",
+            "lab",
+            needs_url=True,
+            arguments="[command] [key]",
+            summary="apply the next write; lose its reply",
+        ),
+        FaultType(
+            "faults.full_memory", "lab", summary="refuse writes with OOM", event="full memory"
+        ),
+        FaultType(
+            "faults.slow_restart",
+            "node",
+            arguments="[node]",
+            summary="restart a server, which answers LOADING",
+            event="loading",
+        ),
+        FaultType(
+            "faults.reshard",
+            "lab",
+            arguments="[key]",
+            summary="leave slots half migrated, with ASK redirects",
+            event="resharding",
+        ),
+        FaultType("faults.cold_cache", "lab", summary="delete every key", event="cold cache"),
+        FaultType("faults.end", "lab", is_repair=True),
+        FaultType("faults.end_all", "lab", is_repair=True),
+        FaultType("faults.heal", "lab", is_repair=True),
+        # It queries the nodes, which a replay has to repeat.
+        FaultType("faults.masters", "lab", is_repair=True),
+    )
+}
+
+COMMAND_FAULTS = tuple(each for each in FAULT_TYPES.values() if each.summary)
+"""The faults that are commands of the control port, and pytest fixtures."""
+
+REPAIR_EVENT = "repair"
+"""The kind of the event that ends a fault with an `event`, whose kind is then the detail."""
+LOST_REPLY_EVENT = "lost reply"
+"""The kind of the event whose detail is the command that `lose_reply` has hit."""

@@ -1,0 +1,201 @@
+"""The roles in labs whose masters Sentinels monitor."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, TypeVar
+
+import redis
+
+from redislab import redis_adapter
+from redislab.labs.core.faults.roles import Roles
+from redislab.worlds.base import NodeHandle
+
+if TYPE_CHECKING:
+    from redislab.labs.sentinel.changes import MonitoredLab
+    from redislab.labs.sentinel.lab import SentinelLab
+
+LabT_co = TypeVar("LabT_co", bound="MonitoredLab", covariant=True)
+
+NO_SUCCESSOR = (
+    "the Sentinels did not replace {master}. A majority of them must be running, and able to reach"
+    " a replica"
+)
+_HURRY_SECONDS = 1.0  # less than Sentinel's timeout, after which it acts by itself
+# A pause also holds up the Sentinels' pings, so it has to be shorter than their timeout.
+_PAUSED_CATCH_UP_SECONDS = 0.5
+_PAUSE_MS_MAX = 60_000
+_AGREEMENT_SECONDS = 5.0  # a few hello messages
+
+
+class MonitoredRoles(Roles[LabT_co]):
+    """The base class for labs with Sentinels."""
+
+    is_replicated = True
+
+    def check_failover(self) -> None:
+        """Raise RuntimeError unless a majority of the Sentinels is running."""
+        running, total = len(self._running_sentinels()), len(self.named("sentinel"))
+        if running <= total // 2:
+            raise RuntimeError(
+                f"a failover needs a majority of the Sentinels, but {running} of {total}"
+                " are running. To kill the master anyway, use a crash"
+            )
+
+    def _running_sentinels(self) -> list[str]:
+        return list(filter(self.is_running, self.named("sentinel")))
+
+    def _wait_for_sentinels(self) -> None:
+        """Wait until the Sentinels agree and see their masters, so that no failover is pending."""
+
+        def are_calm() -> bool:
+            clients: list[Any] = list(map(self.client, self._running_sentinels()))
+            views = [
+                {name: (x["port"], x["flags"]) for name, x in each.sentinel_masters().items()}
+                for each in clients
+            ]
+            flags = {flag for view in views for _, flag in view.values()}
+            return flags <= {"master"} and all(view == views[0] for view in views)
+
+        self.wait(are_calm, "the Sentinels did not agree on a running master")
+
+    def _restore_roles(self, server: str, master: str, service: str) -> None:
+        """Do what the Sentinels would, ten seconds later. They leave a replica's replicas alone."""
+        if self.upstream_of(master):  # a restart has given it the role in its file
+            self.send(master, "REPLICAOF", "NO", "ONE")
+        is_known = any(self._flags_of(server, x, service) for x in self._running_sentinels())
+        if server != master and (is_known or not self.upstream_of(server)):
+            self.follow(server, master)
+
+    def _flags_of(self, replica: str, sentinel: str, service: str) -> str:
+        """Return what a Sentinel thinks of a replica, or "" if it doesn't know it."""
+        client: Any = self.client(sentinel)
+        flags = {int(each["port"]): each["flags"] for each in client.sentinel_slaves(service)}
+        return str(flags.get(self.lab.find(replica).port, ""))
+
+
+class SentinelRoles(MonitoredRoles["SentinelLab"]):
+    """One master and its replicas."""
+
+    def __init__(self, lab: SentinelLab) -> None:
+        super().__init__(lab)
+        self._master = ""
+
+    def masters(self) -> list[str]:
+        """Return the master of the newest configuration, or the one that it has handed over to."""
+        views = []
+        for sentinel in self._running_sentinels():
+            with suppress(redis.RedisError, KeyError, TypeError):  # it may monitor nothing
+                views.append(self._view_of(sentinel))
+        master = max(views)[1] if views else self._master or self.servers()[0]
+        successor = self.upstream_of(master)
+        self._master = successor if successor and self.upstream_of(successor) == "" else master
+        return [self._master]
+
+    def replicas_of(self, master: str) -> list[str]:
+        """Return all other servers."""
+        return [name for name in self.servers() if name != master]
+
+    def readers(self) -> list[NodeHandle]:
+        """Return the running replicas, or else the master."""
+        replicas = filter(self.is_running, self.replicas_of(self.masters()[0]))
+        return [self.lab.find(name) for name in replicas] or [self.entry()]
+
+    def replace(self, master: str, *, wait: bool) -> None:
+        """Wait until all Sentinels report another master."""
+
+        def is_replaced() -> bool:
+            reported = {each.master for each in self.lab.topology().sentinels if each.up}
+            return len(reported) == 1 and master not in reported
+
+        if not wait:
+            return
+        sentinels = self.named("sentinel")
+        if len(sentinels) == 1 and self.lab._endpoint is not None:  # others could start a second
+            self.poll(lambda: "NOGOODSLAVE" not in self._force_failover(*sentinels), _HURRY_SECONDS)
+        self.wait(is_replaced, NO_SUCCESSOR.format(master=master))
+
+    def switch(self, master: str, replica: str) -> None:
+        """Use `SENTINEL FAILOVER` while writes are paused, so that clients get Sentinel's events.
+
+        Sentinel chooses the replica, so none of them may be cut off from the master.
+        """
+        replicas = list(filter(self.is_running, self.replicas_of(master)))
+        if behind := [name for name in replicas if self.is_cut(master, name)]:
+            raise RuntimeError(f"{behind[0]} is cut off from {master}, and Sentinel may choose it")
+        leader = self._sentinel_that_reaches(master, *replicas)
+        self.wait(
+            lambda: self._hand_over(master, replicas, leader),
+            f"no replica caught up with {master} and was promoted, so it keeps its role",
+        )
+        [successor] = self.masters()
+
+        def has_switched(sentinel: str) -> bool:
+            return self._flags_of(master, sentinel, self.lab.service) != ""
+
+        self.wait(lambda: has_switched(leader), f"{leader} did not finish the switchover")
+        self.poll(lambda: all(map(has_switched, self._running_sentinels())), _AGREEMENT_SECONDS)
+        self._disconnect_clients(master)
+        self.follow(master, successor)
+        self.send(master, "CONFIG", "REWRITE")
+
+    def rejoin(self, server: str) -> None:
+        """Demote the server if it needs that, and wait until the Sentinels see it."""
+        service = self.lab.service
+        self._wait_for_sentinels()
+        self._restore_roles(server, self.masters()[0], service)
+        self.wait(
+            lambda: all(
+                self._flags_of(server, each, service) in {"", "slave"}
+                for each in self._running_sentinels()
+            ),
+            f"the Sentinels did not find {server} again",
+        )
+
+    def _view_of(self, sentinel: str) -> tuple[int, str]:
+        """Return a Sentinel's configuration epoch, and the master that it sends clients to."""
+        state = self.send(sentinel, "SENTINEL MASTER", self.lab.service)
+        _, port = redis_adapter.sentinel_master_address(self.client(sentinel), self.lab.service)
+        names = {each.port: each.name for each in self.lab.servers}
+        return int(state["config-epoch"]), names[int(port)]
+
+    def _sentinel_that_reaches(self, *servers: str) -> str:
+        for name in self._running_sentinels():
+            if not any(self.is_cut(name, server) for server in servers):
+                return name
+        raise RuntimeError("a switchover needs a Sentinel that is running and reaches the servers")
+
+    def _force_failover(self, sentinel: str) -> str:
+        """Return the Sentinel's refusal, or "". A new Sentinel has yet to query the replicas."""
+        try:
+            self.send(sentinel, "SENTINEL", "FAILOVER", self.lab.service)
+        except redis.ResponseError as refusal:
+            return str(refusal)
+        return ""
+
+    def _hand_over(self, master: str, replicas: list[str], leader: str) -> bool:
+        """Make one attempt to promote a replica that has every write, and to demote the master."""
+
+        def promoted() -> list[str]:
+            return [name for name in replicas if self.upstream_of(name) == ""]
+
+        self.send(master, "CLIENT", "PAUSE", _PAUSE_MS_MAX, "WRITE")
+        try:
+            has_caught_up = self.let_replicas_catch_up(master, _PAUSED_CATCH_UP_SECONDS)
+            if not has_caught_up or self._force_failover(leader):
+                return False
+            self.wait(lambda: bool(promoted()), f"{leader} did not promote a replica")
+            successor = self.lab.find(promoted()[0])
+            self.send(master, "REPLICAOF", successor.host, successor.port)
+        finally:
+            self.send(master, "CLIENT", "UNPAUSE")
+        return True
+
+    def _disconnect_clients(self, server: str) -> None:
+        """Do as Sentinel does when it demotes a server, but spare the connections of the URL."""
+        spared = self.lab._url_connections(server)
+        clients: Any = self.client(server).client_list()
+        for each in clients:
+            is_internal = each["name"].startswith("sentinel-") or {"M", "S"} & set(each["flags"])
+            if not is_internal and each["addr"] not in spared:
+                self.send(server, "CLIENT", "KILL", "ID", each["id"])

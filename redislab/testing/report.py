@@ -1,0 +1,123 @@
+"""Warn of a test that passes although its faults never arrived, and add the lab's notes to reports.
+
+PYTEST_DONT_REWRITE, as in the package.
+"""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Generator
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from redislab.testing import options
+
+if TYPE_CHECKING:
+    from redislab.deployment import Addresses
+    from redislab.deployment.evidence import Evidence
+    from redislab.labs.core.network import NetworkLab
+
+_ADVICE_PROPERTY = "redislab_advice"
+_SHADOWED = (
+    "Your own fixture redis_url hides redislab's, and leads to another server. Use redislab_url"
+    " instead, or return it from your fixture."
+)
+_NO_URL = (
+    "The test never asked for the lab's URL. Give the application the fixture redislab_url, or"
+    " set its environment variable with --redislab-env=NAME."
+)
+_UNUSED_URL = "Check that the application is called after the fault, with the lab's URL."
+
+
+class NoEvidenceWarning(UserWarning):
+    """A test has passed, but what it was meant to try probably never happened."""
+
+
+@dataclass(frozen=True)
+class _Watch:
+    evidence: Evidence
+    addresses: Addresses | None
+
+
+_WATCH = pytest.StashKey[_Watch]()
+
+
+def watch(item: pytest.Item, lab: NetworkLab, addresses: Addresses | None) -> None:
+    """Begin to watch a test's lab, which has addresses if it's the run's deployment."""
+    from redislab.deployment.evidence import Evidence
+
+    item.stash[_WATCH] = _Watch(Evidence(lab), addresses)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item: pytest.Item) -> Generator[None]:
+    """After a test has passed, warn if the lab had no part in that."""
+    __tracebackhide__ = True
+    result = yield
+    if _WATCH in item.stash and (message := _problem(item, item.stash[_WATCH])):
+        line = (item.location[1] or 0) + 1
+        warnings.warn_explicit(message, NoEvidenceWarning, str(item.path), line)
+    return result
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(
+    item: pytest.Item,
+) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Add the lost replies to a test's report, and the commands that the servers lack."""
+    report = yield
+    if _WATCH in item.stash and (report.when == "call" or report.failed):
+        evidence = item.stash[_WATCH].evidence
+        advice = evidence.later_commands(options.program(), "--redislab-server")
+        if lines := [*evidence.lost_replies(), *advice]:
+            report.sections.append(("redislab", "\n".join(lines)))
+        if advice:  # also for a pass, since the application may have hidden the error
+            report.user_properties.append((_ADVICE_PROPERTY, "\n".join(advice)))
+    if report.when == "teardown" and _WATCH in item.stash:
+        del item.stash[_WATCH]  # pytest keeps the item, which would keep the lab
+    return report
+
+
+def pytest_terminal_summary(terminalreporter: Any) -> None:
+    """Print each advice once, with the first test that it's for."""
+    tests: dict[str, str] = {}
+    for report in (each for reports in terminalreporter.stats.values() for each in reports):
+        if advice := dict(getattr(report, "user_properties", ())).get(_ADVICE_PROPERTY):
+            tests.setdefault(advice, report.nodeid)
+    if tests:
+        terminalreporter.section("redislab: newer commands")
+    for advice, test in tests.items():
+        terminalreporter.line(f"{test}: {advice}")
+
+
+def _problem(item: pytest.Item, seen: _Watch) -> str:
+    from redislab.deployment.evidence import likely_cause
+
+    fixtures, addresses = getattr(item, "fixturenames", ()), seen.addresses
+    variables = dict(item.config.getoption("redislab_env"))
+    uses_nodes = "redis_addresses" in fixtures or {"nodes", "sentinels"} & {*variables.values()}
+    unnoticed = seen.evidence.unnoticed_faults(uses_nodes=bool(uses_nodes))
+    if "redis_lab" in fixtures and _is_shadowed(item, addresses):
+        return f"{unnoticed} {_SHADOWED}".strip()
+    if not unnoticed:
+        return ""
+    if addresses is None and not seen.evidence.has_traffic:
+        return f"{unnoticed} {_NO_URL}"
+    if addresses is None or not variables:
+        return f"{unnoticed} {_UNUSED_URL}"
+    cause = likely_cause(variables, "--redislab-env=NAME", has_tls=bool(addresses.ca_file))
+    return f"{unnoticed} {cause}"
+
+
+def _is_shadowed(item: pytest.Item, addresses: Addresses | None) -> bool:
+    """Return whether a test got a `redis_url` that doesn't lead to the lab."""
+    arguments = getattr(item, "funcargs", {})
+    if "redis_url" not in arguments:
+        return False
+    if addresses is None:
+        return True
+    ports = {addresses.port, *(port for _, port in (*addresses.nodes, *addresses.sentinels))}
+    ports.add(int(addresses.reader_url.rpartition(":")[2]))
+    return not any(f":{port}" in str(arguments["redis_url"]) for port in ports)
