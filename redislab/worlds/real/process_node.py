@@ -227,7 +227,8 @@ class ProcessNode(RealNode):
             if process is not None and free is not None:
                 log_bytes = disk_limit.size_of(self.home / self._log_name)
                 size = max(free, log_bytes + disk_limit.LOG_GROWTH_BYTES)
-                disk_limit.limit_file_size(process.pid, size)
+                # Only on a disk without any space can't the log grow, and even a tiny file fails.
+                disk_limit.limit_file_size(process.pid, size if self.disk_bytes else 0)
 
     def directives(self) -> Directives:
         """Return the directives, adding `daemonize`, `logfile` and `dir` for a process."""

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Generator, Iterator
-from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
 from functools import partial, wraps
 from inspect import signature
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, Self, TypeVar, cast
+
+import redis
 
 from redislab.labs.core.faults import servers
 from redislab.labs.core.faults.ledger import Entry, Injection, Undo
@@ -286,6 +289,40 @@ class Faults:
         A replica ignores its limit until it is promoted, so the fault outlasts a failover.
         """
         return self._begin("faults.full_memory", "", partial(servers.fill_memory, self._roles))
+
+    @_through_the_lab
+    def full_disk(self, node: NodeRef | None = None) -> Fault:
+        """Fill a server's disk, and let a snapshot fail, so that writes get `MISCONF`.
+
+        So does `PING`, which is why Sentinel replaces such a master after a second or two.
+
+        Raises:
+            RuntimeError: The server writes no files, so it wouldn't notice.
+            WorldError: It's a real server, and this is not Linux.
+        """
+        name, roles, world = self._server(node), self._roles, self._lab.backend
+        self._require_running(name, "writes no files")
+        if not roles.setting(name, "save") and roles.setting(name, "appendonly") == "no":
+            raise RuntimeError(f"{name} has persistence turned off, so it writes no files")
+
+        def resize(size: int, status: str) -> None:
+            def has_tried() -> bool:
+                if (info := roles.info(name)).get("rdb_last_bgsave_status") != status:
+                    with suppress(redis.ResponseError):  # one is running
+                        roles.send(name, "BGSAVE", "SCHEDULE")
+                return info.get("rdb_last_bgsave_status") == status
+
+            world.limit_disk(name, size)
+            if not roles.is_dead(name):
+                with roles.awake(name):
+                    roles.wait(has_tried, f"{name} did not try to save its data")
+
+        def fill() -> Undo:
+            resize(0, "err")
+            free = partial(resize, sys.maxsize, "ok")
+            return Undo(free, lambda node: resize(0, "err") if node == name else None)
+
+        return self._begin("faults.full_disk", name, fill)
 
     @_through_the_lab
     def slow_restart(self, node: NodeRef | None = None) -> Fault:

@@ -105,6 +105,13 @@ FAULT_TYPES = {
             "faults.full_memory", "lab", summary="refuse writes with OOM", event="full memory"
         ),
         FaultType(
+            "faults.full_disk",
+            "node",
+            arguments="[node]",
+            summary="fill a server's disk; writes get MISCONF",
+            event="full disk",
+        ),
+        FaultType(
             "faults.slow_restart",
             "node",
             arguments="[node]",
