@@ -14,7 +14,9 @@ from benchmarks.rows import Plan, Row
 from redislab import server_here
 
 SETUP_SECONDS_MAX = 0.3
+RESET_MS_MAX = 10.0
 FAILOVER_SECONDS_MAX = 3.0
+HEALTHY_TESTS = 60
 
 # A failover takes longer at some points of Sentinel's one-second cycles, so the tests wait first.
 TESTS = """
@@ -34,6 +36,21 @@ def test_failover(redis_url, failover, record_property, wait):
         assert client.getset("key", "new") == b"value"
         record_property("failover", time.perf_counter() - began)
 """
+TESTS_WITHOUT_FAULTS = """
+import pytest
+import redis
+
+
+@pytest.fixture(scope="module")
+def client(redis_url):
+    with redis.Redis.from_url(redis_url) as client:
+        yield client
+
+
+@pytest.mark.parametrize("repeat", range({count}))
+def test_healthy(client, repeat):
+    assert client.incr("key") == 1
+"""
 CONFTEST = """
 import json
 
@@ -42,7 +59,7 @@ seconds = {"setup": [], "teardown": [], "failover": []}
 
 def pytest_runtest_logreport(report):
     if report.when == "call":
-        seconds["failover"].append(dict(report.user_properties)["failover"])
+        seconds["failover"].append(dict(report.user_properties).get("failover"))
     else:
         seconds[report.when].append(report.duration)
 
@@ -54,10 +71,14 @@ def pytest_sessionfinish():
 
 
 def fixture_rows(plan: Plan) -> Iterator[Row]:
-    """Measure the slowest setup after a test with a failover, and the slowest failover."""
+    """Measure the time between two tests, without faults and with them, and a failover."""
     for world in ("live", "redis") if server_here() else ("live",):
-        seconds = run_tests(world, 2 * plan.rounds)
-        between = list(map(sum, zip(seconds["teardown"], seconds["setup"][1:], strict=False)))
+        resets = between_tests(run_tests(world, TESTS_WITHOUT_FAULTS.format(count=HEALTHY_TESTS)))
+        detail = f"the median of {len(resets)}; the slowest {1000 * max(resets):.1f} ms"
+        what = f"a reset after a test without faults, {world}"
+        yield Row(what, 1000 * median(resets), RESET_MS_MAX, "at most", "ms", detail)
+        seconds = run_tests(world, TESTS.format(count=2 * plan.rounds))
+        between = between_tests(seconds)
         detail = f"median {median(between):.2f} s; the first test {seconds['setup'][0]:.2f} s"
         yield Row(f"a clean lab, {world}", max(between), SETUP_SECONDS_MAX, "at most", "s", detail)
         failovers = seconds["failover"]
@@ -66,11 +87,16 @@ def fixture_rows(plan: Plan) -> Iterator[Row]:
         yield Row(what, max(failovers), FAILOVER_SECONDS_MAX, "at most", "s", detail)
 
 
-def run_tests(world: str, count: int) -> dict[str, list[float]]:
-    """Run so many tests, and return the durations of their phases."""
+def between_tests(seconds: dict[str, list[float]]) -> list[float]:
+    """Return the time from the end of each test to the start of the next, with pytest's own."""
+    return list(map(sum, zip(seconds["teardown"], seconds["setup"][1:], strict=False)))
+
+
+def run_tests(world: str, tests: str) -> dict[str, list[float]]:
+    """Run a file of tests, and return the durations of their phases."""
     with tempfile.TemporaryDirectory(prefix="redislab-fixtures-") as name:
         folder = Path(name)
-        (folder / "test_it.py").write_text(TESTS.format(count=count), encoding="utf-8")
+        (folder / "test_it.py").write_text(tests, encoding="utf-8")
         (folder / "conftest.py").write_text(CONFTEST, encoding="utf-8")
         command = [sys.executable, "-m", "pytest", "-p", "redislab.testing"]
         command.append("--disable-plugin-autoload")

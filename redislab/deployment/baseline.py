@@ -47,6 +47,7 @@ _OWN_COMMANDS = frozenset(
     {"ping", "info", "publish", "replconf", "wait", "flushall", "slowlog|reset", "config|resetstat"}
     | {_CANARY}
 )
+_NO_RIGHTS = ("resetpass", "resetkeys", "resetchannels", "-@all")  # "reset" would add a flag
 _ROLE_SETTINGS = frozenset({"replicaof", "slaveof"})
 _SENTINEL_FIELDS = ("port", "config-epoch", "quorum", "num-slaves", "parallel-syncs")
 _SENTINEL_FIELDS_MS = ("down-after-milliseconds", "failover-timeout")
@@ -100,6 +101,9 @@ class Baseline:
                 return False
             for name, report in reports.items():
                 self._restore_server(name, used[name], report)
+            changed = (name for name in used if used[name] & _CHANGE_USERS)
+            if any(self._users(name) != self._servers[name].users for name in changed):
+                return False  # such as with a selector
             for name in (each for each in used if used[each] & _SAVE):
                 self._send(name, ("SAVE",))  # or a crash would bring the keys back
         except (redis.RedisError, RuntimeError):
@@ -205,7 +209,7 @@ def _user_changes(now: Sequence[str], wanted: Sequence[str]) -> list[Command]:
     changed = [line.split()[1:] for line in wanted if line not in now]
     return [
         *(("ACL", "DELUSER", name) for name in extra),
-        *(("ACL", "SETUSER", name, "reset", *rules) for name, *rules in changed),
+        *(("ACL", "SETUSER", name, *_NO_RIGHTS, *rules) for name, *rules in changed),
     ]
 
 

@@ -108,8 +108,7 @@ def execute(client: Client, entry: Command, args: list[bytes]) -> Reply:
     try:
         reply: Reply = entry.handler(client, args)
     except CommandError as failed:
-        report_if_later(node.environment, args, failed.message)
-        reply = node.failure_reply(entry, failed)
+        reply = node.failure_reply(entry, failed, args)
     except Exception as bug:
         reply = node.crash_reply(args, bug)
     elapsed = node.clock() - started + node.take_sleep()

@@ -43,7 +43,7 @@ _WORDS_MAX = 10
 
 def report_if_later(environment: Environment, args: Sequence[bytes], error: str) -> None:
     """Tell the environment if a command has failed because it's newer than this server."""
-    if error.lower().startswith(_REFUSALS):
+    if args and error.lower().startswith(_REFUSALS):
         name, *words = (x[:_WORD_BYTES_MAX].decode("latin-1").upper() for x in args[:_WORDS_MAX])
         found = (each for each in (name, *(f"{name} {word}" for word in words)) if each in _LATER)
         if later := next(found, name if name.startswith(_MODULES) else ""):

@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import math
 import traceback
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, ClassVar
 
 from redislab.engine.errors import CommandError
@@ -33,6 +33,7 @@ from redislab.server.eviction import Eviction
 from redislab.server.exits import ExitError
 from redislab.server.host import Router
 from redislab.server.latency import LatencyMonitor
+from redislab.server.later_commands import report_if_later
 from redislab.server.listeners import Listeners
 from redislab.server.log import LEVELS, Log
 from redislab.server.migratesockets import MigrateSockets
@@ -389,11 +390,14 @@ class Node:
         else:
             self.quick_commands = self._quick if writable else self._quick_reads
 
-    def failure_reply(self, entry: Command | None, failure: CommandError) -> bytes:
+    def failure_reply(
+        self, entry: Command | None, failure: CommandError, args: Sequence[bytes] = ()
+    ) -> bytes:
         """Count a command that failed while running and return its error reply."""
         if entry is not None:
             entry.failed += 1
         self.count_error(failure.message)
+        report_if_later(self.environment, args, failure.message)
         return error(failure.message)
 
     def crash_reply(self, args: list[bytes], bug: Exception) -> bytes:

@@ -129,7 +129,7 @@ class Session(asyncio.Protocol):
         try:
             out.append(entry.handler(client, args))
         except CommandError as failed:
-            out.append(node.failure_reply(entry, failed))
+            out.append(node.failure_reply(entry, failed, args))
         except Exception as bug:
             out.append(node.crash_reply(args, bug))
         seconds = clock() - started
@@ -217,7 +217,7 @@ class Session(asyncio.Protocol):
                 try:
                     out.append(entry.handler(client, args))
                 except CommandError as failed:
-                    out.append(node.failure_reply(entry, failed))
+                    out.append(node.failure_reply(entry, failed, args))
                 except Exception as bug:
                     out.append(node.crash_reply(args, bug))
                 now = clock()

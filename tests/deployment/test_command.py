@@ -19,6 +19,7 @@ from redislab import cli
 from redislab.deployment import Addresses
 from redislab.deployment.command import VARIABLES
 from redislab.deployment.control import COMMANDS
+from redislab.deployment.options import OPTIONS
 from tests.servers import free_port
 from tests.tiers import sweep
 from tests.waiting import TIMEOUT_SCALE, until
@@ -79,6 +80,9 @@ def test_help_lists_every_command_and_variable(capsys):
         ("single --replicas 1", "--replicas is only for these topologies: sentinel, cluster,"),
         ("cluster --sentinels 3", "--sentinels is only for these topologies: sentinel, stack"),
         ("--env CACHE=address", "no field 'address'; available: url,"),
+        ("cluster --service x", "--service is only for these topologies: sentinel"),
+        ("--config maxmemory", "expected a setting such as"),
+        ("--server valkey --world live", "doesn't go with"),
         ("--env =url", "not a name"),
     ],
 )
@@ -136,6 +140,28 @@ def test_a_command_gets_the_addresses_and_has_stdout_to_itself(monkeypatch, capf
 
 
 @pytest.mark.redis
+def test_a_fault_without_traffic_is_reported_and_fails_with_strict(capfd):
+    script = """
+        control="redis-cli -u $REDISLAB_CONTROL_URL"
+        $control LOSE-REPLY '*' n; redis-cli -u $REDIS_URL INCR n; redis-cli -u $REDIS_URL WAITAOF
+        $control RESET; $control FREEZE
+    """
+    assert cli.main(["up", "single", "--", "sh", "-c", script]) == 0
+    lines = [x for x in capfd.readouterr().err.splitlines() if x.startswith("redislab up: ")]
+    expected = ["INCR n", "has no WAITAOF", "--server=valkey", "freeze never reached"]
+    assert all(words in line for words, line in zip(expected, lines, strict=True)), lines
+    assert cli.main(["up", "single", "--strict", "--", "sh", "-c", script]) == 1
+
+
+def test_pytest_and_redislab_up_have_the_same_options(capsys, pytester):
+    with pytest.raises(SystemExit):
+        cli.main(["up", "--help"])
+    ours = capsys.readouterr().out
+    theirs = pytester.runpytest("-p", "redislab.testing", "--help").stdout.str()
+    assert [x for x in OPTIONS if f"--{x}" not in ours or f"--redislab-{x}" not in theirs] == []
+
+
+@pytest.mark.redis
 @pytest.mark.parametrize("name", sweep(["SIGTERM", "SIGINT", "SIGHUP", "SIGKILL"], ["SIGTERM"]))
 def test_a_signal_leaves_no_server_behind_even_a_frozen_one(name):
     with up("single", "--world", "redis") as process:
@@ -151,12 +177,14 @@ def test_a_signal_leaves_no_server_behind_even_a_frozen_one(name):
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("name", sweep(["SIGTERM", "SIGINT", "SIGHUP"], ["SIGTERM"]))
+@pytest.mark.parametrize(
+    "name", sweep(["SIGTERM", "SIGKILL", "SIGINT", "SIGHUP"], ["SIGTERM", "SIGKILL"])
+)
 def test_a_signal_reaches_the_command_and_its_children(name):
     with up("single", "--", "sh", "-c", "sh -c 'echo $$; exec sleep 600'; true") as process:
         grandchild = int(process.stdout.readline())
         process.send_signal(signal.Signals[name])
-        assert process.wait(TIMEOUT) == 128 + signal.Signals[name]
+        assert process.wait(TIMEOUT) in {128 + signal.Signals[name], -signal.SIGKILL}
     until(lambda: not is_alive(grandchild))
 
 

@@ -1,6 +1,8 @@
 """What an ordinary client sees of each fault at the URL, on our servers and on real Redis."""
 
+import socket
 import time
+from concurrent.futures import ThreadPoolExecutor
 from itertools import product
 
 import pytest
@@ -9,6 +11,7 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 from redislab.deployment import Deployment
+from redislab.wire import resp
 from tests.tiers import sweep
 from tests.waiting import until
 
@@ -76,6 +79,32 @@ def test_a_switchover_leaves_old_connections_on_a_replica(deployment, connect):
         old.set("a", "2")
     assert connect().getset("a", "3") == "1"
     assert deployment.lab.master.name == "redis-2"
+
+
+def test_a_switchover_tells_and_disconnects_sentinel_clients_and_loses_no_write(
+    deployment, connect
+):
+    addresses, acknowledged = deployment.addresses, []
+
+    def write(client):
+        with pytest.raises(redis.ReadOnlyError):  # noqa: PT012 - until the switchover
+            while True:
+                acknowledged.append(client.incr("n"))
+
+    with (
+        redis.Redis(*addresses.sentinels[0], decode_responses=True) as sentinel,
+        sentinel.pubsub(ignore_subscribe_messages=True) as events,
+        socket.create_connection(addresses.nodes[0], 30) as direct,
+        ThreadPoolExecutor() as pool,
+    ):
+        events.subscribe("+switch-master")
+        writing = pool.submit(write, connect())
+        until(lambda: acknowledged)
+        deployment.faults.switchover()
+        writing.result()
+        assert until(events.get_message)["data"].endswith(f" {addresses.nodes[1][1]}")
+        assert direct.recv(1) == b""
+    assert connect().get("n") == str(acknowledged[-1])
 
 
 def test_the_sentinels_still_work_after_a_switchover(deployment, connect):
@@ -152,6 +181,47 @@ def test_a_lost_reply_waits_for_its_command_and_complains_if_none_comes(deployme
     assert client.get("a") is None
     with pytest.raises(ValueError, match="no command 'DELETE'"):
         deployment.faults.lose_reply("DELETE")
+
+
+def test_a_lost_reply_waits_for_a_change_and_says_what_it_hit(deployment, connect):
+    client = connect()
+    client.hset("h", "f", "old")
+    with deployment.faults.lose_reply() as fault:
+        client.rpop("jobs")
+        client.brpop("jobs", 0.01)
+        client.set("h", "1", nx=True)
+        client.pipeline().delete("missing").get("missing").execute()
+        client.eval("return 7", 0)
+        assert fault.hit == ""
+        with pytest.raises(redis.ConnectionError):
+            client.hset("h", "f", "new")  # which returns 0
+    assert fault.hit == "HSET h f new"
+
+
+def test_a_lost_reply_can_wait_for_a_key_while_others_write(deployment, connect):
+    client, worker = connect(), connect()
+    with ThreadPoolExecutor() as pool, deployment.faults.lose_reply(key="orders") as fault:
+        job = pool.submit(worker.brpop, "jobs", 30)
+        client.lpush("jobs", "orders")
+        assert job.result() == ("jobs", "orders")
+        with pytest.raises(redis.ConnectionError):
+            client.pipeline().set("a", 1).incr("orders").execute()
+    assert fault.hit == "INCRBY orders 1"
+
+
+@pytest.mark.parametrize("size", [1, 3_000_000])
+def test_nothing_arrives_from_a_connection_that_began_and_ended_in_a_partition(
+    deployment, connect, size
+):
+    with deployment.faults.partition():
+        for address in (deployment.endpoint.address, deployment.addresses.nodes[0]):
+            with socket.create_connection(address) as sock:
+                sock.sendall(resp.request([b"SET", b"n", bytes(size)]))
+        patient = socket.create_connection(deployment.endpoint.address, 30)
+        patient.sendall(b"INCR m\r\n")
+    with patient:
+        assert patient.recv(16) == b":1\r\n"
+    assert connect().get("n") is None
 
 
 def test_a_full_memory_refuses_writes_and_evicts_nothing(deployment, connect):

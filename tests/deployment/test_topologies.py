@@ -31,6 +31,7 @@ REFUSALS = {
     "SWITCHOVER": (UNREPLICATED | {"stack"}, "no replica to switch to|no planned switchover"),
     "PARTITION replicas": (UNREPLICATED, "has no replica"),
     "PARTITION master": ({"single", "caches"}, "has no replica"),
+    "RESHARD": (set(TOPOLOGIES) - {"cluster"}, "only a cluster"),
     "LOSE-REPLY": ({"cluster"}, "only be lost at the URL"),
 }
 REAL = [pytest.mark.redis, pytest.mark.nutcracker]
@@ -69,8 +70,8 @@ class Application:
             return {client.get(key) for key in KEYS}
 
     def on(self, node):
-        lab = self.deployment.lab
-        return redis.Redis(lab.find(node).host, lab.find(node).port, password=PASSWORD)
+        handle, retry = self.deployment.lab.find(node), Retry(NoBackoff(), 0)
+        return redis.Redis(handle.host, handle.port, password=PASSWORD, retry=retry)
 
 
 def check_failover(app):
@@ -167,6 +168,32 @@ def check_full_memory(app):
         assert master.dbsize() == keys > 0
 
 
+def check_full_disk(app):
+    with app.on(app.masters()[0]) as master:
+        key = master.randomkey()
+        app.control("FULL-DISK")
+        with pytest.raises(redis.ResponseError, match="MISCONF"):
+            master.set(key, "2")
+
+
+def check_slow_restart(app):
+    master = app.masters()[0]
+    app.control("SLOW-RESTART")
+    with app.on(master) as client, pytest.raises(redis.BusyLoadingError):
+        client.dbsize()
+    app.control("HEAL")
+    assert app.read() == {b"1"}
+
+
+def check_reshard(app):
+    app.control("RESHARD")
+    assert len(app.deployment.lab.topology().migrations()) == len(KEYS)
+    assert app.read() == {b"1"}
+    app.control("HEAL")
+    assert app.deployment.lab.topology().migrations() == ()
+    assert app.read() == {b"1"}
+
+
 def check_cold_cache(app):
     app.control("COLD-CACHE")
     assert app.read() == {None}
@@ -183,6 +210,9 @@ CHECKS = {
     "LATENCY": check_latency,
     "LOSE-REPLY": check_lost_reply,
     "FULL-MEMORY": check_full_memory,
+    "FULL-DISK": check_full_disk,
+    "SLOW-RESTART": check_slow_restart,
+    "RESHARD": check_reshard,
     "COLD-CACHE": check_cold_cache,
 }
 
@@ -203,7 +233,7 @@ def cases(always):
 
 
 def test_every_fault_has_a_check():
-    faults = set(COMMANDS) - {"HEAL", "RESET", "STATUS", "HELP"}
+    faults = set(COMMANDS) - {"HEAL", "RESET", "STATUS", "FAULTS", "HELP"}
     assert {line.split()[0] for line in CHECKS} == faults
     assert {f"PARTITION {side}" for side in SIDES} <= set(CHECKS)
 
@@ -224,6 +254,7 @@ def test_every_fault_takes_effect_or_is_refused_and_then_heals(app, topology):
         else:
             check(app)
         app.control("HEAL")
+        assert app.control("FAULTS") in ([], ["Lost the reply to: INCRBY 0:key:0 1"])
         assert all("running" in status for status in app.control("STATUS"))
         app.write()
         assert app.read() == {b"1"}

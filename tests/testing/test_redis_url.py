@@ -84,6 +84,26 @@ def test_a_sentinel_client_keeps_its_addresses_from_test_to_test(project):
     result.assert_outcomes(passed=2)
 
 
+@pytest.mark.redis
+def test_the_options_of_production_reach_the_url(project):
+    project.makepyfile("""
+        import os
+        import pytest, redis
+
+        @pytest.mark.redislab(config={"maxclients": 99})
+        def test_it(redis_addresses):
+            client = redis.from_url(os.environ["READER"], ssl_ca_certs=os.environ["CA"])
+            assert (client.acl_whoami(), client.info()["role"]) == ("shop", "slave")
+            assert client.config_get("maxclients", "hz") == {"maxclients": "99", "hz": "20"}
+            assert redis_addresses.service == "s"
+            assert client.info()["process_id"] != os.getpid()
+    """)
+    options = "tls user=shop password=x config=hz=20 service=s server=redis-server"
+    options += " env=READER=reader_url env=CA=ca_file"
+    arguments = [f"--redislab-{each}" for each in options.split()]
+    project.runpytest_subprocess(*PLUGIN, *arguments).assert_outcomes(passed=1)
+
+
 @pytest.mark.integration
 def test_a_cluster_client_gets_a_repaired_cluster_in_each_test(project):
     project.makepyfile("""

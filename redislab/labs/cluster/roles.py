@@ -77,7 +77,7 @@ class ClusterRoles(Roles["ClusterLab"]):
             target = masters[(masters.index(source) + 1) % len(masters)]
             owned = (x for a, b, name in ranges if name == target for x in range(a, b + 1))
             anchors[slot] = next((x for x in owned if x not in slots), slot)
-            self._move_half(slot, source, target)
+            self._move_half(self._open(slot, source, target))
         return partial(self._finish, anchors)
 
     def _finish(self, anchors: dict[int, int]) -> bool:
@@ -85,28 +85,35 @@ class ClusterRoles(Roles["ClusterLab"]):
         if not all(self.is_running(name) for _, _, name in ranges):
             return False
         moves: dict[str, list[int]] = {}
-        for slot, anchor in anchors.items():
-            if (target := _owner(ranges, anchor)) != _owner(ranges, slot):
-                moves.setdefault(target, []).append(slot)
         try:
+            for slot, anchor in anchors.items():
+                source, target = _owner(ranges, slot), _owner(ranges, anchor)
+                if source != target:
+                    self._open(slot, source, target)  # again, in case either has been replaced
+                    moves.setdefault(target, []).append(slot)
             for target, slots in moves.items():
                 self.lab.reshard(target, slots)
         except (ValueError, redis.RedisError):  # the masters disagree, or can't reach each other
             return False
         return True
 
-    def _move_half(self, slot: int, source: str, target: str) -> None:
+    def _open(self, slot: int, source: str, target: str) -> migration.Move:
         lab = self.lab
-        move = migration.Move(
-            slot, lab.find(source), lab.find(target), *map(lab.id_of, (source, target))
-        )
-        send = partial(lab._send_request, timeout=migration.MIGRATE_TIMEOUT_SECONDS)
-        migration.run_blocking(migration.open_slot(move), send)
-        with self.patient_client(source) as client:
-            keys: Any = client.execute_command("CLUSTER", "GETKEYSINSLOT", slot, _KEYS_MAX)
+        ids = lab.id_of(source), lab.id_of(target)
+        move = migration.Move(slot, lab.find(source), lab.find(target), *ids)
+        migration.run_blocking(migration.open_slot(move), self._send_request)
+        return move
+
+    def _move_half(self, move: migration.Move) -> None:
+        with self.patient_client(move.source.name) as client:
+            keys: Any = client.execute_command("CLUSTER", "GETKEYSINSLOT", move.slot, _KEYS_MAX)
         if keys:
-            options = migration.MigrateOptions(login=[lab._password] if lab._password else [])
-            send(migration.migrate_request(move, options, sorted(keys)[::2]))
+            password = self.lab._password
+            options = migration.MigrateOptions(login=[password] if password else [])
+            self._send_request(migration.migrate_request(move, options, sorted(keys)[::2]))
+
+    def _send_request(self, request: migration.Request) -> Any:
+        return self.lab._send_request(request, migration.MIGRATE_TIMEOUT_SECONDS)
 
     def _slots_with_keys(self, masters: list[str]) -> list[int]:
         slots: set[int] = set()

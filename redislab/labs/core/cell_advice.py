@@ -100,13 +100,14 @@ class _Adviser:
         reads, assigns = self._reads(usage), frozenset(usage.bound)
         self._captured |= {name: usage.captured.get(name, set()) for name in assigns}
         run = _Run(source, reads, self._earliest_origin(cell, reads))
+        previous = self._latest.get(cell, run)
         self._record(cell, run, assigns)
         advice = None
         if result.error_in_exec is not None:
             advice = self._advice(cell, run, result.error_in_exec)
         elif cell in self._succeeded and self._succeeded[cell].source == source:
             # Keep the first run's lab, since a later cell may put another one into the variable.
-            advice = self._advice_for_rerun(cell, run)
+            advice = self._advice_for_rerun(cell, run, previous)
         else:
             self._succeeded[cell] = run
         if advice:
@@ -159,12 +160,14 @@ class _Adviser:
             line=_first_line(self._latest[origin.cell].source),
         )
 
-    def _advice_for_rerun(self, cell: str, run: _Run) -> str | None:
+    def _advice_for_rerun(self, cell: str, run: _Run, previous: _Run) -> str | None:
         first = self._succeeded[cell].origin
         if first is None or run.origin is None:
             return None
         later = list(self._latest.values())[list(self._latest).index(cell) + 1 :]
-        if run.origin.cell == first.cell and all(each.origin is not run.origin for each in later):
+        # On a new lab, a cell that ran later the first time may be a skipped one from above.
+        is_used = previous.origin is run.origin and any(x.origin is run.origin for x in later)
+        if run.origin.cell == first.cell and not is_used:
             return None
         return tr(
             "Later cells have used this lab, so the result may differ from the text. To start over,"

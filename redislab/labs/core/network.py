@@ -123,7 +123,7 @@ class NetworkLab(Lab):
             raise WorldError(f"the world {self.world!r} cannot set a clock: use world='sim'")
         injection = self._injection(fault)
         with self._applying(fault, *hosts, **arguments):
-            if fault == "heal":
+            if fault == "heal" and self.cuts:
                 self._settle_endpoint()
             is_shared = fault == "delay" and ledger.find("delay", *hosts)
             super()._apply(
@@ -208,7 +208,7 @@ class NetworkLab(Lab):
 
     def _settle_endpoint(self) -> None:
         """Let the URL pass on that a client has given up, before a cut ends."""
-        if self._endpoint is not None and self.cuts:
+        if self._endpoint is not None:
             self._endpoint.settle()
 
     def _url_connections(self, node: str) -> set[str]:

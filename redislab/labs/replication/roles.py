@@ -55,6 +55,9 @@ class ReplicationRoles(Roles["ReplicationLab"]):
             claimants: The servers that report being masters.
             upstream: The master of each server that reports being a replica.
         """
+        for name in claimants:
+            if self._upstream.get(name) and name not in self._strays:  # somebody has promoted it
+                self._note_claim(name)
         for name, master in (dict.fromkeys(claimants, "") | upstream).items():
             if name not in self._strays and master in {"", *self.lab.nodes}:
                 self._upstream[name] = master
@@ -76,6 +79,10 @@ class ReplicationRoles(Roles["ReplicationLab"]):
             self._note_claim(server)
         elif server == self.last_known_master:
             self._master, self._successor = master, ""
+
+    def prepare_repair(self) -> None:
+        """Notice a promotion with plain `REPLICAOF`, while the old master is still away."""
+        self.masters()
 
     def resume_role(self, master: str) -> None:
         """Promote a master again, if its configuration file has made it a replica."""

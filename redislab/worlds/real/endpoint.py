@@ -26,14 +26,14 @@ from redislab.worlds.base import Address
 from redislab.worlds.real import descriptors
 from redislab.worlds.real.loop_thread import LoopThread
 from redislab.worlds.real.ports import LOCALHOST, free_port
-from redislab.worlds.real.relay import drain_sockets
+from redislab.worlds.real.relay import TICK_SECONDS, drain_sockets
 
 if TYPE_CHECKING:
     from ssl import SSLContext
 
 Resolve = Callable[[], Address | None]
 
-_SETTLE_SECONDS = 5.0
+_SETTLE_SECONDS = 2.0
 _CHUNK_BYTES = 256 * 1024
 _NO_LINGER = struct.pack("ii", 1, 0)
 # After one of these, a connection no longer gets exactly one reply for each command.
@@ -151,11 +151,12 @@ class Endpoint:
         """Wait until it has passed on what its clients have done so far."""
 
         async def wait() -> None:
-            await drain_sockets()
-            dialing = [asyncio.create_task(each.dialed.wait()) for each in self._connections]
-            if dialing:
-                await asyncio.wait(dialing, timeout=_SETTLE_SECONDS)
-            await drain_sockets()
+            with suppress(TimeoutError):
+                async with asyncio.timeout(_SETTLE_SECONDS):
+                    await drain_sockets(lambda: self.traffic)
+                    while any(each.is_forwarding for each in self._connections):
+                        await asyncio.sleep(TICK_SECONDS)
+                        await drain_sockets(lambda: self.traffic)
 
         if not self.thread.loop.is_closed():
             self.thread.call(wait())
@@ -213,8 +214,7 @@ class Connection:
     Attributes:
         number: Its position among the endpoint's connections, from 1.
         closed: Set once both sockets are closed.
-        dialed: Set once the connection to the server is open, or has failed.
-        source: The local address of that connection.
+        source: The local address of the connection to the server, once that is open.
         has_hung_up: Whether the client has closed its side.
     """
 
@@ -227,7 +227,6 @@ class Connection:
     ) -> None:
         self.number = number
         self.closed = asyncio.Event()
-        self.dialed = asyncio.Event()
         self.source: Address | None = None
         self.has_hung_up = False
         self._endpoint = endpoint
@@ -245,6 +244,14 @@ class Connection:
     def is_waiting(self) -> bool:
         """Whether the client is subscribed, or waits for a reply."""
         return self._is_streaming or bool(self._undelivered)
+
+    @property
+    def is_forwarding(self) -> bool:
+        """Whether it has yet to connect to the server, or to send it what the client has sent."""
+        server = self._server
+        return server is None or bool(
+            not server.is_closing() and server.transport.get_write_buffer_size()
+        )
 
     def close(self, *, reset: bool = False) -> None:
         """Close the connection, optionally with RST. Call it on the endpoint's loop."""
@@ -276,7 +283,6 @@ class Connection:
             await self._ending.wait()
         finally:
             forwarding.cancel()
-            self.dialed.set()
             self._client.close()
             if self._server is not None:
                 self._server.transport.abort()
@@ -290,7 +296,6 @@ class Connection:
                 return
             reader, self._server = await asyncio.open_connection(*address)
             self.source = self._server.get_extra_info("sockname")[:2]
-            self.dialed.set()
             async with asyncio.TaskGroup() as group:
                 sending = group.create_task(self._send_commands(self._server))
                 await self._send_replies(reader)

@@ -42,6 +42,7 @@ HELD_BYTES_MAX = 1024 * 1024
 # The same before the handshake, where it has to notice that a client has given up.
 _HELD_UNCONNECTED_BYTES_MAX = 64 * HELD_BYTES_MAX
 _DRAIN_ITERATIONS = 16
+_DRAIN_SECONDS = 2.0
 # uvloop's timers have millisecond resolution and may fire slightly early.
 TICK_SECONDS = 0.001
 
@@ -50,10 +51,13 @@ _RESET_MARKER = object()
 _NO_LINGER = struct.pack("ii", 1, 0)
 
 
-async def drain_sockets() -> None:
-    """Let the loop accept the connections that are waiting, and read what they have sent."""
-    for _ in range(_DRAIN_ITERATIONS):
-        await asyncio.sleep(0)
+async def drain_sockets(count_reads: Callable[[], int]) -> None:
+    """Let the loop accept the waiting connections, and read until a count of reads stands still."""
+    deadline, before = time.monotonic() + _DRAIN_SECONDS, None
+    while (reads := count_reads()) != before and time.monotonic() < deadline:
+        before = reads
+        for _ in range(_DRAIN_ITERATIONS):
+            await asyncio.sleep(0)
 
 
 class Link:

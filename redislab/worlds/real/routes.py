@@ -372,8 +372,9 @@ class Routes:
 
     def _heal(self, links: list[Link]) -> None:
         async def heal() -> None:
-            if any(link.is_cut for link in links):
-                await drain_sockets()  # a connection that ended during the cut must not pass
+            # Notice the connections that began and ended during a cut, which must not pass.
+            if cut := [link for link in links if link.is_cut]:
+                await drain_sockets(lambda: sum(link.packets for link in cut))
             for link in links:
                 link.heal()
 

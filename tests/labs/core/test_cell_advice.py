@@ -103,6 +103,11 @@ def test_running_all_cells_again_or_an_edited_cell_gets_no_advice(notebook):
     assert notebook.run("direct", "lab.client().set(key, 2)") == (None, [])
 
 
+def test_running_all_cells_after_skipping_one_gets_no_advice(notebook):
+    cells = list(CELLS)[:6]
+    notebook.run_all([*(cell for cell in cells if cell != "direct"), *cells])
+
+
 @pytest.mark.parametrize("source", ["%redis PING", "%%redis\nPING"])
 def test_magic_from_a_skipped_cell_names_that_cell(notebook, source):
     notebook.run_all(["setup"])

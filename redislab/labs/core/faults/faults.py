@@ -367,11 +367,14 @@ class Faults:
     @_through_the_lab
     def end(self, number: int) -> None:
         """End the fault that has this number, as its `close` does."""
+        self._roles.prepare_repair()
         self._end(number)
 
     @_through_the_lab
     def end_all(self) -> None:
         """End every fault of this class that is still active, newest first."""
+        if self.active:
+            self._roles.prepare_repair()
         for number in reversed([*self._ledger.entries]):
             self._end(number)
 

@@ -141,7 +141,7 @@ class LostReply(Interceptor):
     def _is_key_of(self, command: Command) -> bool:
         """Ask a server, since the word may also be a value."""
         try:
-            keys = self._roles.send(self._any_server(), "COMMAND", "GETKEYS", *command.words)
+            keys = self._roles.send(self._any_server(), "COMMAND GETKEYS", *command.words)
         except redis.ResponseError:  # it has no keys
             return False
         except (redis.RedisError, RuntimeError, UnicodeDecodeError):

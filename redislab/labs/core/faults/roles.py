@@ -103,6 +103,9 @@ class Roles(Generic[LabT_co]):
     def rejoin(self, server: str) -> None:
         """Make a server that has restarted or was cut off follow its current master."""
 
+    def prepare_repair(self) -> None:
+        """Take note of what the operator has done during a fault, before the fault ends."""
+
     def resume_role(self, master: str) -> None:
         """Keep a master that has just restarted from replicating, if nobody else would."""
 
