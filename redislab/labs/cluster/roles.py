@@ -64,8 +64,10 @@ class ClusterRoles(Roles["ClusterLab"]):
         ranges, masters = self._ranges(), self.masters()
         if len(masters) < 2:
             raise ValueError("slots can only move between several masters")
-        if not all(map(self.is_running, masters)):
-            raise RuntimeError("a master is dead or frozen, so slots can't move")
+        for name in masters:
+            self.require_working(name, "can't move keys")
+            if self.setting(name, "maxmemory") == "1" or any(self.is_cut(name, x) for x in masters):
+                raise RuntimeError(f"{name} is out of memory or cut off, so it can't move keys")
         slots = self._slots_with_keys(masters) if key is None else [key_slot(str(key).encode())]
         if not slots:
             raise RuntimeError("the cluster has no keys; write some first, or name a key")

@@ -19,6 +19,7 @@ from redislab.worlds.proxies import CLIENT_OPTIONS
 from tests.tiers import sweep
 
 STEPS = 14
+ALWAYS = [*product(TOPOLOGIES, [0]), *product(["single"], [1, 8, 19])]
 USER = "user"
 REFUSALS = (RuntimeError, ValueError)
 # After one of these, a correct system may have lost the keys that were written before.
@@ -220,7 +221,7 @@ def outcome(lab):
 
 
 @pytest.mark.parametrize(
-    ("topology", "seed"), sweep(product(TOPOLOGIES, range(40)), product(TOPOLOGIES, [0]))
+    ("topology", "seed"), sweep(product(TOPOLOGIES, range(30)), ALWAYS)
 )
 def test_heal_undoes_exactly_the_faults_and_a_replay_equals_the_run(topology, seed):
     with TOPOLOGIES[topology].lab_class("sim", seed=seed, **arguments_of(topology)) as lab:

@@ -161,7 +161,7 @@ class Faults:
         self._require_replica(master, "switch to")
         if not (replicas := self._roles.connected_replicas(master)):
             raise RuntimeError(f"{master} is cut off from its replicas, so it can't hand over")
-        self._require_running(master, "can't hand over")
+        self._roles.require_working(master, "can't hand over")
         self._roles.let_replicas_catch_up(master)
         with self._happening("faults.switchover", master):
             self._roles.switch(master, replicas[0])
@@ -301,9 +301,6 @@ class Faults:
             WorldError: It's a real server, and this is not Linux.
         """
         name, roles, world = self._server(node), self._roles, self._lab.backend
-        self._require_running(name, "writes no files")
-        if not roles.setting(name, "save") and roles.setting(name, "appendonly") == "no":
-            raise RuntimeError(f"{name} has persistence turned off, so it writes no files")
 
         def resize(size: int, status: str) -> None:
             def has_tried() -> bool:
@@ -318,6 +315,9 @@ class Faults:
                     roles.wait(has_tried, f"{name} did not try to save its data")
 
         def fill() -> Undo:
+            roles.require_working(name, "wouldn't notice")
+            if not roles.setting(name, "save") and roles.setting(name, "appendonly") == "no":
+                raise RuntimeError(f"{name} has persistence turned off, so it writes no files")
             resize(0, "err")
             free = partial(resize, sys.maxsize, "ok")
             return Undo(free, lambda node: resize(0, "err") if node == name else None)
@@ -332,7 +332,6 @@ class Faults:
             RuntimeError: The server is dead or frozen, or can't save its data.
         """
         name = self._server(node)
-        self._require_running(name, "can't save its data")
         start = partial(servers.restart_slowly, self._roles, name)
         return self._begin("faults.slow_restart", name, start)
 
@@ -358,7 +357,7 @@ class Faults:
         """Delete every key, as a restart without persistence would, even during a partition."""
         masters = self._roles.masters()
         for name in masters:
-            self._require_running(name, "takes no command")
+            self._roles.require_working(name, "can't delete its keys")
         with self._happening("faults.cold_cache", ""):
             for name in masters:
                 self._roles.send(name, "FLUSHALL")
@@ -489,10 +488,6 @@ class Faults:
         if name not in masters:
             raise ValueError(f"{name} is not a master; available: {', '.join(masters)}")
         return name
-
-    def _require_running(self, name: str, consequence: str) -> None:
-        if not self._roles.is_running(name):
-            raise RuntimeError(f"{name} is dead or frozen, so it {consequence}")
 
     def _require_replica(self, master: str, purpose: str) -> None:
         if any(map(self._roles.is_running, self._roles.replicas_of(master))):

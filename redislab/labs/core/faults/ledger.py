@@ -108,6 +108,10 @@ class Ledger:
         token = _HOLDER.set(entry.number)
         try:
             yield entry
+        except BaseException:
+            # A scenario may lack a refused fault, and its replay must give the same numbers.
+            self._last_number -= self._last_number == entry.number
+            raise
         finally:
             _HOLDER.reset(token)
 

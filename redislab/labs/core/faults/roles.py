@@ -88,6 +88,18 @@ class Roles(Generic[LabT_co]):
         """Return whether the link between two hosts is cut in either direction."""
         return not {(a, b), (b, a)}.isdisjoint(self.lab.cuts)
 
+    def require_working(self, server: str, consequence: str) -> None:
+        """Raise RuntimeError if a server is down, is loading, or can't write its files."""
+        if not self.is_running(server):
+            raise RuntimeError(f"{server} is dead or frozen, so it {consequence}")
+        info = self.send(server, "INFO", "persistence")
+        if info["loading"] or "err" in {
+            info["rdb_last_bgsave_status"],
+            info["aof_last_write_status"],
+        }:
+            state = "is loading its data" if info["loading"] else "can't write to its disk"
+            raise RuntimeError(f"{server} {state}, so it {consequence}")
+
     # -- changes of role -------------------------------------------------------------------------
 
     def check_failover(self) -> None:

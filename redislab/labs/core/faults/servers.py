@@ -85,9 +85,10 @@ def restart_slowly(roles: Roles[NetworkLab], server: str) -> Undo:
     """Restart a server from a snapshot that takes `LOADING_SECONDS` to load, until it is undone.
 
     Raises:
-        RuntimeError: The server's append-only file doesn't begin with a snapshot.
+        RuntimeError: It can't save, or its append-only file doesn't begin with a snapshot.
     """
     lab, world = roles.lab, roles.lab.backend
+    roles.require_working(server, "can't save its data")
     path, before = _file_to_load(roles, server), world.files(server)
     with roles.patient_client(server) as client:
         client.execute_command("CLIENT", "PAUSE", _LONG_PAUSE_MS, "WRITE")
