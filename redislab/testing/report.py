@@ -54,7 +54,6 @@ def watch(item: pytest.Item, lab: NetworkLab, addresses: Addresses | None) -> No
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_call(item: pytest.Item) -> Generator[None]:
     """After a test has passed, warn if the lab had no part in that."""
-    __tracebackhide__ = True
     result = yield
     if _WATCH in item.stash and (message := _problem(item, item.stash[_WATCH])):
         line = (item.location[1] or 0) + 1

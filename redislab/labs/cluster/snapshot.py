@@ -162,7 +162,7 @@ class ClusterSnapshot:
         """Return the migrations that either end reports, as (slot, source, target)."""
         found = set()
         for each in self.members:
-            if (own := each.myself) is not None:
+            if (own := each.myself) and not own.master:  # Valkey's replicas repeat their masters'
                 found |= {(slot, own.name, target) for slot, target in own.migrating}
                 found |= {(slot, source, own.name) for slot, source in own.importing}
         return tuple(sorted(found))
