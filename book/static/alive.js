@@ -19,13 +19,8 @@
   const MB = (bytes) => `${Math.round(bytes / 1e6)} MB`;
   const UP_NEXT = trNoop("Up next: {commands}");
   const NOT_DONE = trNoop("Not done: {commands}");
-  // The actions of a node's or a link's menu (action-menu.js), as they are listed while the lab loads.
-  const ACTIONS = {
-    promote: trNoop("promote {target}"), point: trNoop("point {target}"), follow: trNoop("follow {target}"),
-    move: trNoop("move {target}"), kill: trNoop("kill {target}"), pause: trNoop("freeze {target}"),
-    resume: trNoop("resume {target}"), restart: trNoop("restart {target}"), log: trNoop("log {target}"),
-    cut: trNoop("cut {target}"), delay: trNoop("delay {target}"), heal: trNoop("heal {target}"),
-  };
+  // While the lab loads, a menu's action is listed as its label and its target, except for these long labels.
+  const ACTIONS = { point: trNoop("point {target}"), follow: trNoop("follow {target}"), move: trNoop("move {target}") };
 
   // While `make book` is still building the labs, its server answers 202 Accepted.
   async function fetchIndex() {
@@ -227,7 +222,7 @@
   /** @type {(command: Command, shell: any) => string} A command in the words of its control; "" if it has none. */
   function describe({ type, control, value, line, action, target }, shell) {
     if (type === "cli") return line;
-    if (type === "act") return ACTIONS[action] ? tr(ACTIONS[action], { target }) : `${action} ${target}`;
+    if (type === "act") return ACTIONS[action] ? tr(ACTIONS[action], { target }) : `${shell.labelOf(action).toLowerCase()} ${target}`;
     const { label = control ?? "", caption = label, options } = shell.controls.get(control)?.control ?? {};
     if (type !== "set") return caption;
     return tr("{control}: {value}", { control: caption, value: options?.find((option) => option[1] === value)?.[0] ?? value });

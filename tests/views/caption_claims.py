@@ -60,6 +60,7 @@ def is_close(value, shown, tolerance=0.06):
 
 ANY = {
     "@ is frozen": lambda f, name: f.state(name) == "paused",
+    "disk of @ is full": lambda f, name: ("faults.full_disk", (name,)) in f.lab.faults.active,
     "@ is killed": lambda f, name: f.state(name) == "killed",
     "@ is down(?! \\(ODOWN| and to elect)": lambda f, name: (
         f.state(name) != "running" or f.is_out(name)

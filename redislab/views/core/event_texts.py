@@ -10,8 +10,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from redislab.i18n import trc
+from redislab.i18n import tr, trc
 from redislab.i18n.records import shown
+from redislab.labs.core.faults.table import FAULT_EVENTS, REPAIR_EVENT
 from redislab.worlds.base import Event
 
 FIELDS = ("node", "kind", "detail")
@@ -19,8 +20,10 @@ FIELDS = ("node", "kind", "detail")
 
 def translate_event(event: Event) -> Event:
     """Return a lab's event as the reader sees it."""
-    kind = kind_labels().get(event.kind) or shown(event.kind)
-    return Event(event.time, shown(event.node), kind, shown(event.detail))
+    labels = kind_labels()
+    kind = labels.get(event.kind) or shown(event.kind)
+    detail = labels.get(event.detail) if event.kind == REPAIR_EVENT else None
+    return Event(event.time, shown(event.node), kind, detail or shown(event.detail))
 
 
 def event_texts(meta: Mapping[str, Any], events: Iterable[Event]) -> dict[str, Any]:
@@ -43,6 +46,7 @@ def event_cells(meta: Mapping[str, Any], event: Event) -> list[str]:
 def kind_labels() -> dict[str, str]:
     """Return the label of each kind of event that redislab itself names."""
     return {
+        **{kind: tr(kind) for kind in (*FAULT_EVENTS, REPAIR_EVENT)},
         # processes and the network
         "start": trc("event", "start"),
         "kill": trc("event", "kill"),

@@ -9,11 +9,12 @@ from __future__ import annotations
 from abc import abstractmethod
 from contextlib import suppress
 from threading import Event as Flag
-from typing import Any, Literal, cast
+from typing import Any, ClassVar
 
 from redislab.i18n import tr, tr_noop
 from redislab.labs.core.refusals import translated_refusal
 from redislab.views.core.controls import Control
+from redislab.views.core.fault_menu import MENU_ACTIONS, describe
 from redislab.views.core.prompt import owns_its_servers
 from redislab.views.core.prompt_view import PromptView
 from redislab.views.core.recording import Json, Recorder
@@ -21,35 +22,25 @@ from redislab.views.core.timed import TimedView
 from redislab.worlds.base import CLIENT
 
 SAMPLE_SECONDS = 0.25  # between two frames while time passes
-NODE_ACTIONS = ("kill", "pause", "resume", "restart")
-LINK_ACTIONS = ("cut", "delay", "heal")
-
-Signal = Literal["kill", "pause", "resume"]
-
-
-def check_signal(lab: Any, node: str, action: Signal) -> None:
-    """Raise a refusal if a signal would not change a node, so that its button gives an answer."""
-    state = lab.backend.state(node)
-    if state not in {"running", "paused"}:
-        raise translated_refusal(
-            ValueError, tr_noop("{node} is not running. Restart it first."), node=node
-        )
-    if (action, state) == ("pause", "paused"):
-        raise translated_refusal(ValueError, tr_noop("{node} is already frozen."), node=node)
-    if (action, state) == ("resume", "running"):
-        raise translated_refusal(ValueError, tr_noop("{node} is not frozen."), node=node)
+# The lab's own methods. Watches have them too, and scripts store their names.
+_OWN_FAULTS = [each.fault for each in MENU_ACTIONS.values() if not each.fault.is_composite]
+NODE_ACTIONS = tuple(each.name for each in _OWN_FAULTS if each.target == "node")
+LINK_ACTIONS = tuple(each.name for each in _OWN_FAULTS if each.target == "link")
+# The methods of `lab.faults`, and their ends.
+SERVER_ACTIONS = tuple(name for name, each in MENU_ACTIONS.items() if each.fault.is_composite)
 
 
 class FaultView(PromptView, TimedView):
     """A view of a lab whose nodes and links the reader can break and repair.
 
     Args:
-        watch: Records the frames: it has a `lab` and a `sample` method.
+        watch: Records the frames: it has a `lab`, and the methods `sample` and `do`.
         recorder: The recorder to show.
         steps_time: Whether time advances only on request.
     """
 
     _link_actions: tuple[str, ...] = LINK_ACTIONS
+    _server_actions: ClassVar[tuple[str, ...]] = ()  # only for views that replay a scenario
 
     def __init__(self, watch: Any, recorder: Recorder, *, steps_time: bool) -> None:
         super().__init__(recorder, steps_time=steps_time)
@@ -109,37 +100,30 @@ class FaultView(PromptView, TimedView):
     def _node_buttons(self) -> list[Control]:
         """Return the buttons that kill, restart, freeze and resume a node."""
 
-        def button(name: str, action: str, caption: str, hint: str) -> Control:
+        def button(name: str, action: str) -> Control:
             def act() -> None:
                 self._check_and_act(self._button_target(), action)
 
-            return self.button(name, act, hint, caption=caption)
+            item = MENU_ACTIONS[action].item
+            caption = "" if action == "restart" else tr(item.label)
+            return self.button(name, act, tr(item.hint), caption=caption)
 
         return [
-            button("kill -9", "kill", tr("Kill"), tr("kill -9: the process dies at once")),
-            button(tr_noop("restart"), "restart", "", tr("Start it again from its files")),
-            button(
-                tr_noop("pause"),
-                "pause",
-                tr("Freeze"),
-                tr("SIGSTOP: it hangs, but stays connected"),
-            ),
-            button(
-                tr_noop("resume"),
-                "resume",
-                tr("Resume"),
-                tr("SIGCONT: it continues where it froze"),
-            ),
+            button("kill -9", "kill"),
+            button(tr_noop("restart"), "restart"),
+            button(tr_noop("pause"), "pause"),
+            button(tr_noop("resume"), "resume"),
         ]
 
     @property
     def _actions(self) -> tuple[str, ...]:
         """What the menus offer. Servers that the lab did not start are never harmed."""
-        return (*NODE_ACTIONS, *self._link_actions) if owns_its_servers(self.watch.lab) else ()
+        offered = (*NODE_ACTIONS, *self._server_actions, *self._link_actions)
+        return offered if owns_its_servers(self.watch.lab) else ()
 
     def _abilities(self, *, live: bool) -> dict[str, Json]:
         own: dict[str, Json] = {"actions": [*self._actions], "real_time": not self._steps_time}
-        return super()._abilities(live=live) | own
+        return super()._abilities(live=live) | own | {"menu": describe(self._actions)}
 
     def receive(self, message: dict[str, Any]) -> None:
         """Handle a time step; raise ValueError for any other message."""
@@ -160,9 +144,10 @@ class FaultView(PromptView, TimedView):
         if action not in self._actions:
             raise translated_refusal(ValueError, tr_noop("This lab does not offer that action."))
         a, _, b = target.partition(" - ")
-        if action in NODE_ACTIONS and target in self.watch.lab.nodes:
+        is_for_node = action not in LINK_ACTIONS
+        if is_for_node and target in self.watch.lab.nodes:
             self._check_and_act(target, action)
-        elif action in NODE_ACTIONS or not self._has_link(a, b):
+        elif is_for_node or not self._has_link(a, b):
             raise translated_refusal(ValueError, tr_noop("The lab has no such node or link."))
         else:
             self._act_on_link(a, b, action)
@@ -171,10 +156,13 @@ class FaultView(PromptView, TimedView):
         return a != b and {a, b} <= {CLIENT, *self.watch.lab.backend.hosts}
 
     def _check_and_act(self, node: str, action: str) -> None:
-        """Perform one of `NODE_ACTIONS` if the node's state allows it."""
-        if action != "restart":
-            check_signal(self.watch.lab, node, cast("Signal", action))
-        self._act_on_node(node, action)
+        """Perform an action on a node, if the node's state allows it."""
+        chosen, lab = MENU_ACTIONS[action], self.watch.lab
+        chosen.check(lab, node)
+        if chosen.fault.is_composite:
+            self.watch.do(lambda: chosen.apply(lab, node))
+        else:
+            self._act_on_node(node, action)
 
     def _keep_sampling(self) -> None:
         """Record frames periodically until the view or the lab is closed."""

@@ -21,7 +21,7 @@ from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.core.controls import Control
 from redislab.views.core.fault_view import SAMPLE_SECONDS, FaultView
-from redislab.views.core.prompt import Prompt
+from redislab.views.core.prompt import Prompt, owns_its_servers
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import Event
@@ -29,7 +29,7 @@ from redislab.worlds.base import Event
 SAMPLES_MAX = 240  # per `run_for`: a long wait is sampled more coarsely
 TICK_SAMPLES_MAX = 4  # per playback step
 TICK_WORK_SECONDS = 0.25  # a step that takes longer is cut short
-LINK_DELAY_SECONDS = 0.2  # the menu of a link states it, in static/action-menu.js
+LINK_DELAY_SECONDS = 0.2  # the menu of a link states it, in the table of faults
 
 
 class LabWatch(ABC):
@@ -282,7 +282,7 @@ class LabView(FaultView):
 
     def _node_choices(self) -> list[str]:
         lab = self.watch.lab
-        return [name for name in lab.nodes if name not in getattr(lab, "_removed", ())]
+        return lab.roles.named() if owns_its_servers(lab) else list(lab.nodes)
 
     def _link_choices(self) -> list[str]:
         names = self._node_choices()

@@ -12,7 +12,7 @@ import math
 import re
 import warnings
 from collections.abc import Callable, Mapping
-from typing import Any, Generic, TypeVar
+from typing import Any, ClassVar, Generic, TypeVar
 from weakref import WeakSet
 
 from redislab.i18n import tr, tr_noop
@@ -24,9 +24,10 @@ from redislab.labs.scenarios.recorded import RecordedLab
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.server.configuration.file import ConfigError
 from redislab.views.core.errors import describe
-from redislab.views.core.fault_view import SAMPLE_SECONDS
+from redislab.views.core.fault_menu import record_faults
+from redislab.views.core.fault_view import SAMPLE_SECONDS, SERVER_ACTIONS
 from redislab.views.core.lab_view import SAMPLES_MAX, LabView, LabWatch
-from redislab.views.core.recording import Json, Recorder, Recording
+from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import WorldError
 
@@ -138,6 +139,11 @@ class ScenarioWatch(Rewindable, LabWatch, Generic[AnyLab]):
         """Advance time, recording frames along the way."""
         self.advance_time(seconds)
 
+    def add(self, recorder: Recorder, frame: Frame) -> None:
+        """Add a frame with the active faults, and the lab's events, to a recording."""
+        state = {**frame.state, **record_faults(self.lab, recorder)}
+        super().add(recorder, Frame(frame.time, state))
+
 
 class ScenarioView(LabView, Generic[AnyLab]):
     """A lab view that can fork its run at an earlier moment and import scenarios.
@@ -149,6 +155,7 @@ class ScenarioView(LabView, Generic[AnyLab]):
     watch: ScenarioWatch[AnyLab]
 
     kind = ""
+    _server_actions: ClassVar[tuple[str, ...]] = SERVER_ACTIONS
 
     def __init__(self, watch: ScenarioWatch[AnyLab]) -> None:
         super().__init__(watch, watch.recorder_of(self.kind))

@@ -284,6 +284,7 @@ class FailoverView(ScenarioView[SentinelLab]):
 
     watch: FailoverWatch
     watch_class = FailoverWatch
+    _server_actions = ()  # its captions don't cover them
     featured = (KILL_BUTTON_LABEL, RESTART_BUTTON_LABEL)  # the verdict offers the second act
 
     def rows(self) -> list[list[Control]]:

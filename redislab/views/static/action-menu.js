@@ -22,9 +22,20 @@ function stateIn(target, frameState) {
   return ["running", "paused"].includes(node.state) ? node.state : "down";
 }
 
+/**
+ * @typedef {{action: string, label: string, hint: string, states: string, fault?: string, ends?: boolean}} Item see `core/fault_menu.py`
+ * @typedef {{frameState: Record<string, any>, servers?: string[], offered: unknown[], described?: Item[]}} Situation
+ */
+
+/** @type {(item: Item, target: string, situation: Situation) => boolean} A server gets either a fault's item or the one that ends it. */
+function fitsServer({ fault, ends }, target, { frameState: { faults = [] }, servers = [] }) {
+  return !fault || (servers.includes(target) && ends === faults.some((/** @type {any} */ { name, node }) => name === fault && node === target));
+}
+
 /** @param {any} kit */
 export default function create({ html, tr, trc }) {
-  /** The actions of `views/core/lab_view.py`, as [action, label, hint, the states in which it applies]. */
+  // Python describes the faults. These are the items that a panel only names: those of lessons and of the prompt, and
+  // those of older recordings. Each is [action, label, hint, the states in which it applies].
   const nodeActions = () => [
     // The first four belong to the manual failover and the partition exercise.
     ["promote", tr("Promote"), "REPLICAOF NO ONE", "running"],
@@ -43,6 +54,20 @@ export default function create({ html, tr, trc }) {
     ["delay", trc("action", "Delay"), tr("Add 200 ms in each direction"), "up"],
     ["heal", tr("Heal"), tr("Restore this link"), "cut slow"],
   ];
+
+  /** @type {(action: unknown, described?: Item[]) => Item | undefined} */
+  const menuItem = (wanted, described = []) => [
+    ...described, ...[...nodeActions(), ...linkActions()].map(([action, label, hint, states]) => ({ action, label, hint, states })),
+  ].find(({ action }) => action === wanted);
+
+  /** @type {(target: string, state: string | undefined, situation: Situation) => Item[]} The items that apply to a node or a link. */
+  function menuItems(target, state, situation) {
+    const inFrame = stateIn(target, situation.frameState);
+    const current = state === "up" && inFrame === "slow" ? inFrame : state ?? inFrame;
+    const possible = current ? [current] : target.includes(" - ") ? ["up", "slow", "cut"] : ["running", "paused", "down"];
+    return situation.offered.flatMap((action) => menuItem(action, situation.described) ?? [])
+      .filter((item) => item.states.split(" ").some((each) => possible.includes(each)) && fitsServer(item, target, situation));
+  }
 
   /**
    * @param {HTMLElement} view the element that the menu is positioned in
@@ -103,17 +128,13 @@ export default function create({ html, tr, trc }) {
     /**
      * @param {string} target a node, or a link as "a - b"
      * @param {{anchor?: Element, state?: string}} options
-     * @param {Record<string, any>} frameState
-     * @param {(action: string) => boolean} isOffered
+     * @param {Situation} situation
      */
-    function open(target, { anchor, state }, frameState, isOffered) {
+    function open(target, { anchor, state }, situation) {
       close();
       const isLink = target.includes(" - ");
-      const inFrame = stateIn(target, frameState);
-      const current = state === "up" && inFrame === "slow" ? inFrame : state ?? inFrame;
-      const items = (isLink ? linkActions() : nodeActions())
-        .filter(([action, , , states]) => isOffered(action) && (!current || states.split(" ").includes(current)))
-        .map(([action, label, hint]) => html("button", {
+      const items = menuItems(target, state, situation)
+        .map(({ action, label, hint }) => html("button", {
           type: "button", role: "menuitem", tabindex: "-1", "data-action": action,
           onclick() {
             close();
@@ -139,5 +160,5 @@ export default function create({ html, tr, trc }) {
     return { open, close };
   }
 
-  return { actionMenu };
+  return { actionMenu, menuItem, menuItems };
 }

@@ -125,7 +125,7 @@ export default function create(kit) {
       return tr("{successor} has replaced {master}, which doesn't know yet. Writes that only {master} has will be lost when it becomes a replica.", names);
     }
     const isolated = voters.find((node) => !isOut(node) && voters.length > 2 && voters.every((other) => other === node || isCut(cuts, node.name, other.name)));
-    if (isolated?.ok) return tr("{master} is cut off from the other masters, but keeps accepting writes until cluster-node-timeout has passed.", { master: isolated.name });
+    if (isolated?.ok && !kit.hasFault(state, isolated.name)) return tr("{master} is cut off from the other masters, but keeps accepting writes until cluster-node-timeout has passed.", { master: isolated.name });
     const suspect = voters.filter(({ suspected_by }) => suspected_by.length).sort((a, b) => b.suspected_by.length - a.suspected_by.length)[0];
     if (suspect) {
       const accusers = nodes.filter(({ name }) => suspect.suspected_by.includes(name));
@@ -137,7 +137,7 @@ export default function create(kit) {
     const silent = voters.find(isOut);
     if (silent) return tr("{master} doesn't answer. Each node waits for cluster-node-timeout after its first unanswered ping, because {master} may only be slow.", { master: silent.name });
     const cutOff = nodes.find((node) => node.master && !isOut(node) && isCut(cuts, node.name, node.master) && nodes.some(({ name, ok }) => name === node.master && ok));
-    if (cutOff) return tr("{master} can't reach its replica {replica}. It still acknowledges writes, but {replica} gets no copy.", { master: cutOff.master, replica: cutOff.name });
+    if (cutOff && !kit.hasFault(state, cutOff.master)) return tr("{master} can't reach its replica {replica}. It still acknowledges writes, but {replica} gets no copy.", { master: cutOff.master, replica: cutOff.name });
     return Object.keys(state.timers ?? {}).length ? tr("Some pings go unanswered. Their senders wait for cluster-node-timeout before they suspect anyone.") : "";
   }
 

@@ -15,6 +15,12 @@ function eventTitle(event, meta, time = `${event.time.toFixed(2)} s`) {
   return [time, node, kind, detail].filter(Boolean).join(" · ");
 }
 
+/** @type {(kind: string) => string} The color of a fault's mark, or of a recovery's. */
+const faultTone = (kind) => (/^(start|resume|heal|repair)\b/.test(kind) ? "teal" : "red");
+
+/** @type {(kind: string, meta: Record<string, any>) => boolean} Whether a method of `lab.faults` records this kind. */
+const isTableFault = (kind, { fault_events: kinds = [] }) => kinds.includes(kind);
+
 export default function create() {
-  return { shownEvent, eventTitle };
+  return { shownEvent, eventTitle, faultTone, isTableFault };
 }

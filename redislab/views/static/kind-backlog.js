@@ -2,7 +2,7 @@
 // byte of the stream lies at its offset modulo the size. An arrow marks where the master writes
 // next, a dot the next byte that a replica needs, and an arc what that replica is missing.
 
-export const uses = ["network.js", "replication-model.js", "run-chart.js"];
+export const uses = ["network.js", "node-labels.js", "replication-model.js", "run-chart.js"];
 
 /**
  * `BacklogState` and `BacklogPosition` in views/topologies/replication.py, all in bytes. A frame also
@@ -215,7 +215,7 @@ export default function create(kit) {
           if (picture.slowDown()) return;
           const topology = topologyOf(state);
           const caption = topology.shortage ? "" : kit.stuckCaption(topology) || backlogCaption(state);
-          picture.show({ ...kit.replicationNetwork(topology, topologyOf(context.player.recording.frames[0].state)), ...(caption ? { caption } : kit.narrate(topology, outages, time)) });
+          picture.show({ ...kit.replicationNetwork(topology, topologyOf(context.player.recording.frames[0].state)), ...kit.withFaults(topology, caption ? { caption } : kit.narrate(topology, outages, time)) });
           shown = state;
           if (canvas.isOutdated(state, width)) drawRing();
         },

@@ -18,8 +18,7 @@ const ELECTION_SECONDS = 0.3; // how long a step of an election stays on its nod
 const ELECTION_STEPS = /** @type {const} */ (["election", "vote", "elected"]); // kinds of events
 /** @type {Record<string, number>} These steps are shown once the slowed messages that cause them have landed. */
 const STEP_DELAYS = { vote: 0.03, elected: 0.06 };
-/** @type {Record<string, string>} */
-const FAULT_TONES = { kill: "red", pause: "red", cut: "red", start: "teal", resume: "teal", heal: "teal" };
+const MARKED = /^(kill|pause|cut|start|resume|heal|repair)$/;
 
 /**
  * Add what the log says by now, because an election fits between two frames.
@@ -70,7 +69,7 @@ function withReadableElections({ frames, meta }) {
 }
 
 /** @type {(recording: Recording, kit: ClusterKit) => import("./timeline.js").Mark[]} */
-function marksOf({ frames, events, meta }, { tr, faultLabel, eventTitle }) {
+function marksOf({ frames, events, meta }, { tr, faultLabel, faultTone, isTableFault, eventTitle }) {
   /** @type {Record<string, string>} */
   const milestones = {
     joined: "MEET", assigned: "ADDSLOTS", replicating: "REPLICATE", migrating: tr("migrating"), resharded: tr("slots moved"), failed: "FAIL", elected: tr("elected"),
@@ -82,9 +81,10 @@ function marksOf({ frames, events, meta }, { tr, faultLabel, eventTitle }) {
     // Several nodes log the same milestone, and a cut has an event for each direction.
     const isFirst = time - (seenAt.get(kind) ?? -Infinity) > (end - start) / 6;
     seenAt.set(kind, time);
-    const label = milestones[kind] ?? (kind in FAULT_TONES ? faultLabel(kind, node) : "");
+    const isFault = MARKED.test(kind) || isTableFault(kind, meta);
+    const label = milestones[kind] ?? (isFault ? faultLabel(kind, node, meta) : "");
     return {
-      time, tone: FAULT_TONES[kind] ?? (label ? "violet" : "muted"), label: isFirst ? label : "",
+      time, tone: isFault ? faultTone(kind) : label ? "violet" : "muted", label: isFirst ? label : "",
       title: eventTitle({ time, node, kind, detail }, meta),
     };
   });
@@ -140,7 +140,7 @@ export default function create(kit) {
           bars.show(state, width);
           picture.show({
             ...kit.clusterNetwork(state, { isFailing, hasPrompt: hasPrompt && !isNew }),
-            ...kit.narrateCluster(state, { past, isNew, failedAt: failure?.since ?? -Infinity, isFailing }),
+            ...kit.withFaults(state, kit.narrateCluster(state, { past, isNew, failedAt: failure?.since ?? -Infinity, isFailing })),
           });
           const { acknowledged = 0, failed = 0, lost = null } = state.client ?? {};
           timeline.show(now, { acknowledged, refused: failed, lost });

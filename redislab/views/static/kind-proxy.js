@@ -48,9 +48,9 @@ function barsOf({ loads = [], errors = [], bucket }, seconds) {
 /**
  * Return an event's mark, or null for the Sentinels' and keepalived's lesser steps. Repeats have the same `id`.
  *
- * @type {(event: LabEvent, kit: ProxyKit) => {id: string, label: string, tone: string} | null}
+ * @type {(event: LabEvent, meta: Record<string, any>, kit: ProxyKit) => {id: string, label: string, tone: string} | null}
  */
-function describeEvent(event, { tr, trc, poolChange, faultLabel }) {
+function describeEvent(event, meta, { tr, trc, poolChange, faultLabel, faultTone }) {
   const { node, kind } = event;
   const { action, shard } = poolChange(event) ?? {};
   if (action === "ejected") return { id: `${action} ${shard}`, label: tr("eject {shard}", { shard }), tone: "amber" };
@@ -60,7 +60,7 @@ function describeEvent(event, { tr, trc, poolChange, faultLabel }) {
   if (kind === "reload") return { id: kind, label: trc("configuration", "reload"), tone: "teal" };
   if (kind === "+odown") return { id: kind, label: kind, tone: "violet" };
   if (/^(voted|keepalived|leave|[+-].*)$/.test(kind)) return null;
-  return { id: `${kind} ${node}`, label: faultLabel(kind, node), tone: /^(start|resume|heal)$/.test(kind) ? "teal" : "red" };
+  return { id: `${kind} ${node}`, label: faultLabel(kind, node, meta), tone: faultTone(kind) };
 }
 
 /** @type {(recording: Recording, start: number, end: number, kit: ProxyKit) => import("./timeline.js").Mark[]} */
@@ -69,7 +69,7 @@ function marksOf({ events, meta }, start, end, kit) {
   const seenAt = new Map();
   return events.filter(({ time }) => time >= start && time <= end).flatMap((event) => {
     const { time } = event;
-    const mark = describeEvent(event, kit);
+    const mark = describeEvent(event, meta, kit);
     if (!mark) return [];
     // Several nodes log the same step, and a dead shard is ejected again and again.
     const isRepeat = time - (seenAt.get(mark.id) ?? -Infinity) < (end - start) / 3;
@@ -189,7 +189,7 @@ export default function create(kit) {
           const events = recording.events.filter((event) => event.time <= Math.max(now, time) + 1e-3);
           const isReading = (recording.meta.loads ?? []).some((/** @type {{kind: string}} */ { kind }) => kind !== "set");
           const moment = { state, now, events, isReading, recent: recentOutcomes(time), opinions: kit.sentinelOpinions(events, time) };
-          picture.show({ ...kit.proxyNetwork(moment), ...kit.proxyCaption(moment) });
+          picture.show({ ...kit.proxyNetwork(moment), ...kit.withFaults(moment.state, kit.proxyCaption(moment)) });
           shares.show(state);
           timeline.show(now, NO_WRITES);
           showTotals(state, isReading);

@@ -1,14 +1,14 @@
 // A client, a master and its replicas, above a chart of how far each replica was behind.
 // The frames are described in replication-model.js.
 
-export const uses = ["network.js", "node-labels.js", "replication-model.js", "run-chart.js"];
+export const uses = ["network.js", "event-text.js", "node-labels.js", "replication-model.js", "run-chart.js"];
 
 /**
  * @typedef {import("./replication-model.js").State} State
  * @typedef {import("./run-chart.js").Recording} Recording
  * @typedef {import("./run-chart.js").Kit & ReturnType<typeof import("./network.js").default>
  *   & ReturnType<typeof import("./node-labels.js").default> & ReturnType<typeof import("./replication-model.js").default>
- *   & ReturnType<typeof import("./run-chart.js").default>} ReplicationKit
+ *   & ReturnType<typeof import("./event-text.js").default> & ReturnType<typeof import("./run-chart.js").default>} ReplicationKit
  */
 
 const CHART_HEIGHT = 124;
@@ -60,9 +60,9 @@ export default function create(kit) {
 
       /** @param {number} index */
       function drawChart(index) {
-        const { frames, events } = recording;
+        const { frames, events, meta } = recording;
         const faults = events.filter(({ time, kind }) => time > frames[0].time && kind !== "start")
-          .map(({ time, kind }) => ({ time, label: kit.faultLabel(kind === "pause" ? "freeze" : kind), tone: /heal|resume/.test(kind) ? "teal" : "red" }));
+          .map(({ time, kind }) => ({ time, label: kit.faultLabel(kind === "pause" ? "freeze" : kind, "", meta), tone: kit.faultTone(kind) }));
         const resyncs = outages.filter(({ outcome }) => outcome === "full resync" || outcome === "partial resync")
           .map(({ until, outcome }) => ({ time: until, label: outcome === "full resync" ? tr("full resync") : tr("partial resync"), tone: "blue" }));
         canvas.draw(width, CHART_HEIGHT, describe(frames[index].state), kit.runChart({
@@ -83,7 +83,7 @@ export default function create(kit) {
         /** @type {(frame: {time: number, state: State}, index: number) => void} */
         show(frame, index) {
           if (picture.slowDown()) return;
-          picture.show({ ...kit.replicationNetwork(frame.state, recording.frames[0].state), ...kit.narrate(frame.state, outages, frame.time) });
+          picture.show({ ...kit.replicationNetwork(frame.state, recording.frames[0].state), ...kit.withFaults(frame.state, kit.narrate(frame.state, outages, frame.time)) });
           if (canvas.isOutdated(frame, outages, width)) drawChart(index);
         },
       };

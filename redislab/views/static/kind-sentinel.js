@@ -18,7 +18,7 @@ const FAULT = /^(kill|stop|crash|pause|cut|partition|\+switch-master)$/;
 const MILESTONE = /^(\+(sdown|odown|try-failover|elected-leader|selected-slave|promoted-slave|switch-master|convert-to-slave|tilt)|-failover-abort.*)$/;
 
 /** @type {(recording: Recording, kit: SentinelKit) => import("./timeline.js").Mark[]} */
-function marksOf({ frames, events, meta }, { faultLabel, eventTitle }) {
+function marksOf({ frames, events, meta }, { faultLabel, faultTone, eventTitle }) {
   const [start, end] = [frames[0].time, frames[frames.length - 1].time];
   /** @type {Map<string, number>} */
   const labeledAt = new Map();
@@ -28,10 +28,9 @@ function marksOf({ frames, events, meta }, { faultLabel, eventTitle }) {
     // Every Sentinel logs the same milestones, and a cut has an event for each direction.
     const isFirst = (isMilestone || !isLogged) && time - (labeledAt.get(kind) ?? -Infinity) > Math.max((end - start) / 6, isLogged ? REPEAT_SECONDS : 0);
     if (isFirst) labeledAt.set(kind, time);
-    const faultTone = /^(start|resume|heal)$/.test(kind) ? "teal" : "red";
     return {
-      time, tone: !isLogged ? faultTone : isMilestone ? "violet" : "muted",
-      label: !isFirst ? "" : isLogged ? kind : faultLabel(kind === "pause" ? "freeze" : kind, node),
+      time, tone: !isLogged ? faultTone(kind) : isMilestone ? "violet" : "muted",
+      label: !isFirst ? "" : isLogged ? kind : faultLabel(kind === "pause" ? "freeze" : kind, node, meta),
       title: eventTitle({ time, node, kind, detail }, meta),
     };
   });
@@ -115,7 +114,7 @@ export default function create(kit) {
     // A check says nothing about a fault or an interruption that came after it.
     const isLater = (/** @type {number} */ time) => time <= now + 1e-6 && time > (state.checked ?? Infinity);
     const isCurrent = !spans.some(({ since, outcome }) => outcome === "failed" && isLater(since))
-      && !events.some(({ time, kind }) => FAULT.test(kind) && isLater(time + 1e-6));
+      && !events.some(({ time, kind }) => (FAULT.test(kind) || kit.isTableFault(kind, meta)) && isLater(time + 1e-6));
     const isMaster = tr("{master} is the master.", { master });
     if (lost !== null && isCurrent && acknowledged) {
       const outcome = lost ? trn("{count} acknowledged write didn't survive.", "{count} acknowledged writes didn't survive.", lost) : tr("No acknowledged write was lost.");
@@ -168,7 +167,7 @@ export default function create(kit) {
           const state = kit.stateAt(frame, recording.events, now);
           const spans = recording.meta.writes ?? [];
           const words = { timer: tr("SDOWN in"), sdown: "SDOWN", odown: "ODOWN" };
-          picture.show({ ...kit.sentinelNetwork(state, spans, now, words, recording.frames[0].state.master), ...narrate(state, recording, now) });
+          picture.show({ ...kit.sentinelNetwork(state, spans, now, words, recording.frames[0].state.master), ...kit.withFaults(frame.state, narrate(state, recording, now)) });
           timeline.show(now, kit.writeCounts(state));
         },
       };

@@ -1,6 +1,6 @@
 // One server and its client, above charts of its keys, memory and throughput, all from INFO.
 
-export const uses = ["network.js", "node-labels.js", "replication-model.js", "run-chart.js"];
+export const uses = ["network.js", "event-text.js", "node-labels.js", "replication-model.js", "run-chart.js"];
 
 /**
  * `ServerState` in views/topologies/server.py.
@@ -76,8 +76,11 @@ export default function create(kit) {
     return { ...told(tr("With {keys} it used {memory}, which was about {bytes} per key.", fullest)), verdict: "good" };
   }
 
-  /** @type {(frames: Recording["frames"], index: number, width: number) => {parts: SVGElement[], height: number}} */
-  function charts(frames, index, width) {
+  /** @type {(recording: Recording, index: number, width: number) => {parts: SVGElement[], height: number}} */
+  function charts({ frames, events, meta }, index, width) {
+    // The gaps in the lines already show kills and restarts.
+    const marks = events.filter(({ time, kind }) => time >= frames[0].time && (kind === "repair" || kit.isTableFault(kind, meta)))
+      .map(({ time, kind }) => ({ time, label: kit.faultLabel(kind, "", meta), tone: kit.faultTone(kind) }));
     const { state } = frames[index];
     /** @type {(field: keyof State, name: string, tone: string, isDashed?: boolean) => import("./run-chart.js").Series} */
     const line = (field, name, tone, isDashed) => ({ name, tone, isDashed, valueOf: (each) => (each.up ? each[field] : null) });
@@ -93,7 +96,7 @@ export default function create(kit) {
     return {
       height: y + 180,
       parts: [
-        { ...common, box: { x: 0, y: 0, width: split, height: isWide ? 180 : 144 }, title: tr("Memory"), series: memory, formatValue: format.bytes, base: 2 },
+        { ...common, box: { x: 0, y: 0, width: split, height: isWide ? 180 : 144 }, title: tr("Memory"), series: memory, formatValue: format.bytes, base: 2, marks },
         { ...common, box: small(0), title: tr("Keys: {count}", { count: format.exact(state.keys) }), series: [line("keys", "", "teal")] },
         { ...common, box: small(1), title: tr("Commands per second: {count}", { count: format.exact(state.ops) }), series: [line("ops", "", "violet")], isRate: true },
       ].flatMap(kit.runChart),
@@ -127,9 +130,9 @@ export default function create(kit) {
           if (picture.slowDown()) return;
           const { frames, meta } = recording;
           const name = meta.node ?? "redis";
-          picture.show({ ...network(name, state), ...narrate(name, frames.slice(0, index + 1).map((frame) => frame.state)) });
+          picture.show({ ...network(name, state), ...kit.withFaults(state, narrate(name, frames.slice(0, index + 1).map((frame) => frame.state))) });
           if (!canvas.isOutdated(state, frames.at(-1), width)) return;
-          const { parts, height } = charts(frames, index, width);
+          const { parts, height } = charts(recording, index, width);
           const description = tr("{name} is {status}: {clients}, {keys}, {memory} used, {rate} commands per second", {
             name, status: statusOf(state), clients: kit.clientCount(state.clients), keys: keyCount(state.keys),
             memory: format.bytes(state.used), rate: format.count(state.ops),

@@ -6,7 +6,7 @@
 // lost, category, event}. The player steps from one to the next; what is still to come is not drawn. A diagram that
 // is too long for its frame opens at the last step that is in sight. With `whole`, the frame grows to fit instead.
 
-export const uses = ["figure.js", "network-messages.js"];
+export const uses = ["figure.js", "event-text.js", "network-messages.js"];
 
 const TOP = 22; // px above the first arrow
 const ROW = 21; // px between two arrows that leave at the same time
@@ -25,7 +25,7 @@ export default function create(kit) {
   const { svg, html, format, fit, columns, tr, trc, trn, joinList, joinSentences, figureCaption, legendItems, messageCategories } = kit;
   const categoryOf = (state) => state.category || CATEGORY_BY_TONE[state.tone];
   // As on a lab's timeline: log lines are violet, recoveries teal and faults red.
-  const eventTone = (event) => (/^[+-]/.test(event) ? "violet" : /^(start|resume|heal)\b/.test(event) ? "teal" : "red");
+  const eventTone = (event) => (/^[+-]/.test(event) ? "violet" : kit.faultTone(event));
   const toneOf = (state) => (state.kind === "event" ? eventTone(eventOf(state)) : messageCategories[categoryOf(state)]?.tone ?? "muted");
   const short = (name) => name.replace(/^redis-/, "");
   const clock = (time) => `${time.toFixed(3)} s`;

@@ -2,9 +2,12 @@
 // identifiers for states, roles and faults; an unknown one is shown as it is.
 
 /** @typedef {import("./network-nodes.js").NetworkNode} NetworkNode */
+/** @typedef {Pick<import("./network.js").Model, "caption" | "verdict">} Caption */
+
+const FAULT_SENTENCES_MAX = 2;
 
 /** @param {Translator} kit */
-export default function create({ tr, trc, trn }) {
+export default function create({ tr, trc, trn, joinSentences }) {
   /** @type {Record<string, () => string>} */
   const STATES = {
     master: () => tr("master"),
@@ -66,10 +69,23 @@ export default function create({ tr, trc, trn }) {
   /** @type {(clauses: string[]) => string} */
   const joinClauses = ([head = "", ...rest]) => rest.reduce((first, second) => trc("clauses", "{first}, and {second}", { first, second }), head);
 
+  /**
+   * Begin a caption with the latest active faults, which `core/fault_menu.py` has put into words.
+   * @type {(state: any, told: Caption) => Caption}
+   */
+  function withFaults({ faults }, told) {
+    if (!faults) return told;
+    const sentences = faults.slice(-FAULT_SENTENCES_MAX).map((/** @type {Caption} */ { caption }) => caption);
+    return { caption: joinSentences([...sentences, told.caption]), verdict: told.verdict === "bad" ? "bad" : "" };
+  }
+
   return {
+    withFaults,
+    hasFault: (/** @type {any} */ { faults = [] }, /** @type {string} */ name) => faults.some((/** @type {any} */ { node }) => node === name),
     stateLabel, outageLabel, processOutage, joinPhrases, joinClauses,
     linkLabel: (/** @type {string} */ link) => LINK_STATES[link]?.() ?? link,
-    faultLabel: (/** @type {string} */ kind, node = "") => `${FAULTS[kind]?.() ?? kind} ${node}`.trim(),
+    faultLabel: (/** @type {string} */ kind, node = "", /** @type {Record<string, any>} */ meta = {}) =>
+      `${FAULTS[kind]?.() ?? meta.event_texts?.kind?.[kind] ?? kind} ${node}`.trim(),
     keyCount: (/** @type {number} */ count) => trn("{count} key", "{count} keys", count),
     slotCount: (/** @type {number} */ count) => trn("{count} slot", "{count} slots", count),
     replicaCount: (/** @type {number} */ count) => trn("{count} replica", "{count} replicas", count),

@@ -213,7 +213,7 @@ export default function create(kit) {
     if (events.filter(({ kind }) => kind === "hold").length > 1) {
       return { caption: tr("{holder} has taken over the virtual IP, so the client reconnects to the same address as before.", { holder }) };
     }
-    const routing = state.shards.every(({ servers = [] }) => servers.length > 1)
+    const routing = state.shards.every(({ servers = [] }) => servers.length > 1) && !("faults" in state)
       ? tr("The proxy hashes each key to a shard, whose master copies the write to its replicas.")
       : tr("The proxy hashes each key to a shard.");
     return { caption: joinSentences([tr("The client knows only the virtual IP, which {holder} holds.", { holder }), routing]) };

@@ -261,6 +261,7 @@ export default function create(kit) {
       const names = masters.map(({ name }) => name).reduce((others, last) => trc("list", "{others} and {last}", { others, last }));
       return { caption: tr("{masters} are independent masters now, so a write to one never reaches another.", { masters: names }) };
     }
+    if (kit.hasFault(state, master)) return { caption: "" }; // the rest assumes that it takes writes
     if (state.shortage) {
       const [good, needed] = state.shortage;
       const values = { master, needed, replicas: replicaCount(good) };

@@ -21,6 +21,7 @@ const SKIP_CONTROL = /^run \d+ s$/; // these pass time themselves, so they leave
  * @property {Control[][]} rows
  * @property {string[]} [featured]
  * @property {string[]} [actions] what can be done to nodes and links
+ * @property {import("./action-menu.js").Item[]} [menu] the items of those actions that are faults
  * @property {import("./cli-prompt.js").PromptState} [cli]
  * @property {string} [hint] replaces the default hint under the controls
  * @property {boolean} [forks]
@@ -153,8 +154,11 @@ export default function create(kit) {
       const hasPrompt = Boolean(cli?.nodes.some(([name]) => name === target));
       const { state } = this.player.recording.frames[this.player.index];
       const offered = [...actions, hasPrompt && "cli", hasPrompt && this.prompt.hasLog(target) && "log"];
-      this.menu.open(target, options, state, (/** @type {string} */ action) => offered.includes(action));
+      this.menu.open(target, options, { frameState: state, servers: this.player.recording.meta.servers, offered, described: this.panel.menu });
     };
+
+    /** @type {(action: string) => string} The label of a menu's action. */
+    labelOf = (action) => kit.menuItem(action, this.panel.menu)?.label ?? action;
 
     /**
      * Add a page's own parts. With `takeOver`, a recording shows the controls of its lab.

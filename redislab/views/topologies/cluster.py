@@ -200,7 +200,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
 
     def _is_gone(self, node: ClusterNodeState) -> bool:
         """Return whether a node was removed from the cluster, and has not been started since."""
-        is_removed = owns_its_servers(self.lab) and node.name in self.lab._removed
+        is_removed = owns_its_servers(self.lab) and node.name not in self.lab.roles.named()
         return is_removed and node.state not in {"running", "paused", "silent"}
 
     def _events(self) -> list[Event]:

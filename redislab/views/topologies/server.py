@@ -15,13 +15,15 @@ from threading import Lock, Thread
 from typing import Any, Self
 
 from redislab.i18n import tr, tr_noop, trc
+from redislab.labs.core.network import NetworkLab
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.labs.single import SingleLab
 from redislab.views.core.controls import Control
 from redislab.views.core.errors import require_open
 from redislab.views.core.fallback import fallback_for, last_frame_table, line_chart_svg
-from redislab.views.core.fault_view import FaultView
+from redislab.views.core.fault_menu import record_faults
+from redislab.views.core.fault_view import SERVER_ACTIONS, FaultView
 from redislab.views.core.recording import Json, Recorder, Recording
 from redislab.views.core.scenarios import Rewindable
 from redislab.views.core.traffic import Traffic
@@ -117,8 +119,7 @@ class ServerWatch(Rewindable):
     """Records frames of a single node and performs the actions of the view's buttons.
 
     `lab` is any lab with one node. `info`, if given, replaces the query through the lab: it returns
-    the node's INFO as a mapping, or None if there was no reply. Whether the node is paused or cut
-    off is derived from the lab's events.
+    the node's INFO as a mapping, or None if there was no reply.
     """
 
     def __init__(
@@ -152,7 +153,7 @@ class ServerWatch(Rewindable):
 
     def restore_state(self, state: Mapping[str, Json]) -> None:
         """Restore the node's last known state from a frame, and continue the key numbering."""
-        frame_state: Any = state
+        frame_state: Any = {name: each for name, each in state.items() if name != "faults"}
         self._state = ServerState(**frame_state)
         self._keys_written = self._state.keys
 
@@ -176,19 +177,19 @@ class ServerWatch(Rewindable):
 
     def kill(self) -> None:
         """Kill the node with `kill -9`."""
-        self._run_and_sample(self.lab.kill)
+        self.do(lambda: self.lab.kill(self.lab.node))
 
     def restart(self) -> None:
         """Restart the node at the same address."""
-        self._run_and_sample(self.lab.restart)
+        self.do(lambda: self.lab.restart(self.lab.node))
 
     def pause(self) -> None:
         """Suspend the node's process."""
-        self._run_and_sample(self.lab.pause)
+        self.do(lambda: self.lab.pause(self.lab.node))
 
     def resume(self) -> None:
         """Resume the suspended node."""
-        self._run_and_sample(self.lab.resume)
+        self.do(lambda: self.lab.resume(self.lab.node))
 
     def cut(self) -> None:
         """Cut the clients off from the node."""
@@ -207,10 +208,10 @@ class ServerWatch(Rewindable):
             self.lab.run_for(seconds / steps)
             self.sample()
 
-    def _run_and_sample(self, action: Callable[[Any], Any]) -> None:
-        """Apply an action to the node, and record a frame before and after it."""
+    def do(self, action: Callable[[], object]) -> None:
+        """Run an action on the lab, recording a frame before and after it."""
         self.sample()
-        action(self.lab.node)
+        action()
         self.sample()
 
     def _fetch_info(self) -> Mapping[str, Any] | None:
@@ -219,10 +220,12 @@ class ServerWatch(Rewindable):
 
     def _sample(self) -> dict[str, Json]:
         """Return the node's current state as a frame's JSON data, from INFO if it answers."""
-        now = self.lab.now
-        paused = (
-            last_event_kind(self.recorder.events, str(self.lab.node), LIFECYCLE_EVENTS) == "pause"
-        )
+        lab, now, node = self.lab, self.lab.now, str(self.lab.node)
+        if isinstance(lab, NetworkLab):
+            paused, is_cut = lab.backend.state(node) == "paused", lab.roles.is_cut(CLIENT, node)
+        else:  # an attached lab has only its events
+            paused = last_event_kind(self.recorder.events, node, LIFECYCLE_EVENTS) == "pause"
+            is_cut = False
         info = None if paused else self._info()
         if info is not None:
             state = state_from_info(info, before=self._state, seconds=now - self._last_info_at)
@@ -231,12 +234,12 @@ class ServerWatch(Rewindable):
         plain = asdict(self._state)
         plain["up"] = info is not None or paused
         plain["paused"] = paused
-        plain["cut"] = last_event_kind(self.recorder.events, None, ("cut", "heal")) == "cut"
+        plain["cut"] = is_cut
         if info is None:
             plain["ops"] = 0.0
         if not plain["up"]:
             plain.update(clients=0, blocked=0, keys=0, used=0, rss=0)
-        return plain
+        return plain | record_faults(lab, self.recorder)
 
 
 class ServerView(FaultView):
@@ -252,6 +255,7 @@ class ServerView(FaultView):
     watch: ServerWatch
     featured: tuple[str, ...] = ("write 1,000 keys", "kill -9", "restart")
     _link_actions = ("cut", "heal")
+    _server_actions = SERVER_ACTIONS
 
     def __init__(self, watch: ServerWatch, *, background: bool = False) -> None:
         super().__init__(watch, watch.recorder, steps_time=not background)

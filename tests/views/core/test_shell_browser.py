@@ -173,6 +173,7 @@ def test_the_menu_offers_what_applies_and_returns_the_focus(open_view):
         "Kill",
         "Freeze",
         "Restart",
+        "Fill disk",
         "Open redis-cli",
         "Show the log",
     ]

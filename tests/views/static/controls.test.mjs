@@ -120,3 +120,12 @@ test("a widget adds frames only on top of a whole recording, and asks again afte
   assert.deepEqual([countAfter("grow"), countAfter("all"), countAfter("grow"), countAfter("grow", false), countAfter("grow"), countAfter("all")], [0, 1, 2, 2, 2, 1]);
   assert.deepEqual(sent, ["hello", "hello"]);
 });
+
+test("a server's menu has either a fault or its end, and an older recording keeps its items", async () => {
+  const { menuItems } = await create("action-menu.js");
+  const described = [false, true].map((ends) => ({ action: `${ends}`, label: ends ? "End" : "Begin", states: "running", fault: "f", ends }));
+  const situation = { frameState: { faults: [{ name: "f", node: "b" }] }, servers: ["a", "b"], offered: ["kill", "false", "true", "cut"], described };
+  const labels = (/** @type {string} */ target, more = {}) => menuItems(target, undefined, { ...situation, ...more }).map((/** @type {any} */ { label }) => label).join();
+  assert.deepEqual(["a", "b", "proxy", "a - b"].map((target) => labels(target)), ["Kill,Begin", "Kill,End", "Kill", "Cut"]);
+  assert.equal(labels("a", { described: undefined, servers: undefined }), "Kill");
+});

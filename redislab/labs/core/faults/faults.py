@@ -408,6 +408,12 @@ class Faults:
             roles.wait_until_recovered()
         return Fault()
 
+    def end_matching(self, name: str, node: str) -> None:
+        """End the active faults that have this name in the table, and that hit this node."""
+        for entry in [*self._ledger.entries.values()]:
+            if (entry.name, entry.node) == (name, node):
+                self._close(entry)
+
     def _begin(
         self, name: str, node: str, start: Callable[[], Undo | None], *, is_shared: bool = True
     ) -> Fault:

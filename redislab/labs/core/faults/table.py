@@ -9,7 +9,24 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Literal
 
+from redislab.i18n import tr_noop
+
 _PREFIX = "faults."
+
+
+@dataclass(frozen=True, slots=True)
+class MenuItem:
+    """An item in the menu of a node or a link in a view.
+
+    Attributes:
+        label, hint: Its texts, marked with `tr_noop`.
+        states: Where it applies, separated by spaces. A node is "running", "paused" or "down", and
+            a link "up", "slow" or "cut".
+    """
+
+    label: str
+    hint: str
+    states: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,6 +44,9 @@ class FaultType:
         arguments: Its arguments on the control port, with the optional ones in brackets.
         summary: What it does. With one, it's a command of the control port and a pytest fixture.
         event: The kind of its event, unless the cuts, kills and pauses that it causes say it all.
+        menu: Its item in a view's menus. A method of `lab.faults` is offered for servers.
+        end_menu: The item that ends it, which replaces `menu` while it is active.
+        caption: What a view says about `{node}` while it is active.
     """
 
     name: str
@@ -38,6 +58,9 @@ class FaultType:
     arguments: str = ""
     summary: str = ""
     event: str = ""
+    menu: MenuItem | None = None
+    end_menu: MenuItem | None = None
+    caption: str = ""
 
     @property
     def method(self) -> str:
@@ -53,14 +76,58 @@ class FaultType:
 FAULT_TYPES = {
     each.name: each
     for each in (
-        FaultType("kill", "node"),
+        FaultType(
+            "kill",
+            "node",
+            menu=MenuItem(
+                tr_noop("Kill"), tr_noop("kill -9: the process dies at once"), "running paused"
+            ),
+        ),
         FaultType("power_off", "node", {"unsynced_fraction": "kept"}, needs_sim=True),
-        FaultType("restart", "node", {"wipe": "wipe"}, is_repair=True),
-        FaultType("pause", "node"),
-        FaultType("resume", "node", is_repair=True),
-        FaultType("cut", "link", {"direction": "direction"}),
-        FaultType("delay", "link", {"seconds": "seconds", "jitter": "jitter"}),
-        FaultType("heal", "link", is_repair=True),
+        FaultType(
+            "pause",
+            "node",
+            menu=MenuItem(
+                tr_noop("Freeze"), tr_noop("SIGSTOP: it hangs, but stays connected"), "running"
+            ),
+        ),
+        FaultType(
+            "resume",
+            "node",
+            is_repair=True,
+            menu=MenuItem(
+                tr_noop("Resume"), tr_noop("SIGCONT: it continues where it froze"), "paused"
+            ),
+        ),
+        FaultType(
+            "restart",
+            "node",
+            {"wipe": "wipe"},
+            is_repair=True,
+            menu=MenuItem(
+                tr_noop("Restart"), tr_noop("Start it again from its files"), "running down"
+            ),
+        ),
+        FaultType(
+            "cut",
+            "link",
+            {"direction": "direction"},
+            menu=MenuItem(
+                tr_noop("Cut"), tr_noop("Block all traffic until you heal the link"), "up slow"
+            ),
+        ),
+        FaultType(
+            "delay",
+            "link",
+            {"seconds": "seconds", "jitter": "jitter"},
+            menu=MenuItem(tr_noop("Delay"), tr_noop("Add 200 ms in each direction"), "up"),
+        ),
+        FaultType(
+            "heal",
+            "link",
+            is_repair=True,
+            menu=MenuItem(tr_noop("Heal"), tr_noop("Restore this link"), "cut slow"),
+        ),
         FaultType("drift", "host", {"rate": "rate"}, needs_sim=True),
         FaultType("jump", "host", {"seconds": "seconds"}, needs_sim=True),
         FaultType("drop", "link"),
@@ -76,7 +143,7 @@ FAULT_TYPES = {
             "node",
             arguments="[node]",
             summary="swap a master and its replica, as planned",
-            event="switchover",
+            event=tr_noop("switchover"),
         ),
         FaultType("faults.crash", "node", arguments="[node]", summary="kill a node"),
         FaultType(
@@ -102,30 +169,46 @@ FAULT_TYPES = {
             summary="apply the next write; lose its reply",
         ),
         FaultType(
-            "faults.full_memory", "lab", summary="refuse writes with OOM", event="full memory"
+            "faults.full_memory",
+            "lab",
+            summary="refuse writes with OOM",
+            event=tr_noop("full memory"),
         ),
         FaultType(
             "faults.full_disk",
             "node",
             arguments="[node]",
             summary="fill a server's disk; writes get MISCONF",
-            event="full disk",
+            event=tr_noop("full disk"),
+            menu=MenuItem(
+                tr_noop("Fill disk"), tr_noop("Saving fails, and writes get MISCONF"), "running"
+            ),
+            end_menu=MenuItem(
+                tr_noop("Free disk"),
+                tr_noop("It can save its data again"),
+                "running paused down",
+            ),
+            caption=tr_noop(
+                "The disk of {node} is full, and by default Redis then refuses writes with MISCONF."
+            ),
         ),
         FaultType(
             "faults.slow_restart",
             "node",
             arguments="[node]",
             summary="restart a server, which answers LOADING",
-            event="loading",
+            event=tr_noop("loading"),
         ),
         FaultType(
             "faults.reshard",
             "lab",
             arguments="[key]",
             summary="leave slots half migrated, with ASK redirects",
-            event="resharding",
+            event=tr_noop("resharding"),
         ),
-        FaultType("faults.cold_cache", "lab", summary="delete every key", event="cold cache"),
+        FaultType(
+            "faults.cold_cache", "lab", summary="delete every key", event=tr_noop("cold cache")
+        ),
         FaultType("faults.end", "lab", is_repair=True),
         FaultType("faults.end_all", "lab", is_repair=True),
         FaultType("faults.heal", "lab", is_repair=True),
@@ -137,7 +220,9 @@ FAULT_TYPES = {
 COMMAND_FAULTS = tuple(each for each in FAULT_TYPES.values() if each.summary)
 """The faults that are commands of the control port, and pytest fixtures."""
 
-REPAIR_EVENT = "repair"
+REPAIR_EVENT = tr_noop("repair")
 """The kind of the event that ends a fault with an `event`, whose kind is then the detail."""
-LOST_REPLY_EVENT = "lost reply"
+LOST_REPLY_EVENT = tr_noop("lost reply")
 """The kind of the event whose detail is the command that `lose_reply` has hit."""
+FAULT_EVENTS = (*(each.event for each in FAULT_TYPES.values() if each.event), LOST_REPLY_EVENT)
+"""The kinds of the events that the methods of `lab.faults` record when they inject a fault."""
