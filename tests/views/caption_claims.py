@@ -409,7 +409,7 @@ PROXY = {
 }
 
 SERVER = {
-    "@ holds # keys?": lambda f, name, count: f.servers[name].keys == count,
+    "@ holds # keys?": lambda f, name, count: f.had_keys(name, count),
     "@ is healthy, but no request": lambda f, name: f.is_cut(CLIENT, name) and not f.is_out(name),
     "about # bytes? per key": lambda f, size: 0 < size <= f.now.node.info["used_memory_peak"],
 }

@@ -88,6 +88,12 @@ class Facts:
         lost = sum("Connection with replica" in text and "lost" in text for text in lines)
         return good <= count <= good + lost
 
+    def had_keys(self, name, count):
+        """Whether a server had `count` keys at the last frame. A write can land right after it."""
+        keys, shown = self.servers[name].keys, self.view.recording.frames[-1].time
+        late = sum(each.ended is None or each.ended > shown for each in self.writes)
+        return keys - late <= count <= keys
+
     def linked_too_late(self, replica):
         """Whether a replica connected after the last frame, while the check's own queries ran."""
         if self.lab.world != "sim":

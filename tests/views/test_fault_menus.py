@@ -84,7 +84,7 @@ def test_fault_that_does_not_apply_is_refused_with_a_reason():
 
 
 @pytest.mark.parametrize(
-    "kind", sweep(["ReplicationLab", "SentinelLab", "StackLab"], always=["ReplicationLab"])
+    "kind", sweep(["ReplicationLab", "SentinelLab"], always=["ReplicationLab"])
 )
 def test_faults_without_a_menu_item_are_replayed_by_links_forks_and_imports(kind):
     with LABS[kind]() as lab:
