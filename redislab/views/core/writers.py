@@ -159,7 +159,7 @@ def write_refusal(error: str) -> str:
     """Return a sentence that quotes and explains a write's error reply; "" for other failures."""
     if not error.startswith(_ERROR_REPLIES):
         return ""
-    reply = without_class_name(error).rstrip(".")
+    reply = without_class_name(error).partition(". ")[0].rstrip(".")  # MISCONF has three sentences
     remedy = _REMEDIES.get(reply.partition(" ")[0], "")
     refused = tr("The client's writes are refused with “{reply}”.", reply=reply)
     return join_sentences([refused, tr(remedy)])
