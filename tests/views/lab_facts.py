@@ -91,7 +91,8 @@ class Facts:
     def had_keys(self, name, count):
         """Whether a server had `count` keys at the last frame. A write can land right after it."""
         keys, shown = self.servers[name].keys, self.view.recording.frames[-1].time
-        late = sum(each.ended is None or each.ended > shown for each in self.writes)
+        writes = self.writes if self.lab.world == "sim" else []  # other labs are checked at rest
+        late = sum(each.ended is None or each.ended > shown for each in writes)
         return keys - late <= count <= keys
 
     def linked_too_late(self, replica):
