@@ -60,6 +60,7 @@ def is_close(value, shown, tolerance=0.06):
 
 ANY = {
     "@ is frozen": lambda f, name: f.state(name) == "paused",
+    "disk of @ is full": lambda f, name: ("faults.full_disk", (name,)) in f.lab.faults.active,
     "@ is killed": lambda f, name: f.state(name) == "killed",
     "@ is down(?! \\(ODOWN| and to elect)": lambda f, name: (
         f.state(name) != "running" or f.is_out(name)
@@ -408,7 +409,7 @@ PROXY = {
 }
 
 SERVER = {
-    "@ holds # keys?": lambda f, name, count: f.servers[name].keys == count,
+    "@ holds # keys?": lambda f, name, count: f.had_keys(name, count),
     "@ is healthy, but no request": lambda f, name: f.is_cut(CLIENT, name) and not f.is_out(name),
     "about # bytes? per key": lambda f, size: 0 < size <= f.now.node.info["used_memory_peak"],
 }
