@@ -42,11 +42,6 @@ _CHANGE_SLOTS = frozenset(
 )
 # Nothing short of a new lab undoes these.
 _IRREVERSIBLE = frozenset({"replicaof", "slaveof", "failover", "debug", "module|load", "acl|save"})
-# What the lab, the Sentinels and the replicas send by themselves.
-_OWN_COMMANDS = frozenset(
-    {"ping", "info", "publish", "replconf", "wait", "flushall", "slowlog|reset", "config|resetstat"}
-    | {_CANARY}
-)
 _NO_RIGHTS = ("resetpass", "resetkeys", "resetchannels", "-@all")  # "reset" would add a flag
 _ROLE_SETTINGS = frozenset({"replicaof", "slaveof"})
 _SENTINEL_FIELDS = ("port", "config-epoch", "quorum", "num-slaves", "parallel-syncs")
@@ -78,8 +73,7 @@ class Baseline:
             for name in self._roles.servers()
         }
         self._sentinels, self._slots = self._sentinel_states(), self._slot_layout()
-        for name in self._servers:
-            self._send(name, ("CONFIG", "RESETSTAT"), (_CANARY,))
+        self._saved_at = {name: self._report(name)["saved_at"] for name in self._servers}
 
     @property
     def has_faults(self) -> bool:
@@ -104,8 +98,10 @@ class Baseline:
             changed = (name for name in used if used[name] & _CHANGE_USERS)
             if any(self._users(name) != self._servers[name].users for name in changed):
                 return False  # such as with a selector
-            for name in (each for each in used if used[each] & _SAVE):
-                self._send(name, ("SAVE",))  # or a crash would bring the keys back
+            for name, report in reports.items():
+                if used[name] & _SAVE or report["saved_at"] != self._saved_at[name]:
+                    # Or a crash would bring the keys back.
+                    _, self._saved_at[name] = self._send(name, ("SAVE",), ("LASTSAVE",))
         except (redis.RedisError, RuntimeError):
             return False
         self._world.close_clients(keep=[self._roles.client(name) for name in self._nodes])
@@ -127,9 +123,9 @@ class Baseline:
     def _report(self, server: str) -> dict[str, Any]:
         """Return what a server has done and holds, and reset its statistics."""
         sections = [("INFO", each) for each in ("commandstats", "keyspace", "replication")]
-        resets = [("SLOWLOG", "RESET"), ("CONFIG", "RESETSTAT"), (_CANARY,)]
-        commands, keyspace, replication, *_ = self._send(server, *sections, *resets)
-        return {**commands, **replication, "has_keys": bool(keyspace)}
+        resets = [("SLOWLOG", "RESET"), ("CONFIG", "RESETSTAT"), (_CANARY.upper(),)]
+        commands, keyspace, replication, *_, saved_at = self._send(server, *sections, *resets)
+        return {**commands, **replication, "databases": list(keyspace), "saved_at": saved_at}
 
     def _restore_server(self, name: str, used: set[str], report: Mapping[str, Any]) -> None:
         commands = [cleanup for cleanup, causes in _CLEANUP.items() if not used.isdisjoint(causes)]
@@ -147,11 +143,12 @@ class Baseline:
             self._send(
                 name, *_user_changes(self._users(name), first.users), ("ACL", "LOG", "RESET")
             )
-        # Even if it's empty now, its snapshot may have keys, which FLUSHALL removes too.
-        if report["role"] == "master" and (report["has_keys"] or used - _OWN_COMMANDS):
-            replicas = report["connected_slaves"]
-            waits = [("WAIT", replicas, _REPLICA_TIMEOUT_MS)] if replicas else []
-            self._send(name, ("FLUSHALL",), *waits)
+        if report["role"] == "master" and report["databases"]:
+            # FLUSHALL would also write a snapshot, which takes longer than everything else.
+            selects = [("SELECT", each.removeprefix("db")) for each in report["databases"]]
+            flushes = [command for select in selects for command in (select, ("FLUSHDB",))]
+            wait = ("WAIT", report["connected_slaves"], _REPLICA_TIMEOUT_MS)
+            self._send(name, *flushes, ("SELECT", 0), wait)
 
     def _settings(self, server: str) -> dict[str, str]:
         settings: dict[str, str] = self._roles.send(server, "CONFIG GET", "*")

@@ -16,7 +16,7 @@ process, with the real disk of `files.py` or `windows_files.py`, the platform-sp
   `events.py`, `migrate.py` with `migratesockets.py`, `administration.py`, `debug.py` with
   `digest.py`, and the stubs of `unsupported.py`. They share `arguments.py` and `names.py`.
 - Introspection: `info.py`, `stats.py`, `log.py`, `slowlog.py`, `latency.py`, `monitor.py`,
-  `commandinfo.py`, `help.py` and `streamhelp.py`.
+  `commandinfo.py`, `help.py`, `streamhelp.py` and `later_commands.py`.
 
 Four subpackages take part in request handling: `configuration/` (redis.conf and CONFIG), `access/`
 (ACL users), `clients/` and `scripting/`. Two more consume a node's writes, fed by `propagation.py`:

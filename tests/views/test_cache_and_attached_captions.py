@@ -77,7 +77,7 @@ def test_application_under_random_changes(captions, seed):
             lambda: watch.cli(lab.node.name, "CLIENT PAUSE 700"),
             lambda: lab.run(watch.app.database.restart(1)),
         ]
-        seen = set()
+        seen = {watch_for(1, view, captions)}  # the first change may overload it for good
         for _ in range(12):
             random.choice(changes)()
             seen.add(watch_for(random.choice([1, 3]), view, captions))

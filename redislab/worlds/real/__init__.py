@@ -7,7 +7,8 @@ on the background thread of `loop_thread.py` (`in_process_node.py`) or as a subp
 
 `ports.py` allocates ports, and `routes.py` routes connections between hosts, through `relay.py` if
 network faults are to be injected. `connections.py` makes redis-py follow those routes, and
-`socket_owner.py` finds the node that a connection comes from.
+`socket_owner.py` finds the node that a connection comes from. A relay can decrypt with
+`tls_session.py`, and `endpoint.py` is the one address in front of a deployment.
 
 `workspace.py` is the world's temporary directory, which `watchdog.py` removes if this process dies.
 `datafiles.py` and `logs.py` read what nodes write there, and `journal.py` records the events.

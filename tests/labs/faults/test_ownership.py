@@ -172,6 +172,16 @@ def test_a_full_disk_outlasts_a_restart_and_needs_persistence():
         assert lab.faults.active == []
 
 
+def test_a_full_disk_crashes_a_replica_under_writes_until_it_is_healed():
+    with sentinel_lab() as lab:
+        lab.writer(rate=200)
+        lab.faults.full_disk("redis-2")
+        lab.run_for(1)
+        assert lab.backend.state("redis-2") == "stopped"
+        lab.faults.heal()
+        assert lab.roles.upstream_of("redis-2") == "redis-1"
+
+
 @pytest.mark.parametrize("appendonly", ["no", "yes"])
 def test_a_slow_restart_answers_loading_and_keeps_exactly_the_data(appendonly):
     with SingleLab(config={"appendonly": appendonly}) as lab:

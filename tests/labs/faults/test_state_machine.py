@@ -220,9 +220,7 @@ def outcome(lab):
     return events, [round(each.time, 1) for each in lab.journal.events], lab.faults.active
 
 
-@pytest.mark.parametrize(
-    ("topology", "seed"), sweep(product(TOPOLOGIES, range(30)), ALWAYS)
-)
+@pytest.mark.parametrize(("topology", "seed"), sweep(product(TOPOLOGIES, range(30)), ALWAYS))
 def test_heal_undoes_exactly_the_faults_and_a_replay_equals_the_run(topology, seed):
     with TOPOLOGIES[topology].lab_class("sim", seed=seed, **arguments_of(topology)) as lab:
         machine = Machine(lab, seed)

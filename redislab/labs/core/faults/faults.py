@@ -294,7 +294,8 @@ class Faults:
     def full_disk(self, node: NodeRef | None = None) -> Fault:
         """Fill a server's disk, and let a snapshot fail, so that writes get `MISCONF`.
 
-        So does `PING`, which is why Sentinel replaces such a master after a second or two.
+        So does `PING`, which is why Sentinel replaces such a master after a second or two. A
+        replica crashes at its next write, as in Redis 7.
 
         Raises:
             RuntimeError: The server writes no files, so it wouldn't notice.
@@ -304,10 +305,11 @@ class Faults:
 
         def resize(size: int, status: str) -> None:
             def has_tried() -> bool:
-                if (info := roles.info(name)).get("rdb_last_bgsave_status") != status:
-                    with suppress(redis.ResponseError):  # one is running
-                        roles.send(name, "BGSAVE", "SCHEDULE")
-                return info.get("rdb_last_bgsave_status") == status
+                if roles.is_dead(name) or roles.info(name).get("rdb_last_bgsave_status") == status:
+                    return True
+                with suppress(redis.ResponseError):  # one is running
+                    roles.send(name, "BGSAVE", "SCHEDULE")
+                return False
 
             world.limit_disk(name, size)
             if not roles.is_dead(name):
