@@ -153,7 +153,8 @@ def test_a_fault_without_traffic_is_reported_and_fails_with_strict(capfd):
     assert cli.main(["up", "single", "--strict", "--", "sh", "-c", script]) == 1
 
 
-def test_pytest_and_redislab_up_have_the_same_options(capsys, pytester):
+def test_pytest_and_redislab_up_have_the_same_options(capsys, pytester, monkeypatch):
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
     with pytest.raises(SystemExit):
         cli.main(["up", "--help"])
     ours = capsys.readouterr().out

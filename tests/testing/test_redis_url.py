@@ -180,7 +180,7 @@ def test_a_users_own_redis_url_leaves_the_simulation_alone(project):
         def test_it(redis_url, redis_lab):
             assert (redis_url, redis_lab.world) == ("mine", "sim")
     """)
-    project.runpytest(*PLUGIN).assert_outcomes(passed=1)
+    project.runpytest(*PLUGIN, "-W", "always").assert_outcomes(passed=1, warnings=1)
 
 
 def test_asking_for_the_url_inside_a_simulation_names_the_fix(project):

@@ -141,10 +141,11 @@ class Action:
 
     def _fault_call(self, row: FaultType) -> tuple[list[Any], dict[str, Any]]:
         """Return the positional and the keyword arguments of a fault's method."""
+        hosts = [self.a, self.b][: {"lab": 0, "link": 2}.get(row.target, 1)] if self.a else []
         if row.is_composite:
-            return [], ({"node": self.a} if self.a else {}) | dict(self.options)
+            return [], ({"node": self.a} if hosts else {}) | dict(self.options)
         named = {argument: getattr(self, name) for argument, name in row.fields.items()}
-        return [*named.pop("sides", ()), *filter(None, (self.a, self.b))], named
+        return [*named.pop("sides", ()), *hosts], named
 
     def renamed(self, names: Mapping[str, str]) -> Action:
         """Return a copy with host names replaced according to a mapping."""

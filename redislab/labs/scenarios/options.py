@@ -73,7 +73,6 @@ def _arguments(action: Action, kind: LabKind) -> tuple[list[str], list[str]]:
     do = action.do
     if do in FAULT_TYPES:  # its node is the field 'a'
         parameters = _parameters(getattr(Faults, FAULT_TYPES[do].method))
-        require(not action.a or FAULT_TYPES[do].target == "node", f"{do} has no field 'a'")
         required = [each.name for each in parameters if each.default is each.empty]
         return [each.name for each in parameters if each.name != "node"], required
     method = getattr(kind.lab_class, "topology" if do == "ask" else do, None)

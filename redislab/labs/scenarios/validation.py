@@ -190,10 +190,9 @@ def require_int(value: object, name: str, minimum: int, maximum: int) -> int:
 def _read_action(data: object, supported: Collection[str]) -> Action:
     action: Action = dataclass_from_json(Action, data)
     do = action.do
-    require(
-        isinstance(do, str) and do in supported,
-        f"unknown action {_short_repr(do)}; available: {', '.join(supported)}",
-    )
+    if not (isinstance(do, str) and do in supported):
+        alike = [name for name in supported if ("." in name) == ("." in str(do))] or supported
+        raise ValueError(f"unknown action {_short_repr(do)}; available: {', '.join(alike)}")
     for name in ("at", "jitter", "every"):
         require_duration(getattr(action, name), f"{name} of {do}")
     require_number(action.seconds, f"seconds of {do}", -math.inf if do == "jump" else 0.0)

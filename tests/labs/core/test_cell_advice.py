@@ -105,7 +105,8 @@ def test_running_all_cells_again_or_an_edited_cell_gets_no_advice(notebook):
 
 def test_running_all_cells_after_skipping_one_gets_no_advice(notebook):
     cells = list(CELLS)[:6]
-    notebook.run_all([*(cell for cell in cells if cell != "direct"), *cells])
+    notebook.run_all(cell for cell in cells if cell != "direct")
+    assert [notebook.run(cell) for cell in cells] == [(None, [])] * len(cells)
 
 
 @pytest.mark.parametrize("source", ["%redis PING", "%%redis\nPING"])

@@ -22,6 +22,7 @@ def sentinel_lab(**arguments):
 
 def test_the_table_has_every_method_of_faults_and_only_methods_that_exist():
     methods = {name for name, _ in inspect.getmembers(Faults, inspect.isfunction) if name[0] != "_"}
+    methods.remove("end_matching")  # which calls `end`
     assert methods == {row.method for row in FAULT_TYPES.values() if row.is_composite}
     assert all(hasattr(SingleLab, row.name) for row in FAULT_TYPES.values() if not row.is_composite)
 

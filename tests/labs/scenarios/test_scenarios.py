@@ -148,7 +148,7 @@ def scenario_json(*actions, **more):
         ("[" * 100_000, "cannot parse JSON"),
         ("[]", "an object with version"),
         ('{"seed": 1, "seconds": 9.0}', "an object with version"),
-        ('{"version": 4}', "unsupported scenario version 4"),
+        ('{"version": 5}', "unsupported scenario version 5"),
         ('{"version": 1, "lab": "cluster"}', "is for lab 'cluster'"),
         ('{"version": 1, "seed": "x"}', "seed must be an integer"),
         ('{"version": 1, "seconds": NaN}', "seconds must be a number, 0 or more"),
