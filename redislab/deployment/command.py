@@ -53,7 +53,7 @@ gets the addresses in these environment variables:
 
 {variables}
 
-If a fault is followed by no traffic, COMMAND probably uses another server,
+If no client meets a fault, COMMAND probably uses another server,
 so you get a warning, which --strict turns into a failure.
 """
 _EPILOG = """\

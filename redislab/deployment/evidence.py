@@ -32,17 +32,23 @@ class Evidence:
         return self._lab.closed or self._lab.faults.traffic != self._traffic
 
     def unnoticed_faults(self, *, uses_nodes: bool = False) -> str:
-        """Return a sentence if there were faults, and no traffic since the first; otherwise "".
+        """Return a sentence if there were faults that no client has met; otherwise "".
 
         Args:
             uses_nodes: Whether clients may connect to the nodes' own addresses.
         """
         if self._lab.closed or not (faults := self._lab.faults.history[self._faults :]):
             return ""
+        names = ", ".join(dict.fromkeys(FAULT_TYPES[each.name].method for each in faults))
         may_be_refused = uses_nodes and any(each.name in _KILLS for each in faults)
         if self._lab.faults.traffic != (self._traffic if may_be_refused else faults[0].traffic):
+            if all(each.has_left_no_trace for each in faults):
+                return (
+                    f"No client used the lab during {names}, so that never reached the application."
+                )
+            if ("faults.lose_reply", ()) in self._lab.faults.active:
+                return "No reply was lost, because the write that lose_reply waits for never came."
             return ""
-        names = ", ".join(dict.fromkeys(FAULT_TYPES[each.name].method for each in faults))
         if self.has_traffic:
             return f"No client used the lab after {names}, so that never reached the application."
         return f"No client used the lab at all, so {names} never reached the application."

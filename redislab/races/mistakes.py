@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import ast
 import inspect
+import re
+import sysconfig
 from collections.abc import Callable, Collection, Iterator
-from contextlib import contextmanager
 from itertools import islice
 from textwrap import dedent
 from typing import TYPE_CHECKING, Any
 from weakref import WeakKeyDictionary
-
-from redislab.worlds.real.endpoint import Command, Endpoint, Interceptor
 
 if TYPE_CHECKING:
     from redislab.deployment import Deployment
@@ -19,6 +18,9 @@ if TYPE_CHECKING:
 
 _KEYS_MAX = 1000
 _KEYS_SHOWN = 3
+_CALL_DEPTH_MAX = 4
+_ASSERTING_NAME = re.compile(r"assert|expect|fail|raise|valid|verify", re.IGNORECASE)
+_LIBRARIES = tuple(sysconfig.get_path(name) for name in ("stdlib", "purelib", "platlib"))
 
 # What each lab held when its last search ended. A test didn't write that, so it may be erased.
 _leftovers: WeakKeyDictionary[Lab, dict[bytes, int]] = WeakKeyDictionary()
@@ -50,24 +52,13 @@ class EarlierData:
             )
 
 
-class Verdicts(Interceptor):
+class Verdicts:
     """What a check returned. None passes, for checks that assert, but it's also Redis's nil."""
 
     def __init__(self, check: Callable[..., object]) -> None:
-        self._returns_a_value = _returns_a_value(check)
+        self._check = check
         self._first_none = ""
-        self._has_value = self._has_passed_on_nil = self._is_reply_nil = False
-
-    @contextmanager
-    def watching(self, endpoint: Endpoint) -> Iterator[None]:
-        """Look at the replies that one call of the check gets."""
-        self._is_reply_nil = False
-        with endpoint.intercepting(self):
-            yield
-
-    async def before_reply(self, command: Command) -> None:
-        """Remember whether the latest reply is nil."""
-        self._is_reply_nil = command.reply is not None and command.reply.is_null
+        self._has_value = False
 
     def add(self, order: str, verdict: object) -> None:
         """Record what the check returned after an order."""
@@ -75,11 +66,10 @@ class Verdicts(Interceptor):
             self._has_value = True
         else:
             self._first_none = self._first_none or order
-            self._has_passed_on_nil |= self._returns_a_value and self._is_reply_nil
 
     def mistakes(self) -> Iterator[str]:
         """Describe a None that was probably meant as a failure."""
-        if self._first_none and (self._has_value or self._has_passed_on_nil):
+        if self._first_none and (self._has_value or not _may_assert(self._check)):
             yield (
                 f"The check returned None after the order {self._first_none}, which counts as"
                 " passing. If that is a missing value, use `assert`, or return `bool(...)`."
@@ -102,15 +92,30 @@ def _contents(deployment: Deployment) -> dict[bytes, int]:
     return found
 
 
-def _returns_a_value(function: Callable[..., object]) -> bool:
-    """Return whether a function returns an expression, other than a call such as `assertIsNone`."""
-    code = getattr(getattr(function, "func", function), "__code__", None)
-    if code is None or any("assert" in name for name in code.co_names):
-        return False
-    if code.co_name == "<lambda>":
+def _may_assert(function: object, depth: int = _CALL_DEPTH_MAX) -> bool:
+    """Return False only if a function, and the user's functions that it names, can't fail."""
+    function = getattr(function, "func", function)  # a partial
+    function = getattr(function, "__func__", function)  # a method
+    if not inspect.isfunction(function) or not depth:
+        return True
+    code = function.__code__
+    if any(_ASSERTING_NAME.search(name) for name in code.co_names):
         return True
     try:
-        tree = ast.parse(dedent(inspect.getsource(code)))
-    except (OSError, SyntaxError):
-        return False
-    return any(isinstance(each, ast.Return) and each.value for each in ast.walk(tree))
+        variables = inspect.getclosurevars(function)
+        # A lambda has no statements, and its source is the whole line around it.
+        source = "" if code.co_name == "<lambda>" else dedent(inspect.getsource(code))
+        if any(isinstance(each, ast.Assert | ast.Raise) for each in ast.walk(ast.parse(source))):
+            return True
+    except (OSError, SyntaxError, ValueError):
+        return True
+    values = [*variables.nonlocals.values(), *variables.globals.values()]
+    members = [inspect.getattr_static(x, name, None) for x in values for name in code.co_names]
+    return any(_may_assert(each, depth - 1) for each in (*values, *members) if _is_users(each))
+
+
+def _is_users(value: object) -> bool:
+    """Return whether a value is a function from outside the installed packages."""
+    is_function = inspect.isfunction(value) or inspect.ismethod(value)
+    code = getattr(value, "__code__", None) if is_function else None
+    return code is not None and not code.co_filename.startswith(_LIBRARIES)

@@ -239,8 +239,7 @@ class _Search:
     def _checked(self, order: Order, caller: Caller) -> Order:
         arguments = [list(order.results)] if _takes_argument(self.check) else []
         try:
-            with self._verdicts.watching(self.deployment.endpoint):
-                verdict = caller.call(self.check, *arguments)
+            verdict = caller.call(self.check, *arguments)
         except AssertionError as error:
             failure = f"The check failed: {error}" if str(error) else "The check failed."
             return replace(order, failure=failure, error=error)

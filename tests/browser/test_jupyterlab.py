@@ -455,10 +455,10 @@ def test_view_can_play_time_fork_a_run_and_export_and_import_a_scenario(workbenc
     )
     field.send_keys(str(path))
     workbench.wait_for_text(view, ".rl-said", "Imported a scenario of 12.3")
-    (folder / "bad.json").write_text('{"version": 4}')
+    (folder / "bad.json").write_text('{"version": 9}')
     field.send_keys(str(folder / "bad.json"))
     workbench.wait_for_text(
-        view, ".rl-said", "The file cannot be used: unsupported scenario version 4"
+        view, ".rl-said", "The file cannot be used: unsupported scenario version 9"
     )
     workbench.wait_for_text(view, ".rl-clock", "12.3 s · paused")
 

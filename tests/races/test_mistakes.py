@@ -78,9 +78,7 @@ def test_a_check_that_returns_none_for_a_lost_write_is_pointed_out(search, clien
     assert result.mistakes[0].startswith("The check returned None after the order a3-b3,")
 
 
-def test_only_a_check_that_passes_on_a_nil_is_a_mistake_if_it_always_returns_none(
-    search, client, count
-):
+def test_a_check_that_always_returns_none_is_a_mistake_unless_it_asserts(search, client, count):
     def returns():
         return client.get("n") and client.get("typo")
 
@@ -90,12 +88,24 @@ def test_only_a_check_that_passes_on_a_nil_is_a_mistake_if_it_always_returns_non
     def is_mistake(check):
         return bool(search(count, count, check=check, **ONE_ORDER).mistakes)
 
-    seen = []
-    assert all(map(is_mistake, [returns, lambda: client.get("typo")]))
+    def forgets_to_return():
+        client.get("n") == b"3"  # noqa: B015
+
+    class Checks:
+        def verified(self):
+            asserts()
+
+        def run(self):
+            assert client.get("n")
+
+    checks, lookup = Checks(), lambda: client.hgetall("cart").get(b"x")
+    assert all(map(is_mistake, [returns, forgets_to_return, lookup, lambda: client.get("typo")]))
     sound = [
         asserts,
+        checks.verified,
+        lambda: asserts(),  # noqa: PLW0108
+        lambda: checks.run(),  # noqa: PLW0108
         lambda: TestCase().assertIsNone(client.get("typo")),  # noqa: PT009
-        lambda: seen.append(client.get("n")),
     ]
     assert not any(map(is_mistake, sound))
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Any
@@ -11,6 +11,7 @@ import redis
 
 from redislab.cluster.slots import key_slot
 from redislab.labs.cluster import migration
+from redislab.labs.cluster.reshard import validate_slot
 from redislab.labs.cluster.snapshot import OwnedRange, overlay_ranges
 from redislab.labs.core.faults.roles import Roles
 from redislab.worlds.base import NodeHandle
@@ -59,18 +60,25 @@ class ClusterRoles(Roles["ClusterLab"]):
             f"{replica} did not take over from {master}",
         )
 
-    def open_slots(self, key: str | None) -> Callable[[], bool]:
-        """Migrate slots halfway, and return the function that finishes, if the nodes are up."""
-        ranges, masters = self._ranges(), self.masters()
+    def slots_to_move(self, key: str | None, slots: Sequence[int] | None) -> list[int]:
+        """Return the given slots, or else that of a key, or else some that have keys."""
+        given = [validate_slot(each) for each in slots or ()]
+        masters = self.masters()
         if len(masters) < 2:
             raise ValueError("slots can only move between several masters")
         for name in masters:
             self.require_working(name, "can't move keys")
             if self.setting(name, "maxmemory") == "1" or any(self.is_cut(name, x) for x in masters):
                 raise RuntimeError(f"{name} is out of memory or cut off, so it can't move keys")
-        slots = self._slots_with_keys(masters) if key is None else [key_slot(str(key).encode())]
-        if not slots:
-            raise RuntimeError("the cluster has no keys; write some first, or name a key")
+        if given or key is not None:
+            return given or [key_slot(str(key).encode())]
+        if found := self._slots_with_keys(masters):
+            return found
+        raise RuntimeError("the cluster has no keys; write some first, or name a key")
+
+    def open_slots(self, slots: list[int]) -> Callable[[], bool]:
+        """Migrate slots halfway, and return the function that finishes, if the nodes are up."""
+        ranges, masters = self._ranges(), self.masters()
         already_open = {slot for slot, _, _ in self.lab.topology().migrations()}
         # A failover may replace the target, so it's remembered by a slot that it keeps.
         anchors: dict[int, int] = {}

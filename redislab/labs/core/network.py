@@ -36,6 +36,7 @@ class NetworkLab(Lab):
     _removed: frozenset[str] = frozenset()
     _changed_config: Mapping[str, str] = {}
     _horizon = math.inf  # during a replay, the lab time at which to stop
+    _stops_early = False  # whether that is before the end of the run
     _endpoint: Endpoint | None = None  # the URL in front of the lab
 
     def __init__(self, world: WorldName, seed: int, **options: Any) -> None:
@@ -133,9 +134,14 @@ class NetworkLab(Lab):
         if not (row.is_repair or ledger.is_inside_fault):
             ledger.history.append(injection)
 
-    def _applying(self, fault: str, *hosts: str, **arguments: Any) -> AbstractContextManager[None]:
-        """Return the context in which a row of the table is applied, for a subclass to record."""
-        return nullcontext()
+    def _applying(
+        self, fault: str, *hosts: str, **arguments: Any
+    ) -> AbstractContextManager[dict[str, Any]]:
+        """Return the context in which a row of the table is applied, for a subclass to record.
+
+        Its value is the arguments to record, which the block may add to.
+        """
+        return nullcontext(arguments)
 
     def _track(self, fault: str, hosts: Sequence[str], arguments: Mapping[str, Any]) -> None:
         ledger = self._ledger
@@ -204,7 +210,7 @@ class NetworkLab(Lab):
     def _injection(self, fault: str) -> Injection:
         """Describe a fault that is about to begin. A waiting client gets it without a packet."""
         is_awaited = self._endpoint is not None and self._endpoint.has_waiting_client
-        return Injection(fault, self._traffic - is_awaited)
+        return Injection(fault, self._traffic - is_awaited, self.now)
 
     def _settle_endpoint(self) -> None:
         """Let the URL pass on that a client has given up, before a cut ends."""

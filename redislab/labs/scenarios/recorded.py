@@ -82,12 +82,12 @@ class RecordedLab(NetworkLab):
         self._history.add_elapsed(seconds)
 
     @contextmanager
-    def _applying(self, fault: str, *hosts: str, **arguments: Any) -> Iterator[None]:
+    def _applying(self, fault: str, *hosts: str, **arguments: Any) -> Iterator[dict[str, Any]]:
         """Record a fault or a repair as one action, whose steps a replay repeats by itself."""
         row, began, refusal = FAULT_TYPES[fault], self.now, None
         try:
             with suppress_recording():
-                yield
+                yield arguments
         except Exception as failure:
             # If it has queried the nodes before it gave up, a replay must do that too.
             is_simulated = row.is_composite and self.world == "sim"
@@ -166,8 +166,9 @@ class RecordedLab(NetworkLab):
     def fork(self, at: float | None = None) -> Self:
         """Return a new lab with the same history up to a given time, by replaying it.
 
-        This lab is not changed. The fork closes when this lab is closed, or when its cell runs
-        again.
+        This lab is not changed. The fork closes when this lab is closed, when its cell runs again,
+        or when you drop it. What your own clients have sent is replayed only in a `SingleLab` or a
+        `ReplicationLab`; elsewhere, use `cli` or a writer.
 
         Args:
             at: The lab time to fork at, in seconds. None means now.

@@ -194,6 +194,7 @@ class Scenario:
             do: Performs one action. It is called once for each repetition of a poll.
         """
         ends = lab._horizon = self.seconds if until is None else until
+        lab._stops_early = ends < self.seconds
         # Some labs poll their nodes automatically while they run. If the scenario has recorded
         # polls, an extra one would change the run.
         has_polls = any(each.do in POLL_ACTIONS for each in self.actions)

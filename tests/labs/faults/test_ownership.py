@@ -200,6 +200,8 @@ def test_resharding_redirects_and_finishes_after_a_failover_of_its_target():
         lab.client().mset({"{a}1": 1, "{a}2": 2})
         source = lab.owner("a")
         with lab.faults.reshard():
+            fork = lab.fork()
+            assert fork.topology().migrations() == lab.topology().migrations()
             assert lab.cli("GET {a}1", source).startswith("(error) ASK")
             assert lab.cli("MGET {a}1 {a}2", source).startswith("(error) TRYAGAIN")
             [(_, _, target)] = lab.topology().migrations()

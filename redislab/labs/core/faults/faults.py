@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
 from functools import partial, wraps
 from inspect import signature
@@ -26,6 +26,7 @@ T = TypeVar("T")
 
 SIDES = ("client", "replicas", "master")
 LATENCY_SECONDS_MAX = 60.0
+_BRIEF_SECONDS = 1.0  # too short for a failover
 
 
 class Fault(ExitStack):
@@ -41,6 +42,7 @@ class Fault(ExitStack):
 
     number = 0
     hit = ""
+    _choices: Mapping[str, object] = {}  # the arguments that it chose, which a replay must get
 
     def __await__(self) -> Generator[None, None, Self]:
         yield from ()
@@ -67,8 +69,10 @@ def _through_the_lab(
         with ExitStack() as guards:
             for guard in self.guards:
                 guards.enter_context(guard())
-            with self._lab._applying(name, *hosts, **arguments):
-                return method(self, *args, **kwargs)
+            with self._lab._applying(name, *hosts, **arguments) as recorded:
+                result = method(self, *args, **kwargs)
+                recorded.update(result._choices if isinstance(result, Fault) else {})
+                return result
 
     return cast("Callable[Concatenate[Faults, P], T]", call)
 
@@ -265,6 +269,7 @@ class Faults:
         def on_hit(text: str) -> None:
             fault.hit = text
             journal.event(CLIENT, LOST_REPLY_EVENT, text)
+            self._end(fault.number)
 
         def require_loss(kind: type[BaseException] | None, *_: object) -> None:
             __tracebackhide__ = True  # pytest then shows the caller's line
@@ -338,21 +343,24 @@ class Faults:
         return self._begin("faults.slow_restart", name, start)
 
     @_through_the_lab
-    def reshard(self, key: str | None = None) -> Fault:
+    def reshard(self, key: str | None = None, *, slots: Sequence[int] | None = None) -> Fault:
         """Move half of the keys of a cluster's slots to the next master, and the rest at the end.
 
         Meanwhile, clients get `ASK`, or `TRYAGAIN` for several keys. Afterward, they get `MOVED`.
 
         Args:
-            key: Move the slot of this key. None moves the first 100 slots that have keys.
+            key: Move the slot of this key.
+            slots: Move these slots. With neither, it moves the first 100 slots that have keys.
 
         Raises:
             RuntimeError: A master is down, or there is no key.
             ValueError: The lab is not a cluster with several masters.
         """
-        return self._begin(
-            "faults.reshard", "", lambda: Undo(self._roles.open_slots(key)), is_shared=False
-        )
+        chosen = self._roles.slots_to_move(key, slots)
+        start = partial(self._roles.open_slots, chosen)
+        fault = self._begin("faults.reshard", "", lambda: Undo(start()), is_shared=False)
+        fault._choices = {"slots": chosen}  # a cluster's scenario doesn't have its clients' keys
+        return fault
 
     @_through_the_lab
     def cold_cache(self) -> Fault:
@@ -450,6 +458,7 @@ class Faults:
             except BaseException:
                 self._end(entry.number)
                 raise
+        entry.injection = injection
         self._ledger.history.append(injection)
         if event := FAULT_TYPES[name].event:
             self._lab.journal.event(node, event)
@@ -458,6 +467,9 @@ class Faults:
         entries = self._ledger.entries
         if (entry := entries.pop(number, None)) is None or self._lab.closed:
             return
+        if (began := entry.injection) and FAULT_TYPES[entry.name].is_transient:
+            is_brief = self._lab.now - began.time < _BRIEF_SECONDS
+            began.has_left_no_trace = is_brief and self.traffic == began.traffic
         self._lab._release(number)
         if entry.undo is None or any(each.undo is entry.undo for each in entries.values()):
             return

@@ -59,25 +59,31 @@ class Entry:
         name: Its name in the table.
         node: The node that it hit, or "".
         undo: Faults with the same name and node share one, which the last of them runs.
+        injection: Its record in the history.
     """
 
     number: int
     name: str
     node: str
     undo: Undo | None = None
+    injection: Injection | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Injection:
     """A fault in a lab's history.
 
     Attributes:
         name: Its name in the table.
         traffic: The lab's count of client traffic when it was injected.
+        time: The lab time of that.
+        has_left_no_trace: Whether it has ended before any client or node could notice it.
     """
 
     name: str
     traffic: int
+    time: float
+    has_left_no_trace: bool = False
 
 
 class Ledger:

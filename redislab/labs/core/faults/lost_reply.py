@@ -74,10 +74,13 @@ class LostReply(Interceptor):
 
     async def before_send(self, command: Command) -> None:
         """Wait until no other write is in flight, and count the changes so far."""
-        if self._command or self.has_happened or command.name not in self._writes - _BLOCKING:
+        if self._command or command.name not in self._writes - _BLOCKING:
             return
         with suppress(TimeoutError):
             await asyncio.wait_for(self._turn.acquire(), _TURN_SECONDS)
+        if self.has_happened:  # so this interceptor is gone, and won't see the reply
+            self._end_turn()
+            return
         self._changes_before[command] = await asyncio.to_thread(self._count_changes)
 
     async def before_reply(self, command: Command) -> None:
@@ -86,8 +89,12 @@ class LostReply(Interceptor):
             if not self.has_happened and (hit := await self._hit_by(command)):
                 self._lose(command, hit)
         finally:
-            if self._changes_before.pop(command, ...) is not ... and self._turn.locked():
-                self._turn.release()
+            if self._changes_before.pop(command, ...) is not ...:
+                self._end_turn()
+
+    def _end_turn(self) -> None:
+        if self._turn.locked():
+            self._turn.release()
 
     async def _hit_by(self, command: Command) -> Command | None:
         """Return the command that was waited for, if this reply acknowledges it."""

@@ -5,7 +5,7 @@ All queries go through the lab's observer, so they work while the client is cut 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any, ClassVar, Generic, TypeVar, cast
 from weakref import proxy
@@ -124,9 +124,13 @@ class Roles(Generic[LabT_co]):
     def note_restart(self, node: str) -> None:
         """Take note that a node has the role in its configuration file again."""
 
-    def open_slots(self, key: str | None) -> Callable[[], bool]:
-        """Migrate slots halfway, and return the function that finishes, if the nodes are up."""
+    def slots_to_move(self, key: str | None, slots: Sequence[int] | None) -> list[int]:
+        """Return the given slots, or else that of a key, or else some that have keys."""
         raise ValueError("only a cluster has slots to move")
+
+    def open_slots(self, slots: list[int]) -> Callable[[], bool]:
+        """Migrate slots halfway, and return the function that finishes, if the nodes are up."""
+        raise NotImplementedError
 
     def wait_until_recovered(self) -> None:
         """Wait until the lab is ready again."""
@@ -221,6 +225,6 @@ class Roles(Generic[LabT_co]):
                     return True
             if self.lab.now >= deadline:
                 return False
-            if self.lab.now > self.lab._horizon:
+            if self.lab._stops_early and self.lab.now > self.lab._horizon:
                 raise TimeoutError("the replay ends during this fault")
             self.lab.run_for(every)

@@ -39,6 +39,7 @@ class FaultType:
         fields: The field of a scenario's action that stores each argument. Other arguments go into
             the action's options.
         is_repair: Whether it injects nothing.
+        is_transient: Whether a brief one affects only the requests that are sent meanwhile.
         needs_sim: Whether only a simulation can do it.
         needs_url: Whether it acts at a deployment's URL, so that a scenario can't hold it.
         arguments: Its arguments on the control port, with the optional ones in brackets.
@@ -53,6 +54,7 @@ class FaultType:
     target: Literal["node", "host", "link", "lab"]
     fields: Mapping[str, str] = field(default_factory=dict)
     is_repair: bool = False
+    is_transient: bool = False
     needs_sim: bool = False
     needs_url: bool = False
     arguments: str = ""
@@ -149,17 +151,23 @@ FAULT_TYPES = {
         FaultType(
             "faults.freeze",
             "node",
+            is_transient=True,
             arguments="[node]",
             summary="suspend a node; its connections stay open",
         ),
         FaultType(
             "faults.partition",
             "node",
+            is_transient=True,
             arguments="[side] [node]",
             summary="cut off a side: client, replicas, master",
         ),
         FaultType(
-            "faults.latency", "lab", arguments="milliseconds", summary="slow every round trip down"
+            "faults.latency",
+            "lab",
+            is_transient=True,
+            arguments="milliseconds",
+            summary="slow every round trip down",
         ),
         FaultType(
             "faults.lose_reply",
@@ -171,12 +179,14 @@ FAULT_TYPES = {
         FaultType(
             "faults.full_memory",
             "lab",
+            is_transient=True,
             summary="refuse writes with OOM",
             event=tr_noop("full memory"),
         ),
         FaultType(
             "faults.full_disk",
             "node",
+            is_transient=True,
             arguments="[node]",
             summary="fill a server's disk; writes get MISCONF",
             event=tr_noop("full disk"),
