@@ -160,7 +160,7 @@ def test_download_attaches_an_image_and_also_writes_it_if_code_reads_it(write_le
             "> x\r\n> a\r\n> b\r\n\r\n[c]: <a b.ipynb>",
             "> x\r\n> [a\r\n> b](https://x.org/notebooks/mine/a%20b.html)\r\n\r\n[c]: <a b.ipynb>",
         ),
-        (":::{note}\n[a](dropped.ipynb) [b](large.bin)\n:::", *[":::{note}\na b\n:::"] * 2),
+        (":::{note}\n[a](dropped.ipynb) [b](large.bin)\n:::", *["> **Note**\n>\n> a b\n"] * 2),
         ("[a](stock.csv) [b](#b) [c](https://redis.io) `[d](d.md)`\n```\n[e](e.md)\n```",) * 3,
     ],
 )

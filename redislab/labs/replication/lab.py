@@ -161,6 +161,9 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
         ready: Wait for the initial sync. False returns immediately.
         options: Options for the world; see `WorldOptions`.
 
+    Attributes:
+        roles: Which server is the master, and what each of the others should replicate.
+
     Raises:
         ValueError: The world does not exist, or a number is out of range.
         ProgramMissingError: A real program is missing. The message names the package.
