@@ -175,7 +175,8 @@ def _run_test(test: FunctionType, options: str = "", **replacements: object) -> 
     from redislab.testing.notebook import run_pytest
 
     with patch.dict(getattr(test, "__globals__", {}), replacements):
-        return run_pytest(test, options)
+        # A replacement needn't use Redis, which is no fault of the test.
+        return run_pytest(test, options, "-W ignore::redislab.testing.NoEvidenceWarning")
 
 
 def _check_lock(app: Application) -> None:
