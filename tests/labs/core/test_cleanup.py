@@ -351,8 +351,8 @@ def test_node_that_starts_during_close_is_stopped_too(world):
         node = lab.backend._nodes[lab.node.name]
         launch = node.launch
 
-        def launch_and_wait_for_close():
-            launch()
+        def launch_and_wait_for_close(**options):
+            launch(**options)
             up.set()
             while not lab.closed:
                 time.sleep(0.01)

@@ -27,11 +27,14 @@ def connect(url, timeout=30):
 
 # A busy machine must not look like a dead master, except where the fault is meant to.
 PATIENT = pytest.mark.redislab(down_after_ms=60_000)
-NEEDS_SENTINEL = {"failover()", 'partition("master")', "heal()"}
+MARKS = {
+    **dict.fromkeys(["failover()", 'partition("master")', "heal()"], ()),
+    "reshard()": pytest.mark.redislab(topology="cluster", masters=2, replicas=0),
+}
 
 
 @pytest.mark.parametrize(
-    "call", [pytest.param(call, marks=() if call in NEEDS_SENTINEL else PATIENT) for call in FAULTS]
+    "call", [pytest.param(call, marks=MARKS.get(call, PATIENT)) for call in FAULTS]
 )
 def test_the_fault_takes_effect(call, redis_url, redis_lab, redis_faults):
     def begin():
@@ -42,7 +45,7 @@ def test_the_fault_takes_effect(call, redis_url, redis_lab, redis_faults):
             return new.info("server")["run_id"]
 
     client, first = connect(redis_url), server_id()
-    client.set("a", 1)
+    client.set("b" if call == "reshard()" else "a", 1)  # the first node of a cluster has b
     match call:
         case "failover()":
             begin()
@@ -79,6 +82,16 @@ def test_the_fault_takes_effect(call, redis_url, redis_lab, redis_faults):
         case "full_memory()":
             with begin(), pytest.raises(redis.OutOfMemoryError):
                 client.set("b", 1)
+        case "full_disk()":
+            with begin(), pytest.raises(redis.ResponseError, match="MISCONF"):
+                client.set("b", 1)
+        case "slow_restart()":
+            with begin(), pytest.raises(redis.BusyLoadingError):
+                connect(redis_url).get("a")
+            assert connect(redis_url).get("a") == b"1"
+        case "reshard()":
+            with begin(), pytest.raises(redis.exceptions.AskError):
+                client.get("b")
         case "cold_cache()":
             begin()
             assert client.get("a") is None
