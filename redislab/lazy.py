@@ -15,18 +15,19 @@ def lazy_exports(
 
     Args:
         namespace: The package's `globals()`, including `__all__`.
-        module_by_export: The module that defines each lazy name, relative to the package. The
-            other names in `__all__` are themselves submodules.
+        module_by_export: The module that defines each lazy name, relative to the package. If None,
+            the names in `__all__` are themselves submodules.
         hide_internals: Whether `dir()` lists only the names in `__all__`.
     """
     package = namespace["__name__"]
 
     def get_attribute(name: str) -> Any:
         """Import a public name; raise AttributeError for any other name."""
-        if module_by_export and name in module_by_export:
+        if module_by_export is None:
+            if name in namespace["__all__"]:
+                return import_module(f"{package}.{name}")
+        elif name in module_by_export:
             return getattr(import_module(f"{package}.{module_by_export[name]}"), name)
-        if name in namespace["__all__"]:
-            return import_module(f"{package}.{name}")
         raise AttributeError(f"module {package!r} has no attribute {name!r}")
 
     def list_names() -> list[str]:

@@ -12,12 +12,7 @@ cells, and `mistakes.py` helps exercises name a wrong line.
 PYTEST_DONT_REWRITE keeps pytest from warning if the package was imported before it started.
 """
 
-from typing import TYPE_CHECKING
-
 from redislab.lazy import lazy_exports
-
-if TYPE_CHECKING:
-    from redislab.testing.report import NoEvidenceWarning
 
 __all__ = ["NoEvidenceWarning", "fixtures", "mistakes", "notebook"]
 
@@ -29,4 +24,9 @@ pytest_plugins = [
     "redislab.testing.race_fixtures",
 ]
 
-__getattr__, __dir__ = lazy_exports(globals(), {"NoEvidenceWarning": "report"})
+
+class NoEvidenceWarning(UserWarning):
+    """A test has passed, but what it was meant to try probably never happened."""
+
+
+__getattr__, __dir__ = lazy_exports(globals())

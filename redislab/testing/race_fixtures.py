@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from redislab.testing.report import NoEvidenceWarning
+from redislab.testing import NoEvidenceWarning
 
 if TYPE_CHECKING:
     from redislab.deployment import Deployment

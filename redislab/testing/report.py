@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from redislab.testing import options
+from redislab.testing import NoEvidenceWarning, options
 
 if TYPE_CHECKING:
     from redislab.deployment import Addresses
@@ -29,10 +29,6 @@ _NO_URL = (
     " set its environment variable with --redislab-env=NAME."
 )
 _UNUSED_URL = "Check that the application is called after the fault, with the lab's URL."
-
-
-class NoEvidenceWarning(UserWarning):
-    """A test has passed, but what it was meant to try probably never happened."""
 
 
 @dataclass(frozen=True)
