@@ -51,7 +51,7 @@ INSTALL := $(PY) -m book.tools.install
 WITH_NODE := $(PY) -m book.tools.node
 QUICK_SITE := $(PY) -m book.tools.build --jobs $(JOBS) --quick --editions all $(if $(WORLD),--world $(WORLD))
 # A worker that dies fails the run, instead of being replaced. The tests of a file share its servers.
-PYTEST = -m pytest -q --max-worker-restart 0 $(if $(TIMES),--times _build/times-$@$(1).tsv)
+PYTEST = -m pytest -q --max-worker-restart 0 $(if $(TIMES),--times=_build/times-$@$(1).tsv)
 BY_FILE := --dist loadfile --no-loadscope-reorder
 # A browser test is long, so workers take them one by one.
 ONE_BY_ONE := --dist load --maxschedchunk 1
