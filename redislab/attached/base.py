@@ -30,7 +30,7 @@ from redislab.attached.directory import Node
 from redislab.attached.discovery import ReplicationFinder
 from redislab.attached.identity import UnverifiedError
 from redislab.attached.rules import DrillsOffError
-from redislab.attached.world import ExternalWorld, refuse
+from redislab.attached.world import ExternalWorld, Refusing, refuse
 from redislab.compat import HidesOldNames
 from redislab.i18n.records import tr_record
 from redislab.labs.core.events import EventTable
@@ -456,7 +456,7 @@ class AttachedLab(metaclass=HidesOldNames):
     kill = power_off = restart = pause = resume = drift = jump = refuse
     cut = partition = delay = drop = heal = files = put_files = disk = refuse
     fork = from_scenario = _replay_bytes = refuse
-    faults = roles = property(refuse)
+    faults = roles = property(lambda _self: Refusing())
 
     def failover(self, *_nodes: Any, **_options: Any) -> None:
         """Raise WorldError: only Sentinels and clusters can be asked for a failover."""

@@ -35,6 +35,18 @@ def refuse(*_: Any, **__: Any) -> NoReturn:
     )
 
 
+class Refusing:
+    """Stands in for a part of a lab that controls servers, such as `lab.faults`.
+
+    A property that raises would break `inspect.getmembers(lab)`, and debuggers with it.
+    """
+
+    def __getattr__(self, name: str) -> NoReturn:
+        if name.startswith("_"):
+            raise AttributeError(name)
+        refuse()
+
+
 class ExternalNode(RealNode):
     """A server that the lab did not start.
 

@@ -17,6 +17,7 @@ from redislab.attached.labs import DrillsOffError
 from redislab.attached.watcher import SENTINEL_PERMISSIONS
 from redislab.attached.world import refuse
 from redislab.labs.core.cli_input import find_lab, run_command
+from redislab.labs.core.faults.table import FAULT_TYPES
 from redislab.labs.core.lab import Lab
 from redislab.worlds.base import WorldError
 from tests.attached.servers import PASSWORD, SENTINEL_PASSWORD, read_keys, write_some
@@ -166,6 +167,9 @@ def test_no_exposed_call_is_disruptive_without_drills(deployment, add_user):
             elif inspect.ismethod(member) and name not in DRILL_ARGUMENTS:
                 member()
         assert len(names) > 60
+        for row in (each for each in FAULT_TYPES.values() if each.is_composite):
+            with pytest.raises(WorldError, match="external servers"):
+                getattr(lab.faults, row.method)()
         assert all("user=eye" in each.send("CLIENT", "LIST") for each in sentinels)
         shown = [repr(getattr(lab, name)) for name in names]
         shown += [repr(lab.client()), lab._repr_html_(), lab.view().recording.to_json()]
