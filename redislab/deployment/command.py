@@ -26,7 +26,7 @@ from redislab.deployment.topologies import TOPOLOGIES
 from redislab.worlds.base import WorldError
 from redislab.worlds.real.workspace import Workspace
 
-# The environment variable for each field of `Addresses`, and for the control port.
+# The environment variable for each field of `Addresses`, the topology and the control port.
 VARIABLES = {
     "url": "REDIS_URL",
     "host": "REDIS_HOST",
@@ -38,12 +38,14 @@ VARIABLES = {
     "username": "REDIS_USERNAME",
     "password": "REDIS_PASSWORD",
     "ca_file": "REDIS_CA_FILE",
+    "sentinel_password": "REDIS_SENTINEL_PASSWORD",
+    "topology": "REDISLAB_TOPOLOGY",
     "control": "REDISLAB_CONTROL_URL",
 }
 # As in a shell.
 NOT_EXECUTABLE, NOT_FOUND, SIGNALED = 126, 127, 128
 
-_TOPOLOGY_OPTIONS = ("replicas", "sentinels", "service")
+_TOPOLOGY_OPTIONS = ("replicas", "sentinels", "service", "sentinel_password")
 _PORT_MAX = 65535
 _SIGNAL_POLL_SECONDS = 0.05
 _DESCRIPTION = """\
@@ -155,7 +157,8 @@ def _variables(
     deployment: Deployment, control: ControlPort, extra: list[tuple[str, str]]
 ) -> dict[str, str]:
     """Return the variables, also the empty ones, which a `.env` file would otherwise fill in."""
-    fields = deployment.addresses.as_text() | {"control": control.url}
+    fields = deployment.addresses.as_text()
+    fields |= {"topology": deployment.topology, "control": control.url}
     standard = [(name, field) for field, name in VARIABLES.items()]
     return {name: fields[field] for name, field in standard + extra}
 
@@ -256,7 +259,8 @@ def _parse(argv: list[str]) -> tuple[argparse.Namespace, list[str]]:
     for name in (each for each in _TOPOLOGY_OPTIONS if getattr(options, each) is not None):
         suitable = [topology for topology, each in TOPOLOGIES.items() if each.takes(name)]
         if options.topology not in suitable:
-            parser.error(f"--{name} is only for these topologies: {', '.join(suitable)}")
+            option = name.replace("_", "-")
+            parser.error(f"--{option} is only for these topologies: {', '.join(suitable)}")
     if options.server and options.world == "live":
         parser.error("--server runs a real program, so it doesn't go with --world live")
     options.world = options.world or ("redis" if options.server else "live")

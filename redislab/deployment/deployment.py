@@ -48,6 +48,7 @@ class Addresses:
         username: The ACL user, or "".
         password: Its password, or "".
         ca_file: The path of the certificate that clients must trust; "" without TLS.
+        sentinel_password: The password of the Sentinels, or "".
     """
 
     url: str
@@ -60,6 +61,7 @@ class Addresses:
     username: str = ""
     password: str = ""
     ca_file: str = ""
+    sentinel_password: str = ""
 
     def as_text(self) -> dict[str, str]:
         """Return each field as text, with a list as "host:port,host:port"."""
@@ -169,6 +171,7 @@ class Deployment:
             self._access.user,
             self._settings.get("password") or "",
             self._ca_file,
+            self._settings.get("sentinel_password") or "",
         )
 
     def reset(self, topology: str | None = None, **arguments: Any) -> None:

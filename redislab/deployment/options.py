@@ -40,6 +40,7 @@ OPTIONS: dict[str, dict[str, Any]] = {
         "help": "a redis.conf setting for every server (repeatable)",
     },
     "password": {"metavar": "TEXT", "help": "the password, which the URL includes"},
+    "sentinel_password": {"metavar": "TEXT", "help": "the Sentinels' own password (default: none)"},
     "user": {"metavar": "NAME", "help": "an ACL user with that password, instead of the default"},
     "acl": {"metavar": "RULES", "help": "the user's rules (default: '~* &* +@all')"},
     "tls": {
@@ -57,7 +58,7 @@ OPTIONS: dict[str, dict[str, Any]] = {
 def add_options(add: Callable[..., object], prefix: str = "") -> None:
     """Add the options to a parser, with a prefix such as "redislab-"."""
     for name, details in OPTIONS.items():
-        add(f"--{prefix}{name}", **details)
+        add(f"--{prefix}{name.replace('_', '-')}", **details)
 
 
 def deployment_arguments(parsed: argparse.Namespace, prefix: str = "") -> dict[str, Any]:

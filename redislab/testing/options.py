@@ -28,7 +28,7 @@ SEEDS_MAX = 10_000
 TOPOLOGY_NAMES = ("sentinel", "cluster", "single", "replication", "ring", "stack", "caches")
 ADDRESS_FIELDS = (
     *("url", "host", "port", "sentinels", "service", "nodes"),
-    *("reader_url", "username", "password", "ca_file"),
+    *("reader_url", "username", "password", "ca_file", "sentinel_password"),
 )
 PREFIX = "redislab-"
 

@@ -57,7 +57,7 @@ def is_alive(pid):
 
 
 def test_every_address_has_a_variable():
-    assert set(VARIABLES) == {each.name for each in fields(Addresses)} | {"control"}
+    assert set(VARIABLES) == {each.name for each in fields(Addresses)} | {"topology", "control"}
 
 
 def test_help_lists_every_command_and_variable(capsys):
@@ -81,6 +81,10 @@ def test_help_lists_every_command_and_variable(capsys):
         ("cluster --sentinels 3", "--sentinels is only for these topologies: sentinel, stack"),
         ("--env CACHE=address", "no field 'address'; available: url,"),
         ("cluster --service x", "--service is only for these topologies: sentinel"),
+        (
+            "stack --sentinel-password x",
+            "--sentinel-password is only for these topologies",
+        ),
         ("--config maxmemory", "expected a setting such as"),
         ("--server valkey --world live", "doesn't go with"),
         ("--env =url", "not a name"),
@@ -133,6 +137,7 @@ def test_a_command_gets_the_addresses_and_has_stdout_to_itself(monkeypatch, capf
     assert seen["CACHE"] == seen["REDIS_URL"] == f"redis://:a%40b@127.0.0.1:{port}"
     assert (seen["REDIS_HOST"], seen["REDIS_PORT"]) == ("127.0.0.1", str(port))
     assert seen["REDIS_SENTINELS"] == seen["REDIS_SERVICE"] == ""
+    assert seen["REDISLAB_TOPOLOGY"] == "replication"
     assert seen["SEEDS"] == seen["REDIS_NODES"]
     assert len(seen["REDIS_NODES"].split(",")) == 3
     assert seen["REDISLAB_CONTROL_URL"] == f"redis://127.0.0.1:{control}"
@@ -159,7 +164,8 @@ def test_pytest_and_redislab_up_have_the_same_options(capsys, pytester, monkeypa
         cli.main(["up", "--help"])
     ours = capsys.readouterr().out
     theirs = pytester.runpytest("-p", "redislab.testing", "--help").stdout.str()
-    assert [x for x in OPTIONS if f"--{x}" not in ours or f"--redislab-{x}" not in theirs] == []
+    names = [name.replace("_", "-") for name in OPTIONS]
+    assert [x for x in names if f"--{x}" not in ours or f"--redislab-{x}" not in theirs] == []
 
 
 @pytest.mark.redis
