@@ -42,7 +42,7 @@ _CONTAINERS = (_TITLED - {"csv-table"}) | {
 _CODE_DIRECTIVES = frozenset({"code", "code-block", "code-cell", "sourcecode"})
 _COMMENT_SIGNS = {
     **dict.fromkeys(("python", "bash", "console", "yaml", "ini", "text"), "#"),
-    **dict.fromkeys(("js", "java"), "//"),
+    **dict.fromkeys(("js", "java", "go"), "//"),
     "sql": "--",
 }
 
