@@ -17,6 +17,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
 from itertools import count
+from threading import Lock
 from typing import TYPE_CHECKING
 
 from redislab.wire import resp
@@ -119,6 +120,7 @@ class Endpoint:
         tls: SSLContext | None = None,
     ) -> None:
         self.interceptors: tuple[Interceptor, ...] = ()
+        self._changing = Lock()  # an interceptor may end in the loop while a test adds another
         self.traffic = 0
         self._host, self._tls = host, tls
         self._servers: list[asyncio.Server] = []
@@ -164,11 +166,13 @@ class Endpoint:
     @contextmanager
     def intercepting(self, interceptor: Interceptor) -> Iterator[None]:
         """Pass all commands through an interceptor during this block, also on open connections."""
-        self.interceptors += (interceptor,)
+        with self._changing:
+            self.interceptors += (interceptor,)
         try:
             yield
         finally:
-            self.interceptors = tuple(x for x in self.interceptors if x is not interceptor)
+            with self._changing:
+                self.interceptors = tuple(x for x in self.interceptors if x is not interceptor)
 
     def disconnect(self) -> None:
         """Close all connections, as a server does when it shuts down."""
