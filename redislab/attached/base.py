@@ -456,7 +456,7 @@ class AttachedLab(metaclass=HidesOldNames):
     kill = power_off = restart = pause = resume = drift = jump = refuse
     cut = partition = delay = drop = heal = files = put_files = disk = refuse
     fork = from_scenario = _replay_bytes = refuse
-    faults = roles = property(lambda _self: Refusing())
+    faults = roles = property(lambda _self: Refusing(), doc="Raises WorldError when it is used.")
 
     def failover(self, *_nodes: Any, **_options: Any) -> None:
         """Raise WorldError: only Sentinels and clusters can be asked for a failover."""
