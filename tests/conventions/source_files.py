@@ -6,7 +6,10 @@ from functools import cache
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-SKIPPED_FOLDERS = {".git", ".venv", "_build", "node_modules", "__pycache__", ".ipynb_checkpoints"}
+SKIPPED_FOLDERS = {
+    *(".git", ".venv", "_build", "node_modules", "target"),
+    *("__pycache__", ".ipynb_checkpoints"),
+}
 
 
 def project_files(*suffixes: str, under: str = ".") -> list[Path]:

@@ -15,7 +15,13 @@ from pathlib import Path
 from book.tools import node
 from tests.conventions.source_files import ROOT
 
-EXAMPLES = {path.parent.name: path.parent for path in sorted(ROOT.glob("examples/*/README.md"))}
+# These two need Java or Go, and have test files of their own.
+OTHER_EXAMPLES = {"clients", "spring-boot"}
+EXAMPLES = {
+    path.parent.name: path.parent
+    for path in sorted(ROOT.glob("examples/*/README.md"))
+    if path.parent.name not in OTHER_EXAMPLES
+}
 CONSTRAINTS = Path(__file__).with_name("constraints.txt")
 INSTALL_FOLDER = ROOT / "_build" / "examples"
 NPM_FILES = ("package.json", "package-lock.json")

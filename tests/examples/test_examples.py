@@ -1,14 +1,10 @@
 """Each example runs as its README says: the bug shows, for the stated reason, and the fix holds."""
 
 import json
-import os
 import re
 import shlex
 import shutil
-import signal
-import subprocess
 import sysconfig
-from contextlib import suppress
 from importlib import metadata
 
 import pytest
@@ -17,7 +13,7 @@ from packaging.utils import canonicalize_name
 from tests.conventions.source_files import ROOT
 from tests.examples import packages
 from tests.examples.packages import EXAMPLES
-from tests.waiting import TIMEOUT_SCALE
+from tests.examples.running import RUN_SECONDS_MAX, run, unavailable
 
 PYTHON_EXAMPLES = [name for name, folder in EXAMPLES.items() if not packages.is_node(folder)]
 NODE_EXAMPLES = [name for name in EXAMPLES if name not in PYTHON_EXAMPLES]
@@ -27,7 +23,6 @@ INSTALL_COMMANDS = {
 }
 ON_REAL_REDIS = pytest.param("redis", marks=[pytest.mark.redis, pytest.mark.exhaustive])
 LEFTOVERS = shutil.ignore_patterns("node_modules", "__pycache__", ".*")
-RUN_SECONDS_MAX = 90
 
 
 def readme_block(name, language):
@@ -51,35 +46,14 @@ def installed(name):
     try:
         return packages.install(EXAMPLES[name])
     except packages.UnavailableError as problem:
-        (pytest.fail if os.environ.get("CI") else pytest.skip)(str(problem))
-
-
-def run(command, folder, programs):
-    """Return a command's exit code and output, and leave none of its processes behind."""
-    variables = {
-        name: value
-        for name, value in os.environ.items()
-        if not name.startswith(("PYTEST_", "PYTHONPATH", "CELERY_", "DJANGO_"))
-    }
-    variables["PATH"] = os.pathsep.join([str(programs), *os.get_exec_path()])
-    log = folder / "output.txt"
-    with log.open("wb") as file:
-        process = subprocess.Popen(
-            command, cwd=folder, env=variables, stdout=file, stderr=file, start_new_session=True
-        )
-    try:
-        with suppress(subprocess.TimeoutExpired):
-            process.wait(RUN_SECONDS_MAX * TIMEOUT_SCALE)
-    finally:
-        if process.poll() is None:
-            os.killpg(process.pid, signal.SIGKILL)
-    return process.wait(), log.read_text(encoding="utf-8")
+        unavailable(str(problem))
 
 
 def test_every_folder_is_an_example_that_the_index_lists():
     folders = {path.name for path in (ROOT / "examples").iterdir() if path.is_dir()}
     index = (ROOT / "examples" / "README.md").read_text(encoding="utf-8")
-    assert set(re.findall(r"\]\((\w+)/README.md\)", index)) == folders == set(EXAMPLES)
+    listed = set(re.findall(r"\]\(([\w-]+)/README.md\)", index))
+    assert listed == folders == set(EXAMPLES) | packages.OTHER_EXAMPLES
     assert folders >= {"celery", "django", "fastapi", "flask", "node"}
 
 

@@ -1,0 +1,53 @@
+package counter;
+
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import org.redisson.Redisson;
+import org.redisson.client.RedisReadonlyException;
+import org.redisson.config.BaseConfig;
+import org.redisson.config.ClusterServersConfig;
+import org.redisson.config.Config;
+
+/** Takes sentinel, cluster or url, and then default or recommended. */
+final class RedissonCounter {
+  public static void main(String[] args) {
+    var config = new Config();
+    BaseConfig<?> servers = useServers(config, args[0]);
+    if (args[1].equals("recommended")) {
+      servers.setTimeout(1000);
+      servers.setConnectTimeout(1000);
+      if (servers instanceof ClusterServersConfig cluster) {
+        cluster.setScanInterval(1000);
+      }
+    }
+    boolean replacesClient = args[0].equals("url") && args[1].equals("recommended");
+    var client = new AtomicReference<>(Redisson.create(config));
+    Counter.count(
+        key -> {
+          try {
+            return client.get().getAtomicLong(key).incrementAndGet();
+          } catch (RedisReadonlyException error) {
+            if (replacesClient) {
+              client.getAndSet(Redisson.create(config)).shutdown(0, 1, TimeUnit.SECONDS);
+            }
+            throw error;
+          }
+        });
+  }
+
+  private static BaseConfig<?> useServers(Config config, String deployment) {
+    if (deployment.equals("sentinel")) {
+      var servers = config.useSentinelServers().setMasterName(Counter.SERVICE);
+      return servers.addSentinelAddress(urls(Counter.SENTINELS));
+    }
+    if (deployment.equals("cluster")) {
+      return config.useClusterServers().addNodeAddress(urls(Counter.NODES));
+    }
+    return config.useSingleServer().setAddress(Counter.URL);
+  }
+
+  private static String[] urls(List<String> addresses) {
+    return addresses.stream().map(address -> "redis://" + address).toArray(String[]::new);
+  }
+}

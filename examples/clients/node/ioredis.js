@@ -1,0 +1,26 @@
+// node ioredis.js sentinel|cluster|url default|recommended
+// environment: node
+import { Cluster, Redis } from "ioredis";
+import { count, deployment, name, nodes, recommended, sentinels, url } from "./counter.js";
+
+function recommendedOptions() {
+  return {
+    commandTimeout: 1000,
+    connectTimeout: 1000,
+    socketTimeout: 1000, // closes a connection that doesn't answer
+    autoResendUnfulfilledCommands: false,
+    // A replica has refused the write, so it's safe to reconnect and resend.
+    reconnectOnError: (/** @type {Error} */ error) =>
+      error.message.startsWith("READONLY") ? 2 : false,
+  };
+}
+
+function connect() {
+  const options = recommended ? recommendedOptions() : {};
+  if (deployment === "sentinel") return new Redis({ sentinels, name, ...options });
+  if (deployment === "cluster") return new Cluster(nodes, { redisOptions: options });
+  return new Redis(url, options);
+}
+
+const client = connect().on("error", console.error);
+await count((key) => client.incr(key));

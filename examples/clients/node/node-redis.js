@@ -1,0 +1,50 @@
+// node node-redis.js sentinel|cluster|url default|recommended
+// environment: node
+import { createClient, createCluster, createSentinel } from "redis";
+import { count, deployment, name, nodes, recommended, sentinels, url } from "./counter.js";
+
+function recommendedOptions() {
+  const commandOptions = { timeout: 1000, rejectInFlight: true };
+  const connection = {
+    pingInterval: 500, // or socketTimeout would close idle connections
+    socket: { connectTimeout: 1000, socketTimeout: 1000, reconnectStrategy: 200 },
+  };
+  return {
+    url: { commandOptions, ...connection },
+    sentinel: { commandOptions },
+    cluster: {
+      commandOptions,
+      defaults: connection,
+      topologyRefreshOnReconnectionAttemptStrategy: 1000,
+    },
+  };
+}
+
+function create() {
+  const options = recommended ? recommendedOptions() : undefined;
+  if (deployment === "sentinel") {
+    return createSentinel({ name, sentinelRootNodes: sentinels, ...options?.sentinel });
+  }
+  if (deployment === "cluster") {
+    return createCluster({ rootNodes: nodes.map((socket) => ({ socket })), ...options?.cluster });
+  }
+  return createClient({ url, ...options?.url });
+}
+
+// Without a listener for errors, a lost connection would end the process.
+const client = await create().on("error", console.error).connect();
+
+/** @param {string} key */
+async function incrementOrReconnect(key) {
+  try {
+    return await client.incr(key);
+  } catch (error) {
+    if (`${error}`.includes("READONLY")) {
+      client.destroy();
+      await client.connect();
+    }
+    throw error;
+  }
+}
+
+await count(recommended && deployment === "url" ? incrementOrReconnect : (key) => client.incr(key));

@@ -1,0 +1,5 @@
+spring:
+  data:
+    redis:
+      lettuce:
+        read-from: replica-preferred

@@ -1,0 +1,9 @@
+spring:
+  data:
+    redis:
+      sentinel:
+        master: ${REDIS_SERVICE:mymaster}
+        nodes: ${REDIS_SENTINELS}
+        password: ${REDIS_SENTINEL_PASSWORD:}
+      lettuce:
+        read-from: upstream

@@ -1,0 +1,210 @@
+package com.example.shop;
+
+import static com.example.shop.Shop.patiently;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.lettuce.core.KillArgs;
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.api.StatefulRedisConnection;
+import io.lettuce.core.codec.StringCodec;
+import io.lettuce.core.output.ArrayOutput;
+import io.lettuce.core.protocol.CommandArgs;
+import io.lettuce.core.protocol.CommandType;
+import java.net.http.HttpTimeoutException;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
+import org.springframework.boot.SpringBootVersion;
+import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+import org.springframework.data.redis.core.StringRedisTemplate;
+
+/** What the book says about Lettuce, beyond the example's own tests. It joins a copy of those. */
+class LettuceClaimsTest {
+  private static final int BOOT = Integer.parseInt(SpringBootVersion.getVersion().split("\\.")[0]);
+  private static final String URL = "--spring.data.redis.url=${REDIS_URL}";
+  private static final String TIMEOUT = "--spring.data.redis.timeout=1s";
+
+  private final RedisClient admin = RedisClient.create();
+
+  @BeforeEach
+  void reset() {
+    Lab.send("RESET");
+  }
+
+  @AfterEach
+  void disconnect() {
+    admin.shutdown();
+  }
+
+  @Nested
+  @EnabledIfEnvironmentVariable(named = "REDISLAB_TOPOLOGY", matches = "sentinel")
+  class WithSentinel {
+    @Test
+    void defaultsWaitOneMinuteAndEvictInTheBackgroundSinceBoot4() throws Exception {
+      try (var shop = Shop.startWithDefaults(URL)) {
+        var factory = shop.context().getBean(LettuceConnectionFactory.class);
+        var options = factory.getClientConfiguration().getClientOptions().orElseThrow();
+        assertThat(factory.getClientConfiguration().getCommandTimeout()).hasSeconds(60);
+        assertThat(options.getSocketOptions().getConnectTimeout()).hasSeconds(10);
+
+        shop.await("PUT", "/apple?price=4", "");
+        Lab.send("PARTITION client");
+        if (BOOT >= 4) {
+          assertThat(shop.send("PUT", "/apple?price=5")).isEmpty();
+        } else {
+          assertThatThrownBy(() -> shop.send("PUT", "/apple?price=5"))
+              .isInstanceOf(HttpTimeoutException.class);
+        }
+      }
+    }
+
+    @Test
+    void timeoutAloneNeverLeavesHungMaster() throws Exception {
+      try (var stuck = Shop.startWithDefaults(with(SentinelTest.ADDRESSES, TIMEOUT));
+          var fixed = Shop.start("sentinel")) {
+        stuck.awaitWrite();
+        fixed.awaitWrite();
+        Lab.send("FREEZE");
+        fixed.awaitWrite();
+        for (int attempt = 0; attempt < 3; attempt++) {
+          assertThat(stuck.send("POST", Shop.VIEWS)).isEqualTo("HTTP 500");
+        }
+      }
+    }
+
+    @Test
+    void serverPasswordIsNotTriedOnSentinels() {
+      try (var shop = Shop.start("sentinel", "--REDIS_SENTINEL_PASSWORD=")) {
+        var redis = shop.context().getBean(StringRedisTemplate.class);
+        assertThatThrownBy(() -> redis.hasKey("k")).hasStackTraceContaining("NOAUTH");
+      }
+    }
+
+    @Test
+    void onePermissionIsEnoughOnlyWithoutReadFrom() throws Exception {
+      String user = "--spring.data.redis.sentinel.username=finder";
+      String password = "--REDIS_SENTINEL_PASSWORD=f1nd";
+      var sentinel = sentinel();
+      send(sentinel, CommandType.ACL, "SETUSER finder on >f1nd +sentinel|get-master-addr-by-name");
+      try (var plain = Shop.startWithDefaults(with(SentinelTest.ADDRESSES, user, password));
+          var subscriber = Shop.start("sentinel", user, password)) {
+        plain.awaitWrite();
+        assertThat(subscriber.send("POST", Shop.VIEWS)).isEqualTo("HTTP 500");
+      }
+    }
+
+    @Test
+    void wrongAuthPassDoesNotStopLettuce() {
+      var sentinel = admin.connectSentinel(sentinelUri()).sync();
+      sentinel.set("mymaster", "auth-pass", "wrong");
+      patiently().until(() -> sentinel.master("mymaster").get("flags").contains("s_down"));
+      try (var plain = Shop.startWithDefaults(SentinelTest.ADDRESSES);
+          var subscriber = Shop.start("sentinel")) {
+        plain.awaitWrite();
+        subscriber.awaitWrite();
+      }
+    }
+
+    @Test
+    void closedConnectionCountsTwiceUnlessCommandsAreRejected() {
+      try (var shop = Shop.startWithDefaults(URL)) {
+        assertThat(countAfterClose(shop, "default")).isEqualTo("2");
+      }
+      try (var shop = Shop.start("default")) {
+        assertThat(countAfterClose(shop, "rejecting")).isEqualTo(BOOT >= 4 ? "1" : "2");
+      }
+    }
+
+    /** Lets the server apply an INCR and close the connection without a reply. */
+    private String countAfterClose(Shop shop, String key) {
+      var factory = shop.context().getBean(LettuceConnectionFactory.class);
+      var uri = RedisURI.create(System.getenv("REDIS_URL"));
+      var client = ((RedisClient) factory.getRequiredNativeClient()).connect(uri);
+      final long id = client.sync().clientId();
+      var arguments = new CommandArgs<>(StringCodec.UTF8).add("REPLY").add("OFF");
+      client.async().dispatch(CommandType.CLIENT, new ArrayOutput<>(StringCodec.UTF8), arguments);
+      client.async().incr(key);
+      var observer = admin.connect(uri).sync();
+      patiently().until(() -> "1".equals(observer.get(key)));
+      observer.clientKill(KillArgs.Builder.id(id));
+      // Commands keep their order, so once this one has arrived, so has any replay.
+      patiently()
+          .until(
+              () ->
+                  client.async().set(key + ":end", "") != null
+                      && observer.exists(key + ":end") > 0);
+      return observer.get(key);
+    }
+  }
+
+  @Nested
+  @EnabledIfEnvironmentVariable(named = "REDISLAB_TOPOLOGY", matches = "cluster")
+  class WithCluster {
+    @Test
+    void rejectingWhileDisconnectedFailsFirstCommand() throws Exception {
+      // Without the profile "cluster", the service has that option.
+      try (var shop = Shop.start("default", ClusterTest.WITHOUT_REFRESH)) {
+        var redis = shop.context().getBean(StringRedisTemplate.class);
+        if (BOOT >= 4) {
+          assertThatThrownBy(() -> redis.hasKey("k")).hasStackTraceContaining("not connected");
+        }
+        shop.awaitWrite();
+      }
+    }
+
+    @Test
+    void adaptiveRefreshLeavesDeadMasterAndIsDefaultSinceBoot4() throws Exception {
+      String adaptive = "--spring.data.redis.lettuce.cluster.refresh.adaptive=" + (BOOT < 4);
+      try (var plain = Shop.startWithDefaults(ClusterTest.WITHOUT_REFRESH);
+          var refreshing = Shop.startWithDefaults(with(ClusterTest.WITHOUT_REFRESH, adaptive))) {
+        plain.awaitWrite();
+        refreshing.awaitWrite();
+        Lab.send("FAILOVER");
+        refreshing.awaitWrite();
+        if (BOOT >= 4) {
+          plain.awaitWrite();
+        } else {
+          var failing = patiently().during(Duration.ofSeconds(35)); // longer than its rate limit
+          failing.until(() -> plain.send("POST", Shop.VIEWS).equals("HTTP 500"));
+        }
+      }
+    }
+  }
+
+  @Nested
+  @EnabledIfEnvironmentVariable(named = "REDISLAB_TOPOLOGY", matches = "ring")
+  class WithTwemproxy {
+    @Test
+    void defaultsCannotConnect() throws Exception {
+      try (var shop = Shop.startWithDefaults(URL, TIMEOUT)) {
+        assertThat(shop.send("POST", Shop.VIEWS)).isEqualTo("HTTP 500");
+      }
+    }
+  }
+
+  private StatefulRedisConnection<String, String> sentinel() {
+    return admin.connect(sentinelUri());
+  }
+
+  private static RedisURI sentinelUri() {
+    String password = System.getenv("REDIS_SENTINEL_PASSWORD");
+    return RedisURI.create("redis://:" + password + "@" + System.getenv("REDIS_SENTINELS"));
+  }
+
+  private static void send(
+      StatefulRedisConnection<String, String> connection, CommandType command, String words) {
+    var arguments = new CommandArgs<>(StringCodec.UTF8).addValues(List.of(words.split(" ")));
+    connection.sync().dispatch(command, new ArrayOutput<>(StringCodec.UTF8), arguments);
+  }
+
+  private static String[] with(String[] arguments, String... more) {
+    return Stream.concat(Stream.of(arguments), Stream.of(more)).toArray(String[]::new);
+  }
+}
