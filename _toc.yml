@@ -55,6 +55,8 @@ parts:
       - file: book/playground
       - file: book/how-to-run
       - file: book/test-your-application
+      - file: book/appendix-spring-boot
+      - file: book/your-client
       - file: book/your-own-code
       - file: book/deploy-the-stack
       - file: book/runbooks
@@ -86,7 +88,6 @@ parts:
       - file: book/glossary
       - file: book/appendix-benchmark-options
       - file: book/appendix-ketama
-      - file: book/appendix-spring-boot
       - file: book/figures
       - file: book/differences
       - file: book/appendix-errata

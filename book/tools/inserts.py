@@ -2,6 +2,7 @@
 
 A line `<!-- expand_insert: NAME -->` is replaced with one of these:
 
+- `clients`, `clients-source` and `client-NAME`: the stored failover results (`client_results.py`).
 - `clone`: the commands that clone the repository, or a sentence if it has no address.
 - `failover`: a recording of a master that is killed and replaced. It is recorded during the build.
   If the in-browser runtime was built (`alive.py`), a button plays the kill and starts the lab.
@@ -28,6 +29,7 @@ from markdown_it import MarkdownIt
 from markdown_it.token import Token
 
 import redislab
+from book.tools import client_results
 from book.tools.editions import Edition
 from book.tools.incidents import incident_list
 from book.tools.lessons import Lesson, LessonError
@@ -59,6 +61,8 @@ def expand_inserts(text: str, page: str, lessons: Sequence[Lesson], folder: Path
     """
 
     def expand_insert(found: re.Match[str]) -> str:
+        if found[1].startswith("client-"):
+            return client_results.timelines(found[1].removeprefix("client-"))
         generate = _INSERT_GENERATORS.get(found[1])
         if generate is None:
             known = ", ".join(_INSERT_GENERATORS)
@@ -159,6 +163,8 @@ def _sheet_examples(_lessons: Sequence[Lesson], _folder: Path) -> str:
 
 
 _INSERT_GENERATORS: dict[str, Callable[[Sequence[Lesson], Path], str]] = {
+    "clients": lambda _lessons, _folder: client_results.overview(),
+    "clients-source": lambda _lessons, _folder: client_results.source(),
     "clone": _clone_commands,
     "failover": _failover_demo,
     "incidents": lambda _lessons, _folder: incident_list(),

@@ -18,7 +18,7 @@ DOCUMENTS = [
     *sorted((ROOT / "book").glob("*.md")),
 ]
 FENCED_CODE = re.compile(r"(?ms)^```.*?^```")
-SOURCE_SUFFIXES = (".py", ".ipynb", ".js", ".mjs", ".toml", ".yml", ".sh", ".conf")
+SOURCE_SUFFIXES = (".py", ".ipynb", ".js", ".mjs", ".toml", ".yml", ".sh", ".conf", ".java")
 # Matches inline code that looks like the path of a project file or folder.
 PATH = re.compile(
     r"(?:[\w.-]+/)*[\w-]+\.(?:py|mjs|md|toml|cff|ipynb)|(?:[\w-]+/)+"
@@ -27,11 +27,9 @@ PATH = re.compile(
 # Names with an underscore or several capitalized words, and anything that is called.
 NAME = re.compile(r"\b(?:[a-z]+(?:_[a-z0-9]+)+|(?:[A-Z][a-z]+){2,})\b|\b[a-z]+(?=\()")
 EXTERNAL_NAMES_BY_DOCUMENT = {
-    "appendix-errata.md": {"SpringBootApplication"},
-    "appendix-spring-boot.md": {"RunWith", "SpringRunner"},
+    "appendix-spring-boot.md": {"DirtiesContext", "SpringBootTest"},
     "deploy-the-stack.md": {"authorized_keys", "ssh_host_ed25519_key"},
     "make-it-your-course.md": {"stock.ipynb", "book/credits", "book/run"},
-    "test-your-application.md": {"django_db"},
     "write-an-incident.md": {"leak.py"},
     "instructors.md": {
         "sheet-3-4711.ipynb",
@@ -55,7 +53,7 @@ def source_words():
     """Return every word that occurs in the project's source files."""
     files = [
         path
-        for folder in ("redislab", "book", "notebooks", "benchmarks", "tests")
+        for folder in ("redislab", "book", "notebooks", "benchmarks", "tests", "examples")
         for path in project_files(*SOURCE_SUFFIXES, under=folder)
         if not path.samefile(__file__)
     ]
