@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import groupby
+from operator import itemgetter
 from textwrap import shorten
 from typing import Any
 
-# A call that takes longer has made the application wait, although it succeeds.
+# A call that takes longer has made the application wait.
 SLOW_SECONDS = 0.25
 _MESSAGE_CHARACTERS = 90
 
@@ -33,11 +34,15 @@ class Call:
         return self.output is not None and self.output.isdecimal()
 
     @property
-    def state(self) -> str:
-        """One of "ok", "waiting" and "error"."""
-        if self.output is not None and not self.is_ok:
-            return "error"
-        return "ok" if self.is_ok and self.end - self.start < SLOW_SECONDS else "waiting"
+    def has_failed(self) -> bool:
+        return self.output is not None and not self.is_ok
+
+    def states(self) -> Iterator[tuple[float, str]]:
+        """Yield the times at which it was "waiting", and then "ok" or an "error"."""
+        if self.end - self.start >= SLOW_SECONDS:
+            yield self.start, "waiting"
+        if self.output is not None:
+            yield self.end, "ok" if self.is_ok else "error"
 
 
 def summarize(
@@ -54,11 +59,9 @@ def summarize(
     # A write that the new master doesn't have is no recovery, whatever the client says.
     kept = [call.end for call, count in zip(calls, counts, strict=True) if call.is_ok and count]
     recovery = next((end - ready for end in kept if end > ready), None)
-    errors = [brief(call.output or "") for call in calls if call.state == "error"]
-    timeline = [
-        [round(next(group).start - ready, 2), state]
-        for state, group in groupby(calls, lambda call: call.state)
-    ]
+    errors = [brief(call.output or "") for call in calls if call.has_failed]
+    changes = groupby((each for call in calls for each in call.states()), itemgetter(1))
+    timeline = [[round(next(group)[0] - ready, 2), state] for state, group in changes]
     return {
         "fault": round(fault - ready, 2),
         "recovery": None if recovery is None else round(recovery, 2),

@@ -26,10 +26,11 @@ from benchmarks.clients.outcome import Call, summarize
 from benchmarks.clients.programs import BUILT, CLIENTS
 from benchmarks.report import ROOT
 
-# Each case's deployment, as the programs call it, and its command for the control port.
+# Each case's deployment, as the programs call it, and its commands for the control port.
 CASES = {
     "sentinel-kill": ("sentinel", "CRASH"),
     "sentinel-hang": ("sentinel", "FREEZE"),
+    "sentinel-hang-both": ("sentinel", "FREEZE sentinel-1; FREEZE"),
     "sentinel-switchover": ("sentinel", "SWITCHOVER"),
     "cluster-kill": ("cluster", "CRASH"),
     "cluster-hang": ("cluster", "FREEZE"),
@@ -116,7 +117,7 @@ def _trial(case: str, names: Sequence[str]) -> dict[str, Any]:
         else:
             callers = [threads.submit(each.call_until_healthy) for each in programs]
             began = [time.monotonic()] * len(programs)
-            injection = threads.submit(control.execute_command, fault)
+            injection = threads.submit(_inject, control, fault)
             master = _find_master([node for node in nodes if node is not master])
             ready = time.monotonic()
             for each in programs:
@@ -152,6 +153,11 @@ def _warm_up(program: _Program) -> None:
     if not program.is_healthy:
         raise RuntimeError(f"{program.name} fails without a fault: {program.calls[-1].output}")
     program.stop_after(float("inf"), 0)
+
+
+def _inject(control: Any, commands: str) -> None:
+    for command in commands.split(";"):
+        control.execute_command(*command.split())
 
 
 def _lose_reply(program: _Program, control: Any) -> float:

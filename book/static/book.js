@@ -201,7 +201,7 @@ function coversFor(asking) {
 // a table, which a browser forgets with such a layout.
 function stackWideTables() {
   if (window.innerWidth >= 600) return;
-  for (const table of document.querySelectorAll(".bd-article table.table")) {
+  for (const table of document.querySelectorAll(".bd-article table.table:not(.lab-matrix)")) {
     if (table.scrollWidth <= table.clientWidth + 1) continue;
     const names = [...table.querySelectorAll("thead :is(th, td)")].map((cell) => cell.textContent.trim());
     table.classList.add("lab-stacked");

@@ -17,6 +17,7 @@ Run = dict[str, Any]
 _CASE_TITLES = {
     "sentinel-kill": tr_noop("Sentinel: killed master"),
     "sentinel-hang": tr_noop("Sentinel: hung master"),
+    "sentinel-hang-both": tr_noop("Sentinel: hung master and first Sentinel"),
     "sentinel-switchover": tr_noop("Sentinel: switchover"),
     "cluster-kill": tr_noop("Cluster: killed master"),
     "cluster-hang": tr_noop("Cluster: hung master"),
@@ -47,7 +48,8 @@ def overview() -> str:
     rows = [[tr("fault"), *clients], ["---", *["--:"] * len(clients)]]
     for case, title in _CASE_TITLES.items():
         rows.append([tr(title), *(_cell(_runs(client, "default", case)) for client in clients)])
-    return "\n".join(f"| {' | '.join(row)} |" for row in rows)
+    rows.append([tr("version"), *(report()["versions"][client] for client in clients)])
+    return "{.lab-matrix}\n" + "\n".join(f"| {' | '.join(row)} |" for row in rows)
 
 
 def timelines(client: str) -> str:
@@ -59,7 +61,8 @@ def timelines(client: str) -> str:
     ticks = "".join(f'<span style="left:{position(x):.1f}%">{x}</span>' for x in _TICKS)
     axis = f'<div class="axis" aria-hidden="true">{ticks}</div>'
     caption = tr(
-        "{client} {version}: seconds since the new master was ready",
+        "{client} {version}. Each line is one run, in seconds since the new master was ready, on a"
+        " logarithmic axis.",
         client=client,
         version=report()["versions"][client],
     )

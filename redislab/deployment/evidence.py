@@ -47,7 +47,10 @@ class Evidence:
                     f"No client used the lab during {names}, so that never reached the application."
                 )
             if ("faults.lose_reply", ()) in self._lab.faults.active:
-                return "No reply was lost, because the write that lose_reply waits for never came."
+                return (
+                    "No reply was lost, because the write that lose_reply waits for never came."
+                    " It has to come through the URL, which Sentinel clients don't use."
+                )
             return ""
         if self.has_traffic:
             return f"No client used the lab after {names}, so that never reached the application."

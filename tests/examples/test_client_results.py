@@ -45,7 +45,7 @@ def test_recovery_is_the_first_write_that_the_new_master_has():
         "recovery": 2,
         "applied_twice": True,
         "errors": {"Refused: HOST": 2},
-        "timeline": [[-0.1, "ok"], [0.2, "error"], [0.4, "waiting"], [2.1, "ok"]],
+        "timeline": [[0.1, "ok"], [0.2, "error"], [0.4, "waiting"], [2, "ok"]],
     }
 
 
@@ -97,6 +97,11 @@ def test_the_pages_findings_hold():
         "node-redis",
         "Lettuce",
     }
+    both = clients_where(is_stuck, "default", "sentinel-hang-both")
+    assert both == {"ioredis", "node-redis", "Lettuce"}
+    assert all(
+        50 < run["recovery"] < 70 for run in runs("default", "sentinel-hang-both")["redis-py"]
+    )
     assert clients_where(is_stuck, "default", "url-switchover") == everyone - {"go-redis"}
     twice = clients_where(lambda run: run["applied_twice"], "default", "url-lost-reply")
     assert twice == {"ioredis", "go-redis"}
@@ -113,3 +118,4 @@ def test_the_sentinel_lessons_snippet_has_the_recommended_settings():
     namespace = {}
     exec(re.sub(r"(?m)^master\b.*", "", snippet), namespace)
     assert recommended.items() <= namespace["sentinel"].connection_kwargs.items()
+    assert recommended.items() <= namespace["sentinel"].sentinel_kwargs.items()

@@ -30,6 +30,8 @@ RUN_SECONDS_MAX = 600
 TO_BOOT_3 = [
     ("starter-webmvc", "starter-web"),
     (r"boot\.data\.redis\.autoconfigure", "boot.autoconfigure.data.redis"),
+    (r"(?s)\n  @Bean\n  RedisCacheManagerBuilderCustomizer.*?\n  }\n", ""),
+    (r"import .*RedisCacheManagerBuilderCustomizer;\n", ""),
     (r".*MaintNotificationsConfig.*\n", ""),
 ]
 TO_BOOT_2 = [
@@ -47,7 +49,7 @@ TO_BOOT_2 = [
 ]
 OLDER_VERSIONS = {"3.5.16": TO_BOOT_3, "2.7.18": TO_BOOT_2}
 # The number of tests that run with each topology. The others are skipped.
-TEST_COUNTS = {"sentinel": 15, "cluster": 5, "replication": 3, "ring": 3}
+TEST_COUNTS = {"sentinel": 16, "cluster": 5, "replication": 3, "ring": 3}
 LOCK_TESTS = 4
 
 

@@ -7,6 +7,7 @@ function recommendedOptions() {
   return {
     commandTimeout: 1000,
     connectTimeout: 1000,
+    sentinelCommandTimeout: 1000,
     socketTimeout: 1000, // closes a connection that doesn't answer
     autoResendUnfulfilledCommands: false,
     // A replica has refused the write, so it's safe to reconnect and resend.

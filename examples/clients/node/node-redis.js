@@ -11,7 +11,11 @@ function recommendedOptions() {
   };
   return {
     url: { commandOptions, ...connection },
-    sentinel: { commandOptions },
+    sentinel: {
+      commandOptions,
+      sentinelClientOptions: connection,
+      scanInterval: 1000,
+    },
     cluster: {
       commandOptions,
       defaults: connection,

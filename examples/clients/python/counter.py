@@ -30,7 +30,7 @@ def addresses(variable: str) -> list[tuple[str, int]]:
 
 def connect(deployment: str, options: dict[str, Any]) -> Any:
     if deployment == "sentinel":
-        sentinel = Sentinel(addresses("REDIS_SENTINELS"), **options)
+        sentinel = Sentinel(addresses("REDIS_SENTINELS"), sentinel_kwargs=options, **options)
         return sentinel.master_for(os.environ["REDIS_SERVICE"])
     if deployment == "cluster":
         nodes = [ClusterNode(*each) for each in addresses("REDIS_NODES")]

@@ -66,6 +66,19 @@ class LettuceClaimsTest {
     }
 
     @Test
+    void immediateWritesMakeEvictWaitForRedis() {
+      try (var shop = Shop.start("default")) {
+        var products = shop.context().getBean(Products.class);
+        shop.await("PUT", "/apple?price=4", "");
+        Lab.send("LATENCY 300");
+        long start = System.nanoTime();
+        products.setPrice("apple", 5);
+        assertThat(Duration.ofNanos(System.nanoTime() - start))
+            .isGreaterThan(Duration.ofMillis(250));
+      }
+    }
+
+    @Test
     void timeoutAloneNeverLeavesHungMaster() throws Exception {
       try (var stuck = Shop.startWithDefaults(with(SentinelTest.ADDRESSES, TIMEOUT));
           var fixed = Shop.start("sentinel")) {

@@ -44,6 +44,8 @@ final class LettuceCounter {
     var uri = RedisURI.create("redis-sentinel://" + sentinels + "#" + Counter.SERVICE);
     if (recommended) {
       client.setOptions(resendNothing());
+      uri.setTimeout(TIMEOUT);
+      uri.getSentinels().forEach(sentinel -> sentinel.setTimeout(TIMEOUT));
       // Unlike client.connect(uri), this subscribes to the Sentinels.
       var connection = MasterReplica.connect(client, StringCodec.UTF8, uri);
       Counter.count(connection.sync()::incr);

@@ -1,7 +1,6 @@
 package counter;
 
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.redisson.Redisson;
 import org.redisson.client.RedisReadonlyException;
@@ -29,7 +28,7 @@ final class RedissonCounter {
             return client.get().getAtomicLong(key).incrementAndGet();
           } catch (RedisReadonlyException error) {
             if (replacesClient) {
-              client.getAndSet(Redisson.create(config)).shutdown(0, 1, TimeUnit.SECONDS);
+              client.getAndSet(Redisson.create(config)).shutdownAsync();
             }
             throw error;
           }

@@ -34,15 +34,6 @@ class SentinelTest {
   }
 
   @Test
-  void leavesHungMaster() {
-    try (var shop = Shop.start("sentinel")) {
-      shop.awaitWrite();
-      Lab.replaceMaster("FREEZE");
-      shop.awaitWrite();
-    }
-  }
-
-  @Test
   void withDefaultsCacheErrorsFailRequests() {
     String[] properties = {
       "--spring.data.redis.url=${REDIS_URL}", "--spring.data.redis.timeout=1s"

@@ -6,6 +6,7 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.time.Duration;
+import java.util.List;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
@@ -38,14 +39,13 @@ record Shop(ConfigurableApplicationContext context) implements AutoCloseable {
     var builder =
         new SpringApplicationBuilder()
             .properties("spring.config.name=none", "spring.cache.type=redis");
+    var fixes = List.of("cacheConfig", "immediateWrites", "resendNothing");
     return run(
         builder,
-        beans -> {
-          beans.removeBeanDefinition("cacheErrors");
-          if (beans.containsBeanDefinition("resendNothing")) {
-            beans.removeBeanDefinition("resendNothing");
-          }
-        },
+        beans ->
+            fixes.stream()
+                .filter(beans::containsBeanDefinition)
+                .forEach(beans::removeBeanDefinition),
         arguments);
   }
 

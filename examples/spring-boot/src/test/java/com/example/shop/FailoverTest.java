@@ -1,0 +1,33 @@
+package com.example.shop;
+
+import static org.awaitility.Awaitility.await;
+
+import java.time.Duration;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.test.annotation.DirtiesContext;
+import org.springframework.test.context.ActiveProfiles;
+
+@SpringBootTest
+@ActiveProfiles("sentinel")
+@EnabledIfEnvironmentVariable(named = "REDISLAB_TOPOLOGY", matches = "sentinel")
+class FailoverTest {
+  @Autowired Products products;
+
+  @BeforeEach
+  void reset() {
+    Lab.send("RESET");
+  }
+
+  @Test
+  @DirtiesContext // or the next test inherits this client
+  void leavesHungMaster() {
+    var patiently = await().atMost(Duration.ofMinutes(1)).ignoreExceptions();
+    patiently.until(() -> products.countView("apple") > 0);
+    Lab.send("FREEZE");
+    patiently.until(() -> products.countView("apple") > 0);
+  }
+}
