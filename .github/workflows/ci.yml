@@ -19,4 +19,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$PWD"
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: examples/clients/go/go.mod
       - run: .ci/run

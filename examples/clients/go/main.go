@@ -17,7 +17,8 @@ import (
 
 func recommended() *redis.UniversalOptions {
 	return &redis.UniversalOptions{
-		DialTimeout:   time.Second,
+		// Dialing includes asking the Sentinels, so it has to outlast a hung one.
+		DialTimeout:   3 * time.Second,
 		DialerRetries: 1,
 		ReadTimeout:   time.Second,
 		MaxRetries:    -1, // 0 would mean the default, 3

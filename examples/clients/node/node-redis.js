@@ -11,11 +11,8 @@ function recommendedOptions() {
   };
   return {
     url: { commandOptions, ...connection },
-    sentinel: {
-      commandOptions,
-      sentinelClientOptions: connection,
-      scanInterval: 1000,
-    },
+    // No scanInterval: a short one blocks every command while a Sentinel hangs.
+    sentinel: { commandOptions, sentinelClientOptions: connection },
     cluster: {
       commandOptions,
       defaults: connection,
