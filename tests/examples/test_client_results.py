@@ -114,7 +114,7 @@ def test_the_sentinel_lessons_snippet_has_the_recommended_settings():
         code for _, _, _, code in BLOCKS if "sentinel_kwargs" in code and "10.0.0.1" in code
     ]
     program = programs.SOURCES / "python" / "counter.py"
-    recommended = runpy.run_path(str(program))["recommended"]()
+    recommended = runpy.run_path(str(program))["RECOMMENDED"]
     namespace = {}
     exec(re.sub(r"(?m)^master\b.*", "", snippet), namespace)
     assert recommended.items() <= namespace["sentinel"].connection_kwargs.items()

@@ -13,14 +13,12 @@ from redis.cluster import ClusterNode
 from redis.retry import Retry
 from redis.sentinel import Sentinel
 
-
-def recommended() -> dict[str, Any]:
-    return {
-        "socket_timeout": 1,
-        "socket_connect_timeout": 1,
-        "retry": Retry(NoBackoff(), 0),
-        "retry_on_error": [ReadOnlyError],  # closes the connection, even without a retry
-    }
+RECOMMENDED = {
+    "socket_timeout": 1,
+    "socket_connect_timeout": 1,
+    "retry": Retry(NoBackoff(), 0),
+    "retry_on_error": [ReadOnlyError],  # closes the connection, even without a retry
+}
 
 
 def addresses(variable: str) -> list[tuple[str, int]]:
@@ -39,7 +37,7 @@ def connect(deployment: str, options: dict[str, Any]) -> Any:
 
 
 if __name__ == "__main__":
-    client = connect(sys.argv[1], recommended() if sys.argv[2] == "recommended" else {})
+    client = connect(sys.argv[1], RECOMMENDED if sys.argv[2] == "recommended" else {})
     for line in sys.stdin:
         try:
             result = client.incr(line.strip())
