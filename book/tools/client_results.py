@@ -87,7 +87,9 @@ def source() -> str:
     return tr(
         "Measured on {date} with `{command}`, on Redis {version} and {hardware}.",
         version=stored["versions"]["redis-server"],
-        **{name: stored[name] for name in ("date", "command", "hardware")},
+        date=stored["date"],
+        command=stored["command"],
+        hardware=f"`{stored['hardware']}`",  # it isn't translated
     )
 
 
@@ -140,7 +142,7 @@ def _cell(runs: Sequence[Run]) -> str:
 
 def _row(label: str, runs: Sequence[Run]) -> str:
     errors = sum((Counter(run["errors"]) for run in runs), Counter[str]())
-    messages = "".join(f"<samp>{escape(message)}</samp>" for message, _ in errors.most_common())
+    messages = "".join(f"<code>{escape(message)}</code>" for message, _ in errors.most_common())
     kind = "verdict bad" if _is_bad(runs) else "verdict"
     return (
         f'<span class="settings">{escape(tr(label))}</span>'
