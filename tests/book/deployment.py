@@ -273,6 +273,13 @@ class Deployment:
         with self.client(host, **options) as client:
             return client.execute_command(*arguments)
 
+    def is_replica(self, host):
+        """Return whether a server is a replica. Sentinel kills its clients while it demotes it."""
+        try:
+            return self.ask(host, "ROLE")[0] == "slave"
+        except redis.ConnectionError:
+            return False
+
     def routes(self, proxy):
         """Return the servers that the running proxy routes keys to; None stands for errors."""
         hosts = {str(port): host for host, port in self.ports.items()}

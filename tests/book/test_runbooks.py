@@ -98,7 +98,7 @@ class TestSecondFault:
         script = operator.spawn(SWITCHOVER, SHARD=SHARD)
         until(lambda: operator.master(SHARD) != MASTER, "no failover")
         kill_process_group(script)
-        until(lambda: operator.stack.ask(MASTER, "ROLE")[0] == "slave")
+        until(lambda: operator.stack.is_replica(MASTER))
         assert "min-replicas-to-write 99" in operator.status().output
         operator.step(RESET)
         assert operator.finish().lost == 0
@@ -116,7 +116,7 @@ class TestSecondFault:
         crashed = operator.crash(31, 32, MASTER)
         printed = operator.retry(FORCE_FAILOVER, SHARD=SHARD).output
         operator.stack.start(MASTER)
-        until(lambda: operator.stack.ask(MASTER, "ROLE")[0] == "slave", seconds=60)
+        until(lambda: operator.stack.is_replica(MASTER), seconds=60)
         move_proxies(operator, printed)
         operator.stack.start(31, 32)
         operator.finish()
@@ -214,7 +214,7 @@ class TestWarnings:
         wait_for_the_end_of_the_failover(operator.stack)
         returned = time.monotonic()
         operator.stack.start(MASTER, 24)
-        until(lambda: operator.stack.ask(MASTER, "ROLE")[0] == "slave", seconds=60)
+        until(lambda: operator.stack.is_replica(MASTER), seconds=60)
         operator.stack.start(31, 32)
         operator.finish()
         assert any(at > returned for at in operator.lost.values())
