@@ -148,8 +148,9 @@ SENTINEL = {
     ),
     "ask each other": lambda f: f.can_agree or len({x.master for x in f.sentinels}) > 1,
     "quorum agrees that": lambda f: any(x.o_down for x in f.sentinels),
-    "@ looks down .SDOWN. to # of #": lambda f, name, count, total: (
-        sum(x.s_down and x.master == name for x in f.sentinels) == count
+    "@ looks down .SDOWN. to at least # of #": lambda f, name, count, total: (
+        (down := [x for x in f.sentinels if x.s_down and x.master == name])
+        and count == min(len(down), down[0].quorum)
         and total == len(f.lab.sentinels)
     ),
     "because the quorum is #": lambda f, count: f.sentinels[0].quorum == count,
@@ -211,7 +212,8 @@ CLUSTER = {
         not any(each.node.name == a and b in each.sights for each in f.now.members)
     ),
     "clients of @ can't write": lambda f, name: f.is_out(name) and not f.replicas_of(name),
-    "some of the latest writes failed": lambda f: any(
+    "Some writes were refused": lambda f: f.refused,
+    "Some of the latest writes failed": lambda f: any(
         f.lab.now - each.failed[-1].ended < 1 for each in f.lab.writers if each.failed
     ),
     "@ restarted after it": lambda f, name: f.has_logged(name, "kill"),
@@ -260,7 +262,7 @@ CLUSTER = {
     "# slots? ha(?:s|ve) no owner": lambda f, count: (
         count == 16384 - sum(last - first + 1 for first, last, _ in f.now.slot_ranges())
     ),
-    "stale for # slots?": lambda f, count: f.stale_slots == count,
+    "slot map is stale": lambda f: f.stale_slots,
     "cluster of # masters?(?: and # replicas?)?": lambda f, masters, replicas: (
         len(f.owners) == masters
         and sum(bool(own.master) for own in f.members.values()) == (replicas or 0)
@@ -366,7 +368,9 @@ PROXY = {
         for name in re.findall(NODE, names)
     ),
     "No shard is left": lambda f: all(f.state(each.name) != "running" for each in f.lab.shards),
-    "served # requests?": lambda f, count: count == sum(len(x.answered) for x in f.lab.loads),
+    "share its # connections?": lambda f, count: (
+        count == sum(each.connections for each in f.now.proxies[0].servers)
+    ),
     "@ can't reach (\\S+),": lambda f, name, _: any(name in each for each in f.lab.cuts),
     "@ has ejected ([\\w-]+)": lambda f, _, shard: shard in getattr(f.now, "ring", f.now).ejected,
     "@ is up, but": lambda f, name: f.state(name) == "running" and name in f.now.ejected,
@@ -377,7 +381,7 @@ PROXY = {
     "@ was (added|removed)": lambda f, name, change: (
         (name in [each.name for each in f.lab.shards]) == (change == "added")
     ),
-    "of the requests missed": lambda f: f.lab.loads,
+    "A read of such a key misses": lambda f: f.lab.loads,
     "(?:@ (?:holds|has the virtual IP|has taken over)|from @\\. When its timer)": lambda f, a, b: (
         (a or b) in f.lab.holders
     ),
@@ -473,8 +477,9 @@ GOSSIP = {
     "# of # nodes knows? about (n\\d+)": lambda f, count, total, name: (
         f.gossip_letters(name).count(".") == total - count
     ),
-    "# of # nodes (suspects?|ha\\w+ marked) (n\\d+)": lambda f, count, _, verb, name: (
-        f.gossip_letters(name).count("x" if "marked" in verb else "s") == count
+    "no PONG suspect (n\\d+)": lambda f, name: "s" in f.gossip_letters(name),
+    "# of # nodes ha\\w+ marked (n\\d+)": lambda f, count, _, name: (
+        f.gossip_letters(name).count("x") == count
     ),
 }
 

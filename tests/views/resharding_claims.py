@@ -8,10 +8,9 @@ RESHARDING = {
         or re.search("--cluster (reshard|rebalance|fix)", each.options.get("command", ""))
         for each in f.lab.scenario().actions
     ),
-    # The next slot can finish between the frame and the check.
-    "Resharding has moved # of # slots? to @": lambda f, moved, total, name: (
+    "Resharding is moving # slots? to @": lambda f, total, name: (
         (total, name) == (len(f.lab.resharding.slots), f.lab.resharding.target)
-        and 0 <= f.slots_resharded - moved <= 1
+        and 0 <= f.slots_resharded - f.lab.resharding.moved <= 1  # a slot may be finishing
     ),
     "Resharding (was stopped|broke off) after # of # slots?": lambda f, how, moved, total: (
         (f.lab.resharding.state, f.lab.resharding.moved, len(f.lab.resharding.slots))

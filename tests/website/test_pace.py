@@ -24,6 +24,7 @@ pytestmark = [pytest.mark.site, pytest.mark.node]
 TICK_SECONDS = 0.2  # as in play_story.mjs
 STORY_SECONDS_MAX = 45
 STEPS_MAX = 9
+NUMBER_SECONDS_MIN = 1  # between two changes of the numbers in a caption
 HAN = "[\u4e00-\u9fff]"
 GAMES = {"on-call"}  # whose captions would give the answer away
 
@@ -73,6 +74,9 @@ def problems_of(recording, skipped, ticks):
         print(f"  {shown:4.1f} s  {caption}")
         if shown < reading_seconds(caption) - 1e-6:
             yield f"only {shown:.1f} s for: {caption}"
+        stays = [TICK_SECONDS * len(list(same)) for _, same in groupby(text for text, _ in step)]
+        if any(stay < NUMBER_SECONDS_MIN for stay in stays[1:-1]):
+            yield f"the numbers change {len(stays) - 1} times in: {caption}"
         if len({clock for _, clock in step}) < len(step) - 1:
             yield f"the picture stands still during: {caption}"
     print(f"  {sum(seconds):4.1f} s in all")

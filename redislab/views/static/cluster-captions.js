@@ -198,9 +198,9 @@ function interruptionCaption({ resharding, moving = [] }, past) {
 /** @type {(state: State, interruption: string) => string} The slots that are moving or were left open; "" if none. */
 function migrationCaption({ resharding, moving = [], client }, interruption) {
   if (resharding?.state === "running") {
-    const values = { moved: exact(resharding.moved), slots: slotCount(resharding.total), target: resharding.target };
+    const values = { slots: slotCount(resharding.total), target: resharding.target };
     const clients = client ? tr("The client follows ASK while a slot is open, and MOVED afterward.") : tr("A slot is open on both nodes while its keys move.");
-    return joinSentences([tr("Resharding has moved {moved} of {slots} to {target}, one at a time.", values), clients]);
+    return joinSentences([tr("Resharding is moving {slots} to {target}, one at a time.", values), clients]);
   }
   if (!moving.length) return "";
   const [slot, source, target] = moving[0];
@@ -273,10 +273,9 @@ export function narrateCluster(state, { past, isNew, failedAt, isFailing, isClie
       return { ...afterNews(result, client.causes || tr("The client followed {redirects}.", { redirects })), verdict: client.lost ? "bad" : "good" };
     }
     if (idle && !isFailing) return { caption: idle };
-    const stale = staleSlots(state);
-    if (stale) return afterNews(tr("The client's slot map is stale for {slots}, until MOVED redirects correct it.", { slots: slotCount(stale) }));
-    if (isFailing) return afterNews(tr("{writes} acknowledged, {refused} refused, and some of the latest writes failed.", totals));
-    if (client.failed) return afterNews(tr("{writes} acknowledged, {refused} refused. Is every acknowledged write still there? “Find lost writes” reads them back.", totals));
+    if (staleSlots(state)) return afterNews(tr("Part of the client's slot map is stale, until MOVED redirects correct it."));
+    if (isFailing) return afterNews(tr("Some of the latest writes failed."));
+    if (client.failed) return afterNews(tr("Some writes were refused. Is every acknowledged write still there? “Find lost writes” reads them back."));
     const returned = nodes.find((node) => node.master && !isOut(node) && node.name === restartedLast(past));
     if (returned && !interruption) return { caption: tr("{replica} is back as a replica, and no write has failed.", { replica: returned.name }) };
     if (news) return afterNews(tr("The client's slot map is up to date, after {redirects}.", { redirects }));

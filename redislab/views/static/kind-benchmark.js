@@ -128,12 +128,15 @@ function histogram(box, state, all, perDecade, run, width) {
   return parts;
 }
 
-function captionOf(runs, { run, total }, meta) {
+// It quotes the whole run, so that its numbers stand still while the curves grow.
+function captionOf(frames, { run }, meta) {
+  const runs = byRun(frames, frames.length);
+  const { total } = runs.get(run).at(-1);
   const first = runs.get(0)?.at(-1).total.rps;
   const values = { number: run + 1, load: meta.runs[run]?.label, rate: format.count(total.rps) };
   const speed = run && first
-    ? tr("Run {number} ({load}) handles {rate} requests per second, {ratio} times as many as run 1.", { ...values, ratio: (total.rps / first).toFixed(1) })
-    : tr("Run {number} ({load}) handles {rate} requests per second.", values);
+    ? tr("Run {number} ({load}) handles {rate} requests per second overall, {ratio} times as many as run 1.", { ...values, ratio: (total.rps / first).toFixed(1) })
+    : tr("Run {number} ({load}) handles {rate} requests per second overall.", values);
   return joinSentences([speed, tr("Median latency is {latency}.", { latency: ms(total.p50) })]);
 }
 
@@ -185,7 +188,7 @@ export default {
           ...histogram(boxes.histogram, state, all, meta.buckets_a_decade, state.run, width),
         ],
         height: wide ? 266 : 398,
-        caption: captionOf(runs, state, meta),
+        caption: captionOf(frames, state, meta),
         words: tr("Run {number}, {elapsed} in: {rate} requests per second, median {p50}, 99th percentile {p99}, {errors} errors", {
           number: state.run + 1, elapsed: format.seconds(state.elapsed), rate: format.count(state.total.rps),
           p50: ms(state.total.p50), p99: ms(state.total.p99), errors: state.errors,
@@ -193,7 +196,7 @@ export default {
       };
     }
     return {
-      captionAt: ({ state }, index) => ({ caption: captionOf(byRun(frames, index), state, meta) }),
+      captionAt: ({ state }) => ({ caption: captionOf(frames, state, meta) }),
       show(frame, index) {
         empty.remove();
         drawing.show(frame, index);

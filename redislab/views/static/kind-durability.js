@@ -27,18 +27,18 @@ const PLACES = /** @type {const} */ ([
 /** @type {(fault: string) => string} The other fault is a command, kill -9. */
 const faultName = (fault) => (fault === "power failure" ? tr("power failure") : fault);
 
-/** @type {(toPower: number, toKill: number) => string} Say how many writes each fault would lose. */
-function riskOf(toPower, toKill) {
-  const counts = { toPower: exact(toPower), toKill: exact(toKill) };
+/** @type {(state: State) => string} Say which faults would lose writes. The bars say how many. */
+function riskOf({ acknowledged, cached, stored }) {
+  if (acknowledged <= stored) return tr("All of them are on disk.");
   // Saying that kill -9 would lose nothing would give away a prediction of lesson 2.3.
-  if (!toKill) return toPower ? tr("A power failure now would lose up to {toPower} of them.", counts) : tr("All of them are on disk.");
-  return toPower
-    ? tr("A power failure now would lose up to {toPower} of them, and even kill -9 would lose {toKill}.", counts)
-    : tr("All of them are on disk, and even kill -9 would lose {toKill}.", counts);
+  return acknowledged > cached
+    ? tr("A power failure now could lose those that aren't on disk yet, and even kill -9 would lose some.")
+    : tr("A power failure now could lose those that aren't on disk yet.");
 }
 
 /** @type {(state: State, fault: string) => string} */
-function captionOf({ acknowledged, cached, stored, over, lost }, fault) {
+function captionOf(state, fault) {
+  const { acknowledged, over, lost } = state;
   if (over) {
     return joinSentences([
       trn("After the {fault}, the server came back with {recovered} of its {count} write.", "After the {fault}, the server came back with {recovered} of its {count} writes.",
@@ -46,8 +46,7 @@ function captionOf({ acknowledged, cached, stored, over, lost }, fault) {
       lost ? trn("{count} acknowledged write didn't survive.", "{count} acknowledged writes didn't survive.", lost) : tr("No acknowledged write was lost."),
     ]);
   }
-  const [toKill, toPower] = [cached, stored].map((count) => Math.max(acknowledged - count, 0));
-  return joinSentences([trn("The client has received OK for {count} write.", "The client has received OK for {count} writes.", acknowledged), riskOf(toPower, toKill)]);
+  return joinSentences([tr("The client has received OK for the writes in memory."), riskOf(state)]);
 }
 
 /** @type {(state: State, most: number, width: number) => SVGElement[]} */

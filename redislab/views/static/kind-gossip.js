@@ -68,7 +68,7 @@ function talkedOf(state, { names, founders }) {
     const values = { total: letters.length, node: name };
     return [
       about >= founders && count(".") && trn("{count} of {total} nodes knows about {node} so far.", "{count} of {total} nodes know about {node} so far.", letters.length - count("."), values),
-      count("s") && trn("{count} of {total} nodes suspects {node} (PFAIL).", "{count} of {total} nodes suspect {node} (PFAIL).", count("s"), values),
+      count("s") && tr("Nodes that get no PONG suspect {node} (PFAIL).", values),
       count("x") && trn("{count} of {total} nodes has marked {node} as FAIL.", "{count} of {total} nodes have marked {node} as FAIL.", count("x"), values),
     ].filter(Boolean);
   });

@@ -58,8 +58,9 @@ function failoverCaption(state) {
   }
   const suspicious = watching.filter(({ s_down }) => s_down);
   if (suspicious.length) {
-    const values = { count: suspicious.length, total: state.sentinels.length, master: state.master, quorum: suspicious[0].quorum };
-    return tr("{master} looks down (SDOWN) to {count} of {total} Sentinels. They ask each other, because the quorum is {quorum}.", values);
+    const { quorum } = suspicious[0];
+    const values = { count: Math.min(suspicious.length, quorum ?? Infinity), total: state.sentinels.length, master: state.master, quorum };
+    return tr("{master} looks down (SDOWN) to at least {count} of {total} Sentinels. They ask each other, because the quorum is {quorum}.", values);
   }
   const master = state.nodes.find(({ name }) => name === state.master);
   const isSilent = master && /^(killed|paused|silent|stopped)$/.test(master.state);

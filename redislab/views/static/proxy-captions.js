@@ -2,13 +2,10 @@
 //
 //   proxyCaption(moment) -> {caption, verdict}      // Moment is described in proxy-model.js
 
-import { format } from "./format.js";
 import { isCut } from "./network-layout.js";
-import { clientCount, joinClauses } from "./node-labels.js";
-import { masterOf, percent, poolChange } from "./proxy-model.js";
+import { joinClauses } from "./node-labels.js";
+import { masterOf, poolChange } from "./proxy-model.js";
 import { joinList, joinSentences, tr, trc, trn } from "./translate.js";
-
-const { exact } = format;
 
 /**
  * @typedef {import("./proxy-model.js").Moment} Moment
@@ -70,25 +67,23 @@ function shardTrouble({ state }) {
 function routingCaption({ proxies, shards, distribution, answered, failed }) {
   const [proxy] = proxies;
   const isRandom = distribution === "random";
-  const values = { proxy: proxy.name, shards: trn("{count} shard", "{count} shards", shards.length), requests: requestCount(answered) };
+  const values = { proxy: proxy.name, shards: trn("{count} shard", "{count} shards", shards.length) };
   if (!(answered + failed)) {
     return isRandom
       ? tr("Clients know a single address. Behind it, {proxy} sends each request to a random one of {shards}.", values)
       : tr("Clients know a single address. Behind it, {proxy} hashes each key to pick one of {shards}.", values);
   }
   if (proxies.length > 1) {
-    const rule = isRandom ? tr("Each proxy sends each request to a random one of {shards}.", values) : tr("Each proxy hashes each key to pick one of {shards}.", values);
-    return joinSentences([rule, tr("Together they have served {requests}.", values)]);
+    return isRandom ? tr("Each proxy sends each request to a random one of {shards}.", values) : tr("Each proxy hashes each key to pick one of {shards}.", values);
   }
   const rule = isRandom ? tr("{proxy} sends each request to a random one of {shards}.", values) : tr("{proxy} hashes each key to pick one of {shards}.", values);
-  if (!proxy.connections || !proxy.clients) return joinSentences([rule, tr("So far it has served {requests}.", values)]);
-  const sharing = { clients: clientCount(proxy.clients), connections: trn("{count} connection", "{count} connections", proxy.connections) };
-  return joinSentences([rule, tr("So far it has served {requests}, for {clients} over {connections}.", { ...values, ...sharing })]);
+  if (!proxy.connections || !proxy.clients) return rule;
+  return joinSentences([rule, trn("All clients share its {count} connection to them.", "All clients share its {count} connections to them.", proxy.connections)]);
 }
 
 /** @type {(moment: Moment) => Caption} */
 function ringCaption(moment) {
-  const { state, events, recent } = moment;
+  const { state, events } = moment;
   const down = state.proxies.find((proxy) => proxy.state !== "running");
   const out = [...state.proxies, ...state.shards].filter((node) => node.state !== "running");
   if (down && out.length > 1) return { caption: tr("{conditions}. The clients of a proxy that doesn't answer can't reach any shard.", { conditions: conditions(out) }) };
@@ -102,14 +97,12 @@ function ringCaption(moment) {
   if (!change) return { caption: routingCaption(state) };
   const { action, shard } = change;
   if (action === "returned") {
-    const errors = tr("{shard} is back on the ring, and {failed} of {requests} failed.", { shard, failed: exact(state.failed), requests: requestCount(state.answered + state.failed) });
+    const errors = tr("{shard} is back on the ring, and {requests} failed.", { shard, requests: requestCount(state.failed) });
     if (!state.rerouted) return { caption: errors };
     const writes = trn("{count} write", "{count} writes", state.rerouted);
     return { caption: joinSentences([errors, tr("But {writes} went to stand-in shards, where the proxy no longer looks.", { writes })]), verdict: "bad" };
   }
-  const reads = recent.hits + recent.misses;
-  const misses = moment.isReading && reads
-    ? tr("In the last second, {share} of the requests missed ({total} in all).", { share: percent(recent.misses / reads), total: exact(state.missed) }) : "";
+  const misses = moment.isReading ? tr("A read of such a key misses if its new shard has no copy.") : "";
   const remapping = action === "added"
     ? tr("{shard} was added, which remapped keys but moved no data.", { shard })
     : tr("{shard} was removed, which remapped keys but moved no data.", { shard });

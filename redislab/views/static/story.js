@@ -1,4 +1,5 @@
 // A run as a story: its steps, which are its captions, and the pace at which each can be read.
+// A running count belongs in the picture, because nobody can read a caption that keeps changing.
 // There is no DOM and no clock here. player.js supplies the time.
 
 const WORDS_PER_MINUTE = 250;

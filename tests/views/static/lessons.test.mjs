@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { changed, draw, elementsIn, event, framesOf, linksOf, load, statuses, svg, textsIn, withClass } from "./harness.mjs";
 
-test("durability counts what each kind of failure would lose", async () => {
+test("durability says what each kind of failure would lose", async () => {
   const show = (/** @type {object} */ state) => draw("durability", { frames: framesOf({ acknowledged: 100, cached: 90, stored: 60, ...state }), meta: { fault: "kill -9" } });
   const running = await show({});
-  assert.match(running.caption, /OK for 100 writes\. A power failure now would lose up to 40 of them, and even kill -9 would lose 10\./);
+  assert.match(running.caption, /could lose those that aren't on disk yet, and even kill -9 would lose some\./);
   assert.deepEqual(running.texts.slice(1, 6), ["In Redis's memory: 100", "In the page cache: 90", "10 not here yet", "On disk: 60", "40 not here yet"]);
   assert.match((await show({ cached: 100, stored: 101 })).caption, /All of them are on disk\.$/);
   const { caption, verdict } = await show({ over: true, lost: 8 });
@@ -39,7 +39,7 @@ test("a benchmark run is compared with the end of the first", async () => {
   };
   const meta = { runs: [{ label: "plain" }, { label: "pipelined" }], buckets_a_decade: 10 };
   const { caption, stage } = await draw("benchmark", { frames: framesOf(report(0, 1), report(0, 8000), report(1, 20_000)), meta });
-  assert.equal(caption, "Run 2 (pipelined) handles 20 k requests per second, 2.5 times as many as run 1. Median latency is 500 µs.");
+  assert.equal(caption, "Run 2 (pipelined) handles 20 k requests per second overall, 2.5 times as many as run 1. Median latency is 500 µs.");
   assert.deepEqual(textsIn(stage, "td").slice(8), ["2", "pipelined", "20,000", "500 µs", "2 ms", "4 ms", "1.5 s", "3"]);
   assert.deepEqual(textsIn(stage, "title"), ["7 requests from 1 ms"]);
 });
@@ -149,7 +149,7 @@ test("gossip counts only the opinions of other nodes that run", async () => {
   const show = (/** @type {string[]} */ how, /** @type {number[]} */ silent) => draw("gossip", {
     frames: framesOf({ how, silent, sent: [], rate: 1, ages: how.map(() => [25, 25, 25, 25]) }), meta: { names: ["a", "b", "c", "d"], founders: 3, timeout: 4, most: 2 },
   });
-  assert.equal((await show(["-sss", "s-pp", "sp-p", "xpp-"], [0])).caption, "a is frozen. A majority agreed, so FAIL was broadcast. 2 of 3 nodes suspect a (PFAIL). 1 of 3 nodes has marked a as FAIL.");
+  assert.equal((await show(["-sss", "s-pp", "sp-p", "xpp-"], [0])).caption, "a is frozen. A majority agreed, so FAIL was broadcast. Nodes that get no PONG suspect a (PFAIL). 1 of 3 nodes has marked a as FAIL.");
   assert.equal((await show(["-ppp", "p-p.", "pp-.", "ppp-"], [])).caption, "1 of 3 nodes knows about d so far.");
   const calm = await show(["-gpp", "p-pp", "pp-p", "ppp-"], []);
   assert.match(calm.caption, /^All 4 nodes .* for 2 s\.$/);

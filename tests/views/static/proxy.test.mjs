@@ -35,7 +35,7 @@ const logged = (/** @type {string[]} */ ...kinds) => kinds.map((kind) => event(0
 
 /** @type {[typeof ring, any, RegExp][]} */
 const STAGES = [
-  [ring, {}, /one of 2 shards\. So far it has served 100 requests, for 4 clients over 2 connections/],
+  [ring, {}, /one of 2 shards\. All clients share its 2 connections/],
   [ring, { answered: 0, failed: 0, distribution: "random" }, /^Clients know a single address.* a random one/],
   [ring, { nodes: { p: { state: "paused" } } }, /^p is frozen\. The shards still/],
   [ring, { nodes: { a: KILLED } }, /^a is down but still on the ring/],
@@ -43,8 +43,8 @@ const STAGES = [
   [ring, { nodes: { a: { ...KILLED, ejected: ["p"] } } }, /^p has ejected a/],
   [ring, { nodes: { a: { ejected: ["p"] } } }, /^a is up, but the proxy has no health check/],
   [ring, { cuts: [["p", "b"]] }, /^p can't reach b/],
-  [ring, { events: [event(0.5, "p", "return", "a")], rerouted: 9 }, /5 of 105 requests failed\. But 9 writes went/],
-  [ring, { events: [event(0.5, "p", "reload", "b was added")] }, /^b was added.* 30% of the requests missed \(30 in all\)/],
+  [ring, { events: [event(0.5, "p", "return", "a")], rerouted: 9 }, /and 5 requests failed\. But 9 writes went/],
+  [ring, { events: [event(0.5, "p", "reload", "b was added")] }, /^b was added.* A read of such a key misses/],
   [stack, {}, /virtual IP, which p holds\. The proxy hashes/],
   [stack, { nodes: { m: KILLED } }, /^m is down, so requests for a fail/],
   [stack, { events: logged("+sdown") }, /^The Sentinels confer about a/],

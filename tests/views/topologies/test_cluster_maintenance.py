@@ -111,7 +111,7 @@ def test_captions_are_true_through_an_interruption(view, victim):
         assert "redis-4 is a master without slots" in reader.check_caption()
         view.watch.start_reshard("redis-4", 150)
         view.watch.run_for(0.25)
-        assert "Resharding has moved" in reader.check_caption()
+        assert "Resharding is moving" in reader.check_caption()
         if victim:
             view.watch.kill(victim)
             view.watch.run_for(0.5)
@@ -156,7 +156,7 @@ def test_server_outside_the_cluster_hides_neither_a_resharding_nor_lost_writes(v
         reader = Monkey(view, 0, captions)
         view.watch.start_reshard("redis-4", 60)
         view.watch.run_for(0.25)
-        assert "Resharding has moved" in reader.check_caption()
+        assert "Resharding is moving" in reader.check_caption()
         view.watch.run_for(1)
         assert "redis-5 still knows no other node" in reader.check_caption()
         view.watch.kill("redis-1")

@@ -222,7 +222,7 @@ def test_page_shows_ejections_cuts_and_client_errors(run, show, width):
     text(8.6, ".rl-net")
     assert link.get_attribute("data-state") == "cut"
     failed = sum(errors.values())
-    assert f"{failed} of {answered + failed:,} requests failed" in text(99, ".rl-net-caption")
+    assert f"and {failed} requests failed" in text(99, ".rl-net-caption")
     assert f"{answered:,} succeeded{failed} errors" in text(99, ".rl-tally")
     assert "Connection timed out" in text(99, ".rl-strip")
 
