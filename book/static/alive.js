@@ -167,11 +167,19 @@
       if (note.textContent !== text) note.textContent = text;
       retry.hidden = true;
       clearTimeout(stallTimer);
+      if (text && !isStarting()) revealStatus(); // a running lab has ended
       if (!text || mayTakeLong) return;
       stallTimer = setTimeout(() => {
         note.textContent = tr("The lab has made no progress for {seconds} seconds. Check your connection, or keep waiting.", { seconds: STALL_SECONDS });
         retry.hidden = false;
       }, STALL_SECONDS * 1000);
+    }
+
+    /** Scroll down to a failure, unless the reader has left this lab. */
+    function revealStatus() {
+      const status = shell.status.element;
+      const isAtLab = element.getBoundingClientRect().top < innerHeight && status.getBoundingClientRect().top > 0;
+      if (isAtLab) status.scrollIntoView({ block: "nearest", behavior: "instant" });
     }
 
     async function start() {
@@ -195,6 +203,7 @@
       }
       element.dataset.alive = "";
       plain.firstChild.disabled = false;
+      if (!retry.hidden) revealStatus();
     }
 
     async function tryAgain() {

@@ -17,6 +17,7 @@ pytestmark = [pytest.mark.site, pytest.mark.browser, pytest.mark.usefixtures("la
 
 LESSONS = [f"{lesson.name}.html" for lesson in lessons(ROOT)]
 LESSON = "notebooks/03-sentinel/automatic-failover.html"
+CI_PAGES = [WELCOME_PAGE, LESSON, "notebooks/07-caching/test-your-code.html"]
 SHORT_PHONE_SIZE = (390, 664)
 BROWSERS = {"chromium": start_chromium, "firefox": start_firefox, "webkit": start_webkit}
 SLOW_LINE = {"offline": False, "latency": 60, "downloadThroughput": 1e6, "uploadThroughput": 1e6}
@@ -24,6 +25,7 @@ IS_DRAWN = "return document.readyState === 'complete' && !document.documentEleme
 
 # Add up all layout shifts, and note each view's height in the first frame that shows any of it.
 WATCH_SCRIPT = """
+addEventListener('redislab:drawn', ({target, detail}) => { target.player = detail.view.player; });
 window.shifts = [];
 new PerformanceObserver((list) => shifts.push(...list.getEntries().map(
   ({value, sources}) => [value, sources.map(({node}) => node?.className)])))
@@ -47,16 +49,19 @@ for (const picture of document.querySelectorAll('.redislab-view, .lab-chart')) {
 scrollTo({top: 0, behavior: 'instant'});
 """
 
-# Return the parts of the opening lab that are cut off or covered at any of 21 moments of its run.
-# Legends, charts and tables below the picture may need scrolling.
-UNSEEN_PARTS_SCRIPT = """
-const view = document.querySelector('.redislab-view');
-const find = (selector) => [...view.querySelectorAll(selector)].find((x) => x.checkVisibility());
+IS_SEEN = """
 const isSeen = (part) => {
   const {left, right, top, bottom} = part.getBoundingClientRect();
   return [top + 2, bottom - 2].every((y) =>
     part.contains(document.elementFromPoint((left + right) / 2, y)));
 };
+"""
+
+# Return the parts of the opening lab that are cut off or covered at any of 21 moments of its run.
+# In a lesson, what is below the picture may need scrolling, except for an application's charts.
+UNSEEN_PARTS_SCRIPT = """
+const view = document.querySelector('.redislab-view');
+const find = (selector) => [...view.querySelectorAll(selector)].find((x) => x.checkVisibility());
 const slider = find('.rl-slider');
 const unseen = new Set();
 for (let step = 0; step <= 20; step += 1) {
@@ -64,6 +69,7 @@ for (let step = 0; step <= 20; step += 1) {
   const picture = find('.rl-net') ?? find('.rl-stage > :is(svg, .rl-timeline, .rl-talk)');
   if (arguments[0]) scrollBy({top: first.getBoundingClientRect().top, behavior: 'instant'});
   const others = ['.rl-caption', '.rl-play', '.rl-primary', '.rl-next-step', '.rl-next-act'];
+  others.push('.rl-kind-application .rl-chart', '.rl-kind-failover .rl-net-legend');
   for (const part of [first, picture, ...others.map(find)]) {
     if (part && !isSeen(part)) unseen.add(`${part.tagName}.${part.classList}`);
   }
@@ -73,6 +79,46 @@ for (let step = 0; step <= 20; step += 1) {
 }
 return [...unseen];
 """
+
+# Seek through the opening lab. Return the parts whose height changes, and the messages' labels
+# that cover a node's label.
+STORY_SCRIPT = """
+const view = document.querySelector('.redislab-view');
+const all = (selector) => [...view.querySelectorAll(selector)];
+const box = (part) => part.getBoundingClientRect();
+const overlap = (a, b) => a.left < b.right && b.left < a.right
+  && a.top < b.bottom - 2 && b.top < a.bottom - 2;
+const heights = all('.rl-stage > *, .rl-cli').map((part) => [part, box(part).height]);
+const {player} = view;
+const moments = player.story.flatMap(({from, to}) => [from, to]);
+const {motion, zero} = player;
+for (let time = zero; motion.at && time < zero + player.seconds; time = motion.advance(time, 0.1)) {
+  if (motion.at(time).some(({message}) => message.label)) moments.push(time - zero);
+}
+const [resized, covering] = [new Set(), new Set()];
+player.pause();
+for (const seconds of moments) {
+  player.seekTime(seconds);
+  for (const label of all('.rl-net-message text:not(:empty)')) {
+    const covers = all('.rl-net-backing').some((each) => overlap(box(label), box(each)));
+    if (covers) covering.add(label.textContent);
+  }
+  for (const [part, height] of heights) {
+    if (Math.abs(box(part).height - height) > 1) resized.add(part.classList[0] ?? part.tagName);
+  }
+}
+return {resized: [...resized], covering: [...covering]};
+"""
+
+# On a phone, these parts still change their height as the story adds rows to them.
+RESIZED_PARTS = {
+    "notebooks/01-measure/benchmark.html": ["rl-scroll"],
+    "notebooks/03-sentinel/how-sentinels-agree.html": ["rl-net"],
+    "notebooks/04-cluster/build-a-cluster.html": ["rl-cli"],
+    "notebooks/04-cluster/maintenance.html": ["rl-net"],
+    "notebooks/05-sharding/consistent-hashing.html": ["svg"],
+    "notebooks/08-on-call/what-to-watch.html": ["rl-net"],
+}
 
 # Return the outputs that have only short words and no columns, and still scroll sideways.
 OVERFLOWING_SENTENCES_SCRIPT = r"""
@@ -101,7 +147,7 @@ return Math.abs(scrollY - before);
 """
 
 
-@pytest.mark.parametrize("page", sweep([WELCOME_PAGE, *LESSONS], always=[WELCOME_PAGE, LESSON]))
+@pytest.mark.parametrize("page", sweep([WELCOME_PAGE, *LESSONS], always=CI_PAGES))
 def test_page_stands_still_on_a_slow_line_and_its_opening_lab_fits_a_phone(site, reader, page):
     command = reader.browser.execute_cdp_cmd
     command("Page.addScriptToEvaluateOnNewDocument", {"source": WATCH_SCRIPT})
@@ -117,7 +163,8 @@ def test_page_stands_still_on_a_slow_line_and_its_opening_lab_fits_a_phone(site,
         shifts = reader.run("return shifts")
         assert sum(value for value, _ in shifts) < 0.1, (size, shifts)
     may_scroll = page != WELCOME_PAGE
-    assert reader.run(UNSEEN_PARTS_SCRIPT, may_scroll) == []
+    assert reader.run(IS_SEEN + UNSEEN_PARTS_SCRIPT, may_scroll) == []
+    assert reader.run(STORY_SCRIPT) == {"resized": RESIZED_PARTS.get(page, []), "covering": []}
     assert reader.run(OVERFLOWING_SENTENCES_SCRIPT) == []
     if page == LESSON:
         check_phone_navigation(reader)
@@ -126,7 +173,21 @@ def test_page_stands_still_on_a_slow_line_and_its_opening_lab_fits_a_phone(site,
         assert reader.run(box, ".rl-story > ol")["top"] >= reader.run(box, ".rl-cli")["bottom"]
     if page == WELCOME_PAGE and (site / "zh").exists():
         reader.open(f"zh/{page}", SHORT_PHONE_SIZE)
-        assert reader.run(UNSEEN_PARTS_SCRIPT, may_scroll) == []
+        assert reader.run(IS_SEEN + UNSEEN_PARTS_SCRIPT, may_scroll) == []
+        assert reader.run(STORY_SCRIPT) == {"resized": [], "covering": []}
+
+
+@pytest.mark.parametrize("page", sweep(CI_PAGES, always=[WELCOME_PAGE]))
+def test_phone_shows_that_a_lab_has_failed_to_start(reader, page):
+    reader.open(page, SHORT_PHONE_SIZE)
+    reader.browser.execute_cdp_cmd("Network.setBlockedURLs", {"urls": ["*/alive/page*"]})
+    reader.run("document.querySelector('.rl-stage').scrollIntoView({behavior: 'instant'})")
+    reader.run("arguments[0].click()", reader.wait("return document.querySelector('.rl-primary')"))
+    status = reader.wait(
+        "return document.querySelector('.rl-status:has(.lab-alive-retry:not([hidden]))')"
+    )
+    assert "does not run here" in status.text
+    assert reader.run(f"{IS_SEEN} return isSeen(arguments[0])", status)
 
 
 def check_phone_navigation(reader):

@@ -8,7 +8,7 @@
 //   traffic.categories     -> the categories that occur, for the legend
 //   traffic.recent(time)   -> the messages that are in flight at this lab time, or just were
 //   const layer = messageLayer(onSelect);          // layer.element is an SVG group
-//   layer.draw(flights, routeOf, {isPaused, isStill, width});
+//   layer.draw(flights, routeOf, {isPaused, isStill, width, height, nodeLabels});
 //
 // A real message arrives within a millisecond, so each gets FLIGHT_SECONDS of display time, and a
 // reply waits until its request has landed. A whole election would still be over in a tenth of a
@@ -18,6 +18,7 @@ import { html, svg } from "./dom.js";
 import { columns, tr, trc } from "./translate.js";
 
 /**
+ * @typedef {import("./network-layout.js").Box} Box
  * @typedef {object} Message
  * @property {string} key
  * @property {number} time when it was sent, in lab seconds
@@ -39,6 +40,8 @@ import { columns, tr, trc } from "./translate.js";
 const FLIGHT_SECONDS = 0.6;
 const FAILURE_FLIGHTS = 1.7; // a failure stays visible after its flight
 const RECENT_SECONDS = 2.5; // of display time; longer than between two pings, or a legend would flicker
+const LABEL_ASCENT = 12; // px of a label above its baseline
+const LABEL_DESCENT = 4;
 const CUT_AT = 0.45;
 const SLOW_RATE = 0.05;
 const HOLD_SECONDS = 0.06; // of lab time, which is two flights in slow motion; also in traffic.py
@@ -133,6 +136,20 @@ function positionOf({ message: { fate }, progress }, isStill, cutAt) {
   return { share: 1 - (progress - 1) * 0.5, hasFailed: true }; // a refused request bounces back
 }
 
+/**
+ * Return the nearest baseline at which a message's label is inside the picture and covers no node's label.
+ *
+ * @type {(label: {x: number, y: number, half: number}, nodeLabels: Box[], height: number) => number}
+ */
+export function clearBaseline({ x, y, half }, nodeLabels, height) {
+  const blocked = nodeLabels
+    .filter((box) => box.width > 0 && box.x < x + half && x - half < box.x + box.width)
+    .map((box) => [box.y - LABEL_DESCENT, box.y + box.height + LABEL_ASCENT]);
+  const isClear = (/** @type {number} */ baseline) => !blocked.some(([from, to]) => from < baseline && baseline < to);
+  const edges = blocked.flat().filter((baseline) => baseline >= LABEL_ASCENT && baseline <= height - LABEL_DESCENT);
+  return [y, ...edges].filter(isClear).sort((a, b) => Math.abs(a - y) - Math.abs(b - y))[0] ?? y;
+}
+
 /** @type {() => Record<string, string>} */
 const categoryNames = () => ({
   request: trc("kind of message", "request"),
@@ -208,9 +225,9 @@ export function messageLayer(onSelect) {
   /**
    * @param {Flight[]} flights
    * @param {(message: Message) => Route | null} routeOf null leaves a message out
-   * @param {{isPaused: boolean, isStill: boolean, width: number}} options
+   * @param {{isPaused: boolean, isStill: boolean, width: number, height: number, nodeLabels: Box[]}} options
    */
-  function draw(flights, routeOf, { isPaused, isStill, width }) {
+  function draw(flights, routeOf, { isPaused, isStill, width, height, nodeLabels }) {
     const shown = new Set();
     /** @type {{x: number, y: number, half: number}[]} */
     const labels = [];
@@ -241,6 +258,7 @@ export function messageLayer(onSelect) {
       const half = columns(message.label) * 3.8 + 2;
       const isSagging = route(0.5).y > Math.max(route(0).y, route(1).y) + 8; // a node may be above it
       const box = { x: Math.min(Math.max(x, half), width - half), y: y + (isSagging ? 20 : -11), half };
+      box.y = clearBaseline({ ...box, half: half * 1.2 }, nodeLabels, height); // capitals are wider
       const isCovered = labels.some((other) => Math.abs(other.x - box.x) < other.half + half && Math.abs(other.y - box.y) < 14);
       if (!isCovered) labels.push(box);
       mark.label.setAttribute("x", String(box.x - x));

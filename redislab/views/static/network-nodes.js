@@ -1,7 +1,7 @@
 // The nodes and links of a network picture (network.js). Each is created once and then updated, so
 // focus and hover survive the animation.
 //
-//   nodeElement(name, pick) -> {element, update(node, place, now), move(point)}
+//   nodeElement(name, pick) -> {element, update(node, place, now), move(point), labelsAt(point)}
 //   linkElement(name, pick) -> {element, update(link), move(route)}
 //   routeBetween(from, to, bend, lane) -> a curve from the edge of one node to the edge of another
 
@@ -168,13 +168,16 @@ export function nodeElement(name, pick) {
   const badge = svg("g", { class: "rl-net-badge", transform: "translate(16,-15)" }, svg("circle", { r: 8.5 }), badgeShape);
   const title = svg("text", { class: "rl-net-name", lengthAdjust: "spacingAndGlyphs" });
   const status = svg("text", { class: "rl-net-status", lengthAdjust: "spacingAndGlyphs" });
-  const backings = [0, 1].map(() => svg("rect", { class: "rl-net-backing", height: LINE_HEIGHT, rx: 4 }));
+  const backings = [0, 1].map(() => svg("rect", { class: "rl-net-backing", rx: 4 }));
   element.append(
     tooltip, ...backings, svg("circle", { class: "rl-net-hit", r: RING_RADIUS + 3 }), svg("circle", { class: "rl-net-body", r: RADIUS }),
     glyph, ring, badge, title, " ", status,
   );
+  /** @type {import("./network-layout.js").Box[]} of the name and the status, relative to the node */
+  const labelBoxes = [];
   return {
     element,
+    labelsAt: (/** @type {Point} */ { x, y }) => labelBoxes.map((box) => ({ ...box, x: x + box.x, y: y + box.y })),
     /** @param {Point} point */
     move({ x, y }) {
       if (hasMoved([x, y])) element.setAttribute("transform", `translate(${x.toFixed(1)},${y.toFixed(1)})`);
@@ -213,7 +216,8 @@ export function nodeElement(name, pick) {
         text.setAttribute("y", String(top + line * LINE_HEIGHT));
         text.setAttribute("text-anchor", x ? "start" : "middle");
         const width = condense(text, fonts[line], widthMax);
-        const box = { x: x || -width / 2, y: top + line * LINE_HEIGHT - ASCENT, width };
+        const box = { x: x || -width / 2, y: top + line * LINE_HEIGHT - ASCENT, width, height: LINE_HEIGHT };
+        labelBoxes[line] = box;
         for (const [key, value] of Object.entries(box)) backings[line].setAttribute(key, String(value));
       });
       const summary = tr("{label}: {text}", { label: node.title ?? name, text: words });

@@ -269,7 +269,8 @@ export function networkPicture(stage, { pick = null, player }) {
       const end = (link.state === "cut" && crackShare(route)) || 1;
       links.get(nameOf(link))?.move((share) => route(share * end));
     }
-    messages.draw(traffic.at(player.now), routeOf, { isPaused: !player.playing, isStill: reducedMotion.matches, width });
+    const nodeLabels = [...points].flatMap(([name, point]) => nodes.get(name)?.labelsAt(point) ?? []);
+    messages.draw(traffic.at(player.now), routeOf, { isPaused: !player.playing, isStill: reducedMotion.matches, width, height: layout.height, nodeLabels });
     if (player.playing || card.isStale()) card.close();
   }
 

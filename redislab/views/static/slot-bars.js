@@ -49,12 +49,13 @@ function clientMap({ client, shares, nodes }) {
 export function slotBars() {
   const element = svg("svg", { class: "rl-slots", role: "img", style: "display: block; margin: 4px 0 1px" });
   let tones = new Map();
+  let hasClient = false; // in any frame, so that its bar has room from the start
   let drawn = "";
 
   /** @type {(state: State, width: number) => void} */
   function show(state, width) {
     const { shares, client, moving = [] } = state;
-    const key = JSON.stringify([shares, client?.table, moving, width, tones.size]);
+    const key = JSON.stringify([shares, client?.table, moving, width, tones.size, hasClient]);
     if (key === drawn) return;
     drawn = key;
     const isNarrow = width < NARROW_WIDTH;
@@ -89,7 +90,7 @@ export function slotBars() {
         ...extent(range), class: "rl-stale", y: second - 1, height: BAR_HEIGHT + 2, style: "fill: none; stroke: var(--rl-red); stroke-width: 3",
       })),
     );
-    const height = (client ? second : top) + BAR_HEIGHT + 3;
+    const height = (hasClient ? second : top) + BAR_HEIGHT + 3;
     const description = joinPhrases([
       ...shares.map(([first, last, name]) => tr("{name} serves slots {first} to {last}", { name, first, last })),
       slotsIn(shares) < SLOTS && tr("{slots} without an owner", { slots: slotCount(SLOTS - slotsIn(shares)) }),
@@ -98,7 +99,13 @@ export function slotBars() {
     for (const [name, value] of Object.entries({ viewBox: `0 0 ${width} ${height}`, width, height, "aria-label": description })) element.setAttribute(name, String(value));
   }
 
-  return { element, show, update(/** @type {{state: State}[]} */ frames) { tones = shardTones(frames); } };
+  /** @param {{state: State}[]} frames */
+  function update(frames) {
+    tones = shardTones(frames);
+    hasClient = frames.some(({ state }) => state.client);
+  }
+
+  return { element, show, update };
 }
 
 export const unservedSlots = (/** @type {State} */ { shares }) => SLOTS - slotsIn(shares);

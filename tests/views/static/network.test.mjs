@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { elementsIn, framesOf, html, load, textsIn } from "./harness.mjs";
 
 const { sidesOf, tiers, detourOf } = await load("network-layout.js");
-const { readTraffic } = await load("network-messages.js");
+const { clearBaseline, readTraffic } = await load("network-messages.js");
 const { writesTimeline } = await load("timeline.js");
 const nodes = [{ name: "c", role: "client" }, { name: "m", role: "master" }, { name: "r1", role: "replica" }, { name: "r2", role: "replica" }];
 
@@ -15,6 +15,14 @@ test("only a complete cut makes sides, and the client's side comes first", () =>
   assert.deepEqual(sides("m-r1", "m-r2"), ["c m", "r1 r2"]);
   assert.deepEqual(sides("m-r1", "m-r2", "c-m"), ["c r1 r2", "m"]);
   assert.deepEqual(sides("c-m", "c-r1", "c-r2"), ["c", "m r1 r2"]);
+});
+
+test("a message's label moves to the nearer side of a node's label, within the picture", () => {
+  const lines = [100, 115].map((y) => ({ x: 200, y, width: 50, height: 15 }));
+  const baseline = (/** @type {number} */ x, /** @type {number} */ y, height = 300) => clearBaseline({ x, y, half: 60 }, lines, height);
+  assert.deepEqual([90, 110, 125, 150].map((y) => baseline(180, y)), [90, 96, 142, 150]);
+  assert.equal(baseline(140, 110), 110);
+  assert.equal(baseline(180, 125, 135), 96);
 });
 
 test("sides stand next to each other, or above each other on a narrow screen", () => {
