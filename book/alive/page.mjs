@@ -245,6 +245,8 @@ async function live(element, view, { recording, controls }, { replacesRecording 
     const focused = document.activeElement;
     const back = make("button", { type: "button", textContent: tr("Back to the recording"), onclick: end });
     shell.offer({ button: make("span", { className: "lab-alive" }, back) });
+    // The lab's run may end before the recording's tallest step, and the buttons must not jump up.
+    drawing.style.setProperty("--rl-picture-height", element.style.getPropertyValue("--rl-picture-height"));
     box.className = "lab-living";
     element.hidden = true;
     keepPlace(drawing);

@@ -60,7 +60,7 @@ const isSeen = (part) => {
 # Return the parts of the opening lab that are cut off or covered at any of 21 moments of its run.
 # In a lesson, what is below the picture may need scrolling, except for an application's charts.
 UNSEEN_PARTS_SCRIPT = """
-const view = document.querySelector('.redislab-view');
+const view = document.querySelector('.redislab-view:not([data-act][hidden] *)');
 const find = (selector) => [...view.querySelectorAll(selector)].find((x) => x.checkVisibility());
 const slider = find('.rl-slider');
 const unseen = new Set();
@@ -83,7 +83,7 @@ return [...unseen];
 # Seek through the opening lab. Return the parts whose height changes, and the messages' labels
 # that cover a node's label.
 STORY_SCRIPT = """
-const view = document.querySelector('.redislab-view');
+const view = document.querySelector('.redislab-view:not([data-act][hidden] *)');
 const all = (selector) => [...view.querySelectorAll(selector)];
 const box = (part) => part.getBoundingClientRect();
 const overlap = (a, b) => a.left < b.right && b.left < a.right
@@ -109,16 +109,6 @@ for (const seconds of moments) {
 }
 return {resized: [...resized], covering: [...covering]};
 """
-
-# On a phone, these parts still change their height as the story adds rows to them.
-RESIZED_PARTS = {
-    "notebooks/01-measure/benchmark.html": ["rl-scroll"],
-    "notebooks/03-sentinel/how-sentinels-agree.html": ["rl-net"],
-    "notebooks/04-cluster/build-a-cluster.html": ["rl-cli"],
-    "notebooks/04-cluster/maintenance.html": ["rl-net"],
-    "notebooks/05-sharding/consistent-hashing.html": ["svg"],
-    "notebooks/08-on-call/what-to-watch.html": ["rl-net"],
-}
 
 # Return the outputs that have only short words and no columns, and still scroll sideways.
 OVERFLOWING_SENTENCES_SCRIPT = r"""
@@ -164,13 +154,19 @@ def test_page_stands_still_on_a_slow_line_and_its_opening_lab_fits_a_phone(site,
         assert sum(value for value, _ in shifts) < 0.1, (size, shifts)
     may_scroll = page != WELCOME_PAGE
     assert reader.run(IS_SEEN + UNSEEN_PARTS_SCRIPT, may_scroll) == []
-    assert reader.run(STORY_SCRIPT) == {"resized": RESIZED_PARTS.get(page, []), "covering": []}
+    assert reader.run(STORY_SCRIPT) == {"resized": [], "covering": []}
     assert reader.run(OVERFLOWING_SENTENCES_SCRIPT) == []
     if page == LESSON:
         check_phone_navigation(reader)
         reader.run("document.querySelector('.rl-story > button').click()")
         box = "return document.querySelector(arguments[0]).getBoundingClientRect()"
         assert reader.run(box, ".rl-story > ol")["top"] >= reader.run(box, ".rl-cli")["bottom"]
+    if page == WELCOME_PAGE:
+        reader.run("document.querySelector('.rl-next-act').click()")
+        reader.run("for (const _ of [1, 2]) await new Promise(requestAnimationFrame)")  # it resizes
+        assert reader.run(STORY_SCRIPT)["resized"] == []
+        # The second act's partition takes the room of the legend.
+        assert set(reader.run(IS_SEEN + UNSEEN_PARTS_SCRIPT, may_scroll)) <= {"DIV.rl-net-legend"}
     if page == WELCOME_PAGE and (site / "zh").exists():
         reader.open(f"zh/{page}", SHORT_PHONE_SIZE)
         assert reader.run(IS_SEEN + UNSEEN_PARTS_SCRIPT, may_scroll) == []

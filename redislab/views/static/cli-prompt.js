@@ -37,9 +37,10 @@ export function cliPrompt(send) {
   const choices = html("div", { class: "rl-cli-choices rl-quiet", role: "status" });
   const logButton = html("button", { type: "button", "aria-label": tr("Log of this node"), onclick: () => showLog(node.value) }, tr("Log"));
   const suggestions = html("div", { class: "rl-suggestions", role: "group", "aria-label": tr("Commands to try"), hidden: true });
+  const spacers = html("div", { class: "rl-cli-spacers" });
   const form = html("form", { onsubmit: submit }, node, input, html("button", { type: "submit", "aria-label": tr("Send the command") }, "↵"), logButton);
   const terminal = html("div", { class: "rl-terminal", onkeydown: interruptOnCtrlC }, transcript.element, form, choices);
-  const element = html("div", { class: "rl-cli", hidden: true }, terminal, suggestions);
+  const element = html("div", { class: "rl-cli", hidden: true }, terminal, html("div", { class: "rl-cli-stack" }, suggestions, spacers));
 
   // Replies push the line that is being typed down the page.
   if (typeof ResizeObserver !== "undefined") {
@@ -180,6 +181,17 @@ export function cliPrompt(send) {
     ));
   }
 
+  /**
+   * Put an invisible copy of each moment's suggestions behind the current ones, so that the tallest sets the height.
+   * @param {PromptState["timeline"]} timeline
+   */
+  function reserveSuggestions(timeline = []) {
+    spacers.replaceChildren(...timeline.filter(([, commands]) => commands.length).map(([, commands]) => html(
+      "div", { class: "rl-suggestions" }, html("span", {}, trc("before suggested commands", "Try")),
+      commands.map(([name, line]) => html("span", { class: "rl-cli-spacer" }, `${name}> ${line}`)),
+    )));
+  }
+
   /** @param {number | null} time the lab time that the picture shows; null for the present */
   function showMoment(time) {
     if (time === shownTime) return;
@@ -199,6 +211,7 @@ export function cliPrompt(send) {
     }
     const entries = state.transcript ?? [];
     showSuggestions();
+    if (hasChanged("timeline", state.timeline)) reserveSuggestions(state.timeline);
     const isFirst = !drawn.transcript;
     if (hasChanged("transcript", entries)) showTranscript(entries);
     // A list of commands invites typing, also if a button has asked for it.

@@ -36,7 +36,7 @@ export function figureCaption() {
 export function figure(stage, draw) {
   let width = 640;
   const caption = figureCaption();
-  const picture = svg("svg", { height: 0 });
+  const picture = svg("svg", { height: 0, preserveAspectRatio: "xMidYMin" });
   const legend = html("p", { class: "rl-net-legend", hidden: true });
   stage.classList.add("rl-figure");
   stage.append(caption.element, picture, legend);

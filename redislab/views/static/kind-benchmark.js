@@ -140,14 +140,15 @@ function captionOf(frames, { run }, meta) {
   return joinSentences([speed, tr("Median latency is {latency}.", { latency: ms(total.p50) })]);
 }
 
-function table(runs, meta, current) {
+// A run that is still to come has an invisible row, which keeps its room.
+function table(runs, allRuns, meta, current) {
   const head = [trc("run number", "run"), trc("benchmark", "load"), tr("requests/s"), "p50", "p95", "p99", trc("benchmark", "max"), trc("benchmark", "errors")];
-  const rows = [...runs].map(([run, states]) => {
-    const { total, errors } = states.at(-1);
+  const rows = [...allRuns].map(([run, states]) => {
+    const { total, errors } = (runs.get(run) ?? states).at(-1);
     const cells = [total.rps, total.p50, total.p95, total.p99, total.max];
     const texts = cells.map((value, at) => (at ? ms(value) : Math.round(value).toLocaleString("en-US")));
     return html(
-      "tr", { style: run === current ? "font-weight: 600" : null },
+      "tr", { style: !runs.has(run) ? "visibility: hidden" : run === current ? "font-weight: 600" : null },
       html("td", { style: `color: ${color(run)}` }, String(run + 1)),
       html("td", {}, meta.runs[run]?.label ?? ""),
       [...texts, String(errors)].map((text) => html("td", { class: "rl-number" }, text)),
@@ -180,7 +181,7 @@ export default {
         percentiles: { x: 52, y: 168, width: half, height: 76 },
         histogram: { x: wide ? 52 + half + 80 : 52, y: wide ? 168 : 300, width: half - 10, height: 76 },
       };
-      side.replaceChildren(table(runs, meta, state.run));
+      side.replaceChildren(table(runs, byRun(frames, frames.length), meta, state.run));
       return {
         parts: [
           ...throughput(boxes.throughput, runs, all, state.run),

@@ -132,10 +132,15 @@ export default {
       return { state, isFailing, isNew, narration };
     }
 
+    /** @param {ReturnType<typeof momentOf>} moment */
+    const networkOf = ({ state, isFailing, isNew }) => clusterNetwork(state, { isFailing, hasPrompt: hasPrompt && !isNew });
+
     update(first);
     return {
       /** @type {import("./player.js").Narrator} */
       captionAt: (frame, _, now) => momentOf(frame, now).narration,
+      /** @param {{time: number, state: State}} frame */
+      heightAt: (frame) => picture.heightOf(networkOf(momentOf(frame, frame.time))),
       update,
       destroy: picture.destroy,
       /** @param {number} available */
@@ -147,9 +152,10 @@ export default {
       /** @param {{time: number, state: State}} frame */
       show(frame) {
         const { now } = context.player;
-        const { state, isFailing, isNew, narration } = momentOf(frame, now);
+        const moment = momentOf(frame, now);
+        const { state, narration } = moment;
         bars.show(state, width);
-        picture.show({ ...clusterNetwork(state, { isFailing, hasPrompt: hasPrompt && !isNew }), ...narration });
+        picture.show({ ...networkOf(moment), ...narration });
         const { acknowledged = 0, failed = 0, lost = null } = state.client ?? {};
         timeline.show(now, { acknowledged, refused: failed, lost });
       },

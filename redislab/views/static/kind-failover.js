@@ -116,6 +116,8 @@ export default {
     return {
       /** @type {import("./player.js").Narrator} */
       captionAt: ({ state }, index, now) => ({ caption: introduction?.wordsAt(index, now) ?? state.words }),
+      /** @param {{time: number, state: any}} frame */
+      heightAt: ({ time, state }) => picture.heightOf(sentinelNetwork(upgrade(state), spans, time, words, home)),
       update,
       destroy() {
         sliderWatcher.disconnect();

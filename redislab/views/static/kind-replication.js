@@ -75,6 +75,8 @@ export default {
     return {
       /** @type {import("./player.js").Narrator} */
       captionAt: ({ time, state }) => withFaults(state, narrate(state, outages, time)),
+      /** @param {{time: number, state: State}} frame */
+      heightAt: ({ state }) => picture.heightOf(replicationNetwork(state, recording.frames[0].state)),
       update,
       destroy: picture.destroy,
       /** @param {number} available */

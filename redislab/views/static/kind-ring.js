@@ -395,17 +395,22 @@ export default {
       return { parts, end: y };
     }
 
-    let middle = { x: 0, y: 0 }; // of the circle, in the picture
-    function draw({ state: recorded }, _, width) {
-      const state = own.points ? imagined(recorded) : recorded;
+    function arrange(state, width) {
       const wide = width >= 560;
       const size = Math.min(wide ? width * 0.5 : width, wide ? 300 : 256);
       const left = wide ? Math.max(0, (width - size - 400) / 2) : (width - size) / 2;
-      middle = { x: left + size / 2, y: size / 2 };
       const beside = wide ? panel(state, left + size + 24, 16, width - 2 * left - size - 24) : panel(state, 0, size + 10, width);
+      return { size, left, beside, height: Math.max(size, beside.end) };
+    }
+
+    let middle = { x: 0, y: 0 }; // of the circle, in the picture
+    function draw({ state: recorded }, _, width) {
+      const state = own.points ? imagined(recorded) : recorded;
+      const { size, left, beside, height } = arrange(state, width);
+      middle = { x: left + size / 2, y: size / 2 };
       return {
         parts: [svg("g", { transform: `translate(${left},0)` }, ...circle(state, size)), ...beside.parts.filter(Boolean)],
-        height: Math.max(size, beside.end),
+        height,
         words: words(state, meta),
         caption: sentence(state, meta) || looked(state),
         legend: [
@@ -433,6 +438,7 @@ export default {
     stage.append(tools);
     return {
       captionAt: ({ state }) => ({ caption: sentence(state, meta) || looked(state) }),
+      heightAt: ({ state }, width) => arrange(state, width).height,
       show(frame, index) {
         if (frame !== last) own.points = null;
         last = frame;

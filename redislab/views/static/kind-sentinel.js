@@ -118,6 +118,7 @@ export default {
   scenario: true,
   /** @type {(stage: HTMLElement, first: Recording, context: import("./network.js").Context) => object} */
   mount(stage, first, context) {
+    const words = { timer: tr("SDOWN in"), sdown: "SDOWN", odown: "ODOWN" };
     const picture = networkPicture(stage, context);
     const timeline = writesTimeline(stage);
     let recording = first;
@@ -133,6 +134,8 @@ export default {
     return {
       /** @type {import("./player.js").Narrator} */
       captionAt: (frame, _, now) => withFaults(frame.state, narrate(stateAt(frame, recording.events, now), recording, now)),
+      /** @param {{time: number, state: State}} frame */
+      heightAt: ({ time, state }) => picture.heightOf(sentinelNetwork(state, recording.meta.writes ?? [], time, words, recording.frames[0].state.master)),
       update,
       destroy: picture.destroy,
       /** @param {number} width */
@@ -145,7 +148,6 @@ export default {
         const { now } = context.player;
         const state = stateAt(frame, recording.events, now);
         const spans = recording.meta.writes ?? [];
-        const words = { timer: tr("SDOWN in"), sdown: "SDOWN", odown: "ODOWN" };
         picture.show({ ...sentinelNetwork(state, spans, now, words, recording.frames[0].state.master), ...withFaults(frame.state, narrate(state, recording, now)) });
         timeline.show(now, writeCounts(state));
       },

@@ -5,6 +5,7 @@
 //   picture.update(recording);                        // at first, and whenever the recording grows
 //   picture.resize(width);
 //   picture.show({caption, nodes, links, cuts});      // for every frame; see Model below
+//   picture.heightOf({nodes, cuts});                  // without drawing, for a kind's `heightAt`
 //   picture.destroy();
 //
 // Nodes and links are described in network-nodes.js. They glide when their places change. `cuts`
@@ -209,6 +210,8 @@ export function networkPicture(stage, { pick = null, player }) {
   let movedAt = 0;
   let drawnAt = 0;
 
+  /** @type {(model: Omit<Model, "caption">) => Layout} */
+  const layoutOf = (each) => each.layout?.(width) ?? tiers(each.nodes, sidesOf(each.nodes, each.cuts), width);
   const nameOf = (/** @type {NetworkLink} */ { a, b }) => `${a} - ${b}`;
   /** @type {(source: string, target: string) => NetworkLink | undefined} */
   const linkBetween = (source, target) => model.links.find(({ a, b }) => (a === source && b === target) || (a === target && b === source));
@@ -305,6 +308,7 @@ export function networkPicture(stage, { pick = null, player }) {
       width = Math.max(available, WIDTH_MIN);
       points.clear();
     },
+    heightOf: (/** @type {Omit<Model, "caption">} */ each) => layoutOf(each).height,
     /** @param {Model} next */
     show(next) {
       model = next;
@@ -312,7 +316,7 @@ export function networkPicture(stage, { pick = null, player }) {
       if (Math.abs(now - drawnAt) > JUMP_SECONDS * Math.max(player.rate, 1)) points.clear();
       drawnAt = now;
       const sides = sidesOf(model.nodes, model.cuts);
-      layout = model.layout?.(width) ?? tiers(model.nodes, sides, width);
+      layout = layoutOf(model);
       model = { ...model, links: model.links.map((link) => (link.kind === "data" ? { ...link, bend: link.bend ?? detourOf(link.a, link.b, layout.places) } : link)) };
       for (const [name, value] of Object.entries({ viewBox: `0 0 ${width} ${layout.height}`, width, height: layout.height })) {
         if (canvas.getAttribute(name) !== String(value)) canvas.setAttribute(name, String(value));

@@ -98,6 +98,11 @@ export class Player {
     return this.#story;
   }
 
+  /** The first and the last frame of each step. */
+  get keyFrames() {
+    return this.story.flatMap(({ from, to }) => [from, to]).map((seconds) => this.recording.frames[this.#indexAt(seconds)]);
+  }
+
   /** Whether the simulation has to wait for the picture. A click acts on the present, so that must stay close. */
   get isBehind() {
     if (!this.playing || !this.following || !this.hasStory) return false;

@@ -16,6 +16,7 @@
 //       return {
 //         show(frame, index, player),        // draw this frame, the index-th
 //         captionAt(frame, index, now),      // optional: {caption} of any moment, which sets the pace
+//         heightAt(frame, width),            // optional: the picture's height, if that varies (CSS px)
 //         resize(width),                     // optional: the stage is now so wide (CSS px)
 //         update(recording),                 // optional: frames or meta were added
 //         receive(message),                  // optional: Python sent something (live only)
@@ -162,7 +163,14 @@ export async function mount(element, recording, context = {}) {
   player.narrator = drawing.captionAt ?? null;
   shell.update();
   let width = stage.clientWidth; // of before: what is drawn may bring a scroll bar
-  drawing.resize?.(width);
+  function resize() {
+    drawing.resize?.(width);
+    if (!drawing.heightAt || !width) return;
+    // The picture keeps the room of its tallest step, so that the buttons below it stay in place.
+    const heights = player.keyFrames.map((frame) => drawing.heightAt(frame, width));
+    element.style.setProperty("--rl-picture-height", `${Math.max(0, ...heights)}px`);
+  }
+  resize();
   const opensAtEnd = !kind.player || kind.still === "last" || RESULT_KINDS.includes(recording.kind);
   player.seek(live && !context.opensRewound ? player.last : recording.meta.open ?? (opensAtEnd ? player.last : 0));
   if (recording.meta.plays && !live) playOnce(element, player);
@@ -171,7 +179,7 @@ export async function mount(element, recording, context = {}) {
   const watcher = new ResizeObserver(() => {
     if (stage.clientWidth === width) return;
     width = stage.clientWidth;
-    drawing.resize?.(width);
+    resize();
     player.onchange();
   });
   watcher.observe(stage);
