@@ -75,7 +75,8 @@ def test_incident_ends_with_a_short_queue(capsys):
 
 @pytest.mark.end_to_end
 def test_testing_lab_loses_its_master():
-    assert "The master dies." in captions(test_your_code.opening_lab(seed=1))
+    story = captions(test_your_code.opening_lab(seed=1))
+    assert "redis-1 is down. redis-2 is the new master." in story.partition("The master dies.")[2]
 
 
 def test_eight_seeds_miss_a_bug_of_one_in_four_a_tenth_of_the_time():

@@ -17,6 +17,7 @@ def test_shops_queue_grows_without_a_cache_and_is_gone_with_one():
     assert 0 < slow[0]["database"]["queued"] < slow[-1]["database"]["queued"]
     assert {state["database"]["queued"] for state in fast} == {0}
     assert fast[-1]["hit_rate"] > 0.95
+    assert not any("Play" in state["caption"] for state in states)  # they show while it plays
 
 
 def suggested_replies(view):

@@ -15,6 +15,7 @@ from tests.views.attached_claims import ATTACHED
 from tests.views.change_claims import CHANGES
 from tests.views.incident_claims import INCIDENT
 from tests.views.lab_facts import Facts
+from tests.views.lock_claims import LOCKS
 from tests.views.resharding_claims import RESHARDING
 
 NODE = r"((?:redis|cache|sentinel|proxy|worker)-[\w-]+)"
@@ -425,25 +426,6 @@ PARTITION = {
         and any(len(f.peers(each.name)) == count for each in f.sentinels)
     ),
     "(?:no reply from|lost sight of) @": lambda f, name: any(name in each for each in f.lab.cuts),
-}
-
-LOCKS = {
-    "(?:Two|Three) holders: (.*?) each believe": lambda f, names: (
-        re.findall(NODE, names) == [each.name for each in f.watch.workers.holders]
-    ),
-    "Two holders": lambda f: len(f.watch.workers.holders) == 2,
-    "Nobody tells @": lambda f, name: f.watch.workers.members[name].hold,
-    "@ is frozen and doesn't know": lambda f, name: f.watch.workers.members[name].hold,
-    "workers take turns": lambda f: len(f.watch.workers.holders) <= 1,
-    "Nobody is working": lambda f: not f.watch.workers.holders,
-    'the key says "@': lambda f, name: any(x.worker in name for x in f.watch.workers.holds),
-    "^@ [^.]*\\. (There were two|The lock didn't)": lambda f, name, news: any(
-        (each.node, each.kind) == (name, "refused" if "two" in news else "overwrite")
-        for each in f.watch.workers.events
-    ),
-    "counter stays too low": lambda f: (
-        f.watch.workers.row.value < sum(x.outcome == "written" for x in f.watch.workers.holds)
-    ),
 }
 
 RING = {

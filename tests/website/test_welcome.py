@@ -270,3 +270,21 @@ def test_contents_column_has_room_for_words_and_no_scrollbar(reader, size):
     """)
     assert scrollbar == 0
     assert letters >= 20
+
+
+def test_second_act_keeps_its_legend_and_its_verdict_clear_on_a_phone(page):
+    page.open(WELCOME_PAGE, (390, 664))
+    page.wait("return document.querySelector('.rl-next-act')")
+    page.run("document.querySelector('.rl-next-act').click()")
+    act = "const one = (name) => document.querySelector(`[data-act]:not([hidden]) ${name}`);"
+    page.wait(f"{act} return one('.rl-net-legend span')")
+    gaps = page.run(f"""{act}
+        const box = (name) => one(name).getBoundingClientRect();
+        const legendGap = box('.rl-buttons').top - box('.rl-net-legend span').bottom;
+        one('.rl-play').dispatchEvent(new KeyboardEvent('keydown', {{key: 'End', bubbles: true}}));
+        one('.rl-net-slow').hidden = false;
+        const text = new Range();
+        text.selectNodeContents(one('.rl-net-caption'));
+        return [legendGap, box('.rl-net-slow').top - text.getBoundingClientRect().bottom];
+    """)
+    assert min(gaps) > 0, gaps

@@ -35,7 +35,7 @@ def opening_view(seed: int) -> ApplicationView:
         database=Database(workers=4, latency=0.16),
     )
     watch = view.watch
-    watch.say(tr("Press Play to watch a shop that asks its database for every product."))
+    watch.say(tr("This shop uses no cache yet, so it asks its database for every product."))
     watch.run_for(1.5)
     view.open_at(lab.now - 0.5)
     watch.say(tr("The database can't keep up, so a queue forms and users wait."), verdict="bad")

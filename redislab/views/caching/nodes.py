@@ -37,6 +37,7 @@ class CacheNode:
         keys: The number of keys, or None if it is unknown.
         hits: The lookups that found their key, since the first poll.
         misses: The lookups that did not.
+        replaces: The name of the master that a promoted replica used to follow, or "".
     """
 
     name: str
@@ -45,6 +46,7 @@ class CacheNode:
     keys: int | None = 0
     hits: int = 0
     misses: int = 0
+    replaces: str = ""
 
 
 def counter_increase(before: int, now: int) -> int:
@@ -156,6 +158,7 @@ class NodeMonitor:
         node.misses += counter_increase(before["keyspace_misses"], info["keyspace_misses"])
         node.keys = keys_in(info)
         node.role = "replica" if info["role"] == "slave" else "master"
+        node.replaces = (node.follows or node.replaces) if node.role == "master" else ""
         master = info.get("master_host"), info.get("master_port")
         names = (name for name, each in self._lab.nodes.items() if (each.host, each.port) == master)
         node.follows = next(names, "")

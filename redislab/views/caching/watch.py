@@ -15,7 +15,7 @@ from redislab.caching.application import Application
 from redislab.caching.database import Database
 from redislab.caching.strategies import DEFAULT_TTL, strategy
 from redislab.caching.workload import Workload
-from redislab.i18n import tr, tr_label, tr_noop, trc
+from redislab.i18n import join_sentences, tr, tr_label, tr_noop, trc
 from redislab.i18n.records import tr_record
 from redislab.labs.core.lab import Lab
 from redislab.labs.core.network import NetworkLab
@@ -366,7 +366,12 @@ class ApplicationWatch(ScriptedLabWatch):
         for node in nodes:
             name = node["name"]
             if node["state"] in _NODE_PROBLEMS:
-                return tr(_NODE_PROBLEMS[node["state"]], node=name)
+                promotions = [
+                    tr("{master} is the new master.", master=each["name"])
+                    for each in nodes
+                    if (each.get("replaces"), each["state"]) == (name, "running")
+                ]
+                return join_sentences([tr(_NODE_PROBLEMS[node["state"]], node=name), *promotions])
             if (CLIENT, name) in self._cuts:
                 return tr("The application is cut off from {node}.", node=name)
         return ""

@@ -13,6 +13,7 @@ from redislab.worlds.base import CLIENT, Event
 
 _FAULTS = frozenset({"kill", "stop", "crash", "pause", "cut", "partition", "delay"})
 _IN_FLIGHT_MAX = 2  # writes that may be acknowledged while a snapshot is taken
+_RECONNECT_SECONDS = 0.5  # a client that takes longer to find the new master has its own problem
 
 
 @dataclass(frozen=True)
@@ -235,6 +236,12 @@ def _steady_caption(moment: Moment) -> str:
         return tr("{master} is the master, but the client is cut off from it.", master=master)
     if moment.refusal:
         return join_sentences([tr("{master} is the master.", master=master), moment.refusal])
+    if demoted := _just_demoted(moment):
+        return tr(
+            "{old} is a replica now, so it replaces its own data with {master}'s.",
+            old=demoted,
+            master=master,
+        )
     if spans and moment.writes_to != master:
         if all(is_cut(now, CLIENT, each.name) for each in now.sentinels if each.up):
             return tr(
@@ -249,12 +256,6 @@ def _steady_caption(moment: Moment) -> str:
     before = next((each for each in reversed(spans[:-1]) if each.node), None)
     # The check of the writes ends the story of an interruption.
     if before is not None and before.node != master and moment.is_check_due:
-        if _is_following(now, before.node):
-            return tr(
-                "{old} is a replica now, so it replaces its own data with {master}'s.",
-                old=before.node,
-                master=master,
-            )
         return tr(
             "{master} is the new master. The client writes again, after {seconds:.1f} seconds.",
             master=master,
@@ -267,6 +268,18 @@ def _steady_caption(moment: Moment) -> str:
         )
     copies = _copies_sentence(len(_copying(now)))
     return join_sentences([tr("{master} is the master.", master=master), copies])
+
+
+def _just_demoted(moment: Moment) -> str:
+    """Return the client's previous master while its demotion is the news, or else ""."""
+    now = moment.snapshot
+    has_moved = moment.writes_to == now.master_name
+    spans = moment.spans[:-1] if has_moved else moment.spans
+    before = next((each for each in reversed(spans) if each.node), None)
+    if before is None or not _is_following(now, before.node):
+        return ""
+    is_news = moment.is_check_due if has_moved else now.time - before.until < _RECONNECT_SECONDS
+    return before.node if is_news else ""
 
 
 def _copies_sentence(replicas: int) -> str:

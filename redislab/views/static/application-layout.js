@@ -42,10 +42,11 @@ export function applicationLayout(names, width, sentinelCount = 0) {
     const x = width * (isNarrow ? 0.46 : 0.56);
     places.set(names[0], { x, y: 34, label: "right", room: width - x - 32 });
   } else {
-    const rowLength = Math.max(...rows.map((row) => row.length));
-    const pitch = Math.min(180, width / rowLength);
-    const left = Math.min(Math.max(width * 0.42 - (pitch * rowLength) / 2, 0), width - pitch * rowLength);
     rows.toReversed().forEach((members, row) => members.forEach((name, column) => {
+      // Servers have longer labels than Sentinels, so they don't share their columns.
+      const rowLength = names.indexOf(name) < split ? rows[0].length : members.length;
+      const pitch = Math.min(180, width / rowLength);
+      const left = Math.min(Math.max(width * 0.42 - (pitch * rowLength) / 2, 0), width - pitch * rowLength);
       places.set(name, { x: left + (column + 0.5) * pitch, y: 64 + row * ROW_HEIGHT, label: "above", room: pitch * 0.86 });
     }));
   }

@@ -2,7 +2,7 @@
 // in locks-model.js. `meta.holds` has a row [worker, start, end or null, whether it overlaps another] for each job.
 
 import { html, setText, svg, useStyle } from "./dom.js";
-import { lockCaption, lockLayout, lockNetwork } from "./locks-model.js";
+import { lockCaption, lockLayout, lockNetwork, withNewestKey } from "./locks-model.js";
 import { networkPicture } from "./network.js";
 import { writesTimeline } from "./timeline.js";
 import { tr, trc, trn } from "./translate.js";
@@ -89,7 +89,7 @@ export default {
     update(first);
     return {
       /** @type {import("./player.js").Narrator} */
-      captionAt: ({ time, state }) => lockCaption(state, recording.events, time),
+      captionAt: ({ time, state }) => lockCaption(state, recording.events, time, recording.frames),
       update,
       destroy: picture.destroy,
       /** @param {number} width */
@@ -100,8 +100,9 @@ export default {
       /** @param {{time: number, state: State}} frame */
       show({ time, state }) {
         const { now } = context.player;
+        const { ttl } = recording.meta;
         picture.show({
-          ...lockNetwork(state, recording.meta.ttl, now), ...lockCaption(state, recording.events, time),
+          ...lockNetwork(withNewestKey({ time, state }, ttl), ttl, now), ...lockCaption(state, recording.events, time, recording.frames),
           layout: (width) => lockLayout(state, width),
         });
         timeline.show(now, { acknowledged: 0, refused: 0, lost: null }); // hides the timeline's own counts

@@ -9,6 +9,7 @@ import { joinList, joinSentences, tr, trc } from "./translate.js";
  * @typedef {{name: string, state: string, is_master?: boolean, owner?: string | null, expires?: number | null}} Server
  * @typedef {{workers: Worker[], servers: Server[], master: string, value: number, token: number | null,
  *   acknowledged: number, refused: number, cuts: string[][], delays: any[][]}} State
+ * @typedef {{time: number, state: State}} Frame
  * @typedef {{time: number, node: string, kind: string, detail: string}} LabEvent
  * @typedef {import("./network-nodes.js").NetworkNode} NetworkNode
  * @typedef {import("./network-nodes.js").NetworkLink} NetworkLink
@@ -16,8 +17,9 @@ import { joinList, joinSentences, tr, trc } from "./translate.js";
 
 const WORKER_GLYPH = "M-9,-8h18v12h-18zM-12,8.5h24";
 const TABLE_GLYPH = "M-10,-9h20v18h-20zM-10,-3h20M-10,3h20M-3,-3v12";
-const NEWS_SECONDS = 2; // how long the caption dwells on a damaging or refused write
+const NEWS_SECONDS = 2; // how long the caption dwells on a failover, or a damaging or refused write
 const POLL_LAG_SECONDS = 0.15; // a frame can show a new holder before it shows the key
+const POLL_SECONDS = 0.052; // as in locks.py, plus a round trip
 const NARROW_WIDTH = 560;
 
 /** @type {(state: string) => NetworkNode["state"]} */
@@ -31,6 +33,14 @@ function ownerOn(server, now) {
 
 /** @type {(worker: Worker, owner: string, now: number) => boolean} Whether a worker wrongly believes that it holds the lock. */
 const isStale = ({ name, holds, since = 0 }, owner, now) => holds && owner !== name && now - since > POLL_LAG_SECONDS;
+
+/** @type {(frame: Frame, ttl: number) => State} Add the key that a worker has set since the master was last polled. */
+export function withNewestKey({ time, state }, ttl) {
+  const holder = state.workers.find(({ holds, since = 0 }) => holds && time - since < POLL_SECONDS);
+  if (!holder || state.delays.length) return state; // a delayed OK says nothing about the key now
+  const key = { owner: holder.name, expires: (holder.since ?? 0) + ttl };
+  return { ...state, servers: state.servers.map((each) => (each.name === state.master && each.is_master ? { ...each, ...key } : each)) };
+}
 
 /** @type {(state: State, width: number) => import("./network-layout.js").Layout} Workers on top; the database and Redis below. */
 export function lockLayout({ workers, servers }, width) {
@@ -93,15 +103,17 @@ export function lockNetwork(state, ttl, now) {
   };
 }
 
-/** @type {(state: State, now: number) => string} Who believes what, at this moment. */
-function situation({ workers, servers, master }, now) {
+/** @type {(state: State, past: LabEvent[], now: number) => string} Who believes what; "" while the workers take turns. */
+function trouble({ workers, servers, master }, past, now) {
   const server = servers.find(({ name }) => name === master);
   const owner = ownerOn(server, now);
   const holders = workers.filter(({ holds }) => holds);
   const stale = holders.find((worker) => isStale(worker, owner, now));
   // The others go on taking turns, which is all one step of the story.
   if (stale?.state === "paused" && server?.state === "running") {
-    return tr("The key is gone, but {worker} is frozen and doesn't know. Whoever takes the lock now is a second holder.", { worker: stale.name });
+    return past.some(({ time, node, kind }) => kind === "acquire" && node !== stale.name && time > (stale.since ?? 0))
+      ? tr("Another worker took the lock and became a second holder. {worker} is frozen and doesn't know that its own key is gone.", { worker: stale.name })
+      : tr("The key is gone, but {worker} is frozen and doesn't know. Whoever takes the lock now is a second holder.", { worker: stale.name });
   }
   if (holders.length > 1) {
     const names = { workers: joinList(holders.map(({ name }) => name)) };
@@ -116,15 +128,43 @@ function situation({ workers, servers, master }, now) {
   const isChangingHands = (server.expires ?? 0) - now > 0 && workers.some(({ name, state }) => name === owner && state === "running");
   return owner && !holder && !isChangingHands
     ? tr("Nobody is working, and the key says \"{owner}\". The others have to wait until it's gone.", { owner })
-    : tr("The workers take turns. Whoever gets the lock with SET NX adds one to the counter, and releases it.");
+    : "";
 }
 
-/** @type {(state: State, events: LabEvent[], now: number) => Pick<import("./network.js").Model, "caption" | "verdict">} */
-export function lockCaption(state, events, now) {
-  const news = events.findLast(({ time, kind }) => time <= now && time > now - NEWS_SECONDS && (kind === "overwrite" || kind === "refused"));
-  if (!news) return { caption: situation(state, now) };
+/** @type {(failover: LabEvent, frames: Frame[]) => string} What a failover did to the lock. */
+function failoverOutcome({ time, node }, frames) {
+  const states = frames.filter((frame) => frame.time >= time).map(({ state }) => state);
+  const holders = states[0].workers.filter(({ holds, since = 0 }) => holds && since <= time);
+  const [holder] = holders.toSorted((a, b) => (b.since ?? 0) - (a.since ?? 0));
+  if (!holder) return tr("No worker held the lock just then, so none could lose it.");
+  // The key can be newer than the last poll before the failover, or gone by the first one after it.
+  const polls = states.map(({ servers }) => servers.find(({ name }) => name === node));
+  const copy = [polls[0], polls.find((poll) => poll?.is_master)].findLast((poll) => ownerOn(poll, time) === holder.name);
+  const original = states[0].servers.find(({ name, owner }) => name !== node && owner?.startsWith(holder.name));
+  return copy && copy.owner === (original ?? copy).owner
+    ? tr("It already had a copy of {worker}'s key, so the lock survived.", { worker: holder.name })
+    : tr("It had no copy of {worker}'s key, so that lock was lost.", { worker: holder.name });
+}
+
+/** @type {(state: State, events: LabEvent[], now: number, frames: Frame[]) => Pick<import("./network.js").Model, "caption" | "verdict">} */
+export function lockCaption(state, events, now, frames) {
+  const past = events.filter(({ time }) => time <= now);
+  const isMaster = (/** @type {string} */ node) =>
+    node === state.master && state.servers.some((each) => each.name === node && each.is_master && each.state === "running");
+  const news = past.findLast(({ time, node, kind }) =>
+    time > now - NEWS_SECONDS && (kind === "overwrite" || kind === "refused" || (kind === "failover" && isMaster(node))));
+  const problem = trouble(state, past, now);
+  if (!news) return { caption: problem || tr("The workers take turns. Whoever gets the lock with SET NX adds one to the counter, and releases it.") };
+  if (news.kind === "failover") {
+    return { caption: joinSentences([tr("{master} is the new master.", { master: news.node }), problem || failoverOutcome(news, frames)]) };
+  }
   const values = { worker: news.node, action: news.detail };
-  return news.kind === "refused"
-    ? { caption: tr("{worker} {action}. There were two holders, but the database turned the old one away.", values), verdict: "good" }
-    : { caption: tr("{worker} {action}. The lock didn't protect the data: the workers carry on, but the counter stays too low.", values), verdict: "bad" };
+  if (news.kind === "refused") {
+    return { caption: tr("{worker} {action}. There were two holders, but the database turned the old one away.", values), verdict: "good" };
+  }
+  const isOutdated = past.some(({ time, kind }) => kind === "write" && time > news.time);
+  const caption = isOutdated && frames.some(({ time }) => time >= news.time && time < now) // an earlier frame has told it
+    ? tr("The workers carry on, but after that lost update the counter stays too low.")
+    : tr("{worker} {action}. The lock didn't protect the data.", values);
+  return { caption, verdict: "bad" };
 }

@@ -174,11 +174,10 @@ export class Player {
     this.seek(this.index + frames);
   }
 
-  /** @param {1 | -1} direction to the next or the previous caption; without captions, by a frame */
+  /** @param {1 | -1} direction to the start of the next or the previous caption, or else to that end; without captions, by a frame */
   stepCaption(direction) {
     const target = this.story[this.stepIndex + direction];
-    // The last caption is shown with the last frame, so that no further step repeats it.
-    if (target && target !== this.story.at(-1)) {
+    if (target) {
       this.pause();
       this.seekTime(target.from);
     } else this.step(this.hasStory ? direction * Infinity : direction);

@@ -102,6 +102,19 @@ def test_a_later_cut_does_not_bring_back_the_failovers_caption(partition, host, 
     assert words in view.recording.frames[-1].state["words"]
 
 
+@pytest.mark.end_to_end
+def test_demotion_is_told_before_the_client_has_found_the_new_master(partition):
+    waiting = [each.time for each in partition.frames if "Watch its keys" in each.state["words"]]
+    view = resume_recording(partition)
+    view.take({"type": "fork", "time": waiting[-1]})
+    for _ in range(40):
+        view.lab.run_for(0.01)
+        view.watch.sample()
+    *_, before, after = captions_of(view.recording)
+    assert "Watch its keys" in before
+    assert "replaces its own data" in after
+
+
 def test_acting_in_the_past_forks_from_there(crash):
     view = resume_recording(crash)
     assert view.describe_controls()["forks"]

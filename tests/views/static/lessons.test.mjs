@@ -85,7 +85,7 @@ test("the database shows its busy workers and its queue", async () => {
   assert.equal(elementsIn(picture, "circle").filter(({ attributes }) => /busy/.test(attributes.class)).length, 3);
 });
 
-const { lockNetwork, lockCaption } = await load("locks-model.js");
+const { lockNetwork, lockCaption, withNewestKey } = await load("locks-model.js");
 /** @type {(changes?: any) => any} */
 const lockOf = (changes) => ({
   master: "m", value: 7, acknowledged: 9, token: null, cuts: [], delays: [],
@@ -98,6 +98,7 @@ test("a lock's holder is stale from the moment its key expires", () => {
   assert.match(lockCaption(lockOf(), [], 1).caption, /^The workers take turns/);
   assert.match(lockCaption(frozen, [], 4.9).caption, /TTL keeps draining/);
   assert.match(lockCaption(frozen, [], 5).caption, /^The key is gone/);
+  assert.match(lockCaption(frozen, [event(5.1, "worker-2", "acquire")], 5.1).caption, /became a second holder/);
   assert.match(lockCaption(lockOf({ "worker-2": { holds: true } }), [], 1).caption, /^Two holders.* Nobody tells worker-2/);
   assert.match(lockCaption(lockOf({ "worker-1": { holds: false, state: "killed" } }), [], 1).caption, /the key says "worker-1"/);
   const network = lockNetwork(frozen, 3, 4);
@@ -105,10 +106,29 @@ test("a lock's holder is stale from the moment its key expires", () => {
   assert.deepEqual([network.nodes[2].timer.since, network.nodes[4].tone], [2, "red"]);
 });
 
+test("the master shows a new holder's key before the next poll", () => {
+  const state = lockOf({ "worker-1": { holds: false }, "worker-2": { holds: true, since: 6 } });
+  assert.deepEqual([6.03, 6.1].map((time) => statuses(lockNetwork(withNewestKey({ time, state }, 2), 2, time)).m), ["worker-2,", "no lock"]);
+});
+
+test("a failover's caption names the new master, and says what became of the lock", () => {
+  /** @type {(owner: string | null, holds?: boolean) => string} */
+  function captionWith(owner, holds = true) {
+    const state = { ...lockOf({ "worker-1": { holds } }), master: "r" };
+    Object.assign(state.servers[1], { is_master: true, owner, expires: 5 });
+    return lockCaption(state, [event(1, "r", "failover")], 2, [{ time: 1, state }]).caption;
+  }
+  assert.match(captionWith("worker-1:42"), /^r is the new master.* worker-1's key, so the lock survived/);
+  for (const owner of [null, "worker-1:41"]) assert.match(captionWith(owner), /that lock was lost/);
+  assert.match(captionWith(null, false), /No worker held the lock/);
+});
+
 test("an overwrite is news for two seconds", () => {
   const events = [event(1, "worker-1", "overwrite", "wrote 7"), event(4, "worker-1", "refused")];
   assert.deepEqual([0.9, 1, 2.9, 3, 4].map((now) => lockCaption(lockOf(), events, now).verdict), [undefined, "bad", "bad", undefined, "good"]);
-  assert.match(lockCaption(lockOf(), events, 1).caption, /the counter stays too low/);
+  const [before, after] = [1, 2].map((now) => lockCaption(lockOf(), [events[0], event(2, "worker-2", "write")], now, [{ time: 1 }]).caption);
+  assert.match(before, /^worker-1 wrote 7/);
+  assert.match(after, /^The workers carry on.* the counter stays too low/);
   assert.deepEqual(lockCaption({ ...lockOf(), acknowledged: 10, value: 8 }, events, 2), lockCaption(lockOf(), events, 1));
 });
 
@@ -176,6 +196,7 @@ test("an application's Sentinels share a row with its servers only if all of the
     return names.filter((name) => places.get(name).y === places.get("s3").y);
   };
   assert.deepEqual([topRow(334), topRow(900)], [["s1", "s2", "s3"], names]);
+  assert.ok(applicationLayout(names, 334, 3).places.get("r2").room > 6.3 * "replica · 1,000 keys".length);
 });
 
 test("a typed command is encoded with its lengths in bytes", async () => {

@@ -130,14 +130,14 @@ test("a lab in real time shows its present", async (context) => {
   assert.equal(word(), "done");
 });
 
-test("the step buttons move by caption, and show the last one at the end", async (context) => {
+test("the step buttons stop where each caption begins, and then at the end", async (context) => {
   const { el, player } = await open(context, "replay");
   const [back, , forward] = elementsIn(withClass(el, "rl-buttons"), "button");
   const press = (/** @type {any} */ button) => {
     button.listeners.click();
     return player.index;
   };
-  assert.deepEqual([forward, forward, forward, back, back, back].map(press), [3, 4, 9, 4, 3, 0]);
+  assert.deepEqual([forward, forward, forward, forward, back, back, back].map(press), [3, 4, 6, 9, 4, 3, 0]);
 });
 
 test("a story is unfinished until its end, where a button that needs the ending goes first", async (context) => {

@@ -1,0 +1,25 @@
+"""The claims of the lock lab, checked against its workers (see `caption_claims.py`)."""
+
+import re
+
+LOCKS = {
+    "(?:Two|Three) holders: (.*?) each believe": lambda f, names: (
+        re.findall(r"worker-\d", names) == [each.name for each in f.watch.workers.holders]
+    ),
+    "Two holders": lambda f: len(f.watch.workers.holders) == 2,
+    "Nobody tells @": lambda f, name: f.watch.workers.members[name].hold,
+    "@ is frozen and doesn't know": lambda f, name: f.watch.workers.members[name].hold,
+    "workers take turns": lambda f: len(f.watch.workers.holders) <= 1,
+    "became a second holder\\. @": lambda f, name: f.watch.workers.holds[-1].worker != name,
+    "@ is the new master": lambda f, name: f.watch.workers.servers == [name],
+    "copy of @'s key": lambda f, name: any(x.worker == name for x in f.watch.workers.holds),
+    "Nobody is working": lambda f: not f.watch.workers.holders,
+    'the key says "@': lambda f, name: any(x.worker in name for x in f.watch.workers.holds),
+    "^@ [^.]*\\. (There were two|The lock didn't)": lambda f, name, news: any(
+        (each.node, each.kind) == (name, "refused" if "two" in news else "overwrite")
+        for each in f.watch.workers.events
+    ),
+    "counter stays too low": lambda f: (
+        f.watch.workers.row.value < sum(x.outcome == "written" for x in f.watch.workers.holds)
+    ),
+}
