@@ -49,9 +49,9 @@ _PROGRAM_OUTPUT = re.compile(
     r"""
       \(error\)  # Redis's error replies
     | (?<![A-Z])(ERR|WRONG[A-Z]+|MISCONF|NOREPLICAS|READONLY|CLUSTERDOWN|MASTERDOWN|OOM)\ [A-Za-z]
-    | keys\ in\ the\ keyspace | hot\ key\ found  # redis-cli
+    | keys\ in\ the\ keyspace | hot\ key\ found | \(avg\ len\ \d | of\ keys,\ avg\ size  # redis-cli
     | \w(Error|Exception):  # Python
-    | =\ FAILURES\ = | --redislab-seed=  # pytest
+    | =\ FAILURES\ = | --redislab-seed= | ^Failed\ with\ seed\ \d | ^assert\ not\ failed,  # pytest
     | Starting\ a\ failover\ election  # Redis's log
     """,
     re.VERBOSE,
