@@ -13,6 +13,8 @@ pytestmark = pytest.mark.browser
 
 LESSONS = lessons(ROOT)
 WITH_AND_WITHOUT_PLAYER = [x for x in LESSONS if x.path.stem in {"manual-failover", "which-mode"}]
+TALLEST = {"benchmark", "automatic-failover", "how-sentinels-agree", "locks"}
+CI_LESSONS = WITH_AND_WITHOUT_PLAYER + [x for x in LESSONS if x.path.stem in TALLEST]
 SMALL_LAPTOP_SIZE = (1280, 800)
 SMALL_PHONE_SIZE = (390, 800)
 LESSON_WITHOUT_PLAYER = "notebooks/06-choosing/which-mode"  # it opens with a form
@@ -79,7 +81,7 @@ def slide_number(reader):
 
 
 @pytest.mark.parametrize(
-    "lesson", sweep(LESSONS, always=WITH_AND_WITHOUT_PLAYER), ids=lambda lesson: lesson.name
+    "lesson", sweep(LESSONS, always=CI_LESSONS), ids=lambda lesson: lesson.name
 )
 def test_lesson_works_on_screen_as_slides_and_on_paper(reader, site, labs, lesson):
     """One test, because loading the page takes longer than all of the checks."""
