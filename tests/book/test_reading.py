@@ -13,6 +13,7 @@ LESSONS = [f"{lesson.name}.html" for lesson in lessons(ROOT)]
 TIMED_LESSONS = [f"{lesson.name}.html" for lesson in lessons(ROOT) if lesson.minutes is not None]
 SAMPLE_LESSON = "notebooks/03-sentinel/automatic-failover.html"
 CHART_LESSON = "notebooks/03-sentinel/clients-and-passwords.html"  # the sample has no plotly chart
+FIRST_LESSON = "notebooks/01-measure/meet-redis.html"  # its first two frames have the same time
 PAGE_HEIGHT_MAX = 20_000  # a lesson's height in laptop pixels; more is too long for one sitting
 
 
@@ -101,7 +102,7 @@ return [...document.querySelectorAll("button, a[href], input, select, summary")]
 """Returns the controls that have no accessible name for screen readers."""
 
 
-@pytest.mark.parametrize("page", sweep(LESSONS, always=[SAMPLE_LESSON]))
+@pytest.mark.parametrize("page", sweep(LESSONS, always=[SAMPLE_LESSON, FIRST_LESSON]))
 def test_replays_play_pause_change_speed_and_seek(reader, page):
     reader.open(page)
     reader.run("document.querySelectorAll('.lab-cover button').forEach((one) => one.click())")

@@ -95,7 +95,7 @@ export function onKey(event, player) {
   const pressing = target.matches("button, a, summary") && (event.key === " " || event.key === "Enter");
   if (typing || pressing) return;
   // The slider is for fine control, so its arrow keys move by a frame.
-  const step = (direction) => (target.matches(".rl-slider") ? player.step(direction) : player.stepCaption(direction));
+  const step = (direction) => (target.matches(".rl-slider") ? player.stepTime(direction) : player.stepCaption(direction));
   const actions = {
     " ": () => player.toggle(),
     k: () => player.toggle(),

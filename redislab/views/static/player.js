@@ -174,6 +174,13 @@ export class Player {
     this.seek(this.index + frames);
   }
 
+  /** @param {1 | -1} direction to the nearest frame at another time, since one at the same time wouldn't move the slider */
+  stepTime(direction) {
+    let frames = direction;
+    while (Math.abs(this.times[this.index + frames] - this.times[this.index]) < 1e-9) frames += direction;
+    this.step(frames);
+  }
+
   /** @param {1 | -1} direction to the start of the next or the previous caption, or else to that end; without captions, by a frame */
   stepCaption(direction) {
     const target = this.story[this.stepIndex + direction];
