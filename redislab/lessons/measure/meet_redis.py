@@ -68,6 +68,7 @@ def types_prompt(seed: int) -> ServerView:
     lab.cli("RPUSH jobs email invoice")
     lab.cli("SADD visitors ada bob cy")
     lab.cli("ZADD scores 30 ada 50 bob 40 cy")
+    lab.run_for(0.1)  # let that connection close, or the first frame counts its memory
     commands = ("KEYS *", "TYPE jobs", "LRANGE jobs 0 -1", "HGETALL user:1", "SMEMBERS visitors")
     view = _prompt(lab, *commands)
     view.feature("kill -9", "restart")
