@@ -52,6 +52,12 @@ def replication_view(kind, keep, seed):
     return view
 
 
+def stale_read_meter(keep, seed):
+    view = StaleReadMeter(keep(ReplicationLab(seed=seed, replicas=1)), seconds=0.2)
+    view.measure(0.01)  # until then it has no caption, and random moves may never measure
+    return view
+
+
 def failover_view(keep, seed):
     lab = keep(SentinelLab(seed=seed, **FAST_FAILOVER))
     lab.writer(rate=5)
@@ -146,9 +152,7 @@ VIEW_FACTORIES = {
     ),
     TopologyView: lambda keep, seed: replication_view(TopologyView, keep, seed),
     BacklogView: lambda keep, seed: replication_view(BacklogView, keep, seed),
-    StaleReadMeter: lambda keep, seed: StaleReadMeter(
-        keep(ReplicationLab(seed=seed, replicas=1)), seconds=0.2
-    ),
+    StaleReadMeter: stale_read_meter,
     ManualFailoverView: lambda keep, seed: manual_failover_view(ManualFailoverView, keep, seed),
     Drill: lambda keep, seed: manual_failover_view(Drill, keep, seed + 1000),
     SentinelView: lambda keep, seed: keep(SentinelLab(seed=seed, **FAST_FAILOVER)).view(),
