@@ -33,6 +33,12 @@ def test_suggested_key_expires_after_a_reader_takes_the_prompt_over():
         assert lab.cli("TTL code") == "(integer) -2"
 
 
+def test_prompt_opens_without_the_clients_of_its_setup():
+    view = meet_redis.types_prompt(SEED)
+    with view.watch.lab:
+        assert view.recording.frames[0].state["clients"] == 0
+
+
 def test_prompt_has_a_key_of_each_type_until_its_server_crashes():
     view = resume_recording(meet_redis.types_prompt(SEED).recording)
     with view.watch.lab as lab:
