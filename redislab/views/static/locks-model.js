@@ -163,7 +163,7 @@ export function lockCaption(state, events, now, frames) {
     return { caption: tr("{worker} {action}. There were two holders, but the database turned the old one away.", values), verdict: "good" };
   }
   const isOutdated = past.some(({ time, kind }) => kind === "write" && time > news.time);
-  const caption = isOutdated && frames.some(({ time }) => time >= news.time && time < now) // an earlier frame has told it
+  const caption = isOutdated && frames.some(({ time }) => time >= news.time && time < now) // an earlier frame has shown it
     ? tr("The workers carry on, but after that lost update the counter stays too low.")
     : tr("{worker} {action}. The lock didn't protect the data.", values);
   return { caption, verdict: "bad" };

@@ -103,7 +103,7 @@ def test_a_later_cut_does_not_bring_back_the_failovers_caption(partition, host, 
 
 
 @pytest.mark.end_to_end
-def test_demotion_is_told_before_the_client_has_found_the_new_master(partition):
+def test_demotion_is_narrated_before_the_client_has_found_the_new_master(partition):
     waiting = [each.time for each in partition.frames if "Watch its keys" in each.state["words"]]
     view = resume_recording(partition)
     view.take({"type": "fork", "time": waiting[-1]})
