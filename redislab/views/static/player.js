@@ -86,7 +86,9 @@ export class Player {
   /** Seconds of the clock per real second, when nothing slows it down. */
   get rate() { return this.baseRate * this.speed; }
   get hasStory() { return this.last >= 0 && this.#captionAt(0) !== ""; }
-  get stepIndex() { return Math.max(this.story.findLastIndex(({ from }) => from <= this.clock + 1e-9), 0); }
+  get stepIndex() { return Math.max(this.#stepBegun, 0); }
+  /** This is -1 at the very start, if the first caption was too brief to be a step. */
+  get #stepBegun() { return this.story.findLastIndex(({ from }) => from <= this.clock + 1e-9); }
 
   /** The steps of the whole recording. They are found on first use, since most views are never played. */
   get story() {
@@ -183,7 +185,7 @@ export class Player {
 
   /** @param {1 | -1} direction to the start of the next or the previous caption, or else to that end; without captions, by a frame */
   stepCaption(direction) {
-    const target = this.story[this.stepIndex + direction];
+    const target = this.story[this.#stepBegun + direction];
     if (target) {
       this.pause();
       this.seekTime(target.from);

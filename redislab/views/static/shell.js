@@ -139,7 +139,8 @@ export class Shell {
       if (command.control in this.recordedValues()) player.follow();
       return;
     }
-    this.status.set({ message: "" });
+    const jumps = !player.following && !this.panel.forks && (player.simulation || player.realTime);
+    this.status.set({ message: jumps ? tr("This lab can't change its past, so it has jumped to the present.") : "" });
     if (!player.following && this.panel.forks) send({ type: "fork", time: player.now });
     player.follow();
     if (command.control !== PLAY_CONTROL) send(command);

@@ -24,6 +24,17 @@ test("an action in the past forks the lab once, and then lets its time pass", ()
   assert.deepEqual([types(), sent[0].time], ["fork press play press play", 7]);
 });
 
+test("only a lab that can't fork says that an action has left the past", () => {
+  for (const forks of [false, true]) {
+    const { shell } = shellOf({ following: false, forks });
+    const notices = ["kill", "kill"].map((control) => {
+      shell.perform({ type: "press", control });
+      return shell.status.element.textContent.includes("jumped to the present");
+    });
+    assert.deepEqual(notices, [!forks, false]);
+  }
+});
+
 test("a setting neither forks nor starts the lab, and skipping ahead leaves it paused", () => {
   const { shell, types } = shellOf({ following: false, forks: false });
   shell.perform({ type: "set", control: "rate", value: 1 });

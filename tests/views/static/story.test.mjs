@@ -140,6 +140,13 @@ test("the step buttons stop where each caption begins, and then at the end", asy
   assert.deepEqual([forward, forward, forward, forward, back, back, back].map(press), [3, 4, 6, 9, 4, 3, 0]);
 });
 
+test("stepping forward stops at the result of an action at the very start", async (context) => {
+  const { player } = await open(context, "replay");
+  player.update({ ...player.recording, frames: [frameAt(0), frameAt(0.01, "kill"), frameAt(9)] });
+  player.stepCaption(1);
+  assert.equal(player.index, 1);
+});
+
 test("a story is unfinished until its end, where a button that needs the ending goes first", async (context) => {
   const { el, player } = await open(context, "replay");
   player.recording.meta.after_story = ["flush"];
