@@ -79,6 +79,26 @@ def test_testing_lab_loses_its_master():
     assert "redis-1 is down. redis-2 is the new master." in story.partition("The master dies.")[2]
 
 
+@pytest.mark.end_to_end
+def test_restarted_master_is_a_second_master_until_sentinel_demotes_it():
+    watch = test_your_code.opening_lab(seed=1).watch
+    with watch.lab:
+        watch.restart("redis-1")
+        watch.run_for(2)
+        assert "redis-1 and redis-2 both act as masters." in watch.recorder.last.state["caption"]
+        watch.run_for(20)
+        assert "redis-" not in watch.recorder.last.state["caption"]
+
+
+@pytest.mark.end_to_end
+def test_caption_names_the_old_master_when_its_successor_dies():
+    view = test_your_code.opening_lab(seed=1)
+    view.watch.restart("redis-1")
+    view.watch.run_for(1)
+    view.watch.kill("redis-2")
+    assert "redis-2 is down. redis-1 still acts as a master." in captions(view)
+
+
 def test_eight_seeds_miss_a_bug_of_one_in_four_a_tenth_of_the_time():
     outcomes = test_your_code.seeds_figure().outcomes
     assert "is 10%" in outcomes[8, 4].sentence

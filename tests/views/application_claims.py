@@ -44,6 +44,8 @@ APPLICATION = {
     "settings have changed: \\S+(?:, \\S+)*": lambda f: just_did(f, "change"),
     "@ is not answering": lambda f, name: f.state(name) == "running",
     "@ is the new master": lambda f, name: f.is_master(name),
+    "@ still acts as a master": lambda f, name: f.is_master(name),
+    "@ and @ both act as masters": lambda f, *names: all(map(f.is_master, names)),
     "Users send ([\\d.,]+) requests": lambda f, rate: f.app.workload.rate == float(rate),
     "No requests are arriving": lambda f: not f.recent.reads and not f.app.workload.rate,
     "Most requests fail": lambda f: f.recent.success_rate < 0.5,

@@ -271,11 +271,11 @@ class Worker:
         if row.value == value:
             self._note("write", trc("lock event", "writes {value}", value=value + 1))
         else:
-            detail = tr(
-                "writes {value}, but the counter was already {counter}",
-                value=value + 1,
-                counter=row.value,
-            )
+            values = {"value": value + 1, "counter": row.value}
+            if row.value > value:
+                detail = tr("writes {value}, but the counter was already {counter}", **values)
+            else:  # a stale holder wrote during this job
+                detail = tr("writes {value}, but the counter had gone back to {counter}", **values)
             self._note("overwrite", detail)
         row.value = value + 1
         return "written"

@@ -6,11 +6,12 @@ for a sentence that people read, or that a screen reader announces.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 from redislab.i18n import join_sentences, tr, tr_noop
 from redislab.views.caching.meter import DatabaseState, Reading
+from redislab.worlds.base import CLIENT
 
 _FAILURES_NOTICED = 0.01  # the share of users
 _MOST = 0.5
@@ -18,6 +19,11 @@ _QUEUE_NOTICED_SECONDS = 0.25
 _SLOW_CACHE_SECONDS = 0.05  # beyond the time of two queries
 _CAUSE_LENGTH_MAX = 110
 _COMMAND_LENGTH_MAX = 40
+_NODE_PROBLEMS = {
+    "down": tr_noop("{node} is down."),
+    "paused": tr_noop("{node} is frozen."),
+    "silent": tr_noop("{node} is not answering."),
+}
 
 
 class Caption(NamedTuple):
@@ -37,7 +43,7 @@ def narrate(reading: Reading, cache_problem: str = "", *, is_problem_new: bool =
 
     Args:
         reading: The application's figures.
-        cache_problem: A sentence about a node that is down or out of reach, or "".
+        cache_problem: A sentence about an outage or a second master, or "".
         is_problem_new: Whether some of the figures are from before that problem.
     """
     trouble = _failures(reading, cache_problem) or _strain(reading)
@@ -53,6 +59,34 @@ def after_action(action: str, caption: Caption, cache_problem: str) -> Caption:
     """Say what was just done, and add only bad news, since good news may be out of date."""
     news = caption.text if caption.verdict else cache_problem
     return Caption(join_sentences([action, news]), caption.verdict)
+
+
+def describe_outage(nodes: Sequence[Mapping[str, Any]], cuts: Sequence[tuple[str, str]]) -> str:
+    """Say which node is down or out of reach, or return "" if none is."""
+    masters = _running_masters(nodes)
+    for node in nodes:
+        name = node["name"]
+        if node["state"] in _NODE_PROBLEMS:
+            news = [
+                tr("{master} is the new master.", master=new)
+                for new, old in masters.items()
+                if old == name
+            ]
+            if not news and node.get("replaces") in masters:
+                news = [tr("{master} still acts as a master.", master=node["replaces"])]
+            return join_sentences([tr(_NODE_PROBLEMS[node["state"]], node=name), *news])
+        if (CLIENT, name) in cuts:
+            return tr("The application is cut off from {node}.", node=name)
+    return ""
+
+
+def describe_second_master(nodes: Sequence[Mapping[str, Any]]) -> str:
+    """Say that a replaced master runs beside its successor, or return "" if none does."""
+    masters = _running_masters(nodes)
+    for new, old in masters.items():
+        if old in masters:
+            return tr("{old} and {new} both act as masters.", old=old, new=new)
+    return ""
 
 
 def describe_command(line: str) -> str:
@@ -73,6 +107,15 @@ def describe_change(settings: Mapping[str, Any]) -> str:
             return tr("The database's queue now has a limit of {limit:,}.", limit=limit)
     changes = ", ".join(f"{name}={value}" for name, value in settings.items())
     return tr("The settings have changed: {changes}.", changes=changes)
+
+
+def _running_masters(nodes: Sequence[Mapping[str, Any]]) -> dict[str, str]:
+    """Map the name of each running master to the master that it has replaced, or to ""."""
+    return {
+        node["name"]: node.get("replaces", "")
+        for node in nodes
+        if (node["role"], node["state"]) == ("master", "running")
+    }
 
 
 def _shortened(text: str, length: int) -> str:

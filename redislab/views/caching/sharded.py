@@ -20,6 +20,7 @@ from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.labs.scenarios.validation import require, require_int
 from redislab.ring.alternatives import Modulo
 from redislab.ring.ring import Ring
+from redislab.views.caching.captions import describe_outage
 from redislab.views.caching.view import ApplicationView
 from redislab.views.caching.watch import ApplicationWatch
 from redislab.views.core.controls import Control
@@ -150,7 +151,7 @@ class ShardedWatch(ApplicationWatch):
     @scripted
     def warm(self) -> None:
         """Fill the caches with all rows, or refuse if the application can't reach one of them."""
-        if problem := self._cache_problem(self._node_states()):
+        if problem := describe_outage(self._node_states(), self._cuts):
             advice = tr("Repair that, or remove the cache first.")
             raise refusal(ValueError(join_sentences([problem, advice])))
         try:

@@ -15,7 +15,7 @@ from redislab.caching.application import Application
 from redislab.caching.database import Database
 from redislab.caching.strategies import DEFAULT_TTL, strategy
 from redislab.caching.workload import Workload
-from redislab.i18n import join_sentences, tr, tr_label, tr_noop, trc
+from redislab.i18n import tr, tr_label, tr_noop, trc
 from redislab.i18n.records import tr_record
 from redislab.labs.core.lab import Lab
 from redislab.labs.core.network import NetworkLab
@@ -28,6 +28,8 @@ from redislab.views.caching.captions import (
     after_action,
     describe_change,
     describe_command,
+    describe_outage,
+    describe_second_master,
     narrate,
 )
 from redislab.views.caching.meter import WINDOW_SECONDS, Meter, Reading
@@ -40,18 +42,13 @@ from redislab.views.core.script import Script, lab_of, scripted
 from redislab.views.core.scripted_lab import ScriptedLabWatch
 from redislab.wire.requests import split_words
 from redislab.worlds.any_thread import any_thread
-from redislab.worlds.base import CLIENT, Event
+from redislab.worlds.base import Event
 
 DATABASE_SETTINGS = ("workers", "latency", "queue_limit", "replica_lag")
 COMMAND_TIMEOUT_SECONDS = 1.0
 DOTS_PER_SECOND = 12  # roughly, between the users and the application
 _ACTION_SECONDS = 1.93  # for which the caption names a step; this ends between two frames
 _FRAMES_PER_RUN_MAX = 240
-_NODE_PROBLEMS = {
-    "down": tr_noop("{node} is down."),
-    "paused": tr_noop("{node} is frozen."),
-    "silent": tr_noop("{node} is not answering."),
-}
 
 
 class ApplicationWatch(ScriptedLabWatch):
@@ -350,7 +347,7 @@ class ApplicationWatch(ScriptedLabWatch):
 
     def caption(self, reading: Reading, nodes: Sequence[Mapping[str, Any]]) -> Caption:
         """Return the words for this moment. A subclass can tell its own story."""
-        problem = self._cache_problem(nodes)
+        problem = describe_outage(nodes, self._cuts) or describe_second_master(nodes)
         if problem != self._problem:
             self._problem, self._problem_since = problem, self.lab.now
         is_new = self.lab.now - self._problem_since < WINDOW_SECONDS
@@ -361,20 +358,6 @@ class ApplicationWatch(ScriptedLabWatch):
     @property
     def _cuts(self) -> Sequence[tuple[str, str]]:
         return getattr(self.lab, "cuts", ())  # a direct subclass of `Lab` tracks no faults
-
-    def _cache_problem(self, nodes: Sequence[Mapping[str, Any]]) -> str:
-        for node in nodes:
-            name = node["name"]
-            if node["state"] in _NODE_PROBLEMS:
-                promotions = [
-                    tr("{master} is the new master.", master=each["name"])
-                    for each in nodes
-                    if (each.get("replaces"), each["state"]) == (name, "running")
-                ]
-                return join_sentences([tr(_NODE_PROBLEMS[node["state"]], node=name), *promotions])
-            if (CLIENT, name) in self._cuts:
-                return tr("The application is cut off from {node}.", node=name)
-        return ""
 
     def _script_meta(self) -> dict[str, Json]:
         if self._lab_scenario is None or self.lab.world != "sim":

@@ -1,5 +1,6 @@
 """The opening lab of the lesson on locks."""
 
+import re
 from contextlib import closing
 
 import pytest
@@ -34,6 +35,16 @@ def test_frozen_holder_damages_the_counter_unless_it_is_fenced(view, fencing, is
     assert most_holders(view) == 2
     assert (state["value"] < state["acknowledged"]) == is_damaged
     assert state["refused"] == (not is_damaged)
+
+
+def test_lost_update_says_in_which_direction_the_counter_had_moved(view):
+    for _ in range(3):
+        view.watch.freeze_holder()
+        view.watch.advance_time(6)
+    log = "\n".join(event.detail for event in view.recording.events)
+    updates = re.findall(r"writes (\d+), but the counter (\D+) (\d+)", log)
+    directions = {(words, int(counter) >= int(written)) for written, words, counter in updates}
+    assert directions == {("was already", True), ("had gone back to", False)}
 
 
 @pytest.mark.parametrize(("is_cut", "holders"), [(True, 2), (False, 1)])
