@@ -63,7 +63,7 @@ def after_action(action: str, caption: Caption, cache_problem: str) -> Caption:
 
 def describe_outage(nodes: Sequence[Mapping[str, Any]], cuts: Sequence[tuple[str, str]]) -> str:
     """Say which node is down or out of reach, or return "" if none is."""
-    masters = _running_masters(nodes)
+    masters = running_masters(nodes)
     for node in nodes:
         name = node["name"]
         if node["state"] in _NODE_PROBLEMS:
@@ -82,7 +82,7 @@ def describe_outage(nodes: Sequence[Mapping[str, Any]], cuts: Sequence[tuple[str
 
 def describe_second_master(nodes: Sequence[Mapping[str, Any]]) -> str:
     """Say that a replaced master runs beside its successor, or return "" if none does."""
-    masters = _running_masters(nodes)
+    masters = running_masters(nodes)
     for new, old in masters.items():
         if old in masters:
             return tr("{old} and {new} both act as masters.", old=old, new=new)
@@ -109,7 +109,7 @@ def describe_change(settings: Mapping[str, Any]) -> str:
     return tr("The settings have changed: {changes}.", changes=changes)
 
 
-def _running_masters(nodes: Sequence[Mapping[str, Any]]) -> dict[str, str]:
+def running_masters(nodes: Sequence[Mapping[str, Any]]) -> dict[str, str]:
     """Map the name of each running master to the master that it has replaced, or to ""."""
     return {
         node["name"]: node.get("replaces", "")

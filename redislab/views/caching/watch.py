@@ -31,6 +31,7 @@ from redislab.views.caching.captions import (
     describe_outage,
     describe_second_master,
     narrate,
+    running_masters,
 )
 from redislab.views.caching.meter import WINDOW_SECONDS, Meter, Reading
 from redislab.views.caching.nodes import CacheBox, NodeMonitor
@@ -173,11 +174,7 @@ class ApplicationWatch(ScriptedLabWatch):
         """
         if not self.owns_cache:
             raise translated_refusal(ValueError, tr_noop("Attached servers are never flushed."))
-        masters = [
-            node["name"]
-            for node in self._node_states()
-            if (node["role"], node["state"]) == ("master", "running")
-        ]
+        masters = running_masters(self._node_states())
         if not masters:
             raise translated_refusal(ValueError, tr_noop("No master is running."))
         self.mark("flush")
