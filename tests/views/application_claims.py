@@ -74,7 +74,7 @@ APPLICATION = {
     "working off a backlog": lambda f: (
         f.database.queue_length and len(f.recent.queries) <= f.database.capacity
     ),
-    "getting stale values": lambda f: f.recent.stale_reads,
+    "recently read stale values": lambda f: f.app.report(f.lab.now - 11).stale_reads,
     "Requests succeed, but some of them are slow": lambda f: (
         f.recent.success_rate > 0.98 and f.recent.percentile(100) > 2 * f.database.latency
     ),

@@ -38,15 +38,22 @@ class Caption(NamedTuple):
     verdict: str = ""
 
 
-def narrate(reading: Reading, cache_problem: str = "", *, is_problem_new: bool = False) -> Caption:
+def narrate(
+    reading: Reading,
+    cache_problem: str = "",
+    *,
+    is_problem_new: bool = False,
+    was_stale: bool = False,
+) -> Caption:
     """Return the caption for a moment.
 
     Args:
         reading: The application's figures.
         cache_problem: A sentence about an outage or a second master, or "".
         is_problem_new: Whether some of the figures are from before that problem.
+        was_stale: Whether a recent reading had stale reads.
     """
-    trouble = _failures(reading, cache_problem) or _strain(reading)
+    trouble = _failures(reading, cache_problem) or _strain(reading, was_stale=was_stale)
     if cache_problem and is_problem_new and not (trouble and trouble.verdict):
         return Caption(cache_problem)  # good news may be out of date
     caption = trouble or _routine(reading)
@@ -171,7 +178,7 @@ def _refusals(database: DatabaseState, limit: int, share: str) -> Caption:
     return Caption(text)
 
 
-def _strain(reading: Reading) -> Caption | None:
+def _strain(reading: Reading, *, was_stale: bool) -> Caption | None:
     database = reading.database
     if database.queued / database.capacity > _QUEUE_NOTICED_SECONDS:
         if reading.queries > database.capacity:
@@ -182,8 +189,8 @@ def _strain(reading: Reading) -> Caption | None:
             )
             return Caption(text, "bad")
         return Caption(tr("The database is working off a backlog."))
-    if reading.stale:
-        text = tr("Users are getting stale values: the database has newer ones than the cache.")
+    if reading.stale or was_stale:
+        text = tr("Users have recently read stale values: the database had newer ones.")
         return Caption(text, "bad")
     slow = 2 * database.workers / database.capacity + _SLOW_CACHE_SECONDS
     if reading.p99 is not None and reading.p99 > slow + _QUEUE_NOTICED_SECONDS:

@@ -49,6 +49,7 @@ DATABASE_SETTINGS = ("workers", "latency", "queue_limit", "replica_lag")
 COMMAND_TIMEOUT_SECONDS = 1.0
 DOTS_PER_SECOND = 12  # roughly, between the users and the application
 _ACTION_SECONDS = 1.93  # for which the caption names a step; this ends between two frames
+_STALE_SECONDS = 10.0  # the caption bridges the gaps between stale reads of an unpopular key
 _FRAMES_PER_RUN_MAX = 240
 
 
@@ -94,6 +95,7 @@ class ApplicationWatch(ScriptedLabWatch):
         self._said, self._said_until = Caption(""), -math.inf
         self._action, self._action_until = "", -math.inf
         self._problem, self._problem_since = "", -math.inf
+        self._stale_until = -math.inf
         self._meter = Meter(app)
         with app._guarded():
             self._nodes = NodeMonitor(app.lab) if self.owns_cache else CacheBox(self._meter)
@@ -348,8 +350,13 @@ class ApplicationWatch(ScriptedLabWatch):
         if problem != self._problem:
             self._problem, self._problem_since = problem, self.lab.now
         is_new = self.lab.now - self._problem_since < WINDOW_SECONDS
-        caption = narrate(reading, problem, is_problem_new=is_new)
         is_recent = self.lab.now < self._action_until
+        if is_recent:  # the action may have removed the stale values
+            self._stale_until = -math.inf
+        elif reading.stale:
+            self._stale_until = self.lab.now + _STALE_SECONDS
+        was_stale = self.lab.now < self._stale_until
+        caption = narrate(reading, problem, is_problem_new=is_new, was_stale=was_stale)
         return after_action(self._action, caption, problem) if is_recent else caption
 
     @property

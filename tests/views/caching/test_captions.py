@@ -1,9 +1,11 @@
 """The caption of an application's view, for hand-made figures on each side of a threshold."""
 
 from dataclasses import replace
+from itertools import groupby
 
 import pytest
 
+from redislab.lessons.caching.test_your_code import opening_lab
 from redislab.views.caching.captions import narrate
 from redislab.views.caching.meter import DatabaseState, Reading
 from redislab.views.caching.nodes import counter_increase
@@ -51,3 +53,13 @@ def test_good_news_is_omitted_right_after_a_cache_problem():
 
 def test_counter_that_was_reset_counts_from_zero():
     assert [counter_increase(5, now) for now in (7, 5, 3)] == [2, 0, 3]
+
+
+def test_occasional_stale_reads_are_one_caption_that_a_flush_ends():
+    watch = opening_lab(42).watch
+    with watch.lab:
+        watch.run_for(20)
+        watch.flush()
+        watch.run_for(3)
+        is_stale = ["stale" in frame.state["caption"] for frame in watch.recorder.recording.frames]
+    assert [each for each, _ in groupby(is_stale)] == [False, True, False]
