@@ -17,6 +17,7 @@ useStyle("locks.css");
 
 const LANE_PITCH = 15;
 const LABEL_WIDTH = 62;
+const LABEL_LANES = 2;
 
 /** @type {() => Record<string, {label: string, tone: string}>} The timeline's marks, by the kind of event. */
 const markStyles = () => ({
@@ -84,7 +85,7 @@ export default {
       const marks = events.filter(({ time, kind }) => time >= start && kind in styles)
         .map(({ time, node, kind, detail }) => ({ time, ...styles[kind], title: `${time.toFixed(2)} s · ${node} ${detail}` }));
       const chart = lanes.chart(frames[0].state.workers.map(({ name }) => name), holds, start);
-      timeline.update({ start, end: frames[frames.length - 1].time, marks, spans: [], chart });
+      timeline.update({ start, end: frames[frames.length - 1].time, marks, spans: [], chart, labelLanes: LABEL_LANES });
     }
     update(first);
     return {

@@ -34,7 +34,8 @@ const { exact } = format;
  * @property {number} [left] the room for its labels, left of the axis, in px
  * @property {(xOf: (time: number) => number, bottom: number) => {element: SVGElement, time: number}[]} draw
  *   returns its parts, each of which appears at its time
- * @typedef {{start: number, end: number, marks: Mark[], spans: Span[], chart?: Chart}} Run
+ * @typedef {{start: number, end: number, marks: Mark[], spans: Span[], chart?: Chart, labelLanes?: number}} Run
+ *   `labelLanes` fixes the room for labels, so that new events don't change the height
  * @typedef {{acknowledged: number, refused: number, lost: number | null}} Counts
  * @typedef {{mark: Mark, x: number, from: number, to: number, lane: number, isInRow?: boolean}} Label
  */
@@ -55,12 +56,14 @@ const TONES = { acknowledged: "teal", failed: "amber", lost: "red" };
  * @param {(time: number) => number} xOf
  * @param {number} width
  * @param {(text: string) => number} [columns] a text's width, in Latin letters
+ * @param {number} [lanes] labels that would need more are left out
  */
-export function placeLabels(marks, xOf, width, columns = (text) => text.length) {
+export function placeLabels(marks, xOf, width, columns = (text) => text.length, lanes = LANES_MAX) {
   const [rightward, leftward] = [true, false].map((toRight) => staircase(marks, xOf, width, toRight, columns));
   const stacked = leftward.length > rightward.length ? leftward : rightward;
   // A tall stack would be an empty band until the replay reaches its events.
-  return (stacked.some(({ lane }) => lane > 1) && singleRow(stacked, width)) || stacked;
+  const labels = (stacked.some(({ lane }) => lane > 1) && singleRow(stacked, width)) || stacked;
+  return labels.filter(({ lane }) => lane < lanes);
 }
 
 /**
@@ -162,9 +165,9 @@ export function writesTimeline(stage) {
     const left = run.chart?.left ?? (writers.length > 1 ? 60 : 4);
     const seconds = run.end - run.start || 1;
     const xOf = (/** @type {number} */ time) => left + Math.min(Math.max((time - run.start) / seconds, 0), 1) * (width - left - 4);
-    const labels = placeLabels(run.marks, xOf, width, columns);
-    const dotsY = Math.max(0, ...labels.map(({ lane }) => lane + 1)) * LANE_HEIGHT + 6;
-    const stripsY = run.marks.length ? dotsY + 6 : 2;
+    const labels = placeLabels(run.marks, xOf, width, columns, run.labelLanes);
+    const dotsY = Math.max(run.labelLanes ?? 0, ...labels.map(({ lane }) => lane + 1)) * LANE_HEIGHT + 6;
+    const stripsY = run.marks.length || run.labelLanes ? dotsY + 6 : 2;
     const axisY = stripsY + writers.length * STRIP_PITCH + (run.chart?.height ?? 0);
     /** @type {((now: number) => void)[]} */
     const parts = [];
