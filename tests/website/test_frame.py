@@ -11,7 +11,7 @@ from book.tools.lessons import lessons
 from tests.book.conftest import LAPTOP_SIZE, ROOT, Reader, start_chromium
 from tests.tiers import sweep
 from tests.website.other_browsers import start_firefox, start_webkit
-from tests.website.visitor import WELCOME_PAGE
+from tests.website.visitor import WELCOME_PAGE, Visitor
 
 pytestmark = [pytest.mark.site, pytest.mark.browser, pytest.mark.usefixtures("labs")]
 
@@ -117,6 +117,12 @@ return [...document.querySelectorAll('.output.stream pre')]
   .map((each) => each.textContent).filter((text) => !/ {2}|\S{30}/.test(text));
 """
 
+DROP_DOWNS_SCRIPT = """
+return [...document.querySelectorAll('.rl-featured select')]
+  .map((each) => each.closest('[data-control]').dataset.control);
+"""
+NODE_AND_AMOUNT_FIELDS = {"node", "chosen", "traffic"}  # other choices are labeled buttons
+
 LOOK_SCRIPT = """
 const shown = (selector) => [...document.querySelectorAll(selector)]
   .filter((each) => each.checkVisibility({opacityProperty: true})).length;
@@ -152,6 +158,7 @@ def test_page_stands_still_on_a_slow_line_and_its_opening_lab_fits_a_phone(site,
         reader.run(SCROLL_SCRIPT)
         shifts = reader.run("return shifts")
         assert sum(value for value, _ in shifts) < 0.1, (size, shifts)
+    assert set(reader.run(DROP_DOWNS_SCRIPT)) <= NODE_AND_AMOUNT_FIELDS
     may_scroll = page != WELCOME_PAGE
     assert reader.run(IS_SEEN + UNSEEN_PARTS_SCRIPT, may_scroll) == []
     assert reader.run(STORY_SCRIPT) == {"resized": [], "covering": []}
@@ -184,6 +191,44 @@ def test_phone_shows_that_a_lab_has_failed_to_start(reader, page):
     )
     assert "does not run here" in status.text
     assert reader.run(f"{IS_SEEN} return isSeen(arguments[0])", status)
+
+
+def test_button_says_so_while_it_would_skip_the_story(reader):
+    from selenium.webdriver.common.keys import Keys
+
+    reader.open("notebooks/01-measure/meet-redis.html")
+    button = reader.wait("return document.querySelector('.rl-primary')")
+    assert button.text == "Skip ahead and flush"
+    reader.browser.find_element("css selector", ".rl-slider").send_keys(Keys.END)
+    assert button.text == "Flush the cache"
+
+
+def test_live_lock_lab_keeps_its_height_and_its_notice_in_sight_on_a_phone(chromium, address):
+    from selenium.webdriver.common.keys import Keys
+
+    page = Visitor(chromium, address)
+    page.open("notebooks/07-caching/locks.html", SHORT_PHONE_SIZE)
+    height = page.run("return document.querySelector('.rl-stage').offsetHeight")
+    page.take_over("Fail over")
+    lab = page.run("return document.querySelector('.lab-living')")
+    page.wait_for_text("failover", ".lab-living .rl-strip")
+    page.press("Freeze", lab)
+    page.wait_for_text("1 lost", ".lab-living .rl-tally")
+    assert page.run("return arguments[0].querySelector('.rl-stage').offsetHeight", lab) == height
+
+    lab.find_element("css selector", ".rl-slider").send_keys(Keys.HOME)
+    toast = page.run(
+        """
+        const [lab] = arguments;
+        lab.scrollIntoView({behavior: 'instant'});
+        findButton('Freeze', lab).click();
+        const {content, position} = getComputedStyle(lab.querySelector('.rl-status'), '::after');
+        return position === 'fixed' && content;
+        """,
+        lab,
+    )
+    assert "jumped to the present" in toast
+    page.wait("return !document.querySelector('[data-toast]')")
 
 
 def check_phone_navigation(reader):

@@ -48,7 +48,8 @@ def opening_view(seed: int) -> ApplicationView:
     watch.say(tr("Redis answers from memory, and the queue is gone."), verdict="good")
     watch.run_for(2)
     view.feature("flush the cache", "strategy")
-    view.recorder.set_meta(after_story=["flush the cache"])  # at first, there is no cache to flush
+    # At first, there is no cache to flush.
+    view.recorder.set_meta(after_story={"flush the cache": tr("Skip ahead and flush")})
     view.suggest((lab.node, "KEYS *"))
     return view
 

@@ -52,7 +52,7 @@ from redislab.i18n import tr, tr_noop, trc
 from redislab.labs.core.lab import Lab
 from redislab.labs.scenarios.validation import require
 from redislab.views.caching.watch import ApplicationWatch
-from redislab.views.core.controls import Control, Option, Value
+from redislab.views.core.controls import Control, ControlKind, Option, Value
 from redislab.views.core.fallback import fallback_for, line_chart_svg, table_html
 from redislab.views.core.recording import Frame, Json, Recording
 from redislab.views.core.script import replay_script
@@ -163,14 +163,18 @@ class ApplicationView(ScriptedLabView):
         apply: Callable[[Any], object],
         hint: str = "",
     ) -> Control:
-        """Return a drop-down list for a setting that is in the watch's `control_values`."""
+        """Return a field for a setting that is in the watch's `control_values`.
+
+        Names become labeled buttons, and amounts a drop-down list.
+        """
 
         def choose() -> None:
             self.run_action(name, lambda: apply(control.value))
             control.value = self.watch.control_values()[name]
 
         value = self.watch.control_values()[name]
-        control = Control("choice", name, choose, options=options, value=value, hint=hint)
+        kind: ControlKind = "toggle" if isinstance(value, str) else "choice"
+        control = Control(kind, name, choose, options=options, value=value, hint=hint)
         return control
 
     def rows(self) -> list[list[Control]]:

@@ -146,9 +146,8 @@ def _slider(**kwargs: Any) -> Any:
 
 
 def _toggle_buttons(**kwargs: Any) -> Any:
-    # Any narrower, and a notebook clips a letter or runs two names together.
     return ipywidgets.ToggleButtons(
-        style={"button_width": "3.4em"}, layout=ipywidgets.Layout(margin="0 12px 4px 0"), **kwargs
+        style={"button_width": "auto"}, layout=ipywidgets.Layout(margin="0 12px 4px 0"), **kwargs
     )
 
 

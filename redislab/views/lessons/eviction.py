@@ -63,7 +63,7 @@ class EvictionView(PromptView, TimedView):
         script: The log of the reader's actions.
     """
 
-    featured = ("run a scan", "policy", "room")
+    featured = ("run a scan", "room", "policy")
 
     def __init__(self, policy: str = "allkeys-lru", room: int = 100, *, seed: int = 0) -> None:
         _check_settings(policy, room)
@@ -185,9 +185,9 @@ class EvictionView(PromptView, TimedView):
         return [
             [
                 self.button(tr_noop("run a scan"), self.scan, scan_hint),
-                Control("choice", tr_noop("policy"), apply, options=POLICIES, value=self._policy),
+                Control("toggle", tr_noop("policy"), apply, options=POLICIES, value=self._policy),
                 Control(
-                    "choice",
+                    "toggle",
                     tr_noop("room"),
                     apply,
                     options=rooms,

@@ -155,7 +155,7 @@ class StepperView(PromptView):
             [
                 Control("button", tr_noop("start over"), restart),
                 Control(
-                    "choice",
+                    "toggle",
                     tr_noop("strategy"),
                     restart,
                     options=STRATEGY_NAMES,

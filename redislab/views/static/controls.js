@@ -9,6 +9,7 @@ import { columns } from "./translate.js";
  * @property {string} kind
  * @property {string} label
  * @property {string} [caption] replaces the label
+ * @property {string} [earlyCaption] replaces both while a press would skip the rest of the story
  * @property {string} [hint]
  * @property {any} [value]
  * @property {boolean} [acts] whether setting this field changes the lab at once
@@ -69,11 +70,22 @@ function slider(control, set) {
 /** @type {Field} */
 function toggle(control, set) {
   const name = `rl-toggle-${Math.random()}`; // unique even if a notebook loads this module twice
-  const options = control.options ?? [];
-  const inputs = options.map(([, value]) => html("input", { type: "radio", name, onchange: () => set(value) }));
+  const element = html("span", { class: "rl-toggle" });
+  /** @type {HTMLInputElement[]} */
+  let inputs = [];
+  let listed = "";
   return {
-    element: html("span", { class: "rl-toggle" }, inputs.map((input, index) => html("label", {}, input, options[index][0]))),
-    refresh() { inputs.forEach((input, index) => { input.checked = index === selectedIndex(control); }); },
+    element,
+    refresh() {
+      const { options = [] } = control;
+      // Redrawing equal options would take the focus away.
+      if (listed !== JSON.stringify(options)) {
+        listed = JSON.stringify(options);
+        inputs = options.map(([, value]) => html("input", { type: "radio", name, onchange: () => set(value) }));
+        element.replaceChildren(...inputs.map((input, index) => html("label", {}, input, options[index][0])));
+      }
+      inputs.forEach((input, index) => { input.checked = index === selectedIndex(control); });
+    },
   };
 }
 
@@ -111,10 +123,10 @@ export function drawControl(control, send) {
   const attributes = { title: hint, "data-control": name };
   let element;
   if (!field) element = html("button", { ...attributes, type: "button", onclick: () => send({ type: "press", control: name }) }, text);
-  else if (kind === "toggle") element = html("div", { ...attributes, class: "rl-field", role: "radiogroup", "aria-label": control.label }, text, field.element);
+  else if (kind === "toggle") element = html("div", { ...attributes, class: "rl-field", role: "radiogroup", "aria-label": control.caption ?? control.label }, text, field.element);
   else element = html("label", { ...attributes, class: "rl-field" }, text, field.element);
   function refresh() {
-    text.textContent = captionOf(control);
+    text.textContent = control.earlyCaption ?? captionOf(control);
     field?.refresh();
   }
   refresh();

@@ -30,7 +30,7 @@ function choiceControl({ label, texts, start }, oninput) {
     element: html(
       "form", { class: "rl-options", autocomplete: "off", onsubmit: (/** @type {Event} */ event) => event.preventDefault() },
       html("span", {}, label),
-      html("div", { role: "radiogroup", "aria-label": label }, inputs.map((input, at) => html("label", {}, input, texts[at]))),
+      html("div", { class: "rl-toggle", role: "radiogroup", "aria-label": label }, inputs.map((input, at) => html("label", {}, input, texts[at]))),
     ),
     at: () => inputs.findIndex((input) => input.checked),
   };

@@ -222,9 +222,19 @@ export class Player {
     this.simulation?.setSpeed(speed);
   }
 
-  /** @param {string} [control] that is about to act. Those in `meta.after_story` make sense only at the end. */
+  /**
+   * Return the text of a button that would skip ahead now. `meta.after_story` has one for each
+   * button that makes sense only at the end.
+   * @param {string} control
+   * @returns {string | undefined}
+   */
+  earlyCaptionOf(control) {
+    return this.following || this.index >= this.last ? undefined : this.recording.meta.after_story?.[control];
+  }
+
+  /** @param {string} control that is about to act */
   prepareFor(control) {
-    if (!this.following && this.recording.meta.after_story?.includes(control)) this.step(Infinity);
+    if (this.earlyCaptionOf(control)) this.step(Infinity);
   }
 
   /** Show the present as soon as the next frames arrive. A reader who acts has finished reading. */

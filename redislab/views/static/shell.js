@@ -12,6 +12,7 @@ import { copyLink } from "./copy-link.js";
 import { html, useStyle } from "./dom.js";
 import { eventList, keepKeys, onKey, playerBar } from "./player-bar.js";
 import { scenarioTools } from "./scenario-tools.js";
+import { statusLine } from "./status-line.js";
 import { storyList } from "./story-list.js";
 import { tr } from "./translate.js";
 
@@ -44,25 +45,6 @@ const SKIP_CONTROL = /^run \d+ s$/; // these pass time themselves, so they leave
  * @property {HTMLElement} [note] goes into the status line
  * @property {{element: HTMLElement, control: string}} [first] replaces a control, as the primary button
  */
-
-/** The line under the controls: an error, or else a message, or else a hint. */
-function statusLine() {
-  const error = html("span", { class: "rl-complaint", role: "alert" });
-  const message = html("span", { class: "rl-said", role: "status" });
-  const hint = html("span", { class: "rl-hint" });
-  const texts = { failure: "", complaint: "", message: "", hint: "" };
-  return {
-    element: html("p", { class: "rl-status" }, error, message, hint),
-    /** @param {Partial<typeof texts>} changes */
-    set(changes) {
-      Object.assign(texts, changes);
-      const problem = texts.failure || texts.complaint;
-      if (error.textContent !== problem) error.textContent = problem;
-      if (message.textContent !== texts.message) message.textContent = texts.message;
-      hint.textContent = problem || texts.message ? "" : texts.hint;
-    },
-  };
-}
 
 /** @param {string[]} actions */
 function defaultHint(actions) {
@@ -228,6 +210,10 @@ export class Shell {
     // A press acts on the moment that is shown, so a button says what it would do then.
     for (const [name, label] of Object.entries(this.player.recording.frames[this.player.index]?.state.control_labels ?? {})) {
       if (this.controls.get(name)?.control.label !== label) this.changeControl(name, { label });
+    }
+    for (const name of Object.keys(this.player.recording.meta.after_story ?? {})) {
+      const earlyCaption = this.player.earlyCaptionOf(name);
+      if (this.controls.get(name)?.control.earlyCaption !== earlyCaption) this.changeControl(name, { earlyCaption });
     }
   }
 

@@ -347,7 +347,7 @@ class ProxyView(ScenarioView[RingLab]):
             [
                 *self.time_controls(),
                 *self.run_buttons(),
-                Control("choice", tr_noop("client"), options=kinds, width="210px"),
+                Control("toggle", tr_noop("client"), options=kinds),
                 self.button(
                     tr_noop("start a client"),
                     self._start_load,

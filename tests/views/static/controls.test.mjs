@@ -55,6 +55,18 @@ test("a slider sends its option's value, not its position", async () => {
   assert.deepEqual(sent, [{ type: "set", control: "rate", value: 5 }]);
 });
 
+test("labeled buttons follow new options, and are not redrawn for equal ones", async () => {
+  const control = { name: "mode", label: "mode", kind: "toggle", value: "a", options: [["A", "a"]] };
+  const { element, refresh } = (await load("controls.js")).drawControl(control, () => {});
+  const inputsAfter = (/** @type {object} */ changes) => {
+    Object.assign(control, changes);
+    refresh();
+    return elementsIn(element, "input");
+  };
+  assert.equal(inputsAfter({})[0], inputsAfter({ options: [["A", "a"]] })[0]);
+  assert.deepEqual(inputsAfter({ options: [["A", "a"], ["B", "b"]], value: "b" }).map(({ checked }) => checked), [false, true]);
+});
+
 test("the menu knows the state of a node or a link from the frame", async () => {
   const { stateIn } = await load("action-menu.js");
   const state = { cuts: [["a", "b"]], delays: [["a", "b", 1], ["a", "c", 1]], nodes: [{ name: "a", state: "silent" }, { name: "b", state: "crashed" }, { name: "c", state: "paused" }] };

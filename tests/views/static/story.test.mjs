@@ -149,7 +149,7 @@ test("stepping forward stops at the result of an action at the very start", asyn
 
 test("a story is unfinished until its end, where a button that needs the ending goes first", async (context) => {
   const { el, player } = await open(context, "replay");
-  player.recording.meta.after_story = ["flush"];
+  player.recording.meta.after_story = { flush: "Skip ahead" };
   const press = (/** @type {string} */ control) => {
     player.prepareFor(control);
     return [player.index, el.dataset.story];
