@@ -231,6 +231,20 @@ def test_live_lock_lab_keeps_its_height_and_its_notice_in_sight_on_a_phone(chrom
     page.wait("return !document.querySelector('[data-toast]')")
 
 
+def test_step_button_stays_under_the_finger_after_starting_over(chromium, address):
+    page = Visitor(chromium, address)
+    page.open("notebooks/07-caching/cache-aside.html", SHORT_PHONE_SIZE)
+    page.take_over("Start over")
+    button = page.button(
+        "Step the reader", page.run("return document.querySelector('.lab-living')")
+    )
+    page.wait_for_text("step 1 of 1", ".lab-living .rl-clock")
+    before = button.rect
+    button.click()
+    page.wait_for_text("step 2 of 2", ".lab-living .rl-clock")
+    assert button.rect == before
+
+
 def check_phone_navigation(reader):
     """Check that scrolling up recalls the header, and that its drawer leads to a section."""
     header = "document.querySelector('.bd-header-article').getBoundingClientRect()"

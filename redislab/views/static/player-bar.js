@@ -53,7 +53,8 @@ export function playerBar(player) {
 
   function update() {
     slider.max = player.seconds;
-    bar.hidden = player.last < 1 && !player.simulation;
+    // If it appeared with the first step, it would push the step's button from under the finger.
+    bar.hidden = player.last < 1 && !player.simulation && !(player.live && player.steps);
     speed.value = String(player.speed);
     marks.replaceChildren(...player.recording.events.map((event) => {
       const share = player.seconds ? (event.time - player.zero) / player.seconds : 0;
