@@ -13,6 +13,9 @@ LOCKS = {
     "became a second holder\\. @": lambda f, name: f.watch.workers.holds[-1].worker != name,
     "@ is the new master": lambda f, name: f.watch.workers.servers == [name],
     "copy of @'s key": lambda f, name: any(x.worker == name for x in f.watch.workers.holds),
+    "replica is taking over": lambda f: any(
+        x.kind == "failover" and f.lab.now - x.time < 0.2 for x in f.watch.workers.events
+    ),
     "Nobody is working": lambda f: not f.watch.workers.holders,
     'the key says "@': lambda f, name: any(x.worker in name for x in f.watch.workers.holds),
     "^@ [^.]*\\. (There were two|The lock didn't)": lambda f, name, news: any(

@@ -94,6 +94,7 @@ class ApplicationWatch(ScriptedLabWatch):
         self._marks: list[Event] = []
         self._said, self._said_until = Caption(""), -math.inf
         self._action, self._action_until = "", -math.inf
+        self._announcements: list[Caption] = []  # the captions so far that name that action
         self._problem, self._problem_since = "", -math.inf
         self._stale_until = -math.inf
         self._meter = Meter(app)
@@ -178,12 +179,12 @@ class ApplicationWatch(ScriptedLabWatch):
             raise translated_refusal(ValueError, tr_noop("Attached servers are never flushed."))
         masters = running_masters(self._node_states())
         if not masters:
-            raise translated_refusal(ValueError, tr_noop("No master is running."))
+            raise translated_refusal(ValueError, tr_noop("The cache was down at that moment."))
         self.mark("flush")
         for name in masters:
             with self.app._guarded():
                 super().cli(name, "FLUSHALL")
-        self._announce(tr("The cache was just flushed, so each key has to come from the database."))
+        self._announce(tr("The cache was just flushed."))
 
     @scripted
     def expire(self, key: str = "") -> None:
@@ -266,6 +267,7 @@ class ApplicationWatch(ScriptedLabWatch):
     def _announce(self, action: str) -> None:
         """Begin the next captions with a sentence about the step that was just taken."""
         self._action, self._action_until = action, self.lab.now + _ACTION_SECONDS
+        self._announcements = []
         self._said_until = -math.inf
         self.sample()
 
@@ -357,7 +359,17 @@ class ApplicationWatch(ScriptedLabWatch):
             self._stale_until = self.lab.now + _STALE_SECONDS
         was_stale = self.lab.now < self._stale_until
         caption = narrate(reading, problem, is_problem_new=is_new, was_stale=was_stale)
-        return after_action(self._action, caption, problem) if is_recent else caption
+        return self._with_action(caption, problem) if is_recent else caption
+
+    def _with_action(self, caption: Caption, problem: str) -> Caption:
+        """Name the latest action, until a caption would come back and read like a second one."""
+        announcement = after_action(self._action, caption, problem)
+        if announcement not in self._announcements:
+            self._announcements.append(announcement)
+        if announcement == self._announcements[-1]:
+            return announcement
+        self._action_until = -math.inf
+        return caption
 
     @property
     def _cuts(self) -> Sequence[tuple[str, str]]:

@@ -30,12 +30,12 @@ function scanVerdict(past) {
   const start = scanning.lastIndexOf(false, end) + 1;
   const before = past[start].state.hit_rate;
   if (before === null) return null;
-  const lowest = Math.min(...past.slice(start).map(({ state }) => state.hit_rate));
+  const lowest = Math.min(...past.slice(start, end + 1).map(({ state }) => state.hit_rate));
   const { policy } = past[end].state.control_values;
   const values = { policy, before: exact(before), lowest: exact(lowest) };
   return before - lowest >= DIP_POINTS_MIN
     ? [tr("Under {policy}, keys that nobody will read again pushed out popular ones. The hit rate fell from {before}% to {lowest}%, and recovers as they return.", values), "bad"]
-    : [tr("Under {policy}, the hit rate was {before}% before the scan, and never fell below {lowest}%.", values), "good"];
+    : [tr("Under {policy}, the hit rate was {before}% before the scan, and never fell below {lowest}% during it.", values), "good"];
 }
 
 /** @type {(past: Recording["frames"], scanKeys: number) => [string, string]} The caption and its verdict. */
@@ -44,6 +44,9 @@ function narrate(past, scanKeys) {
   const state = past[past.length - 1].state;
   const { policy } = state.control_values;
   if (!state.up) return [tr("The server isn't serving the application, so every read goes to the database. Restart it under More."), "bad"];
+  if (state.rejected && state.scan_left) {
+    return [tr("A batch job reads {total} other keys, but nothing is evicted for them, so its SETs fail with an OOM error.", { total: exact(scanKeys) }), "bad"];
+  }
   if (state.rejected) {
     const caption = policy.startsWith("volatile")
       ? tr("Memory is full and {policy} evicts only keys with a TTL, and these have none, so SET fails with an OOM error. Cached keys can still be read.", { policy })

@@ -90,7 +90,7 @@ export function lockNetwork(state, ttl, now) {
   /** @type {NetworkNode} */
   const database = {
     name: "database", title: tr("database"), role: "client", glyph: TABLE_GLYPH, state: "running", tone: value < acknowledged ? "red" : "teal",
-    status: token === null ? tr("counter {value}", { value }) : tr("counter {value}, token {token}", { value, token }),
+    status: token === null ? tr("counter {value}", { value }) : tr("counter {value} · token {token}", { value, token }),
   };
   return {
     cuts,
@@ -154,6 +154,8 @@ export function lockCaption(state, events, now, frames) {
   const news = past.findLast(({ time, node, kind }) =>
     time > now - NEWS_SECONDS && (kind === "overwrite" || kind === "refused" || (kind === "failover" && isMaster(node))));
   const problem = trouble(state, past, now);
+  const failover = past.findLast(({ time, kind }) => kind === "failover" && time > now - POLL_LAG_SECONDS);
+  if (failover && !isMaster(failover.node) && !problem) return { caption: tr("The replica is taking over.") };
   if (!news) return { caption: problem || tr("The workers take turns. Whoever gets the lock with SET NX adds one to the counter, and releases it.") };
   if (news.kind === "failover") {
     return { caption: joinSentences([tr("{master} is the new master.", { master: news.node }), problem || failoverOutcome(news, frames)]) };

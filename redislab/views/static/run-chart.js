@@ -77,14 +77,15 @@ export function runChart(chart) {
     const x = xOf(seconds);
     parts.push(svg("path", { class: "rl-axis", d: `M${x},${floor}v4` }), note(x, floor + 16, `${Number(seconds.toFixed(8))} s`, "muted", x > right - 16 ? "end" : "middle"));
   }
-  let labelsEnd = -Infinity;
-  for (const { time, label, tone } of marks.filter((mark) => mark.time <= now)) {
+  // Of labels that would overlap, the newest stays, since it answers the reader's last action.
+  let labelsStart = Infinity;
+  for (const { time, label, tone } of marks.filter((mark) => mark.time <= now).reverse()) {
     const [x, size] = [xOf(time), columns(label) * LETTER_WIDTH];
     parts.push(svg("path", { class: "rl-chart-mark", d: `M${x},${ceiling - 2}V${floor}`, "data-tone": tone }, svg("title", {}, label)));
     const from = Math.min(x - size / 2, right - size);
-    if (from < labelsEnd) continue;
+    if (from + size > labelsStart) continue;
     parts.push(note(from + size / 2, ceiling - 6, label, tone, "middle"));
-    labelsEnd = from + size + 2;
+    labelsStart = from - 2;
   }
   for (const { valueOf, tone, isDashed } of series) {
     const values = frames.slice(0, index + 1).map(({ state }) => valueOf(state));

@@ -5,6 +5,7 @@ from itertools import groupby
 
 import pytest
 
+from redislab.lessons.caching.stampede import opening_view
 from redislab.lessons.caching.test_your_code import opening_lab
 from redislab.views.caching.captions import narrate
 from redislab.views.caching.meter import DatabaseState, Reading
@@ -63,3 +64,15 @@ def test_occasional_stale_reads_are_one_caption_that_a_flush_ends():
         watch.run_for(3)
         is_stale = ["stale" in frame.state["caption"] for frame in watch.recorder.recording.frames]
     assert [each for each, _ in groupby(is_stale)] == [False, True, False]
+
+
+def test_an_expiry_is_not_announced_again_when_its_queue_shrinks():
+    watch = opening_view(7).watch
+    with watch.lab:
+        watch.deploy("cache-aside")
+        before = len(watch.recorder.recording.frames)
+        watch.expire()
+        watch.run_for(3)
+        captions = [frame.state["caption"] for frame in watch.recorder.recording.frames[before:]]
+    announcements = [each for each, _ in groupby(captions) if "just expired" in each]
+    assert len(announcements) == len(set(announcements)) > 1

@@ -30,6 +30,12 @@ test("a scan is judged by the hit rate's lowest point, for six seconds", async (
   assert.match((await after(65, 1)).caption, /fell from 80% to 65%/);
   assert.deepEqual([(await after(65, 6)).verdict, (await after(66, 6)).verdict, (await after(65, 7)).verdict], ["bad", "good", ""]);
   assert.match((await after(65, 7)).caption, /pushes out another one\.$/);
+  const later = await draw("eviction", { frames: framesOf(cache, { ...cache, scan_left: 9 }, { ...cache, hit_rate: 71 }) });
+  assert.match(later.caption, /never fell below 80% during it/);
+  const events = [event(0, "m", "config", "noeviction"), event(0, "job", "scan")];
+  const full = await draw("eviction", { frames: framesOf({ ...cache, scan_left: 9, rejected: 1 }), events, meta: { scan_keys: 800 } });
+  assert.match(full.caption, /^A batch job reads 800 .* OOM/);
+  assert.deepEqual(["noeviction", "scan"].map((label) => textsIn(full.stage, "text").includes(label)), [false, true]);
 });
 
 test("a benchmark run is compared with the end of the first", async () => {
@@ -121,6 +127,10 @@ test("a failover's caption names the new master, and says what became of the loc
   assert.match(captionWith("worker-1:42"), /^r is the new master.* worker-1's key, so the lock survived/);
   for (const owner of [null, "worker-1:41"]) assert.match(captionWith(owner), /that lock was lost/);
   assert.match(captionWith(null, false), /No worker held the lock/);
+});
+
+test("a failover has a caption before the next poll shows it", () => {
+  assert.equal(lockCaption({ ...lockOf(), master: "r" }, [event(1, "r", "failover")], 1).caption, "The replica is taking over.");
 });
 
 test("an overwrite is news for two seconds", () => {
