@@ -242,14 +242,15 @@ class ServerGroup:
 
     def _normalize(self, text: str) -> str:
         text = _CLIENT_INFO_PATTERN.sub("<client>", text)
-        for name, address in self.servers.items():
-            text = re.sub(rf"\b{address.port}\b", f"@{name}", text)
         text = text.replace(str(self._folder), "<folder>")
         for found in _HEX_ID_PATTERN.findall(text):
             self._ids.setdefault(found, f"id-{len(self._ids) + 1}")
         text = _HEX_ID_PATTERN.sub(lambda found: self._ids[found[0]], text)
         for pattern, replacement in _NORMALIZATIONS:
             text = pattern.sub(replacement, text)
+        # Ports come last, because a size or a process ID can happen to equal one.
+        for name, address in self.servers.items():
+            text = re.sub(rf"\b{address.port}\b", f"@{name}", text)
         return text
 
 

@@ -189,6 +189,15 @@ def test_all_diskless_sync_and_load_modes(diskless: str, load: str) -> None:
     compare_both(scenario)
 
 
+def test_size_or_process_id_that_equals_a_port_is_not_noted_as_that_server() -> None:
+    with ExitStack() as stack:
+        group = ServerGroup("ours", stack)
+        group.start("a")
+        port = group.servers["a"].port
+        group.note(f"pid {port} is receiving {port} bytes on port {port}")
+    assert group.notes == ["pid N is receiving N bytes on port @a"]
+
+
 # -- buffers ---------------------------------------------------------------------------------------
 
 
