@@ -377,7 +377,7 @@ def test_a_field_that_changes_the_lab_starts_time(browser, tmp_path):
     with SingleLab() as lab:
         view = ApplicationView.start(lab, "cache-aside", "no cache", warm=False)
         page = open_blank(browser, tmp_path, view)
-        page.find("[data-control=strategy] option:last-child").click()
+        page.find("[data-control=strategy] label:last-child input").click()
         page.wait("view.player.playing && view.player.now > 0.2")
         assert view.watch.strategy == "no cache"
 
