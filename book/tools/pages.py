@@ -113,6 +113,8 @@ def main(source: Path, pages: Path, doctrees: Path) -> None:
             builder.init_css_files()
             for stylesheet in (pages / "_static").glob("mystnb.*.css"):
                 stylesheet.unlink()
+            # Sphinx copies changed scripts and styles only if it also has a page to write.
+            (pages / f"{sphinx.config.root_doc}.html").unlink(missing_ok=True)
             sphinx.build()
             warning_lines = _ANSI_COLORS.sub("", warnings.getvalue()).strip().splitlines()
             print("\n".join(warning_lines), file=sys.stderr, flush=True)

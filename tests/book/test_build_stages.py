@@ -6,6 +6,7 @@ import re
 import threading
 import time
 import urllib.request
+from contextlib import closing
 from io import StringIO
 from pathlib import Path
 from queue import SimpleQueue
@@ -218,3 +219,15 @@ def test_welcome_page_is_published_with_its_navigation_and_placeholders(tmp_path
         assert early.select_one(part) == page("welcome").select_one(part)
     assert not page("lesson").select(".lab-placeholder")
     assert not site.needs_full_build()
+
+
+@pytest.mark.end_to_end
+def test_changed_script_is_published_although_no_page_has_changed(tmp_path):
+    write_book(tmp_path, {"lesson": notebook("print(1)")})
+    script = tmp_path / "redislab/views/static/example.js"
+    script.parent.mkdir(parents=True, exist_ok=True)
+    for text in ("// before", "// after"):
+        script.write_text(text, encoding="utf-8")
+        with closing(Site(tmp_path, lessons(tmp_path), {"lesson": "sim"})) as site:
+            assert site.update({}) == []
+        assert (site.html / "_static/redislab/example.js").read_text(encoding="utf-8") == text
