@@ -59,6 +59,7 @@ const isSeen = (part) => {
 
 # Return the parts of the opening lab that are cut off or covered at any of 21 moments of its run.
 # In a lesson, what is below the picture may need scrolling, except for an application's charts.
+# Those must also fit below the site's header, which returns when the reader scrolls up.
 UNSEEN_PARTS_SCRIPT = """
 const view = document.querySelector('.redislab-view:not([data-act][hidden] *)');
 const find = (selector) => [...view.querySelectorAll(selector)].find((x) => x.checkVisibility());
@@ -67,7 +68,8 @@ const unseen = new Set();
 for (let step = 0; step <= 20; step += 1) {
   const first = find('.rl-stage > *');
   const picture = find('.rl-net') ?? find('.rl-stage > :is(svg, .rl-timeline, .rl-talk)');
-  if (arguments[0]) scrollBy({top: first.getBoundingClientRect().top, behavior: 'instant'});
+  const top = first.getBoundingClientRect().top - (view.matches('.rl-kind-application') ? 64 : 0);
+  if (arguments[0]) scrollBy({top, behavior: 'instant'});
   const others = ['.rl-caption', '.rl-play', '.rl-primary', '.rl-next-step', '.rl-next-act'];
   others.push('.rl-kind-application .rl-chart', '.rl-kind-failover .rl-net-legend');
   for (const part of [first, picture, ...others.map(find)]) {

@@ -5,12 +5,13 @@
 /**
  * @typedef {import("./network-layout.js").Place} Place
  * @typedef {import("./network-layout.js").Box} Box
- * @typedef {import("./network-layout.js").Layout & {queue: Box, database: Box, isNarrow: boolean}} ApplicationLayout
+ * @typedef {import("./network-layout.js").Layout & {queue: Box, database: Box, isNarrow: boolean, chartHeight?: number}} ApplicationLayout
  */
 
 const NARROW_WIDTH = 560;
 const ROW_HEIGHT = 92;
 const QUEUE_HEIGHT = 44;
+const SHORT_CHART_HEIGHT = 64;
 
 /** @type {(names: string[], perRow: number) => string[][]} */
 function evenRows(names, perRow) {
@@ -54,5 +55,7 @@ export function applicationLayout(names, width, sentinelCount = 0) {
   const database = { x: width - databaseWidth - (isNarrow ? 9 : 30), y: y - 31, width: databaseWidth, height: 56 };
   const queueX = applicationX + (isNarrow ? 56 : width * 0.22);
   const queue = { x: queueX, y: y - QUEUE_HEIGHT / 2, width: database.x - 6 - queueX, height: QUEUE_HEIGHT };
-  return { places, panels: [], height: y + 62, queue, database, isNarrow };
+  // On a phone, the charts make room for a second row of nodes.
+  const chartHeight = isNarrow && rowCount > 1 ? SHORT_CHART_HEIGHT : undefined;
+  return { places, panels: [], height: y + 62, queue, database, isNarrow, chartHeight };
 }

@@ -185,7 +185,7 @@ export default {
           sparseness = scene.layout.isNarrow ? 2 : 1;
           picture.show(scene.model);
           database.replaceChildren(svg("path", { class: "rl-app-road", d: scene.roads }), ...databaseParts(state.database, scene.layout));
-          const { parts, height, description } = dashboard(frames, index, meta.marks ?? [], width);
+          const { parts, height, description } = dashboard(frames, index, meta.marks ?? [], width, { height: scene.layout.chartHeight });
           canvas.draw(width, height, description, parts);
         }
         // Faster playback draws fewer dots at the same pace, instead of a blur.

@@ -28,7 +28,7 @@ function choiceControl({ label, texts, start }, oninput) {
   const inputs = texts.map((_, at) => html("input", { type: "radio", name: "choice", checked: at === start, oninput }));
   return {
     element: html(
-      "form", { class: "rl-options", autocomplete: "off", onsubmit: (/** @type {Event} */ event) => event.preventDefault() },
+      "form", { autocomplete: "off", onsubmit: (/** @type {Event} */ event) => event.preventDefault() },
       html("span", {}, label),
       html("div", { class: "rl-toggle", role: "radiogroup", "aria-label": label }, inputs.map((input, at) => html("label", {}, input, texts[at]))),
     ),
