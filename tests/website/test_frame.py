@@ -17,6 +17,7 @@ pytestmark = [pytest.mark.site, pytest.mark.browser, pytest.mark.usefixtures("la
 
 LESSONS = [f"{lesson.name}.html" for lesson in lessons(ROOT)]
 LESSON = "notebooks/03-sentinel/automatic-failover.html"
+TALL_PICTURES_LESSON = "notebooks/03-sentinel/how-sentinels-agree.html"
 CI_PAGES = [WELCOME_PAGE, LESSON, "notebooks/07-caching/test-your-code.html"]
 SHORT_PHONE_SIZE = (390, 664)
 BROWSERS = {"chromium": start_chromium, "firefox": start_firefox, "webkit": start_webkit}
@@ -80,6 +81,22 @@ for (let step = 0; step <= 20; step += 1) {
   slider.dispatchEvent(new Event('input', {bubbles: true}));
 }
 return [...unseen];
+"""
+
+# Scroll to the lower edge of each picture that has a caption and a player, also behind predictions.
+# Return the kind of each view, and whether its caption and its play button are still in sight.
+LOWER_EDGES_SCRIPT = """
+for (const output of document.querySelectorAll('.lab-waits')) output.classList.remove('lab-waits');
+for (const cover of document.querySelectorAll('.lab-cover')) cover.remove();
+const results = [];
+for (const view of document.querySelectorAll('.redislab-view')) {
+  const selectors = ['.rl-stage > :is(.rl-net, svg, .rl-timeline)', '.rl-caption', '.rl-play'];
+  const [picture, ...parts] = selectors.map((selector) => view.querySelector(selector));
+  if (![picture, ...parts].every((part) => part?.checkVisibility())) continue;
+  scrollBy({top: picture.getBoundingClientRect().bottom - innerHeight + 50, behavior: 'instant'});
+  results.push([view.className, parts.every(isSeen)]);
+}
+return results;
 """
 
 # Seek through the opening lab. Return the parts whose height changes, and the messages' labels
@@ -193,6 +210,15 @@ def test_phone_shows_that_a_lab_has_failed_to_start(reader, page):
     )
     assert "does not run here" in status.text
     assert reader.run(f"{IS_SEEN} return isSeen(arguments[0])", status)
+
+
+@pytest.mark.parametrize("page", sweep(LESSONS, always=[TALL_PICTURES_LESSON]))
+def test_phone_keeps_the_caption_in_sight_down_to_the_end_of_each_picture(reader, page):
+    reader.open(page, SHORT_PHONE_SIZE)
+    views = reader.run(IS_SEEN + LOWER_EDGES_SCRIPT)
+    assert [kind for kind, is_seen in views if not is_seen] == []
+    if page == TALL_PICTURES_LESSON:
+        assert len(views) >= 3
 
 
 def test_button_says_so_while_it_would_skip_the_story(reader):
