@@ -86,8 +86,7 @@ return [...unseen];
 # Scroll to the lower edge of each picture that has a caption and a player, also behind predictions.
 # Return the kind of each view, and whether its caption and its play button are still in sight.
 LOWER_EDGES_SCRIPT = """
-for (const output of document.querySelectorAll('.lab-waits')) output.classList.remove('lab-waits');
-for (const cover of document.querySelectorAll('.lab-cover')) cover.remove();
+document.querySelectorAll('.lab-cover button').forEach((one) => one.click());
 const results = [];
 for (const view of document.querySelectorAll('.redislab-view')) {
   const selectors = ['.rl-stage > :is(.rl-net, svg, .rl-timeline)', '.rl-caption', '.rl-play'];
