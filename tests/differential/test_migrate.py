@@ -11,9 +11,12 @@ from pathlib import Path
 import pytest
 
 from tests.servers import Address, Wire, free_port, our_server, real_server
+from tests.waiting import TIMEOUT_SCALE
 
 pytestmark = pytest.mark.integration
 
+# For migrations that must not time out. Our server imports fakeredis to restore its first stream.
+TIMEOUT_MS = b"%d" % (10_000 * TIMEOUT_SCALE)
 SERVER_KINDS = {"ours": our_server, "real": real_server}
 SETUP_COMMANDS_BY_KEY = {
     b"string": (b"SET", b"string", b"\x00binary\r\n"),
@@ -27,8 +30,8 @@ SETUP_COMMANDS_BY_KEY = {
 }
 MIGRATE_LUA = b"""
 redis.call('SET', 'z', 1)
-local said = redis.call('MIGRATE', '127.0.0.1', ARGV[1], 'l', 0, 1000)
-local refused = redis.pcall('MIGRATE', '127.0.0.1', ARGV[1], 'z', 99, 1000)
+local said = redis.call('MIGRATE', '127.0.0.1', ARGV[1], 'l', 0, ARGV[2])
+local refused = redis.pcall('MIGRATE', '127.0.0.1', ARGV[1], 'z', 99, ARGV[2])
 return {said, redis.call('EXISTS', 'l'), refused}
 """
 
@@ -73,14 +76,14 @@ def run_migrations(source: Address, target: Address, other: Address) -> list[obj
         source_wire.call(b"PEXPIRE", b"number", b"1000000")
         source_wire.call(b"XGROUP", b"CREATE", b"stream", b"g", b"0")
         source_wire.call(b"XREADGROUP", b"GROUP", b"g", b"c", b"STREAMS", b"stream", b">")
-        migrate(b"absent", b"0", b"1000")
-        migrate(b"string", b"3", b"1000")
-        migrate(b"", b"0", b"1000", b"COPY", b"KEYS", b"list", b"absent", b"set")
-        migrate(b"list", b"0", b"1000")
-        migrate(b"list", b"0", b"1000", b"REPLACE")
-        migrate(b"", b"0", b"1000", b"KEYS", b"set", b"hash")
-        migrate(b"", b"0", b"1000", b"REPLACE", b"KEYS", *SETUP_COMMANDS_BY_KEY)
-        migrate(b"words", b"99", b"1000")
+        migrate(b"absent", b"0", TIMEOUT_MS)
+        migrate(b"string", b"3", TIMEOUT_MS)
+        migrate(b"", b"0", TIMEOUT_MS, b"COPY", b"KEYS", b"list", b"absent", b"set")
+        migrate(b"list", b"0", TIMEOUT_MS)
+        migrate(b"list", b"0", TIMEOUT_MS, b"REPLACE")
+        migrate(b"", b"0", TIMEOUT_MS, b"KEYS", b"set", b"hash")
+        migrate(b"", b"0", TIMEOUT_MS, b"REPLACE", b"KEYS", *SETUP_COMMANDS_BY_KEY)
+        migrate(b"words", b"99", TIMEOUT_MS)
         target_wire.call(b"SELECT", b"0")
         for key in SETUP_COMMANDS_BY_KEY:
             call_and_record(target_wire, b"TYPE", key)
@@ -90,12 +93,12 @@ def run_migrations(source: Address, target: Address, other: Address) -> list[obj
         call_and_record(target_wire, b"XPENDING", b"stream", b"g")
         results.append(0 < int(target_wire.call(b"PTTL", b"number").text) <= 1000000)
         source_wire.call(b"SET", b"k", b"v")
-        migrate(b"k", b"0", b"1000", to=other)
-        migrate(b"k", b"0", b"1000", b"AUTH", b"wrong", to=other)
-        migrate(b"k", b"0", b"1000", b"AUTH", b"pw", to=other)
+        migrate(b"k", b"0", TIMEOUT_MS, to=other)
+        migrate(b"k", b"0", TIMEOUT_MS, b"AUTH", b"wrong", to=other)
+        migrate(b"k", b"0", TIMEOUT_MS, b"AUTH", b"pw", to=other)
         call_and_record(locked, b"GET", b"k")
         source_wire.call(b"SET", b"k", b"w")
-        migrate(b"k", b"0", b"1000", b"REPLACE", b"AUTH2", b"default", b"pw", to=other)
+        migrate(b"k", b"0", TIMEOUT_MS, b"REPLACE", b"AUTH2", b"default", b"pw", to=other)
         call_and_record(locked, b"GET", b"k")
         call_and_record(
             source_wire, b"MIGRATE", b"127.0.0.1", b"%d" % free_port(), b"words", b"0", b"500"
@@ -106,11 +109,11 @@ def run_migrations(source: Address, target: Address, other: Address) -> list[obj
         )
         call_and_record(source_wire, b"GET", b"k")
         for wrong in (
-            (b"k", b"0", b"1000", b"NONSENSE"),
-            (b"k", b"0", b"1000", b"KEYS", b"k"),
-            (b"k", b"x", b"1000"),
+            (b"k", b"0", TIMEOUT_MS, b"NONSENSE"),
+            (b"k", b"0", TIMEOUT_MS, b"KEYS", b"k"),
+            (b"k", b"x", TIMEOUT_MS),
             (b"k", b"0", b"x"),
-            (b"k", b"0", b"1000", b"AUTH"),
+            (b"k", b"0", TIMEOUT_MS, b"AUTH"),
             (b"k", b"0"),
         ):
             migrate(*wrong)
@@ -154,7 +157,7 @@ def run_with_cached_connection(source: Address, target: Address) -> list[object]
         def set_and_migrate(key: bytes, database: bytes, *more: bytes, to: bytes = port) -> None:
             source_wire.call(b"SET", key, b"v")
             results.append(
-                source_wire.call(b"MIGRATE", b"127.0.0.1", to, key, database, b"1000", *more)
+                source_wire.call(b"MIGRATE", b"127.0.0.1", to, key, database, TIMEOUT_MS, *more)
             )
 
         def record_connection_count() -> None:
@@ -179,8 +182,8 @@ def run_with_cached_connection(source: Address, target: Address) -> list[object]
         for call in (
             (b"MULTI",),
             (b"INCR", b"n"),
-            (*words, b"k", b"0", b"1000", b"REPLACE"),
-            (*words, b"absent", b"0", b"1000"),
+            (*words, b"k", b"0", TIMEOUT_MS, b"REPLACE"),
+            (*words, b"absent", b"0", TIMEOUT_MS),
             (b"EXISTS", b"k"),
             (b"EXEC",),
             (
@@ -188,6 +191,7 @@ def run_with_cached_connection(source: Address, target: Address) -> list[object]
                 MIGRATE_LUA,
                 b"0",
                 port,
+                TIMEOUT_MS,
             ),
             (b"MGET", b"k", b"l", b"z", b"n"),
         ):
