@@ -214,7 +214,7 @@ def test_bloom_filter_error_rate_matches_the_table(expected, bits_per_key, hashe
     assert measured == pytest.approx(expected, abs=SIGMAS * math.hypot(from_probes, from_fill))
 
 
-# Real time has noise, so these compare strategies, and leave timeouts and staleness to "sim".
+# Real time has noise, so these compare strategies, and leave the verdicts to "sim".
 
 
 @pytest.mark.redis
@@ -228,7 +228,9 @@ def test_one_query_replaces_the_stampede_on_real_redis():
 
 
 @pytest.mark.redis
-def test_xfetch_refreshes_before_the_expiry_on_real_redis():
+def test_xfetch_refreshes_before_the_expiry_on_real_redis(monkeypatch):
+    # Only "sim" seeds the module `random`, and by chance 1% of the refreshes end later than this.
+    monkeypatch.setattr(random, "random", random.Random(1).random)
     outcome = run_stampede(lesson.xfetch, "redis")
     assert outcome.mean_burst < 10
     assert 0 < outcome.staleness < lesson.TTL - 0.1
@@ -247,7 +249,8 @@ def test_only_the_bloom_filter_stops_a_scraper_on_real_redis():
 
 
 @pytest.mark.redis
-def test_jitter_prevents_the_avalanche_on_real_redis():
+def test_jitter_prevents_the_avalanche_on_real_redis(monkeypatch):
+    monkeypatch.setattr(random, "uniform", random.Random(1).uniform)
     plain, spread = (
         run_avalanche(get, "redis", seconds=5) for get in (lesson.cache_aside, lesson.ttl_jitter)
     )
