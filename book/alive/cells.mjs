@@ -180,6 +180,7 @@ export async function change(cell, place, changed, runs) {
   const { edit } = await editor;
   return edit(place, {
     text: cell.code,
+    isStarter: cell.role === "answer" && cell.code === cell.original,
     label: tr("{editor}. Escape and then Tab leaves it.", { editor: cell.label ?? tr("Code of cell {number}", { number: cell.number }) }),
     changed,
     run: runs,

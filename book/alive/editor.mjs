@@ -40,14 +40,20 @@ function narrowNumbers(view) {
   if (changes.length) view.dispatch({ changes, userEvent: "input.type" });
 }
 
+// The first `...` outside a comment, or else the inside of `name = ""`.
+function firstBlank(text) {
+  const [anchor, head] = (/^[^#\n]*?(\.{3})/dm.exec(text) ?? /^\w+ = "()"/dm.exec(text))?.indices[1] ?? [0, 0];
+  return { anchor, head };
+}
+
 /**
  * Put an editor into an element.
  *
  * text: the code. label: for readers who cannot see it. changed(text): is told of each change. run: what
  * Ctrl+Enter does. names(before): a promise of what could follow, {start, names: [{label, info, type}]}.
- * Returns {focus()}.
+ * isStarter: whether to select the first blank, so that typing fills it. Returns {focus()}.
  */
-export function edit(element, { text, label, changed, run, names }) {
+export function edit(element, { text, isStarter, label, changed, run, names }) {
   const complete = async (context) => {
     if (!context.explicit && !context.matchBefore(/\w\.\w*$/)) return null;
     const found = await names(context.state.sliceDoc(0, context.pos));
@@ -57,6 +63,7 @@ export function edit(element, { text, label, changed, run, names }) {
     parent: element,
     state: EditorState.create({
       doc: text,
+      selection: isStarter ? firstBlank(text) : undefined,
       extensions: [
         history(), drawSelection(), indentOnInput(), bracketMatching(), closeBrackets(),
         indentUnit.of("    "), python(), syntaxHighlighting(classHighlighter),
