@@ -32,6 +32,7 @@ function scanVerdict(past) {
   if (before === null) return null;
   const lowest = Math.min(...past.slice(start, end + 1).map(({ state }) => state.hit_rate));
   const { policy } = past[end].state.control_values;
+  if (policy !== past[past.length - 1].state.control_values.policy) return null;
   const values = { policy, before: exact(before), lowest: exact(lowest) };
   return before - lowest >= DIP_POINTS_MIN
     ? [tr("Under {policy}, keys that nobody will read again pushed out popular ones. The hit rate fell from {before}% to {lowest}%, and recovers as they return.", values), "bad"]

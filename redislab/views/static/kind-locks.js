@@ -2,7 +2,7 @@
 // in locks-model.js. `meta.holds` has a row [worker, start, end or null, whether it overlaps another] for each job.
 
 import { html, setText, svg, useStyle } from "./dom.js";
-import { lockCaption, lockLayout, lockNetwork, withNewestKey } from "./locks-model.js";
+import { holdSpans, lockCaption, lockLayout, lockNetwork, withNewestKey } from "./locks-model.js";
 import { networkPicture } from "./network.js";
 import { writesTimeline } from "./timeline.js";
 import { tr, trc, trn } from "./translate.js";
@@ -43,15 +43,10 @@ function holdLanes() {
         const lanes = names.map((name) => svg("g", {},
           svg("rect", { class: "rl-strip-track", x: xOf(start), y: yOf(name), width: xOf(Infinity) - xOf(start), height: 12 }),
           svg("text", { y: yOf(name) + 10 }, name)));
-        const bars = holds.map(([name, since]) => svg("rect", { x: xOf(since), y: yOf(name), height: 12 }));
-        updaters = holds.map(([name, since, until, isShared], index) => {
-          const rivals = isShared ? holds.filter(([other, from, to]) => other !== name && from < (until ?? Infinity) && (to ?? Infinity) > since) : [];
-          const sharedFrom = Math.min(...rivals.map(([, from]) => from));
-          return (now) => {
-            bars[index].setAttribute("width", String(Math.max(xOf(Math.min(until ?? now, now)) - xOf(since), 0)));
-            bars[index].dataset.tone = now >= sharedFrom ? "red" : "teal";
-          };
-        });
+        const spans = holdSpans(holds);
+        const bars = spans.map(({ name, since, tone }) => svg("rect", { x: xOf(since), y: yOf(name), height: 12, "data-tone": tone }));
+        updaters = spans.map(({ since, until }, index) => (now) =>
+          bars[index].setAttribute("width", String(Math.max(xOf(Math.min(until, now)) - xOf(since), 0))));
         return [...lanes, ...bars].map((element) => ({ element, time: -Infinity }));
       },
     }),

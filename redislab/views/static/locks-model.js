@@ -42,6 +42,18 @@ export function withNewestKey({ time, state }, ttl) {
   return { ...state, servers: state.servers.map((each) => (each.name === state.master && each.is_master ? { ...each, ...key } : each)) };
 }
 
+/**
+ * A teal span for each job, and red ones to draw over it while another worker holds the lock too.
+ * @param {[string, number, number | null, boolean][]} holds
+ */
+export function holdSpans(holds) {
+  const jobs = holds.map(([name, since, until]) => ({ name, since, until: until ?? Infinity, tone: "teal" }));
+  const shared = jobs.filter((_, index) => holds[index][3]);
+  const overlaps = shared.flatMap(({ name, since, until }) => shared.filter((other) => other.name !== name)
+    .map((other) => ({ name, since: Math.max(since, other.since), until: Math.min(until, other.until), tone: "red" })));
+  return [...jobs, ...overlaps.filter(({ since, until }) => since < until)];
+}
+
 /** @type {(state: State, width: number) => import("./network-layout.js").Layout} Workers on top; the database and Redis below. */
 export function lockLayout({ workers, servers }, width) {
   const isNarrow = width < NARROW_WIDTH;

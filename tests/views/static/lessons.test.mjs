@@ -32,6 +32,8 @@ test("a scan is judged by the hit rate's lowest point, for six seconds", async (
   assert.match((await after(65, 7)).caption, /pushes out another one\.$/);
   const later = await draw("eviction", { frames: framesOf(cache, { ...cache, scan_left: 9 }, { ...cache, hit_rate: 71 }) });
   assert.match(later.caption, /never fell below 80% during it/);
+  const switched = await draw("eviction", { frames: framesOf(cache, { ...cache, scan_left: 9 }, { ...cache, control_values: { policy: "allkeys-random" } }) });
+  assert.doesNotMatch(switched.caption, /^Under /);
   const events = [event(0, "m", "config", "noeviction"), event(0, "job", "scan")];
   const full = await draw("eviction", { frames: framesOf({ ...cache, scan_left: 9, rejected: 1 }), events, meta: { scan_keys: 800 } });
   assert.match(full.caption, /^A batch job reads 800 .* OOM/);
@@ -91,7 +93,7 @@ test("the database shows its busy workers and its queue", async () => {
   assert.equal(elementsIn(picture, "circle").filter(({ attributes }) => /busy/.test(attributes.class)).length, 3);
 });
 
-const { lockNetwork, lockCaption, withNewestKey } = await load("locks-model.js");
+const { holdSpans, lockNetwork, lockCaption, withNewestKey } = await load("locks-model.js");
 /** @type {(changes?: any) => any} */
 const lockOf = (changes) => ({
   master: "m", value: 7, acknowledged: 9, token: null, cuts: [], delays: [],
@@ -221,4 +223,11 @@ test("a typed command is encoded with its lengths in bytes", async () => {
 test("a lock's links show cuts and crashes, but a frozen worker stays connected", () => {
   const state = { ...lockOf({ "worker-1": { state: "paused" }, "worker-2": { state: "killed" } }), cuts: [["r", "m"]] };
   assert.deepEqual(linksOf(lockNetwork(state, 3, 4)), ["worker-1 m up", "worker-2 m down", "m r cut", "worker-1 database up"]);
+});
+
+test("a job is red only while another worker holds the lock too", () => {
+  const spans = holdSpans([["c", 0, 1, false], ["a", 1, null, true], ["b", 3, 4, true], ["c", 5, 6, true]]);
+  assert.deepEqual(spans.map((/** @type {object} */ span) => Object.values(span).join(" ")), [
+    "c 0 1 teal", "a 1 Infinity teal", "b 3 4 teal", "c 5 6 teal", "a 3 4 red", "a 5 6 red", "b 3 4 red", "c 5 6 red",
+  ]);
 });
