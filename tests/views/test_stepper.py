@@ -58,6 +58,12 @@ def test_lease_refuses_the_stale_set():
         assert view.stepper.cached().value is None
 
 
+@pytest.mark.parametrize(("calls", "words"), [(3, "the reader's lease"), (4, "the cached copy")])
+def test_caption_says_what_a_delete_removed(calls, words):
+    with stepped((*[R] * calls, W, W), "lease") as view:
+        assert words in shown(view)["caption"]
+
+
 def test_second_delete_repairs_the_cache():
     with stepped(RACE, "delayed double delete") as view:
         assert "until the second delete" in shown(view)["caption"]

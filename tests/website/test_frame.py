@@ -10,6 +10,7 @@ import pytest
 from book.tools.lessons import lessons
 from tests.book.conftest import LAPTOP_SIZE, ROOT, Reader, start_chromium
 from tests.tiers import sweep
+from tests.waiting import until
 from tests.website.other_browsers import start_firefox, start_webkit
 from tests.website.visitor import WELCOME_PAGE, Visitor
 
@@ -218,6 +219,37 @@ def test_phone_keeps_the_caption_in_sight_down_to_the_end_of_each_picture(reader
     assert [kind for kind, is_seen in views if not is_seen] == []
     if page == TALL_PICTURES_LESSON:
         assert len(views) >= 3
+
+
+def test_phone_shows_the_current_state_of_a_tall_state_diagram(reader):
+    reader.open("notebooks/02-replication/how-replicas-sync.html", SHORT_PHONE_SIZE)
+    script = """
+    document.querySelectorAll('.lab-cover button').forEach((one) => one.click());
+    const find = (selector) => document.querySelector(`.rl-kind-states ${selector}`);
+    find('.rl-stage').scrollIntoView({behavior: 'instant'});
+    const slider = find('.rl-slider');
+    return Array.from({length: Number(slider.max) + 1}, (_, step) => {
+      slider.value = step;
+      slider.dispatchEvent(new Event('input', {bubbles: true}));
+      return [find('.rl-caption').textContent, isSeen(find('rect[style*="--rl-blue"]'))];
+    });
+    """
+    steps = dict(reader.run(IS_SEEN + script))
+    assert list(steps.values()) == [True] * 9
+    assert not any("Trigger" in caption for caption in steps)
+
+
+def test_typing_fills_the_first_blank_of_an_exercise(chromium, address):
+    from selenium.webdriver import ActionChains
+
+    page = Visitor(chromium, address)
+    page.open("notebooks/01-measure/meet-redis.html", SHORT_PHONE_SIZE)
+    cells = page.run("return document.querySelectorAll('.lab-answer')")
+    for cell, line in zip(cells, ['command = "42"', 'query = "42"', "    42"], strict=True):
+        page.press("Write your answer", cell)
+        until(lambda cell=cell: cell.find_elements("css selector", ".cm-content:focus"))
+        ActionChains(page.browser).send_keys("42").perform()
+        assert line in cell.find_element("css selector", ".cm-content").text.splitlines()
 
 
 def test_button_says_so_while_it_would_skip_the_story(reader):

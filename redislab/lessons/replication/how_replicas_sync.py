@@ -55,7 +55,10 @@ def opening_view(seed: int) -> SpaceTimeView:
         )
     view.narrate(
         {
-            "": tr("The replica connects, checks that Redis answers, and introduces itself."),
+            "": tr(
+                "The replica, {replica}, connects to its master and introduces itself.",
+                replica=replica.name,
+            ),
             "PSYNC": tr("The replica asks for data with PSYNC, and admits that it has none."),
             "+FULLRESYNC": tr("The master announces a full resync, and sends a snapshot."),
             "SET": tr("From now on, the master answers each write and streams it to the replica."),
@@ -70,7 +73,20 @@ def handshake_view(seed: int) -> StatesView:
     """Show the states that a replica goes through in its handshake."""
     with ReplicationLab("sim", replicas=1, seed=seed) as lab:
         _, replica = lab.nodes
-        return handshake(lab, replica)
+        view = handshake(lab, replica)
+    story = {
+        "connecting": tr("The replica opens a connection to its master."),
+        "receive-ping-reply": tr("It sends PING, to check that the master answers."),
+        "receive-auth-reply": tr("It has no password to send, so it skips AUTH."),
+        "receive-port-reply": tr("It tells the master which port it listens on."),
+        "receive-ip-reply": tr("It has no other address to announce, so it skips this step too."),
+        "receive-capa-reply": tr("It lists the replication features that it supports."),
+        "receive-psync-reply": tr("It asks for the data with PSYNC."),
+        "transfer": tr("The master announces a full resync, and sends a snapshot."),
+        "connected": tr("The snapshot is loaded, and the replica follows the master's writes."),
+    }
+    view.recorder.set_meta(story={**story})
+    return view
 
 
 def prepare_resyncs(lab: ReplicationLab, client: redis.Redis, seed: int) -> Callable[[], int]:

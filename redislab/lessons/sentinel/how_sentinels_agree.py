@@ -93,6 +93,17 @@ def election_diagram(seed: int) -> tuple[SpaceTimeView, int | None]:
         title = tr("The master is dead: who leads?")
         diagram = votes(lab, since=killed_at, until=killed_at + 1.6, title=title)
     diagram.recorder.set_meta(whole=True)
+    story = {
+        "": tr("The master and one of the three Sentinels die together."),
+        "+sdown": tr("A Sentinel that misses the master (SDOWN) asks whether the other does too."),
+        "+odown": tr("Both do, which meets the quorum of 2 (ODOWN)."),
+        "+new-epoch": tr("A candidate starts a new epoch, and asks for votes."),
+        "+elected-leader": tr("Two votes of three are a majority, so it leads the failover."),
+    }
+    # A split vote would end the story early.
+    texts = [str(frame.state["text"]) for frame in diagram.recording.frames]
+    reached = [start for start in story if any(text.startswith(start) for text in texts)]
+    diagram.narrate({start: story[start] for start in reached})
     kinds = [event.kind for event in events_since(lab, killed_at)]
     return diagram, kinds.count("+vote-for-leader") if "+elected-leader" in kinds else None
 

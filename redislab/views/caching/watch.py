@@ -184,7 +184,7 @@ class ApplicationWatch(ScriptedLabWatch):
         for name in masters:
             with self.app._guarded():
                 super().cli(name, "FLUSHALL")
-        self._announce(tr("The cache was just flushed."))
+        self._announce(tr("The cache was just flushed and has to refill."))
 
     @scripted
     def expire(self, key: str = "") -> None:

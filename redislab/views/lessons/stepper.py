@@ -117,7 +117,7 @@ class StepperView(PromptView):
         elif request.stale is not None:
             self._record(tr("The next reader gets {value}, a stale read.", value=request.value))
         elif taken := [step for step in request.steps if step.started is not None]:
-            self._record(describe_call(actor, taken[-1]))
+            self._record(describe_call(actor, taken[-1], self._shown_value))
         else:
             self._record(tr("The {actor} waits.", actor=actor_label(actor)))
 
@@ -229,6 +229,7 @@ class StepperView(PromptView):
         self.stepper = Stepper(lab, *strategies.strategy(name), replica_lag=lag)
         self.script = Script(lambda: float(self._frame_count), made)
         self._frame_count = 0
+        self._shown_value: str | None = None
         self._notes: list[Call] = []
         self.recorder = Recorder(
             "sequence",
@@ -260,6 +261,7 @@ class StepperView(PromptView):
     def _record(self, what: str) -> None:
         stepper = self.stepper
         cached, stored = stepper.cached(), stepper.stored
+        self._shown_value = cached.value
         is_delete_due = self.script.init_args["strategy"] == "delayed double delete" and any(
             each.kind == "update" and not each.failure and len(each.steps) < 3
             for each in stepper.app.requests

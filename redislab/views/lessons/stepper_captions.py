@@ -9,11 +9,11 @@ from redislab.caching.wording import actor_label
 from redislab.i18n import tr, tr_noop
 
 
-def describe_call(actor: str, step: Step) -> str:
-    """Return a sentence about a call of one of the stepper's strategies."""
+def describe_call(actor: str, step: Step, before: str | None = None) -> str:
+    """Return a sentence about a strategy's call, given what the cache held before it."""
     if step.ended is None:
         return tr("The {actor} is waiting for a reply.", actor=actor_label(actor))
-    sentence, value = _outcome(step)
+    sentence, value = _outcome(step, before or "")
     return tr(sentence, actor=actor_label(actor), value=value)
 
 
@@ -50,7 +50,7 @@ def judge(
     return tr(sentence, cached=cached.value, stored=stored), "bad"
 
 
-def _outcome(step: Step) -> tuple[str, object]:
+def _outcome(step: Step, before: str) -> tuple[str, object]:
     """Return the sentence about a call that has ended, and the value that goes into it."""
     name, result, value = step.arguments[0], step.result, step.arguments[-1]
     if name == "read":
@@ -61,6 +61,8 @@ def _outcome(step: Step) -> tuple[str, object]:
         sentence = tr_noop("The {actor} misses the cache.")
     elif name == "write":
         sentence = tr_noop("The {actor} writes {value} to the database.")
+    elif name == "DEL" and result and before.startswith(LEASE_PREFIX):
+        sentence = tr_noop("The {actor} deletes the key, which cancels the reader's lease.")
     elif name == "DEL" and result:
         sentence = tr_noop("The {actor} deletes the cached copy.")
     elif name == "DEL":

@@ -200,7 +200,7 @@ export default {
       const rules = min_replicas
         ? tr("{voters} Sentinels, quorum {quorum}, min-replicas-to-write {replicas}.", { voters, quorum, replicas: min_replicas })
         : tr("{voters} Sentinels, quorum {quorum}.", { voters, quorum });
-      return { caption: joinSentences([rules, tr("The network is about to be cut between side A and side B. What will each side do?")]) };
+      return { caption: joinSentences([rules, tr("The network is about to be cut between sides A and B. First predict below what each side will do.")]) };
     }
 
     /** @param {Recording["frames"][0]} current @param {number} index @param {number} time */

@@ -79,9 +79,16 @@ function narrate(state, { events, meta }, now) {
   if (!master) return { caption: state.obstacle || tr("No Sentinel answers, so clients can't find out which server is the master.") };
   const masters = state.nodes.filter(({ role, state: process }) => role === "master" && process === "running");
   const stale = masters.find(({ name }) => name !== state.master);
-  const caption = state.obstacle || failoverCaption(state) || (stale && masters.length > 1
-    ? tr("There are two masters. The Sentinels report {master}, so whatever {stale} accepts now is lost when they demote it.", { master, stale: stale.name }) : "");
+  const caption = state.obstacle || failoverCaption(state);
   if (caption) return { caption };
+  if (stale && masters.length > 1) {
+    const latest = events.findLast(({ time, kind }) => time <= now + 1e-6 && (kind === "heal" || FAULT.test(kind) || isTableFault(kind, meta)));
+    return {
+      caption: latest?.kind === "heal" && !state.cuts.length
+        ? tr("The network has healed, but there are two masters until the Sentinels demote the old one. Whatever {stale} accepts now is lost then.", { stale: stale.name })
+        : tr("There are two masters. The Sentinels report {master}, so whatever {stale} accepts now is lost when they demote it.", { master, stale: stale.name }),
+    };
+  }
   if (state.nodes.some(({ name, role }) => name === master && role === "replica")) {
     return { caption: tr("The Sentinels name {master} as the master, but it doesn't act as one.", { master }) };
   }

@@ -4,7 +4,7 @@
 //
 // meta: {hosts, whole}. state, one message or event: {kind, source, target, sent, delivered, text, tone, size,
 // lost, category, event}. The player steps from one to the next; what is still to come is not drawn. A diagram that
-// is too long for its frame opens at the last step that is in sight. With `whole`, the frame grows to fit instead.
+// is too long for its frame opens at the last step that is in sight. With `whole`, the frame grows to fit, except on a phone.
 
 import { html, svg } from "./dom.js";
 import { faultTone } from "./event-text.js";
@@ -102,7 +102,7 @@ export default {
     const heads = html("div", { class: "rl-hosts", "aria-hidden": "true" });
     const picture = svg("svg", { role: "img" });
     const scroll = html("div", { class: "rl-timeline", tabindex: "0", role: "group", "aria-label": tr("Scrollable diagram") }, heads, picture);
-    if (meta.whole) scroll.style.maxHeight = "none";
+    if (meta.whole) scroll.classList.add("rl-whole");
     const caption = figureCaption();
     const present = new Set(frames.filter(({ state }) => state.kind === "message")
       .flatMap(({ state }) => [categoryOf(state), state.delivered === null && "error"]));

@@ -4,9 +4,9 @@
 //
 // meta: {states: [name], edges: [[state, answer, next]], says: {state: words}}. state, one step of a
 // run: {time, state, before, answer, detail}; an empty `state` is no run. meta may also have `names`
-// and `answers`, the texts to show in place of states and answers.
+// and `answers`, the texts to show in place of states and answers, and `story`, a caption for each state.
 
-import { svg } from "./dom.js";
+import { html, svg } from "./dom.js";
 import { figure } from "./figure.js";
 import { fit } from "./format.js";
 import { columns, joinList, joinSentences, tr, trc } from "./translate.js";
@@ -48,6 +48,8 @@ export default {
   events: false,
   mount(stage, recording) {
     let { frames, meta } = recording;
+    let currentY = 0; // the middle of the current state
+    const captionAt = (frame) => ({ caption: meta.story?.[frame.state.state] ?? sentence(frame, meta) });
 
     // Words in as many lines as they need; the last one that there is room for is cut.
     function lines(text, room, most) {
@@ -187,12 +189,23 @@ export default {
         );
       }
       const height = tops.at(-1) + heights.at(-1) + overhang(states.at(-1)) + 4;
-      return { parts, height, caption: sentence(frame, meta), words: describe(frame, index, frames.length, meta) };
+      currentY = here ? middle(here) : 0;
+      return { parts, height, ...captionAt(frame), words: describe(frame, index, frames.length, meta) };
     }
 
+    const drawing = figure(stage, draw);
+    const scroll = html("div", { class: "rl-timeline rl-whole", tabindex: "0", role: "group", "aria-label": tr("Scrollable diagram") });
+    if (frames[0]?.state.state) { // without a run, there is no step to follow
+      scroll.append(drawing.picture);
+      stage.append(scroll);
+    }
     return {
-      captionAt: (frame) => ({ caption: sentence(frame, meta) }),
-      ...figure(stage, draw),
+      captionAt,
+      ...drawing,
+      show(frame, index) {
+        drawing.show(frame, index);
+        scroll.scrollTop = currentY - scroll.clientHeight / 2;
+      },
       update(grown) { ({ frames, meta } = grown); },
     };
   },

@@ -134,3 +134,11 @@ test("a failover by hand draws each link once", async () => {
   const { picture } = await byHand({ nodes: { r2: { state: "killed" } }, cuts: [["r1", "m"], ["m", "r1"]], delays: [["client", "m", 0.1]] });
   assert.deepEqual(linksOf(picture), ["client m up +100 ms", "m r1 cut", "m r2 down"]);
 });
+
+test("with two masters, the caption says when the network has healed", async () => {
+  const nodes = { r1: { role: "master", follows: "" } };
+  const heal = event(0.5, "", "heal");
+  assert.match((await show({ nodes }, { events: [heal] })).caption, /^The network has healed, but there are two masters/);
+  assert.match((await show({ nodes }, { events: [heal, event(0.6, "r1", "pause")] })).caption, /^There are two masters/);
+  assert.match((await show({ nodes, cuts: [["m", "r1"]] }, { events: [heal] })).caption, /^There are two masters/);
+});
