@@ -12,6 +12,7 @@ import { extendStory, pace, readingSeconds } from "./story.js";
 export const SPEEDS = [0.1, 0.25, 0.5, 1, 2, 5, 10, 30, 60]; // SPEEDS in timed.py
 const REPLAY_SECONDS = 12; // without its captions, a recording plays in about this time
 const MOTION_MIN = 0.2; // display seconds; less than this would look frozen if it lasted a whole caption
+const STEP_SECONDS_MIN = 4; // even under a short caption, a moving picture takes time to look at
 const CATCH_UP = 1.25; // how much faster than its simulation the player may move
 // These are seconds of real time.
 const SIMULATION_LAG = 0.2; // two steps of the simulation
@@ -303,7 +304,8 @@ export class Player {
     const left = this.#distanceTo(step.to);
     if (this.unread === null || step.wording !== this.#wording) {
       const isAlmostOver = this.unread === null && this.clock > step.from + 1e-3 && left < MOTION_MIN;
-      this.unread = isAlmostOver ? 0 : readingSeconds(step.caption);
+      const looking = step.caption && !this.steps ? STEP_SECONDS_MIN : 0;
+      this.unread = isAlmostOver ? 0 : Math.max(readingSeconds(step.caption), looking);
       this.#wording = step.wording;
     }
     // The last caption of a replay stays anyway.

@@ -13,10 +13,10 @@ let nextFrame = () => {};
 Object.assign(globalThis, { requestAnimationFrame(/** @type {typeof nextFrame} */ callback) { nextFrame = callback; } });
 performance.now = () => clockMs;
 
-/** @type {(word: string) => string} Takes 2.4 seconds to read. */
-const tenTimes = (word) => Array(10).fill(word).join(" ");
+/** @type {(word: string) => string} Takes 4.8 seconds to read, except for the short "vote". */
+const captionOf = (word) => Array(word === "vote" ? 2 : 20).fill(word).join(" ");
 const wordAt = (/** @type {number} */ tenths) => ["calm", "calm", "calm", "doubt", "vote", "vote"][tenths] ?? "done";
-const frameAt = (/** @type {number} */ tenths, word = wordAt(tenths), haste = 1) => ({ time: tenths / 10, state: { lanes: [], rows: [], haste, caption: tenTimes(word) } });
+const frameAt = (/** @type {number} */ tenths, word = wordAt(tenths), haste = 1) => ({ time: tenths / 10, state: { lanes: [], rows: [], haste, caption: captionOf(word) } });
 
 /**
  * Connect a view to a lab that answers as views/core/timed.py does.
@@ -84,12 +84,12 @@ test("steps are found between frames, except those of an instant", () => {
 
 for (const mode of /** @type {const} */ (["replay", "simulation"])) {
   for (const speed of [0.5, 1, 2]) {
-    test(`a ${mode} at speed ${speed} gives each caption its reading time`, async (context) => {
+    test(`a ${mode} at speed ${speed} gives each caption its reading time, and four seconds at least`, async (context) => {
       const { player, pass } = await open(context, mode);
       player.setSpeed(speed);
       player.play();
-      const { calm, doubt, vote } = pass(8 / speed);
-      assert.deepEqual([calm, doubt, vote], Array(3).fill(2.4 / speed));
+      const { calm, doubt, vote } = pass(15 / speed);
+      assert.deepEqual([calm, doubt, vote], [4.8 / speed, 4.8 / speed, 4 / speed]);
     });
   }
 }
@@ -99,7 +99,7 @@ test("a simulation waits at the next caption, and runs at full speed when all is
   player.play();
   pass(2);
   assert.equal(lab.tenths, 3);
-  pass(10);
+  pass(20);
   const before = player.now;
   pass(5);
   assert.ok(player.now - before > 4.8);
@@ -109,7 +109,7 @@ test("the player keeps up with a lab that hurries through a wait", async (contex
   const { player, lab, pass } = await open(context, "simulation");
   Object.assign(lab, { haste: 4, word: "calm" });
   player.play();
-  pass(7);
+  pass(9.4);
   assert.ok(player.now > 12, `only ${player.now} s`);
 });
 
@@ -167,5 +167,5 @@ test("the list has only the captions that were reached, and keeps them after a c
   toggle.listeners.click();
   elementsIn(list, "button")[1].listeners.click();
   assert.deepEqual([word(), player.playing], ["doubt", false]);
-  assert.deepEqual(textsIn(list, "button"), ["calm", "doubt", "vote"].map(tenTimes));
+  assert.deepEqual(textsIn(list, "button"), ["calm", "doubt", "vote"].map(captionOf));
 });
