@@ -252,6 +252,68 @@ def test_typing_fills_the_first_blank_of_an_exercise(chromium, address):
         assert line in cell.find_element("css selector", ".cm-content").text.splitlines()
 
 
+def test_phone_opens_the_election_at_its_result(reader):
+    reader.open(TALL_PICTURES_LESSON, SHORT_PHONE_SIZE)
+    reader.run("document.querySelectorAll('.lab-cover button').forEach((one) => one.click())")
+    view = "document.querySelector('[aria-label^=\"The master is dead\"]')"
+    reader.wait(f"return {view}.querySelector('.rl-timeline').scrollTop > 0")
+    assert reader.run(f"return {view}.querySelector('.rl-caption').textContent").endswith("leads.")
+
+
+def test_slider_ignores_a_finger_that_scrolls_but_follows_a_tap_and_a_drag(reader):
+    command = reader.browser.execute_cdp_cmd
+    reader.open("notebooks/07-caching/stampede.html", SHORT_PHONE_SIZE)
+    command("Emulation.setTouchEmulationEnabled", {"enabled": True})
+    slider = reader.run("return document.querySelector('.rl-slider')")
+
+    def clock_after(right, up):
+        script = """
+        arguments[0].scrollIntoView({block: 'center', behavior: 'instant'});
+        window.isLifted = false;
+        addEventListener('touchend', () => { isLifted = true; }, {once: true});
+        for (const _ of [1, 2]) await new Promise(requestAnimationFrame);
+        return arguments[0].getBoundingClientRect();
+        """
+        box = reader.run(script, slider)
+        x, y = box["x"] + box["width"] / 2, box["y"] + box["height"] / 2
+        for step in range(6 if right or up else 1):
+            point = {"x": x + right * step, "y": y - up * step}
+            kind = "touchMove" if step else "touchStart"
+            command("Input.dispatchTouchEvent", {"type": kind, "touchPoints": [point]})
+        command("Input.dispatchTouchEvent", {"type": "touchEnd", "touchPoints": []})
+        reader.wait("return isLifted")
+        return clock()
+
+    def clock():
+        return float(
+            reader.run("return document.querySelector('.rl-clock').textContent").split()[0]
+        )
+
+    start = clock()
+    assert start < clock_after(0, 0) < (dragged := clock_after(20, 0))
+    assert clock_after(0, 30) == dragged
+
+
+def test_changing_alert_does_not_scroll_the_page(reader):
+    reader.browser.execute_cdp_cmd(
+        "Page.addScriptToEvaluateOnNewDocument", {"source": WATCH_SCRIPT}
+    )
+    reader.open("notebooks/07-caching/on-call.html", SHORT_PHONE_SIZE)
+    script = """
+    const view = document.querySelector('.redislab-view');
+    const {top} = view.querySelector('.rl-stage').getBoundingClientRect();
+    scrollBy({top, behavior: 'instant'});
+    const places = [];
+    for (const index of [view.player.last, 0, view.player.last]) {
+      view.player.seek(index);
+      for (const _ of [1, 2]) await new Promise(requestAnimationFrame);
+      places.push(scrollY);
+    }
+    return places;
+    """
+    assert len(set(reader.run(script))) == 1
+
+
 def test_button_says_so_while_it_would_skip_the_story(reader):
     from selenium.webdriver.common.keys import Keys
 

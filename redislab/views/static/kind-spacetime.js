@@ -4,7 +4,7 @@
 //
 // meta: {hosts, whole}. state, one message or event: {kind, source, target, sent, delivered, text, tone, size,
 // lost, category, event}. The player steps from one to the next; what is still to come is not drawn. A diagram that
-// is too long for its frame opens at the last step that is in sight. With `whole`, the frame grows to fit, except on a phone.
+// is too long for its frame opens at the last step that is in sight. With `whole`, the frame grows to fit; on a phone, it scrolls.
 
 import { html, svg } from "./dom.js";
 import { faultTone } from "./event-text.js";
@@ -257,7 +257,7 @@ export default {
       const y = line.sent.get(index);
       const room = scroll.clientHeight - heads.clientHeight;
       if (room <= 0) return; // covered: it opens when it is seen
-      if (!opened) {
+      if (!opened && !meta.whole) {
         opened = true;
         const inSight = frames.findLastIndex((_, at) => Math.max(line.sent.get(at), line.arrived.get(at) ?? 0) < room);
         if (inSight >= 0 && inSight < index) player.seek(inSight);

@@ -37,6 +37,7 @@ import { html, stylesheets } from "./dom.js";
 import { language } from "./language.js";
 import { Player } from "./player.js";
 import { Shell } from "./shell.js";
+import { ignoreScrollingTouches } from "./touch-sliders.js";
 
 const TICK_MS = 100; // TICK_SECONDS in timed.py
 const CLICK_MS_MAX = 5000; // in case the release is never reported
@@ -146,6 +147,7 @@ export async function mount(element, recording, context = {}) {
   element.setAttribute("role", "group");
   element.setAttribute("aria-label", recording.title);
   element.replaceChildren(title, stage);
+  ignoreScrollingTouches(element);
 
   let drawing = null;
   const isClicking = watchClicks(stage);
