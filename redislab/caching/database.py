@@ -127,6 +127,7 @@ class Database:
             DATABASE,
             ("read", key),
             lambda: self._submit("read", key, None, 0.0 if primary else self.replica_lag),
+            is_on_replica=not primary and self.replica_lag > 0,
         )
 
     async def write(self, key: str, value: str) -> int:

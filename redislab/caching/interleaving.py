@@ -149,7 +149,8 @@ def command_text(step: Step) -> str:
     """Return a step's command, short enough for a diagram."""
     name, *arguments = step.arguments
     if step.target == DATABASE:
-        return " ".join([f"db.{name}", *map(_word, arguments)])
+        text = " ".join([f"db.{name}", *map(_word, arguments)])
+        return tr("{query} (replica)", query=text) if step.is_on_replica else text
     if name == "PIPELINE":
         return "; ".join(" ".join(map(_word, each)) for each in arguments)
     if name in ("EVAL", "EVALSHA"):

@@ -27,6 +27,7 @@ class Step:
         ended: When the call returned or failed. None while it is pending.
         result: What the call returned.
         error: The name of the exception that the call raised, or "".
+        is_on_replica: Whether it is a read from a lagging replica of the database.
     """
 
     target: str
@@ -35,6 +36,7 @@ class Step:
     ended: float | None = None
     result: Any = None
     error: str = ""
+    is_on_replica: bool = False
 
     @property
     def command(self) -> str:

@@ -53,12 +53,18 @@ class Trace:
 CURRENT_TRACE: ContextVar[Trace | None] = ContextVar("trace", default=None)
 
 
-async def take_step(target: str, arguments: tuple[Any, ...], call: Callable[[], Awaitable[T]]) -> T:
+async def take_step(
+    target: str,
+    arguments: tuple[Any, ...],
+    call: Callable[[], Awaitable[T]],
+    *,
+    is_on_replica: bool = False,
+) -> T:
     """Await `call()` as a step of the running request, if there is one."""
     trace = CURRENT_TRACE.get()
     if trace is None:
         return await call()
-    request, step = trace.request, Step(target, arguments)
+    request, step = trace.request, Step(target, arguments, is_on_replica=is_on_replica)
     index = len(request.steps)
     if index == trace.crash_before:
         # Unwinding frees what would have died with the process, such as an asyncio lock.

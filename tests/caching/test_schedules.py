@@ -190,6 +190,14 @@ def test_classic_bug_is_found_and_replays(name):
     assert result.replay().calls == result.interleaving.calls
 
 
+@pytest.mark.parametrize("name", ["lagging replica", "crash before DEL"])
+def test_interleaving_shows_which_reads_went_to_a_replica(name):
+    functions, options = BROKEN[name]
+    calls = find_stale_read(*functions, seeds=1, **options).interleaving.calls
+    reads = {"(replica)" in call.text for call in calls if call.text.startswith("db.read")}
+    assert reads == {"replica_lag" in options}
+
+
 @pytest.mark.parametrize("name", sweep(CORRECT, always=["TTL"]))
 def test_correct_code_passes(name):
     functions, options = CORRECT[name]

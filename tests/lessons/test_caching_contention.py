@@ -92,7 +92,7 @@ def test_tables_put_each_run_into_its_own_row():
     table = stampede.penetration_table(RUN, RUN, RUN, other)
     assert table.rows[3] == ("Bloom filter", "scraper", "1.0%", "1,200 bytes", "3.0 s")
     table = stampede.avalanche_table(RUN, RUN, other)
-    assert table.rows[2] == ("TTL jitter", 99, "0.25 s", 2, "3.0 s")
+    assert table.rows[2] == ("TTL jitter of ±50%", 99, "0.25 s", 2, "3.0 s")
 
 
 def test_bloom_filter_passes_one_percent_at_its_planned_size():

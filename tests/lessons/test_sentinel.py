@@ -136,8 +136,10 @@ def test_opening_partition_gets_a_second_master():
 
 @plays_a_simulation
 def test_two_surviving_sentinels_elect_a_leader_with_two_votes():
-    _, votes = how_sentinels_agree.election_diagram(seed=7)
+    diagram, votes = how_sentinels_agree.election_diagram(seed=7)
     assert votes == 2
+    index, caption = diagram.recording.meta["story"][-1]
+    assert caption.endswith(f"so {diagram.recording.frames[index].state['source']} leads.")
 
 
 @plays_a_simulation

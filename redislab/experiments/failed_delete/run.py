@@ -201,7 +201,7 @@ class Run:
         master, replica = (self.lab.client(each) for each in self.lab.nodes)
         self.lab.wait_until(lambda _: replica.dbsize() == master.dbsize(), _CALL_SECONDS_MAX)
         self.lab.cut(self.master, self.replicas[0])
-        self._remark("lab", tr("the replica falls behind"))
+        self._remark("lab", tr("Redis's replica falls behind"))
 
     def fail_over(self) -> None:
         """Kill the master, and send later calls to the promoted replica."""
@@ -209,7 +209,7 @@ class Run:
         self.master = self.replicas[0]
         self.lab.promote(self.master)
         self.cache = self._connect()
-        self._remark("lab", tr("the master dies, the replica takes over"))
+        self._remark("lab", tr("Redis fails over to that replica"))
 
     # -- running the design's functions ----------------------------------------------------------
 

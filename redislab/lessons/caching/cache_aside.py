@@ -71,7 +71,7 @@ def double_delete_figure(get: Function, seed: int) -> Figure:
             )
         return Outcome(
             sentence,
-            Bar(tr("writer waits"), deleted, f"{wait:g} s"),
+            Bar(tr("delay"), deleted, f"{wait:g} s"),
             Bar(tr("reader stalls"), stored, f"{pause:g} s", "amber"),
             Bar(tr("cache is stale"), end - stored, served, "red", start=stored),
             Limit(tr("second DEL"), deleted),

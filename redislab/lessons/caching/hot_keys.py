@@ -62,7 +62,7 @@ def opening_view(seed: int) -> ApplicationView:
     watch.run_for(2)
     calm_until = lab.now
     caption = tr("Someone looks up a few sessions with KEYS, and every request has to wait.")
-    keys_ms = slowest_ms_behind(_KEYS, 3, caption, "bad")
+    keys_ms = slowest_ms_behind(_KEYS, 1.8, caption, "bad")
     caption = tr("The same search with SCAN takes longer, but requests get their turn in between.")
     scan_ms = slowest_ms_behind(_SCAN, 4, caption, "good")
     # The captions and the lesson's text rely on this contrast.

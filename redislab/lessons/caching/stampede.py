@@ -178,7 +178,7 @@ def avalanche_table(
     runs = (
         (tr("cache-aside"), together),
         (tr("single flight"), coalesced),
-        (tr("TTL jitter"), spread),
+        (tr("TTL jitter of ±50%"), spread),
     )
     head = (
         tr("strategy"),

@@ -93,19 +93,22 @@ def election_diagram(seed: int) -> tuple[SpaceTimeView, int | None]:
         title = tr("The master is dead: who leads?")
         diagram = votes(lab, since=killed_at, until=killed_at + 1.6, title=title)
     diagram.recorder.set_meta(whole=True)
+    events = events_since(lab, killed_at)
+    leader = next((event.node for event in events if event.kind == "+elected-leader"), "")
     story = {
         "": tr("The master and one of the three Sentinels die together."),
         "+sdown": tr("A Sentinel that misses the master (SDOWN) asks whether the other does too."),
-        "+odown": tr("Both do, which meets the quorum of 2 (ODOWN)."),
+        "+odown": tr("Both Sentinels miss the master, which meets the quorum of 2 (ODOWN)."),
         "+new-epoch": tr("A candidate starts a new epoch, and asks for votes."),
-        "+elected-leader": tr("Two votes of three are a majority, so it leads the failover."),
+        "+elected-leader": tr(
+            "Two votes of three are a majority, so {leader} leads.", leader=leader
+        ),
     }
     # A split vote would end the story early.
     texts = [str(frame.state["text"]) for frame in diagram.recording.frames]
     reached = [start for start in story if any(text.startswith(start) for text in texts)]
     diagram.narrate({start: story[start] for start in reached})
-    kinds = [event.kind for event in events_since(lab, killed_at)]
-    return diagram, kinds.count("+vote-for-leader") if "+elected-leader" in kinds else None
+    return diagram, sum(event.kind == "+vote-for-leader" for event in events) if leader else None
 
 
 def vote_figure(seed: int) -> tuple[Figure, bool]:

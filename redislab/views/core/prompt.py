@@ -42,6 +42,7 @@ _WIDE_SEPARATOR = re.compile("[\u3000\u2018\u2019\u201c\u201d]")
 _WIDE_NUMBER_OR_QUOTING = re.compile(
     r"""\s["']?[-+.\d\u3002\uff0d\uff0e]{0,20}[\uff10-\uff19]|\s[\u2018\u201c]"""
 )
+_CURLY_QUOTING = re.compile(r"""^[^"']*\s[\u2018\u201c]""")
 _NOTE_CHARACTERS_MAX = 20
 
 
@@ -67,10 +68,12 @@ def send_command(lab: Any, node: str, line: str) -> CliEntry:
 def _non_ascii_note(entry: CliEntry, *, is_redis_cli: bool) -> dict[str, Json]:
     """Return a note on an input method's characters, or on the text behind escapes.
 
-    Only readers of a translation get it, since they see their own words this way.
+    Phones type curly quotes in any language. Only readers of a translation get the other notes,
+    since they see their own words this way.
     """
     if current_language() == ENGLISH:
-        return {}
+        is_curly = is_redis_cli and _CURLY_QUOTING.search(entry.line)
+        return {"note": tr("redis-cli understands only straight quotes.")} if is_curly else {}
     if is_redis_cli and entry.failed and _WIDE_SEPARATOR.search(entry.line):
         return {"note": tr("redis-cli understands only half-width spaces and quotes.")}
     if entry.failed and re.match(r"\s*\S*[\uff21-\uff5a]", entry.line):

@@ -43,6 +43,9 @@ useStyle("application.css");
  */
 
 const FLIGHT_SECONDS = 0.9;
+// Some requests are always under way, so fewer than these, or than this much traffic, are not a stall.
+const WAITING_MIN = 5;
+const WAITING_SECONDS_MIN = 0.05;
 const LANE = 6; // px between a link and the dots of one direction
 const NODE_REACH = 27; // routeBetween stops this far from a point, in px
 const USERS = "M-7.5,-4.5a3.8,3.8 0 1 0 7.6,0a3.8,3.8 0 1 0 -7.6,0M-11,9c0,-9 14.6,-9 14.6,0M3.5,-8a3.6,3.6 0 0 1 0,7M6,2.6q5,1 5,6.4";
@@ -72,6 +75,16 @@ function cacheNode(node, isPlain) {
   if (state === "paused") return { name, role, state, status: trc("cache node", "frozen"), tone: "amber" };
   if (state === "silent") return { name, role, state: "running", status: trc("cache node", "not answering"), tone: "amber" };
   return { name, role, state, status: runningStatus(node, isPlain), tone: role === "master" ? "blue" : "muted" };
+}
+
+/** @type {(state: State) => {status: string, tone: string}} The words under the application. */
+export function applicationStatus({ status, rate, database, totals: { arrived, served, failed, stale } }) {
+  // The queue shows only the requests that wait for the database.
+  const waiting = arrived - served - failed - database.busy - database.queued;
+  const [news, tone] = stale ? [trn("{count} stale read", "{count} stale reads", stale), "violet"]
+    : waiting >= Math.max(WAITING_MIN, rate * WAITING_SECONDS_MIN) ? [trc("requests", "{count} waiting", { count: format.exact(waiting) }), "amber"]
+      : ["", "muted"];
+  return { status: [status, news].filter(Boolean).join(" · "), tone };
 }
 
 /** @type {(state: State, layout: Layout) => Link[]} */
@@ -130,17 +143,13 @@ function sceneOf(state, width) {
   const ordered = state.nodes.toSorted((a, b) => ROLE_RANKS[a.role] - ROLE_RANKS[b.role]);
   const layout = applicationLayout(ordered.map(({ name }) => name), width, ordered.filter(({ role }) => role === "sentinel").length);
   const links = linksOf(state, layout);
-  const { stale } = state.totals;
   /** @type {import("./network.js").Model["nodes"]} */
   const nodes = [
     {
       name: "users", title: tr("users"), role: "client", glyph: USERS, state: "running",
       status: layout.isNarrow ? `${format.exact(state.rate)}/s` : tr("{rate} requests/s", { rate: format.exact(state.rate) }),
     },
-    {
-      name: "client", title: tr("application"), role: "client", glyph: CODE, state: "running",
-      status: [state.status, stale ? trn("{count} stale read", "{count} stale reads", stale) : ""].filter(Boolean).join(" · "), tone: stale ? "violet" : "muted",
-    },
+    { name: "client", title: tr("application"), role: "client", glyph: CODE, state: "running", ...applicationStatus(state) },
     ...ordered.map((node) => cacheNode(node, ordered.length === 1 || ordered.every(({ role }) => role === "master"))),
   ];
   const model = { caption: state.caption, verdict: state.verdict, nodes, links, cuts: [], layout: () => layout };

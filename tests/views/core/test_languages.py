@@ -124,6 +124,23 @@ def test_prompt_explains_full_width_characters_except_in_prose(line, is_explaine
     assert ("半角" in entry.get("note", "")) == is_explained
 
 
+@pytest.mark.parametrize(
+    ("line", "is_explained"),
+    [
+        ("SET name “Ada L”", True),
+        ("SET name \u2018Ada\u2019", True),
+        ('SET quote "she said “yes”"', False),
+        ("SET name O\u2019Brien", False),
+    ],
+)
+def test_english_prompt_explains_curly_quotes(line, is_explained):
+    with SingleLab() as lab:
+        view = lab.view()
+        view.take({"type": "cli", "node": lab.node.name, "line": line})
+        (entry,) = view.describe_controls()["cli"]["transcript"]
+    assert ("straight quotes" in entry.get("note", "")) == is_explained
+
+
 @pytest.mark.parametrize("typed", ["\uff0d\uff11\uff0e\uff15", "-1\u30025", "\u3000-1.5"])
 def test_prediction_accepts_full_width_numbers(typed):
     assert predict("?").question.accept(typed) == -1.5

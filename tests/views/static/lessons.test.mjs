@@ -172,6 +172,14 @@ test("the dashboard reads each gauge from the frame on show", async () => {
   ]);
 });
 
+test("an application shows the requests that wait for anything but the database", async () => {
+  const { applicationStatus } = await load("kind-application.js");
+  const statusOf = (/** @type {number} */ arrived, queued = 0) => applicationStatus({
+    status: "cache-aside", rate: 200, database: { busy: 2, queued }, totals: { arrived, served: 90, failed: 10, stale: 0 },
+  }).status;
+  assert.deepEqual([statusOf(108), statusOf(142), statusOf(142, 40)], ["cache-aside", "cache-aside · 40 waiting", "cache-aside"]);
+});
+
 test("a dot starts whenever its counter passes a multiple of the unit", async () => {
   const { dotsInFlight } = await load("application-flows.js");
   assert.deepEqual(dotsInFlight(framesOf(0, 40, 40), 0, Number, { now: 0.75, unit: 10, seconds: 1 }), [0.5, 0.25, 0]);
