@@ -48,12 +48,13 @@ def opening_view(seed: int) -> ApplicationView:
     view = ApplicationView.start(lab, workload=Workload(rate=100, keys=100, timeout=2), ttl=3600)
     watch, server = view.watch, lab.node.name
 
-    def slowest_ms_behind(line: str, seconds: float, caption: str, verdict: str) -> float:
-        began = lab.now
+    def send(line: str, caption: str, seconds: float, verdict: str = "") -> None:
         watch.say(caption, seconds, verdict)
         watch.cli(server, line)
         watch.say(caption, seconds, verdict)  # again, since a command brings its own caption
         watch.run_for(seconds)
+
+    def slowest_ms_since(began: float) -> float:
         return 1000 * view.app.report(began).percentile(100)
 
     watch.zero_clock()
@@ -61,10 +62,13 @@ def opening_view(seed: int) -> ApplicationView:
     watch.say(tr("The cache answers most reads."))
     watch.run_for(2)
     calm_until = lab.now
-    caption = tr("Someone looks up a few sessions with KEYS, and every request has to wait.")
-    keys_ms = slowest_ms_behind(_KEYS, 1.8, caption, "bad")
+    send(_KEYS, tr("Someone looks up a few sessions with KEYS."), 0.5)
+    watch.say(tr("Redis is busy with that one command, so every request has to wait."), 2, "bad")
+    watch.run_for(1.3)
+    keys_ms, scan_from = slowest_ms_since(calm_until), lab.now
     caption = tr("The same search with SCAN takes longer, but requests get their turn in between.")
-    scan_ms = slowest_ms_behind(_SCAN, 4, caption, "good")
+    send(_SCAN, caption, 4, "good")
+    scan_ms = slowest_ms_since(scan_from)
     # The captions and the lesson's text rely on this contrast.
     assert keys_ms > 500
     assert scan_ms < 50

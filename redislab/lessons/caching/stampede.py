@@ -80,20 +80,19 @@ def opening_view(seed: int) -> ApplicationView:
     watch.run_for(1.5)
     view.open_at(lab.now - 0.5)
     watch.expire()
-    watch.say(
-        tr("The most popular key expires, and every request for it sends the same query."), 2, "bad"
-    )
-    watch.run_for(2)
+    # The step buttons stop where a caption begins, so an effect gets a caption once it shows.
+    watch.say(tr("The most popular key expires."))
+    watch.run_for(0.3)
+    watch.say(tr("Every request for it sends the same query, and a queue builds up."), 2, "bad")
+    watch.run_for(1.7)
     watch.say(tr("The key is cached again, and the application recovers."))
     watch.run_for(2)
     watch.deploy("single flight")
     watch.expire()
-    watch.say(
-        tr("It expires again, but now one request queries the database while the others wait."),
-        3,
-        "good",
-    )
-    watch.run_for(2.5)
+    watch.say(tr("It expires again, this time with a fix called single flight."))
+    watch.run_for(0.3)
+    watch.say(tr("Only one request queries the database, while the others wait."), 3, "good")
+    watch.run_for(2.2)
     start, stop = tr_noop("start a scraper"), tr_noop("stop the scraper")
     hint = tr("30% of the reads ask for rows that don't exist")
     view.add_button(start, "change", missing=0.3, hint=hint)

@@ -72,8 +72,11 @@ def _non_ascii_note(entry: CliEntry, *, is_redis_cli: bool) -> dict[str, Json]:
     since they see their own words this way.
     """
     if current_language() == ENGLISH:
-        is_curly = is_redis_cli and _CURLY_QUOTING.search(entry.line)
-        return {"note": tr("redis-cli understands only straight quotes.")} if is_curly else {}
+        note = tr(
+            "To redis-cli, curly quotes are ordinary text. Use straight quotes; on a phone, hold"
+            " the quote key to choose them."
+        )
+        return {"note": note} if is_redis_cli and _CURLY_QUOTING.search(entry.line) else {}
     if is_redis_cli and entry.failed and _WIDE_SEPARATOR.search(entry.line):
         return {"note": tr("redis-cli understands only half-width spaces and quotes.")}
     if entry.failed and re.match(r"\s*\S*[\uff21-\uff5a]", entry.line):
