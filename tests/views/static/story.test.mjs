@@ -163,7 +163,7 @@ test("the list has only the captions that were reached, and keeps them after a c
   player.seek(player.last);
   player.seek(0);
   player.play();
-  pass(5);
+  pass(10);
   toggle.listeners.click();
   elementsIn(list, "button")[1].listeners.click();
   assert.deepEqual([word(), player.playing], ["doubt", false]);
