@@ -81,8 +81,9 @@ function cacheNode(node, isPlain) {
 export function applicationStatus({ status, rate, database, totals: { arrived, served, failed, stale } }) {
   // The queue shows only the requests that wait for the database.
   const waiting = arrived - served - failed - database.busy - database.queued;
-  const [news, tone] = stale ? [trn("{count} stale read", "{count} stale reads", stale), "violet"]
-    : waiting >= Math.max(WAITING_MIN, rate * WAITING_SECONDS_MIN) ? [trc("requests", "{count} waiting", { count: format.exact(waiting) }), "amber"]
+  // A stall comes first, because it ends, while the count of stale reads is a total and stays.
+  const [news, tone] = waiting >= Math.max(WAITING_MIN, rate * WAITING_SECONDS_MIN) ? [trc("requests", "{count} waiting", { count: format.exact(waiting) }), "amber"]
+    : stale ? [trn("{count} stale read", "{count} stale reads", stale), "violet"]
       : ["", "muted"];
   return { status: [status, news].filter(Boolean).join(" · "), tone };
 }
