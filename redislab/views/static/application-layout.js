@@ -37,7 +37,7 @@ export function applicationLayout(names, width, sentinelCount = 0) {
   /** @type {Map<string, Place>} */
   const places = new Map([
     ["users", { x: usersX, y, label: "below", room: isNarrow ? 70 : 112 }],
-    ["client", { x: applicationX, y, label: "below", room: isNarrow ? 92 : 170 }],
+    ["client", { x: applicationX, y, label: "below", room: isNarrow ? 104 : 170 }],
   ]);
   if (names.length === 1) {
     const x = width * (isNarrow ? 0.46 : 0.56);

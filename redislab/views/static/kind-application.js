@@ -83,7 +83,7 @@ export function applicationStatus({ status, rate, database, totals: { arrived, s
   const waiting = arrived - served - failed - database.busy - database.queued;
   // A stall comes first, because it ends, while the count of stale reads is a total and stays.
   const [news, tone] = waiting >= Math.max(WAITING_MIN, rate * WAITING_SECONDS_MIN) ? [trc("requests", "{count} waiting", { count: format.exact(waiting) }), "amber"]
-    : stale ? [trn("{count} stale read", "{count} stale reads", stale), "violet"]
+    : stale ? [trc("reads", "{count} stale so far", { count: format.exact(stale) }), "violet"]
       : ["", "muted"];
   return { status: [status, news].filter(Boolean).join(" · "), tone };
 }

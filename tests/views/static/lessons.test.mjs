@@ -178,7 +178,7 @@ test("an application shows the requests that wait for anything but the database"
     status: "cache-aside", rate: 200, database: { busy: 2, queued }, totals: { arrived, served: 90, failed: 10, stale },
   }).status;
   assert.deepEqual([statusOf(108), statusOf(142), statusOf(142, 40)], ["cache-aside", "cache-aside · 40 waiting", "cache-aside"]);
-  assert.deepEqual([statusOf(142, 0, 3), statusOf(108, 0, 3)], ["cache-aside · 40 waiting", "cache-aside · 3 stale reads"]);
+  assert.deepEqual([statusOf(142, 0, 3), statusOf(108, 0, 3)], ["cache-aside · 40 waiting", "cache-aside · 3 stale so far"]);
 });
 
 test("a dot starts whenever its counter passes a multiple of the unit", async () => {
