@@ -252,12 +252,14 @@ def test_typing_fills_the_first_blank_of_an_exercise(chromium, address):
         assert line in cell.find_element("css selector", ".cm-content").text.splitlines()
 
 
-def test_phone_opens_the_election_at_its_result(reader):
+def test_phone_opens_the_election_at_its_result_with_whole_labels(reader):
     reader.open(TALL_PICTURES_LESSON, SHORT_PHONE_SIZE)
     reader.run("document.querySelectorAll('.lab-cover button').forEach((one) => one.click())")
     view = "document.querySelector('[aria-label^=\"The master is dead\"]')"
     reader.wait(f"return {view}.querySelector('.rl-timeline').scrollTop > 0")
     assert reader.run(f"return {view}.querySelector('.rl-caption').textContent").endswith("leads.")
+    labels = reader.run(f"return [...{view}.querySelectorAll('text')].map((x) => x.textContent)")
+    assert "Down. I vote for sentinel-1 in epoch 1" in labels
 
 
 def test_slider_ignores_a_finger_that_scrolls_but_follows_a_tap_and_a_drag(reader):

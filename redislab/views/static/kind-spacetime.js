@@ -6,7 +6,7 @@
 // lost, category, event}. The player steps from one to the next; what is still to come is not drawn. A diagram that
 // is too long for its frame opens at the last step that is in sight. With `whole`, the frame grows to fit; on a phone, it scrolls.
 
-import { html, svg } from "./dom.js";
+import { condense, html, svg } from "./dom.js";
 import { faultTone } from "./event-text.js";
 import { figureCaption } from "./figure.js";
 import { fit, format } from "./format.js";
@@ -20,6 +20,7 @@ const STEP = 24; // px for the usual time of travel
 const GAP = 40; // px for any silence
 const WORDS = 19; // px between a message that arrives and the next word at that host
 const LETTER = 7.6; // px of a letter on an arrow
+const LETTER_MIN = 5.5; // px: a label in a row of its own is condensed this far before it is cut off
 // The message category of each tone, for recordings that have no categories.
 const CATEGORY_BY_TONE = { request: "request", reply: "ok", data: "replication", error: "error", quiet: "ping" };
 
@@ -145,15 +146,16 @@ export default {
 
     // Words on a ground of their own: arrows and lines pass behind them.
     // On a narrow screen, a label that doesn't fit beside its mark goes above it.
-    function words(beside, whole, room, markY) {
+    function words(beside, whole, room, markY, current) {
       const isAbove = width < NARROW && columns(whole) * LETTER > room;
-      const text = fit(whole, isAbove ? width - left() - 6 : room, LETTER);
-      const x = Math.max(left() + 4, Math.min(beside.x - (columns(text) * LETTER) / 2, width - 2 - columns(text) * LETTER));
-      const attributes = isAbove ? { ...beside, x, y: markY - 10, "text-anchor": "start" } : beside;
-      const long = columns(text) * LETTER + 4;
-      const from = attributes["text-anchor"] === "end" ? attributes.x - long + 2 : attributes.x - 2;
-      const ground = { x: from, y: attributes.y - 11, width: long, height: 14, style: "fill: var(--rl-surface)" };
-      return [svg("rect", ground), svg("text", attributes, text)];
+      const row = width - left() - 8;
+      const text = isAbove ? fit(whole, row, LETTER_MIN) : fit(whole, room, LETTER);
+      const label = svg("text", beside, text);
+      const long = isAbove ? condense(label, current ? "600 12px" : "12px", row) : columns(text) * LETTER;
+      const [x, y] = isAbove ? [Math.max(left() + 4, Math.min(beside.x - long / 2, width - 4 - long)), markY - 10]
+        : [beside["text-anchor"] === "end" ? beside.x - long : beside.x, beside.y];
+      if (isAbove) for (const [name, value] of Object.entries({ x, y, "text-anchor": "start" })) label.setAttribute(name, value);
+      return [svg("rect", { x: x - 2, y: y - 11, width: long + 4, height: 14, style: "fill: var(--rl-surface)" }), label];
     }
 
     // A drawing and its words, which are laid over all drawings: a later arrow crosses out no earlier word.
@@ -177,7 +179,7 @@ export default {
             ...go, x: state.source ? x + (right ? 10 : -10) : left() + 2, y: state.source ? y1 + 4 : y1 - 4,
             "text-anchor": right ? "start" : "end", class: "rl-halo rl-pick",
             style: `fill: ${tone}; ${current ? "font-weight: 600" : ""}`,
-          }, state.text, room, y1),
+          }, state.text, room, y1, current),
         ];
       }
       const [x1, whole] = [xOf(state.source), xOf(state.target)];
@@ -204,7 +206,7 @@ export default {
         ...words({
           ...go, x: x1 + (x2 > x1 ? 11 : -11), y: y1 - 3, "text-anchor": x2 > x1 ? "start" : "end", class: "rl-halo rl-pick",
           style: `fill: ${tone}; ${current ? "font-weight: 600" : ""}`,
-        }, state.text, x2 > x1 ? width - x1 - 14 : x1 - left() - 14, y1),
+        }, state.text, x2 > x1 ? width - x1 - 14 : x1 - left() - 14, y1, current),
       ];
     }
 

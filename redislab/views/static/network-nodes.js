@@ -5,7 +5,7 @@
 //   linkElement(name, pick) -> {element, update(link), move(route)}
 //   routeBetween(from, to, bend, lane) -> a curve from the edge of one node to the edge of another
 
-import { setText, svg } from "./dom.js";
+import { condense, setText, svg } from "./dom.js";
 import { fit } from "./format.js";
 import { columns, tr, trNoop } from "./translate.js";
 
@@ -92,28 +92,6 @@ function changeDetector() {
     before = JSON.stringify(value);
     return before !== previous;
   };
-}
-
-/** @type {CanvasRenderingContext2D | null} */
-let ruler = null;
-
-/**
- * Condense a label that is wider than its room, as bold capitals can be, and return its width. A canvas measures it,
- * because measuring the element would force a layout whenever a count changes.
- *
- * @param {Element} label
- * @param {string} font its weight and size, as in network.css
- * @param {number} room in px
- */
-function condense(label, font, room) {
-  ruler ??= document.createElement("canvas").getContext("2d");
-  if (!ruler) return room;
-  ruler.font = `${font} system-ui, sans-serif`;
-  const { width } = ruler.measureText(label.textContent ?? "");
-  const isTooWide = room > 0 && width > room; // a hidden picture has no room
-  if (isTooWide) label.setAttribute("textLength", String(room));
-  else label.removeAttribute("textLength");
-  return isTooWide ? room : width;
 }
 
 /**
