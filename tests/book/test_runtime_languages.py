@@ -121,3 +121,10 @@ def test_syntax_error_explains_a_full_width_character(language, code, is_explain
     with use_language(language):
         text = format_error(raised.value, "<cell 1>")["text"]
     assert bool(re.search("半角|half-width", text)) == is_explained
+
+
+@pytest.mark.parametrize("code", ["x = \u201ca\u201d", "x = \u2018a\u2019"])
+def test_syntax_error_explains_a_phones_curly_quotes(code):
+    with pytest.raises(SyntaxError) as raised:
+        compile(code, "<cell 1>", "exec")
+    assert "Use straight quotes." in format_error(raised.value, "<cell 1>")["text"]
