@@ -77,9 +77,10 @@ def test_searches_print_a_verdict_each(capsys):
     ]
 
 
-def first_frame_of(view, words):
+def last_frame_of(view, words):
     """Return the state at which the step buttons stop for a caption."""
-    return next(each.state for each in view.recording.frames if words in each.state["caption"])
+    shown = {each.time: each.state for each in view.recording.frames}  # the last one at each time
+    return [state for state in shown.values() if words in state["caption"]][-1]
 
 
 @pytest.mark.end_to_end
@@ -88,8 +89,12 @@ def test_stampede_opens_with_a_stampede_and_offers_a_scraper():
     with view.app.lab:
         assert view.app.report().longest_queue > 6
         assert "start a scraper" in view.featured
-        assert first_frame_of(view, "a queue builds up")["database"]["queued"] > 6
-        assert first_frame_of(view, "Only one request")["database"]["busy"] == 1
+        stampeding, recovered = (last_frame_of(view, x) for x in ("queue builds up", "recovers"))
+        assert stampeding["database"]["queued"] > 3
+        assert stampeding["p99"] > 0.5
+        assert stampeding["hit_rate"] < 0.9
+        assert recovered["p99"] < 0.01
+        assert last_frame_of(view, "Only one request")["database"]["busy"] == 1
 
 
 def test_tables_put_each_run_into_its_own_row():
@@ -141,8 +146,9 @@ def test_hot_keys_open_with_a_stall_and_its_buttons():
     view = hot_keys.opening_view(1)
     with view.app.lab:
         assert view.app.report().percentile(100) > 0.5
-        totals = first_frame_of(view, "has to wait")["totals"]
+        totals = last_frame_of(view, "with KEYS")["totals"]
         assert totals["arrived"] - totals["served"] > 20
+        assert last_frame_of(view, "has to wait")["p99"] > 0.5
         assert view.featured == ("KEYS", "SCAN", "DEL carts", "UNLINK wishlists")
 
 

@@ -64,7 +64,7 @@ def opening_view(seed: int) -> ApplicationView:
     calm_until = lab.now
     send(_KEYS, tr("Someone looks up a few sessions with KEYS."), 0.5)
     watch.say(tr("Redis is busy with that one command, so every request has to wait."), 2, "bad")
-    watch.run_for(1.3)
+    watch.run_for(1.2)
     keys_ms, scan_from = slowest_ms_since(calm_until), lab.now
     caption = tr("The same search with SCAN takes longer, but requests get their turn in between.")
     send(_SCAN, caption, 4, "good")

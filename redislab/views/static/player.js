@@ -184,13 +184,20 @@ export class Player {
     this.step(frames);
   }
 
-  /** @param {1 | -1} direction to the start of the next or the previous caption, or else to that end; without captions, by a frame */
+  /** @param {1 | -1} direction to the next or the previous caption, or else to that end; without captions, by a frame */
   stepCaption(direction) {
     const target = this.story[this.#stepBegun + direction];
-    if (target) {
-      this.pause();
-      this.seekTime(target.from);
-    } else this.step(this.hasStory ? direction * Infinity : direction);
+    if (target) this.showStep(target);
+    else this.step(this.hasStory ? direction * Infinity : direction);
+  }
+
+  /**
+   * Pause at the end of a step, because only then does the picture show all that its caption says.
+   * @param {import("./story.js").Step} step
+   */
+  showStep({ to }) {
+    this.pause();
+    this.seekTime(this.steps ? Math.floor(to) : to);
   }
 
   play() {

@@ -32,9 +32,9 @@ export function storyList(player) {
 
   /** @param {import("./story.js").Step} step */
   function add({ caption, from }) {
+    const at = entries.length; // a live step still grows, so it is looked up on a click
     function onclick() {
-      player.pause();
-      player.seekTime(from);
+      player.showStep(player.story[at]);
       // On a phone, the picture is a screen above the list.
       element.parentNode?.querySelector(".rl-caption")?.scrollIntoView({ block: "nearest" });
     }

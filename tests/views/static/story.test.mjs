@@ -130,14 +130,14 @@ test("a lab in real time shows its present", async (context) => {
   assert.equal(word(), "done");
 });
 
-test("the step buttons stop where each caption begins, and then at the end", async (context) => {
+test("the step buttons stop at the last frame of each caption, and then at either end", async (context) => {
   const { el, player } = await open(context, "replay");
   const [back, , forward] = elementsIn(withClass(el, "rl-buttons"), "button");
   const press = (/** @type {any} */ button) => {
     button.listeners.click();
     return player.index;
   };
-  assert.deepEqual([forward, forward, forward, forward, back, back, back].map(press), [3, 4, 6, 9, 4, 3, 0]);
+  assert.deepEqual([forward, forward, forward, back, back, back, back].map(press), [3, 5, 9, 5, 3, 2, 0]);
 });
 
 test("stepping forward stops at the result of an action at the very start", async (context) => {
@@ -168,4 +168,6 @@ test("the list has only the captions that were reached, and keeps them after a c
   elementsIn(list, "button")[1].listeners.click();
   assert.deepEqual([word(), player.playing], ["doubt", false]);
   assert.deepEqual(textsIn(list, "button"), ["calm", "doubt", "vote"].map(captionOf));
+  elementsIn(list, "button")[2].listeners.click();
+  assert.equal(player.index, 5);
 });
