@@ -96,9 +96,8 @@
   // The function that an exercise's starter code calls last.
   const checkerOf = (starter) => [...starter.matchAll(/^(\w+)\(/gm)].at(-1)?.[1] ?? "";
 
-  function staleText({ role, original, element }, source) {
-    // Below an error, the answer may just have been checked.
-    if (role === "answer" && !element.querySelector(".lab-error")) return tr("You have changed your answer since this result. Check it again.");
+  function staleText({ role, original }, source) {
+    if (role === "answer") return tr("You have changed your answer since this result. Check it again.");
     return source === original
       ? tr("The output below comes from the original code, not from your current code.")
       : tr("The output below comes from an earlier edit, not from your current code.");

@@ -176,17 +176,19 @@ def test_answer_from_an_edition_without_checks_can_get_the_starter_code(page):
     assert (checked["outcome"], checked["error"]) == ("not answered", "")
 
 
-def test_answer_that_fails_is_not_called_unchecked(page):
+def test_error_in_an_answer_replaces_the_earlier_result(page):
     cell = page.first_answer_index()
     starter = page.cells()[cell]["code"]
     page.edit(cell, f"{starter}\n# first try")
-    checked = page.run_cell(cell)
+    page.run_cell(cell)
     page.edit(cell, f"{starter}\nx = \u201ca\u201d")
-    assert "Check it again" in page.cells()[cell]["stale"]
-    failed = page.run_cell(cell)
-    assert "Use straight quotes" in failed["error"]
-    assert "comes from an earlier edit" in failed["stale"]
-    assert failed["outcome"] == checked["outcome"] == "not answered"
+    visible = "return cells[arguments[0]].innerText"
+    assert "Check it again" in page.run(visible, cell)
+    page.run_cell(cell)
+    assert "Use straight quotes" in page.run(visible, cell)
+    assert "Check it again" not in page.run(visible, cell)
+    feedback = page.run("return cells[arguments[0]].querySelector('.lab-feedback')", cell)
+    assert not feedback.is_displayed()
 
 
 def test_resumed_lab_survives_running_later_cells_and_reports_when_blocked(page):
