@@ -78,7 +78,7 @@ def test_searches_print_a_verdict_each(capsys):
 
 
 def last_frame_of(view, words):
-    """Return the state at which the step buttons stop for a caption."""
+    """Return the last state that shows a caption, since the step buttons stop near its end."""
     shown = {each.time: each.state for each in view.recording.frames}  # the last one at each time
     return [state for state in shown.values() if words in state["caption"]][-1]
 

@@ -13,6 +13,7 @@ export const SPEEDS = [0.1, 0.25, 0.5, 1, 2, 5, 10, 30, 60]; // SPEEDS in timed.
 const REPLAY_SECONDS = 12; // without its captions, a recording plays in about this time
 const MOTION_MIN = 0.2; // display seconds; less than this would look frozen if it lasted a whole caption
 const STEP_SECONDS_MIN = 4; // even under a short caption, a moving picture takes time to look at
+const STEP_SHARE_SHOWN = 0.9; // how far into a step the step buttons stop
 const CATCH_UP = 1.25; // how much faster than its simulation the player may move
 // These are seconds of real time.
 const SIMULATION_LAG = 0.2; // two steps of the simulation
@@ -192,12 +193,15 @@ export class Player {
   }
 
   /**
-   * Pause at the end of a step, because only then does the picture show all that its caption says.
+   * Pause late in a step, because only then does the picture show what its caption says. At the very
+   * end, a moving picture would already show the next step's cause, such as a timer that has run out.
    * @param {import("./story.js").Step} step
    */
-  showStep({ to }) {
+  showStep(step) {
+    const { from, to } = step;
     this.pause();
-    this.seekTime(this.steps ? Math.floor(to) : to);
+    if (step === this.story.at(-1)) this.seek(this.last);
+    else this.seekTime(this.steps ? Math.floor(to) : from + STEP_SHARE_SHOWN * (to - from));
   }
 
   play() {

@@ -130,7 +130,7 @@ test("a lab in real time shows its present", async (context) => {
   assert.equal(word(), "done");
 });
 
-test("the step buttons stop at the last frame of each caption, and then at either end", async (context) => {
+test("the step buttons stop late in each caption, and then at either end", async (context) => {
   const { el, player } = await open(context, "replay");
   const [back, , forward] = elementsIn(withClass(el, "rl-buttons"), "button");
   const press = (/** @type {any} */ button) => {
@@ -138,6 +138,8 @@ test("the step buttons stop at the last frame of each caption, and then at eithe
     return player.index;
   };
   assert.deepEqual([forward, forward, forward, back, back, back, back].map(press), [3, 5, 9, 5, 3, 2, 0]);
+  press(forward);
+  assert.equal(player.clock.toFixed(2), "0.39");
 });
 
 test("stepping forward stops at the result of an action at the very start", async (context) => {
