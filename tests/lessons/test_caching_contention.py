@@ -77,10 +77,12 @@ def test_searches_print_a_verdict_each(capsys):
     ]
 
 
-def last_frame_of(view, words):
-    """Return the last state that shows a caption, since the step buttons stop near its end."""
+def state_during(view, words, share=0.9):
+    """Return the state partway through a caption: by default, where the step buttons stop."""
     shown = {each.time: each.state for each in view.recording.frames}  # the last one at each time
-    return [state for state in shown.values() if words in state["caption"]][-1]
+    start = min(time for time in shown if words in shown[time]["caption"])
+    end = min(time for time in shown if time > start and words not in shown[time]["caption"])
+    return shown[max(time for time in shown if time <= start + share * (end - start))]
 
 
 @pytest.mark.end_to_end
@@ -89,12 +91,15 @@ def test_stampede_opens_with_a_stampede_and_offers_a_scraper():
     with view.app.lab:
         assert view.app.report().longest_queue > 6
         assert "start a scraper" in view.featured
-        stampeding, recovered = (last_frame_of(view, x) for x in ("queue builds up", "recovers"))
-        assert stampeding["database"]["queued"] > 3
-        assert stampeding["p99"] > 0.5
-        assert stampeding["hit_rate"] < 0.9
+        stampeding, recovered = (state_during(view, x) for x in ("queue builds up", "recovers"))
+        assert stampeding["database"]["queued"] > 6
+        assert stampeding["p99"] > 0.3
         assert recovered["p99"] < 0.01
-        assert last_frame_of(view, "Only one request")["database"]["busy"] == 1
+        # The charts count a request when it ends, so they peak as the queue drains.
+        draining = state_during(view, "recovers", share=0)
+        assert draining["p99"] > 0.5
+        assert draining["hit_rate"] < 0.9
+        assert state_during(view, "Only one request")["database"]["busy"] == 1
 
 
 def test_tables_put_each_run_into_its_own_row():
@@ -146,9 +151,9 @@ def test_hot_keys_open_with_a_stall_and_its_buttons():
     view = hot_keys.opening_view(1)
     with view.app.lab:
         assert view.app.report().percentile(100) > 0.5
-        totals = last_frame_of(view, "with KEYS")["totals"]
+        totals = state_during(view, "with KEYS")["totals"]
         assert totals["arrived"] - totals["served"] > 20
-        assert last_frame_of(view, "has to wait")["p99"] > 0.5
+        assert state_during(view, "has to wait")["p99"] > 0.5
         assert view.featured == ("KEYS", "SCAN", "DEL carts", "UNLINK wishlists")
 
 

@@ -80,7 +80,7 @@ def opening_view(seed: int) -> ApplicationView:
     watch.run_for(1.5)
     view.open_at(lab.now - 0.5)
     watch.expire()
-    # The step buttons stop where a caption ends, so each ends while its effect still shows.
+    # The step buttons stop just before a caption ends, so each ends while its effect still shows.
     watch.say(tr("The most popular key expires."))
     watch.run_for(0.3)
     watch.say(tr("Every request for it sends the same query, and a queue builds up."), 2, "bad")
