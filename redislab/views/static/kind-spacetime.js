@@ -147,15 +147,19 @@ export default {
     // Words on a ground of their own: arrows and lines pass behind them.
     // On a narrow screen, a label that doesn't fit beside its mark goes above it.
     function words(beside, whole, room, markY, current) {
-      const isAbove = width < NARROW && columns(whole) * LETTER > room;
+      const ground = (x, y, long) => svg("rect", { x: x - 2, y: y - 11, width: long + 4, height: 14, style: "fill: var(--rl-surface)" });
+      if (width >= NARROW || columns(whole) * LETTER <= room) {
+        const text = fit(whole, room, LETTER);
+        const long = columns(text) * LETTER;
+        return [ground(beside["text-anchor"] === "end" ? beside.x - long : beside.x, beside.y, long), svg("text", beside, text)];
+      }
       const row = width - left() - 8;
-      const text = isAbove ? fit(whole, row, LETTER_MIN) : fit(whole, room, LETTER);
-      const label = svg("text", beside, text);
-      const long = isAbove ? condense(label, current ? "600 12px" : "12px", row) : columns(text) * LETTER;
-      const [x, y] = isAbove ? [Math.max(left() + 4, Math.min(beside.x - long / 2, width - 4 - long)), markY - 10]
-        : [beside["text-anchor"] === "end" ? beside.x - long : beside.x, beside.y];
-      if (isAbove) for (const [name, value] of Object.entries({ x, y, "text-anchor": "start" })) label.setAttribute(name, value);
-      return [svg("rect", { x: x - 2, y: y - 11, width: long + 4, height: 14, style: "fill: var(--rl-surface)" }), label];
+      const y = markY - 10;
+      const label = svg("text", { ...beside, y, "text-anchor": "start" }, fit(whole, row, LETTER_MIN));
+      const long = condense(label, current ? "600 12px" : "12px", row);
+      const x = Math.max(left() + 4, Math.min(beside.x - long / 2, width - 4 - long));
+      label.setAttribute("x", String(x));
+      return [ground(x, y, long), label];
     }
 
     // A drawing and its words, which are laid over all drawings: a later arrow crosses out no earlier word.

@@ -187,20 +187,20 @@ export class Player {
 
   /** @param {1 | -1} direction to the next or the previous caption, or else to that end; without captions, by a frame */
   stepCaption(direction) {
-    const target = this.story[this.#stepBegun + direction];
-    if (target) this.showStep(target);
+    const target = this.#stepBegun + direction;
+    if (this.story[target]) this.showStep(target);
     else this.step(this.hasStory ? direction * Infinity : direction);
   }
 
   /**
    * Pause late in a step, because only then does the picture show what its caption says. At the very
    * end, a moving picture would already show the next step's cause, such as a timer that has run out.
-   * @param {import("./story.js").Step} step
+   * @param {number} at the step's index in the story
    */
-  showStep(step) {
-    const { from, to } = step;
+  showStep(at) {
+    const { from, to } = this.story[at];
     this.pause();
-    if (step === this.story.at(-1)) this.seek(this.last);
+    if (at === this.story.length - 1) this.seek(this.last);
     else this.seekTime(this.steps ? Math.floor(to) : from + STEP_SHARE_SHOWN * (to - from));
   }
 

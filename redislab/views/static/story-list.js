@@ -34,7 +34,7 @@ export function storyList(player) {
   function add({ caption, from }) {
     const at = entries.length; // a live step still grows, so it is looked up on a click
     function onclick() {
-      player.showStep(player.story[at]);
+      player.showStep(at);
       // On a phone, the picture is a screen above the list.
       element.parentNode?.querySelector(".rl-caption")?.scrollIntoView({ block: "nearest" });
     }
