@@ -99,10 +99,8 @@ def resume_link(text: str) -> View:
         LinkError: The link is damaged or exceeds a limit, or its run does not fit its lab.
     """
     link = Link.parse(text)
-    # A script's step at the very moment belongs to it, even if the link's time was rounded down.
-    time = link.time + (_ROUNDING_SECONDS if link.kind in SCRIPTED_VIEWS else 0.0)
     try:
-        view = resume_scenario(link.kind, json.dumps(link.run), time, _before_fork(link))
+        view = resume_scenario(link.kind, json.dumps(link.run), link.time, _before_fork(link))
         view.restore_controls({"controls": link.controls})
     except Exception as error:  # most arguments are checked only by the methods that take them
         reason = explain(error) or tr("A setting or an action does not fit its lab.")
@@ -131,9 +129,9 @@ def resume_scenario(
         if variant not in SCRIPTED_VIEWS:
             message = tr_noop("a recording of the view {view!r} cannot be resumed")
             raise translated_refusal(ValueError, message, view=variant)
-        played: View = _view_class(*SCRIPTED_VIEWS[variant]).from_script(
-            script_data, math.inf if time is None else time
-        )
+        # A step at the very moment belongs to it, even if a frame or a link rounded its time down.
+        until = math.inf if time is None else time + _ROUNDING_SECONDS
+        played: View = _view_class(*SCRIPTED_VIEWS[variant]).from_script(script_data, until)
         return played
     if kind not in VIEWS:
         message = tr_noop("a recording of the kind {kind!r} cannot be resumed")

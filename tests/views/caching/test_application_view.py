@@ -196,6 +196,21 @@ def test_a_recording_resumes_exactly_with_its_buttons():
         assert resumed.app.database.latency == 0.5
 
 
+def test_resuming_at_a_frame_includes_its_step_although_its_time_is_rounded_down():
+    with SingleLab() as lab:
+        view = start(lab)
+        view.watch.advance_to(round(lab.now) + 1.0000004)
+        stepped_at = lab.now
+        view.watch.change(latency=0.5)
+        moment = json.loads(view.recording.to_json())["frames"][-1]["time"]
+        view.watch.run_for(1)
+        recording = view.recording.to_json()
+    assert moment < stepped_at
+    resumed = resume_recording(recording, moment)
+    with resumed.watch.lab:
+        assert resumed.app.database.latency == 0.5
+
+
 @pytest.mark.parametrize(
     ("changes", "message"),
     [
