@@ -22,7 +22,8 @@ return arguments[0].filter((selector) => {
 });
 """
 LABELS_SCRIPT = """
-return [...document.querySelectorAll('#playground-app label:not([hidden] *) > span:first-child')]
+const fields = '#playground-app :is(label, [role=radiogroup]):not([hidden] *)';
+return [...document.querySelectorAll(`${fields} > span:first-child`)]
   .map((label) => label.textContent.toLowerCase());
 """
 
