@@ -455,6 +455,25 @@ def test_page_that_waits_for_scripts_is_dark_and_tells_only_screen_readers_the_a
     assert reader.run(LOOK_SCRIPT) == look | {"text": True, "answer": True}
 
 
+def test_title_keeps_its_width_while_too_little_is_parsed_for_a_scrollbar(stalled):
+    reader, _ = stalled
+    reader.browser.set_window_size(*LAPTOP_SIZE)
+    reader.browser.get(f"{reader.address}/{LESSON}")
+    script = """
+    const title = document.querySelector('.bd-article h1');
+    const measure = () => [title.offsetWidth, document.documentElement.scrollHeight > innerHeight];
+    const whole = measure();
+    const rest = new Range();
+    rest.setStartAfter(title);
+    rest.setEndAfter(document.body.lastChild);
+    rest.deleteContents();
+    return [whole, measure()];
+    """
+    whole, beginning = reader.run(script)
+    assert (whole[1], beginning[1]) == (True, False)
+    assert beginning[0] == whole[0]
+
+
 def test_page_without_scripts_has_colors_and_all_of_its_text(reader):
     reader.browser.execute_cdp_cmd("Emulation.setScriptExecutionDisabled", {"value": True})
     reader.browser.set_window_size(*LAPTOP_SIZE)
