@@ -7,6 +7,7 @@
   const EXCERPT_LENGTH = 240;
   const LEAD_LENGTH = 60; // characters before the word
   const HEADINGS = "h1, h2, h3, h4";
+  const HIGHLIGHT_KEY = "sphinx_highlight_terms";
   const site = /** @type {any} */ (window);
   /** @type {{phrase: string, errors: FoundError[]}} What is being searched for; search-ranking.js reads it too. */
   const current = { phrase: "", errors: [] };
@@ -96,12 +97,21 @@
 
   document.addEventListener("DOMContentLoaded", () => {
     const { query, performTermsSearch } = Search;
+    let words = "";
     Search.makeSearchSummary = summarize;
     Search.query = (text) => {
       current.errors = site.redislabFindErrors(site.redislabErrors, text);
       current.phrase = current.errors[0]?.words || text.trim();
       query(current.phrase);
+      // Sphinx highlights these words on whichever page opens next, so store them only for a result.
+      words = localStorage.getItem(HIGHLIGHT_KEY) ?? "";
+      localStorage.removeItem(HIGHLIGHT_KEY);
     };
+    for (const type of ["click", "auxclick"]) {
+      document.addEventListener(type, ({ target }) => {
+        if (target instanceof Element && target.closest("#search-results a")) localStorage.setItem(HIGHLIGHT_KEY, words);
+      });
+    }
     Search.performTermsSearch = (...terms) => {
       const found = current.errors;
       return [

@@ -115,3 +115,13 @@ def test_each_excerpt_shows_the_word_and_leads_to_its_section(reader, edition, q
     assert len({href for href, *_ in results}) == len(results) > 2
     assert [href for href, *texts in results if not all(word in x.lower() for x in texts)] == []
     assert reader.browser_errors() == []
+
+
+@pytest.mark.parametrize(("link", "count"), [(".search li a", 1), (".bd-links a.internal", 0)])
+def test_only_a_result_highlights_the_query(reader, link, count):
+    reader.open("search.html?q=replica")
+    reader.wait("return document.querySelector('.search li a')")
+    reader.run("document.querySelector(arguments[0]).click()", link)
+    reader.wait("return !location.pathname.endsWith('search.html')")
+    reader.wait_until_drawn()
+    assert reader.run("return document.querySelectorAll('.highlight-link').length") == count
