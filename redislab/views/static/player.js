@@ -14,6 +14,7 @@ const REPLAY_SECONDS = 12; // without its captions, a recording plays in about t
 const MOTION_MIN = 0.2; // display seconds; less than this would look frozen if it lasted a whole caption
 const STEP_SECONDS_MIN = 4; // even under a short caption, a moving picture takes time to look at
 const STEP_SHARE_SHOWN = 0.9; // how far into a step the step buttons stop
+const STILL_SECONDS = 0.1; // a recording that is shorter, and has one caption, is a still picture
 const CATCH_UP = 1.25; // how much faster than its simulation the player may move
 // These are seconds of real time.
 const SIMULATION_LAG = 0.2; // two steps of the simulation
@@ -45,6 +46,8 @@ export class Player {
   realTime = false;
   /** @type {Simulation | null} The simulation that Play runs at the end of the timeline. */
   simulation = null;
+  /** @type {(() => void) | null} Starts a recording's lab. Play does that if there is nothing to replay. */
+  startLab = null;
   /** @type {number[]} The `clock` of each frame. */
   times = [];
   /** The reader's choice. It scales both the motion and the time for reading. */
@@ -225,6 +228,7 @@ export class Player {
 
   toggle() {
     if (this.playing) this.pause();
+    else if (this.startLab && this.seconds < STILL_SECONDS && this.story.length <= 1) this.startLab();
     else this.play();
   }
 

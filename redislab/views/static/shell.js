@@ -159,8 +159,10 @@ export class Shell {
     this.host = host;
     if (host.button) this.footer.append(host.button);
     if (host.note) this.status.element.append(host.note);
-    if (host.takeOver) this.setPanel(this.player.recording.meta.controls ?? { rows: [] });
-    else this.update();
+    if (host.takeOver) {
+      this.player.startLab = () => this.perform({ type: "press", control: PLAY_CONTROL });
+      this.setPanel(this.player.recording.meta.controls ?? { rows: [] });
+    } else this.update();
   }
 
   /** @param {Panel} panel */
