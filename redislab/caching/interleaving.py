@@ -32,6 +32,7 @@ class Call:
         target: "cache", "database" or the name of another client; "" for a remark on the actor.
         text: The command and its reply.
         is_stale: Whether it is the remark that a read returns a stale value.
+        is_on_replica: Whether it is a query that the database's replica answered.
     """
 
     time: float
@@ -39,6 +40,7 @@ class Call:
     target: str
     text: str
     is_stale: bool = False
+    is_on_replica: bool = False
 
 
 @dataclass(frozen=True, repr=False)
@@ -135,7 +137,8 @@ def calls_of(request: Request, actor: str) -> list[Call]:
             # A write takes effect when it ends, and a read sees the row as it was at its start.
             is_write = step.target == DATABASE and step.arguments[0] == "write"
             time = step.ended if is_write and step.ended is not None else step.started
-            calls.append(Call(time, actor, step.target, step_text(step)))
+            text = step_text(step)
+            calls.append(Call(time, actor, step.target, text, is_on_replica=step.is_on_replica))
     if len(calls) > STEPS_MAX:
         half = STEPS_MAX // 2
         remark = tr("makes {count:,} more calls", count=len(calls) - 2 * half)

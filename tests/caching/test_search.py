@@ -75,6 +75,14 @@ def test_failure_prints_its_seed_replays_and_draws(race):
     assert view.text() in repr(race)
 
 
+@pytest.mark.parametrize(("lag", "lane"), [(0, "database"), (0.3, "replica")])
+def test_diagram_draws_a_read_to_the_store_that_answered_it(lag, lane):
+    state = find_stale_read(get, update, replica_lag=lag).draw().recording.frames[-1].state
+    targets = {(text.split()[0], to) for _, to, text, *_ in state["rows"] if text.startswith("db.")}
+    assert targets == {("db.read", lane), ("db.write", "database")}
+    assert ("replica" in state["lanes"]) == bool(lag)
+
+
 @pytest.mark.parametrize(
     ("expect", "passes"),
     [

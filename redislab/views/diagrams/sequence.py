@@ -20,6 +20,8 @@ from redislab.views.core.recording import Frame, Json, Recorder, Recording
 if TYPE_CHECKING:
     from redislab.caching.interleaving import Call, Interleaving
 
+_REPLICA = "replica"  # of the database
+
 
 class SequenceView(View):
     """A sequence diagram of the interleaving behind a stale read, one call per frame.
@@ -110,15 +112,20 @@ def lanes_of(calls: Sequence[Call]) -> list[Json]:
     actors = list(dict.fromkeys(call.actor for call in calls))
     readers = [actor for actor in actors if actor.startswith("reader")]
     caches = dict.fromkeys(call.target for call in calls if call.target not in ("", DATABASE))
-    return [*readers, *caches, DATABASE, *(actor for actor in actors if actor not in readers)]
+    stores = [_REPLICA, DATABASE] if any(call.is_on_replica for call in calls) else [DATABASE]
+    return [*readers, *caches, *stores, *(actor for actor in actors if actor not in readers)]
 
 
 def rows_of(calls: Iterable[Call]) -> list[Json]:
     """Return calls as the rows of a frame: [actor, target, text], and "stale" on a stale read."""
     return [
-        [call.actor, call.target, call.text, *(["stale"] if call.is_stale else [])]
+        [call.actor, _lane_of(call), call.text, *(["stale"] if call.is_stale else [])]
         for call in calls
     ]
+
+
+def _lane_of(call: Call) -> str:
+    return _REPLICA if call.is_on_replica else call.target
 
 
 @fallback_for("sequence")

@@ -45,6 +45,7 @@ function labelOf(lane) {
     ["reader", trc("actor", "reader")], ["writer", trc("actor", "writer")], ["other writer", trc("actor", "other writer")],
     ["request", trc("actor", "request")], ["worker", trc("actor", "worker")], ["admin", trc("actor", "admin")],
     ["lab", trc("actor", "lab")], ["cache", trc("actor", "cache")], ["database", trc("actor", "database")],
+    ["replica", trc("actor", "replica")],
   ]);
   return lane.replace(/^.*?(?=(?: \d+)?$)/, (role) => labels.get(role) ?? role);
 }

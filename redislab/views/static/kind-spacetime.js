@@ -55,7 +55,7 @@ function sentence({ state }) {
 // Where every moment stands. Moments are those of sending and of arriving, in order of time; the room
 // between two of them grows with the time between them, up to a limit.
 function timeline(frames, width) {
-  const headroom = width < NARROW ? 8 : 0;
+  const headroom = width < NARROW ? 15 : 0;
   const moments = frames.flatMap(({ state }, at) => [
     { time: state.sent, at, what: "sent" },
     ...(state.kind === "message" && state.delivered !== null ? [{ time: state.delivered, at, what: "arrived" }] : []),
