@@ -4,6 +4,7 @@ Every sentence of these views needs a check, with or without a number (see `capt
 """
 
 from redislab.experiments.on_call import RECOVERED_SECONDS, RECOVERED_SHARE
+from redislab.views.caching.sharded import SCHEMES
 
 
 def is_close(value, shown):
@@ -32,7 +33,30 @@ def just_did(f, *names):
     return any(x["do"] in names and f.lab.now - x["at"] < 5 for x in f.watch.script.steps)
 
 
+def query_rates(f):
+    """Return the queries per second in the last second, and in its second half."""
+    return len(f.recent.queries), 2 * len(f.app.report(f.lab.now - 0.5).queries)
+
+
+def percent_remapped(f):
+    """Return how many keys the script's latest change of the caches gave another owner."""
+    made, script = f.watch.script.init_args, f.watch.script.steps
+    *earlier, last = [x for x in script if x["do"] in ("add_cache", "remove_cache", "shard_by")]
+    scheme = [made["sharding"], *(x["with"][0] for x in earlier if x["do"] == "shard_by")][-1]
+    names = f.watch.caches
+    old_names = {
+        "add_cache": names[:-1],
+        "remove_cache": sorted([*names, *last.get("with", ())]),
+        "shard_by": names,
+    }[last["do"]]
+    old = SCHEMES[scheme](old_names, hash="md5")
+    new = SCHEMES[f.watch.control_values()["sharding"]](names, hash="md5")
+    keys = f.app.workload.all_keys()
+    return 100 * sum(old.owner(key) != new.owner(key) for key in keys) / len(keys)
+
+
 APPLICATION = {
+    "Now #% of the keys map": lambda f, percent: abs(percent_remapped(f) - percent) <= 0.5,
     "cache was just flushed": lambda f: just_did(f, "flush"),
     "The key \\S+ has just expired": lambda f: just_did(f, "expire"),
     "“.*” was just sent": lambda f: just_did(f, "cli", "command"),
@@ -67,12 +91,12 @@ APPLICATION = {
         f.database.queue_length / f.database.capacity <= float(seconds) + 0.06
     ),
     "gets more than the # queries a second": lambda f, capacity: (
-        len(f.recent.queries) > f.database.capacity
+        max(query_rates(f)) > f.database.capacity
         and round(f.database.capacity) == capacity
         and f.database.queue_length
     ),
     "working off a backlog": lambda f: (
-        f.database.queue_length and len(f.recent.queries) <= f.database.capacity
+        f.database.queue_length and min(query_rates(f)) <= f.database.capacity
     ),
     "recently read stale values": lambda f: f.app.report(f.lab.now - 11).stale_reads,
     "Requests succeed, but some of them are slow": lambda f: (

@@ -42,7 +42,7 @@ def opening_lab(seed: int) -> ApplicationView:
     view.watch.run_for(1.5)
     view.open_at(lab.now - 0.5)
     view.watch.cut("client", lab.node.name)
-    cut = tr("Redis is out of reach. Updates get to the database, but their deletes time out.")
+    cut = tr("Redis is out of reach, so reads fail. Updates are saved, but their deletes time out.")
     view.watch.say(cut, 3, "bad")
     view.watch.run_for(2.5)
     view.watch.drop("client", lab.node.name)

@@ -84,7 +84,7 @@ def opening_view(seed: int) -> ApplicationView:
     deletions = {line: line for line in ("DEL carts", "UNLINK wishlists")}
     buttons = {"KEYS": _KEYS, "SCAN": _SCAN, **deletions}
     for label, line in buttons.items():
-        view.add_button(label, "cli", server, line, hint=line)
+        view.add_button(label, "time_command", server, line, hint=line)
     view.feature(*buttons)
     view.open_at(calm_until - 0.8)  # with traffic already in the picture
     view.suggest((server, "SLOWLOG GET 2"), (server, "--bigkeys"), (server, "--hotkeys"))

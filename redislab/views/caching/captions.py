@@ -101,6 +101,15 @@ def describe_command(line: str) -> str:
     return tr("“{command}” was just sent.", command=_shortened(line, _COMMAND_LENGTH_MAX))
 
 
+def describe_slowest(line: str, seconds: float) -> str:
+    """Say how long the slowest request has taken since a command was sent."""
+    return tr(
+        "Since “{command}”, the slowest request has taken {ms:,.1f} ms.",
+        command=_shortened(line, _COMMAND_LENGTH_MAX),
+        ms=1000 * seconds,
+    )
+
+
 def describe_change(settings: Mapping[str, Any]) -> str:
     """Say which settings of the workload or the database have changed."""
     match list(settings.items()):
@@ -181,7 +190,7 @@ def _refusals(database: DatabaseState, limit: int, share: str) -> Caption:
 def _strain(reading: Reading, *, was_stale: bool) -> Caption | None:
     database = reading.database
     if database.queued / database.capacity > _QUEUE_NOTICED_SECONDS:
-        if reading.queries > database.capacity:
+        if _is_overloaded(reading):
             text = tr(
                 "The database gets more than the {capacity:,.0f} queries a second that it can"
                 " finish, so they pile up in its queue.",
@@ -196,6 +205,18 @@ def _strain(reading: Reading, *, was_stale: bool) -> Caption | None:
     if reading.p99 is not None and reading.p99 > slow + _QUEUE_NOTICED_SECONDS:
         return Caption(tr("Requests succeed, but some of them are slow."))
     return None
+
+
+def _is_overloaded(reading: Reading) -> bool:
+    """Whether queries arrive faster than the database can finish them.
+
+    The last second's rate is late for both ends of a burst. The latest rate is noisier, so it
+    decides only when it is far from the capacity.
+    """
+    capacity, latest = reading.database.capacity, reading.latest_queries
+    if latest is not None and abs(latest - capacity) > capacity / 2:
+        return latest > capacity
+    return reading.queries > capacity
 
 
 def _routine(reading: Reading) -> Caption:

@@ -11,6 +11,7 @@ from redislab.caching.requests import Query
 
 WINDOW_SECONDS = 1.0
 """The span of time that a rate or a percentile describes."""
+_LATEST_SECONDS = 0.5
 _INSTANT = 1e-9  # more can still happen at the present time, so the totals stop just before it
 
 
@@ -53,6 +54,7 @@ class Reading:
         is_restarting: Whether the database is down for a restart.
         cause_kind: "restart" or "queue full" if the database refused that failure's query,
             "timeout" if it timed out, and otherwise "".
+        latest_queries: Like `queries`, but for the last half second, or None if unknown.
     """
 
     rate: float
@@ -67,6 +69,7 @@ class Reading:
     totals: dict[str, int]
     is_restarting: bool = False
     cause_kind: str = ""
+    latest_queries: float | None = None
 
 
 class Meter:
@@ -96,6 +99,7 @@ class Meter:
         )
         is_decided = any(not each.is_retried for each in recent.requests)
         causes = recent.causes
+        latest_queries = sum(each.sent > now - _LATEST_SECONDS for each in recent.queries)
         return Reading(
             rate=app.workload.rate if app.is_running else 0,
             timeout=app.workload.timeout,
@@ -116,6 +120,7 @@ class Meter:
             totals={**self._totals, "arrived": arrived},
             is_restarting=now < database._down_until,
             cause_kind=_kind_of(causes[0][0]) if causes else "",
+            latest_queries=latest_queries / _LATEST_SECONDS,
         )
 
     def _count(self, until: float) -> None:

@@ -127,8 +127,9 @@ class ShardedWatch(ApplicationWatch):
         check_room(len(self.caches), CACHES_MAX, trc("room for", "caches"))
         with self.app._guarded():
             name = self.lab.add_cache().name
-        self._router.use(self._router.scheme, [*self.caches, name])
+        news = self._reshard(self._router.scheme, [*self.caches, name])
         self.mark("add", name)
+        self._announce(news)
 
     @scripted
     def remove_cache(self, name: str) -> None:
@@ -137,16 +138,18 @@ class ShardedWatch(ApplicationWatch):
         if self.caches == [name]:
             problem = tr_noop("{node} is the only cache, and the application needs one.")
             raise translated_refusal(ValueError, problem, node=name)
-        self._router.use(self._router.scheme, [each for each in self.caches if each != name])
+        news = self._reshard(self._router.scheme, [each for each in self.caches if each != name])
         self.mark("remove", name)
         if self.lab.backend.state(name) in {"running", "paused"}:
             self.kill(name)
+        self._announce(news)
 
     @scripted
     def shard_by(self, scheme: str) -> None:
         """Switch to "ring" or "modulo", which sends most keys to other caches."""
-        self._router.use(scheme, self.caches)
+        news = self._reshard(scheme, self.caches)
         self.mark("deploy", tr_label(scheme))
+        self._announce(news)
 
     @scripted
     def warm(self) -> None:
@@ -163,6 +166,14 @@ class ShardedWatch(ApplicationWatch):
     def control_values(self) -> dict[str, Any]:
         """Return the current value of each field by name, so that the fields follow a replay."""
         return super().control_values() | {SHARDING.label: self._router.scheme}
+
+    def _reshard(self, scheme: str, names: Sequence[str]) -> str:
+        """Map the keys to these caches, and return a sentence about how many that affects."""
+        router, keys = self._router, self.app.workload.all_keys()
+        before = [router.client_for(key) for key in keys]
+        router.use(scheme, names)
+        moved = sum(router.client_for(k) is not old for k, old in zip(keys, before, strict=True))
+        return tr("Now {share:.0%} of the keys map to another cache.", share=moved / len(keys))
 
     def _execute(self, words: Sequence[str]) -> None:
         require(len(words) > 1, "a command needs a key, which selects the cache")

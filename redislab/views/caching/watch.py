@@ -30,6 +30,7 @@ from redislab.views.caching.captions import (
     describe_command,
     describe_outage,
     describe_second_master,
+    describe_slowest,
     narrate,
     running_masters,
 )
@@ -49,6 +50,7 @@ DATABASE_SETTINGS = ("workers", "latency", "queue_limit", "replica_lag")
 COMMAND_TIMEOUT_SECONDS = 1.0
 DOTS_PER_SECOND = 12  # roughly, between the users and the application
 _ACTION_SECONDS = 1.93  # for which the caption names a step; this ends between two frames
+_TIMING_SECONDS = 6.0  # from a timed command to the end of its result's caption
 _STALE_SECONDS = 10.0  # the caption bridges the gaps between stale reads of an unpopular key
 _FRAMES_PER_RUN_MAX = 240
 
@@ -95,6 +97,7 @@ class ApplicationWatch(ScriptedLabWatch):
         self._said, self._said_until = Caption(""), -math.inf
         self._action, self._action_until = "", -math.inf
         self._announcements: list[Caption] = []  # the captions so far that name that action
+        self._timed_line, self._timed_since = "", -math.inf
         self._problem, self._problem_since = "", -math.inf
         self._stale_until = -math.inf
         self._meter = Meter(app)
@@ -264,11 +267,18 @@ class ApplicationWatch(ScriptedLabWatch):
         self._announce(describe_command(line))
         return entry
 
+    @scripted
+    def time_command(self, node: str, line: str) -> None:
+        """Send a command as `cli` does, and then report the slowest request since it was sent."""
+        began = self.lab.now
+        self.cli(node, line)
+        self._timed_line, self._timed_since = line, began
+
     def _announce(self, action: str) -> None:
         """Begin the next captions with a sentence about the step that was just taken."""
         self._action, self._action_until = action, self.lab.now + _ACTION_SECONDS
         self._announcements = []
-        self._said_until = -math.inf
+        self._said_until = self._timed_since = -math.inf
         self.sample()
 
     def mark(self, kind: str, detail: str = "") -> None:
@@ -279,7 +289,7 @@ class ApplicationWatch(ScriptedLabWatch):
 
     def do(self, action: Callable[[], object]) -> None:
         """Run an action between two frames. Requests proceed meanwhile, on the lab's clock."""
-        self._said_until = self._action_until = -math.inf
+        self._said_until = self._action_until = self._timed_since = -math.inf
         with self.app._guarded():
             super().do(action)
 
@@ -329,6 +339,7 @@ class ApplicationWatch(ScriptedLabWatch):
         """Return what the picture shows now. A subclass can change or add entries."""
         state = asdict(reading)
         del state["cause"], state["cause_kind"], state["stale"], state["is_restarting"]
+        del state["latest_queries"]
         nodes = self._node_states()
         caption = self._said if self.lab.now < self._said_until else self.caption(reading, nodes)
         return state | {
@@ -359,7 +370,13 @@ class ApplicationWatch(ScriptedLabWatch):
             self._stale_until = self.lab.now + _STALE_SECONDS
         was_stale = self.lab.now < self._stale_until
         caption = narrate(reading, problem, is_problem_new=is_new, was_stale=was_stale)
-        return self._with_action(caption, problem) if is_recent else caption
+        if is_recent:
+            caption = self._with_action(caption, problem)
+        is_result_due = self._action_until <= self.lab.now < self._timed_since + _TIMING_SECONDS
+        if is_result_due and not (problem or caption.verdict):
+            slowest = self.app.report(self._timed_since).percentile(100)
+            return Caption(describe_slowest(self._timed_line, slowest))
+        return caption
 
     def _with_action(self, caption: Caption, problem: str) -> Caption:
         """Name the latest action, until a caption would come back and read like a second one."""
