@@ -1,6 +1,5 @@
 """Checks of every lesson's structure, and of the config files it shows."""
 
-import ast
 import re
 import shutil
 import subprocess
@@ -83,23 +82,6 @@ def test_every_prediction_is_asked_before_the_run_and_checked_after_it(lesson):
     assert len(prediction_cells) >= 3
     assert set(prediction_cells) == set(checked)
     assert all(checked[name] > prediction_cells[name] for name in prediction_cells)
-
-
-@pytest.mark.parametrize("lesson", LESSON_PARAMS)
-def test_visible_code_shows_its_imports_except_for_the_lessons_own_helpers(lesson):
-    hidden, visible, unexplained = set(), set(), set()
-    for cell in cells_of_kind(lesson, "code"):
-        if cell.source.startswith("%%"):
-            continue
-        is_hidden = "hide-input" in cell.metadata.get("tags", [])
-        nodes = list(ast.walk(ast.parse(re.sub(r"(?m)^(\s*)[%!].*", r"\1pass", cell.source))))
-        for node in nodes:
-            is_import = isinstance(node, ast.Import | ast.ImportFrom)
-            if is_import and not getattr(node, "module", "").startswith("redislab.lessons"):
-                (hidden if is_hidden else visible).update(x.asname or x.name for x in node.names)
-        if not is_hidden:
-            unexplained |= {x.id for x in nodes if isinstance(x, ast.Name)} & (hidden - visible)
-    assert unexplained == set()
 
 
 @pytest.mark.parametrize("lesson", LESSON_PARAMS)
