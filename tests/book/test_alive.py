@@ -132,16 +132,6 @@ return frame().then(frame).then(() => [scrollY, stage.getBoundingClientRect().to
 """Returns the scroll offset and the drawing's position, after the browser has done layout."""
 
 
-def test_play_starts_the_lab_of_a_recording_that_has_nothing_to_replay(reader, labs):
-    reader.open("notebooks/01-measure/meet-redis.html")
-    reader.wait("return document.querySelector('.rl-kind-server .lab-alive button')")
-    reader.run("document.querySelector('.rl-kind-server').scrollIntoView({behavior: 'instant'})")
-    reader.run("document.querySelector('.rl-kind-server .rl-play').click()")
-    seconds = "Number(document.querySelector('.lab-living .rl-slider')?.max)"
-    reader.wait(f"return {seconds} > 1", LAB_START_TIMEOUT_SECONDS)
-    assert reader.browser_errors() == []
-
-
 @pytest.mark.exhaustive(repeats="test_recording_resumed_midway_can_take_a_different_course")
 def test_replication_lab_keeps_running_after_its_master_is_killed(reader, labs):
     reader.open(REPLICATION_LESSON)

@@ -146,6 +146,12 @@ def test_replays_play_pause_change_speed_and_seek(reader, page):
         play = reader.run("return arguments[0].querySelector('.rl-play')", view)
         play.click()
         reader.run("window.shown = arguments[0]", view)
+        if reader.run("return window.shown.hidden || window.shown.dataset.alive === 'starting'"):
+            # A still picture has nothing to replay, so Play starts its lab.
+            assert float(slider.get_attribute("max")) < 0.1
+            live_slider = "window.shown.parentElement.querySelector('.lab-living .rl-slider')"
+            reader.wait(f"return {live_slider}?.max > 1", 120)
+            continue
         reader.wait("return Number(window.shown.querySelector('.rl-slider').value) > 0")
         pausing = play.get_attribute("aria-label").startswith("Pause")
         if pausing:
