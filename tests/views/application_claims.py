@@ -33,9 +33,10 @@ def just_did(f, *names):
     return any(x["do"] in names and f.lab.now - x["at"] < 5 for x in f.watch.script.steps)
 
 
-def query_rates(f):
-    """Return the queries per second in the last second, and in its second half."""
-    return len(f.recent.queries), 2 * len(f.app.report(f.lab.now - 0.5).queries)
+def query_rate(f):
+    """Return the rate of the last half second if it is far from capacity, else of the second."""
+    latest = 2 * len(f.app.report(f.lab.now - 0.5).queries)
+    return len(f.recent.queries) if 0.5 <= latest / f.database.capacity <= 1.5 else latest
 
 
 def percent_remapped(f):
@@ -91,12 +92,12 @@ APPLICATION = {
         f.database.queue_length / f.database.capacity <= float(seconds) + 0.06
     ),
     "gets more than the # queries a second": lambda f, capacity: (
-        max(query_rates(f)) > f.database.capacity
+        query_rate(f) > f.database.capacity
         and round(f.database.capacity) == capacity
         and f.database.queue_length
     ),
     "working off a backlog": lambda f: (
-        f.database.queue_length and min(query_rates(f)) <= f.database.capacity
+        f.database.queue_length and query_rate(f) <= f.database.capacity
     ),
     "recently read stale values": lambda f: f.app.report(f.lab.now - 11).stale_reads,
     "Requests succeed, but some of them are slow": lambda f: (
