@@ -86,7 +86,7 @@ def has_effect(view, setting, value):
         "sentinels": lambda: len(names(view, "sentinel")) == value,
         "proxies": lambda: len(names(view, "proxy")) == value,
         "nodes": lambda: len(names(view, "cache")) == value,
-        "sharding": lambda: type(view.watch._router._sharding).__name__.lower() == value,
+        "sharding": lambda: type(view.watch._router.sharding).__name__.lower() == value,
         "quorum": lambda: sentinel_field(view, "quorum") == {value},
         "down_after_ms": lambda: sentinel_field(view, "down-after-milliseconds") == {value},
         "failover_timeout_ms": lambda: sentinel_field(view, "failover-timeout") == {value},

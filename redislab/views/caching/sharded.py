@@ -53,14 +53,14 @@ class _Router:
         """Map the keys to these caches from now on."""
         require(scheme in SCHEMES, f"no sharding {scheme!r}; available: {', '.join(SCHEMES)}")
         self.scheme, self.names = scheme, list(names)
-        self._sharding = SCHEMES[scheme](names, hash="md5")
+        self.sharding = SCHEMES[scheme](names, hash="md5")
         for name in (each for each in names if each not in self._clients):
             client = self.lab.async_client(name, decode_responses=True, max_connections=10_000)
             self._clients[name] = Application.trace(client, "cache")
 
     def client_for(self, key: str) -> Any:
         """Return the client of the cache that a key belongs to."""
-        return self._clients[self._sharding.owner(key)]
+        return self._clients[self.sharding.owner(key)]
 
 
 class ShardedWatch(ApplicationWatch):
@@ -169,11 +169,10 @@ class ShardedWatch(ApplicationWatch):
 
     def _reshard(self, scheme: str, names: Sequence[str]) -> str:
         """Map the keys to these caches, and return a sentence about how many that affects."""
-        router, keys = self._router, self.app.workload.all_keys()
-        before = [router.client_for(key) for key in keys]
-        router.use(scheme, names)
-        moved = sum(router.client_for(k) is not old for k, old in zip(keys, before, strict=True))
-        return tr("Now {share:.0%} of the keys map to another cache.", share=moved / len(keys))
+        before = self._router.sharding
+        self._router.use(scheme, names)
+        moved = before.moved(self._router.sharding, self.app.workload.all_keys())
+        return tr("Now {share:.0%} of the keys map to another cache.", share=moved.share)
 
     def _execute(self, words: Sequence[str]) -> None:
         require(len(words) > 1, "a command needs a key, which selects the cache")
