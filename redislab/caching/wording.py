@@ -56,6 +56,7 @@ def actor_label(actor: str) -> str:
         "lab": trc("actor", "lab"),
         "cache": trc("actor", "cache"),
         "database": trc("actor", "database"),
+        "replica": trc("actor", "replica"),
     }
     role, _, number = actor.rpartition(" ")
     if role in labels and number.isdecimal():
