@@ -221,7 +221,7 @@
   /** @type {(command: Command, shell: any) => string} A command in the words of its control; "" if it has none. */
   function describe({ type, control, value, line, action, target }, shell) {
     if (type === "cli") return line;
-    if (control === "play time") return ""; // the player's own button needs no announcement
+    if (shell.isPlayButton(control)) return ""; // it needs no announcement
     if (type === "act") return ACTIONS[action] ? tr(ACTIONS[action], { target }) : `${shell.labelOf(action).toLowerCase()} ${target}`;
     const { label = control ?? "", caption = label, options } = shell.controls.get(control)?.control ?? {};
     if (type !== "set") return caption;

@@ -151,6 +151,9 @@ export class Shell {
   /** @type {(action: string) => string} The label of a menu's action. */
   labelOf = (action) => menuItem(action, this.panel.menu)?.label ?? action;
 
+  /** @type {(control?: string) => boolean} Whether a control's name is that of the player's own button. */
+  isPlayButton = (control) => control === PLAY_CONTROL;
+
   /**
    * Add a page's own parts. With `takeOver`, a recording shows the controls of its lab.
    * @param {Host} host
