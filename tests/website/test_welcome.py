@@ -282,9 +282,12 @@ def test_second_act_keeps_its_legend_and_its_verdict_clear_on_a_phone(page):
         const box = (name) => one(name).getBoundingClientRect();
         const legendGap = box('.rl-buttons').top - box('.rl-net-legend span').bottom;
         one('.rl-play').dispatchEvent(new KeyboardEvent('keydown', {{key: 'End', bubbles: true}}));
-        one('.rl-net-slow').hidden = false;
+        const caption = one('.rl-net-caption');
+        caption.classList.add('rl-net-slow');
         const text = new Range();
-        text.selectNodeContents(one('.rl-net-caption'));
-        return [legendGap, box('.rl-net-slow').top - text.getBoundingClientRect().bottom];
+        text.selectNodeContents(caption);
+        const badgeTop = parseFloat(getComputedStyle(caption, '::after').top);
+        const textHeight = text.getBoundingClientRect().bottom - box('.rl-net-caption').top;
+        return [legendGap, badgeTop - textHeight];
     """)
     assert min(gaps) > 0, gaps

@@ -166,7 +166,7 @@ function messageCard() {
  */
 export function networkPicture(stage, { pick = null, player }) {
   const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
-  const caption = html("p", { class: "rl-caption rl-net-caption", role: "status" });
+  const caption = html("p", { class: "rl-caption rl-net-caption", role: "status", "data-badge": tr("slow motion") });
   const [sideLayer, linkLayer, nodeLayer] = [0, 1, 2].map(() => svg("g", {}));
   const updateTabStop = shareTabStop([nodeLayer, linkLayer]);
   const card = messageCard();
@@ -186,8 +186,7 @@ export function networkPicture(stage, { pick = null, player }) {
   const description = pick ? tr("Nodes, links and messages. Arrow keys move between nodes and links.") : tr("Nodes, links and messages");
   const canvas = svg("svg", { role: "group", "aria-label": description }, sideLayer, linkLayer, messages.behind, nodeLayer, messages.element);
   const legend = html("div", { class: "rl-net-legend" });
-  const slowMotion = html("span", { class: "rl-net-slow", hidden: true }, tr("slow motion"));
-  const frame = html("div", { class: "rl-net" }, canvas, slowMotion, card.element);
+  const frame = html("div", { class: "rl-net" }, canvas, card.element);
   stage.append(caption, frame, legend);
   frame.addEventListener("keydown", (event) => event.key === "Escape" && card.close());
   canvas.addEventListener("pointerdown", card.close, { capture: true });
@@ -323,7 +322,7 @@ export function networkPicture(stage, { pick = null, player }) {
       }
       setText(caption, model.caption);
       caption.dataset.verdict = model.verdict ?? "";
-      slowMotion.hidden = !player.playing || (!player.isSlowed && traffic.rateAt(now) === 1);
+      caption.classList.toggle("rl-net-slow", player.playing && (player.isSlowed || traffic.rateAt(now) !== 1));
       drawSides();
       // A client is no process of the lab, so there is nothing to do with it.
       const isClient = (/** @type {string} */ name) => model.nodes.some((node) => node.name === name && node.role === "client");
