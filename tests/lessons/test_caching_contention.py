@@ -91,6 +91,7 @@ def test_stampede_opens_with_a_stampede_and_offers_a_scraper():
     with view.app.lab:
         assert view.app.report().longest_queue > 6
         assert "start a scraper" in view.featured
+        assert state_during(view, "key expires", share=0.4)["database"]["busy"]
         stampeding, recovered = (state_during(view, x) for x in ("queue builds up", "recovers"))
         assert stampeding["database"]["queued"] > 6
         assert stampeding["p99"] > 0.3
@@ -151,9 +152,12 @@ def test_hot_keys_open_with_a_stall_and_its_buttons():
     view = hot_keys.opening_view(1)
     with view.app.lab:
         assert view.app.report().percentile(100) > 0.5
-        totals = state_during(view, "with KEYS")["totals"]
-        assert totals["arrived"] - totals["served"] > 20
-        assert state_during(view, "has to wait")["p99"] > 0.5
+        early, late = (state_during(view, "has to wait", x)["totals"] for x in (0.1, 0.99))
+        assert early["arrived"] - early["served"] > 5
+        assert late["arrived"] - late["served"] > 20
+        replied = state_during(view, "get their replies", share=0)["totals"]
+        assert replied["arrived"] - replied["served"] <= 1
+        assert state_during(view, "get their replies")["p99"] > 0.5
         assert view.featured == ("KEYS", "SCAN", "DEL carts", "UNLINK wishlists")
 
 

@@ -63,6 +63,7 @@ APPLICATION = {
     "“.*” was just sent": lambda f: just_did(f, "cli", "command"),
     "Every row was just loaded": lambda f: just_did(f, "warm"),
     "has switched to “(.*?)”": lambda f, name: f.watch.strategy == name,
+    "Now all reads ask for rows that exist": lambda f: not f.app.workload.missing,
     "Now #% of the reads ask": lambda f, percent: round(100 * f.app.workload.missing) == percent,
     "queue has no limit now": lambda f: f.database.queue_limit is None,
     "queue now has a limit of #": lambda f, limit: f.database.queue_limit == limit,

@@ -62,9 +62,11 @@ def opening_view(seed: int) -> ApplicationView:
     watch.say(tr("The cache answers most reads."))
     watch.run_for(2)
     calm_until = lab.now
-    send(_KEYS, tr("Someone looks up a few sessions with KEYS."), 0.5)
+    send(_KEYS, tr("Someone looks up a few sessions with KEYS."), 0.1)
     watch.say(tr("Redis is busy with that one command, so every request has to wait."), 2, "bad")
-    watch.run_for(1.2)
+    watch.run_for(0.65)
+    watch.say(tr("Once KEYS has finished, the waiting requests get their replies."))
+    watch.run_for(0.95)
     keys_ms, scan_from = slowest_ms_since(calm_until), lab.now
     caption = tr("The same search with SCAN takes longer, but requests get their turn in between.")
     send(_SCAN, caption, 4, "good")

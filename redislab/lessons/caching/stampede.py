@@ -82,7 +82,8 @@ def opening_view(seed: int) -> ApplicationView:
     watch.expire()
     # The step buttons stop just before a caption ends, so each ends while its effect still shows.
     watch.say(tr("The most popular key expires."))
-    watch.run_for(0.3)
+    watch.run_for(0.1)  # for an early frame, in which the misses have begun
+    watch.run_for(0.2)
     watch.say(tr("Every request for it sends the same query, and a queue builds up."), 2, "bad")
     watch.run_for(0.8)
     watch.say(tr("The key is cached again, and the application recovers."))

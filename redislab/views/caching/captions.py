@@ -115,6 +115,8 @@ def describe_change(settings: Mapping[str, Any]) -> str:
     match list(settings.items()):
         case [("rate", rate)]:
             return tr("Users send {rate:,g} requests a second.", rate=rate)
+        case [("missing", 0)]:
+            return tr("Now all reads ask for rows that exist.")
         case [("missing", share)]:
             return tr("Now {share:.0%} of the reads ask for rows that don't exist.", share=share)
         case [("queue_limit", None)]:

@@ -137,6 +137,7 @@ def test_the_counters_agree_with_the_report_and_with_redis():
         (lambda watch: watch.command("DEL carts"), "“DEL carts” was just sent."),
         (lambda watch: watch.deploy("no cache"), "The application has switched to “no cache”."),
         (lambda watch: watch.change(missing=0.3), "Now 30% of the reads"),
+        (lambda watch: watch.change(missing=0), "Now all reads ask for rows that exist."),
         (lambda watch: watch.change(latency=0.5), "The settings have changed: latency=0.5."),
     ],
 )
