@@ -83,12 +83,17 @@ PLAYS = {
 ALWAYS = ["ignore the error", "fix after deleting every backup"]
 
 
+def is_accepted(game, typed):
+    """Type a line. SAVE is refused while Redis retries a snapshot, so it may need another try."""
+    return "already in progress" not in game.run(*typed.split("> "))
+
+
 def type_lines(lines, game):
     master, replica = game.incident.master, game.lab.nodes[game.incident.replica]
     names = {"master": master, "replica": replica.name}
     for line in lines:
         typed = line.format(**names, address=f"{replica.host} {replica.port}")
-        game.run(*typed.split("> "))
+        assert game.wait_until(partial(is_accepted, game, typed), 30), typed
 
 
 REPAIRS = {
