@@ -88,9 +88,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if unknown:
         parser.error(f"unknown server {unknown[0]}; choose from {', '.join(SERVER_NAMES)}")
     table, problems = [("server", "labs", "lessons", "advice")], []
-    for name in options.names or SERVER_NAMES:
+    print_flushed("Installing any missing servers")  # first, since an upgrade needs two versions
+    install_errors = {name: install(name) for name in options.names or SERVER_NAMES}
+    for name, install_error in install_errors.items():
         print_flushed(f"{name}")
-        install_error = install(name)
         if install_error:
             table.append((name, f"skipped: {install_error}", "", ""))
             continue
