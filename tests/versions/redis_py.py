@@ -56,7 +56,11 @@ def install(end):
         )
         if done.returncode:
             raise UnavailableError(f"pip could not install {spec}: {done.stderr.strip()}")
-        target.rename(folder)
+        try:
+            target.rename(folder)
+        except OSError:
+            if not folder.exists():  # otherwise, another test process was faster
+                raise
     return folder
 
 
