@@ -109,6 +109,7 @@ def transcript(case: Case, server: Address) -> list[str]:
 def _replies(case: Case, protocol: int, server: Address) -> dict[Call, str]:
     with Wire(server, protocol) as wire:
         wire.call(b"FLUSHALL")
+        wire.call(b"SCRIPT", b"FLUSH")  # FLUSHALL keeps the scripts of earlier cases
         calls = [call for call in case.calls if call.protocol in {None, protocol}]
         replies = {call: _comparable_reply(wire, call) for call in calls}
     return {call: reply for call, reply in replies.items() if not call.unchecked}
