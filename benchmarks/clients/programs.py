@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import fcntl
+import filecmp
 import json
 import re
 import shutil
@@ -40,10 +42,13 @@ def build(clients: Iterable[str]) -> None:
         MissingError: A toolchain is missing, or it has failed.
     """
     leftovers = shutil.ignore_patterns("node_modules", "target", "__pycache__")
-    for name in dict.fromkeys(CLIENTS[client][0] for client in clients):
-        shutil.copytree(SOURCES / name, BUILT / name, ignore=leftovers, dirs_exist_ok=True)
-        if problem := _BUILDERS[name](BUILT / name):
-            raise MissingError(f"cannot build examples/clients/{name}: {problem}")
+    BUILT.mkdir(parents=True, exist_ok=True)
+    with (BUILT / "lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # test processes share these folders
+        for name in dict.fromkeys(CLIENTS[client][0] for client in clients):
+            shutil.copytree(SOURCES / name, BUILT / name, ignore=leftovers, dirs_exist_ok=True)
+            if problem := _BUILDERS[name](BUILT / name):
+                raise MissingError(f"cannot build examples/clients/{name}: {problem}")
 
 
 def versions() -> dict[str, str]:
@@ -73,7 +78,11 @@ def run_tool(folder: Path, *command: str) -> str:
 
 
 def _build_java(folder: Path) -> str:
-    shutil.rmtree(folder / "target" / "dependency", ignore_errors=True)  # it may have old versions
+    pom, previous = folder / "pom.xml", folder / "previous-pom.xml"
+    # Old versions must leave the class path, but another process may be using the current ones.
+    if not (previous.exists() and filecmp.cmp(pom, previous)):
+        shutil.rmtree(folder / "target" / "dependency", ignore_errors=True)
+        shutil.copy(pom, previous)
     return run_tool(folder, "mvn", "--batch-mode", "--quiet", "compile")
 
 
