@@ -7,13 +7,13 @@ import hashlib
 import shutil
 import subprocess
 import sys
-import tempfile
 import tomllib
 import venv
 from pathlib import Path
 
 from book.tools import node
 from tests.conventions.source_files import ROOT
+from tests.installs import install_once
 
 # These two need Java or Go, and have test files of their own.
 OTHER_EXAMPLES = {"cache", "clients", "spring-boot"}
@@ -44,19 +44,12 @@ def install(example):
         inputs += [_redislab_requirements(), sys.version, sys.base_prefix, str(ROOT)]
     digest = hashlib.sha256(repr(inputs).encode()).hexdigest()[:8]
     folder = INSTALL_FOLDER / f"{example.name}-{digest}"
-    if folder.exists():
-        return folder
-    INSTALL_FOLDER.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=INSTALL_FOLDER) as scratch:
-        target = Path(scratch, "packages")
+
+    def fill(target):
         if problem := (_npm_install if is_node(example) else _pip_install)(example, target):
             raise UnavailableError(f"cannot install the packages of {example.name}: {problem}")
-        try:
-            target.rename(folder)
-        except OSError:
-            if not folder.exists():  # otherwise, another test process was faster
-                raise
-    return folder
+
+    return install_once(folder, fill)
 
 
 def _redislab_requirements():

@@ -8,14 +8,13 @@ python -m tests.versions.redis_py
 import hashlib
 import subprocess
 import sys
-import tempfile
 import tomllib
-from pathlib import Path
 
 from packaging.requirements import Requirement
 
 from redislab.redis_adapter import ALL_FEATURES_VERSION
 from tests.conventions.source_files import ROOT
+from tests.installs import install_once
 
 INSTALL_FOLDER = ROOT / "_build" / "redis-py"
 VERSION_RANGE_ENDS = ("oldest", "all-features", "newest")
@@ -42,11 +41,8 @@ def install(end):
     """Return the folder with that release, for PYTHONPATH. Raises UnavailableError."""
     spec = str(requirement(end))
     folder = INSTALL_FOLDER / f"{end}-{hashlib.sha256(spec.encode()).hexdigest()[:8]}"
-    if folder.exists():
-        return folder
-    INSTALL_FOLDER.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=INSTALL_FOLDER) as scratch:
-        target = Path(scratch, "packages")
+
+    def fill(target):
         pip = [sys.executable, "-m", "pip", "--disable-pip-version-check", "--quiet", "install"]
         done = subprocess.run(
             [*pip, "--only-binary", ":all:", "--target", target, spec],
@@ -56,12 +52,8 @@ def install(end):
         )
         if done.returncode:
             raise UnavailableError(f"pip could not install {spec}: {done.stderr.strip()}")
-        try:
-            target.rename(folder)
-        except OSError:
-            if not folder.exists():  # otherwise, another test process was faster
-                raise
-    return folder
+
+    return install_once(folder, fill)
 
 
 if __name__ == "__main__":
