@@ -6,6 +6,7 @@ import subprocess
 import pytest
 
 from redislab.choosing import ANY, PRODUCTION_RULES, RULES, recommend
+from redislab.choosing.formatting import format_figure
 from redislab.choosing.quantities import parse_quantity
 from redislab.i18n import use_language
 from redislab.i18n.messages import read_catalog
@@ -63,6 +64,15 @@ def test_javascript_computes_the_same_plans(tmp_path, rules, language, count):
             assert tuple(map(tuple, other["failures"])) == plan.failures
             assert dict(other["settings"]) == plan.settings
             assert {name: float(other["figures"][name]) for name in plan.figures} == plan.figures
+
+
+def test_javascript_rounds_and_changes_units_at_the_same_values(tmp_path):
+    digits = [0, 0.994, 0.995, 1, 1.004, 1.006, 9.994, 9.996, 12.34, 12.36, 99.94, 99.96, 100.5]
+    values = [*digits, 119, 120, 629, 630, 999, 1000, 7199, 7200, 172_800, 1e6, 2_346_000, ANY]
+    units = ["s", "GB", "GB/s", "/s", "money", "writes", "nodes", "racks"]
+    cases = [(value, unit) for value in values for unit in units]
+    results = run_javascript(tmp_path, "data.map((args) => page.formatFigure(...args))", cases)
+    assert results == [format_figure(*case) for case in cases]
 
 
 def test_javascript_parses_the_same_quantities_with_the_same_messages(tmp_path):

@@ -53,6 +53,31 @@ def test_delay_grows_once_when_a_sibling_turns_out_better():
     assert (node.cluster.current_epoch, node.receivers(MessageType.AUTH_REQUEST)) == (4, "abcef")
 
 
+@pytest.mark.parametrize(("before", "after", "added"), [(1, 2, 1000), (0, 2, 2000), (2, 1, 0)])
+def test_delay_grows_by_the_change_of_rank_and_never_shrinks(before, after, added):
+    node = orphan()
+    attach(node.f, node.a)
+
+    def start_with_rank(rank):
+        node.e.offset, node.f.offset = 100 + (rank >= 1), 100 + (rank >= 2)
+        step(node)
+        return node.cluster.election.starts_at
+
+    planned = start_with_rank(before)
+    assert start_with_rank(after) == planned + added
+    assert node.cluster.election.rank == max(before, after)
+
+
+@pytest.mark.parametrize(
+    ("late", "stage"), [(2000, ElectionState.VOTING), (2001, ElectionState.EXPIRED)]
+)
+def test_replica_that_misses_its_start_by_the_timeout_asks_for_no_votes(late, stage):
+    node = orphan()
+    step(node)
+    assert step(node, node.cluster.election.starts_at + late) is stage
+    assert bool(node.receivers(MessageType.AUTH_REQUEST)) == (stage is ElectionState.VOTING)
+
+
 @pytest.mark.parametrize(
     ("config", "silence", "runs"),
     [

@@ -60,7 +60,10 @@ def test_every_menu_item_is_offered_applied_and_replayed(kind):
                 assert act(view, node, row.name) == f"{node} already has this fault."
                 assert act(view, node, f"end {row.name}") == ""
                 assert (lab.faults.active, active_in_frame(view)) == ([], [])
-                assert act(view, node, row.name) == ""
+            else:
+                lab.faults.end_all()
+        lasting = next(row for row in SERVER_FAULTS if row.end_menu)  # for the link to replay
+        assert act(view, node, lasting.name) == ""
         own = [name for name in offered if not MENU_ACTIONS[name].fault.is_composite]
         for name in sorted(own, key=lambda name: name in {"kill", "restart"}):
             is_link = MENU_ACTIONS[name].fault.target == "link"

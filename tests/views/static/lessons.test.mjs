@@ -203,6 +203,20 @@ test("a sequence diagram keeps the latest rows, and room for the next steps", as
   assert.deepEqual(texts, ["a → b", "reader", "cache", "SET k", "DEL k", "next: GET k → nil"]);
 });
 
+test("a sequence diagram's text alternative says who called what, and what it returned", async () => {
+  const rows = [["reader", "cache", "GET k -> nil"], ["writer", "cache", "DEL k"]];
+  const state = { lanes: ["reader", "writer", "cache"], rows, next: [["reader", "cache", "SET k"]], holds: { cache: ["empty", "muted"] }, caption: "" };
+  const { stage } = await draw("sequence", { frames: framesOf(state), meta: { rows: 3 } });
+  assert.equal(elementsIn(stage, "svg")[0].attributes["aria-label"], "cache: empty. reader: GET k returns nil. writer: DEL k. next for reader: SET k");
+});
+
+test("a sequence diagram's arrows point at the called lane, and a stale row is red", async () => {
+  const rows = [["reader", "cache", "GET k"], ["writer", "cache", "SET k", "stale"]];
+  const { stage } = await draw("sequence", { frames: framesOf({ lanes: ["reader", "cache", "writer"], rows, caption: "" }), meta: { rows: 2 } });
+  const heads = elementsIn(stage, "path").map(({ attributes }) => attributes).filter(({ d }) => d.endsWith("z"));
+  assert.deepEqual(heads.map(({ d, style }) => [d, style]), [["M450,57l-9,-4v8z", "fill: var(--rl-blue)"], ["M450,88l9,-4v8z", "fill: var(--rl-red)"]]);
+});
+
 test("a call that is too long for a sequence diagram keeps its reply", async () => {
   const { shorten } = await load("kind-sequence.js");
   assert.equal(shorten("SET product:1 lease:3ba449c10218 NX EX 10 → OK", 326), "SET product:1 lease:3ba449c10… NX EX 10 → OK");
