@@ -126,8 +126,8 @@ def backup_and_restore(world, pause):
             operator.follow(title, 2, OLD=node)
         emptied = lab.now
         for index, master in enumerate(masters):
-            operator.follow(title, 3, MASTER=master, SAVED=masters[index - 1])
-        operator.follow(title, 4, MASTERS=" ".join(masters))
+            operator.follow(title, 3, 4, MASTER=master, SAVED=masters[index - 1])
+        operator.follow(title, 5, MASTERS=" ".join(masters))
         add_replica(operator, replica, "redis-1")
         outcome = operator.finish(has_outage=True)
         assert outcome.lost
@@ -191,6 +191,10 @@ def change_password(world, pause):
         operator.follow(title, 1, ACCOUNT="default", PASSWORD="new", ADMIN_PASSWORD="old")
         operator.follow(title, 2, 3, ADMIN_PASSWORD="new")
         operator.stop("redis-2")
+        operator.run("while all_up; do sleep 1; done", NODE="redis-1")
+        with pytest.raises(AssertionError, match="slave,fail"):
+            operator.follow(title, 1, PASSWORD="newer")
+        assert "PONG" not in lab.cli("PING", "redis-1", password="newer")
         operator.start("redis-2")
         assert not any("PONG" in lab.cli("PING", node, password="old") for node in lab.nodes)
         return operator.finish()

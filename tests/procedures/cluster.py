@@ -267,6 +267,9 @@ def rebalance(world, pause):
             operator.check()
             operator.follow("Rebalance", MASTER=new, WEIGHT=weight)
             assert (lab.owner(0) == new) == bool(weight)
+        operator.check()
+        operator.follow("Rebalance", MASTER="redis-1", WEIGHT=1)
+        assert not operator.run("claimed_by $DRAINED", DRAINED=new)
         return operator.finish()
 
 

@@ -251,12 +251,13 @@ def sentinel_restore(world, pause):
 def sentinel_password_rotation(world, pause):
     *changes, remove_old, disconnect = section("Change a password")
     # The lab inspects its nodes with the passwords that it was given, so those are the final ones.
-    passwords = ("admin", "sentry", "app")
+    passwords = ("admin", "sentry", "app", "exporter")
     with operated(world, pause, password="admin", sentinel_password="sentry") as (lab, shell):
         master, _, replica = lab.servers
         assert "Use the shell of step 2" in shell.run(f"(unset PASSWORD; {remove_old})")[1]
         shell.set(PASSWORD="old")
         users = "servers ACL SETUSER app on allkeys +@all && sentinels ACL SETUSER app on"
+        users += " && servers ACL SETUSER exporter on && sentinels ACL SETUSER exporter on"
         for block in (users, *changes, remove_old):
             assert shell.run(block)[0], block
         before = patient_writer(lab, master, name="before", username="app", password="old")
@@ -271,10 +272,11 @@ def sentinel_password_rotation(world, pause):
         before.stop()
         shell.step(remove_old)
         assert before.failed == after.failed == []
-        for account in ("default", "app"):
+        for account in ("default", "app", "exporter"):
             shell.set(ACCOUNT=account)
             shell.step(disconnect)
             assert all("WRONGPASS" in lab.cli(f"AUTH {account} old", node) for node in lab.nodes)
+        assert all(lab.cli("AUTH exporter exporter", node).strip() == "OK" for node in lab.nodes)
         outcome = finish(lab, shell, after, before)
         assert lab.master == master
         return outcome
