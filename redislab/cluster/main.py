@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from redislab.cluster.node import ClusterNode
 from redislab.server.main import SERVER
 from redislab.server.main import main as run
 from redislab.server.node import Node
@@ -17,8 +16,12 @@ if TYPE_CHECKING:
 
 def make_node(config: Config, environment: Environment) -> Node:
     """Create a `ClusterNode` if `cluster-enabled` is set, otherwise a plain `Node`."""
-    kind = ClusterNode if config.cluster_enabled else Node
-    return kind(config, environment)
+    if not config.cluster_enabled:
+        return Node(config, environment)
+    # Imported here, so that other servers start sooner.
+    from redislab.cluster.node import ClusterNode
+
+    return ClusterNode(config, environment)
 
 
 def main(argv: list[str]) -> int:
