@@ -1,5 +1,5 @@
 # For conda and for Binder: Python, Node.js, a real redis-server, and the versions of constraints.txt
-# (tests/conventions holds the two against each other).
+# (tests/conventions holds the two against each other). Not for Windows, which has no uvloop.
 #
 #     conda env create --file environment.yml
 #     conda activate redislab
@@ -28,7 +28,7 @@ dependencies:
       - uvloop==0.23.0
       # scripts
       - greenlet==3.5.6
-      - lupa==2.8
+      - lupa==2.9
       # book
       - anywidget==0.11.0
       - ipykernel==7.4.0

@@ -21,7 +21,7 @@ from pathlib import Path
 
 OPTIONAL_EXTRAS = {
     "fast": "some things run more slowly",
-    "scripts": "Lua scripts (EVAL) need a real server",
+    "scripts": "Lua scripts (EVAL) need a real server, and some lessons of chapter 7 fail",
 }
 """The optional extras, each with the consequence of a missing package."""
 
