@@ -21,6 +21,7 @@ from collections.abc import Sequence
 from functools import lru_cache, partial
 from http import HTTPStatus
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+from os import PathLike
 from pathlib import Path
 from typing import BinaryIO
 from urllib.parse import parse_qs, urlsplit
@@ -30,10 +31,29 @@ from book.tools.terminal import interrupt_once
 HOST = "127.0.0.1"
 
 PROGRESS_PATH = "/building.json"
+CONTENT_TYPES = {
+    ".html": "text/html",
+    ".css": "text/css",
+    **dict.fromkeys((".js", ".mjs"), "text/javascript"),
+    **dict.fromkeys((".json", ".map"), "application/json"),
+    ".wasm": "application/wasm",
+    ".ipynb": "application/x-ipynb+json",
+    ".pdf": "application/pdf",
+    ".txt": "text/plain",
+    ".md": "text/markdown",
+    ".csv": "text/csv",
+    ".svg": "image/svg+xml",
+    ".ico": "image/vnd.microsoft.icon",
+    ".jpg": "image/jpeg",
+    **{f".{kind}": f"image/{kind}" for kind in ("png", "jpeg", "gif", "webp")},
+    **{f".{kind}": f"font/{kind}" for kind in ("woff", "woff2", "ttf")},
+}
+"""The type of each file that a browser interprets. Any other file is sent as plain bytes."""
+
 _TEXT_SUFFIXES = (".html", ".css", ".js", ".json", ".svg")
 _ACCEPTS_GZIP = re.compile(r"\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))")
 _LABS_INDEX_PATH = "/alive/alive.json"
-_PROGRESS_ASSETS = {"/building.js": "text/javascript", "/building.css": "text/css"}
+_PROGRESS_ASSETS = ("/building.js", "/building.css")
 # The HTML tags that load the build's progress display into a page.
 _PROGRESS_TAGS = b"""\
 <link rel="stylesheet" href="/building.css">
@@ -95,7 +115,7 @@ class QuietHandler(SimpleHTTPRequestHandler):
             return self._send("application/json", b"{}", HTTPStatus.ACCEPTED)
         if address.path in _PROGRESS_ASSETS:
             file = Path(__file__).parent / address.path[1:]
-            return self._send(_PROGRESS_ASSETS[address.path], file.read_bytes())
+            return self._send(self.guess_type(file), file.read_bytes())
         page = Path(self.translate_path(self.path))
         if self.building.finished or page.suffix != ".html" or not page.is_file():
             return self._send_file()
@@ -133,6 +153,13 @@ class QuietHandler(SimpleHTTPRequestHandler):
         self.send_header("Content-Length", str(len(content)))
         self.end_headers()
         return io.BytesIO(content)
+
+    def guess_type(self, path: str | PathLike[str]) -> str:
+        """Return a file's content type, without asking the system.
+
+        The Windows registry can map `.js` to `text/plain`, and browsers refuse such a module.
+        """
+        return CONTENT_TYPES.get(Path(path).suffix.lower(), "application/octet-stream")
 
     def end_headers(self) -> None:
         """Make the browser revalidate every file, because the next build may change it."""
