@@ -98,6 +98,12 @@ def settings_files(edition: Edition, published: Sequence[Edition]) -> dict[str, 
     }
 
 
+def book_title(edition: Edition) -> str:
+    """Return the title in `_config.yml`, translated if the edition has a translation of it."""
+    with use_language(edition.language):
+        return tr_label(str(_read_yaml(edition, "_config.yml")["title"]))
+
+
 def _set_repository(config: dict[str, Any], url: str | None) -> None:
     """Fill in the repository's address, or turn off the buttons that lead there."""
     parts = urlsplit(url or "")

@@ -22,6 +22,7 @@ import threading
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from html import escape
 from pathlib import Path, PurePosixPath
 from urllib.parse import quote
 
@@ -34,7 +35,7 @@ from book.tools.credits import CREDITS_PAGE as CREDITS
 from book.tools.credits import CREDITS_TITLE, credits_page, license_files
 from book.tools.credits import FOLDER as LICENSES
 from book.tools.downloads import downloaded_notebook
-from book.tools.edition_settings import settings_files
+from book.tools.edition_settings import book_title, settings_files
 from book.tools.editions import LINKED_FILES, Edition
 from book.tools.execute import Run, executed_path
 from book.tools.inputs import python_environment
@@ -49,7 +50,7 @@ from book.tools.questions import add_rewordings
 from book.tools.redirects import redirect_pages
 from book.tools.solutions import read_notebook
 from book.tools.status import STATUS_TITLE, status_page
-from redislab.i18n import ENGLISH, tr, use_language
+from redislab.i18n import ENGLISH, use_language
 from redislab.i18n.myst import headings
 from redislab.sheets.repository import repository_url
 from redislab.views.core.static_html import STATIC_PATH
@@ -309,7 +310,7 @@ class Site:
     def _publish(self, folder: Path) -> None:
         """Copy changed files to the served folder, each atomically, and delete obsolete ones."""
         # Without .nojekyll, GitHub Pages leaves out every folder whose name starts with "_".
-        extras = {".nojekyll": b"", **_index_pages(self.edition, folder)}
+        extras = {".nojekyll": b"", **index_pages(self.edition, folder)}
         built = [name for name in _files(folder) if name not in extras]
         for name in built:
             page, target = folder / name, self.html / name
@@ -365,6 +366,22 @@ class Site:
         return digest.hexdigest()[:32]
 
 
+def index_pages(edition: Edition, built: Path) -> dict[str, bytes]:
+    """Return an index.html for each folder of pages, which redirects to its first page."""
+    found: dict[str, bytes] = {}
+    texts = {"title": escape(book_title(edition)), "language": edition.html_language}
+    for page in pages(edition.root):
+        for folder in PurePosixPath(page).parents:
+            if (name := str(folder / "index.html")) in found:
+                continue
+            text = (built / f"{page}.html").read_text(encoding="utf-8")
+            preview = "\n".join(_LINK_PREVIEW_TAG.findall(text))
+            targets = {"page": f"{page}.html", "icon": "_static/favicon.svg"}
+            links = {key: quote(posixpath.relpath(path, folder)) for key, path in targets.items()}
+            found[name] = INDEX_PAGE.format(**links, **texts, preview=preview).encode()
+    return found
+
+
 def _generated_page(root: Path, page: str) -> str:
     """Return the credits or a page of the reference, which are in English in every edition."""
     with _GENERATING, use_language(ENGLISH):
@@ -394,23 +411,6 @@ def _lesson_page(root: Path, lesson: Lesson, run: Run | None) -> tuple[str, list
         add_rewordings(root, lesson.name, notebook)
     embed_attachments(notebook)
     return nbformat.writes(notebook), problems  # type: ignore[no-untyped-call]
-
-
-def _index_pages(edition: Edition, built: Path) -> dict[str, bytes]:
-    """Return an index.html for each folder of pages, which redirects to its first page."""
-    found: dict[str, bytes] = {}
-    with use_language(edition.language):
-        texts = {"title": tr("The Redis Lab"), "language": edition.html_language}
-    for page in pages(edition.root):
-        for folder in PurePosixPath(page).parents:
-            if (name := str(folder / "index.html")) in found:
-                continue
-            text = (built / f"{page}.html").read_text(encoding="utf-8")
-            preview = "\n".join(_LINK_PREVIEW_TAG.findall(text))
-            targets = {"page": f"{page}.html", "icon": "_static/favicon.svg"}
-            links = {key: quote(posixpath.relpath(path, folder)) for key, path in targets.items()}
-            found[name] = INDEX_PAGE.format(**links, **texts, preview=preview).encode()
-    return found
 
 
 def _write_atomically(path: Path, content: bytes) -> None:
