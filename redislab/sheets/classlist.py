@@ -25,7 +25,7 @@ from redislab.sheets.roster.table import (
     text_rows,
 )
 from redislab.sheets.roster.workbook import UNCALCULATED, worksheets
-from redislab.sheets.seeds import normalize_id
+from redislab.sheets.seeds import normalize_id, without_float_suffix
 
 __all__ = [
     "ClassListError",
@@ -39,6 +39,7 @@ __all__ = [
 
 _ZIP_SIGNATURE = b"PK\x03\x04"
 _EMPTY_CELL_MARKERS = frozenset({"", "-", "--", "\u2013", "\u2014", "?", "n/a"})
+_CODE_FENCE = re.compile(r"(`{3,}|~{3,}) ?\w*")  # around a list that was copied from Markdown
 _SPREADSHEET_ERROR = re.compile(r"#(N/A|NAME\?|[A-Z/0]+!)")
 
 
@@ -47,7 +48,7 @@ class Student:
     """A student in the class.
 
     Attributes:
-        id: The unique ID, as written in the list.
+        id: The unique ID, as written in the list, but 4711 for 4711.0.
         name: The name, or "" if the list has none.
         row: The line number in the file, from 1.
         aliases: Other identifiers in the row: the platform's user ID, a login, an email address.
@@ -205,11 +206,13 @@ def _from_workbook(data: bytes, id_column: str | None, name_column: str | None) 
 
 def _from_rows(rows: list[Row], id_column: str | None, name_column: str | None) -> Roster:
     """Build a roster from a table's rows, skipping those that are not students."""
+    skipped = [(row, "a Markdown code fence") for row in rows if _is_fence(row)]
+    rows = [row for row in rows if not _is_fence(row)]
     if not rows:
         raise ClassListError("it lists no students")
     layout = detect_layout(rows, id_column, name_column)
     patterns = {at: ValuePattern(layout.values(at)) for at in layout.ids}
-    skipped = [(row, "a title or heading above the students") for row in layout.titles]
+    skipped += [(row, "a title or heading above the students") for row in layout.titles]
     found: list[tuple[Row, int]] = []
     for row in layout.rows:
         # Only the student with a blank ID falls back to another column. Switching columns for
@@ -226,14 +229,14 @@ def _from_rows(rows: list[Row], id_column: str | None, name_column: str | None) 
     used = {column for _, column in found}
     layout.ids = [at for at in dict.fromkeys(layout.ids) if at in used]
     students = [
-        Student(row.cell(column), _name(row, layout), row.line, _aliases(row, layout))
+        Student(_identifier(row, column), _name(row, layout), row.line, _aliases(row, layout))
         for row, column in found
     ]
     _check_unique(students)
     remarks = [
         *(
             f"Row {row.line} has nothing in {layout.label(layout.ids[0])}, so its ID is"
-            f" {row.cell(column)} from {layout.label(column)}."
+            f" {_identifier(row, column)} from {layout.label(column)}."
             for row, column in found
             if column != layout.ids[0]
         ),
@@ -241,6 +244,10 @@ def _from_rows(rows: list[Row], id_column: str | None, name_column: str | None) 
         *layout.warnings,
     ]
     return Roster(_with_unique_aliases(students), layout, tuple(remarks))
+
+
+def _is_fence(row: Row) -> bool:
+    return bool(_CODE_FENCE.fullmatch(row.cell(0))) and not any(row.cells[1:])
 
 
 def _skip_reason(row: Row, column: int, layout: Layout, pattern: ValuePattern) -> str:
@@ -256,6 +263,10 @@ def _skip_reason(row: Row, column: int, layout: Layout, pattern: ValuePattern) -
 def _cell_value(row: Row, column: int) -> str:
     cell = row.cell(column)
     return "" if cell.casefold() in _EMPTY_CELL_MARKERS else cell
+
+
+def _identifier(row: Row, column: int) -> str:
+    return without_float_suffix(_cell_value(row, column))
 
 
 def _check_id(row: Row, column: int) -> None:
@@ -288,10 +299,9 @@ def _name(row: Row, layout: Layout) -> str:
 
 def _aliases(row: Row, layout: Layout) -> tuple[str, ...]:
     """Return all identifiers in a student's row, such as platform ID, login and email."""
-    values = [_cell_value(row, at) for at in layout.identifiers]
+    values = [_identifier(row, at) for at in layout.identifiers]
     if layout.format is Format.MOODLE_WORKSHEET:
         values[0] = participant_number(values[0])
-    values += [each[:-2] for each in values if re.fullmatch(r"\d+\.0", each)]  # saved as floats
     usable = (
         each
         for each in values

@@ -24,6 +24,7 @@ from redislab.sheets.roster.headings import (
 )
 from redislab.sheets.roster.platforms import Format, export_time_column, is_points_row
 from redislab.sheets.roster.table import Row
+from redislab.sheets.seeds import without_float_suffix
 
 _GRADE_HEADINGS = heading_set(
     "grade, bewertung, note, calificación, valutazione, nota, cijfer, оценка, 成绩, 評点"
@@ -160,12 +161,17 @@ class _Draft:
         pairs = zip(self.roster.students, self.rows, strict=True)
         return [student for student, row in pairs if not row.cell(column)]
 
+    def cell(self, row: Row, column: int) -> str:
+        """Return a cell of the class list. A platform doesn't find the user 4711 under 4711.0."""
+        text = row.cell(column)
+        return without_float_suffix(text) if column in self.layout.identifiers else text
+
     def table(self, columns: Sequence[int | None], grades: Sequence[str]) -> list[list[str]]:
         """Return the headings and a row per student. None in `columns` is the grade column."""
         keys = set(self.layout.identifiers) - set(self.layout.names)
 
         def cell(row: Row, at: int) -> str:
-            text = row.cell(at)
+            text = self.cell(row, at)
             # The platform matches identifiers exactly, and these characters call no function.
             return (
                 text if at in keys and re.fullmatch(r"[\w.@+-]+", text) else _escape_formula(text)
@@ -264,7 +270,15 @@ def _export_moodle_worksheet(draft: _Draft) -> bytes:
         if at == draft.column
         or not _FREE_TEXT_HEADING.search(normalize_heading(layout.heading(at)))
     ]
-    table = draft.table(columns, draft.grades(maximum))
+    grades = draft.grades(maximum)
+    table = draft.table(columns, grades)
+    # Moodle's importer tests the parsed number for truth, so no spelling of 0 gets through.
+    zeros = [
+        student
+        for student, row, grade in zip(draft.roster.students, draft.rows, grades, strict=True)
+        if _number(grade) == 0 and _number(row.cell(draft.column)) != 0
+    ]
+    draft.note("Recent versions of Moodle skip a grade of 0, so enter it by hand for", zeros)
     for at in layout.columns_with(_EDITABLE_HEADINGS):
         pairs = zip(draft.roster.students, draft.rows, strict=True)
         locked = [
@@ -310,7 +324,7 @@ def _export_plain(draft: _Draft) -> bytes:
     for row, grade in zip(draft.rows, draft.grades(), strict=True):
         number = grade.replace(".", ",") if separator == ";" else grade
         cell = number if re.fullmatch(r"-?\d+(\.\d+)?", grade) else as_text(grade)
-        table.append([*(as_text(row.cell(at)) for at in identity), cell])
+        table.append([*(as_text(draft.cell(row, at)) for at in identity), cell])
     draft.notes.append(
         f"The class list is not a platform export, so this is a table of points out of"
         f" {draft.possible:g} for a spreadsheet."

@@ -21,7 +21,7 @@ from redislab.sheets.catalog import find_sheet
 from redislab.sheets.classlist import Student
 from redislab.sheets.overrides import Overrides
 from redislab.sheets.records import Flag, Hold, SubmissionBatch, Task
-from redislab.sheets.seeds import PRACTICE_PREFIX, SAMPLE, normalize_id, seed_of
+from redislab.sheets.seeds import PRACTICE_PREFIX, SAMPLE, accepted_seeds, normalize_id, seed_of
 from redislab.sheets.submission import Submission
 from redislab.sheets.uploaders import ID_IN_PATH_MIN, Directory, Evidence, Sender
 
@@ -175,7 +175,11 @@ class _Matcher:
                 self._flag_unknown_sender(file, "")
             return
         if work.sheet not in self.seeds:
-            self.seeds[work.sheet] = {seed_of(self.key, work.sheet, s.id): s for s in self.students}
+            self.seeds[work.sheet] = {
+                seed: student
+                for student in self.students
+                for seed in accepted_seeds(self.key, work.sheet, student.id)
+            }
         named = self.directory.by_id(work.student) if work.student else None
         seeded = self.seeds[work.sheet].get(work.seed)
         if self.sheet in {None, work.sheet}:
@@ -432,7 +436,7 @@ class _Matcher:
         """Queue a student's versions. Someone else's sheet is graded only if they have no other."""
         own = [each for each in uploads if each.assigned or each.is_for(student)]
         for upload in uploads:
-            name, sheet = upload.file.name, upload.work.sheet
+            name = upload.file.name
             notes = []
             if upload not in own:
                 problem = self._report_foreign(student, upload)
@@ -454,12 +458,19 @@ class _Matcher:
                 self._flag(student, upload, reason, "always")
                 continue
             work = replace(upload.work, edition=self._edition_of(student, upload))
-            seed = seed_of(self.key, sheet, student.id)
+            seed = self._seed_for(student, upload)
             self.batch.tasks.append(Task(work, student, seed, tuple(notes), name, upload.assigned))
             if upload.file.solutions:
                 self._flag(student, upload, f"{name} is the instructor's edition, with solutions")
             if upload.sender.account and upload.sender.evidence is Evidence.NONE:
                 self.unverified.add(student.id)
+
+    def _seed_for(self, student: Student, upload: _Upload) -> str:
+        """Return the student's own seed. Their sheet tells which, if their ID has two."""
+        if upload.seeded == student:
+            return upload.work.seed
+        made_for = upload.work.student if upload.named == student else student.id
+        return seed_of(self.key, upload.work.sheet, made_for)
 
     def _report_foreign(self, student: Student, upload: _Upload) -> str:
         """Describe a sheet that was not made for its sender, and flag it for its owner."""

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import hashlib
 import hmac
+import re
 import unicodedata
 from collections.abc import Sequence
 from typing import TypeVar
@@ -29,18 +30,33 @@ def normalize_id(student: str) -> str:
     """Normalize a student ID for comparison, however it was typed or exported.
 
     Spaces, letter case and full-width digits make no difference. Neither do the leading zeros of a
-    number, because spreadsheets drop them.
+    number, because spreadsheets drop them, or the ".0" of a number that was saved as a float.
     """
-    text = "".join(unicodedata.normalize("NFKC", student).split()).casefold()
-    return (text.lstrip("0") or "0") if text.isdecimal() else text
+    return _fold(without_float_suffix(_fold(student)))
+
+
+def without_float_suffix(student: str) -> str:
+    """Return 4711 for 4711.0, which pandas writes if a column of numbers has a blank cell."""
+    return student[:-2] if re.fullmatch(r"\d+\.0", student) else student
 
 
 def seed_of(key: str, sheet: str, student: str) -> str:
     """Return the seed of a student's sheet, as 32 hexadecimal digits."""
     if normalize_id(student) == SAMPLE:
         return SAMPLE
-    message = f"{sheet}/{normalize_id(student)}".encode()
+    message = f"{sheet}/{_fold(student)}".encode()
     return hmac.new(key.encode(), message, hashlib.sha256).hexdigest()[:32]
+
+
+def accepted_seeds(key: str, sheet: str, student: str) -> list[str]:
+    """Return every seed that a student's sheet may have been made with.
+
+    Earlier releases took an ID such as 4711.0 from the class list as it was, and its seed is not
+    that of 4711.
+    """
+    number = without_float_suffix(student)
+    spellings = (number, f"{number}.0") if number.isdecimal() else (student,)
+    return [seed_of(key, sheet, each) for each in spellings]
 
 
 class Draw:
@@ -82,3 +98,9 @@ class Draw:
         """Return the items in random order."""
         left = list(items)
         return [left.pop(self.whole(0, len(left) - 1)) for _ in items]
+
+
+def _fold(student: str) -> str:
+    """Remove the differences between IDs that never affect a seed."""
+    text = "".join(unicodedata.normalize("NFKC", student).split()).casefold()
+    return (text.lstrip("0") or "0") if text.isdecimal() else text

@@ -86,6 +86,28 @@ def test_a_moodle_worksheet_is_scaled_and_carries_no_old_feedback(tmp_path):
     assert "locked or overridden: ida@example.edu." in notes
 
 
+@pytest.mark.parametrize(
+    ("exported_grade", "points", "is_listed"),
+    [("", 0, True), ("40.00", 0, True), ("0.00", 0, False), ("", 0.5, False), ("", None, False)],
+)
+def test_a_zero_that_moodle_would_skip_is_listed(tmp_path, exported_grade, points, is_listed):
+    text = MOODLE_WORKSHEET.replace("No submission,", f"No submission,{exported_grade}")
+    _, notes = exported(tmp_path, text, {"ida@example.edu": 20, "max@example.edu": points})
+    assert ("enter it by hand for: max@example.edu." in notes) == is_listed
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("Student,ID,SIS User ID,Section\nIda,4711.0,70001.0,1.0\n", "Ida,4711,70001,1.0,9"),
+        ("ID,Name\n4711.0,Ida\n", "4711,Ida,9"),
+    ],
+    ids=["canvas", "plain"],
+)
+def test_ids_that_were_saved_as_floats_are_exported_as_whole_numbers(tmp_path, text, expected):
+    assert exported(tmp_path, text, {"4711": 9})[0][-1] == expected
+
+
 def test_a_german_worksheet_with_decimal_commas_is_filled(tmp_path):
     text = "ID;Bewertung;Bestwertung;Zuletzt geändert (Bewertung)\nTeilnehmer/in5;;10,00;-\n"
     lines, _ = exported(tmp_path, text, {"Teilnehmer/in5": 12.5})

@@ -99,7 +99,7 @@ def ids_and_names(students):
             "blackboard",
             [("0070001", "Ida Lund", ("ilund",))],
         ),
-        ("No.,ID\n1.0,501.0\n", "utf-8", "", [("501.0", "", ("501",))]),
+        ("No.,ID\n1.0,501.0\n", "utf-8", "", [("501", "", ())]),
         (
             "Student,ID,Section,Blatt 1 (70)\nMögliche Punkte,,,20.00\nIda,501,A,\n",
             "utf-8",
@@ -138,6 +138,18 @@ FOOTER_ROWS = [
     "Printed on 2026-10-01\nPage 1 of 1\n",
     "教师签名,日期\n",
 ]
+
+
+@pytest.mark.parametrize(
+    ("opening", "closing"), [("```", "```"), ("```csv", "```"), ("~~~", "~~~")]
+)
+@pytest.mark.parametrize(
+    "text", [*STUDENT_TABLES, "0070001\n0070002\n", "ilund\nmroy\n", "Name\nIda Lund\nMax Roy\n"]
+)
+def test_a_markdown_fence_is_skipped_and_reported(tmp_path, text, opening, closing):
+    roster = read_roster_text(tmp_path, f"{opening}\n{text}{closing}\n", "utf-8")
+    assert ids_and_names(roster.students) == ids_and_names(students_in(text))
+    assert roster.describe().count("(a Markdown code fence)") == 2
 
 
 def test_every_combination_of_title_table_and_footer_gives_the_same_students():

@@ -2,6 +2,7 @@
 
 import sys
 import zipfile
+from itertools import combinations
 
 import openpyxl
 import pytest
@@ -62,6 +63,43 @@ def test_the_worksheet_with_ids_is_read_and_the_others_are_named(tmp_path):
     roster = read_roster(saved(tmp_path, book))
     assert [each.id for each in roster.students] == ["2"]
     assert 'Read worksheet "Group A" only, and not "Sheet", "Group B".' in roster.describe()
+
+
+WORKSHEETS_BEST_FIRST = {
+    "IDs": [["ID", "Name"], [70001, "Ida"]],
+    "Names": [["First name", "Last name"], ["Max", "Roy"]],
+    "No headings": [[70003, "Jo"], [70004, "Al"]],
+    "No students": [["ID", "Name"]],
+}
+
+
+def workbook_of(titles):
+    book = openpyxl.Workbook()
+    for title in titles:
+        sheet = book.create_sheet(title)
+        for row in WORKSHEETS_BEST_FIRST[title]:
+            sheet.append(row)
+    return book
+
+
+@pytest.mark.parametrize(("better", "worse"), list(combinations(WORKSHEETS_BEST_FIRST, 2)))
+def test_the_better_worksheet_is_read_wherever_it_is(tmp_path, better, worse):
+    for titles in ((better, worse), (worse, better)):
+        roster = read_roster(saved(tmp_path, workbook_of(titles)))
+        assert roster.remarks[0] == f'Read worksheet "{better}" only, and not "{worse}".'
+
+
+def test_a_chosen_column_decides_which_worksheet_is_read(tmp_path):
+    path = saved(tmp_path, workbook_of(["IDs", "Names"]))
+    assert [each.id for each in read_roster(path, id_column="First name").students] == ["Max"]
+
+
+def test_a_single_worksheet_is_named_only_in_an_error(tmp_path):
+    assert read_roster(saved(tmp_path, workbook_of(["IDs"]))).remarks == ()
+    with pytest.raises(ClassListError, match='worksheet "No students": it has headings but no'):
+        read_roster(saved(tmp_path, workbook_of(["No students"])))
+    with pytest.raises(ClassListError, match="it lists no students"):
+        read_roster(saved(tmp_path, workbook_of([])))
 
 
 def test_a_formula_gives_its_stored_result_and_is_refused_without_one(tmp_path):
