@@ -7,6 +7,10 @@ on:
 permissions:
   contents: read
 
+env:
+  # Fail if a server can't be installed. Otherwise its tests are skipped, and the run stays green.
+  TESTS_REQUIRE_SERVERS: "1"
+
 jobs:
   test:
     runs-on: ubuntu-latest
@@ -22,4 +26,8 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: examples/clients/go/go.mod
+      # .ci/install takes Redis 8 and Valkey from conda-forge.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - run: .ci/run

@@ -8,11 +8,17 @@ on:
 permissions:
   contents: read
 
+env:
+  TESTS_REQUIRE_SERVERS: "1" # see ci.yml
+
 jobs:
   # GitHub ends a job after 6 hours, so each stage of `make test-all` is a job, and the sweeps are
   # several.
   test-all:
     name: make ${{ matrix.stage }} (Python ${{ matrix.versions.python }})
+    # Every copy of the repository has this file, and these jobs would soon use up its free minutes.
+    # So the schedule needs the repository variable NIGHTLY=true.
+    if: github.event_name != 'schedule' || vars.NIGHTLY == 'true'
     runs-on: ubuntu-latest
     timeout-minutes: 300
     strategy:
@@ -45,6 +51,12 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$PWD"
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: examples/clients/go/go.mod
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       # make installs the pinned redis-py, and doesn't install again once .venv is complete.
       - name: Replace the pinned redis-py with one end of the range in pyproject.toml
         id: install

@@ -1,0 +1,37 @@
+"""GitHub's workflows skip no server, and run nothing on a schedule unless the owner opts in."""
+
+import yaml
+
+from tests.conventions.source_files import ROOT
+
+WORKFLOWS = {
+    path.name: yaml.safe_load(path.read_text(encoding="utf-8"))
+    for path in sorted((ROOT / ".github" / "workflows").iterdir())
+}
+OPT_IN_VARIABLE = "NIGHTLY"
+
+
+def triggers(workflow):
+    return workflow[True]  # YAML reads the key `on` as a boolean
+
+
+def test_every_scheduled_job_waits_for_the_owner_to_opt_in():
+    scheduled = [each for each in WORKFLOWS.values() if "schedule" in triggers(each)]
+    conditions = {job.get("if") for each in scheduled for job in each["jobs"].values()}
+    assert conditions == {f"github.event_name != 'schedule' || vars.{OPT_IN_VARIABLE} == 'true'"}
+    assert all("workflow_dispatch" in triggers(each) for each in scheduled)
+    guide = (ROOT / "book" / "make-it-your-course.md").read_text(encoding="utf-8")
+    assert f"`{OPT_IN_VARIABLE}` to `true`" in guide
+
+
+def test_every_job_that_runs_tests_installs_the_newer_servers_or_fails():
+    checked = set()
+    for name, workflow in WORKFLOWS.items():
+        for job in workflow["jobs"].values():
+            steps = "\n".join(step.get("uses") or step["run"] for step in job["steps"])
+            before, runs_tests, _ = steps.partition(".ci/run")
+            if runs_tests:
+                checked.add(name)
+                assert "mamba-org/setup-micromamba@" in before, name
+                assert workflow["env"]["TESTS_REQUIRE_SERVERS"] == "1", name
+    assert checked >= {"ci.yml", "nightly.yml"}
