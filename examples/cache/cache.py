@@ -10,12 +10,14 @@ from collections.abc import Coroutine
 from contextlib import suppress
 from dataclasses import KW_ONLY, dataclass
 from typing import Any, Protocol
-from weakref import WeakValueDictionary
+from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from redis.asyncio import Redis, RedisCluster
 from redis.exceptions import MaxConnectionsError
 
 log = logging.getLogger(__name__)
+# By client, because a new Cache can't use an old client's connections either.
+_loops: WeakKeyDictionary[Redis | RedisCluster, asyncio.AbstractEventLoop] = WeakKeyDictionary()
 
 LEASE = "lease:"  # no JSON text begins like this
 # With the time in it, a command that is sent twice can't bring a deleted lease back.
@@ -80,16 +82,19 @@ class Cache:
 
     async def get(self, key: str) -> Any:
         """Return a row's value or None. Raise OverloadedError, or the query's error."""
+        self._check_loop()
         if key not in self._next_lookups:
             self._next_lookups[key] = self._spawn(self._look_up_in_turn(key))
         return json.loads(await asyncio.shield(self._next_lookups[key]))
 
     async def update(self, key: str, value: Any) -> None:
         """Write a row and delete its cached copy, even if the caller is canceled."""
+        self._check_loop()
         await asyncio.shield(self._spawn(self._write(key, value)))
 
     async def aclose(self) -> None:
         """Give background work `query_timeout` to finish, and cancel the rest."""
+        self._check_loop()
         with suppress(TimeoutError):
             async with asyncio.timeout(self.query_timeout):
                 while self._tasks:
@@ -100,6 +105,15 @@ class Cache:
             await asyncio.wait(self._tasks)
         if self._pending_deletes:
             self._warn("closed with %d keys still to delete", len(self._pending_deletes))
+
+    def _check_loop(self) -> None:
+        loop = asyncio.get_running_loop()
+        if _loops.setdefault(self.redis, loop) is not loop:
+            raise RuntimeError(
+                "this Cache or its Redis client was first used on another event loop. Create both"
+                " once per event loop, for example in your ASGI application's lifespan. Each"
+                " asyncio.run() has a new loop, as does each async view under WSGI (Flask, Django)."
+            )
 
     async def _look_up_in_turn(self, key: str) -> str:
         async with self._locks.setdefault(key, asyncio.Lock()):
