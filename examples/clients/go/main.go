@@ -22,6 +22,7 @@ func recommended() *redis.UniversalOptions {
 		DialerRetries: 1,
 		ReadTimeout:   time.Second,
 		MaxRetries:    -1, // 0 would mean the default, 3
+		// With Cluster, a timeout can still apply a write twice, unless you add MaxRedirects: -1.
 	}
 }
 

@@ -9,6 +9,7 @@ function recommendedOptions() {
     connectTimeout: 1000,
     sentinelCommandTimeout: 1000,
     socketTimeout: 1000, // closes a connection that doesn't answer
+    // A Cluster can still apply a write twice, unless it has retryDelayOnFailover: 0.
     autoResendUnfulfilledCommands: false,
     // A replica has refused the write, so it's safe to reconnect and resend.
     reconnectOnError: (/** @type {Error} */ error) =>

@@ -6,4 +6,5 @@ spring:
         nodes: ${REDIS_SENTINELS}
         password: ${REDIS_SENTINEL_PASSWORD:}
       lettuce:
+        # If Lettuce misses a failover, it stays on the old master until you reconnect.
         read-from: upstream

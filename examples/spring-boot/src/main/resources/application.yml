@@ -9,5 +9,5 @@ spring:
       port: ${REDIS_PORT:6379}
       username: ${REDIS_USERNAME:}
       password: ${REDIS_PASSWORD:}
-      timeout: 1s
+      timeout: 1s  # also ends blocking pops and stream listeners that wait longer
       connect-timeout: 1s

@@ -18,6 +18,7 @@ final class JedisCounter {
     boolean recommended = args[1].equals("recommended");
     var config = DefaultJedisClientConfig.builder();
     if (recommended) {
+      // With Cluster, a timeout can apply a write twice, unless the client has maxAttempts(1).
       config.timeoutMillis(1000); // for connecting and for each reply
     }
     switch (args[0]) {

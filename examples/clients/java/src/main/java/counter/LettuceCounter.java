@@ -47,6 +47,7 @@ final class LettuceCounter {
       uri.setTimeout(TIMEOUT);
       uri.getSentinels().forEach(sentinel -> sentinel.setTimeout(TIMEOUT));
       // Unlike client.connect(uri), this subscribes to the Sentinels.
+      // If it misses a failover, it stays on the old master until you connect again.
       var connection = MasterReplica.connect(client, StringCodec.UTF8, uri);
       Counter.count(connection.sync()::incr);
     } else {

@@ -3,6 +3,7 @@ package counter;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import org.redisson.Redisson;
+import org.redisson.api.RedissonClient;
 import org.redisson.client.RedisReadonlyException;
 import org.redisson.config.BaseConfig;
 import org.redisson.config.ClusterServersConfig;
@@ -24,15 +25,25 @@ final class RedissonCounter {
     var client = new AtomicReference<>(Redisson.create(config));
     Counter.count(
         key -> {
+          RedissonClient used = client.get();
           try {
-            return client.get().getAtomicLong(key).incrementAndGet();
+            return used.getAtomicLong(key).incrementAndGet();
           } catch (RedisReadonlyException error) {
             if (replacesClient) {
-              client.getAndSet(Redisson.create(config)).shutdownAsync();
+              replace(client, used, config);
             }
             throw error;
           }
         });
+  }
+
+  // Many calls fail at once, and only the first may create a client.
+  static synchronized void replace(
+      AtomicReference<RedissonClient> client, RedissonClient failed, Config config) {
+    if (client.get() == failed) {
+      client.set(Redisson.create(config));
+      failed.shutdownAsync();
+    }
   }
 
   private static BaseConfig<?> useServers(Config config, String deployment) {

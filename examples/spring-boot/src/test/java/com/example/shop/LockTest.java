@@ -53,7 +53,7 @@ class LockTest {
   }
 
   @Test
-  void lockSurvivesFailoverShorterThanItsTtl() {
+  void lockSurvivesFailoverMuchShorterThanItsTtl() {
     RLock alice = worker(DEFAULT_TTL).getLock("job");
     alice.lock();
     Lab.send("FAILOVER");
