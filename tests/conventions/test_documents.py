@@ -18,7 +18,7 @@ DOCUMENTS = [
     *sorted((ROOT / "book").glob("*.md")),
 ]
 FENCED_CODE = re.compile(r"(?ms)^```.*?^```")
-SOURCE_SUFFIXES = (".py", ".ipynb", ".js", ".mjs", ".toml", ".yml", ".sh", ".conf", ".java")
+SOURCE_SUFFIXES = (".py", ".ipynb", ".js", ".mjs", ".toml", ".yml", ".sh", ".conf", ".java", ".go")
 # Matches inline code that looks like the path of a project file or folder.
 PATH = re.compile(
     r"(?:[\w.-]+/)*[\w-]+\.(?:py|mjs|md|toml|cff|ipynb)|(?:[\w-]+/)+"
@@ -27,6 +27,11 @@ PATH = re.compile(
 # Names with an underscore or several capitalized words, and anything that is called.
 NAME = re.compile(r"\b(?:[a-z]+(?:_[a-z0-9]+)+|(?:[A-Z][a-z]+){2,})\b|\b[a-z]+(?=\()")
 EXTERNAL_NAMES_BY_DOCUMENT = {
+    "appendix-spring-boot.md": {
+        "RedisMessageListenerContainer",
+        "StreamMessageListenerContainer",
+        "StreamReadRequest",
+    },
     "deploy-the-stack.md": {"authorized_keys", "ssh_host_ed25519_key"},
     "make-it-your-course.md": {"stock.ipynb", "book/credits", "book/run"},
     "write-an-incident.md": {"leak.py"},

@@ -11,6 +11,7 @@ from examples.cache.cache import Cache
 from redislab import SingleLab
 from tests.examples.caching.database import Database
 
+ADVICE = "Create both once per event loop"
 METHODS = [name for name, _ in inspect.getmembers(Cache, callable) if not name.startswith("_")]
 
 
@@ -30,14 +31,10 @@ def call(cache, name):
     return method(*["tea"] * len(inspect.signature(method).parameters))
 
 
-def refused():
-    return pytest.raises(RuntimeError, match="Create both once per event loop")
-
-
 @pytest.mark.parametrize("name", METHODS)
 def test_another_thread_is_refused_and_the_first_loop_keeps_working(lab, cache, name):
     assert lab.run(cache.get("tea")) == 10
-    with ThreadPoolExecutor(1) as thread, refused():
+    with ThreadPoolExecutor(1) as thread, pytest.raises(RuntimeError, match=ADVICE):
         thread.submit(asyncio.run, call(cache, name)).result()
     assert lab.run(cache.get("tea")) == 10
     assert (cache.db.rows, cache.db.queries) == ({"tea": 10}, 1)
@@ -46,11 +43,11 @@ def test_another_thread_is_refused_and_the_first_loop_keeps_working(lab, cache, 
 @pytest.mark.parametrize("name", METHODS)
 def test_a_second_loop_is_refused_after_the_first_has_closed(lab, cache, name):
     asyncio.run(cache.aclose())
-    with refused():
+    with pytest.raises(RuntimeError, match=ADVICE):
         lab.run(call(cache, name))
 
 
 def test_a_new_cache_with_another_loops_client_is_refused(lab, cache):
     lab.run(cache.get("tea"))
-    with refused():
+    with pytest.raises(RuntimeError, match=ADVICE):
         asyncio.run(Cache(cache.redis, cache.db, prefix="").get("tea"))
