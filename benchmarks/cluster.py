@@ -10,7 +10,7 @@ from __future__ import annotations
 import subprocess
 import time
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from functools import partial
 from itertools import count, cycle
 from pathlib import Path
@@ -22,6 +22,7 @@ import redis
 from benchmarks import servers
 from benchmarks.rows import Plan, Row, interleaved_medians, redis_benchmark
 from redislab.cluster.slots import key_slot
+from redislab.worlds.programs import real_server
 
 MASTERS = 3
 RESHARD_SLOTS = 1000
@@ -40,14 +41,18 @@ def cluster_rows(plan: Plan) -> Iterator[Row]:
 
 
 @contextmanager
-def _cluster(start: Callable[..., object]) -> Iterator[list[int]]:
+def _cluster(start: Callable[..., AbstractContextManager[tuple[int, int]]]) -> Iterator[list[int]]:
     """Start a cluster of three masters, wait until it is up, and yield their ports."""
+    config = {"cluster-enabled": "yes", "bind": servers.HOST}
+    if start is servers.real:
+        config |= real_server(servers.find_program("redis-server")).bus_waiver(config)
+    words = [word for name, value in config.items() for word in (f"--{name}", value)]
     with ExitStack() as stack:
         ports = []
         for _ in range(MASTERS):
             folder = stack.enter_context(TemporaryDirectory(prefix="redislab-bench-"))
-            options = ("--cluster-enabled", "yes", "--dir", str(Path(folder)))
-            port, _ = stack.enter_context(start(*options))  # type: ignore[arg-type,attr-defined]
+            options = (*words, "--dir", str(Path(folder)))
+            port, _ = stack.enter_context(start(*options))
             ports.append(port)
         addresses = [f"{servers.HOST}:{port}" for port in ports]
         _run_cluster_cli("create", *addresses, "--cluster-yes")

@@ -83,7 +83,7 @@ class Terminal:
     def run(self, steps: str, name: str = "steps", seconds: float = 120) -> list[str]:
         """Run steps in a new shell and return their problems. Its output stays under `root`."""
         steps = steps.replace("\\\n", "")
-        ports = re.findall(r"(?:(?<!announce-)port| -p) (\d+)\b", steps)
+        ports = re.findall(r"(?:(?<!announce-)port| -p) ([1-9]\d*)\b", steps)
         if others := [port for port in ports if not _PORT.match(port)]:
             return [f"port {others[0]} is not one of the lessons' ports"]
         records = Path(tempfile.mkdtemp(prefix=f"{name}-", dir=self.root))

@@ -16,6 +16,7 @@ from tests.book.conftest import ROOT
 from tests.book.terminal import INSTALLED, Terminal
 from tests.book.test_lessons import markdown_text
 from tests.versions.advice import VALKEY, on_every_server
+from tests.versions.protected_bus import imitate_protected_bus
 
 SHELLS = {"bash", "sh", "shell", "console"}
 SKIPPED = {
@@ -28,6 +29,14 @@ SKIPPED = {
 """Why a block isn't run, by its lesson and a piece of its text."""
 SERVERS_FROM = {"how-replicas-sync": "read-write-split"}
 """The lessons that tell the reader to begin with the first block of another one."""
+STOP_NODES = """
+for port in 6390 6391 6392 6393 6394 6395; do
+  bind=$(command redis-cli -p $port CONFIG GET bind 2>/dev/null) || continue
+  [ "$(echo $bind)" = "bind 127.0.0.1" ]
+  redis-cli -p $port SHUTDOWN NOSAVE
+done
+cd "$TMPDIR"
+"""
 
 
 def code_blocks():
@@ -83,6 +92,24 @@ def test_shell_steps_work_in_order_in_one_folder(terminal, record_property):
     assert count
     if problems:
         pytest.fail("\n".join([*problems, f"The output is in {terminal.root}."]), pytrace=False)
+
+
+@on_every_server()
+def test_cluster_nodes_start_on_loopback_with_an_imitation_of_the_protected_bus(terminal):
+    """The test above has the servers that reject the waiver, and the rest of each block."""
+    program = terminal.root / "bin/redis-server"
+    program.unlink()
+    imitate_protected_bus(program, shutil.which("redis-server"))
+    (problem,) = terminal.run("redis-server --port 6390 --cluster-enabled yes\n")
+    assert "protected-mode is enabled" in problem
+
+    names = dict.fromkeys(name for name, _, text in code_blocks() if "--cluster-enabled" in text)
+    assert names
+    for name in names:
+        blocks = [block for block in blocks_to_run(name) if "cluster-enabled" in block]
+        starts = [re.split(r"(?m)^.*redis-cli", block)[0] for block in blocks]
+        assert "".join(starts).count("cluster-enabled") == "".join(blocks).count("cluster-enabled")
+        assert terminal.run("".join(start + STOP_NODES for start in starts), name) == []
 
 
 @on_every_server()

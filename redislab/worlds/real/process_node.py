@@ -34,7 +34,7 @@ from redislab.worlds.base import (
     WorldError,
 )
 from redislab.worlds.common import stock_client
-from redislab.worlds.nodes import Directives, config_name
+from redislab.worlds.nodes import Directives, config_name, directives
 from redislab.worlds.programs import Server
 from redislab.worlds.real import disk_limit
 from redislab.worlds.real.logs import parse_log_time
@@ -236,7 +236,11 @@ class ProcessNode(RealNode):
         config["daemonize"] = "no"
         config.setdefault("logfile", LOG_NAME)
         config.setdefault("dir", str(self.home))
-        return config if self.server is None else self.server.supported_directives(config)
+        if self.server is None:
+            return config
+        # A relayed node binds to loopback, but its relay listens where the spec says.
+        waiver = self.server.bus_waiver(config | directives(self.spec))
+        return self.server.supported_directives(config) | waiver
 
     def _follow_free_space(self) -> None:
         self.update_disk_limit()
