@@ -6,6 +6,7 @@ from redislab.chaos.command import main, run_schedule
 from redislab.chaos.generate import generate_schedule
 from redislab.chaos.schedule import Action, Schedule, Setup
 from redislab.chaos.stackrun import StackRun
+from tests.tiers import sweep
 
 STACK_SETUP = Setup(lab="stack", shards=1, proxies=2, replicas=1, down_after_ms=1000, writers=1)
 
@@ -47,5 +48,6 @@ def test_two_connected_holders_of_the_virtual_ip_are_a_failure():
 
 
 @pytest.mark.end_to_end
-def test_chaos_command_finds_no_failure_in_random_stack_schedules(capsys):
-    assert main(["--lab", "stack", "--seeds", "1..4", "--minutes", "1"]) == 0, capsys.readouterr()
+@pytest.mark.parametrize("seeds", sweep(["1..1", "2..4"]))
+def test_chaos_command_finds_no_failure_in_random_stack_schedules(capsys, seeds):
+    assert main(["--lab", "stack", "--seeds", seeds, "--minutes", "1"]) == 0, capsys.readouterr()

@@ -14,6 +14,12 @@ TRIALS = {name: {x.name: x for x in trials(each)} for name, each in INCIDENTS.it
 SEEDS = range(5)
 
 
+def one_trial_of_each_kind(name):
+    """Return the story, the first fix and the last shortcut."""
+    fixes, shortcuts = (INCIDENTS[name](0).moves(role) for role in ("fix", "shortcut"))
+    return ["story", f"fix {fixes[0].name}", f"shortcut {shortcuts[-1].name}"]
+
+
 @pytest.mark.parametrize("name", INCIDENTS)
 def test_incident_is_complete_and_short(name):
     incident = INCIDENTS[name](0)
@@ -45,12 +51,7 @@ def test_seed_varies_the_numbers_and_every_server_that_the_cause_names(name):
     ("name", "trial", "seed"),
     sweep(
         [(name, trial, seed) for name in TRIALS for trial in TRIALS[name] for seed in SEEDS],
-        always=[
-            (name, trial, 1)
-            for name in TRIALS
-            for trial in TRIALS[name]
-            if trial.startswith(("story", "shortcut", "fix"))
-        ],
+        always=[(name, trial, 1) for name in TRIALS for trial in one_trial_of_each_kind(name)],
     ),
 )
 def test_trial(name, trial, seed):

@@ -3,6 +3,7 @@
 import pytest
 
 from redislab.incidents import Game
+from tests.tiers import sweep
 
 pytestmark = pytest.mark.end_to_end
 
@@ -51,7 +52,7 @@ REPAIRS = {
 }
 
 
-@pytest.mark.parametrize("repair", REPAIRS)
+@pytest.mark.parametrize("repair", sweep(REPAIRS))
 def test_other_repair_wins(game, repair):
     REPAIRS[repair](game)
     assert verdict(game).startswith("Resolved\n")

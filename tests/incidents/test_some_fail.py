@@ -77,8 +77,9 @@ def test_shortcut_is_caught_for_its_stated_reason(name):
         assert ("that no client can reach" in verdict) == strands_keys
 
 
-def test_alert_never_clears_while_the_cluster_says_ok():
+@pytest.mark.parametrize("seconds", sweep([60, 600]))
+def test_alert_never_clears_while_the_cluster_says_ok(seconds):
     with Game("some-fail", seed=4) as game:
-        assert not game.wait_until(lambda: not game.is_firing, 600)
+        assert not game.wait_until(lambda: not game.is_firing, seconds)
         states = {info["cluster_state"] for x in game.samples for info in x.nodes.values()}
         assert states == {"ok"}

@@ -83,8 +83,9 @@ def test_search_catches_broken_strategy(lesson, get, update, expect, options):
 
 @pytest.mark.end_to_end
 @pytest.mark.parametrize(("get", "update", "expect", "options"), sweep(CORRECT), ids=str)
-def test_search_passes_correct_strategy_for_100_seeds(lesson, get, update, expect, options):
-    result = find_stale_read(lesson[get], lesson[update], expect=expect, seeds=100, **options)
+@pytest.mark.parametrize("seeds", sweep([10, 100]))
+def test_search_passes_correct_strategy(lesson, get, update, expect, options, seeds):
+    result = find_stale_read(lesson[get], lesson[update], expect=expect, seeds=seeds, **options)
     assert result.passed, repr(result)
 
 

@@ -177,7 +177,8 @@ def test_missing_row_times_out_most_reads_with_single_flight_and_none_without():
 
 
 @pytest.mark.end_to_end
-def test_jitter_of_the_solution_keeps_its_deadline_even_with_its_longest_ttl(monkeypatch):
+@pytest.mark.parametrize("seeds", sweep([10, 100]))
+def test_jitter_of_the_solution_keeps_its_deadline_even_with_its_longest_ttl(monkeypatch, seeds):
     monkeypatch.setattr(random, "randint", max)
 
     async def get(cache, db, key):
@@ -185,7 +186,8 @@ def test_jitter_of_the_solution_keeps_its_deadline_even_with_its_longest_ttl(mon
             await cache.set(key, value := await db.read(key), px=lesson.ttl_ms())
         return value
 
-    find_stale_read(get, write_then_delete, expect=StaleAtMost(4), max_pause=0.47).raise_if_failed()
+    limits = {"expect": StaleAtMost(4), "max_pause": 0.47}
+    find_stale_read(get, write_then_delete, seeds=seeds, **limits).raise_if_failed()
 
 
 @pytest.mark.parametrize("strategy", ["serve_stale", "xfetch"])

@@ -89,12 +89,13 @@ def test_the_cold_cache_fails_with_the_seeds_that_the_text_names():
 
 
 @pytest.mark.end_to_end
-def test_every_ttl_of_a_price_keeps_the_promise_of_five_seconds():
+@pytest.mark.parametrize("seeds", sweep([10, 100]))
+def test_every_ttl_of_a_price_keeps_the_promise_of_five_seconds(seeds):
     cells = read_notebook(ROOT / "notebooks/07-caching/test-your-code.ipynb").cells
     ttls = re.findall(r"price, ex=(\d+)", "\n".join(cell.source for cell in cells))
     assert len(ttls) == 3
     functions = strategy("cache-aside", max(map(int, ttls)))
-    find_stale_read(*functions, expect=StaleAtMost(5), max_pause=0.9).raise_if_failed()
+    find_stale_read(*functions, expect=StaleAtMost(5), seeds=seeds, max_pause=0.9).raise_if_failed()
 
 
 @pytest.mark.parametrize("seed", sweep(range(3)))
