@@ -176,6 +176,7 @@ def test_a_missing_program_is_not_shown_as_an_exception(page, monkeypatch):
     assert page.outcome == "needs-machine"
 
 
+@pytest.mark.end_to_end
 def test_a_failing_cell_leaves_the_lab_and_view_of_its_last_good_run_open():
     page = FakePage()
     source = "from redislab import SentinelLab\nSentinelLab().view()"

@@ -152,6 +152,7 @@ def test_nodes_can_be_added_and_removed_and_a_link_repeats_that(title):
             assert (list(other.nodes), names(again, "")) == (list(lab.nodes), initial)
 
 
+@pytest.mark.end_to_end
 def test_fork_shows_the_settings_of_its_moment():
     with opened(BY_TITLE["Sentinel"]) as view:
         before = view.lab.now
@@ -170,6 +171,7 @@ def test_no_node_is_removed_while_the_master_is_down():
         assert "redis-3" in names(view, "redis")
 
 
+@pytest.mark.end_to_end
 def test_refusal_names_the_sentinel_that_missed_the_failover():
     with opened(BY_TITLE["Sentinel"]) as view:
         for control in ("kill the master", "add a Sentinel", "run 10 s"):
@@ -210,6 +212,7 @@ CAPTIONS = [
 ]
 
 
+@pytest.mark.end_to_end
 @pytest.mark.node
 @pytest.mark.parametrize(("title", "moves", "words"), CAPTIONS)
 def test_caption_explains_a_change(title, moves, words):
@@ -227,6 +230,7 @@ def test_failover_button_is_in_the_row_of_the_node_that_it_asks():
         assert view.panel["node"] in row
 
 
+@pytest.mark.end_to_end
 @pytest.mark.node
 def test_shortage_caption_counts_a_restarted_replica_until_its_master_notices():
     topology = BY_TITLE["Replication"]

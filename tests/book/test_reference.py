@@ -221,6 +221,7 @@ def test_each_lab_shows_an_example_that_runs(name, entries, capsys):
         assert capsys.readouterr().out
 
 
+@pytest.mark.end_to_end
 def test_the_example_of_the_first_page_runs(capsys):
     [example] = python_blocks((ROOT / "book" / "api.md").read_text(encoding="utf-8"))
     exec(example, {})

@@ -162,6 +162,7 @@ def german_book(tmp_path):
     return tmp_path
 
 
+@pytest.mark.end_to_end
 def test_changed_passage_is_english_until_it_is_translated_again(german_book, capsys):
     def run(command):
         capsys.readouterr()

@@ -79,6 +79,7 @@ def test_slow_reader_leaves_a_stale_value_in_every_world(world):
     assert stale.age == pytest.approx(stale.read.started - stale.missed.ended, abs=0.01)
 
 
+@pytest.mark.end_to_end
 def test_stale_reads_agree_with_a_brute_force_check(lab):
     workload = Workload(rate=300, keys=3, writes=0.1)
     app = Application(lab, get, update, workload=workload, database=Database(replica_lag=0.05))
@@ -129,6 +130,7 @@ def test_cached_value_that_the_database_refused_is_stale(lab):
     assert "the update that cached it had failed" in repr(report.stale_reads[0])
 
 
+@pytest.mark.end_to_end
 def test_traffic_keeps_its_pace_while_the_cache_hangs(lab):
     app = Application(lab, get, workload=Workload(rate=200, timeout=0.5))
     app.run(1)
@@ -187,6 +189,7 @@ def test_database_works_on_queries_whose_users_gave_up(lab):
     assert database.queue_length > 500
 
 
+@pytest.mark.end_to_end
 def test_application_follows_a_failover():
     with SentinelLab(down_after_ms=1000) as lab:
         app = Application(lab, get, workload=Workload(rate=30, keys=10))

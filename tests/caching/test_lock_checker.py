@@ -59,6 +59,7 @@ def test_lock_without_a_ttl_is_stuck_after_a_crash_but_survives_a_pause():
     assert run_trial(LockStrategy(forever, release), "pause").verdict == "ok"
 
 
+@pytest.mark.end_to_end
 def test_release_with_watch_is_safe_although_it_takes_several_commands():
     async def transactional(cache, db, owner):
         async def delete_own(pipeline):

@@ -14,6 +14,7 @@ def test_lesson_table_has_a_row_for_every_strategy_that_it_shows():
     assert {name for name, _ in lock_lesson.table()} == set(lock_lesson.shown_strategies())
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(("name", "fault"), BROKEN)
 def test_broken_strategy_loses_an_update(name, fault):
     report = find_failure(lock_lesson.strategy(name), fault, seeds=100, allow_overlap=True)
@@ -30,6 +31,7 @@ def test_safe_strategy_keeps_the_data_over_100_seeds(name, fault):
     assert verdicts | {"ok"} == {CLAIMS[name, fault], "ok"}
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(("name", "fault"), SAFE)
 def test_safe_strategy_keeps_the_data(name, fault):
     verdict = run_trial(lock_lesson.strategy(name), fault, seed=100).verdict

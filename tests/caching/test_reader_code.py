@@ -422,6 +422,7 @@ def test_lab_closes_although_the_code_swallows_its_cancellation(lab):
     assert "timed out" in str(report.causes[0][0])
 
 
+@pytest.mark.end_to_end
 def test_traffic_that_keeps_yielding_and_swallows_everything_is_stopped(monkeypatch):
     monkeypatch.setattr(watchdog, "SPIN_SECONDS", 0.15)
 

@@ -179,6 +179,7 @@ CORRECT = {
 }
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     "name", sweep(BROKEN, always=["counter expires first, after a day", "crash before verifying"])
 )
@@ -190,6 +191,7 @@ def test_classic_bug_is_found_and_replays(name):
     assert result.replay().calls == result.interleaving.calls
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("name", ["lagging replica", "crash before DEL"])
 def test_interleaving_shows_which_reads_went_to_a_replica(name):
     functions, options = BROKEN[name]
@@ -198,6 +200,7 @@ def test_interleaving_shows_which_reads_went_to_a_replica(name):
     assert reads == {"replica_lag" in options}
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("name", sweep(CORRECT, always=["TTL"]))
 def test_correct_code_passes(name):
     functions, options = CORRECT[name]

@@ -65,6 +65,7 @@ def test_failure_shrinks_to_the_textbook_race(race):
     assert not any(_rerun(race._setup, race.seed, plan) for plan in simpler_plans(race.plan))
 
 
+@pytest.mark.end_to_end
 def test_failure_prints_its_seed_replays_and_draws(race):
     with pytest.raises(AssertionError, match=rf"seeds=\[{race.seed}\]"):
         race.raise_if_failed()
@@ -83,6 +84,7 @@ def test_diagram_draws_a_read_to_the_store_that_answered_it(lag, lane):
     assert ("replica" in state["lanes"]) == bool(lag)
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("expect", "passes"),
     [
@@ -102,6 +104,7 @@ def test_ttl_only_bounds_staleness(race, expect, passes):
     assert str(expect) in repr(result)
 
 
+@pytest.mark.end_to_end
 def test_search_that_passed_has_nothing_to_show():
     result = find_stale_read(get_uncached, update, seeds=2)
     result.raise_if_failed()
@@ -111,6 +114,7 @@ def test_search_that_passed_has_nothing_to_show():
             method()
 
 
+@pytest.mark.end_to_end
 def test_crash_between_write_and_delete_is_found():
     async def get_and_verify(cache, db, key):  # repairs the race, so only a fault can break it
         value = await cache.get(key)
@@ -140,6 +144,7 @@ def test_lab_recovers_from_every_kind_of_fault(kind):
     assert find_stale_read(get_uncached, update, lab=lab, faults=[kind], seeds=[seed]).passed
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("lab", [ReplicationLab, SentinelLab, ClusterLab, RingLab, StackLab])
 def test_race_replays_on_every_topology(race, lab):
     texts = [call.text for call in race.replay(lab).calls]

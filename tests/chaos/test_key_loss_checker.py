@@ -129,6 +129,7 @@ def test_prolonged_missing_aof_is_reported():
     assert failure_text(checker) == "one has had no append-only file for 5 s"
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("kind", "setup"),
     [(ClusterRun, ClusterSetup(node_timeout_ms=1000)), (SentinelRun, Setup(down_after_ms=1000))],

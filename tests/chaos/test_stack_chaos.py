@@ -23,6 +23,7 @@ def test_stack_schedule_round_trips_and_includes_proxy_faults():
         Schedule.from_json('{"seed": 1, "seconds": 1, "setup": {"lab": "heap"}}')
 
 
+@pytest.mark.end_to_end
 def test_writes_to_a_partitioned_master_are_lost_and_explained():
     rack = ("client-1", "proxy-1", "redis-1", "sentinel-1")
     others = ("proxy-2", "redis-2", "sentinel-2", "sentinel-3")

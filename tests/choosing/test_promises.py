@@ -32,6 +32,7 @@ def longest_gap(writes, until):
     return max(b - a for a, b in pairwise([*(write.ended for write in writes), until]))
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("world", ["sim", pytest.param("redis", marks=REAL_FAILOVER)])
 def test_killing_the_shops_master_costs_what_the_plan_promised(world):
     plan = SHOP.best
@@ -138,6 +139,7 @@ def test_proxy_plan_spreads_similar_keys():
     assert min(shares[name] for name in servers) > 20
 
 
+@pytest.mark.end_to_end
 def test_proxy_over_sentinel_plan_keeps_its_promise_when_a_master_dies():
     plan = recommend(writes=20, outage_s=15, budget=1000)["proxy_sentinel"]
     _, promised, _ = plan.failures

@@ -80,6 +80,7 @@ def test_durable_disk_saves_the_aof_of_a_single_server():
     assert "appendfsync always" in recommend(strict, writes="10k")["single"].ruled_out
 
 
+@pytest.mark.end_to_end
 def test_every_mode_is_charged_for_the_same_failures(choices):
     for plan in (plan for choice in choices for plan in choice.plans):
         names, outages, losses = zip(*plan.failures, strict=True)
@@ -87,6 +88,7 @@ def test_every_mode_is_charged_for_the_same_failures(choices):
         assert (plan["down_s"], plan["lost"]) == (max(outages), max(losses))
 
 
+@pytest.mark.end_to_end
 def test_sharded_modes_add_shards_until_each_one_fits(choices):
     for choice in choices:
         for mode in ("cluster", "cluster_cache", "proxy", "proxy_sentinel"):
@@ -98,6 +100,7 @@ def test_sharded_modes_add_shards_until_each_one_fits(choices):
                 assert plan[figure] <= plan[limit] * (1 + 1e-9), (mode, choice.needs)
 
 
+@pytest.mark.end_to_end
 def test_every_plan_that_fits_has_safe_settings(fitting):
     for needs, plan in fitting:
         config = plan.config["redis.conf"]
@@ -144,6 +147,7 @@ def test_large_cache_gets_cluster_unless_its_clients_force_a_proxy():
     assert recommend(cache, cluster_clients=False).best.mode == "proxy"
 
 
+@pytest.mark.end_to_end
 def test_twemproxy_is_recommended_only_if_nothing_else_fits(choices):
     forced = [each for each in choices if each.best and "proxies" in each.best.figures]
     assert forced

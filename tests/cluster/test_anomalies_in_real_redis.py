@@ -28,6 +28,7 @@ def move_half_way(lab):
     lab.wait_until(lambda _: replica.dbsize() == 1, 60)
 
 
+@pytest.mark.end_to_end
 def test_importing_node_is_down_after_a_failover_of_the_source(world):
     with ClusterLab(world=world, node_timeout_ms=5000) as lab:
         move_half_way(lab)
@@ -45,6 +46,7 @@ def test_importing_node_is_down_after_a_failover_of_the_source(world):
         assert lab.client().get(MIGRATED_KEY) == b"Ann"
 
 
+@pytest.mark.end_to_end
 def test_promoted_replica_has_the_migrated_keys_but_not_the_importing_state(world):
     with ClusterLab(world=world, node_timeout_ms=5000) as lab:
         move_half_way(lab)
@@ -72,6 +74,7 @@ def test_master_blocked_in_migrate_is_marked_pfail(world):
         lab.kill("redis-1")
 
 
+@pytest.mark.end_to_end
 def test_replica_that_just_changed_shards_is_elected_with_the_wrong_data(world):
     with ClusterLab(world=world, node_timeout_ms=3000) as lab:
         lab.client("redis-1").set(MIGRATED_KEY, "Ann")
@@ -85,6 +88,7 @@ def test_replica_that_just_changed_shards_is_elected_with_the_wrong_data(world):
         assert lab.cluster_command("redis-4", "COUNTKEYSINSLOT", MIGRATED_SLOT) == 1
 
 
+@pytest.mark.end_to_end
 def test_replica_that_never_reached_its_master_does_not_start_an_election(world):
     with ClusterLab(world=world, node_timeout_ms=3000) as lab:
         lab.kill("redis-4")
@@ -113,6 +117,7 @@ def test_partitioned_masters_can_claim_a_slot_with_the_same_epoch(world):
         assert now.owner(slot) == min(rivals, key=lab.id_of)
 
 
+@pytest.mark.end_to_end
 def test_replica_whose_master_dies_during_the_load_is_elected_with_all_data(world):
     config = {
         "enable-debug-command": "yes",

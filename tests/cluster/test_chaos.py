@@ -149,6 +149,7 @@ def test_replica_winning_without_a_new_epoch_fails_the_schedule(monkeypatch):
     assert report.failures[0].what == "redis-1 and redis-4 both serve slot 0 in epoch 1"
 
 
+@pytest.mark.end_to_end
 def test_cluster_survives_a_failover_during_resharding():
     setup = ClusterSetup(node_timeout_ms=1000, write_rate=10.0)
     slots = list(range(0, 16384, 400))
@@ -188,6 +189,7 @@ def test_second_winner_is_only_a_note_if_the_first_voted_for_it():
 SLOTS = [slot for number in range(9) if (slot := key_slot(b"write-1:%d" % number)) < 5461]
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("were_moved", [True, False])
 def test_stale_claim_explains_a_loss_only_in_a_moved_slot(were_moved):
     moves = [
@@ -214,6 +216,7 @@ def test_stale_claim_explains_a_loss_only_in_a_moved_slot(were_moved):
     assert {each.reason for each in report.lost} == {"stale claim" if were_moved else "unexplained"}
 
 
+@pytest.mark.end_to_end
 def test_key_lost_by_a_buggy_migrate_is_reported_as_unexplained(monkeypatch):
     actions = (
         Action(1.0, "cut", "redis-1", "redis-2"),
@@ -243,6 +246,7 @@ def test_link_cut_during_a_slow_migration_loses_nothing():
     assert (report.failures, report.lost) == ((), ())
 
 
+@pytest.mark.end_to_end
 def test_key_stranded_by_failovers_mid_migration_is_attributed_to_the_moved_slot():
     slot = SLOTS[0]
     actions = (

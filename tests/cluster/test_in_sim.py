@@ -134,6 +134,7 @@ def test_master_in_a_minority_partition_stops_serving():
             lab.clients["cache-1"].set(key, 1)
 
 
+@pytest.mark.end_to_end
 def test_spare_replica_migrates_to_an_orphaned_master():
     with SimCluster(replicas=2) as lab:
         dead = {lab.ids[name] for name in ("cache-4", "cache-7")}
@@ -145,6 +146,7 @@ def test_spare_replica_migrates_to_an_orphaned_master():
         assert len(master.replicas) == 3
 
 
+@pytest.mark.end_to_end
 def test_restarted_nodes_remember_the_cluster():
     with SimCluster() as lab:
         lab.move(USER_SLOT, "cache-1", "cache-3")
@@ -156,6 +158,7 @@ def test_restarted_nodes_remember_the_cluster():
         assert {lab.master_of(USER_SLOT, by=name) for name in lab.names} == {"cache-3"}
 
 
+@pytest.mark.end_to_end
 def test_changed_announce_settings_propagate():
     with SimCluster() as lab:
         assert lab.clients["cache-4"].info("clients")["cluster_connections"] == 10

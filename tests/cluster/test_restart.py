@@ -5,6 +5,8 @@ import pytest
 from redislab import ClusterLab
 from redislab.cluster.slots import key_slot
 
+pytestmark = pytest.mark.end_to_end
+
 LIST_LENGTH = 300
 LIST_SLOT = key_slot(b"list")
 SLOW_LOAD_CONFIG = {"appendonly": "yes", "key-load-delay": 10_000, "repl-diskless-sync-delay": 0}

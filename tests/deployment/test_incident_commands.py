@@ -128,6 +128,7 @@ def test_trials_report_a_fix_that_does_not_win(capsys, tmp_path):
     assert run(capsys, "incident-test", path, "--seeds", 1, "--only", "story")[0] == 0
 
 
+@pytest.mark.end_to_end
 def test_piped_commands_win_and_each_alert_is_reported_once(capsys):
     verdict, output = play(capsys, "wait 5", "", *FIX, "check", "wait 10", "check", "status")
     assert verdict.is_won

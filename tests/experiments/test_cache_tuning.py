@@ -63,6 +63,7 @@ def test_crash_blocks_the_others_for_the_ttl():
     assert run_handover(lock_with(ex=4), None).next_start == pytest.approx(4, abs=0.35)
 
 
+@pytest.mark.end_to_end
 def test_crash_with_a_lock_that_never_expires_times_out():
     with pytest.raises(TimeoutError, match="no other worker"):
         run_handover(lock_with(), None)

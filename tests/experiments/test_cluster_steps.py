@@ -13,6 +13,7 @@ from redislab.experiments.cluster_steps import (
 )
 
 
+@pytest.mark.end_to_end
 def test_each_introduction_connects_the_newcomer_to_every_member():
     steps = introductions()
     assert [sum(map(len, known.values())) // 2 for known in steps] == [0, 1, 3, 6, 10, 15]
@@ -29,6 +30,7 @@ def test_source_asks_for_migrated_keys_until_the_slot_is_assigned():
     ]
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("timeout", [1, 5])
 def test_failover_phases_follow_each_other(timeout):
     times = failover_times(timeout * 1000)

@@ -15,6 +15,7 @@ from redislab.experiments.durability import (
 from redislab.views.core.fallback import fallback_html
 from redislab.views.lessons.durability import DurabilityView
 from redislab.worlds.base import WorldError
+from tests.tiers import sweep
 
 needs_redis = pytest.mark.skipif(not shutil.which("redis-server"), reason="no redis-server here")
 REAL_WORLDS = ["live", pytest.param("redis", marks=[pytest.mark.redis, needs_redis])]
@@ -23,14 +24,15 @@ PERSISTENCE_MODES = {mode.name: mode for mode in persistence_modes()}
 
 @pytest.mark.parametrize("name", PERSISTENCE_MODES)
 @pytest.mark.parametrize("fault", ["kill -9", "power failure"])
-def test_no_persistence_mode_exceeds_its_loss_guarantee(name, fault):
-    for seed, moment in enumerate(random_moments(3, 4, 2.0, 30.0)):
-        result = measure_crash_loss(PERSISTENCE_MODES[name], fault, moment, seed=seed)
-        assert result.within_guarantee, result
-        assert result.lost == max(0, result.acknowledged - result.recovered)
-        assert result.acknowledged == pytest.approx(20 * moment, abs=2)
+@pytest.mark.parametrize(("seed", "moment"), sweep(enumerate(random_moments(3, 4, 2.0, 30.0))))
+def test_no_persistence_mode_exceeds_its_loss_guarantee(name, fault, seed, moment):
+    result = measure_crash_loss(PERSISTENCE_MODES[name], fault, moment, seed=seed)
+    assert result.within_guarantee, result
+    assert result.lost == max(0, result.acknowledged - result.recovered)
+    assert result.acknowledged == pytest.approx(20 * moment, abs=2)
 
 
+@pytest.mark.end_to_end
 def test_each_persistence_mode_loses_the_expected_writes():
     def lost_writes(name, fault):
         return measure_crash_loss(

@@ -51,6 +51,7 @@ def test_wrong_value_is_reported_with_its_function():
         run_avalanche(always_none)
 
 
+@pytest.mark.end_to_end
 def test_outcome_depends_only_on_the_seed_and_serializes():
     first, again, other = (
         json.dumps(asdict(run_stampede(caching_for(300), seed=seed, seconds=1)))

@@ -39,6 +39,7 @@ def test_isolated_sentinels_need_a_quorum_and_then_a_majority(count, quorum, ste
     assert [kind for kind in ("+sdown", "+odown", "+elected-leader") if kind in logged] == steps
 
 
+@pytest.mark.end_to_end
 def test_min_replicas_to_write_turns_lost_writes_into_rejected_ones():
     unguarded, guarded = (measure_split_brain(count, 1, seconds=4, seed=7) for count in (0, 1))
     assert not unguarded.rejected

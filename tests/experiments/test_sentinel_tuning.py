@@ -39,11 +39,13 @@ def test_hung_master_is_detected_up_to_a_second_later_than_a_killed_one():
     assert mean(each.noticed for each in hung) > mean(each.noticed for each in killed) + 0.2
 
 
+@pytest.mark.end_to_end
 def test_a_leader_that_dies_costs_twice_the_failover_timeout():
     for setting, found in zip((5_000, 20_000), sweep_leader_failures((5_000, 20_000)), strict=True):
         assert 2 * setting / 1000 < found.elected - found.agreed < 2 * setting / 1000 + 2
 
 
+@pytest.mark.end_to_end
 def test_failover_without_a_replica_times_out():
     quick = {"down_after_ms": 1000, "failover_timeout_ms": 3000}
     with (
@@ -87,6 +89,7 @@ def test_quorum_filters_single_link_faults_but_not_master_stalls():
     assert everyone.per_hour(everyone.switches) == everyone.switches * 3600 / everyone.seconds
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("parallel_syncs", [1, 3])
 def test_parallel_syncs_limits_the_unavailable_replicas(parallel_syncs):
     resync = measure_replica_resync(parallel_syncs, replicas=3)

@@ -7,6 +7,8 @@ import pytest
 from redislab.incidents import Game
 from tests.tiers import sweep
 
+pytestmark = pytest.mark.end_to_end
+
 LIMIT = 'CONFIG SET client-output-buffer-limit "normal 1mb 0 0"'
 SAVE, KILL = "CONFIG REWRITE", "CLIENT KILL TYPE normal"
 IN_FILE = "$ conf NODE set client-output-buffer-limit normal 1mb 0 0"
@@ -77,7 +79,6 @@ def test_the_cache_is_evicted_and_the_orders_are_not():
         assert info["mem_clients_normal"] > info["maxmemory"] / 2
 
 
-@pytest.mark.end_to_end
 @pytest.mark.parametrize("name", sweep(PLAYS))
 def test_verdict(name):
     lines, outcome, reason = PLAYS[name]

@@ -22,6 +22,7 @@ def repair(game):
     assert game.wait_until_quiet(30)
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("seconds", sweep(range(10), always=[4]))
 def test_check_waits_for_a_repair_which_wins_in_any_phase_of_the_servers_timers(seconds):
     with Game("readonly", seed=1362) as game:
@@ -38,6 +39,7 @@ def test_stopping_the_shop_does_not_clear_the_alert(game):
     assert game.alert == "The shop serves no requests."
 
 
+@pytest.mark.end_to_end
 def test_check_counts_lost_orders_and_runs_every_drill():
     class TwoDrills(Readonly):
         @drill
@@ -93,6 +95,7 @@ def test_game_ends_when_the_time_is_up(game, monkeypatch):
     assert game.verdict.outcome == "out of time"
 
 
+@pytest.mark.end_to_end
 def test_node_with_a_bad_configuration_fails_to_start_until_it_is_corrected(game):
     node = game.incident.old
     game.run("ops", f"conf {node} set maxmemory plenty")
@@ -104,6 +107,7 @@ def test_node_with_a_bad_configuration_fails_to_start_until_it_is_corrected(game
     assert game.run("ops", f"conf {node} set dir /") == "Error: the lab needs dir as it is"
 
 
+@pytest.mark.end_to_end
 def test_only_listed_files_can_be_removed(game):
     node = game.incident.old
     game.run(node, "SAVE")
@@ -125,6 +129,7 @@ def test_every_host_command_names_an_unknown_node_or_a_lost_machine(game):
             assert "No route to host" in game.run("ops", line.replace("NAME", node))
 
 
+@pytest.mark.end_to_end
 def test_verdict_lists_the_changes_that_no_check_knows(game):
     node = game.incident.old
     game.run(node, "CONFIG SET slowlog-max-len 1")
@@ -157,6 +162,7 @@ def test_any_line_is_a_command_or_an_error(words):
         assert len(arguments) == sum(part.isupper() for part in command.usage.split())
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(("seconds", "clock", "costs"), [(60, "1:00", 0), (61, "1:01", 1)])
 def test_stopped_shop_is_reported_although_no_request_fails(game, seconds, clock, costs):
     game.closed_seconds = seconds - 2  # simulating all of them would take longer

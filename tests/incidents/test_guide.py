@@ -28,6 +28,7 @@ def test_example_passes_every_trial():
     assert problems == dict.fromkeys(problems, "")
 
 
+@pytest.mark.end_to_end
 def test_large_maxclients_wins_the_example():
     with Game(load(SOURCE)) as game:
         game.run("ops", f"conf {game.incident.node} set maxclients 5000")
@@ -36,6 +37,7 @@ def test_large_maxclients_wins_the_example():
         assert game.check().startswith("Resolved\n")
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("old", "new", "trial", "problem"),
     [

@@ -32,6 +32,7 @@ def test_settings_reach_new_and_restarted_nodes_but_not_dead_ones(world):
             lab.client().set("a", 1)
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("world", WORLDS)
 def test_added_nodes_take_over_after_the_original_ones_are_removed(world):
     with SentinelLab(world, replicas=1, sentinels=2, **FAST_FAILOVER) as lab:

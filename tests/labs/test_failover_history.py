@@ -5,6 +5,7 @@ import pytest
 from redislab import ClusterLab, StackLab
 
 
+@pytest.mark.end_to_end
 def test_cluster_attributes_lost_writes_to_the_replaced_master():
     with ClusterLab(seed=1, config={"cluster-node-timeout": "1000"}) as lab:
         old = lab.snapshot().owner(0)

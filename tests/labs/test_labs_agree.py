@@ -24,6 +24,7 @@ import redislab.labs
 from redislab import CacheLab, ClusterLab, ReplicationLab, RingLab, SentinelLab, SingleLab
 from redislab.attached import labs as attached
 from redislab.labs.scenarios.scenario import Scenario
+from tests.tiers import sweep
 
 # Every concrete lab class that the package exports.
 EXPORTED = [
@@ -100,7 +101,10 @@ def test_clients_and_benchmarks_use_the_lab_password_but_cli_needs_it_passed(lab
 @pytest.mark.parametrize(
     ("world", "password"),
     [
-        *(("sim", each) for each in ["two words", 'a"b', '"quoted"', AWKWARD_PASSWORD, ""]),
+        *sweep(
+            [("sim", each) for each in ["two words", 'a"b', '"quoted"', AWKWARD_PASSWORD, ""]],
+            always=[("sim", each) for each in ['"quoted"', AWKWARD_PASSWORD, ""]],
+        ),
         pytest.param("redis", AWKWARD_PASSWORD, marks=pytest.mark.redis),
     ],
 )
@@ -127,8 +131,10 @@ def test_cache_lab_handles_a_password_like_other_labs_if_given_a_node(world):
 
 
 @every_lab
-def test_writer_is_listed_and_replayed(lab_class):
+def test_writer_is_listed_and_replayed_unless_an_option_is_unknown(lab_class):
     with start(lab_class) as lab:
+        with pytest.raises(TypeError, match="rte"):
+            lab.writer(rte=100)
         assert lab.writers == ()
         writer = lab.writer(rate=20, at="office", socket_timeout=2)
         lab.run_for(1)
@@ -167,14 +173,6 @@ def test_async_client_inside_a_coroutine_finds_a_promoted_master(old_master):
             lab.follow(master, replica)
         assert lab.run(write(lab))
         assert lab.client(replica).get("city") == b"Paris"
-
-
-@every_lab
-def test_writer_rejects_an_unknown_option(lab_class):
-    with start(lab_class) as lab:
-        with pytest.raises(TypeError, match="rte"):
-            lab.writer(rte=100)
-        assert lab.writers == ()
 
 
 @every_lab

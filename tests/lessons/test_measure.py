@@ -11,6 +11,7 @@ from redislab.worlds.programs import own_server
 SEED = 2
 
 
+@pytest.mark.end_to_end
 def test_shops_queue_grows_without_a_cache_and_is_gone_with_one():
     states = [frame.state for frame in meet_redis.opening_view(SEED).recording.frames]
     slow, fast = ([x for x in states if x["verdict"] == verdict] for verdict in ("bad", "good"))

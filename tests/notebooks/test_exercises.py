@@ -13,10 +13,10 @@ An exercise runs as it does on the website: in `sim`, after only the cells that 
         says: one bad link
         misjudged: true
 
-CI tries the answers that are not `exhaustive`, and in `SLOW_LESSONS` only each exercise's first
-mistake. Mark an answer that a checker has ever got wrong as `misjudged`, and CI tries it in any
-lesson, unless an earlier one gets the same feedback. In CI, papermill checks every solution
-(`test_runs.py`), so they are repeated here only in the exhaustive tier.
+CI tries the answers that are not `exhaustive`. Mark an answer that a checker has ever got wrong as
+`misjudged`, and CI tries it unless an earlier one gets the same feedback. In `SLOW_LESSONS`, it
+tries only each exercise's first mistake and its last misjudged answer. In CI, papermill checks
+every solution (`test_runs.py`), so they are repeated here only in the exhaustive tier.
 """
 
 from itertools import count
@@ -34,8 +34,14 @@ from redislab.views import Feedback
 from tests.conventions.source_files import ROOT
 
 MISTAKES_FOLDER = Path(__file__).parent / "mistakes"
-# These checkers simulate minutes of traffic.
-SLOW_LESSONS = {"cache-aside", "stampede", "on-call", "test-your-code"}
+# These checkers simulate a failover, a search or minutes of traffic for each answer.
+SLOW_LESSONS = {
+    *("automatic-failover", "how-sentinels-agree", "clients", "clients-and-passwords"),
+    *("maintenance", "failing-shards", "capstone", "cache-aside", "failed-delete", "locks"),
+    *("stampede", "sold-twice", "test-your-code", "on-call"),
+}
+# The cells before these exercises simulate for seconds, and leave nothing that an answer changes.
+SHARED_SETUP_LESSONS = {"stampede"}
 EXERCISES = [
     pytest.param(
         *(lesson, number, is_sweep),
@@ -54,10 +60,13 @@ def other_answers(lesson):
 
 def runs_in_ci(answers, index, is_slow):
     answer = answers[index]
+    if is_slow:
+        misjudged = [at for at, each in enumerate(answers) if each.get("misjudged")]
+        return index in {0, *misjudged[-1:]}
     if answer.get("misjudged"):
         earlier = [each.get("says") for each in answers[:index] if each.get("misjudged")]
         return answer.get("says") not in earlier
-    return index == 0 if is_slow else not answer.get("exhaustive")
+    return not answer.get("exhaustive")
 
 
 def tags_of(cell):
@@ -67,7 +76,9 @@ def tags_of(cell):
 class Page:
     """Runs sources in one namespace, as a lesson's page does."""
 
-    def __init__(self):
+    def __init__(self, *, shares_setup=False):
+        self.shares_setup = shares_setup
+        self.setup = None  # the indexes of the cells that ran last, and the names that they left
         self.outputs = []
         self.numbers = count()  # a cell's number is the file name under which its source is kept
         self.cells = Cells(lambda **output: self.outputs.append(output), lambda *_: {})
@@ -89,10 +100,16 @@ class Page:
 
     def check(self, source, before):
         """Run an answer after the cells that it needs, and return its feedback."""
+        required = required_cells(source, [cell.source for cell in before])
         self.close_labs()
-        self.cells.restart()
-        for index in required_cells(source, [cell.source for cell in before]):
-            self.run(before[index].source, "parameters" in tags_of(before[index]))
+        if self.shares_setup and self.setup and self.setup[0] == required:
+            self.cells.names.clear()  # in place, because the cells' functions refer to it
+            self.cells.names.update(self.setup[1])
+        else:
+            self.cells.restart()
+            for index in required:
+                self.run(before[index].source, "parameters" in tags_of(before[index]))
+            self.setup = required, dict(self.cells.names)
         feedback = self.run(source)
         assert isinstance(feedback, Feedback), f"this does not end with a check:\n{source}"
         return feedback
@@ -122,7 +139,7 @@ def test_exercise_accepts_its_solution_and_explains_mistakes(lesson, number, is_
         if runs_in_ci(answers, index, is_slow) != is_sweep
     ]
 
-    page = Page()
+    page = Page(shares_setup=lesson.path.stem in SHARED_SETUP_LESSONS)
     try:
         if is_sweep:
             assert page.check(starter.source, before).outcome == "not answered"

@@ -47,6 +47,7 @@ def write_randomly(
             return
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("seed", sweep(range(6), always=[0]))
 @pytest.mark.parametrize("preamble", ["yes", "no"])
 @pytest.mark.parametrize("policy", FSYNC_POLICIES)

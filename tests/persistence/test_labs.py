@@ -93,6 +93,7 @@ def test_lab_reports_why_a_node_fails_to_start(world: str) -> None:
         assert client.get("a") == "1"
 
 
+@pytest.mark.end_to_end
 def test_power_failure_loses_unsynced_writes() -> None:
     lost = {}
     for policy in ("always", "everysec", "no"):

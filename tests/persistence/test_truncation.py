@@ -17,7 +17,7 @@ from tests.persistence.crashlab import CrashLab, crash_lab
 from tests.persistence.server_process import server
 from tests.tiers import sweep
 
-pytestmark = pytest.mark.timeout(300)
+pytestmark = [pytest.mark.end_to_end, pytest.mark.timeout(300)]
 
 AOF_CONFIG = {"appendonly": "yes", "auto-aof-rewrite-percentage": "0"}
 PERSISTENCE_CONFIGS = {
@@ -100,7 +100,6 @@ def test_each_file_truncated_at_each_byte(form: str) -> None:
         assert increment == [len(data)], name
 
 
-@pytest.mark.end_to_end
 def test_large_files_truncated_at_random_offsets() -> None:
     random = Random(7)
     with crash_lab(AOF_CONFIG, seed=3) as crash:

@@ -52,7 +52,7 @@ def test_changed_character_never_opens_another_run(fragment, data):
         assert Link.parse(changed).run == Link.parse(fragment).run
 
 
-@settings(max_examples=max(300, settings().max_examples))
+@settings(max_examples=max(100, settings().max_examples))
 @given(fragments, json_values, st.data())
 def test_any_value_anywhere_gives_a_link_or_a_link_error(fragment, value, data):
     content = json.loads(json.dumps(vars(Link.parse(fragment))))

@@ -15,6 +15,7 @@ SEED_COUNT = 60
 BATCH_COUNT = 4
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("part", sweep(range(BATCH_COUNT), always=[0]))
 def test_nodes_converge_after_faults_stop(part: int) -> None:
     reports = [run("sim", seed) for seed in range(part, SEED_COUNT, BATCH_COUNT)]

@@ -11,6 +11,8 @@ import pytest
 from tests.ring.chaos import run
 from tests.tiers import sweep
 
+pytestmark = pytest.mark.end_to_end
+
 RUN_SECONDS = 40.0
 
 
@@ -24,6 +26,5 @@ def test_replies_and_key_placement_stay_correct_under_faults(seed: int) -> None:
     assert report.checked > 1000
 
 
-@pytest.mark.end_to_end
 def test_same_seed_gives_same_run() -> None:
     assert run(3, 15.0) == run(3, 15.0)

@@ -321,6 +321,7 @@ def test_random_schedules_pass_all_checks(seed):
     assert report.reads
 
 
+@pytest.mark.end_to_end
 def test_clock_set_back_delays_fsync_and_losses_are_attributed_to_power_failure():
     actions = (
         Action(1.0, "kill", "redis-2"),
@@ -393,6 +394,7 @@ def test_same_seed_reproduces_the_history():
     assert run_and_get_history() == run_and_get_history()
 
 
+@pytest.mark.end_to_end
 def test_leader_killed_after_promotion_remembers_the_new_master():
     with SentinelLab(seed=7, down_after_ms=1000, failover_timeout_ms=6000) as lab:
         ended = []
@@ -532,6 +534,7 @@ def test_unwritable_output_or_missing_program_prints_a_one_line_error(
     assert "that program was not found" in line
 
 
+@pytest.mark.end_to_end
 def test_run_writes_its_schedule_report_and_diagram(tmp_path, capsys):
     out = tmp_path / "out"
     short = Schedule(7, 8.0, Setup(down_after_ms=1000), (Action(1.0, "kill", "redis-1"),))

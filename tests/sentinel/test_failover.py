@@ -115,6 +115,7 @@ def test_complete_failover():
             assert deployment.describe(each)["config-epoch"] == "1"
 
 
+@pytest.mark.end_to_end
 def test_the_old_master_comes_back_as_a_replica():
     with Deployment(down_after_milliseconds=1000) as deployment:
         deployment.world.run_for(12)
@@ -291,6 +292,7 @@ def test_parallel_syncs_limits_concurrent_reconfiguration(parallel):
         assert peak == parallel
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("point", ["election", "promotion"])
 def test_simulate_failure_crashes_the_leader_after_election_or_promotion(point):
     with Deployment(down_after_milliseconds=2000, failover_timeout=10_000) as deployment:
@@ -359,6 +361,7 @@ def test_rebooted_master_that_answers_is_not_marked_down():
             assert "+sdown" not in deployment.log(each)
 
 
+@pytest.mark.end_to_end
 def test_several_masters_have_one_link_to_each_sentinel():
     with Deployment() as deployment:
         other = deployment.add_replica(6390)

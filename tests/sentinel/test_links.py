@@ -102,6 +102,7 @@ def test_a_failover_with_renamed_commands():
         assert len({deployment.master_address(each) for each in deployment.sentinels}) == 1
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("announce", ["yes", "no"])
 def test_failover_with_hostnames(announce):
     names = ("resolve-hostnames yes", f"announce-hostnames {announce}")

@@ -34,6 +34,7 @@ def judge(sheet, question, code):
     return sheet.judge(question, names[question])
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("student", sweep(range(STUDENT_COUNT), always=[0]))
 @pytest.mark.parametrize("name", sweep(CORRECT, always=["watch", "lease"]))
 def test_every_correct_technique_earns_full_points(name, student):
@@ -115,6 +116,7 @@ def test_a_blocked_thread_costs_one_question_and_needs_no_review():
     assert "waiting for 5 seconds in get(), line 7" in marks["races"].words
 
 
+@pytest.mark.end_to_end
 def test_global_locks_survive_a_second_check():
     sheet, names = sheet_of("7", 0), {}
     exec(cell_for(sheet, *CORRECT["global asyncio lock"]), names)

@@ -95,6 +95,7 @@ def submission_of(cells, prose=(), sheet="1"):
     return Submission(Path("x.ipynb"), tuple(cells), sheet, 1, "", "", tuple(prose))
 
 
+@pytest.mark.end_to_end
 def test_magics_and_missing_packages_do_not_cost_an_answer():
     cases = {
         f"v{n}": [case] if isinstance(case, str) else case for n, case in enumerate(MAGIC_CELLS)
@@ -157,6 +158,7 @@ def solve_once(monkeypatch):
     monkeypatch.setattr(Sheet, "solved", lambda _, name: solved(SHEET, name))
 
 
+@pytest.mark.end_to_end
 def test_duplicated_starter_and_answer_in_a_heading_still_earn_points(tmp_path):
     notebook = notebooks.for_student(find_sheet("2"), SHEET)
     answers = {notebooks.question_of(cell): cell for cell in notebook["cells"]}

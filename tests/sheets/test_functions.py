@@ -172,6 +172,7 @@ def test_host_rejects_client_method_names_as_requests():
         assert [each for each in requests if "error" not in host.handle(each)] == []
 
 
+@pytest.mark.end_to_end
 def test_a_failure_of_the_lab_is_not_blamed_on_the_function():
     def buggy_lab_call():
         raise RuntimeError("a bug in the trial")

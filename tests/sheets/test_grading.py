@@ -71,6 +71,7 @@ def test_failing_cell_costs_only_its_own_points(tmp_path):
         assert words in notes
 
 
+@pytest.mark.end_to_end
 def test_grading_survives_reordered_cells_and_lost_metadata(tmp_path):
     notebook = notebook_of(
         4711,

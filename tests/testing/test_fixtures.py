@@ -85,6 +85,7 @@ def test_traffic_continues_during_a_failover(application, failover):
 """
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     "world",
     [

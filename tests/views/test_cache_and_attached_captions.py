@@ -15,7 +15,7 @@ from tests.tiers import sweep
 from tests.views.caption_claims import false_claims
 from tests.views.sample_views import VIEW_FACTORIES, with_facts
 
-pytestmark = pytest.mark.node
+pytestmark = [pytest.mark.end_to_end, pytest.mark.node]
 
 ATTACHED_VIEWS = [kind for kind in VIEW_FACTORIES if ".attached." in kind.__module__]
 OPERATOR_LINES = [
@@ -38,7 +38,6 @@ def watch_for(seconds, view, captions):
     return caption
 
 
-@pytest.mark.end_to_end
 @pytest.mark.parametrize("seed", sweep(range(6), always=[0]))
 def test_on_call_under_random_commands(captions, seed):
     random = Random(seed)
@@ -51,7 +50,6 @@ def test_on_call_under_random_commands(captions, seed):
         assert len(seen) > 1
 
 
-@pytest.mark.end_to_end
 def test_on_call_until_it_is_won(captions):
     with SingleLab(seed=1) as lab:
         view = OnCallView(lab)

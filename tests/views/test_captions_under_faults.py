@@ -72,6 +72,7 @@ def open_lab(captions):
         yield make
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("downtime", [0, 1])
 def test_quick_restart_is_named_as_the_cause(open_lab, downtime):
     reader = open_lab("welcome")
@@ -81,6 +82,7 @@ def test_quick_restart_is_named_as_the_cause(open_lab, downtime):
     assert f"{lost} vanished when the master, redis-1, restarted" in caption
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("kind", ["welcome", "sentinel"])
 def test_cut_replicas_do_not_count_and_their_failover_gets_a_verdict(open_lab, kind):
     reader = open_lab(kind)
@@ -113,6 +115,7 @@ STUCK_LABS = [
 ]
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("kind", "options", "steps", "reason"), sweep(STUCK_LABS, always=STUCK_LABS[:2])
 )
@@ -125,6 +128,7 @@ def test_stuck_lab_says_why(open_lab, kind, options, steps, reason):
     assert not [each for each in reader.lab.events if each.kind in {"+switch-master", "elected"}]
 
 
+@pytest.mark.end_to_end
 def test_restart_button_frees_a_lab_without_a_quorum(open_lab):
     reader = open_lab("welcome")
     assert "is stuck" in reader.do(1, "kill sentinel-1", "kill sentinel-2", "kill redis-1", 4)
@@ -132,6 +136,7 @@ def test_restart_button_frees_a_lab_without_a_quorum(open_lab):
     assert "Acknowledged writes are gone" in reader.do(8)
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("kind", "seed"),
     sweep(product(["welcome", "sentinel", "cluster", "stack"], range(6)), always=[("sentinel", 0)]),
@@ -159,6 +164,7 @@ def test_after_random_faults_a_lab_recovers_or_says_that_it_is_stuck(open_lab, k
     assert is_down or "is stuck" not in caption
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(("masters", "verdict"), [("111", ""), ("123", "good")])
 def test_new_cluster_is_a_success_only_if_every_master_has_a_replica(open_lab, masters, verdict):
     reader = open_lab("cluster", ready=False)
@@ -188,6 +194,7 @@ def test_taking_over_at_the_first_frame_keeps_the_client():
         assert [each.is_running for each in lab.writers] == [True]
 
 
+@pytest.mark.end_to_end
 def test_manual_failover_says_whether_the_run_was_won(captions):
     with ReplicationLab(seed=1, config={"appendonly": "yes"}) as lab:
         reader = Reader(ManualFailoverView(ManualFailoverWatch(lab, rate=10)), captions)
@@ -221,6 +228,7 @@ def test_timeline_labels_keep_their_order_and_stay_at_their_times(width, start):
     assert all(each["from"] - 24 <= each["x"] <= each["to"] + 24 for each in labels)
 
 
+@pytest.mark.end_to_end
 def test_false_and_unknown_claims_are_detected(open_lab):
     reader = open_lab("welcome")
     reader.do("cut redis-1 redis-2", 0.5)

@@ -45,6 +45,7 @@ def test_every_event_and_menu_item_is_translated():
     assert [text for text in texts if text.isascii() or UNTRANSLATED_MARK in text] == []
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("kind", VIEWS)
 def test_every_menu_item_is_offered_applied_and_replayed(kind):
     with LABS[kind]() as lab:

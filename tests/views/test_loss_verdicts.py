@@ -16,7 +16,7 @@ from redislab.labs.core.lost_writes import describe_losses
 from tests.tiers import sweep
 from tests.views.caption_claims import false_claims
 
-pytestmark = pytest.mark.node
+pytestmark = [pytest.mark.end_to_end, pytest.mark.node]
 
 CLIENT = {"writers": 1, "write_rate": 8.0}
 LABS = {
@@ -61,7 +61,6 @@ def test_verdict_names_the_causes_that_chaos_testing_finds(captions, kind, reaso
     assert caption.endswith(f". {describe_losses(report.lost)}")
 
 
-@pytest.mark.end_to_end
 @pytest.mark.parametrize("kind", sweep(["sentinel", "stack"]))
 def test_both_blame_an_empty_restart_on_the_restarted_master(captions, kind):
     """Chaos testing requires an append-only file, so it reports this loss as a violation."""

@@ -48,8 +48,8 @@ VIEWS_WITH_NODE_BUTTONS = [
     for kind in VIEW_FACTORIES
     if issubclass(kind, ScenarioView) and not issubclass(kind, _SafeControlsView)
 ]
-# The number of random actions per view and seed.
-MOVE_COUNT = 40
+# The seed and the number of random actions of each run of a view.
+RUNS = [(1, 15), (1, 40), (2, 40)]
 
 
 @pytest.fixture(autouse=True)
@@ -85,10 +85,10 @@ def test_every_kind_of_view_with_a_caption_has_checks():
 
 @pytest.mark.end_to_end
 @pytest.mark.node
-@pytest.mark.parametrize("seed", sweep([1, 2], always=[1]))
+@pytest.mark.parametrize(("seed", "moves"), sweep(RUNS))
 @pytest.mark.parametrize("kind", VIEW_FACTORIES, ids=name_of)
-def test_random_controls(kind, seed, captions):
-    monkey = exercise(VIEW_FACTORIES[kind], seed, MOVE_COUNT, captions)
+def test_random_controls(kind, seed, moves, captions):
+    monkey = exercise(VIEW_FACTORIES[kind], seed, moves, captions)
     assert type(monkey.view) is kind
     assert monkey.has_caption == (monkey.view.recording.kind in KINDS_WITH_CAPTION)
 

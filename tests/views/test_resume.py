@@ -108,6 +108,7 @@ VIEW_FACTORIES = {
 }
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("name", VIEW_FACTORIES)
 def test_recording_can_be_resumed_at_any_frame(name):
     """The resumed view has the same state as the recording."""

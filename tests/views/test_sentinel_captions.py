@@ -100,6 +100,7 @@ def test_waiting_helps_only_if_the_caption_says_so(open_lab, priority, is_replac
     assert (reader.lab.master.name == "redis-2") == is_replaced
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("count", sweep([2, 3], always=[3]))
 def test_manual_failover_that_ends_with_several_masters_is_lost(captions, count):
     with ReplicationLab(seed=1, config={"appendonly": "yes"}) as lab:

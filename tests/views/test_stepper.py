@@ -90,6 +90,7 @@ def test_prompt_acts_on_the_cache_and_the_view_stays_usable(line, caption):
         assert shown(view)["caption"] == "The reader misses the cache."
 
 
+@pytest.mark.end_to_end
 def test_take_over_and_fork_continue_from_the_chosen_step():
     with stepped(RACE) as view, closing(resume_recording(view.recording.to_json(), 3)) as resumed:
         assert resumed.recording.frames == view.recording.frames[:4]

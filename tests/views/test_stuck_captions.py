@@ -29,6 +29,7 @@ def test_replica_with_old_data_is_not_expected_to_take_over(captions, factor):
         assert lab.snapshot().ok == (not factor)
 
 
+@pytest.mark.end_to_end
 def test_replica_that_must_not_fail_over_is_named(captions):
     with ClusterLab(seed=7, node_timeout_ms=1000) as lab:
         reader = Reader(lab.view(), captions)
@@ -37,6 +38,7 @@ def test_replica_that_must_not_fail_over_is_named(captions):
         assert not lab.snapshot().ok
 
 
+@pytest.mark.end_to_end
 def test_master_of_a_separate_cluster_is_no_successor(captions):
     with ClusterLab(seed=7, node_timeout_ms=1000, ready=False) as lab:
         reader = Reader(lab.view(), captions)
@@ -114,6 +116,7 @@ def test_debrief_counts_the_answers_and_names_a_closed_site():
     ]
 
 
+@pytest.mark.end_to_end
 def test_refusal_says_where_a_hidden_button_is():
     with StackLab(seed=1, shards=1) as lab:
         view = lab.view()

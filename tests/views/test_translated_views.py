@@ -20,7 +20,7 @@ FACTORIES = {kind.__name__: make for kind, make in VIEW_FACTORIES.items()}
 REAL_TIME_VIEWS = [name for name in FACTORIES if name.startswith("Attached")]
 SIMULATED_VIEWS = [name for name in FACTORIES if name not in REAL_TIME_VIEWS]
 FEW_MOVES, MANY_MOVES = 3, 40  # numbers of random actions
-# Even a few actions on these take too long for the unit tier.
+# Even a few actions on these take too long for CI.
 SLOW_VIEWS = {
     *("OnCallView", "IncidentView", "ClusterView", "SentinelView", "FailoverView"),
     *("StackView", "ProxyView", "PartitionView", "BacklogView"),
@@ -82,6 +82,7 @@ def course(name, moves, language):
     }
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(("name", "moves"), sweep(SHORT_RUNS + LONG_RUNS, always=SHORT_RUNS))
 def test_lab_takes_the_same_course_in_chinese(name, moves):
     assert course(name, moves, "zh") == course(name, moves, "en")

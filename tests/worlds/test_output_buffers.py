@@ -35,6 +35,7 @@ def output_bytes(client):
     return [int(each["omem"]) for each in client.client_list("pubsub")]
 
 
+@pytest.mark.end_to_end
 def test_a_silent_subscriber_uses_memory_until_it_reads(lab):
     client, subscriber = lab.client(), subscribe(lab)
     before = client.info()["used_memory"]

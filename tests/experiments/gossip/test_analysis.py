@@ -45,6 +45,7 @@ def test_traffic_stays_within_its_theoretical_bounds(nodes, timeout):
     assert untrusting.believed == 0
 
 
+@pytest.mark.end_to_end
 def test_trusting_gossip_saves_more_pings_in_larger_clusters():
     saved = {
         nodes: analysis.traffic(nodes, trust_gossip=False).pings / analysis.traffic(nodes).pings

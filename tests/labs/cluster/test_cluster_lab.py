@@ -116,6 +116,7 @@ def test_slot_client_reloads_its_slot_map_after_five_moved_redirects():
         assert (client.redirects.moved, client.redirects.refreshed) == (5, 2)
 
 
+@pytest.mark.end_to_end
 def test_nodes_can_be_added_and_removed():
     with ClusterLab(node_timeout_ms=1000, seed=2) as lab:
         lab.client().set("city", "Paris")
@@ -138,6 +139,7 @@ def test_nodes_can_be_added_and_removed():
             lab.client(first="redis-1")
 
 
+@pytest.mark.end_to_end
 def test_cluster_scenario_replays_identically():
     with ClusterLab(node_timeout_ms=1000, seed=3) as lab:
         lab.writer(rate=20)
@@ -253,6 +255,7 @@ def test_a_shard_channel_follows_its_slot_without_a_thread():
         assert set(threading.enumerate()) <= threads
 
 
+@pytest.mark.end_to_end
 def test_rebalance_fills_and_empties_a_master_by_weight():
     config = {"cluster-allow-replica-migration": "no"}
     with ClusterLab(replicas=0, config=config) as lab:

@@ -15,6 +15,12 @@ def lab():
         yield lab
 
 
+@pytest.fixture(scope="module")
+def unchanged_lab():
+    with ClusterLab() as lab:
+        yield lab
+
+
 @pytest.mark.parametrize(
     ("method", "arguments", "advice"),
     [
@@ -33,7 +39,8 @@ def lab():
         ("add_replica", ("redis-4",), "name its master, redis-1"),
     ],
 )
-def test_a_wrong_argument_changes_nothing(lab, method, arguments, advice):
+def test_a_wrong_argument_changes_nothing(unchanged_lab, method, arguments, advice):
+    lab = unchanged_lab
     with pytest.raises((ValueError, TypeError), match=advice):
         getattr(lab, method)(*arguments)
     assert len(lab.nodes) == 6
@@ -105,6 +112,7 @@ def test_a_scenario_replays_every_change(lab):
         assert replayed.topology().slot_ranges() == lab.topology().slot_ranges()
 
 
+@pytest.mark.end_to_end
 def test_replay_tolerates_an_action_that_was_recorded_as_refused(lab):
     lab.run_for(1)
     refused = Action(lab.now, "reshard", "redis-4", options={"slots": 1}, refused="only masters")

@@ -85,6 +85,7 @@ def test_a_password_reaches_the_nodes_and_migrate():
         assert "1 keys | 5463 slots" in lab.cli("--cluster info redis-1", password="s e")
 
 
+@pytest.mark.end_to_end
 def test_create_gives_each_master_a_replica_and_del_node_reassigns_orphans():
     with ClusterLab(ready=False) as lab:
         lab.cli(f"--cluster create {' '.join(lab.nodes)} --cluster-replicas 1 --cluster-yes")
@@ -122,6 +123,7 @@ def test_a_frozen_node_times_out(lab):
     assert "127.0.0.1:6381: Connection timed out" in lab.cli("--cluster info redis-1")
 
 
+@pytest.mark.end_to_end
 def test_ctrl_c_leaves_a_slot_open_and_a_replay_does_the_same(lab):
     prompt = CliSessions.of(lab)
     entry = prompt.send("redis-1", f"{RESHARD} 100 --cluster-yes")

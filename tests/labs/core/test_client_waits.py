@@ -290,6 +290,7 @@ def test_sequential_use_from_another_thread_only_warns(lab):
         assert (client.incr("n"), pool.submit(client.incr, "n").result()) == (1, 2)
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("make", [SingleLab, ClusterLab])
 def test_thread_based_helpers_suggest_the_live_world(make):
     with make() as lab:

@@ -99,6 +99,7 @@ def test_every_host_is_on_one_side(sides, between, expected):
     assert partition_sides(HOSTS, sides, between) == expected
 
 
+@pytest.mark.end_to_end
 def test_sentinel_minority_cannot_fail_over():
     quick = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
     with SentinelLab(seed=7, **quick) as lab:

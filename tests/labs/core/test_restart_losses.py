@@ -42,6 +42,7 @@ def test_master_that_restarts_before_a_failover_loses_its_writes(world):
         assert causes == [("process crash", "redis-1")] * len(writer.acknowledged)
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("persists", sweep([False, True], always=[False]))
 def test_cluster_master_that_restarts_loses_what_it_had_not_saved(persists):
     with ClusterLab(replicas=0, config={"appendonly": "yes" if persists else "no"}) as lab:

@@ -195,6 +195,7 @@ def test_a_slow_restart_answers_loading_and_keeps_exactly_the_data(appendonly):
         assert sum(map(len, lab.files().values())) < 1000
 
 
+@pytest.mark.end_to_end
 def test_resharding_redirects_and_finishes_after_a_failover_of_its_target():
     with ClusterLab(node_timeout_ms=1000) as lab:
         lab.client().mset({"{a}1": 1, "{a}2": 2})

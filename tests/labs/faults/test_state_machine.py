@@ -18,6 +18,8 @@ from redislab.labs.scenarios.scenario import Scenario
 from redislab.worlds.proxies import CLIENT_OPTIONS
 from tests.tiers import sweep
 
+pytestmark = pytest.mark.end_to_end
+
 STEPS = 14
 ALWAYS = [*product(TOPOLOGIES, [0]), *product(["single"], [1, 8, 19])]
 USER = "user"

@@ -20,6 +20,7 @@ WORLDS = [
 ]
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("where", WORLDS)
 def test_adding_and_removing_shards_remaps_keys_as_the_lab_predicts(where):
     with RingLab(seed=7, hash="md5", proxies=2, **where) as lab:

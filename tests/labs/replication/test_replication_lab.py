@@ -134,6 +134,7 @@ def test_write_acknowledged_before_a_kill_reaches_the_replica():
             assert until(lambda r=reader, key=last: r.exists(key), f"{last} is lost") == 1
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("writes", "replicas", "expected"),
     [(0.2, 1, 1 / 0.8), (0.2, 2, 2 / 0.8), (0.5, 4, 1 / 0.5)],

@@ -88,6 +88,7 @@ def test_replay_without_polls_is_byte_identical():
             assert replayed.journal.to_json() == lab.journal.to_json()
 
 
+@pytest.mark.end_to_end
 def test_fork_shares_the_past_and_then_diverges(recorded_lab):
     kill = next(event for event in recorded_lab.events if event.kind == "kill")
     with recorded_lab.fork(kill.time + 0.2) as other:
@@ -102,6 +103,7 @@ def test_fork_shares_the_past_and_then_diverges(recorded_lab):
     assert [shard.name for shard in recorded_lab.shards] == ["redis-2", "redis-3", "redis-4"]
 
 
+@pytest.mark.end_to_end
 def test_generated_code_reproduces_the_events(recorded_lab):
     scope = {}
     text = recorded_lab.scenario().code()

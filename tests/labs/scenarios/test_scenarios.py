@@ -109,6 +109,7 @@ def test_generated_code_reproduces_the_events(recorded_lab):
         assert same == done
 
 
+@pytest.mark.end_to_end
 def test_from_scenario_replays_up_to_the_given_time():
     text = json.dumps({"version": 1, "seed": 3, "setup": FAST_FAILOVER, "actions": [
         {"at": 12, "do": "pause", "a": "redis-1"},
@@ -182,6 +183,7 @@ def test_invalid_scenario_is_rejected_with_a_one_line_message(text, message):
     assert len(str(refusal.value)) < 400
 
 
+@pytest.mark.end_to_end
 def test_unserializable_argument_is_reported_by_name():
     with SentinelLab(make_node=None, **FAST_FAILOVER) as lab:
         assert lab.scenario().setup == {"make_node": None, **FAST_FAILOVER}
@@ -198,6 +200,7 @@ def test_unserializable_argument_is_reported_by_name():
         assert len(view.recording.frames) > 2
 
 
+@pytest.mark.end_to_end
 def test_scheduled_actions_are_replayed_at_their_time():
     with SentinelLab(seed=2, **FAST_FAILOVER) as lab:
         lab.after(1.5, lambda: lab.kill("redis-1"))
@@ -211,6 +214,7 @@ def test_scheduled_actions_are_replayed_at_their_time():
             assert replayed.events == lab.events
 
 
+@pytest.mark.end_to_end
 def test_scheduled_writers_replay_byte_identically():
     with SentinelLab(seed=2, **FAST_FAILOVER) as lab:
         lab.after(0.1, lab.writer)
@@ -223,6 +227,7 @@ def test_scheduled_writers_replay_byte_identically():
             assert replayed.journal.to_json() == lab.journal.to_json()
 
 
+@pytest.mark.end_to_end
 def test_action_during_a_poll_is_recorded_after_the_poll():
     with SentinelLab(seed=2, **FAST_FAILOVER) as lab:
         lab.after(0.0002, lab.kill, "redis-1")

@@ -126,6 +126,7 @@ def test_lab_settles_after_the_old_master_restarts():
         assert json.loads(json.dumps(now.to_dict()))["sentinels"][0]["up"] is True
 
 
+@pytest.mark.end_to_end
 def test_sentinel_state_survives_a_power_failure():
     with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         lab.kill("redis-1")
@@ -144,6 +145,7 @@ def test_sentinel_state_survives_a_power_failure():
         assert {each.others for each in now.sentinels} == {2}
 
 
+@pytest.mark.end_to_end
 def test_sentinel_status_shows_sdown_and_leader_votes():
     with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         lab.cut("sentinel-1", "redis-1")

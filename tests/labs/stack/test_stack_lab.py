@@ -22,6 +22,7 @@ def outages(load, since, min_seconds=0.5):
     return found
 
 
+@pytest.mark.end_to_end
 def test_proxy_switches_to_a_new_master_without_dropping_clients():
     with StackLab(seed=3, **FAST_STACK_OPTIONS) as lab:
         key = next(key for key in KEYS if lab.shard_of(key) == "shard-1")

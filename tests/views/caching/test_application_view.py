@@ -66,6 +66,7 @@ def test_every_class_that_an_application_accepts_is_tested():
     assert labs - bases == {*LABS, *ATTACHED_LABS.values()}
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     "kind", [pytest.param(each, marks=_REAL_ONLY if each is BusLab else ()) for each in LABS]
 )
@@ -115,6 +116,7 @@ def test_each_caption_agrees_with_the_charts_of_its_frame():
     assert not [each["caption"] for each in states if re.search(r"\d", each["caption"])]
 
 
+@pytest.mark.end_to_end
 def test_the_counters_agree_with_the_report_and_with_redis():
     with SingleLab(seed=1) as lab:
         view = start(lab, warm=False)
@@ -152,6 +154,7 @@ def test_a_caption_says_what_was_just_done(step, words):
         assert words not in last(view)["caption"]
 
 
+@pytest.mark.end_to_end
 def test_captions_follow_an_overload():
     with SingleLab(seed=1) as lab:
         view = start(lab, "cache-aside", "no cache")
@@ -175,6 +178,7 @@ def test_captions_follow_an_overload():
         assert "The cache answers" in fallback_html(view.recording)
 
 
+@pytest.mark.end_to_end
 def test_a_recording_resumes_exactly_with_its_buttons():
     with SingleLab(seed=2) as lab:
         view = start(lab, "cache-aside", "no cache", workload=replace(SMALL, writes=0.1))

@@ -67,6 +67,7 @@ def test_counter_that_was_reset_counts_from_zero():
     assert [counter_increase(5, now) for now in (7, 5, 3)] == [2, 0, 3]
 
 
+@pytest.mark.end_to_end
 def test_occasional_stale_reads_are_one_caption_that_a_flush_ends():
     watch = opening_lab(42).watch
     with watch.lab:
@@ -77,6 +78,7 @@ def test_occasional_stale_reads_are_one_caption_that_a_flush_ends():
     assert [each for each, _ in groupby(is_stale)] == [False, True, False]
 
 
+@pytest.mark.end_to_end
 def test_an_expiry_is_not_announced_again_when_its_queue_shrinks():
     watch = opening_view(7).watch
     with watch.lab:
@@ -89,6 +91,7 @@ def test_an_expiry_is_not_announced_again_when_its_queue_shrinks():
     assert len(announcements) == len(set(announcements)) > 1
 
 
+@pytest.mark.end_to_end
 def test_a_stampedes_caption_follows_its_queue():
     watch = opening_view(1).watch
     with watch.lab:
@@ -104,6 +107,7 @@ def test_a_stampedes_caption_follows_its_queue():
     assert ["pile up" in each["caption"] for each in states] == is_growing
 
 
+@pytest.mark.end_to_end
 def test_a_change_of_the_caches_says_how_many_keys_it_affects():
     watch = ShardedWatch.create(nodes=4, rate=5)
 

@@ -37,6 +37,7 @@ def test_frozen_holder_damages_the_counter_unless_it_is_fenced(view, fencing, is
     assert state["refused"] == (not is_damaged)
 
 
+@pytest.mark.end_to_end
 def test_lost_update_says_in_which_direction_the_counter_had_moved(view):
     for _ in range(3):
         view.watch.freeze_holder()
@@ -72,6 +73,7 @@ def test_workers_continue_after_a_command_at_the_prompt_breaks_the_key(view):
     assert state_of(view)["acknowledged"] > before
 
 
+@pytest.mark.end_to_end
 def test_resumed_recording_continues_exactly_like_the_original(view):
     watch = view.watch
     watch.freeze_holder()

@@ -41,6 +41,7 @@ def recording():
         return run_failover(lab).recording
 
 
+@pytest.mark.end_to_end
 def test_failover_keeps_every_vote_and_thins_the_writes(recording):
     rows = rows_of(recording.meta)
     labels = [row.label for row in rows]
@@ -61,6 +62,7 @@ def test_every_prompt_reply_follows_a_request(recording):
     assert all((row.time, row.source) in requests for row in replies)
 
 
+@pytest.mark.end_to_end
 def test_resumed_lab_has_the_decisive_messages_of_its_past(recording):
     def decisive(meta):
         return sorted(row for row in rows_of(meta) if row.label)

@@ -195,6 +195,7 @@ def test_replication_lag_causes_the_predicted_share_of_stale_reads(world):
     assert waited.writes > 0
 
 
+@pytest.mark.end_to_end
 def test_meter_keeps_its_runs_and_shows_the_expected_share():
     with ReplicationLab("sim", replicas=1, seed=4) as lab:
         meter = StaleReadMeter(lab, seconds=1.0)

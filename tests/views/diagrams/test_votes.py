@@ -51,6 +51,7 @@ def test_election_is_shown_in_chronological_order():
     assert len(set(lines)) == len(lines)
 
 
+@pytest.mark.end_to_end
 def test_split_vote_gives_each_sentinel_one_vote_and_starts_a_second_epoch():
     lines, events = run_election(one_way=0.15, seconds=20.0)
     ballots = [text.split()[1:] for _, _, text in lines if text.startswith("+vote-for-leader")]

@@ -15,6 +15,7 @@ def state_of(view):
     return view.recording.frames[-1].state
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(("policy", "dips"), [("allkeys-lru", True), ("allkeys-lfu", False)])
 def test_scan_ruins_the_hit_rate_only_under_lru(policy, dips):
     with closing(EvictionView(seed=1)) as view:

@@ -15,6 +15,8 @@ from redislab.views.resume import resume_recording
 from redislab.worlds.base import OBSERVER
 from tests.waiting import until
 
+pytestmark = pytest.mark.end_to_end
+
 needs_browser = pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
 
 
@@ -45,7 +47,6 @@ def assert_verdict_matches_data(view):
     return lost
 
 
-@pytest.mark.end_to_end
 def test_crash_tells_its_story_in_order(crash):
     old, new = crash.frames[0].state["master"], crash.frames[-1].state["master"]
     [kill] = crash.events
@@ -59,7 +60,6 @@ def test_crash_tells_its_story_in_order(crash):
     assert all(html.escape(words) in fallback_html(crash) for words in captions_of(crash))
 
 
-@pytest.mark.end_to_end
 def test_partition_tells_its_story_in_order(partition):
     expected = [
         "is the master", "is cut off", "elect a leader", "promotes a replica",
@@ -68,13 +68,11 @@ def test_partition_tells_its_story_in_order(partition):
     assert all(part in words for part, words in zip(expected, captions_of(partition), strict=True))
 
 
-@pytest.mark.end_to_end
 def test_verdicts_match_the_data(crash, partition):
     assert assert_verdict_matches_data(resume_recording(crash)) == 0
     assert assert_verdict_matches_data(resume_recording(partition)) > 300
 
 
-@pytest.mark.end_to_end
 def test_live_second_act_starts_over_heals_itself_and_loses_writes(crash):
     view = resume_recording(crash)
     view.take({"type": "press", "control": CUT_BUTTON_LABEL})
@@ -91,7 +89,6 @@ def test_live_second_act_starts_over_heals_itself_and_loses_writes(crash):
     assert assert_verdict_matches_data(view) > 300
 
 
-@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("host", "words"), [("client", "the client is cut off"), ("sentinel-1", "A client writes")]
 )
@@ -102,7 +99,6 @@ def test_a_later_cut_does_not_bring_back_the_failovers_caption(partition, host, 
     assert words in view.recording.frames[-1].state["words"]
 
 
-@pytest.mark.end_to_end
 def test_demotion_is_narrated_before_the_client_has_found_the_new_master(partition):
     waiting = [each.time for each in partition.frames if "Watch its keys" in each.state["words"]]
     view = resume_recording(partition)

@@ -65,6 +65,7 @@ def won():
         yield view
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("name", sweep(list(incidents()), always=["readonly"]))
 def test_only_the_debrief_tells_the_story(name):
     with closing(IncidentView(name, seed=0)) as view:
@@ -113,6 +114,7 @@ def test_check_waits_for_the_alert_and_reading_takes_no_time(view):
     assert view.recorder.last.state["left"] == TIME_LIMIT_SECONDS
 
 
+@pytest.mark.end_to_end
 def test_frames_show_the_drill_while_the_clock_stands_still(won):
     states = [each.state for each in won.recording.frames if each.state["phase"] == "checking"]
     assert len(states) >= 5
@@ -121,6 +123,7 @@ def test_frames_show_the_drill_while_the_clock_stands_still(won):
     assert won.recording.meta["debrief"]["outcome"] == "resolved"
 
 
+@pytest.mark.end_to_end
 def test_a_link_after_the_end_opens_the_same_debrief(won):
     with closing(resume_link(link_offer(won.recording)["fragment"])) as linked:
         assert linked.recording.meta["debrief"] == won.recording.meta["debrief"]
@@ -181,11 +184,13 @@ def test_a_game_that_is_passed_in_stays_open():
         assert (game.lab.closed, game.listeners) == (False, [])
 
 
+@pytest.mark.end_to_end
 def test_the_fallback_has_the_verdict_and_the_nodes(won):
     text = fallback_html(Recording.from_json(won.recording.to_json()))
     assert all(each in text for each in ("passed the drills", "Passed: ", "redis-6380", "<svg"))
 
 
+@pytest.mark.end_to_end
 def test_the_fallback_lists_the_changes(won):
     text = fallback_html(won.recording)
     assert all(each in text for each in ("without judging them", "reconnect-on-readonly is"))
@@ -198,6 +203,7 @@ def test_the_page_lists_the_changes(won, show):
     assert "without judging them" in text
 
 
+@pytest.mark.end_to_end
 def test_playback_pauses_when_time_is_up(view):
     view.game.paged_at -= TIME_LIMIT_SECONDS - 1
     view.play(60)

@@ -111,6 +111,7 @@ def test_silence_lasts_until_the_next_acknowledged_write():
     assert longest_outage([], 9.0) == (9.0, 9.0)
 
 
+@pytest.mark.end_to_end
 def test_promoting_by_offset_loses_nothing_but_promoting_by_link_state_loses_writes(played):
     careful, hasty, info = played["careful"], played["hasty"], played["info"]
     by_link = {seen["link"]: seen for seen in info.values()}
@@ -129,6 +130,7 @@ def test_promoting_by_offset_loses_nothing_but_promoting_by_link_state_loses_wri
     assert [row[-1] for row in played["table"].rows] == [0, len(hasty.lost)]
 
 
+@pytest.mark.end_to_end
 def test_view_shows_offsets_from_the_last_look_and_final_counts(played):
     recording = played["view"]
     states = [frame.state for frame in recording.frames]
@@ -183,6 +185,7 @@ def test_invalid_steps_are_rejected():
         assert [step.what for step in watch.incident.steps] == []
 
 
+@pytest.mark.end_to_end
 def test_buttons_advance_simulated_time_by_the_readers_thinking_time():
     reader_time = [100.0]
     with ReplicationLab("sim", replicas=2, seed=7, config=AOF_CONFIG) as lab:
@@ -259,6 +262,7 @@ def test_failover_typed_at_the_prompt_is_recorded_and_replayed():
         assert run.downtime == pytest.approx(4.0, abs=0.3)
 
 
+@pytest.mark.end_to_end
 def test_drill_typed_at_the_prompt_gets_full_marks():
     numbers = {"allowed": 30, "rate": 20, "_seed": 5}
     drill = failover_drill_question.stage(numbers)
@@ -279,6 +283,7 @@ def test_time_that_the_player_ran_is_not_charged_again():
         assert lab.now - before == pytest.approx(3, abs=0.1)
 
 
+@pytest.mark.end_to_end
 def test_primary_button_takes_over_a_recording_at_its_start(played):
     recording = played["view"]
     view = resume_recording(recording, recording.frames[2].time)

@@ -72,17 +72,20 @@ def test_the_hit_rate_leaves_out_requests_that_the_load_balancer_refused(game):
     assert game.recording.frames[-1].state["hit_rate"] is None
 
 
+@pytest.mark.end_to_end
 def test_the_dashboard_never_shows_the_lost_keys_after_the_restart(game):
     back_at = game.watch.site.cache_back_at
     counts = [each.state["keys"] or 0 for each in game.recording.frames if each.time >= back_at]
     assert 0 < max(counts) < 30
 
 
+@pytest.mark.end_to_end
 def test_redis_is_another_name_for_the_cache(game):
     enter(game, "restart redis")
     assert [str(change) for change in game.watch.site.changes] == ["restart cache"]
 
 
+@pytest.mark.end_to_end
 def test_bad_commands_name_the_cause_and_change_nothing(game):
     for line, message in {
         "GET a": "unknown command",
@@ -98,6 +101,7 @@ def test_bad_commands_name_the_cause_and_change_nothing(game):
     assert game.watch.site.changes == []
 
 
+@pytest.mark.end_to_end
 def test_every_setting_is_in_the_help_and_has_an_explanation(game):
     for name in game.watch.site.settings:
         assert f"set {name} N" in enter(game, "help")["reply"]
@@ -193,6 +197,7 @@ def test_only_changes_whose_keys_are_still_cached_get_credit(game, script, expec
     assert cures(game) == expected
 
 
+@pytest.mark.end_to_end
 def test_no_caption_praises_a_part_that_is_down(game):
     captions = [frame.state["caption"] for frame in game.recording.frames]
     during_outage = [each for each in captions if "is down" in each]
@@ -214,6 +219,7 @@ def play(game, *steps):
             game.watch.site.run_until_recovered(step)
 
 
+@pytest.mark.end_to_end
 def test_the_debrief_lists_what_changed_redis_at_its_prompt(game):
     play(game, "DBSIZE", "KEYS *", "CONFIG GET port", "NONSENSE", "FLUSHALL", "SET a 1", "SHUTDOWN")
     game.watch.give_up()

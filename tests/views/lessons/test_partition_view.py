@@ -65,6 +65,7 @@ def test_expected_outcome_follows_from_the_sides(a, b, rules, expected):
 # -- the lab ---------------------------------------------------------------------------------------
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("world", WORLDS)
 def test_expected_outcome_matches_the_lab_for_a_minority_master(world):
     with SentinelLab(world=world, seed=7, **FAST_FAILOVER) as lab:
@@ -154,6 +155,7 @@ def test_invalid_moves_are_rejected_with_a_reason():
         assert watch.rounds[-1].lost == []
 
 
+@pytest.mark.end_to_end
 def test_controls_assign_sides_and_require_answers_before_the_cut():
     with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         view = PartitionView(lab)

@@ -12,6 +12,7 @@ import pytest
 from redislab import ClusterLab, SentinelLab
 
 pytestmark = [
+    pytest.mark.end_to_end,
     pytest.mark.node,
     pytest.mark.skipif(shutil.which("node") is None, reason="there is no node"),
 ]

@@ -74,6 +74,7 @@ def test_main_button_starts_a_resharding_when_nothing_moves_and_frames_keep_its_
     assert (first, last) == ("Start resharding", "Stop resharding")
 
 
+@pytest.mark.end_to_end
 def test_recording_resumes_in_the_middle_of_a_resharding(view):
     assert press(view, "give it 1,000 slots") == []
     view.watch.run_for(0.5)
@@ -85,6 +86,7 @@ def test_recording_resumes_in_the_middle_of_a_resharding(view):
         assert 0 < moved <= resumed.lab.resharding.moved <= moved + 1  # its own frame takes time
 
 
+@pytest.mark.end_to_end
 def test_link_opens_with_the_same_slot_left_open(view):
     assert press(view, "give it 1,000 slots") == []
     view.watch.run_for(0.25)
@@ -103,6 +105,7 @@ def test_stop_button_also_interrupts_a_typed_reshard(view):
     assert view.panel[STEP_BUTTON].label == "Fix the open slot"
 
 
+@pytest.mark.end_to_end
 @pytest.mark.node
 @pytest.mark.parametrize("victim", sweep([None, "redis-1", "redis-4"], always=[None, "redis-1"]))
 def test_captions_are_true_through_an_interruption(view, victim):
@@ -128,6 +131,7 @@ def test_captions_are_true_through_an_interruption(view, victim):
         assert "redis-4 has received 150 slots" in reader.check_caption()
 
 
+@pytest.mark.end_to_end
 def test_buttons_say_why_redis_cli_would_refuse_and_start_no_server(view):
     view.watch.start_reshard("redis-4", 60)
     view.watch.run_for(0.25)
@@ -140,6 +144,7 @@ def test_buttons_say_why_redis_cli_would_refuse_and_start_no_server(view):
     assert len(view.lab.nodes) == 4
 
 
+@pytest.mark.end_to_end
 def test_server_can_be_added_after_a_replica_has_replaced_a_dead_master():
     with ClusterLab(node_timeout_ms=1000) as lab:
         view = lab.view()
@@ -149,6 +154,7 @@ def test_server_can_be_added_after_a_replica_has_replaced_a_dead_master():
         assert "127.0.0.1:6380" in lab.cli("CLUSTER NODES", "redis-7")
 
 
+@pytest.mark.end_to_end
 @pytest.mark.node
 def test_server_outside_the_cluster_hides_neither_a_resharding_nor_lost_writes(view):
     view.lab.start_node()

@@ -52,6 +52,7 @@ def test_slot_map_follows_failover_and_resharding(run):
     assert node_state(frames[-1], "redis-2")["slots"] == 5462 + 300
 
 
+@pytest.mark.end_to_end
 def test_dead_node_is_marked_failed_by_all_peers(run):
     seen = [node_state(frame, "redis-1") for frame in run["recording"].frames]
     assert any(len(each["failed_by"]) == 5 for each in seen)
@@ -59,12 +60,14 @@ def test_dead_node_is_marked_failed_by_all_peers(run):
     assert seen[0]["failed_by"] == ()
 
 
+@pytest.mark.end_to_end
 def test_client_slot_map_becomes_stale(run):
     state = run["recording"].frames[-1].state
     assert state["client"]["table"] != state["shares"]
     assert state["client"]["lost"] == len(run["lost"]) == 0
 
 
+@pytest.mark.end_to_end
 def test_fallback_lists_the_nodes(run):
     text = fallback_html(run["recording"])
     assert "redis-4" in text
@@ -139,6 +142,7 @@ def test_resharding_is_logged_and_a_failover_is_not_mistaken_for_it(run):
         assert sorted(changes(resumed.recording, "resharded")) == expected
 
 
+@pytest.mark.end_to_end
 def test_slot_that_one_frame_misses_still_counts_as_resharded(run):
     first = run["recording"].frames[0].state
     rest = [[1, 5460, "redis-1"], *first["shares"][1:]]
@@ -148,6 +152,7 @@ def test_slot_that_one_frame_misses_still_counts_as_resharded(run):
     assert [(each.kind, each.detail) for each in events] == [("resharded", "1 slot from redis-1")]
 
 
+@pytest.mark.end_to_end
 def test_each_node_suspects_the_master_when_its_timer_runs_out(run):
     frames = run["recording"].frames
     assert frames[0].state["timers"] == {}
@@ -274,6 +279,7 @@ def test_nodes_keep_their_positions_through_a_failover(show):
     assert after == before
 
 
+@pytest.mark.end_to_end
 @needs_chromium
 def test_caption_ends_with_the_counts_of_the_run(show, run):
     client = run["recording"].frames[-1].state["client"]

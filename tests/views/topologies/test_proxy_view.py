@@ -60,6 +60,7 @@ def test_request_rates_add_up_and_shift_while_a_shard_is_ejected(run):
     assert find_by_name(after["shards"], "redis-2")["rate"] > 20
 
 
+@pytest.mark.end_to_end
 def test_client_outcomes_are_counted_exactly_once(run):
     recording, errors, answered, cut = run
     last = recording.frames[-1].state
@@ -117,6 +118,7 @@ def test_buttons_control_nodes_links_and_a_client():
         assert view.recording.frames[-1].state == state
 
 
+@pytest.mark.end_to_end
 def test_recording_is_small_and_self_contained(run):
     recording, errors, answered, _ = run
     restored = Recording.from_json(recording.to_json())
@@ -132,6 +134,7 @@ def messages_of(recording):
     return [Row(*row) for rows in pages for row in rows]
 
 
+@pytest.mark.end_to_end
 def test_each_drawn_request_travels_to_its_keys_shard_and_back():
     with RingLab(seed=3, hash="md5") as lab:
         view = lab.view()
@@ -151,6 +154,7 @@ def test_each_drawn_request_travels_to_its_keys_shard_and_back():
             ]
 
 
+@pytest.mark.end_to_end
 def test_a_dead_shard_refuses_the_request_that_tests_it(run):
     rows = messages_of(run[0])
     refused = [row for row in rows if row.fate == "refused"]
@@ -254,6 +258,7 @@ def miss_rate(recording, since, until):
     return sum(each[3] for each in found) / sum(each[1] for each in found)
 
 
+@pytest.mark.end_to_end
 def test_hit_rate_drops_when_shards_change_and_then_recovers(resized_run):
     recording, added, removed = resized_run
     assert miss_rate(recording, added - 1, added - 0.25) == 0

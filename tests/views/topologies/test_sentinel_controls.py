@@ -167,6 +167,7 @@ def test_exported_scenario_is_imported_with_identical_frames(played_view):
         assert view.recording.meta["writes"] == played_view.recording.meta["writes"]
 
 
+@pytest.mark.end_to_end
 def test_scenario_without_look_actions_still_gets_frames():
     text = json.dumps({"version": 1, "seed": 3, "seconds": 12, "setup": FAST_FAILOVER, "actions": [
         {"at": 4, "do": "write", "rate": 5}, {"at": 5, "do": "kill", "a": "redis-1"}]})  # fmt: skip

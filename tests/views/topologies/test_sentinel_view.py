@@ -85,6 +85,7 @@ def test_view_shows_both_sides_of_a_split_brain(split_brain):
     ] * 2
 
 
+@pytest.mark.end_to_end
 def test_lost_writes_are_shown_only_after_find_lost(split_brain):
     writer, lost, before = split_brain["writer"], split_brain["lost"], split_brain["before"]
     after = split_brain["view"].frames[-1].state["writes"]
@@ -149,6 +150,7 @@ def test_view_reflects_faults_applied_to_sentinels_and_servers(world):
     assert view.controls() == []
 
 
+@pytest.mark.end_to_end
 def test_buttons_perform_their_actions_and_report_errors():
     with SentinelLab(seed=7, replicas=1, **FAST_FAILOVER) as lab:
         view = lab.view()
@@ -184,6 +186,7 @@ def test_buttons_perform_their_actions_and_report_errors():
     assert next(each for each in state["nodes"] if each["name"] == "redis-2")["state"] == "running"
 
 
+@pytest.mark.end_to_end
 def test_failover_diagram_matches_its_table_and_traces_a_run(split_brain):
     bare = failover().recording
     assert {tuple(edge) for edge in bare.meta["edges"]} == DRAWN_EDGES
@@ -221,6 +224,7 @@ def test_timed_out_failover_still_completes():
     assert {(step.before, step.answer, step.state) for step in walk} <= FAILOVER_EDGES
 
 
+@pytest.mark.end_to_end
 def test_fallback_has_tables(split_brain):
     page = fallback_html(split_brain["view"])
     assert f"{len(split_brain['lost'])} found lost" in page

@@ -10,6 +10,8 @@ from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.core.static_html import page_html
 from tests.views.topologies.test_proxy_view import OVERLAPPING_TEXTS_JS, messages_of, text_at
 
+pytestmark = pytest.mark.end_to_end
+
 
 def test_frame_shows_each_nodes_role_and_the_run_is_reproducible():
     with StackLab(seed=5, shards=2, sentinels=1, quorum=1, down_after_ms=1000) as lab:
