@@ -18,6 +18,8 @@ STRICT_TYPES = {
     ".svg": "image/svg+xml",
     ".wasm": "application/wasm",
 }
+# The browser only saves these, or hands their bytes to a script.
+PLAIN_BYTES = {"", ".bin", ".inv", ".mo", ".po"}
 
 
 @pytest.mark.parametrize("encoding", ["identity", "gzip"])
@@ -46,3 +48,11 @@ def test_a_wrong_type_in_the_registry_changes_nothing(tmp_path, monkeypatch, enc
 
 def test_every_kind_of_script_style_image_and_font_that_we_publish_has_a_type():
     assert {pattern.removeprefix("*") for pattern in WEB_FILES} <= CONTENT_TYPES.keys()
+
+
+@pytest.mark.site
+def test_every_file_of_the_website_has_a_type_unless_it_is_a_download(site):
+    files = (path.relative_to(site) for path in site.rglob("*") if path.is_file())
+    suffixes = {file.suffix for file in files if "_downloads" not in file.parts}
+    assert ".js" in suffixes
+    assert suffixes - CONTENT_TYPES.keys() <= PLAIN_BYTES
