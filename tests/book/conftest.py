@@ -3,6 +3,9 @@
 The site is read from `_build/html` (make site), or from the folder in REDISLAB_SITE. Debian's
 Chromium runs with its own chromedriver and resolves only two host names, both to this machine, so
 any request for an external resource fails.
+
+Most tests get Chromium's headless shell, which has the same engine and starts in a third of the
+time, with animations at ten frames a second. The mark `browser(full=True)` turns off both.
 """
 
 import json
@@ -51,6 +54,31 @@ CHROMIUM_FLAGS = (
     f"--host-resolver-rules={_HOST_RULES}, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
     *(["--no-sandbox"] if _AS_ROOT else []),  # Chromium refuses to start its sandbox as root
 )
+# Debian's script of that name in /usr/bin doesn't `exec`, so chromedriver couldn't end the browser.
+HEADLESS_SHELL = Path("/usr/lib/chromium/chromium-headless-shell")
+HEADLESS_SHELL_FLAGS = (
+    "--in-process-gpu",
+    "--disable-software-rasterizer",  # only WebGL needs it
+    "--enable-features=NetworkServiceInProcess2",
+)
+# A playing view takes 10 ms of CPU time per frame, mostly while a test waits for something else.
+# So this delays a callback that requests its own next frame. Any other gets the next frame.
+SLOW_ANIMATIONS_SCRIPT = """{
+  const { requestAnimationFrame: request, cancelAnimationFrame: cancel } = window;
+  const delayed = new Set();
+  let running = null;
+  window.requestAnimationFrame = (callback) => {
+    const run = (now) => {
+      running = callback;
+      try { callback(now); } finally { running = null; }
+    };
+    if (callback !== running) return request(run);
+    const id = -setTimeout(() => request((now) => delayed.delete(id) && run(now)), 90);
+    delayed.add(id);
+    return id;
+  };
+  window.cancelAnimationFrame = (id) => { if (!delayed.delete(id)) cancel(id); };
+}"""
 LAPTOP_SIZE = (1280, 900)
 PHONE_SIZE = (390, 844)
 
@@ -83,24 +111,29 @@ def address(site):
 
 
 @pytest.fixture
-def chromium():
+def chromium(request):
     """Start a browser for this test alone, so that no test has to undo what it does to it."""
-    with start_chromium() as browser:
+    full = any(mark.kwargs.get("full") for mark in request.node.iter_markers("browser"))
+    with start_chromium(full=full) as browser:
         yield browser
 
 
-def start_chromium():
+def start_chromium(*, full=False):
     """Start a browser with an empty profile. The caller quits it."""
     program, driver = shutil.which("chromium"), shutil.which("chromedriver")
     if not (program and driver):
         skip_or_fail("chromium and chromedriver are not installed (apt install chromium-driver)")
     options = webdriver.ChromeOptions()
-    options.binary_location = program
-    for flag in CHROMIUM_FLAGS:
+    is_shell = not full and HEADLESS_SHELL.exists()
+    options.binary_location = str(HEADLESS_SHELL) if is_shell else program
+    for flag in CHROMIUM_FLAGS + (HEADLESS_SHELL_FLAGS if is_shell else ()):
         options.add_argument(flag)
     options.set_capability("goog:loggingPrefs", {"browser": "ALL", "performance": "ALL"})
     browser = webdriver.Chrome(options=options, service=Service(driver, port=free_port()))
     browser.set_page_load_timeout(90 * TIMEOUT_SCALE)
+    if not full:
+        script = {"source": SLOW_ANIMATIONS_SCRIPT}
+        browser.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", script)
     return browser
 
 

@@ -25,6 +25,7 @@ def test_every_published_notebook_is_the_readers_version(site):
         assert not [cell for cell in cells if cell.get("outputs")]
 
 
+@pytest.mark.browser(full=True)  # the headless shell has other code for downloads
 def test_download_button_saves_the_notebook(reader, site, tmp_path):
     name = lessons(ROOT)[0].name
     reader.open(f"{name}.html")
