@@ -21,7 +21,7 @@ CHINESE = Edition(ROOT, "zh")
 TRANSLATED = [page for page in pages(ROOT) if CHINESE.has_translation(page)]
 LESSONS = [lesson.name for lesson in lessons(ROOT)]
 STAMPEDE = "notebooks/07-caching/stampede"
-WITH_PROGRAM_OUTPUT = ["notebooks/07-caching/hot-keys", "notebooks/07-caching/test-your-code"]
+WITH_PROGRAM_OUTPUT = "notebooks/07-caching/test-your-code"
 
 
 @pytest.mark.translated
@@ -46,7 +46,7 @@ def test_every_lesson_can_be_downloaded_in_chinese(site):
         assert "## 小结" in notebook
 
 
-@pytest.mark.parametrize("page", sweep(TRANSLATED, always=[STAMPEDE, *WITH_PROGRAM_OUTPUT]))
+@pytest.mark.parametrize("page", sweep(TRANSLATED, always=[STAMPEDE, WITH_PROGRAM_OUTPUT]))
 def test_page_shows_no_english_sentence_and_no_raw_markdown(reader, page):
     reader.open(f"zh/{page}.html", size=PHONE_SIZE)
     reader.run(OBSERVE_SCRIPT, STAYS_ENGLISH)

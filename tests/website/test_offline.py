@@ -75,7 +75,7 @@ def test_saved_book_works_without_the_server(visitor, nginx, tmp_path, names):
     check_folder_urls_redirect(visitor)
     check_pages_open(visitor, names)
     check_search(visitor)
-    check_labs(visitor)
+    check_labs(visitor, names)
     check_chart(visitor)
     check_editing(visitor, tmp_path / "downloads")
     visitor.go(HOW_TO_RUN_PAGE)
@@ -105,11 +105,12 @@ def check_search(visitor):
     visitor.wait("return document.querySelectorAll('#search-results .context').length > 3")
 
 
-def check_labs(visitor):
+def check_labs(visitor, names):
     visitor.go(WELCOME_PAGE)
     visitor.kill_the_master()
-    visitor.go(f"{CLUSTER_LESSON}.html")
-    visitor.take_over()
+    if CLUSTER_LESSON in names:
+        visitor.go(f"{CLUSTER_LESSON}.html")
+        visitor.take_over()
 
 
 def check_chart(visitor):

@@ -8,6 +8,7 @@ import pytest
 from redislab.views import StatesView, election, failover, handshake, slot_migration
 from redislab.views.core.static_html import page_html
 from redislab.views.topologies.stack import vrrp
+from tests.tiers import sweep
 
 pytestmark = [
     pytest.mark.browser,
@@ -30,7 +31,7 @@ def fully_connected():
 
 
 @pytest.mark.usefixtures("each_language")
-@pytest.mark.parametrize("width", [390, 900])
+@pytest.mark.parametrize("width", sweep([390, 900]))
 def test_no_label_covers_another(show, width):
     views = [make() for make in (fully_connected, election, failover, handshake, vrrp)]
     for view in (*views, slot_migration("source"), slot_migration("target")):

@@ -10,6 +10,7 @@ from redislab.labs.scenarios.cli_sessions import CliSessions
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.core.static_html import page_html
 from tests.servers import WORLDS
+from tests.tiers import sweep
 from tests.views.core.test_shell import FrontEnd
 from tests.views.topologies.test_sentinel_controls import capture_messages, controls, expect_refused
 
@@ -106,7 +107,7 @@ def test_fork_is_refused_in_real_time_worlds(world):
 
 @pytest.mark.browser
 @pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
-@pytest.mark.parametrize(("width", "dark"), [(390, True), (1280, False)])
+@pytest.mark.parametrize(("width", "dark"), sweep([(390, True), (1280, False)]))
 def test_page_exports_the_scenario_as_a_file_and_as_code(show, played_view, tmp_path, width, dark):
     from selenium.webdriver.common.by import By
     from selenium.webdriver.support.ui import WebDriverWait

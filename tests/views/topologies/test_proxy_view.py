@@ -9,6 +9,7 @@ from redislab.views.core.recording import Recording
 from redislab.views.core.static_html import page_html, recording_html
 from redislab.views.core.traffic import Row
 from redislab.views.topologies.proxy import ProxyView
+from tests.tiers import sweep
 
 
 @pytest.fixture(scope="module")
@@ -207,7 +208,7 @@ return boxes.flatMap(([one, a], at) => boxes.slice(at + 1)
 
 @pytest.mark.browser
 @pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
-@pytest.mark.parametrize("width", [390, 540, 900])
+@pytest.mark.parametrize("width", sweep([390, 540, 900], always=[390, 900]))
 def test_page_shows_ejections_cuts_and_client_errors(run, show, width):
     recording, errors, answered, _ = run
     driver = show(page_html(recording), width=width, dark=width == 390)

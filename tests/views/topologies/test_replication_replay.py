@@ -181,7 +181,7 @@ def test_every_view_fits_a_phone_and_a_screen(show, recordings, name, dark):
         assert outside == []
 
 
-@pytest.mark.parametrize("width", [390, 900])
+@pytest.mark.parametrize("width", sweep([390, 900]))
 def test_handshake_labels_do_not_touch_the_lines(show, recordings, width):
     """No vertical line beside the boxes is closer than three pixels to a label."""
     driver = show(page_html(recordings["states"]), width=width)

@@ -8,6 +8,7 @@ import pytest
 from redislab import StackLab
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.core.static_html import page_html
+from tests.tiers import sweep
 from tests.views.topologies.test_proxy_view import OVERLAPPING_TEXTS_JS, messages_of, text_at
 
 pytestmark = pytest.mark.end_to_end
@@ -84,7 +85,7 @@ def test_lost_writes_are_counted_again_after_an_import(split_view):
 
 @pytest.mark.browser
 @pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
-@pytest.mark.parametrize("width", [390, 900])
+@pytest.mark.parametrize("width", sweep([390, 900]))
 def test_page_shows_two_racks_and_ends_with_the_lost_writes(split_view, show, width):
     recording = split_view.recording
     driver = show(page_html(recording), width=width)
