@@ -55,7 +55,7 @@ def wait_for_drawing_text(reader, text):
     reader.wait(script.format(text), LAB_START_TIMEOUT_SECONDS)
 
 
-@pytest.mark.exhaustive(repeats="test_take_over_through_a_nodes_menu_keeps_the_focus_on_that_node")
+@pytest.mark.exhaustive(repeats="test_lab_starts_from_a_nodes_menu_and_then_works_offline")
 @pytest.mark.parametrize(
     "size",
     [LAPTOP_SIZE, PHONE_SIZE],
@@ -75,38 +75,27 @@ def test_welcome_lab_kills_the_master_and_fails_over(reader, labs, size):
     assert reader.browser_errors() == []
 
 
-def test_take_over_through_a_nodes_menu_keeps_the_focus_on_that_node(reader, labs):
-    reader.open(WELCOME_PAGE)
+@pytest.mark.parametrize("size", sweep([[*PHONE_SIZE], [*LAPTOP_SIZE]]))
+def test_recording_resumed_midway_can_take_a_different_course(reader, labs, size):
+    reader.open(FAILOVER_LESSON, size)
     reader.wait("return document.querySelector('.lab-alive button')")
-    reader.wait("return document.querySelector('[data-act=crash] [data-name=sentinel-2]')")
-    reader.run("document.querySelector('.rl-pick[data-name=sentinel-2]').focus()")
-    for _ in ("open the menu", "choose Kill"):
-        reader.browser.switch_to.active_element.send_keys(ENTER_KEY)
-    reader.wait("return document.activeElement.closest('.lab-living')", LAB_START_TIMEOUT_SECONDS)
-    assert reader.run("return document.activeElement.dataset.name") == "sentinel-2"
-
-
-def test_recording_resumed_midway_can_take_a_different_course(reader, labs):
-    reader.open(FAILOVER_LESSON)
     last, middle = (
         reader.run(SEEK_SCRIPT + NODE_LABELS_SCRIPT, ".redislab-view[data-alive]", share)
         for share in (1, 0.5)
     )
     assert any("killed" in box for box in middle)
-    take_over(reader)
+    check_switching_to_the_lab_keeps_the_scroll_position(reader, size)
     assert reader.run(NODE_LABELS_SCRIPT, ".lab-living") == middle
     # In the recording a replica is promoted; here the old master restarts before that.
     press(reader, "restart")
     press(reader, "run 10 s")
     wait_for_drawing_text(reader, "+sdown")
     assert master_in(reader.run(NODE_LABELS_SCRIPT, ".lab-living")) == "redis-1" != master_in(last)
+    check_switching_to_the_recording_keeps_the_scroll_position(reader)
     assert reader.browser_errors() == []
 
 
-@pytest.mark.parametrize("size", sweep([[*PHONE_SIZE], [*LAPTOP_SIZE]]))
-def test_switching_between_recording_and_lab_keeps_the_scroll_position(reader, labs, size):
-    reader.open(FAILOVER_LESSON, size)
-    reader.wait("return document.querySelector('.lab-alive button')")
+def check_switching_to_the_lab_keeps_the_scroll_position(reader, size):
     button = reader.run("return document.querySelector('.lab-alive button')")
     reader.run("arguments[0].scrollIntoView({block: 'end', behavior: 'instant'})", button)
     before = reader.run(SCROLL_POSITION_SCRIPT, "[data-alive]")
@@ -117,11 +106,13 @@ def test_switching_between_recording_and_lab_keeps_the_scroll_position(reader, l
     controls = reader.run("return arguments[0].getBoundingClientRect()", back)
     assert 0 < controls["top"] < controls["bottom"] <= size[1] + 1
 
+
+def check_switching_to_the_recording_keeps_the_scroll_position(reader):
+    back = reader.run("return document.querySelector('.lab-living .lab-alive button')")
     reader.run("arguments[0].scrollIntoView({block: 'center', behavior: 'instant'})", back)
     before = reader.run(SCROLL_POSITION_SCRIPT, ".lab-living")
     back.click()
     assert reader.run(SCROLL_POSITION_SCRIPT, "[data-alive]") == pytest.approx(before, abs=1)
-    assert reader.browser_errors() == []
 
 
 SCROLL_POSITION_SCRIPT = """
@@ -150,9 +141,14 @@ def test_replication_lab_keeps_running_after_its_master_is_killed(reader, labs):
     assert reader.browser_errors() == []
 
 
-def test_invalid_number_field_shows_an_error_and_reverts(reader, labs):
+def test_lab_rejects_an_invalid_number_and_its_python_agrees_with_cpython(reader, labs, capsys):
     reader.open(RING_LESSON)
     take_over(reader)
+    check_invalid_number_field_shows_an_error_and_reverts(reader)
+    check_same_seed_gives_the_same_journal_in_cpython_and_in_the_browser(reader, capsys)
+
+
+def check_invalid_number_field_shows_an_error_and_reverts(reader):
     field = reader.run("return document.querySelector('.lab-living [type=number]')")
     reader.run("arguments[0].value = 1.5; arguments[0].dispatchEvent(new Event('change'))", field)
     assert (
@@ -219,12 +215,10 @@ with SentinelLab(seed=7, down_after_ms=1000) as lab:
 RUN_CELL_SCRIPT = """
 (async () => {
 const [source, done] = arguments;
-const base = new URL("../alive/", location.href);
-const about = await (await fetch(new URL("alive.json", base))).json();
-const page = await import(new URL(about.page, base));
-page.begin(about, base.href);
+const about = await redislabLabs.whatThereIs();
+const page = await redislabLabs.load(about);
 let text = "";
-const charts = new URL(about.files.charts, base).href;
+const charts = new URL(about.files.charts, redislabLabs.address).href;
 page.ask({ do: "run", view: "cells", cell: 1, source, charts }, (message) => {
   if (message.type === "output") text += message.text;
   if (message.type === "done" || message.type === "failed") done(text);
@@ -233,21 +227,30 @@ page.ask({ do: "run", view: "cells", cell: 1, source, charts }, (message) => {
 """
 
 
-def test_same_seed_gives_the_same_journal_in_cpython_and_in_the_browser(reader, labs, capsys):
+def check_same_seed_gives_the_same_journal_in_cpython_and_in_the_browser(reader, capsys):
     exec(JOURNAL_DIGEST_PROGRAM, {})
     expected = capsys.readouterr().out
-    reader.open("book/about.html")
     reader.browser.set_script_timeout(LAB_START_TIMEOUT_SECONDS * TIMEOUT_SCALE)
     assert reader.browser.execute_async_script(RUN_CELL_SCRIPT, JOURNAL_DIGEST_PROGRAM) == expected
 
 
-def test_labs_work_offline_after_one_has_run(chromium, site, labs):
+def check_take_over_through_a_nodes_menu_keeps_the_focus_on_that_node(reader):
+    reader.wait("return document.querySelector('.lab-alive button')")
+    reader.wait("return document.querySelector('[data-act=crash] [data-name=sentinel-2]')")
+    reader.run("document.querySelector('.rl-pick[data-name=sentinel-2]').focus()")
+    for _ in ("open the menu", "choose Kill"):
+        reader.browser.switch_to.active_element.send_keys(ENTER_KEY)
+    reader.wait("return document.activeElement.closest('.lab-living')", LAB_START_TIMEOUT_SECONDS)
+    assert reader.run("return document.activeElement.dataset.name") == "sentinel-2"
+
+
+def test_lab_starts_from_a_nodes_menu_and_then_works_offline(chromium, site, labs):
     with open_server(site, 0) as server:
         thread = threading.Thread(target=server.serve_forever)
         thread.start()
         reader = Reader(chromium, f"http://127.0.0.1:{server.server_port}")
         reader.open(WELCOME_PAGE)
-        take_over(reader)
+        check_take_over_through_a_nodes_menu_keeps_the_focus_on_that_node(reader)
         reader.wait("return window.redislabKept", LAB_START_TIMEOUT_SECONDS)
         server.shutdown()
         thread.join()

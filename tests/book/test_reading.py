@@ -1,5 +1,7 @@
 """Browser tests of the site's usability: laptop and phone layouts, keyboard use, both themes."""
 
+from itertools import product
+
 import pytest
 
 from book.tools.lessons import lessons, pages
@@ -15,22 +17,19 @@ SAMPLE_LESSON = "notebooks/03-sentinel/automatic-failover.html"
 CHART_LESSON = "notebooks/03-sentinel/clients-and-passwords.html"  # the sample has no plotly chart
 FIRST_LESSON = "notebooks/01-measure/meet-redis.html"  # its first two frames have the same time
 PAGE_HEIGHT_MAX = 20_000  # a lesson's height in laptop pixels; more is too long for one sitting
+DEVICES = {"laptop": (LAPTOP_SIZE, ("light", "dark")), "phone": (PHONE_SIZE, ("dark", "light"))}
 
 
 @pytest.mark.parametrize(
-    ("size", "themes"),
-    [(LAPTOP_SIZE, ("light", "dark")), (PHONE_SIZE, ("dark", "light"))],
-    ids=["laptop", "phone"],
-)
-@pytest.mark.parametrize(
-    "page",
+    ("page", "device"),
     sweep(
-        [*PAGES, "index.html", "search.html", "genindex.html"],
-        always=[SAMPLE_LESSON, CHART_LESSON, "book/welcome.html"],
+        product([*PAGES, "index.html", "search.html", "genindex.html"], DEVICES),
+        always=[(SAMPLE_LESSON, "laptop"), (CHART_LESSON, "phone"), ("book/welcome.html", "phone")],
     ),
 )
-def test_a_page_can_be_read_in_both_themes(reader, page, size, themes):
+def test_a_page_can_be_read_in_both_themes(reader, page, device):
     """Open the page in a preselected theme, then switch to the other with the theme button."""
+    size, themes = DEVICES[device]
     reader.open(page, size, themes[0])
     initial_colors = reader.run(CHART_FONT_COLORS_SCRIPT)
     for theme in themes:
@@ -103,8 +102,13 @@ return [...document.querySelectorAll("button, a[href], input, select, summary")]
 
 
 @pytest.mark.parametrize("page", sweep(LESSONS, always=[SAMPLE_LESSON, FIRST_LESSON]))
-def test_replays_play_pause_change_speed_and_seek(reader, page):
+def test_predictions_uncover_their_outputs_and_replays_can_be_played(reader, page):
     reader.open(page)
+    check_outputs_that_reveal_a_prediction_are_covered_until_it_is_made(reader)
+    check_replays_play_pause_change_speed_and_seek(reader)
+
+
+def check_replays_play_pause_change_speed_and_seek(reader):
     reader.run("document.querySelectorAll('.lab-cover button').forEach((one) => one.click())")
     # Solutions are collapsed, and some contain a replay.
     reader.run("document.querySelectorAll('article details').forEach((one) => { one.open = true })")
@@ -160,10 +164,8 @@ def test_replays_play_pause_change_speed_and_seek(reader, page):
     assert reader.browser_errors() == []
 
 
-@pytest.mark.parametrize("page", sweep(LESSONS, always=[SAMPLE_LESSON]))
-def test_outputs_that_reveal_a_prediction_are_covered_until_it_is_made(reader, page):
+def check_outputs_that_reveal_a_prediction_are_covered_until_it_is_made(reader):
     covers = "return [...document.querySelectorAll('.lab-cover')].length"
-    reader.open(page)
     first = reader.run(covers)
     assert first > 0
     hidden = (

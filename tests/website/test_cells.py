@@ -1,4 +1,7 @@
-"""Browser tests of running, editing, stopping and resetting the cells of a lesson's page."""
+"""Browser tests of running, editing, stopping and resetting the cells of a lesson's page.
+
+Loading the page and starting Python take longer than most checks, so a test has several.
+"""
 
 import json
 from pathlib import Path
@@ -7,11 +10,13 @@ import pytest
 from selenium.webdriver.common.action_chains import ActionChains
 from selenium.webdriver.common.keys import Keys
 
+from tests.book.conftest import LAPTOP_SIZE
 from tests.website.lesson_page import LessonPage
 
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(300)]
 
 LESSON = "notebooks/04-cluster/slots-and-redirection"
+STORAGE_KEY = f"redislab:/:{LESSON}"
 GET_CELL_CODE = "GET city"  # identifies the cell that sends a GET to each node
 OLD_RELEASE_STORAGE_FILE = Path(__file__).with_name("storage-c9c7d44.json")
 
@@ -19,6 +24,15 @@ OLD_RELEASE_STORAGE_FILE = Path(__file__).with_name("storage-c9c7d44.json")
 @pytest.fixture
 def page(reader, labs):
     reader.open(f"{LESSON}.html")
+    return LessonPage(reader.browser)
+
+
+def open_with_storage(reader, stored):
+    """Open the lesson in a browser that has stored this JSON text for it."""
+    reader.browser.set_window_size(*LAPTOP_SIZE)
+    reader.browser.get(f"{reader.address}/_static/edition.js")  # any file will do
+    reader.run("localStorage.setItem(...arguments)", STORAGE_KEY, stored)
+    reader.browser.get(f"{reader.address}/{LESSON}.html")
     return LessonPage(reader.browser)
 
 
@@ -81,7 +95,26 @@ def test_an_edited_cell_runs_after_those_above_it_and_survives_a_reload(page, re
     assert reader.browser_errors() == []
 
 
-def test_a_failing_cell_keeps_its_output_or_its_live_view(page, reader):
+def test_errors_are_marked_and_leave_the_outputs_in_place(page, reader):
+    check_errors_are_marked_in_published_and_new_output(page)
+    check_failing_cell_keeps_its_output_or_its_live_view(page)
+    assert reader.browser_errors() == []
+    check_hidden_cell_follows_an_edit_above_it_and_explains_its_failure(page)
+
+
+def check_errors_are_marked_in_published_and_new_output(page):
+    cell = page.find(GET_CELL_CODE)
+    colors = """return [...cells[arguments[0]].querySelectorAll(arguments[1])]
+      .map((one) => getComputedStyle(one).color)"""
+    [error_color] = set(page.run(colors, cell, ".lab-error-line"))
+    page.edit(cell, "import sys\nprint('OK\\n(error) ERR no')\nprint('careful', file=sys.stderr)")
+    page.run_cell(cell)
+    assert page.run(colors, cell, ".lab-error-line, [data-stream=stderr] pre") == [error_color] * 2
+    assert page.run(colors, cell, "[data-stream=stdout] pre") != [error_color]
+    page.press(cell, "Reset")
+
+
+def check_failing_cell_keeps_its_output_or_its_live_view(page):
     cell = page.find(GET_CELL_CODE)
     published = page.cells()[cell]
     code, live = published["code"], ".cell_output .lab-living"
@@ -112,10 +145,9 @@ def test_a_failing_cell_keeps_its_output_or_its_live_view(page, reader):
     reset = page.cells()[cell]
     assert (reset["code"], reset["report"], reset["stale"]) == (code, "", "")
     assert reset["html"] == published["html"]
-    assert reader.browser_errors() == []
 
 
-def test_hidden_cell_follows_an_edit_above_it_and_explains_its_failure(page):
+def check_hidden_cell_follows_an_edit_above_it_and_explains_its_failure(page):
     cell = page.find("MSET {")
     published = page.cells()
     assert published[cell + 1]["hidden"]
@@ -135,12 +167,21 @@ def test_hidden_cell_follows_an_edit_above_it_and_explains_its_failure(page):
     assert page.cells()[cell + 1]["html"] != published[cell + 1]["html"]
 
 
-def test_cells_print_the_same_in_any_order_and_a_stored_edit_of_hidden_code_is_not_run(page):
-    parameters = page.cells()[0]
+def test_cells_and_answers_run_with_what_an_earlier_edition_has_stored(page, reader):
+    parameters, starter = page.cells()[0], page.cells()[page.first_answer_index()]["code"]
     assert parameters["hidden"]
-    stored = json.dumps({"code": {parameters["code"]: "1 / 0"}})
-    page.run("localStorage.setItem(...arguments)", f"redislab:/:{LESSON}", stored)
+    code = {parameters["code"]: "1 / 0", "answer reading-from-a-replica": "answer = 42"}
+    page.run("localStorage.setItem(...arguments)", STORAGE_KEY, json.dumps({"code": code}))
     page = page.reload()
+    check_cells_print_the_same_in_any_order_and_an_edit_of_hidden_code_is_not_run(page)
+    check_answer_from_an_edition_without_checks_can_get_the_starter_code(page, starter)
+    check_error_in_an_answer_replaces_the_earlier_result(page, starter)
+    check_cell_that_runs_again_leaves_no_view_behind(page)
+    assert reader.browser_errors() == []
+    check_code_that_needs_a_real_machine_shows_only_a_notice_and_input_is_refused(page)
+
+
+def check_cells_print_the_same_in_any_order_and_an_edit_of_hidden_code_is_not_run(page):
     assert page.run("return document.querySelector('.lab-orphans pre').textContent") == "1 / 0"
     published = page.cells()
     printing = [at for at, cell in enumerate(published) if cell["text"] and not cell["hidden"]]
@@ -151,23 +192,8 @@ def test_cells_print_the_same_in_any_order_and_a_stored_edit_of_hidden_code_is_n
     assert [cell["error"] for cell in page.cells() if cell["error"]] == []
 
 
-def test_errors_are_marked_in_published_and_new_output(page):
-    cell = page.find(GET_CELL_CODE)
-    colors = """return [...cells[arguments[0]].querySelectorAll(arguments[1])]
-      .map((one) => getComputedStyle(one).color)"""
-    [error_color] = set(page.run(colors, cell, ".lab-error-line"))
-    page.edit(cell, "import sys\nprint('OK\\n(error) ERR no')\nprint('careful', file=sys.stderr)")
-    page.run_cell(cell)
-    assert page.run(colors, cell, ".lab-error-line, [data-stream=stderr] pre") == [error_color] * 2
-    assert page.run(colors, cell, "[data-stream=stdout] pre") != [error_color]
-
-
-def test_answer_from_an_edition_without_checks_can_get_the_starter_code(page):
+def check_answer_from_an_edition_without_checks_can_get_the_starter_code(page, starter):
     cell = page.first_answer_index()
-    starter = page.cells()[cell]["code"]
-    stored = json.dumps({"code": {"answer reading-from-a-replica": "answer = 42"}})
-    page.run("localStorage.setItem(...arguments)", f"redislab:/:{LESSON}", stored)
-    page = page.reload()
     assert page.cells()[cell]["code"] == "answer = 42"
     page.browser.find_element("css selector", ".lab-unchecked button").send_keys(Keys.ENTER)
     assert page.cells()[cell]["code"] == f"answer = 42\n\n{starter}"
@@ -176,9 +202,8 @@ def test_answer_from_an_edition_without_checks_can_get_the_starter_code(page):
     assert (checked["outcome"], checked["error"]) == ("not answered", "")
 
 
-def test_error_in_an_answer_replaces_the_earlier_result(page):
+def check_error_in_an_answer_replaces_the_earlier_result(page, starter):
     cell = page.first_answer_index()
-    starter = page.cells()[cell]["code"]
     page.edit(cell, f"{starter}\n# first try")
     page.run_cell(cell)
     page.edit(cell, f"{starter}\nx = \u201ca\u201d")
@@ -191,42 +216,7 @@ def test_error_in_an_answer_replaces_the_earlier_result(page):
     assert not feedback.is_displayed()
 
 
-def test_resumed_lab_survives_running_later_cells_and_reports_when_blocked(page):
-    view_cell = page.find("opening_view(")
-    page.wait("return cells[arguments[0]].querySelector('.lab-alive button')", view_cell).send_keys(
-        Keys.ENTER
-    )
-    lab = page.wait("return document.querySelector('[hidden] + .lab-living')")
-    cell = page.find(GET_CELL_CODE)
-    page.edit(cell, "print('waiting')\nwhile True: pass")
-    page.press(cell, "Run")
-    page.wait("return cells[arguments[0]].querySelector('[data-stream]')", cell)
-    assert lab.is_displayed()
-    page.run("arguments[0].querySelector('.rl-featured button').click()", lab)
-    message = page.run("return arguments[0].querySelector('.rl-complaint').textContent", lab)
-    assert message.startswith("A cell is running.")
-
-
-def test_endless_output_is_capped_and_can_be_stopped(page):
-    view_cell = page.find("opening_view(")
-    page.run_cell(page.find(GET_CELL_CODE))
-    assert count_elements(page, view_cell, ".lab-living") == 1
-    cell = page.first_answer_index()
-    page.edit(cell, "while True: print('x')")
-    page.press(cell, "Check")
-    page.wait("return cells[arguments[0]].textContent.includes('at most 1,000 lines')", cell)
-    assert page.run("return cells[arguments[0]].offsetHeight", cell) < 1000
-    page.press(cell, "Stop")
-    assert page.finish(cell)["error"] == "You stopped this cell."
-    # The live view stopped with the Python worker, so its recording is shown again.
-    assert count_elements(page, view_cell, ".lab-living") == 0
-    assert count_elements(page, view_cell, ".rl-stage") == 1
-
-    page.edit(cell, "print(seed, 'again')")
-    assert page.run_cell(cell)["text"].endswith(" again\n")
-
-
-def test_code_that_needs_a_real_machine_shows_only_a_notice_and_input_is_refused(page):
+def check_code_that_needs_a_real_machine_shows_only_a_notice_and_input_is_refused(page):
     cell = page.first_answer_index()
     for code in (
         "from redislab import SingleLab\nSingleLab('live')",
@@ -250,7 +240,7 @@ from redislab import SingleLab
 SingleLab('sim').view()"""
 
 
-def test_a_cell_that_runs_again_leaves_no_view_behind(page, reader):
+def check_cell_that_runs_again_leaves_no_view_behind(page):
     cell = page.first_answer_index()
     page.edit(cell, VIEW_CELL_CODE)
     page.run_cell(cell)
@@ -259,10 +249,56 @@ def test_a_cell_that_runs_again_leaves_no_view_behind(page, reader):
     for run in (2, 3):
         assert page.run_cell(cell)["text"].startswith(f"run {run} finds {others + 1}")
         assert count_elements(page, cell, ".lab-living .rl-stage svg")
-    assert reader.browser_errors() == []
 
 
-def test_two_tabs_keep_their_edits_of_different_cells(page):
+def test_endless_cell_can_be_stopped_and_a_lab_says_that_it_has_to_wait(page):
+    check_endless_output_is_capped_and_can_be_stopped(page)
+    check_resumed_lab_survives_running_later_cells_and_reports_when_blocked(page)
+
+
+def check_endless_output_is_capped_and_can_be_stopped(page):
+    view_cell = page.find("opening_view(")
+    page.run_cell(page.find(GET_CELL_CODE))
+    assert count_elements(page, view_cell, ".lab-living") == 1
+    cell = page.first_answer_index()
+    page.edit(cell, "while True: print('x')")
+    page.press(cell, "Check")
+    page.wait("return cells[arguments[0]].textContent.includes('at most 1,000 lines')", cell)
+    assert page.run("return cells[arguments[0]].offsetHeight", cell) < 1000
+    page.press(cell, "Stop")
+    assert page.finish(cell)["error"] == "You stopped this cell."
+    # The live view stopped with the Python worker, so its recording is shown again.
+    assert count_elements(page, view_cell, ".lab-living") == 0
+    assert count_elements(page, view_cell, ".rl-stage") == 1
+
+    page.edit(cell, "print(seed, 'again')")
+    assert page.run_cell(cell)["text"].endswith(" again\n")
+
+
+def check_resumed_lab_survives_running_later_cells_and_reports_when_blocked(page):
+    view_cell = page.find("opening_view(")
+    page.wait("return cells[arguments[0]].querySelector('.lab-alive button')", view_cell).send_keys(
+        Keys.ENTER
+    )
+    lab = page.wait("return document.querySelector('[hidden] + .lab-living')")
+    cell = page.find(GET_CELL_CODE)
+    page.edit(cell, "print('waiting')\nwhile True: pass")
+    page.press(cell, "Run")
+    page.wait("return cells[arguments[0]].querySelector('[data-stream]')", cell)
+    assert lab.is_displayed()
+    page.run("arguments[0].querySelector('.rl-featured button').click()", lab)
+    message = page.run("return arguments[0].querySelector('.rl-complaint').textContent", lab)
+    assert message.startswith("A cell is running.")
+
+
+@pytest.mark.usefixtures("labs")
+def test_edit_of_a_removed_cell_is_shown_until_discarded_and_two_tabs_keep_their_edits(reader):
+    stored = json.dumps({"code": {"code_of_an_older_edition()": "<b>my work</b>"}})
+    page = open_with_storage(reader, stored)
+    shown = page.run("return document.querySelector('.lab-orphans pre').textContent")
+    assert shown == "<b>my work</b>"
+    page.run("document.querySelector('.lab-orphans button').click()")
+
     browser, address = page.browser, page.browser.current_url
     first_tab = browser.current_window_handle
     browser.switch_to.new_window("tab")
@@ -273,14 +309,15 @@ def test_two_tabs_keep_their_edits_of_different_cells(page):
     page.edit(page.find(GET_CELL_CODE), "from_the_first_tab")
     codes = [cell["code"] for cell in page.reload().cells()]
     assert {"from_the_first_tab", "from_the_second_tab"} <= set(codes)
+    assert page.run("return document.querySelector('.lab-orphans')") is None
 
 
-def test_progress_and_edits_of_the_released_site_survive(page):
+@pytest.mark.usefixtures("labs")
+def test_progress_and_edits_of_the_released_site_survive(reader):
     """The file is what a browser stored for this lesson on the site of commit c9c7d44."""
-    key, text = f"redislab:/:{LESSON}", OLD_RELEASE_STORAGE_FILE.read_text(encoding="utf-8")
+    text = OLD_RELEASE_STORAGE_FILE.read_text(encoding="utf-8")
     old = json.loads(text)
-    page.run("localStorage.setItem(...arguments)", key, text)
-    page = page.reload()
+    page = open_with_storage(reader, text)
     assert len(old["code"]) == 2
     orphans = "return [...document.querySelectorAll('.lab-orphans pre')].map((e) => e.textContent)"
     shown = {cell["code"] for cell in page.cells()} | set(page.run(orphans))
@@ -290,20 +327,10 @@ def test_progress_and_edits_of_the_released_site_survive(page):
     assert page.run("return document.querySelector('.current .lab-mark-read')")
 
     page.edit(page.find("crc_hqx"), "new = 1")
-    new = json.loads(page.run("return localStorage.getItem(arguments[0])", key))
+    new = json.loads(page.run("return localStorage.getItem(arguments[0])", STORAGE_KEY))
     assert new["code"].items() > old["code"].items()
     # A reworded question gets a second entry, and the old one stays.
     assert new["answers"].items() >= old["answers"].items()
     for field in ("answers", "shown", "uncovered"):
         assert set(new[field]) >= set(old[field]) != set()
     assert new["read"] is old["read"] is True
-
-
-def test_edit_of_a_cell_removed_from_the_lesson_is_still_shown(page):
-    stored = json.dumps({"code": {"code_of_an_older_edition()": "<b>my work</b>"}})
-    page.run("localStorage.setItem(...arguments)", f"redislab:/:{LESSON}", stored)
-    page = page.reload()
-    shown = page.run("return document.querySelector('.lab-orphans pre').textContent")
-    assert shown == "<b>my work</b>"
-    page.run("document.querySelector('.lab-orphans button').click()")
-    assert page.reload().run("return document.querySelector('.lab-orphans')") is None

@@ -6,6 +6,7 @@ from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
+from selenium.webdriver import ActionChains, Keys
 
 from book.tools.lessons import lessons
 from tests.book.conftest import LAPTOP_SIZE, ROOT, Reader, start_chromium
@@ -162,6 +163,7 @@ return Math.abs(scrollY - before);
 """
 
 
+@pytest.mark.browser(full=True)  # it has to see every frame
 @pytest.mark.parametrize("page", sweep([WELCOME_PAGE, *LESSONS], always=CI_PAGES))
 def test_page_stands_still_on_a_slow_line_and_its_opening_lab_fits_a_phone(site, reader, page):
     command = reader.browser.execute_cdp_cmd
@@ -215,10 +217,21 @@ def test_phone_shows_that_a_lab_has_failed_to_start(reader, page):
 @pytest.mark.parametrize("page", sweep(LESSONS, always=[TALL_PICTURES_LESSON]))
 def test_phone_keeps_the_caption_in_sight_down_to_the_end_of_each_picture(reader, page):
     reader.open(page, SHORT_PHONE_SIZE)
+    if page == TALL_PICTURES_LESSON:
+        check_phone_opens_the_election_at_its_result_with_whole_labels(reader)
     views = reader.run(IS_SEEN + LOWER_EDGES_SCRIPT)
     assert [kind for kind, is_seen in views if not is_seen] == []
     if page == TALL_PICTURES_LESSON:
         assert len(views) >= 3
+
+
+def check_phone_opens_the_election_at_its_result_with_whole_labels(reader):
+    reader.run("document.querySelectorAll('.lab-cover button').forEach((one) => one.click())")
+    view = "document.querySelector('[aria-label^=\"The master is dead\"]')"
+    reader.wait(f"return {view}.querySelector('.rl-timeline').scrollTop > 0")
+    assert reader.run(f"return {view}.querySelector('.rl-caption').textContent").endswith("leads.")
+    labels = reader.run(f"return [...{view}.querySelectorAll('text')].map((x) => x.textContent)")
+    assert "Down. I vote for sentinel-1 in epoch 1" in labels
 
 
 def test_phone_shows_the_current_state_of_a_tall_state_diagram(reader):
@@ -239,27 +252,27 @@ def test_phone_shows_the_current_state_of_a_tall_state_diagram(reader):
     assert not any("Trigger" in caption for caption in steps)
 
 
-def test_typing_fills_the_first_blank_of_an_exercise(chromium, address):
-    from selenium.webdriver import ActionChains
-
+def test_first_lesson_guides_the_first_click_and_the_first_answer(chromium, address):
     page = Visitor(chromium, address)
     page.open("notebooks/01-measure/meet-redis.html", SHORT_PHONE_SIZE)
+    check_button_says_so_while_it_would_skip_the_story(page)
+    check_typing_fills_the_first_blank_of_an_exercise(page)
+
+
+def check_button_says_so_while_it_would_skip_the_story(page):
+    button = page.wait("return document.querySelector('.rl-primary')")
+    assert button.text == "Skip ahead and flush"
+    page.browser.find_element("css selector", ".rl-slider").send_keys(Keys.END)
+    assert button.text == "Flush the cache"
+
+
+def check_typing_fills_the_first_blank_of_an_exercise(page):
     cells = page.run("return document.querySelectorAll('.lab-answer')")
     for cell, line in zip(cells, ['command = "42"', 'query = "42"', "    42"], strict=True):
         page.press("Write your answer", cell)
         until(lambda cell=cell: cell.find_elements("css selector", ".cm-content:focus"))
         ActionChains(page.browser).send_keys("42").perform()
         assert line in cell.find_element("css selector", ".cm-content").text.splitlines()
-
-
-def test_phone_opens_the_election_at_its_result_with_whole_labels(reader):
-    reader.open(TALL_PICTURES_LESSON, SHORT_PHONE_SIZE)
-    reader.run("document.querySelectorAll('.lab-cover button').forEach((one) => one.click())")
-    view = "document.querySelector('[aria-label^=\"The master is dead\"]')"
-    reader.wait(f"return {view}.querySelector('.rl-timeline').scrollTop > 0")
-    assert reader.run(f"return {view}.querySelector('.rl-caption').textContent").endswith("leads.")
-    labels = reader.run(f"return [...{view}.querySelectorAll('text')].map((x) => x.textContent)")
-    assert "Down. I vote for sentinel-1 in epoch 1" in labels
 
 
 def test_slider_ignores_a_finger_that_scrolls_but_follows_a_tap_and_a_drag(reader):
@@ -316,19 +329,7 @@ def test_changing_alert_does_not_scroll_the_page(reader):
     assert len(set(reader.run(script))) == 1
 
 
-def test_button_says_so_while_it_would_skip_the_story(reader):
-    from selenium.webdriver.common.keys import Keys
-
-    reader.open("notebooks/01-measure/meet-redis.html")
-    button = reader.wait("return document.querySelector('.rl-primary')")
-    assert button.text == "Skip ahead and flush"
-    reader.browser.find_element("css selector", ".rl-slider").send_keys(Keys.END)
-    assert button.text == "Flush the cache"
-
-
 def test_live_lock_lab_keeps_its_height_and_its_notice_in_sight_on_a_phone(chromium, address):
-    from selenium.webdriver.common.keys import Keys
-
     page = Visitor(chromium, address)
     page.open("notebooks/07-caching/locks.html", SHORT_PHONE_SIZE)
     height = page.run("return document.querySelector('.rl-stage').offsetHeight")

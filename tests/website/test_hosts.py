@@ -33,10 +33,9 @@ def test_labs_share_one_download_of_the_stated_size_and_a_cell_adds_the_rest(ngi
 
 def test_plain_http_runs_labs_and_explains_why_offline_use_is_unavailable(nginx, chromium, labs):
     visitor = Visitor(chromium, nginx.address(INSECURE_HOST))
-    visitor.go(WELCOME_PAGE)
-    assert visitor.run("return [isSecureContext, 'serviceWorker' in navigator]") == [False, False]
-    visitor.kill_the_master()
     visitor.go(CLUSTER_LESSON)
+    assert visitor.run("return [isSecureContext, 'serviceWorker' in navigator]") == [False, False]
+    visitor.take_over()
     visitor.run_cell(visitor.cell_with(".output.stream"))
     visitor.go(HOW_TO_RUN_PAGE)
     visitor.wait_for_text("only from an https address", ".lab-keep")

@@ -35,6 +35,7 @@ def enter(reader, line):
 def test_play_an_incident_to_its_debrief(reader):
     reader.open("book/incidents.html#readonly", PHONE)
     wait_for_game(reader, "readonly")
+    check_game_in_progress_is_not_discarded_without_asking(reader)
     wait_for_text(reader, ".rl-incident-clock", "20:00left, paused")
     click(reader, '[aria-label="log of shop"]')
     wait_for_text(reader, ".rl-transcript", "ReadOnlyError")
@@ -65,24 +66,7 @@ def test_play_an_incident_to_its_debrief(reader):
     wait_for_text(reader, '[data-incident="readonly"]', "✓ resolved")
 
 
-@pytest.mark.exhaustive(repeats="test_play_an_incident_to_its_debrief")
-@pytest.mark.timeout(900)
-def test_every_incident_opens_and_has_a_debrief(reader):
-    reader.open("book/incidents.html")
-    for name in incidents():
-        reader.run("location.hash = arguments[0]", name)
-        wait_for_game(reader, name)
-        click(reader, '[data-control="give up"]')
-        wait_for_text(reader, ".rl-call-headline", "You handed over the pager.")
-        assert reader.run("return document.querySelectorAll('.redislab-view').length") == 1
-        assert reader.run("return document.querySelector('.rl-incident-evidence li')"), name
-    assert "✓" not in reader.run("return document.querySelector('.incident-list').textContent")
-    assert reader.browser_errors() == []
-
-
-def test_a_game_in_progress_is_not_discarded_without_asking(reader):
-    reader.open("book/incidents.html#readonly")
-    wait_for_game(reader, "readonly")
+def check_game_in_progress_is_not_discarded_without_asking(reader):
     may_unload = "return dispatchEvent(new Event('beforeunload', {cancelable: true}))"
     assert reader.run(may_unload)
     enter(reader, "status")
@@ -97,6 +81,21 @@ def test_a_game_in_progress_is_not_discarded_without_asking(reader):
     wait_for_game(reader, "readonly")
     assert reader.run("return document.querySelector('.rl-transcript').textContent") == ""
     assert reader.run(may_unload)
+
+
+@pytest.mark.exhaustive(repeats="test_play_an_incident_to_its_debrief")
+@pytest.mark.timeout(900)
+def test_every_incident_opens_and_has_a_debrief(reader):
+    reader.open("book/incidents.html")
+    for name in incidents():
+        reader.run("location.hash = arguments[0]", name)
+        wait_for_game(reader, name)
+        click(reader, '[data-control="give up"]')
+        wait_for_text(reader, ".rl-call-headline", "You handed over the pager.")
+        assert reader.run("return document.querySelectorAll('.redislab-view').length") == 1
+        assert reader.run("return document.querySelector('.rl-incident-evidence li')"), name
+    assert "✓" not in reader.run("return document.querySelector('.incident-list').textContent")
+    assert reader.browser_errors() == []
 
 
 @pytest.mark.parametrize("edition", sweep(["", "zh/"], always=["zh/"]))

@@ -12,9 +12,8 @@ from tests.website.visitor import WELCOME_PAGE
 pytestmark = pytest.mark.browser
 
 LESSONS = lessons(ROOT)
-WITH_AND_WITHOUT_PLAYER = [x for x in LESSONS if x.path.stem in {"manual-failover", "which-mode"}]
-TALLEST = {"benchmark", "automatic-failover", "how-sentinels-agree", "locks"}
-CI_LESSONS = WITH_AND_WITHOUT_PLAYER + [x for x in LESSONS if x.path.stem in TALLEST]
+# Two of the lessons with the tallest labs, and the one without a player.
+CI_LESSONS = [x for x in LESSONS if x.path.stem in {"automatic-failover", "locks", "which-mode"}]
 SMALL_LAPTOP_SIZE = (1280, 800)
 SMALL_PHONE_SIZE = (390, 800)
 LESSON_WITHOUT_PLAYER = "notebooks/06-choosing/which-mode"  # it opens with a form
@@ -225,8 +224,13 @@ def search(reader, query):
     )
 
 
-def test_search_puts_the_lesson_that_teaches_a_term_first(reader):
+def test_search_ranks_its_results(reader):
     reader.open("search.html?q=MOVED")
+    check_search_puts_the_lesson_that_teaches_a_term_first(reader)
+    check_search_lists_the_api_reference_last_and_ignores_hidden_code(reader)
+
+
+def check_search_puts_the_lesson_that_teaches_a_term_first(reader):
     first = reader.wait("return document.querySelector('#search-results li a')")
     assert first.get_attribute("pathname").endswith(CLUSTER_LESSON)
     topics = reader.run("return redislabTopics")
@@ -237,8 +241,7 @@ def test_search_puts_the_lesson_that_teaches_a_term_first(reader):
     } == expected
 
 
-def test_search_lists_the_api_reference_last_and_ignores_hidden_code(reader):
-    reader.open("search.html")
+def check_search_lists_the_api_reference_last_and_ignores_hidden_code(reader):
     is_api = [page.startswith("book/api") for page in search(reader, "failover")]
     assert is_api == sorted(is_api)
     assert set(is_api) == {False, True}

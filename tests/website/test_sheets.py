@@ -191,8 +191,14 @@ def test_answers_survive_a_reload_and_opening_the_file_again(page, tmp_path):
     assert page.count(".sheet-saved li") == 2
 
 
-def test_a_second_tab_does_not_overwrite_newer_answers(page, tmp_path):
-    page.open_sheet(make_sheet(tmp_path, "1"))
+def test_answers_are_safe_from_a_second_tab_and_a_full_storage(page, tmp_path):
+    given = make_sheet(tmp_path, "1")
+    page.open_sheet(given)
+    check_second_tab_does_not_overwrite_newer_answers(page)
+    check_full_storage_is_reported_and_the_download_still_works(page, given, tmp_path)
+
+
+def check_second_tab_does_not_overwrite_newer_answers(page):
     # A frame shares the page's storage as a tab does, and needs no second Python.
     page.run("""
         const frame = document.body.appendChild(document.createElement('iframe'));
@@ -206,9 +212,7 @@ def test_a_second_tab_does_not_overwrite_newer_answers(page, tmp_path):
     assert page.code(page.answer_cell("received")).startswith("received = 12")
 
 
-def test_a_full_storage_is_reported_and_the_download_still_works(page, tmp_path):
-    given = make_sheet(tmp_path, "1")
-    page.open_sheet(given)
+def check_full_storage_is_reported_and_the_download_still_works(page, given, tmp_path):
     page.run("""
         for (let size = 2 ** 23; size >= 1; size /= 2) {
           try { localStorage.setItem(size, 'x'.repeat(size)); } catch {}
@@ -221,8 +225,13 @@ def test_a_full_storage_is_reported_and_the_download_still_works(page, tmp_path)
     assert cell_for(downloaded, "received")["source"] == [code]
 
 
-def test_endless_loop_can_be_stopped_and_does_not_block_other_questions(page, tmp_path):
+def test_broken_answers_are_reported_and_affect_no_other_question(page, tmp_path):
     page.open_sheet(make_sheet(tmp_path, "1"))
+    check_no_verdict_rests_on_values_that_the_notebook_no_longer_has(page)
+    check_endless_loop_can_be_stopped_and_does_not_block_other_questions(page)
+
+
+def check_endless_loop_can_be_stopped_and_does_not_block_other_questions(page):
     endless = "print('looping')\nwhile True:\n    request = None"
     cell = page.answer_cell("request")
     page.write(cell, endless)
@@ -234,8 +243,7 @@ def test_endless_loop_can_be_stopped_and_does_not_block_other_questions(page, tm
     assert re.match("received: (noted|wrong)\\.", page.answer("received", "received = 1"))
 
 
-def test_checks_do_not_pass_on_values_that_the_notebook_no_longer_has(page, tmp_path):
-    page.open_sheet(make_sheet(tmp_path, "1"))
+def check_no_verdict_rests_on_values_that_the_notebook_no_longer_has(page):
     scratch = page.add_scratch("received")
     page.write(scratch, "total = 1")
     assert page.answer("received", "received = total").startswith("received: ")
@@ -250,9 +258,14 @@ def test_checks_do_not_pass_on_values_that_the_notebook_no_longer_has(page, tmp_
     ]  # fmt: skip
 
 
-def test_the_drill_is_solved_with_its_buttons(page, tmp_path):
+def test_the_sentinel_sheet_checks_its_drill_and_its_function(page, tmp_path):
     given = make_sheet(tmp_path, "3")
     page.open_sheet(given)
+    check_drill_is_solved_with_its_buttons(page, given)
+    check_endless_function_is_stopped_by_its_check(page)
+
+
+def check_drill_is_solved_with_its_buttons(page, given):
     steps = [line.split()[1:] for line in sheet_of(given).solved("drill").answer.splitlines()]
     board, record = page.browser.find_elements("css selector", ".sheet-provided")
     page.execute(board)
@@ -282,8 +295,7 @@ def test_the_drill_is_solved_with_its_buttons(page, tmp_path):
     assert page.answer("drill", f'drill = """\n{printed}"""').startswith("drill: right.")
 
 
-def test_an_endless_function_is_stopped_by_its_check(page, tmp_path):
-    page.open_sheet(make_sheet(tmp_path, "3"))
+def check_endless_function_is_stopped_by_its_check(page):
     code = "from time import sleep\ndef survivor(a, b, c):\n    while True:\n        sleep(30)"
     assert "endless loop" in page.answer("survivor", code)
 

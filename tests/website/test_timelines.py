@@ -22,18 +22,22 @@ return [...document.querySelectorAll('.lab-timeline')].map((timeline) => {
 """
 
 
-@pytest.mark.parametrize("lesson", ["locks", "stampede"])
-def test_timelines_fit_a_phone(reader, lesson):
-    reader.open(f"notebooks/07-caching/{lesson}.html", size=PHONE_SIZE)
+def check_timelines_fit(reader):
     reader.run("document.querySelectorAll('.lab-cover button').forEach((one) => one.click())")
     misplaced = reader.run(MISPLACED_SCRIPT)
     assert misplaced
     assert not any(misplaced)
 
 
+def test_timelines_of_overload_runs_fit_a_phone(reader):
+    reader.open("notebooks/07-caching/stampede.html", size=PHONE_SIZE)
+    check_timelines_fit(reader)
+
+
 @pytest.mark.usefixtures("labs")
-def test_edited_cell_draws_the_readers_own_lock(reader):
+def test_timelines_of_locks_fit_a_phone_and_an_edited_cell_draws_the_readers_own(reader):
     reader.open("notebooks/07-caching/locks.html", size=PHONE_SIZE)
+    check_timelines_fit(reader)
     page = LessonPage(reader.browser)
     cell = page.find("async def acquire(")
     page.edit(cell, page.cells()[cell]["code"].replace(", px=2000", ""))

@@ -110,8 +110,13 @@ def choose(page, node, action):
     find(page, f".rl-menu [data-action={action}]").click()
 
 
-def test_introduction_adds_one_kind_of_node_at_a_time_and_stands_still_on_request(page):
+def test_introduction_can_be_read_step_by_step_and_a_menu_kills_the_master(page, line):
     visit(page, motion="reduce")
+    check_introduction_adds_one_kind_of_node_at_a_time_and_stands_still(page)
+    check_menu_kills_the_master_in_the_recording_and_the_lab_waits_for_an_open_menu(page, line)
+
+
+def check_introduction_adds_one_kind_of_node_at_a_time_and_stands_still(page):
     steps = [picture(page)]
     for _ in ("replicas", "Sentinels"):
         find(page, ".rl-next-step").click()
@@ -126,12 +131,40 @@ def test_introduction_adds_one_kind_of_node_at_a_time_and_stands_still_on_reques
     assert not legends[2] & {"vote", "suspicion", "failure"}
 
 
-def test_introduction_plays_by_itself_and_stops_before_the_kill(page):
+def check_menu_kills_the_master_in_the_recording_and_the_lab_waits_for_an_open_menu(page, line):
+    choose(page, "redis-1", "kill")
+    assert picture(page)["playing"]
+    assert "redis-1: killed" in page.run("return one('.rl-stage').textContent")
+    open_menu(page, "redis-2")
+    line.is_open.set()
+    wait_for_text(page, ".lab-alive-note", "The lab is ready.")
+    find(page, ".rl-menu [data-action=kill]").click()
+    wait_for_text(page, f"{LAB} .rl-stage", "redis-2: killed")
+    assert page.run("return document.activeElement.dataset.name") == "redis-2"
+
+
+def test_introduction_and_story_play_before_a_slow_lab_arrives(page, line):
     visit(page)
+    check_introduction_plays_by_itself_and_stops_before_the_kill(page)
+    check_lab_that_arrives_after_the_story_takes_over_at_its_verdict(page, line)
+
+
+def check_introduction_plays_by_itself_and_stops_before_the_kill(page):
     page.wait(f"return picture({RECORDING!r}).playing")
     page.wait(f"return !picture({RECORDING!r}).playing", LAB_TIMEOUT_SECONDS)
     assert sorted(picture(page)["places"]) == EVERYONE
     assert picture(page)["caption"].endswith("Now kill it.")
+
+
+def check_lab_that_arrives_after_the_story_takes_over_at_its_verdict(page, line):
+    find(page, ".rl-primary").send_keys(Keys.ENTER, Keys.END)
+    before = picture(page)
+    assert before["caption"].startswith("Every acknowledged write is still there")
+    line.is_open.set()
+    page.wait(f"return one({LAB!r})", LAB_TIMEOUT_SECONDS)
+    assert picture(page, LAB) == before | {"seconds": pytest.approx(before["seconds"], abs=0.01)}
+    ActionChains(page.browser).send_keys(Keys.ENTER).perform()  # the button still has the focus
+    wait_for_text(page, f"{LAB} .rl-stage", "redis-3: killed")
 
 
 def test_first_kill_shows_in_the_clicks_own_task_and_the_lab_continues_that_run(page, line):
@@ -164,18 +197,6 @@ def test_first_kill_shows_in_the_clicks_own_task_and_the_lab_continues_that_run(
     assert page.browser_errors() == []
 
 
-def test_lab_that_arrives_after_the_story_takes_over_at_its_verdict(page, line):
-    visit(page)
-    find(page, ".rl-primary").send_keys(Keys.ENTER, Keys.END)
-    before = picture(page)
-    assert before["caption"].startswith("Every acknowledged write is still there")
-    line.is_open.set()
-    page.wait(f"return one({LAB!r})", LAB_TIMEOUT_SECONDS)
-    assert picture(page, LAB) == before | {"seconds": pytest.approx(before["seconds"], abs=0.01)}
-    ActionChains(page.browser).send_keys(Keys.ENTER).perform()  # the button still has the focus
-    wait_for_text(page, f"{LAB} .rl-stage", "redis-3: killed")
-
-
 @pytest.mark.parametrize("name", [WELCOME_PAGE, pytest.param(LESSON, marks=pytest.mark.exhaustive)])
 def test_nothing_that_is_clicked_or_typed_during_loading_is_lost(page, line, name):
     visit(page, name, motion="reduce")
@@ -201,29 +222,6 @@ def test_nothing_that_is_clicked_or_typed_during_loading_is_lost(page, line, nam
     assert page.browser_errors() == []
 
 
-def test_menu_kills_the_master_in_the_recording_and_the_lab_waits_for_an_open_menu(page, line):
-    visit(page, motion="reduce")
-    choose(page, "redis-1", "kill")
-    assert picture(page)["playing"]
-    assert "redis-1: killed" in page.run("return one('.rl-stage').textContent")
-    open_menu(page, "redis-2")
-    line.is_open.set()
-    wait_for_text(page, ".lab-alive-note", "The lab is ready.")
-    find(page, ".rl-menu [data-action=kill]").click()
-    wait_for_text(page, f"{LAB} .rl-stage", "redis-2: killed")
-    assert page.run("return document.activeElement.dataset.name") == "redis-2"
-
-
-def test_lab_leaves_the_focus_with_a_reader_who_has_moved_on(page, line):
-    visit(page, motion="reduce")
-    find(page, ".rl-primary").click()
-    type_to(page, "redis-2", "ECHO one\n")
-    page.run("one('.lab-start a').focus()")
-    line.is_open.set()
-    wait_for_text(page, f"{LAB} .rl-transcript", '"one"')
-    assert page.run("return document.activeElement === one('.lab-start a')")
-
-
 @pytest.mark.parametrize("fault", sweep(["fails", "hangs"], always=["fails"]))
 def test_start_that_fails_or_hangs_says_so_and_can_be_tried_again(page, line, fault):
     visit(page, motion="reduce")
@@ -235,10 +233,14 @@ def test_start_that_fails_or_hangs_says_so_and_can_be_tried_again(page, line, fa
     wait_for_text(page, ".lab-alive-note", "503" if fault == "fails" else "no progress")
     assert "ECHO one" in find(page, ".lab-alive-pending").text
     line.is_refusing = False
+    line.is_open.clear()
     find(page, ".lab-alive-retry").click()
+    page.run("one('.lab-start a').focus()")
     line.is_open.set()
     wait_for_text(page, f"{LAB} .rl-transcript", '"one"')
     assert "redis-1: killed" in page.run(f"return one('{LAB} .rl-stage').textContent")
+    # The lab leaves the focus with a reader who has moved on.
+    assert page.run("return document.activeElement === one('.lab-start a')")
 
 
 BOXES_SCRIPT = """
@@ -248,19 +250,23 @@ return [...document.querySelectorAll('.rl-kind-predict, .rl-kind-check, .lab-cov
 """
 
 
-def test_unanswered_prediction_is_one_box(reader):
-    reader.open(LESSON)
+@pytest.mark.parametrize(
+    "size", [(1200, 500), pytest.param((1440, 900), marks=pytest.mark.exhaustive)]
+)
+def test_lesson_has_a_readable_contents_column_and_one_box_per_prediction(reader, size):
+    reader.open(LESSON, size)
+    check_contents_column_has_room_for_words_and_no_scrollbar(reader)
+    check_unanswered_prediction_is_one_box(reader)
+
+
+def check_unanswered_prediction_is_one_box(reader):
     assert set(reader.run(BOXES_SCRIPT)) == {"predict"}
     reader.run("document.querySelector('.rl-skip').click()")
     assert reader.run(BOXES_SCRIPT).count("check") == 1
     assert "The answer:" in reader.run("return document.querySelector('.rl-verdict').innerText")
 
 
-@pytest.mark.parametrize(
-    "size", [(1200, 500), pytest.param((1440, 900), marks=pytest.mark.exhaustive)]
-)
-def test_contents_column_has_room_for_words_and_no_scrollbar(reader, size):
-    reader.open(LESSON, size)
+def check_contents_column_has_room_for_words_and_no_scrollbar(reader):
     scrollbar, letters = reader.run("""
         const column = document.querySelector('.bd-sidebar-secondary');
         const link = column.querySelector('a');
