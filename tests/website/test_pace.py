@@ -16,6 +16,7 @@ from book.tools.lessons import lessons
 from redislab.i18n import languages
 from redislab.i18n.messages import ENGLISH, read_catalog
 from tests.book.conftest import ROOT, skip_or_fail
+from tests.tiers import sweep
 from tests.views.captions import KINDS_WITH_CAPTION, STATIC
 from tests.website.visitor import WELCOME_PAGE
 
@@ -27,6 +28,12 @@ STEPS_MAX = 9
 NUMBER_SECONDS_MIN = 1  # between two changes of the numbers in a caption
 HAN = "[\u4e00-\u9fff]"
 GAMES = {"on-call"}  # whose captions would give the answer away
+LESSONS = [lesson.name for lesson in lessons(ROOT)]
+SAMPLE_LESSONS = (
+    "notebooks/04-cluster/slots-and-redirection",
+    "notebooks/07-caching/stampede",
+    "notebooks/07-caching/test-your-code",
+)
 
 
 def recordings_in(page):
@@ -34,12 +41,12 @@ def recordings_in(page):
     return [each for each in map(json.loads, texts) if "frames" in each]
 
 
-def opening_labs(folder):
+def opening_labs(folder, names):
     """Return the welcome page's recordings, and each lesson's first unless it is a form."""
     found = {f"welcome {at}": x for at, x in enumerate(recordings_in(folder / WELCOME_PAGE), 1)}
     assert found
-    for lesson in lessons(ROOT):
-        page = folder / lesson.path.relative_to(ROOT).with_suffix(".html")
+    for name in names:
+        page = folder / f"{name}.html"
         first = next(x for x in recordings_in(page) if x["kind"] not in {"predict", "check"})
         if "player: false" not in (STATIC / f"kind-{first['kind']}.js").read_text("utf-8"):
             found[page.stem] = first
@@ -86,15 +93,23 @@ def problems_of(recording, skipped, ticks):
         yield "no caption was found"
 
 
-@pytest.mark.parametrize(
-    "language",
-    [pytest.param(x, marks=[] if x == ENGLISH else pytest.mark.translated) for x in languages()],
-)
-def test_every_caption_of_every_opening_lab_can_be_read(site, language):
+def test_every_caption_of_every_opening_lab_can_be_read(site):
+    check_captions(site, ENGLISH, LESSONS)
+
+
+# CI's build runs only a sample of the translated lessons.
+@pytest.mark.translated
+@pytest.mark.parametrize("names", sweep([list(SAMPLE_LESSONS), LESSONS]))
+@pytest.mark.parametrize("language", [each for each in languages() if each != ENGLISH])
+def test_every_translated_caption_can_be_read(site, language, names):
+    check_captions(site, language, names)
+
+
+def check_captions(site, language, names):
     folder = site if language == ENGLISH else site / language
     if not folder.exists():
         skip_or_fail(f"the website was built without the edition {language}")
-    recordings = opening_labs(folder)
+    recordings = opening_labs(folder, names)
     problems = {}
     for name, played in play(recordings, language).items():
         print(name)
