@@ -211,6 +211,7 @@ def test_docstring_sections_and_code_become_myst():
     assert docstrings.attributes(docstring) == {"low": "The bounds.", "high": "The bounds."}
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("name", LABS)
 def test_each_lab_shows_an_example_that_runs(name, entries, capsys):
     examples = lab_examples(name)

@@ -184,6 +184,7 @@ def test_failure_names_function_and_line(lab, function, words):
     assert_usable(app)
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("function", "culprit"),
     [

@@ -137,6 +137,7 @@ def test_delete_that_a_failover_loses_is_found():
     assert "redis-1 can't reach the other nodes" in repr(result)
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("kind", FAULT_KINDS)
 def test_lab_recovers_from_every_kind_of_fault(kind):
     seed = next(n for n in range(9) if random_plan(n, 0.2, [kind], ["node"], 3).fault)

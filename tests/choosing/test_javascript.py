@@ -12,6 +12,7 @@ from redislab.i18n import use_language
 from redislab.i18n.messages import read_catalog
 from tests.choosing.samples import GROWTH, INVALID_QUANTITIES, QUANTITIES, random_needs
 from tests.conventions.source_files import ROOT
+from tests.tiers import sweep
 
 pytestmark = pytest.mark.node
 
@@ -40,7 +41,10 @@ def run_javascript(tmp_path, expression, data, language="en"):
 
 @pytest.mark.end_to_end
 @pytest.mark.parametrize("rules", [RULES, PRODUCTION_RULES], ids=["simple", "production"])
-@pytest.mark.parametrize(("language", "count"), [("en", 200), ("zh", 30)])
+@pytest.mark.parametrize(
+    ("language", "count"),
+    sweep([("en", 50), ("zh", 30), ("en", 200)], always=[("en", 50), ("zh", 30)]),
+)
 def test_javascript_computes_the_same_plans(tmp_path, rules, language, count):
     site = {"data_gb": 40_000, "reads": 18e6, "writes": 2e6, "budget": 1e6, "lost_writes": ANY}
     workloads = [{}, {"lost_writes": 0, "writes": 0.5}, site, *random_needs(rules, count)]

@@ -98,6 +98,7 @@ def try_failover(lab):
     return True
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("rule", "fate"), OUTCOME_BY_MISSING_RULE.items(), ids=OUTCOME_BY_MISSING_RULE
 )

@@ -95,6 +95,7 @@ DISK_FAULTS = {
 }
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("seed", sweep(range(2), always=[0]))
 @pytest.mark.parametrize("fault", DISK_FAULTS)
 @pytest.mark.parametrize("policy", sweep(FSYNC_POLICIES, always=["everysec"]))

@@ -450,6 +450,7 @@ def test_a_request_near_the_limit_measures_only_its_own_client(monkeypatch):
         assert measured == {own}
 
 
+@pytest.mark.end_to_end
 def test_an_idle_server_catches_up_with_a_burst_of_writes_in_small_steps(monkeypatch):
     with SingleLab(config={"enable-debug-command": "yes"}) as lab:
         db = node_of(lab).engine.databases[0]

@@ -1,5 +1,7 @@
 """Test helpers that create a student's exercise sheet and run the answer cells of its notebook."""
 
+from functools import cache
+
 from redislab.sheets import Sheet, notebooks
 from redislab.sheets.catalog import SHEETS, find_sheet
 from redislab.sheets.seeds import seed_of
@@ -13,6 +15,14 @@ def sheet_of(name, student, edition=None, language=None):
     """Return the sheet of a student."""
     seed = seed_of(COURSE_KEY, name, str(student))
     return Sheet(name, student=str(student), seed=seed, edition=edition, language=language)
+
+
+def cached_sheet(name, student, edition=None):
+    """Return a sheet that all tests share, so that each of its simulations runs only once."""
+    return _cached_sheet(name, student, edition or SHEETS[name].edition)
+
+
+_cached_sheet = cache(sheet_of)
 
 
 def solutions(sheet):

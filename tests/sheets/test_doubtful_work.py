@@ -6,8 +6,9 @@ from redislab.sheets.classlist import Student
 from redislab.sheets.forms import Number
 from redislab.sheets.grades import safe_filename
 from redislab.sheets.readings import other_readings
+from tests.sheets.students import cached_sheet
 from tests.sheets.submissions import gradebook, match_and_grade, notebook_json, write_files
-from tests.sheets.test_no_silent_zero import cached_sheet, graded, typed
+from tests.sheets.test_no_silent_zero import graded, typed
 
 NAMES = {"4711": "Anna Müller", "4712": "John Smith", "s123": "Mary O'Brien", "jdoe": "Jane Doe"}
 NAMES |= {"5001": "欧阳娜娜", "5002": "Jörg Smith"}

@@ -1,14 +1,13 @@
 """Exercise sheets are graded fairly: guesses earn nothing, and more correct work earns more."""
 
 from collections import Counter
-from functools import cache
 from itertools import combinations, islice
 
 import pytest
 
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.forms import Choice, Number, Program, Text
-from tests.sheets.students import sheet_of
+from tests.sheets.students import cached_sheet
 
 QUESTIONS = [(name, each) for name, entry in SHEETS.items() for each in entry.questions()]
 
@@ -27,11 +26,6 @@ def for_each_question(predicate, always=SHEETS):
     ]
     assert found
     return pytest.mark.parametrize(("name", "question"), found)
-
-
-@cache
-def cached_sheet(name, number):
-    return sheet_of(name, number)
 
 
 def guesses(question, answers):
@@ -147,7 +141,7 @@ def test_timeout_question_rejects_too_short_and_too_long_values():
 def test_a_configuration_cannot_read_the_graders_files(name, question, tmp_path):
     (tmp_path / "course.key").write_text("s3cret\n")
     for edition in range(1, SHEETS[name].edition + 1):
-        sheet = sheet_of(name, 0, edition)
+        sheet = cached_sheet(name, 0, edition)
         for word in ("include ", "INCLUDE\t", '"include" ', "aclfile "):
             answer = f"cluster-enabled yes\n{word}{tmp_path / 'course.key'}\n"
             assert "s3cret" not in sheet.judge(question.name, answer).words

@@ -1,7 +1,6 @@
 """A grade is final only if the grader understood each answer and knows whose file it is."""
 
 import json
-from functools import cache
 from pathlib import Path
 
 import pytest
@@ -18,13 +17,12 @@ from redislab.sheets.report import summary
 from redislab.sheets.results import finalize_grades
 from redislab.sheets.sandbox import Limits
 from redislab.sheets.submission import Submission, read
-from tests.sheets.students import COURSE_KEY, EDITIONS, sheet_of
+from tests.sheets.students import COURSE_KEY, EDITIONS, cached_sheet
 from tests.sheets.submissions import gradebook, match_and_grade, notebook_json, write_files, zipped
 from tests.sheets.test_frozen_editions import frozen_sheet_path
 from tests.sheets.test_other_answers import ANSWERS
 from tests.tiers import sweep
 
-cached_sheet = cache(sheet_of)
 CHINESE_UNITS = {"s": "秒", "ms": "毫秒", "bytes": "字节", "kB": "KB", "GB": "个GB", "port": "端口"}
 CHINESE_UNITS |= {"requests a second": "次/秒"}
 

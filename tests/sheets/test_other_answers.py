@@ -6,7 +6,6 @@ one must lose points or fail its audit. `audited` lists the editions in which it
 """
 
 import re
-from functools import cache
 from pathlib import Path
 
 import pytest
@@ -15,7 +14,7 @@ import yaml
 from redislab.sheets.audits import AUDITS
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.forms import Data, Program, Text
-from tests.sheets.students import EDITIONS, sheet_of
+from tests.sheets.students import EDITIONS, cached_sheet
 from tests.tiers import sweep
 
 FOLDER = Path(__file__).parent / "other_answers"
@@ -39,8 +38,6 @@ CASES = [
 AUDITED = [
     case for case in CASES if case[1] in ANSWERS[case[0], case[2]][case[3]].get("audited", ())
 ]
-
-cached_sheet = cache(sheet_of)
 
 
 def value_of(sheet, question, code):

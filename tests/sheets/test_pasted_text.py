@@ -1,18 +1,16 @@
 """A text answer as people paste it earns what the clean one earns, or is held with the cause."""
 
 import subprocess
-from functools import cache
 
 import pytest
 
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.forms import Data, Text
-from tests.sheets.students import EDITIONS, sheet_of
+from tests.sheets.students import EDITIONS, cached_sheet
 from tests.tiers import sweep
 
 pytestmark = pytest.mark.end_to_end
 
-cached_sheet = cache(sheet_of)
 FORMS = {
     (name, edition, question.name): question.form
     for name, edition in EDITIONS

@@ -6,7 +6,7 @@ import pytest
 
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.questions import matches
-from tests.sheets.students import EDITIONS, sheet_of, solutions, unanswered
+from tests.sheets.students import EDITIONS, cached_sheet, sheet_of, solutions, unanswered
 from tests.tiers import sweep
 
 STUDENT_COUNT = 50
@@ -28,7 +28,7 @@ def test_no_two_students_have_the_same_numbers(name):
 @pytest.mark.parametrize("student", sweep(range(STUDENT_COUNT), always=[0]))
 @pytest.mark.parametrize(("name", "edition"), sweep(EDITIONS, always=dict(EDITIONS).items()))
 def test_the_solutions_get_full_points(name, edition, student):
-    sheet = sheet_of(name, student, edition)
+    sheet = cached_sheet(name, student, edition)
     verdicts = {
         question: sheet.judge(question, answer) for question, answer in solutions(sheet).items()
     }

@@ -37,6 +37,7 @@ def result(lab, value):
     return lab.run(await_value()) if inspect.isawaitable(value) else value
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("make", LAB_CLASSES)
 @pytest.mark.usefixtures("short_lock_check_interval")
 def test_locks_wait_in_virtual_time_on_every_client(make):

@@ -27,6 +27,7 @@ def test_the_table_has_every_method_of_faults_and_only_methods_that_exist():
     assert all(hasattr(SingleLab, row.name) for row in FAULT_TYPES.values() if not row.is_composite)
 
 
+@pytest.mark.end_to_end
 @pytest.mark.parametrize("row", RECORDED, ids=lambda row: row.method)
 def test_every_fault_is_in_a_fork_and_in_the_scenarios_code(row):
     make = ClusterLab if row.method == "reshard" else ReplicationLab

@@ -4,6 +4,8 @@ import pytest
 
 from redislab import ClusterLab, ReplicationLab, RingLab, SentinelLab, StackLab
 
+pytestmark = pytest.mark.end_to_end
+
 
 @pytest.mark.parametrize("kind", [ReplicationLab, SentinelLab, ClusterLab, RingLab, StackLab])
 def test_cli_commands_are_replayed(kind):
