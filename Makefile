@@ -50,6 +50,8 @@ INSTALL := $(PY) -m book.tools.install
 # Runs a command with the machine's Node.js, or with one that it installs into .venv.
 WITH_NODE := $(PY) -m book.tools.node
 QUICK_SITE := $(PY) -m book.tools.build --jobs $(JOBS) --quick --editions all $(if $(WORLD),--world $(WORLD))
+# The tests start hundreds of Python programs, and each would compile the package anew.
+unexport PYTHONDONTWRITEBYTECODE
 # A worker that dies fails the run, instead of being replaced. The tests of a file share its servers.
 PYTEST = -m pytest -q --max-worker-restart 0 $(if $(TIMES),--times=_build/times-$@$(1).tsv)
 BY_FILE := --dist loadfile --no-loadscope-reorder
@@ -60,6 +62,7 @@ TIER = $(WITH_NODE) $(PY) $(call PYTEST,-$(1)) --tier $(1) $(2) $(TESTS) $(if $(
 SUITE_TESTS := tests/tcl tests/persistence/test_redis_suite.py
 
 .PHONY: help book site serve lab test test-integration test-website test-all test-sweeps test-suites
+.PHONY: test-end-to-end test-real test-browser sample-site
 .PHONY: coverage lint format notebooks bench chaos servers venv venv-test programs clean
 
 help: ## list these commands
@@ -84,25 +87,34 @@ lab: venv ## open JupyterLab, at the index of the lessons
 	PYTHONSTARTUP="$(CURDIR)/book/tools/kernel_startup.py" \
 	exec $(WITH_NODE) $(BIN)/jupyter lab --LabApp.default_url=/lab/tree/$${folder%notebooks}index.ipynb
 
-test: lint ## run the linters and the unit tests of the Python and the JavaScript (5 minutes)
+test: lint ## run the linters and the unit tests of the Python and the JavaScript
 ifeq ($(TESTS),tests)
 	@echo "Running the unit tests"
 	@$(PY) $(PYTEST) -n $(UNIT_JOBS) $(BY_FILE) --tier unit
 else
+	@$(PY) -m tests.install_all $(TESTS)
 	@$(if $(filter tests/website% tests/book%,$(TESTS)),$(QUICK_SITE))
 	@echo "Running every test in $(TESTS)"
 	@$(WITH_NODE) $(PY) $(PYTEST) -n $(TEST_JOBS) $(BY_FILE) $(TESTS)
 endif
 
 # One tier at a time, so that tests which wait in real time never compete with those that compute.
-test-integration: programs ## run every notebook, the end-to-end tests, and those with real servers or a browser
-	@$(QUICK_SITE)
+test-integration: programs sample-site test-end-to-end test-real test-browser ## run every notebook, and the next three
+
+test-end-to-end: programs ## run the tests that play a whole story in the simulation
 	@echo "Running the end-to-end tests"
 	@$(call TIER,end_to_end,-n $(UNIT_JOBS) $(BY_FILE))
+
+test-real: programs ## run the tests with real servers, or in real time
 	@echo "Running the integration tests"
 	@$(call TIER,integration,-n $(TEST_JOBS) $(BY_FILE))
+
+test-browser: programs sample-site ## run every notebook, and test the website in Chromium
 	@echo "Running the browser tests"
 	@$(call TIER,browser,-n $(UNIT_JOBS) $(ONE_BY_ONE))
+
+sample-site: venv-test
+	@$(QUICK_SITE) --sample-translations
 
 test-website: programs ## run all of the website's tests in Chromium: every lesson, behind nginx, and offline
 	@$(QUICK_SITE)
@@ -156,15 +168,15 @@ bench: venv-test ## benchmark redislab against the real programs
 chaos: venv ## inject random faults, on all cores: make chaos SEEDS=1..1000 MINUTES=10 LAB=cluster
 	@$(BIN)/redislab chaos --lab $(LAB) --jobs 0 --seeds $(SEEDS) --minutes $(MINUTES)
 
-servers: venv-test ## test labs, lessons and advice with Redis 6.2 to 8 and Valkey: make servers SERVERS="redis-8.2 valkey-9.1"
+servers: programs ## test labs, lessons and advice with Redis 6.2 to 8 and Valkey: make servers SERVERS="redis-8.2 valkey-9.1"
 	@$(PY) -m tests.versions --jobs $(JOBS) $(SERVERS)
 
 venv: $(VENV)/.book $(if $(filter pip,$(SERVER)),$(VENV)/.server) ## create .venv with the book's dependencies
 
 venv-test: $(VENV)/.test $(if $(filter pip,$(SERVER)),$(VENV)/.server)
 
-programs: venv-test
-	@$(PY) -m tests.programs
+programs: venv-test ## install the packages and servers that the tests need beyond .venv
+	@$(PY) -m tests.install_all $(TESTS)
 
 $(PY):
 	@if [ -z "$(PYTHON)" ]; then \

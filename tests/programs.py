@@ -2,14 +2,12 @@
 
 The scripts use features of Node.js 20, and our programs answer as Redis 7.0 does. With another
 version, a test with the mark `node` or `redis` would fail although nothing is wrong.
-
-`python -m tests.programs` installs what is missing, so that workers don't do it at the same time.
+`make programs` installs what is missing (`install_all.py`).
 """
 
 from __future__ import annotations
 
 import os
-import sys
 from functools import cache
 from pathlib import Path
 
@@ -57,16 +55,5 @@ def redis_problem() -> str:
         return ""
     return (
         f"this test needs Redis 7.0, but redis-server is {found or 'not installed'}."
-        " With micromamba, `python -m tests.programs` installs it for the tests."
+        " With micromamba, `make programs` installs it for the tests."
     )
-
-
-def main() -> None:
-    if problem := node_problem():
-        sys.stdout.write(f"{problem}\n")
-    if problem := packages.install(packages.REFERENCE):
-        sys.stdout.write(f"The tests that need Redis 7.0 will be skipped: {problem}.\n")
-
-
-if __name__ == "__main__":
-    main()

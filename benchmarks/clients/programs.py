@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import fcntl
-import filecmp
+import hashlib
 import json
 import re
 import shutil
@@ -19,6 +18,7 @@ from book.tools import node
 
 SOURCES = ROOT / "examples" / "clients"
 BUILT = ROOT / "_build" / "clients"
+_LEFTOVERS = {"node_modules", "target", "__pycache__"}
 # These programs do little, so a JVM needs neither its optimizing compiler nor parallel GC.
 JVM_OPTIONS = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
 _JAVA = ("java", *JVM_OPTIONS, "-cp", "target/classes:target/dependency/*")
@@ -36,19 +36,30 @@ CLIENTS = {
 
 
 def build(clients: Iterable[str]) -> None:
-    """Copy these clients' folders, and install or compile what has changed.
+    """Copy and build the folders of those clients whose sources have changed.
 
     Raises:
         MissingError: A toolchain is missing, or it has failed.
     """
-    leftovers = shutil.ignore_patterns("node_modules", "target", "__pycache__")
-    BUILT.mkdir(parents=True, exist_ok=True)
-    with (BUILT / "lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # test processes share these folders
-        for name in dict.fromkeys(CLIENTS[client][0] for client in clients):
-            shutil.copytree(SOURCES / name, BUILT / name, ignore=leftovers, dirs_exist_ok=True)
-            if problem := _BUILDERS[name](BUILT / name):
-                raise MissingError(f"cannot build examples/clients/{name}: {problem}")
+    for client in clients:
+        if is_built(client):
+            continue
+        name = CLIENTS[client][0]
+        shutil.rmtree(BUILT / name, ignore_errors=True)  # old versions must leave the class path
+        shutil.copytree(SOURCES / name, BUILT / name, ignore=shutil.ignore_patterns(*_LEFTOVERS))
+        if problem := _BUILDERS[name](BUILT / name):
+            raise MissingError(f"cannot build examples/clients/{name}: {problem}")
+        _stamp(name).touch()
+
+
+def is_built(client: str) -> bool:
+    """Return whether a client's program was built from its current sources."""
+    return _stamp(CLIENTS[client][0]).exists()
+
+
+def go_problem() -> str:
+    """Return why this machine's Go can't build the program, or "". Debian's is too old."""
+    return run_tool(SOURCES / "go", "go", "list", ".")
 
 
 def versions() -> dict[str, str]:
@@ -77,18 +88,18 @@ def run_tool(folder: Path, *command: str) -> str:
     return (output or f"exit code {done.returncode}") if done.returncode else ""
 
 
-def _build_java(folder: Path) -> str:
-    pom, previous = folder / "pom.xml", folder / "previous-pom.xml"
-    # Old versions must leave the class path, but another process may be using the current ones.
-    if not (previous.exists() and filecmp.cmp(pom, previous)):
-        shutil.rmtree(folder / "target" / "dependency", ignore_errors=True)
-        shutil.copy(pom, previous)
-    return run_tool(folder, "mvn", "--batch-mode", "--quiet", "compile")
+def _stamp(name: str) -> Path:
+    """Return the file that marks a complete build of a folder's current sources."""
+    digest = hashlib.sha256()
+    for path in sorted((SOURCES / name).rglob("*")):
+        if path.is_file() and _LEFTOVERS.isdisjoint(path.relative_to(SOURCES).parts):
+            digest.update(path.name.encode() + path.read_bytes())
+    return BUILT / name / f"built-{digest.hexdigest()[:8]}"
 
 
 _BUILDERS: dict[str, Callable[[Path], str]] = {
     "python": lambda _folder: "",
     "node": node.install,
-    "java": _build_java,
+    "java": lambda folder: run_tool(folder, "mvn", "--batch-mode", "--quiet", "compile"),
     "go": lambda folder: run_tool(folder, "go", "build", "-buildvcs=false", "."),
 }

@@ -1,4 +1,4 @@
-"""Shared fixtures for client tests: ioredis, installed once by npm at a pinned version."""
+"""Shared fixtures for client tests: ioredis, at a pinned version."""
 
 from __future__ import annotations
 
@@ -6,8 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from book.tools.node import install
+from book.tools.node import installed_files
 from tests.conventions.source_files import ROOT
+from tests.installs import not_installed
 
 # The program of lesson 3.4; the package file next to it pins the ioredis version.
 IOREDIS_WRITER = ROOT / "notebooks" / "03-sentinel" / "ioredis" / "writer.cjs"
@@ -15,7 +16,7 @@ IOREDIS_WRITER = ROOT / "notebooks" / "03-sentinel" / "ioredis" / "writer.cjs"
 
 @pytest.fixture(scope="session")
 def ioredis() -> Path:
-    """The ioredis directory, installed once. A test that uses it needs the mark `node`."""
-    if problem := install(IOREDIS_WRITER.parent):
-        pytest.skip(f"no ioredis here: {problem}")
+    """The ioredis directory. A test that uses it needs the mark `node`."""
+    if not all(file.exists() for file in installed_files(IOREDIS_WRITER.parent)):
+        not_installed("ioredis")
     return IOREDIS_WRITER.parent / "node_modules" / "ioredis"

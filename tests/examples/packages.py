@@ -1,21 +1,15 @@
-"""Install each example's packages into a folder of its own, away from the book's environment.
+"""Each example's packages, in a folder of its own, away from the book's environment."""
 
-python -m tests.examples.packages
-"""
-
-import hashlib
-import shutil
-import subprocess
 import sys
 import tomllib
 import venv
+from functools import partial
 from pathlib import Path
 
-from book.tools import node
 from tests.conventions.source_files import ROOT
-from tests.installs import install_once
+from tests.installs import PIP, Installation, npm_packages, run_installer
 
-# These two need Java or Go, and have test files of their own.
+# These have test files of their own.
 OTHER_EXAMPLES = {"cache", "clients", "spring-boot"}
 EXAMPLES = {
     path.parent.name: path.parent
@@ -23,33 +17,37 @@ EXAMPLES = {
     if path.parent.name not in OTHER_EXAMPLES
 }
 CONSTRAINTS = Path(__file__).with_name("constraints.txt")
-INSTALL_FOLDER = ROOT / "_build" / "examples"
-NPM_FILES = ("package.json", "package-lock.json")
-
-
-class UnavailableError(Exception):
-    """pip or npm could not install an example's packages."""
 
 
 def is_node(example):
     return (example / "package.json").exists()
 
 
-def install(example):
-    """Return a virtual environment, or a folder with `node_modules`. Raises UnavailableError."""
+def installation(example):
+    """Return the installation of a virtual environment, or of `node_modules`."""
+    name = f"examples/{example.name}"
     if is_node(example):
-        inputs = [(example / name).read_bytes() for name in NPM_FILES]
-    else:
-        inputs = [(example / "requirements.txt").read_bytes(), CONSTRAINTS.read_bytes()]
-        inputs += [_redislab_requirements(), sys.version, sys.base_prefix, str(ROOT)]
-    digest = hashlib.sha256(repr(inputs).encode()).hexdigest()[:8]
-    folder = INSTALL_FOLDER / f"{example.name}-{digest}"
+        return npm_packages(name, example)
+    inputs = [(example / "requirements.txt").read_bytes(), CONSTRAINTS.read_bytes()]
+    inputs += [_redislab_requirements(), sys.version, sys.base_prefix, str(ROOT)]
+    return Installation(name, inputs, partial(_pip_install, example))
 
-    def fill(target):
-        if problem := (_npm_install if is_node(example) else _pip_install)(example, target):
-            raise UnavailableError(f"cannot install the packages of {example.name}: {problem}")
 
-    return install_once(folder, fill)
+def maven_downloads(project, *arguments):
+    """Return an installation that only fills Maven's own repository, by a run that does no work."""
+    command = ["mvn", "--batch-mode", "--quiet", *arguments]
+    inputs = [(project / "pom.xml").read_bytes(), str(Path.home())]
+    return Installation(
+        f"maven/{project.name}", inputs, lambda _: run_installer(*command, cwd=project)
+    )
+
+
+JAVA_LINT_GOALS = ("fmt:check", "checkstyle:check")
+JAVA_LINTERS = maven_downloads(ROOT / "lint", *JAVA_LINT_GOALS, "-Dfmt.skip", "-Dcheckstyle.skip")
+SPRING_LIBRARIES = maven_downloads(
+    ROOT / "examples" / "spring-boot",
+    *("test", "-Dmaven.main.skip", "-Dmaven.test.skip", "-Dmaven.resources.skip"),
+)
 
 
 def _redislab_requirements():
@@ -62,20 +60,6 @@ def _pip_install(example, target):
     venv.create(target, symlinks=True)
     [site_packages] = target.glob("lib/*/site-packages")
     (site_packages / "redislab.pth").write_text(f"{ROOT}\n", encoding="utf-8")
-    pip = [sys.executable, "-m", "pip", "--python", target / "bin" / "python", "install"]
-    options = ["--disable-pip-version-check", "--quiet", "--no-compile", "--only-binary", ":all:"]
+    pip = [*PIP, "--python", target / "bin" / "python", "install"]
     wanted = ["-c", CONSTRAINTS, "-r", example / "requirements.txt", *_redislab_requirements()]
-    done = subprocess.run([*pip, *options, *wanted], capture_output=True, text=True, check=False)
-    return (done.stderr.strip() or f"exit code {done.returncode}") if done.returncode else ""
-
-
-def _npm_install(example, target):
-    target.mkdir()
-    for name in NPM_FILES:
-        shutil.copyfile(example / name, target / name)
-    return node.install(target)
-
-
-if __name__ == "__main__":
-    for each in EXAMPLES.values():
-        sys.stdout.write(f"{install(each).name}: installed\n")
+    return run_installer(*pip, "--no-compile", "--only-binary", ":all:", *wanted)

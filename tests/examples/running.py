@@ -5,8 +5,6 @@ import signal
 import subprocess
 from contextlib import suppress
 
-import pytest
-
 from tests.waiting import TIMEOUT_SCALE
 
 RUN_SECONDS_MAX = 90
@@ -32,8 +30,3 @@ def run(command, folder, programs, seconds=RUN_SECONDS_MAX):
         if process.poll() is None:
             os.killpg(process.pid, signal.SIGKILL)
     return process.wait(), log.read_text(encoding="utf-8")
-
-
-def unavailable(reason):
-    """Skip the test, or fail it in CI, which has to have every toolchain and package."""
-    (pytest.fail if os.environ.get("CI") else pytest.skip)(reason)

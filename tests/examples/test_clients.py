@@ -1,14 +1,13 @@
 """The failover harness works in every language, and Java and Go pass their linters."""
 
-import shutil
 import subprocess
 
 import pytest
 
 from benchmarks.clients import programs, trial
-from benchmarks.servers import MissingError
 from tests.conventions.source_files import ROOT
-from tests.examples.running import unavailable
+from tests.examples.packages import JAVA_LINT_GOALS, JAVA_LINTERS
+from tests.installs import not_installed
 from tests.tiers import sweep
 
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(600)]
@@ -16,16 +15,10 @@ pytestmark = [pytest.mark.integration, pytest.mark.timeout(600)]
 ONE_PER_LANGUAGE = ["redis-py", "ioredis", "Lettuce", "go-redis"]
 
 
-def build(clients):
-    try:
-        programs.build(clients)
-    except MissingError as problem:
-        unavailable(str(problem))
-
-
-def go_problem():
-    """Return why this machine's Go can't build the program, or "". Debian's is too old."""
-    return programs.run_tool(programs.SOURCES / "go", "go", "list", ".")
+def require(clients):
+    for client in clients:
+        if not programs.is_built(client):
+            not_installed(f"the program for {client}")
 
 
 @pytest.mark.node
@@ -33,9 +26,9 @@ def go_problem():
 @pytest.mark.parametrize("case", sweep(trial.CASES, always=["sentinel-hang"]))
 def test_recommended_settings_recover(case, world):
     clients = ONE_PER_LANGUAGE if (case, world) == ("sentinel-hang", "live") else programs.CLIENTS
-    if problem := go_problem():
+    if problem := programs.go_problem():
         clients = [client for client in clients if client != "go-redis"]
-    build(clients)
+    require(clients)
     names = [f"{client}/recommended" for client in clients]
     results = trial.run(case, names, f"--world={world}", "--strict")
     assert [name for name in names if results[name]["recovery"] is not None] == names, results
@@ -46,7 +39,7 @@ def test_recommended_settings_recover(case, world):
 
 @pytest.mark.node
 def test_a_resent_increment_is_detected():
-    build(["ioredis"])
+    require(["ioredis"])
     results = trial.run(
         "url-lost-reply", ["ioredis/default", "ioredis/recommended"], "--world=live"
     )
@@ -55,14 +48,12 @@ def test_a_resent_increment_is_detected():
 
 
 def test_java_passes_google_java_format_and_checkstyle():
-    if not shutil.which("mvn"):
-        unavailable("mvn is not installed")
-    goals = ["fmt:check", "checkstyle:check"]
-    assert programs.run_tool(ROOT / "lint", "mvn", "--batch-mode", "-ntp", *goals) == ""
+    JAVA_LINTERS.require()
+    assert programs.run_tool(ROOT / "lint", "mvn", "--batch-mode", "-o", *JAVA_LINT_GOALS) == ""
 
 
 def test_go_passes_gofmt_and_vet():
-    if problem := go_problem():
+    if problem := programs.go_problem():
         pytest.skip(problem)
     folder = programs.SOURCES / "go"
     assert subprocess.check_output(["gofmt", "-d", "."], cwd=folder, text=True) == ""

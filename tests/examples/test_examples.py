@@ -13,7 +13,7 @@ from packaging.utils import canonicalize_name
 from tests.conventions.source_files import ROOT
 from tests.examples import packages
 from tests.examples.packages import EXAMPLES
-from tests.examples.running import RUN_SECONDS_MAX, run, unavailable
+from tests.examples.running import RUN_SECONDS_MAX, run
 
 PYTHON_EXAMPLES = [name for name, folder in EXAMPLES.items() if not packages.is_node(folder)]
 NODE_EXAMPLES = [name for name in EXAMPLES if name not in PYTHON_EXAMPLES]
@@ -43,10 +43,7 @@ def pins(path):
 
 
 def installed(name):
-    try:
-        return packages.install(EXAMPLES[name])
-    except packages.UnavailableError as problem:
-        unavailable(str(problem))
+    return packages.installation(EXAMPLES[name]).require()
 
 
 def test_every_folder_is_an_example_that_the_index_lists():

@@ -14,7 +14,8 @@ import pytest
 
 from benchmarks.clients.programs import JVM_OPTIONS
 from tests.conventions.source_files import ROOT
-from tests.examples.running import run, unavailable
+from tests.examples.packages import SPRING_LIBRARIES
+from tests.examples.running import run
 
 EXAMPLE = ROOT / "examples" / "spring-boot"
 README = (EXAMPLE / "README.md").read_text(encoding="utf-8")
@@ -103,8 +104,7 @@ def test_the_guide_names_the_versions_that_are_run():
 @pytest.mark.timeout(RUN_SECONDS_MAX)
 @pytest.mark.parametrize(("topology", "world", "version"), list(cases()))
 def test_the_bugs_show_and_the_fixes_hold(topology, world, version, tmp_path, monkeypatch):
-    if not shutil.which("mvn"):
-        unavailable("mvn is not installed")
+    SPRING_LIBRARIES.require()
     monkeypatch.setenv("JDK_JAVA_OPTIONS", " ".join(JVM_OPTIONS))
     folder = shutil.copytree(EXAMPLE, tmp_path / "shop", ignore=shutil.ignore_patterns("target"))
     shutil.copy(EXTRA / "LettuceClaimsTest.java", folder / "src/test" / PACKAGE)

@@ -1,4 +1,4 @@
-"""Install the real nbgrader in a separate folder, and run it on a test course of exercise sheets.
+"""Run the real nbgrader, from a separate folder, on a test course of exercise sheets.
 
 nbgrader depends on a second notebook server and on server extensions, which should stay out of the
 book's environment. Without those dependencies, it needs only four small packages.
@@ -6,33 +6,15 @@ book's environment. Without those dependencies, it needs only four small package
 
 import csv
 import os
-import shutil
 import subprocess
 import sys
 from pathlib import Path
 
 from tests.conventions.source_files import ROOT
+from tests.installs import pip_packages
 
-INSTALL_FOLDER = ROOT / "_build" / "nbgrader"
 PACKAGES = ("nbgrader==0.9.6", "alembic==1.20.1", "Mako==1.4.3", "RapidFuzz==4.0.1")
-
-
-def install():
-    """Install nbgrader into its folder if needed. Return an error message, or ""."""
-    if (INSTALL_FOLDER / "complete").exists():
-        return ""
-    shutil.rmtree(INSTALL_FOLDER, ignore_errors=True)
-    pip = [sys.executable, "-m", "pip", "--disable-pip-version-check", "--quiet", "install"]
-    done = subprocess.run(
-        [*pip, "--no-deps", "--target", str(INSTALL_FOLDER), *PACKAGES],
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    if done.returncode:
-        return done.stderr.strip().splitlines()[-1]
-    (INSTALL_FOLDER / "complete").touch()
-    return ""
+NBGRADER = pip_packages("nbgrader", "--no-deps", *PACKAGES)
 
 
 class Course:
@@ -57,14 +39,15 @@ class Course:
 
     def run(self, command):
         """Run an nbgrader command and return its log."""
+        packages = NBGRADER.require()
         # It looks for `alembic` on the PATH, and for Jupyter's files at home.
-        paths = [str(INSTALL_FOLDER / "bin"), str(Path(sys.executable).parent), os.environ["PATH"]]
+        paths = [str(packages / "bin"), str(Path(sys.executable).parent), os.environ["PATH"]]
         done = subprocess.run(
             [sys.executable, "-m", "nbgrader", command, *self._arguments(command)],
             cwd=self.folder,
             env=os.environ
             | {
-                "PYTHONPATH": os.pathsep.join([str(INSTALL_FOLDER), str(ROOT)]),
+                "PYTHONPATH": os.pathsep.join([str(packages), str(ROOT)]),
                 "PATH": os.pathsep.join(paths),
                 "HOME": str(self.folder),
             },

@@ -5,7 +5,7 @@ import pytest
 from redislab.sheets import Sheet, notebooks
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.forms import Program
-from tests.sheets.nbgrader_course import Course, install
+from tests.sheets.nbgrader_course import Course
 from tests.tiers import sweep
 
 pytestmark = pytest.mark.end_to_end
@@ -42,8 +42,6 @@ def solved_noisily(entry, language="en"):
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize(("name", "students"), sweep(CASES, always=CASES[:1]), ids=str)
 def test_nbgrader_generates_and_grades_each_source(name, students, tmp_path):
-    if failed := install():
-        pytest.skip(f"nbgrader cannot be installed: {failed}")
     entry = SHEETS[name]
     course = Course(tmp_path, "sheet")
     source = notebooks.dumps(notebooks.source(entry))

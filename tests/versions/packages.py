@@ -66,6 +66,7 @@ MIXED_CLUSTER_SERVERS = ("redis-8.8", "valkey-9.1")
 """The versions that the tests combine with our nodes in one cluster."""
 ADVICE_SERVERS = (REFERENCE, "redis-8.8", "valkey-9.1.0")
 """The servers that judge the book's advice: 7.0, and conda-forge's newest Redis and Valkey."""
+CI_SERVERS = tuple(dict.fromkeys((*ADVICE_SERVERS, *DEFAULT_SERVERS, *MIXED_CLUSTER_SERVERS)))
 
 
 def server_on_path() -> Server | None:
@@ -147,14 +148,3 @@ def _make_launcher(folder: Path, package: Package) -> None:
     launcher.write_text(text, encoding="utf-8")
     (folder / package.program).chmod(0o755)
     launcher.chmod(0o755)
-
-
-def main(names: list[str]) -> None:
-    """Install servers for CI. Failures are only printed, and the tests skip missing servers."""
-    for name in names or dict.fromkeys((*ADVICE_SERVERS, *DEFAULT_SERVERS, *MIXED_CLUSTER_SERVERS)):
-        failed = install(name)
-        sys.stdout.write(f"{name}: {failed or 'installed'}\n")
-
-
-if __name__ == "__main__":
-    main(sys.argv[1:])

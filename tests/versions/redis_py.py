@@ -1,27 +1,20 @@
-"""Install the redis-py releases that the tests need, each into its own folder.
+"""The redis-py releases that the tests need, each in its own folder.
 
-Those are both ends of the range in pyproject.toml, and the oldest one with all features.
-
-python -m tests.versions.redis_py
+Those are both ends of the range in pyproject.toml, the oldest one with all features, and others.
 """
 
-import hashlib
-import subprocess
-import sys
 import tomllib
 
 from packaging.requirements import Requirement
 
 from redislab.redis_adapter import ALL_FEATURES_VERSION
 from tests.conventions.source_files import ROOT
-from tests.installs import install_once
+from tests.installs import pip_packages
 
-INSTALL_FOLDER = ROOT / "_build" / "redis-py"
 VERSION_RANGE_ENDS = ("oldest", "all-features", "newest")
-
-
-class UnavailableError(Exception):
-    """pip could not install a release."""
+OTHER_RELEASES = ("5.3.1", "6.4.0")  # the newest that arq and Celery allow
+WITHOUT_DRIVER_INFO = "7.4.0"
+RELEASES = (*VERSION_RANGE_ENDS, *OTHER_RELEASES, WITHOUT_DRIVER_INFO)
 
 
 def requirement(end):
@@ -37,26 +30,6 @@ def requirement(end):
     return Requirement(f"redis=={floor}") if end == "oldest" else declared
 
 
-def install(end):
-    """Return the folder with that release, for PYTHONPATH. Raises UnavailableError."""
-    spec = str(requirement(end))
-    folder = INSTALL_FOLDER / f"{end}-{hashlib.sha256(spec.encode()).hexdigest()[:8]}"
-
-    def fill(target):
-        pip = [sys.executable, "-m", "pip", "--disable-pip-version-check", "--quiet", "install"]
-        done = subprocess.run(
-            [*pip, "--only-binary", ":all:", "--target", target, spec],
-            capture_output=True,
-            text=True,
-            check=False,
-        )
-        if done.returncode:
-            raise UnavailableError(f"pip could not install {spec}: {done.stderr.strip()}")
-
-    return install_once(folder, fill)
-
-
-if __name__ == "__main__":
-    for each in VERSION_RANGE_ENDS:
-        [found] = install(each).glob("redis-*.dist-info")
-        sys.stdout.write(f"{found.stem}: installed\n")
+def installation(release):
+    """Return the installation of one of `RELEASES`, for PYTHONPATH."""
+    return pip_packages(f"redis-py/{release}", "--only-binary", ":all:", str(requirement(release)))

@@ -131,14 +131,14 @@ with ClusterLab(node_timeout_ms=1000) as lab:
 }
 
 
-# The newest that arq and Celery allow.
-OTHER_RELEASES = ("5.3.1", "6.4.0")
 WITHOUT_HIREDIS = "import sys; sys.modules['hiredis'] = None\n"
 
 
 @pytest.fixture(
     scope="module",
-    params=sweep([*redis_py.VERSION_RANGE_ENDS, *OTHER_RELEASES], always=["oldest", "newest"]),
+    params=sweep(
+        [*redis_py.VERSION_RANGE_ENDS, *redis_py.OTHER_RELEASES], always=["oldest", "newest"]
+    ),
 )
 def python(request):
     return python_with(request.param)
@@ -147,10 +147,7 @@ def python(request):
 @cache
 def python_with(release):
     """Return a function that runs code with a release of redis-py and `-W error`."""
-    try:
-        folder = redis_py.install(release)
-    except redis_py.UnavailableError as problem:
-        pytest.skip(str(problem))
+    folder = redis_py.installation(release).require()
     variables = os.environ | {"PYTHONPATH": os.pathsep.join([str(folder), str(ROOT)])}
 
     def run_python(code):
@@ -182,7 +179,7 @@ def test_the_contract_of_the_adapter_holds(python):
 
 
 def test_a_proxy_works_with_a_release_that_takes_no_driver_info_for_the_default():
-    done = python_with("7.4.0")(PROGRAMS["a client of a proxy"])
+    done = python_with(redis_py.WITHOUT_DRIVER_INFO)(PROGRAMS["a client of a proxy"])
     assert (done.returncode, done.stderr) == (0, "")
 
 

@@ -1,0 +1,114 @@
+"""`make programs`: install what the tests need beyond `.venv`, before pytest starts.
+
+    python -m tests.install_all [tests/examples ...]
+
+With files or folders, this installs only what their tests need. Tests that lack something are
+skipped. With CI=1 a missing package is an error instead, and with TESTS_REQUIRE_SERVERS=1 so is a
+missing version of Redis or Valkey.
+"""
+
+import os
+import sys
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from pathlib import Path
+from typing import NamedTuple
+
+from benchmarks.clients import programs as clients
+from benchmarks.servers import MissingError
+from book.tools import node
+from tests.clients.conftest import IOREDIS_WRITER
+from tests.conventions.source_files import ROOT
+from tests.examples import packages as examples
+from tests.installs import Installation
+from tests.programs import node_problem
+from tests.sheets.nbgrader_course import NBGRADER
+from tests.versions import packages as servers
+from tests.versions import redis_py
+
+
+class Step(NamedTuple):
+    """One thing to install.
+
+    Attributes:
+        needed_by: The folder or file whose tests need it.
+        install: Returns an error message, or "".
+        required_with: The environment variable that makes a failure fatal.
+    """
+
+    name: str
+    needed_by: str
+    install: Callable[[], str]
+    required_with: str = "CI"
+
+
+def steps() -> Iterator[Step]:
+    """Yield everything that tests need, the slowest first."""
+
+    def step(needed_by: str, installation: Installation) -> Step:
+        return Step(installation.name, needed_by, installation.install)
+
+    yield Step("Java programs", "tests/examples", _install_java)
+    yield Step("client programs", "tests/examples", _build_other_clients)
+    for example in examples.EXAMPLES.values():
+        yield step("tests/examples", examples.installation(example))
+    for name in servers.CI_SERVERS if os.environ.get("CI") else [servers.REFERENCE]:
+        yield Step(name, "tests", partial(servers.install, name), "TESTS_REQUIRE_SERVERS")
+    for release in redis_py.RELEASES:
+        yield step("tests/versions", redis_py.installation(release))
+    yield step("tests/sheets", NBGRADER)
+    yield Step("ioredis", "tests/clients", partial(node.install, IOREDIS_WRITER.parent))
+
+
+def is_needed(step: Step, paths: Sequence[str]) -> bool:
+    """Return whether any of these pytest arguments may select a test that needs the step."""
+    needed_by = ROOT / step.needed_by
+    selected = [Path(path.partition("::")[0]).resolve() for path in paths]
+    return any(x.is_relative_to(needed_by) or needed_by.is_relative_to(x) for x in selected)
+
+
+def run(chosen: Sequence[Step]) -> int:
+    """Run the steps side by side, report those that fail, and return the exit code."""
+    exit_code = 0
+    with ThreadPoolExecutor(3) as pool:
+        for step, problem in zip(chosen, pool.map(lambda x: x.install(), chosen), strict=True):
+            if problem:
+                is_fatal = bool(os.environ.get(step.required_with))
+                outcome = "" if is_fatal else ", so its tests will be skipped"
+                sys.stderr.write(f"Cannot install {step.name}{outcome}: {problem}\n")
+                exit_code |= is_fatal
+    return exit_code
+
+
+def main(paths: Sequence[str]) -> int:
+    sys.stdout.write("Installing what the tests need, if anything is missing\n")
+    sys.stdout.flush()
+    # First, because it puts npm on the PATH.
+    exit_code = run([Step("Node.js", "tests", node_problem)])
+    return exit_code | run([step for step in steps() if is_needed(step, paths or ["tests"])])
+
+
+def _install_java() -> str:
+    """Run Maven for one project at a time, because all of them write to its repository."""
+    return (
+        _build_clients("java")
+        or examples.SPRING_LIBRARIES.install()
+        or examples.JAVA_LINTERS.install()
+    )
+
+
+def _build_other_clients() -> str:
+    return _build_clients("python", "node", *([] if clients.go_problem() else ["go"]))
+
+
+def _build_clients(*folders: str) -> str:
+    try:
+        clients.build(name for name, (folder, _) in clients.CLIENTS.items() if folder in folders)
+    except MissingError as problem:
+        return str(problem)
+    return ""
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
