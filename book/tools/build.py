@@ -1,7 +1,7 @@
 """Build the website: run the lessons that have changed, and generate their pages.
 
     python -m book.tools.build [--world live] [--every-world] [--quick] [--jobs 4] [--serve]
-                               [--editions en zh]
+                               [--editions en zh] [--sample-translations]
 
 The editions are built in the order given. English is always among them, because the others link to
 it and share its runtime.
@@ -43,6 +43,13 @@ from redislab.worlds.real import descriptors
 
 T = TypeVar("T")
 
+SAMPLE_LESSONS = (
+    "notebooks/04-cluster/slots-and-redirection",
+    "notebooks/07-caching/stampede",
+    "notebooks/07-caching/test-your-code",
+)
+"""The lessons that CI runs in translation. Translated code differs only in strings and comments."""
+
 NO_LABS_MESSAGE = (
     "The labs could not be built. Recordings play, but no lab or cell runs on the website."
 )
@@ -61,6 +68,11 @@ def main(arguments: Sequence[str] | None = None) -> int:
     )
     parser.add_argument(
         "--editions", nargs="*", default=[], metavar="LANGUAGE", help='such as zh, or "all"'
+    )
+    parser.add_argument(
+        "--sample-translations",
+        action="store_true",
+        help="for tests: run only a few fixed lessons of each translation",
     )
     parser.add_argument("--jobs", type=int, default=4, help="notebooks to run in parallel")
     parser.add_argument("--serve", action="store_true", help="serve the website, until Ctrl-C")
@@ -113,7 +125,12 @@ def _build(options: argparse.Namespace, terminal: Terminal) -> int:
         runner = LessonRunner(
             site.edition.folder, options.jobs, terminal, quick=options.quick, preview=preview
         )
-        runs = runner.run(_targets(site, every_world=options.every_world and site is english))
+        targets = _targets(site, every_world=options.every_world and site is english)
+        if options.sample_translations and site is not english:
+            targets = [
+                (lesson, world) for lesson, world in targets if lesson.name in SAMPLE_LESSONS
+            ]
+        runs = runner.run(targets)
         problems += [run.error for run in runs if run.error]
         updates.append(partial(site.update, runner.runs))
     # Sphinx uses one core, so the labs and the other editions are built beside it.

@@ -9,6 +9,7 @@ from functools import cache
 import nbformat
 import pytest
 
+from book.tools.build import SAMPLE_LESSONS
 from book.tools.editions import Edition, write_project
 from book.tools.execute import execute, executed_path
 from book.tools.lessons import lessons, read_lesson
@@ -17,8 +18,11 @@ from book.tools.translation.agreement import numbers_in
 from redislab.i18n import ENGLISH, languages
 from tests.conventions.source_files import ROOT
 from tests.notebooks.answers import check_results
+from tests.tiers import sweep
 
 pytestmark = pytest.mark.integration
+
+LESSONS = {lesson.name: lesson for lesson in lessons(ROOT)}
 
 
 @cache
@@ -62,9 +66,9 @@ def exercise_outcomes(folder, lesson):
 @pytest.mark.notebook
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("language", [each for each in languages() if each != ENGLISH])
-@pytest.mark.parametrize("lesson", lessons(ROOT), ids=lambda lesson: lesson.name)
-def test_translation_runs_and_gives_the_same_results(lesson, language):
-    folder = project(language)
+@pytest.mark.parametrize("name", sweep(LESSONS, always=SAMPLE_LESSONS))
+def test_translation_runs_and_gives_the_same_results(name, language):
+    lesson, folder = LESSONS[name], project(language)
     english = execute(ROOT, lesson, lesson.world, brief=True)
     translated = execute(folder, read_lesson(folder, lesson.name), lesson.world, brief=True)
     assert translated.error is None
