@@ -84,7 +84,7 @@ def package_upgrade(world):
         yield lambda: install(launcher, new)
 
 
-@procedure("cluster-rolling-upgrade")
+@procedure("cluster-rolling-upgrade", in_ci=[REDIS_7])
 def rolling_upgrade(world, pause):
     with package_upgrade(world) as upgrade, operated(world, pause, replicas=1) as (lab, operator):
         old_build = info(lab, "redis-1").get("redis_build_id")

@@ -10,9 +10,14 @@ from tests.procedures.harness import (
     store_existing_keys,
 )
 from tests.procedures.replication import restart_cleanly
+from tests.versions.advice import REDIS_7
 
 
-@procedure("guarded-manual-failover", warning="Writes that had reached neither replica are lost.")
+@procedure(
+    "guarded-manual-failover",
+    warning="Writes that had reached neither replica are lost.",
+    in_ci=[REDIS_7],
+)
 def guarded_manual_failover(world, pause):
     config = {"min-replicas-to-write": "1", **slow_snapshots(world, keys=200 + 20 * pause)}
     with ReplicationLab(world, replicas=2, config=config) as lab:

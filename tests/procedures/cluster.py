@@ -17,7 +17,7 @@ from tests.procedures.harness import (
     slow_snapshots,
     store_existing_keys,
 )
-from tests.versions.advice import REDIS_8
+from tests.versions.advice import REDIS_7, REDIS_8
 
 # Every write goes to this one slot of redis-1, so that each step of a procedure meets traffic.
 TAG, SLOT = "{sale}", 1974
@@ -256,7 +256,7 @@ def add_master(world, pause):
         return operator.finish()
 
 
-@procedure("cluster-rebalance")
+@procedure("cluster-rebalance", in_ci=[REDIS_7])
 def rebalance(world, pause):
     """Give a new master a small share of the slots, and drain it again."""
     with operated(world, pause, masters=2) as (lab, operator):

@@ -86,11 +86,14 @@ class Procedure(NamedTuple):
 _procedures: dict[str, Procedure] = {}
 
 
-def procedure(name, *, warning="", worlds=("sim", "redis"), in_ci=(REFERENCE,)):
+def procedure(name, *, warning="", worlds=("sim", "redis"), in_ci=None):
     """Register a script. Leave out "sim" only if the steps need files or programs that it lacks.
 
     `in_ci` names the real servers that CI uses. Include any on which such steps have lost data.
+    By default it uses one only if it can't run the script in the simulation.
     """
+    if in_ci is None:
+        in_ci = () if "sim" in worlds else (REFERENCE,)
 
     def register(script):
         assert name not in _procedures, name

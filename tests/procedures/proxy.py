@@ -17,6 +17,7 @@ from tests.procedures.harness import (
     slow_snapshots,
     store_existing_keys,
 )
+from tests.versions.advice import REDIS_7
 
 RATE = 10
 
@@ -74,7 +75,7 @@ def restart_a_shard_without_ejection(world, pause):
         return finish(lab, writer)
 
 
-@procedure("add-a-shard-to-a-store")
+@procedure("add-a-shard-to-a-store", in_ci=[REDIS_7])
 def add_a_shard_to_a_store(world, pause):
     with data_store(world) as lab:
         old_shards = [lab.client(node) for node in lab.shards]

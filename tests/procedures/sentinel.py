@@ -27,7 +27,7 @@ from tests.procedures.replication import (
     wait_for_key,
     wait_for_writes,
 )
-from tests.versions.advice import VALKEY
+from tests.versions.advice import REDIS_7, VALKEY
 
 LESSON_TIMES = {"down_after_ms": 5000, "failover_timeout_ms": 10_000}  # those of lesson 3.2
 
@@ -113,7 +113,7 @@ def edit_config(lab, node, path, edit):
         Path(path).write_text(edit(Path(path).read_text(encoding="utf-8")), encoding="utf-8")
 
 
-@procedure("sentinel-switchover")
+@procedure("sentinel-switchover", in_ci=[REDIS_7])
 def sentinel_switchover(world, pause):
     *handover, maintain = section("Planned switchover")
     with operated(world, pause) as (lab, shell):

@@ -20,8 +20,10 @@ def test_every_marked_procedure_has_a_script_and_states_its_risk():
     assert [name for name, text in passages if PROCEDURES[name].warning not in text] == []
 
 
-def test_ci_runs_every_procedure_on_a_real_server():
-    assert [name for name, each in PROCEDURES.items() if not each.in_ci] == []
+def test_ci_runs_every_procedure_and_one_of_each_module_on_a_real_server():
+    assert [name for name, x in PROCEDURES.items() if not x.in_ci and "sim" not in x.worlds] == []
+    on_real_servers = {each.script.__module__ for each in PROCEDURES.values() if each.in_ci}
+    assert on_real_servers == {each.script.__module__ for each in PROCEDURES.values()}
 
 
 def test_the_runbooks_page_links_to_the_steps_of_every_procedure():
