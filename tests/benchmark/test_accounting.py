@@ -1,5 +1,7 @@
 """What the load generators count: every request once, in its window, with its own latency."""
 
+import asyncio
+
 import pytest
 
 from redislab import benchmark
@@ -31,6 +33,22 @@ def test_closed_loop_sends_whole_batches_and_times_each_round_trip(server):
     assert [window.histogram.total for window in result.windows] == [12, 12, 6]
     figures = (result.p50_ms, result.throughput, result.concurrency)
     assert figures == pytest.approx((20, 300, 6), rel=0.05)
+
+
+def test_only_the_open_loop_sees_the_whole_stall(server):
+    async def with_a_stall(**options):
+        loop = asyncio.get_running_loop()
+        loop.call_later(0.5, server.world.pause, "master")
+        loop.call_later(1.5, server.world.resume, "master")
+        address = {"host": server.handle.host, "port": server.handle.port}
+        return await benchmark.run_async(INCR, **address, clients=1, duration_s=2.0, **options)
+
+    server.world.delay("client", "master", 0.002)
+    closed = server.world.run(with_a_stall())
+    opened = server.world.run(with_a_stall(pipeline=1000, rate=500))
+    # In the closed loop only one request waited; in the open loop, half of them did.
+    assert closed.p99_ms < 500 < opened.p99_ms
+    assert 0.4 < opened.histogram.count_below(50_000) / opened.histogram.total < 0.6
 
 
 def test_open_loop_includes_the_wait_for_a_connection(server):

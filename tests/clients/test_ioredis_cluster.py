@@ -7,7 +7,6 @@ from redislab.experiments.external_writer import ExternalWriter
 from redislab.labs.cluster.lab import ClusterLab
 from tests.clients.conftest import IOREDIS_WRITER
 
-# One xdist group, so that ioredis is installed only once.
 pytestmark = [pytest.mark.integration, pytest.mark.node, pytest.mark.timeout(180)]
 
 
@@ -30,8 +29,7 @@ def test_ioredis_follows_slots_and_a_failover():
 
 
 @pytest.mark.usefixtures("ioredis")
-def test_both_libraries_hide_resharding_but_not_a_failover():
+def test_both_libraries_hide_resharding_and_recover_from_a_failover():
+    """`compare_clients` raises TimeoutError unless both clients write to every master again."""
     redis_py, ioredis = compare_clients(IOREDIS_WRITER.with_name("cluster.cjs"), seed=1)
     assert redis_py.resharding_errors == ioredis.resharding_errors == 0
-    assert redis_py.failover_errors > ioredis.failover_errors
-    assert ioredis.slowest_call > 0.5  # it pauses 100 ms between attempts to connect

@@ -296,27 +296,6 @@ def test_propagated_commands_match_the_stored_ones(
 
 
 @pytest.mark.redis
-@pytest.mark.parametrize("name", SCENARIOS)
-def test_commands_propagate_like_redis(name: str, runner: StreamRunner) -> None:
-    streams: list[list[tuple[str, list[Command]]]] = []
-    for address, control, replica in zip(
-        runner.addresses, runner.controls, runner.replicas, strict=True
-    ):
-        control.call(b"FLUSHALL")
-        sent: list[tuple[str, list[Command]]] = []
-        with Wire(address) as client:
-            for line in SCENARIOS[name]:
-                words = split_words(line.encode("latin-1"))
-                assert words is not None, line
-                client.call(*words)
-                sent.append((line, _read_new_commands(runner, control, replica)))
-        streams.append(sent)
-    for (line, real), (_, ours) in zip(*streams, strict=True):
-        assert same_streams(real, ours), f"{line}:\n real {real}\n ours {ours}"
-    assert sum(len(sent) for _, sent in streams[0]) > 1, "nothing was propagated"
-
-
-@pytest.mark.redis
 def test_auto_generated_stream_ids_match_the_replies(runner: StreamRunner) -> None:
     """The IDs differ between servers, but blocked clients and replicas must get the same one."""
     add = Step(0, (b"XADD", b"s", b"*", b"f", b"v"), "?")

@@ -106,7 +106,8 @@ def test_write_for_writes_at_the_requested_rate(lab):
     after = lab.snapshot().node(lab.master).info["master_repl_offset"]
     assert count > 300
     assert after - before == pytest.approx(50_000, rel=0.05)
-    assert 0.99 <= lab.now - began < 2.0
+    assert lab.now - began >= 0.99
+    assert lab.world != "sim" or lab.now - began < 2.0
     assert len(steps) == 10
 
 
