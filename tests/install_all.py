@@ -17,7 +17,8 @@ from typing import NamedTuple
 
 from benchmarks.clients import programs as clients
 from benchmarks.servers import MissingError
-from book.tools import node
+from book.tools import jslint, node
+from tests.browser.packages import AXE, RUNTIME, WHEELS
 from tests.clients.conftest import IOREDIS_WRITER
 from tests.conventions.source_files import ROOT
 from tests.examples import packages as examples
@@ -58,6 +59,10 @@ def steps() -> Iterator[Step]:
     for release in redis_py.RELEASES:
         yield step("tests/versions", redis_py.installation(release))
     yield step("tests/sheets", NBGRADER)
+    yield step("tests/browser", RUNTIME)
+    yield step("tests/browser", WHEELS)
+    yield step("tests/website", AXE)
+    yield Step("the JavaScript linters", "tests/book", _install_linters)
     yield Step("ioredis", "tests/clients", partial(node.install, IOREDIS_WRITER.parent))
 
 
@@ -96,6 +101,14 @@ def _install_java() -> str:
         or examples.SPRING_LIBRARIES.install()
         or examples.JAVA_LINTERS.install()
     )
+
+
+def _install_linters() -> str:
+    try:
+        jslint.install_packages()
+    except node.NodeError as problem:
+        return str(problem)
+    return ""
 
 
 def _build_other_clients() -> str:

@@ -12,6 +12,7 @@ import tempfile
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from typing import NoReturn
 
 import pytest
 
@@ -91,10 +92,10 @@ def run_installer(*command: str | Path, cwd: Path | None = None) -> str:
     return (output or f"exit code {done.returncode}") if done.returncode else ""
 
 
-def not_installed(name: str) -> None:
+def not_installed(name: str) -> NoReturn:
     unavailable(f"{name} is not installed, or is out of date: run `make programs`")
 
 
-def unavailable(reason: str) -> None:
+def unavailable(reason: str) -> NoReturn:
     """Skip the test, or fail it in CI, which has to have every toolchain and package."""
     (pytest.fail if os.environ.get("CI") else pytest.skip)(reason)

@@ -52,7 +52,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     root = parser.parse_args(arguments).root.resolve()
     try:
         provide(LINT_REQUIREMENT)
-        packages = _install_packages()
+        packages = install_packages()
     except NodeError as problem:
         print(f"JavaScript cannot be checked. {problem}", file=sys.stderr)
         return 1
@@ -104,7 +104,7 @@ def environment(name: str, text: str) -> str:
     return "worker" if "worker" in name else "browser"
 
 
-def _install_packages() -> Path:
+def install_packages() -> Path:
     """Install the checkers and the website's packages, and return the folder of the latter."""
     packages = ROOT / "_build" / "lint"
     packages.mkdir(parents=True, exist_ok=True)

@@ -121,7 +121,7 @@ def start_build(tmp_path, monkeypatch):
         options = argparse.Namespace(
             root=tmp_path, world=None, every_world=False, quick=False, jobs=4, serve=serve, port=0
         )
-        options.editions = []
+        options.editions, options.sample_translations = [], False
         arguments = (options, Terminal(stages.output))
         builds.append(threading.Thread(target=build._build, args=arguments, daemon=True))
         builds[-1].start()

@@ -1,7 +1,6 @@
 """Lua in WebAssembly, under Pyodide and Node.js, against lupa."""
 
 import json
-import shutil
 from pathlib import Path
 from zipfile import ZipFile
 
@@ -9,8 +8,8 @@ import pytest
 
 from book.tools import bundle
 from book.tools.alive import lua_archive
-from book.tools.node import install
 from tests.browser import lua_programs
+from tests.browser.packages import RUNTIME
 from tests.browser.test_pyodide import ROOT, run_command
 from tests.differential.harness import read_cases
 from tests.tiers import sweep
@@ -133,13 +132,9 @@ def cases(pytestconfig):
 def in_pyodide(tmp_path_factory, cases):
     """Run PROGRAM with the packages that the website's lock file pins, and return its findings."""
     pytest.importorskip("lupa")
-    source, cache = ROOT / "book" / "alive", ROOT / ".cache" / "alive"
-    cache.mkdir(parents=True, exist_ok=True)
-    for name in ("package.json", "package-lock.json"):
-        shutil.copyfile(source / name, cache / name)
-    assert install(cache) == ""
+    source, modules = ROOT / "book" / "alive", RUNTIME.require() / "node_modules"
     files = bundle.own_files(ROOT) | bundle.installed_files(bundle.library_distributions())
-    files["lua.bin"] = lua_archive(source, cache / "node_modules")
+    files["lua.bin"] = lua_archive(source, modules)
     files["lua_programs.py"] = (HERE / "lua_programs.py").read_bytes()
     files["pyodide_hangs.py"] = (HERE / "pyodide_hangs.py").read_bytes()
     given = {"cases": encoded(cases), "runaway": list(RUNAWAY_SCRIPTS)}
@@ -149,7 +144,7 @@ def in_pyodide(tmp_path_factory, cases):
         for name, content in files.items():
             archive.writestr(name, content)
     (folder / "program.py").write_text(PROGRAM, encoding="utf-8")
-    pyodide = cache / "node_modules" / "pyodide"
+    pyodide = modules / "pyodide"
     printed = run_command(
         "node", HERE / "pyodide_lab.mjs", pyodide, folder / "program.py", folder / "packages.zip"
     )

@@ -2,49 +2,29 @@
 
 import json
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
+from tests.browser.packages import RUNTIME, WHEELS
+from tests.installs import PIP
+
 ROOT = Path(__file__).parents[2]
-PYODIDE_CACHE = ROOT / ".cache" / "pyodide"
-PYODIDE_VERSION = "314.0.6"
-DEPENDENCIES = ["redis==8.1.0", "fakeredis==2.40.0", "sortedcontainers==2.4.0"]
 
 pytestmark = [pytest.mark.end_to_end, pytest.mark.node, pytest.mark.timeout(300)]
 
 
 @pytest.fixture(scope="module")
 def pyodide():
-    """Return the folder of npm's pyodide, fetched once."""
-    folder = PYODIDE_CACHE / "node_modules" / "pyodide"
-    manifest = folder / "package.json"
-    if not manifest.exists() or json.loads(manifest.read_text())["version"] != PYODIDE_VERSION:
-        PYODIDE_CACHE.mkdir(parents=True, exist_ok=True)
-        run_command(
-            "npm",
-            "install",
-            "--no-audit",
-            "--no-fund",
-            f"pyodide@{PYODIDE_VERSION}",
-            cwd=PYODIDE_CACHE,
-        )
-    return folder
+    return RUNTIME.require() / "node_modules" / "pyodide"
 
 
 @pytest.fixture(scope="module")
 def wheels(tmp_path_factory):
-    """Return a freshly built redislab wheel, and the cached wheels of its dependencies."""
-    fetched = PYODIDE_CACHE / "wheels"
-    pip = [sys.executable, "-m", "pip", "--disable-pip-version-check", "-q"]
-    if len(list(fetched.glob("*.whl"))) != len(DEPENDENCIES):
-        run_command(
-            *pip, "download", "--no-deps", "--only-binary=:all:", "-d", fetched, *DEPENDENCIES
-        )
+    """Return a freshly built redislab wheel, and the wheels of its dependencies."""
     built = tmp_path_factory.mktemp("wheel")
-    run_command(*pip, "wheel", "--no-deps", "-w", built, ROOT)
-    found = [*fetched.glob("*.whl"), *built.glob("*.whl")]
+    run_command(*PIP, "wheel", "--no-deps", "-w", built, ROOT)
+    found = [*WHEELS.require().glob("*.whl"), *built.glob("*.whl")]
     assert all(wheel.name.endswith("-none-any.whl") for wheel in found)
     return found
 

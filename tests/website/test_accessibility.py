@@ -1,13 +1,10 @@
 """axe-core finds no violation on any page, in the light theme or the dark one."""
 
-import shutil
-from pathlib import Path
-
 import pytest
 
 from book.tools.lessons import pages
-from book.tools.node import install
-from tests.book.conftest import ROOT, skip_or_fail
+from tests.book.conftest import ROOT
+from tests.browser.packages import AXE
 from tests.tiers import sweep
 
 pytestmark = pytest.mark.browser
@@ -47,14 +44,8 @@ document.head.append(Object.assign(document.createElement('style'),
 
 
 @pytest.fixture(scope="session")
-def axe_source(tmp_path_factory):
-    """Install the pinned axe-core, and return its script."""
-    folder = tmp_path_factory.mktemp("axe")
-    for name in ("package.json", "package-lock.json"):
-        shutil.copy(Path(__file__).with_name("axe") / name, folder)
-    if problem := install(folder):
-        skip_or_fail(f"axe-core cannot be installed: {problem}")
-    return (folder / "node_modules" / "axe-core" / "axe.min.js").read_text(encoding="utf-8")
+def axe_source():
+    return (AXE.require() / "node_modules" / "axe-core" / "axe.min.js").read_text(encoding="utf-8")
 
 
 @pytest.mark.parametrize("page", sweep(PAGES, always=ONE_PAGE_OF_EACH_KIND))

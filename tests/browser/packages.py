@@ -1,0 +1,18 @@
+"""The packages that the tests of the website and of its runtime need."""
+
+from tests.conventions.source_files import ROOT
+from tests.installs import PIP, Installation, npm_packages, run_installer
+
+AXE = npm_packages("axe", ROOT / "tests" / "website" / "axe")
+RUNTIME = npm_packages("runtime", ROOT / "book" / "alive")
+"""Pyodide and Lua, in the versions that the website's lock file pins."""
+
+_DEPENDENCIES = ("redis==8.1.0", "fakeredis==2.40.0", "sortedcontainers==2.4.0")
+WHEELS = Installation(
+    "wheels",
+    _DEPENDENCIES,
+    lambda target: run_installer(
+        *PIP, "download", "--no-deps", "--only-binary=:all:", "-d", target, *_DEPENDENCIES
+    ),
+)
+"""What the package needs in Pyodide."""
