@@ -12,9 +12,15 @@ env:
   TESTS_REQUIRE_SERVERS: "1"
 
 jobs:
+  # One job for each tier. Together they run what .ci/run does without arguments.
   test:
+    name: make ${{ matrix.target }}
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [test, test-end-to-end, test-real, test-browser]
     # Debian 12 has Redis 7.0, the reference for the tests. --init reaps killed servers, Chromium
     # needs the shared memory, and the keepalived tests need privileges for network namespaces.
     container:
@@ -30,4 +36,4 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.target }}

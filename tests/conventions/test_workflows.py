@@ -1,8 +1,12 @@
-"""GitHub's workflows skip no server, and run nothing on a schedule unless the owner opts in."""
+"""GitHub's workflows skip no tier or server, and run on a schedule only if the owner opts in."""
+
+import re
 
 import yaml
 
+from tests.book.test_install import dry_run, needs_make
 from tests.conventions.source_files import ROOT
+from tests.tiers import TIERS
 
 WORKFLOWS = {
     path.name: yaml.safe_load(path.read_text(encoding="utf-8"))
@@ -13,6 +17,15 @@ OPT_IN_VARIABLE = "NIGHTLY"
 
 def triggers(workflow):
     return workflow[True]  # YAML reads the key `on` as a boolean
+
+
+@needs_make
+def test_every_tier_but_the_exhaustive_one_has_a_job_of_its_own():
+    job = WORKFLOWS["ci.yml"]["jobs"]["test"]
+    assert job["steps"][-1]["run"] == ".ci/run ${{ matrix.target }}"
+    commands = [dry_run(each, "PYTHON=python3") for each in job["strategy"]["matrix"]["target"]]
+    tiers = [re.findall(r"pytest .*--tier (\w+)", each) for each in commands]
+    assert tiers == [[tier] for tier in TIERS if tier != "exhaustive"]
 
 
 def test_every_scheduled_job_waits_for_the_owner_to_opt_in():
