@@ -109,7 +109,7 @@ class Terminal:
         It lacks the duration that redis-cli adds to a reply that took over half a second.
         """
         output = re.sub(rb"(?m)^\(\d+\.\d\ds\)\r\n", b"", self._output)
-        return output.replace(b"%d" % self._port, b"<port>")
+        return re.sub(rb"(?<!\d)%d(?!\d)" % self._port, b"<port>", output)  # not in a timestamp
 
     def _read(self, wait_s: float) -> bool:
         if not select.select([self._fd], [], [], wait_s)[0]:

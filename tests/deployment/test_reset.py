@@ -52,7 +52,8 @@ def state_of(deployment):
             keys = [info[each] for each in info if each.startswith("db")]
             states += [keys, client.config_get("*"), client.acl_list(), functions]
             states += [info["number_of_cached_scripts"], lab.backend.config_file(name)]
-        states.append(b"\x01a" in lab.files(name).get("dump.rdb", b""))
+        # The whole entry of `SET a 1`, because a checksum can contain any two bytes.
+        states.append(b"\x00\x01a\xc0\x01" in lab.files(name).get("dump.rdb", b""))
     return states
 
 
