@@ -15,9 +15,10 @@ SEEDS = range(5)
 
 
 def one_trial_of_each_kind(name):
-    """Return the story, the first fix and the last shortcut."""
+    """Return the story, the first fix, and the last shortcut unless its own file plays that."""
     fixes, shortcuts = (INCIDENTS[name](0).moves(role) for role in ("fix", "shortcut"))
-    return ["story", f"fix {fixes[0].name}", f"shortcut {shortcuts[-1].name}"]
+    chosen = ["story", f"fix {fixes[0].name}", f"shortcut {shortcuts[-1].name}"]
+    return chosen[:2] if name in {"no-takeover", "clusterdown"} else chosen
 
 
 @pytest.mark.parametrize("name", INCIDENTS)
