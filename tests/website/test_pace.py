@@ -12,6 +12,7 @@ from itertools import groupby
 
 import pytest
 
+from book.tools.build import SAMPLE_LESSONS
 from book.tools.lessons import lessons
 from redislab.i18n import languages
 from redislab.i18n.messages import ENGLISH, read_catalog
@@ -29,11 +30,6 @@ NUMBER_SECONDS_MIN = 1  # between two changes of the numbers in a caption
 HAN = "[\u4e00-\u9fff]"
 GAMES = {"on-call"}  # whose captions would give the answer away
 LESSONS = [lesson.name for lesson in lessons(ROOT)]
-SAMPLE_LESSONS = (
-    "notebooks/04-cluster/slots-and-redirection",
-    "notebooks/07-caching/stampede",
-    "notebooks/07-caching/test-your-code",
-)
 
 
 def recordings_in(page):
