@@ -123,6 +123,8 @@ test-website: programs ## run all of the website's tests in Chromium: every less
 test-sweeps: programs ## run the exhaustive tests: all students, seeds, pages and worlds (hours)
 	@$(QUICK_SITE)
 	@$(call TIER,exhaustive,-n $(UNIT_JOBS) $(addprefix --ignore=,$(SUITE_TESTS) $(EXCEPT)))
+	@$(PY) $(call PYTEST,-properties) -n $(UNIT_JOBS) -m hypothesis --hypothesis-profile=sweep \
+		$(addprefix --ignore=,$(EXCEPT)) $(TESTS) || [ $$? = 5 ]
 
 # One at a time, because two of their clusters starve each other into unexpected failovers.
 test-suites: programs ## run Redis's own test suites against our programs (over an hour)

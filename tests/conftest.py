@@ -39,6 +39,7 @@ NO_DEADLINE_SETTINGS = settings(
     deadline=None, database=None, suppress_health_check=[HealthCheck.too_slow]
 )
 settings.register_profile("seeded", NO_DEADLINE_SETTINGS, derandomize=True, max_examples=40)
+settings.register_profile("sweep", NO_DEADLINE_SETTINGS, derandomize=True, max_examples=100)
 settings.register_profile("thorough", NO_DEADLINE_SETTINGS, derandomize=False, max_examples=2000)
 settings.load_profile("seeded")
 

@@ -13,10 +13,10 @@ An exercise runs as it does on the website: in `sim`, after only the cells that 
         says: one bad link
         misjudged: true
 
-CI tries the answers that are not `exhaustive`. Mark an answer that a checker has ever got wrong as
-`misjudged`, and CI tries it unless an earlier one gets the same feedback. In `SLOW_LESSONS`, it
-tries only each exercise's first mistake and its last misjudged answer. In CI, papermill checks
-every solution (`test_runs.py`), so they are repeated here only in the exhaustive tier.
+CI tries the answers that are not `exhaustive`, and in `SLOW_LESSONS` only each exercise's first
+mistake. Mark an answer that a checker has ever got wrong as `misjudged`, and CI tries it in any
+lesson, unless an earlier one gets the same feedback. In CI, papermill checks every solution
+(`test_runs.py`), so they are repeated here only in the exhaustive tier.
 """
 
 from itertools import count
@@ -34,12 +34,8 @@ from redislab.views import Feedback
 from tests.conventions.source_files import ROOT
 
 MISTAKES_FOLDER = Path(__file__).parent / "mistakes"
-# These checkers simulate a failover, a search or minutes of traffic for each answer.
-SLOW_LESSONS = {
-    *("automatic-failover", "how-sentinels-agree", "clients", "clients-and-passwords"),
-    *("maintenance", "failing-shards", "capstone", "cache-aside", "failed-delete", "locks"),
-    *("stampede", "sold-twice", "test-your-code", "on-call"),
-}
+# These checkers simulate minutes of traffic.
+SLOW_LESSONS = {"cache-aside", "stampede", "on-call", "test-your-code"}
 # The cells before these exercises simulate for seconds, and leave nothing that an answer changes.
 SHARED_SETUP_LESSONS = {"stampede"}
 EXERCISES = [
@@ -60,13 +56,10 @@ def other_answers(lesson):
 
 def runs_in_ci(answers, index, is_slow):
     answer = answers[index]
-    if is_slow:
-        misjudged = [at for at, each in enumerate(answers) if each.get("misjudged")]
-        return index in {0, *misjudged[-1:]}
     if answer.get("misjudged"):
         earlier = [each.get("says") for each in answers[:index] if each.get("misjudged")]
         return answer.get("says") not in earlier
-    return not answer.get("exhaustive")
+    return index == 0 if is_slow else not answer.get("exhaustive")
 
 
 def tags_of(cell):

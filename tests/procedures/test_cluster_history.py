@@ -47,8 +47,7 @@ def test_a_stray_key_does_not_take_its_slot_in_a_restore():
         assert lab.client("redis-1").exists(*SLOT_KEYS) == len(SLOT_KEYS) - 1
 
 
-@pytest.mark.exhaustive(repeats="test_procedure_loses_nothing_unless_the_book_warns_of_it")
-@on_every_server()
+@on_every_server(in_ci=[REDIS_8])
 def test_new_addresses_work_after_a_master_was_replaced():
     masters = ["redis-1", "redis-2", "redis-3"]
     with operated("redis", 0, config=QUICK) as (lab, operator):
