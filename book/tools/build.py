@@ -45,6 +45,7 @@ T = TypeVar("T")
 
 SAMPLE_LESSONS = (
     "notebooks/04-cluster/slots-and-redirection",
+    "notebooks/05-sharding/consistent-hashing",
     "notebooks/07-caching/stampede",
     "notebooks/07-caching/test-your-code",
 )

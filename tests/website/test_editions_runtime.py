@@ -306,7 +306,7 @@ def switch_and_wait_for(reader, text):
 
 
 def test_byte_viewer_does_not_split_at_a_full_width_space_and_slides_leave_keys_to_an_ime(reader):
-    reader.open("zh/notebooks/01-measure/first-server.html")
+    reader.open("notebooks/01-measure/first-server.html")
     field = "document.querySelector('.rl-kind-wire .rl-form input')"
     reader.wait(f"return {field}")
     reader.run(f"{field}.value = arguments[0]; {field}.form.requestSubmit()", "SET\u3000a 1")
