@@ -214,8 +214,9 @@ def test_each_tier_of_each_file_runs_exactly_once(stages):
 
     for path in (ROOT / "tests").rglob("test_*.py"):
         file = path.relative_to(ROOT)
-        tiers = [words[words.index("--tier") + 1] for words in runs if runs_file(words, file)]
-        assert sorted(tiers) == sorted(TIERS), file
+        commands = "\n".join(" ".join(words) for words in runs if runs_file(words, file))
+        kinds = re.findall(r"(?:--tier |--hypothesis-profile=)(\w+)", commands)
+        assert sorted(kinds) == sorted([*TIERS, "sweep"]), file
 
 
 def test_the_nightly_workflow_has_every_stage_of_test_all():
