@@ -59,6 +59,7 @@ BY_FILE := --dist loadfile --no-loadscope-reorder
 ONE_BY_ONE := --dist load --maxschedchunk 1
 # Runs one tier. With TESTS=, it may have no tests there, which is pytest's exit code 5.
 TIER = $(WITH_NODE) $(PY) $(call PYTEST,-$(1)) --tier $(1) $(2) $(TESTS) $(if $(filter tests,$(TESTS)),,|| [ $$? = 5 ])
+MORE_EXAMPLES := -m hypothesis --hypothesis-profile=sweep
 SUITE_TESTS := tests/tcl tests/persistence/test_redis_suite.py
 
 .PHONY: help book site serve lab test test-integration test-website test-all test-sweeps test-suites
@@ -123,8 +124,7 @@ test-website: programs ## run all of the website's tests in Chromium: every less
 test-sweeps: programs ## run the exhaustive tests: all students, seeds, pages and worlds (hours)
 	@$(QUICK_SITE)
 	@$(call TIER,exhaustive,-n $(UNIT_JOBS) $(addprefix --ignore=,$(SUITE_TESTS) $(EXCEPT)))
-	@$(PY) $(call PYTEST,-properties) -n $(UNIT_JOBS) -m hypothesis --hypothesis-profile=sweep \
-		$(addprefix --ignore=,$(EXCEPT)) $(TESTS) || [ $$? = 5 ]
+	@$(PY) $(call PYTEST,-properties) -n $(UNIT_JOBS) $(MORE_EXAMPLES) $(addprefix --ignore=,$(EXCEPT)) $(TESTS) || [ $$? = 5 ]
 
 # One at a time, because two of their clusters starve each other into unexpected failovers.
 test-suites: programs ## run Redis's own test suites against our programs (over an hour)
