@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import re
 import subprocess
 import sys
@@ -42,9 +41,6 @@ SentinelLab(real_servers=[0], sentinel_config={"sentinel": ("a", "b")}, max_wait
 
 @pytest.mark.end_to_end
 def test_mypy_reports_each_wrong_argument(tmp_path: Path) -> None:
-    """mypy reads the rest of the package from the cache that `make lint` has filled."""
-    if not Path(os.environ.get("MYPY_CACHE_DIR", ROOT / ".mypy_cache")).is_dir():
-        pytest.skip("mypy has no cache yet, and would read the whole package: make lint")
     program = tmp_path / "program.py"
     program.write_text(MISTYPED_PROGRAM, encoding="utf-8")
     command = [sys.executable, "-m", "mypy", "--no-error-summary", "--hide-error-context"]
