@@ -16,8 +16,8 @@ from redis.asyncio import Redis, RedisCluster
 from redis.exceptions import MaxConnectionsError
 
 log = logging.getLogger(__name__)
-# By client, because a new Cache can't use an old client's connections either.
-_loops: WeakKeyDictionary[Redis | RedisCluster, asyncio.AbstractEventLoop] = WeakKeyDictionary()
+# By connection pool, because a new Cache or a new client can't use the old connections either.
+_loops: WeakKeyDictionary[object, asyncio.AbstractEventLoop] = WeakKeyDictionary()
 
 LEASE = "lease:"  # no JSON text begins like this
 # With the time in it, a command that is sent twice can't bring a deleted lease back.
@@ -108,7 +108,8 @@ class Cache:
 
     def _check_loop(self) -> None:
         loop = asyncio.get_running_loop()
-        if _loops.setdefault(self.redis, loop) is not loop:
+        pool = getattr(self.redis, "connection_pool", self.redis)  # a cluster client has none
+        if _loops.setdefault(pool, loop) is not loop:
             raise RuntimeError(
                 "this Cache or its Redis client was first used on another event loop. Create both"
                 " once per event loop, for example in your ASGI application's lifespan. Each"

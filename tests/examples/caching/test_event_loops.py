@@ -5,6 +5,7 @@ import inspect
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from redis.asyncio import Redis
 
 from examples.cache import clients
 from examples.cache.cache import Cache
@@ -51,3 +52,10 @@ def test_a_new_cache_with_another_loops_client_is_refused(lab, cache):
     lab.run(cache.get("tea"))
     with pytest.raises(RuntimeError, match=ADVICE):
         asyncio.run(Cache(cache.redis, cache.db, prefix="").get("tea"))
+
+
+def test_a_new_client_with_another_loops_pool_is_refused(lab, cache):
+    lab.run(cache.get("tea"))
+    client = Redis(connection_pool=cache.redis.connection_pool)
+    with pytest.raises(RuntimeError, match=ADVICE):
+        asyncio.run(Cache(client, cache.db, prefix="").get("tea"))
