@@ -6,7 +6,6 @@ A test that installed something would share what it writes with the other test p
 import hashlib
 import os
 import shutil
-import subprocess
 import sys
 import tempfile
 from collections.abc import Callable, Sequence
@@ -16,6 +15,7 @@ from typing import NoReturn
 
 import pytest
 
+from benchmarks.clients.programs import run_tool
 from book.tools import node
 from tests.conventions.source_files import ROOT
 
@@ -68,7 +68,7 @@ def pip_packages(name: str, *arguments: str) -> Installation:
     return Installation(
         name,
         [*arguments, sys.version_info[:2]],
-        lambda target: run_installer(*PIP, "install", "--target", target, *arguments),
+        lambda target: run_tool(ROOT, *PIP, "install", "--target", target, *arguments),
     )
 
 
@@ -81,15 +81,6 @@ def npm_packages(name: str, source: Path) -> Installation:
         return node.install(target)
 
     return Installation(name, [(source / file).read_bytes() for file in NPM_FILES], fill)
-
-
-def run_installer(*command: str | Path, cwd: Path | None = None) -> str:
-    """Run a command, and return why it has failed, or ""."""
-    if not shutil.which(command[0]):
-        return f"{command[0]} is not installed"
-    done = subprocess.run(command, cwd=cwd, capture_output=True, text=True, check=False)
-    output = (done.stdout + done.stderr).strip()
-    return (output or f"exit code {done.returncode}") if done.returncode else ""
 
 
 def not_installed(name: str) -> NoReturn:

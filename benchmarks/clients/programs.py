@@ -79,7 +79,7 @@ def versions() -> dict[str, str]:
     }
 
 
-def run_tool(folder: Path, *command: str) -> str:
+def run_tool(folder: Path, *command: str | Path) -> str:
     """Run a build tool, and return why it has failed, or ""."""
     if not shutil.which(command[0]):
         return f"{command[0]} is not installed"

@@ -1,7 +1,8 @@
 """The packages that the tests of the website and of its runtime need."""
 
+from benchmarks.clients.programs import run_tool
 from tests.conventions.source_files import ROOT
-from tests.installs import PIP, Installation, npm_packages, run_installer
+from tests.installs import PIP, Installation, npm_packages
 
 AXE = npm_packages("axe", ROOT / "tests" / "website" / "axe")
 RUNTIME = npm_packages("runtime", ROOT / "book" / "alive")
@@ -11,8 +12,8 @@ _DEPENDENCIES = ("redis==8.1.0", "fakeredis==2.40.0", "sortedcontainers==2.4.0")
 WHEELS = Installation(
     "wheels",
     _DEPENDENCIES,
-    lambda target: run_installer(
-        *PIP, "download", "--no-deps", "--only-binary=:all:", "-d", target, *_DEPENDENCIES
+    lambda target: run_tool(
+        ROOT, *PIP, "download", "--no-deps", "--only-binary=:all:", "-d", target, *_DEPENDENCIES
     ),
 )
 """What the package needs in Pyodide."""

@@ -6,8 +6,9 @@ import venv
 from functools import partial
 from pathlib import Path
 
+from benchmarks.clients.programs import run_tool
 from tests.conventions.source_files import ROOT
-from tests.installs import PIP, Installation, npm_packages, run_installer
+from tests.installs import PIP, Installation, npm_packages
 
 # These have test files of their own.
 OTHER_EXAMPLES = {"cache", "clients", "spring-boot"}
@@ -37,9 +38,7 @@ def maven_downloads(project, *arguments):
     """Return an installation that only fills Maven's own repository, by a run that does no work."""
     command = ["mvn", "--batch-mode", "--quiet", *arguments]
     inputs = [(project / "pom.xml").read_bytes(), str(Path.home())]
-    return Installation(
-        f"maven/{project.name}", inputs, lambda _: run_installer(*command, cwd=project)
-    )
+    return Installation(f"maven/{project.name}", inputs, lambda _: run_tool(project, *command))
 
 
 JAVA_LINT_GOALS = ("fmt:check", "checkstyle:check")
@@ -62,4 +61,4 @@ def _pip_install(example, target):
     (site_packages / "redislab.pth").write_text(f"{ROOT}\n", encoding="utf-8")
     pip = [*PIP, "--python", target / "bin" / "python", "install"]
     wanted = ["-c", CONSTRAINTS, "-r", example / "requirements.txt", *_redislab_requirements()]
-    return run_installer(*pip, "--no-compile", "--only-binary", ":all:", *wanted)
+    return run_tool(ROOT, *pip, "--no-compile", "--only-binary", ":all:", *wanted)
