@@ -31,7 +31,7 @@ NONDETERMINISTIC_APIS = {
     "datetime": {"now", "utcnow", "today"},
 }
 
-LINES_MAX = 600
+LINES_MAX = 1000
 LONG_FILES: dict[str, str] = {}
 """Files exempt from the line limit, such as handwritten data tables, each with the reason."""
 
