@@ -73,7 +73,7 @@ sphinx:
     # The API reference. Types without an entry, such as those of other packages, stay plain text.
     nitpick_ignore_regex: [["py:class", ".*"]]
     add_module_names: false
-    maximum_signature_line_length: 1  # book/tools/reference.py marks those that fit one line
+    maximum_signature_line_length: 1  # book/tools/api/reference.py marks those that fit one line
     toc_object_entries_show_parents: hide
     html_domain_indices: false
     suppress_warnings: ["myst.domains"]

@@ -1,4 +1,4 @@
-// What the build tells the scripts of every page about its edition (book/tools/edition_settings.py).
+// What the build tells the scripts of every page about its edition (book/tools/website/edition_settings.py).
 
 declare var redislabEdition: {
   language: string;

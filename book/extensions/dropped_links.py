@@ -1,4 +1,4 @@
-"""Turn links to the pages that a course has dropped (`book/tools/dropped.py`) into plain text."""
+"""Turn links to a course's dropped pages (`book/tools/website/dropped.py`) into plain text."""
 
 from html import escape
 from pathlib import Path
@@ -10,8 +10,8 @@ from sphinx.application import Sphinx
 from sphinx.environment import BuildEnvironment
 from sphinx.transforms.post_transforms import SphinxPostTransform
 
-from book.tools.dropped import DROPPED_ATTRIBUTE, is_dropped
 from book.tools.lessons import GENERATED_PAGES, page_name
+from book.tools.website.dropped import DROPPED_ATTRIBUTE, is_dropped
 
 GLOSSARY_PAGE = "book/glossary"
 LAST = 950

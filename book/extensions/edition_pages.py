@@ -1,6 +1,6 @@
 """Give each page its edition's language, scripts and labels, and a link to the English.
 
-`book/tools/edition_settings.py` puts the facts about the edition into `html_context`.
+`book/tools/website/edition_settings.py` puts the facts about the edition into `html_context`.
 """
 
 from typing import Any

@@ -1,4 +1,4 @@
-// Turn the links that scripts make to a course's dropped pages into plain text (book/tools/dropped.py).
+// Turn the links that scripts make to a course's dropped pages into plain text (book/tools/website/dropped.py).
 
 {
   const { dropped = [] } = /** @type {{dropped?: string[]}} */ (/** @type {unknown} */ (window.redislabEdition));

@@ -68,7 +68,7 @@
   window.redislabUncovered = new Set(page.uncovered);
 
   // A lesson's question is stored under the name of its variable, and a choice as its position. The page introduces
-  // each one (book/tools/questions.py). A question that the reader has written is stored under its text.
+  // each one (book/tools/notebooks/questions.py). A question that the reader has written is stored under its text.
   const introduced = new Map();
   window.redislabQuestion = (about) => {
     const { name, question, released } = about;

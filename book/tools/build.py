@@ -27,17 +27,17 @@ from functools import partial
 from pathlib import Path
 from typing import TypeVar
 
-from book.tools.course_notices import course_notices
 from book.tools.editions import Edition, chosen_editions, write_project
-from book.tools.execute import Run
 from book.tools.lessons import WORLDS, Lesson, LessonError, available_worlds, lessons
 from book.tools.node import NodeError, prepare_lessons, program_folders, provide
-from book.tools.pages import PagesError
-from book.tools.runner import LessonRunner
-from book.tools.schedule import Job
+from book.tools.running.execute import Run
+from book.tools.running.runner import LessonRunner
+from book.tools.running.schedule import Job
 from book.tools.serve import BuildProgress, address, open_server
-from book.tools.site import Site
 from book.tools.terminal import Terminal, format_duration, interrupt_once
+from book.tools.website.course_notices import course_notices
+from book.tools.website.pages import PagesError
+from book.tools.website.site import Site
 from redislab.i18n import ENGLISH
 from redislab.worlds.real import descriptors
 

@@ -27,12 +27,12 @@ from nbformat.v4 import new_code_cell
 
 from book.tools.lessons import LessonError, lessons, pages
 from book.tools.node import prepare_lessons
+from book.tools.notebooks.reader_notebooks import insert_after_title, reader_copy, write_index
 from book.tools.published import lesson_files
-from book.tools.reader_notebooks import insert_after_title, reader_copy, write_index
 from book.tools.solutions import read_notebook
 from book.tools.translation.catalogs import read
 from book.tools.translation.sources import page_catalog
-from book.tools.written_in import is_page_written_in, is_written_in
+from book.tools.translation.written_in import is_page_written_in, is_written_in
 from redislab.i18n import ENGLISH, UNTRANSLATED_MARK, tr_noop, use_language
 from redislab.i18n.catalog import CatalogError
 from redislab.i18n.markdown import Translate, translate_markdown

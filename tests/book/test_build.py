@@ -14,9 +14,9 @@ from contextlib import contextmanager
 import pytest
 from bs4 import BeautifulSoup
 
-from book.tools.execute import last_run
 from book.tools.lessons import lessons
-from book.tools.site import Site
+from book.tools.running.execute import last_run
+from book.tools.website.site import Site
 from tests.book.conftest import ROOT
 from tests.book.minimal_book import notebook, write_book
 

@@ -14,12 +14,13 @@ from queue import SimpleQueue
 import pytest
 from bs4 import BeautifulSoup
 
-from book.tools import build, runner
+from book.tools import build
 from book.tools.editions import Edition
-from book.tools.execute import Run
 from book.tools.lessons import lessons
-from book.tools.site import Site
+from book.tools.running import runner
+from book.tools.running.execute import Run
 from book.tools.terminal import Terminal
+from book.tools.website.site import Site
 from tests.book.minimal_book import notebook, write_book
 
 LESSONS = {

@@ -7,12 +7,12 @@ import pytest
 from nbformat.v4 import new_markdown_cell
 
 import redislab
-from book.tools import bundle
 from book.tools.editions import Edition, translated_files
 from book.tools.lessons import pages
 from book.tools.published import LESSON_FILES, lesson_files, matching_files
-from book.tools.site import Site
+from book.tools.runtime import bundle
 from book.tools.translation.sources import catalog_sources
+from book.tools.website.site import Site
 from tests.book.minimal_book import notebook, write_book
 from tests.conventions.source_files import ROOT
 from tests.sheets.submissions import write_files

@@ -17,7 +17,7 @@ import nbformat
 import pytest
 
 from book.tools.lessons import lessons
-from book.tools.outputs import PLOTLY_MIME_TYPE, WIDGET_MIME_TYPE
+from book.tools.notebooks.outputs import PLOTLY_MIME_TYPE, WIDGET_MIME_TYPE
 from tests.book.conftest import start_chromium
 from tests.browser.jupyterlab import JupyterLab, JupyterLabDriver
 from tests.tiers import sweep

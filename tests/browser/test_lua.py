@@ -6,8 +6,8 @@ from zipfile import ZipFile
 
 import pytest
 
-from book.tools import bundle
-from book.tools.alive import lua_archive
+from book.tools.runtime import bundle
+from book.tools.runtime.alive import lua_archive
 from tests.browser import lua_programs
 from tests.browser.packages import RUNTIME
 from tests.browser.test_pyodide import ROOT, run_command

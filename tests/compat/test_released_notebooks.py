@@ -11,8 +11,8 @@ from pathlib import Path
 import nbformat
 import pytest
 
-from book.tools.execute import executed_path, run_notebook
 from book.tools.lessons import read_lesson
+from book.tools.running.execute import executed_path, run_notebook
 from redislab.sheets import Sheet
 from tests.tiers import sweep
 

@@ -10,7 +10,7 @@ from importlib import import_module
 
 import pytest
 
-from book.tools.public import PACKAGES, is_public
+from book.tools.api.public import PACKAGES, is_public
 from tests.conventions.source_files import ROOT, project_files, relative_name
 
 # The documents and notebooks that readers see, which may import only public names.
@@ -100,7 +100,7 @@ def test_tab_completion_offers_every_public_name_and_no_old_one():
     # In a new process, where no lazy name has been imported yet.
     printed = run_python("""
         from importlib import import_module
-        from book.tools.public import PACKAGES
+        from book.tools.api.public import PACKAGES
         from redislab import compat
 
         for package in PACKAGES:
@@ -142,7 +142,7 @@ def test_importing_a_module_does_not_replace_a_public_name():
     printed = run_python("""
         import inspect, pkgutil
         from importlib import import_module
-        from book.tools.public import PACKAGES, public_modules
+        from book.tools.api.public import PACKAGES, public_modules
         from redislab import compat
 
         for package in PACKAGES:

@@ -142,11 +142,15 @@ def test_every_module_has_a_docstring():
     assert undocumented == []
 
 
-@pytest.mark.parametrize(
-    "package", ["chaos", "cluster", "server", "worlds", "worlds/real", "worlds/sim"]
-)
-def test_package_docstring_names_exactly_its_files(package):
-    folder = ROOT / "redislab" / package
+MAPPED_PACKAGES = [
+    *(ROOT / "redislab" / name for name in ("chaos", "cluster", "server")),
+    *(ROOT / "redislab" / name for name in ("worlds", "worlds/real", "worlds/sim")),
+    *sorted(path.parent for path in ROOT.glob("book/tools/**/__init__.py")),
+]
+
+
+@pytest.mark.parametrize("folder", MAPPED_PACKAGES, ids=relative_name)
+def test_package_docstring_names_exactly_its_files(folder):
     docstring = ast.get_docstring(syntax_tree(folder / "__init__.py"))
     files = {path.name for path in folder.glob("*.py")} - {"__init__.py"}
     subpackages = {f"{path.parent.name}/" for path in folder.glob("*/__init__.py")}

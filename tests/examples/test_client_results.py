@@ -7,7 +7,7 @@ import pytest
 
 from benchmarks.clients import programs, trial
 from benchmarks.clients.outcome import Call, brief, summarize
-from book.tools import client_results
+from book.tools.generated import client_results
 from tests.conventions.source_files import ROOT
 from tests.conventions.test_quotes import BLOCKS
 

@@ -14,9 +14,9 @@ from collections import Counter
 import nbformat
 import pytest
 
-from book.tools.execute import execute, executed_path
 from book.tools.lessons import available_worlds, lessons
-from book.tools.questions import RELEASED_QUESTIONS
+from book.tools.notebooks.questions import RELEASED_QUESTIONS
+from book.tools.running.execute import execute, executed_path
 from tests.conventions.source_files import ROOT
 from tests.notebooks.answers import check_results, checks, expected_answers, solution_outcomes
 

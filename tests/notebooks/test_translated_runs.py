@@ -11,9 +11,9 @@ import pytest
 
 from book.tools.build import SAMPLE_LESSONS
 from book.tools.editions import Edition, write_project
-from book.tools.execute import execute, executed_path
 from book.tools.lessons import lessons, read_lesson
 from book.tools.node import prepare_lessons
+from book.tools.running.execute import execute, executed_path
 from book.tools.translation.agreement import numbers_in
 from redislab.i18n import ENGLISH, languages
 from tests.conventions.source_files import ROOT

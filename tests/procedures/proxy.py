@@ -1,13 +1,13 @@
 """The procedures of chapter 5, for caches and for shards that hold the only copy of their data.
 
-tests/book/test_stack_pools.py runs their command blocks.
+tests/book/stack/test_stack_pools.py runs their command blocks.
 """
 
 from itertools import count
 
 from redislab import CacheLab, RingLab
 from redislab.ring import Modulo, Ring
-from tests.book.runbooks import skip_without_nutcracker
+from tests.book.stack.runbooks import skip_without_nutcracker
 from tests.procedures.harness import (
     EXISTING_KEYS,
     Outcome,

@@ -11,7 +11,7 @@ import pytest
 import redis
 
 from redislab import StackLab
-from tests.book.deployment import (
+from tests.book.stack.deployment import (
     KEYS,
     MASTER_HOSTS,
     PROXY_HOSTS,
@@ -19,7 +19,7 @@ from tests.book.deployment import (
     SERVER_HOSTS,
     STACK_FOLDER,
 )
-from tests.book.runbooks import (
+from tests.book.stack.runbooks import (
     ACCOUNTS,
     ADMIN_HOST,
     blocks,

@@ -17,7 +17,7 @@ from functools import partial
 from pathlib import Path
 
 from book.tools.lessons import lessons
-from book.tools.runner import LessonRunner
+from book.tools.running.runner import LessonRunner
 from book.tools.terminal import Terminal
 from redislab.worlds.programs import SERVER_ENV_VAR
 from tests.conventions.source_files import ROOT

@@ -9,7 +9,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from book.tools import manifest
+from book.tools.website import manifest
 from redislab.worlds.real.ports import free_port
 from tests.book.conftest import SECURE_HOST, skip_or_fail
 from tests.waiting import until

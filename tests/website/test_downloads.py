@@ -3,9 +3,9 @@
 import nbformat
 import pytest
 
-from book.tools.downloads import downloaded_notebook
 from book.tools.editions import Edition
 from book.tools.lessons import lessons
+from book.tools.notebooks.downloads import downloaded_notebook
 from redislab.sheets.repository import repository_url
 from tests.conventions.source_files import ROOT
 from tests.waiting import until

@@ -14,9 +14,9 @@ import pytest
 import yaml
 from bs4 import BeautifulSoup
 
-from book.tools import engine
 from book.tools.lessons import lessons, pages
-from book.tools.outputs import make_static
+from book.tools.notebooks.outputs import make_static
+from book.tools.running import engine
 from tests.book.conftest import ROOT
 from tests.tiers import sweep
 from tests.website.lesson_page import LessonPage

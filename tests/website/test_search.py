@@ -5,7 +5,7 @@ from urllib.parse import quote
 import pytest
 from docutils.nodes import make_id
 
-from tests.book.error_page import SECTIONS, pasted_messages
+from tests.book.content.error_page import SECTIONS, pasted_messages
 from tests.tiers import sweep
 from tests.waiting import TIMEOUT_SCALE
 

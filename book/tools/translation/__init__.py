@@ -1,5 +1,6 @@
 """Maintain the catalogs of the book's translations: `python -m book.tools.translation --help`.
 
-`sources.py` finds the English texts, `catalogs.py` keeps the .po files in step with them, and
-`agreement.py` checks a translation against its English.
+Start with `__main__.py`. `sources.py` finds the English texts, those of the planner with
+`planner_rules.py`. `catalogs.py` keeps the .po files in step with them, and `agreement.py` checks a
+translation against its English. `written_in.py` recognizes a text that needs no translation.
 """

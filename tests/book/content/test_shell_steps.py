@@ -1,0 +1,133 @@
+"""The lessons' shell steps work on every server, in the book's order and in one folder.
+
+`terminal.py` says what counts as a problem. To run only some lessons, set `SHELL_LESSONS` to a
+regular expression for their paths, such as `04-cluster`.
+"""
+
+import os
+import re
+import shutil
+
+import pytest
+
+from book.tools.lessons import lessons
+from redislab.worlds.real.ports import port_block
+from tests.book.conftest import ROOT
+from tests.book.content.terminal import INSTALLED, Terminal
+from tests.book.content.test_lessons import markdown_text
+from tests.versions.advice import VALKEY, on_every_server
+from tests.versions.protected_bus import imitate_protected_bus
+
+SHELLS = {"bash", "sh", "shell", "console"}
+SKIPPED = {
+    ("meet-redis", "brew install redis"): "It installs Redis for the whole machine.",
+    ("first-server", "sudo make install"): "It installs Redis for the whole machine.",
+    ("benchmark", "redis-benchmark -t get -d 2048"): "It's a mistake to think about, on port 6379.",
+    ("test-your-code", "$ pytest"): "It runs the reader's tests; tests/testing has the options.",
+    ("what-to-watch", "promtool check"): "tests/monitoring runs the exporter and promtool.",
+}
+"""Why a block isn't run, by its lesson and a piece of its text."""
+SERVERS_FROM = {"how-replicas-sync": "read-write-split"}
+"""The lessons that tell the reader to begin with the first block of another one."""
+STOP_NODES = """
+for port in 6390 6391 6392 6393 6394 6395; do
+  bind=$(command redis-cli -p $port CONFIG GET bind 2>/dev/null) || continue
+  [ "$(echo $bind)" = "bind 127.0.0.1" ]
+  redis-cli -p $port SHUTDOWN NOSAVE
+done
+cd "$TMPDIR"
+"""
+
+
+def code_blocks():
+    """Return the lesson, the language and the text of every fenced block, in the book's order."""
+    fence = re.compile(r"(?ms)^( *)```(\S*)[^\n]*\n(.*?)^ *```")
+    return [
+        (lesson.path.stem, language, re.sub(rf"(?m)^{indent}", "", text))
+        for lesson in lessons(ROOT)
+        for indent, language, text in fence.findall(markdown_text(lesson))
+    ]
+
+
+def blocks_to_run(name):
+    return [
+        "".join(re.findall(r"(?m)^\$ ((?:.*\\\n)*.*\n)", text)) if language == "console" else text
+        for lesson, language, text in code_blocks()
+        if lesson == name and language in SHELLS
+        if not any(skipped == name and piece in text for skipped, piece in SKIPPED)
+    ]
+
+
+@pytest.fixture
+def terminal(advice_server, tmp_path):
+    if missing := [name for name in INSTALLED if not shutil.which(name)]:
+        pytest.skip(f"{missing[0]} is not installed (apt install redis-server nutcracker)")
+    with port_block() as ports:
+        yield Terminal(tmp_path, ports)
+
+
+def test_every_block_of_commands_is_run_or_skipped_for_a_reason():
+    blocks = code_blocks()
+    for name, piece in SKIPPED:
+        assert sum(lesson == name and piece in text for lesson, _, text in blocks) == 1, piece
+    for lesson, language, text in blocks:
+        if re.search(r"(?m)^(\$ |(redis|valkey)-[a-z-]+ |redislab |nutcracker )", text):
+            assert language in SHELLS, f"{lesson} has commands in a {language!r} block"
+        assert language != "console" or text.startswith("$ "), lesson
+
+
+@pytest.mark.timeout(900)
+@on_every_server(in_ci=[VALKEY])
+def test_shell_steps_work_in_order_in_one_folder(terminal, record_property):
+    problems, count = [], 0
+    for lesson in lessons(ROOT):
+        name = lesson.path.stem
+        blocks = blocks_to_run(name)
+        if blocks and re.search(os.environ.get("SHELL_LESSONS", ""), lesson.name):
+            count += len(blocks)
+            if name in SERVERS_FROM:
+                blocks.insert(0, blocks_to_run(SERVERS_FROM[name])[0])
+            problems += [f"{name}: {each}" for each in terminal.run("".join(blocks), name)]
+    record_property("blocks", count)
+    assert count
+    if problems:
+        pytest.fail("\n".join([*problems, f"The output is in {terminal.root}."]), pytrace=False)
+
+
+@on_every_server()
+def test_cluster_nodes_start_on_loopback_with_an_imitation_of_the_protected_bus(terminal):
+    """The test above has the servers that reject the waiver, and the rest of each block."""
+    program = terminal.root / "bin/redis-server"
+    program.unlink()
+    imitate_protected_bus(program, shutil.which("redis-server"))
+    (problem,) = terminal.run("redis-server --port 6390 --cluster-enabled yes\n")
+    assert "protected-mode is enabled" in problem
+
+    names = dict.fromkeys(name for name, _, text in code_blocks() if "--cluster-enabled" in text)
+    assert names
+    for name in names:
+        blocks = [block for block in blocks_to_run(name) if "cluster-enabled" in block]
+        starts = [re.split(r"(?m)^.*redis-cli", block)[0] for block in blocks]
+        assert "".join(starts).count("cluster-enabled") == "".join(blocks).count("cluster-enabled")
+        assert terminal.run("".join(start + STOP_NODES for start in starts), name) == []
+
+
+@on_every_server()
+def test_terminal_reports_each_kind_of_mistake_and_stops_the_servers(terminal):
+    start = "redis-server --port 6390 --daemonize yes\nredis-cli -p 6390 SET city Paris\n"
+    mistakes = {
+        "redis-cli -p 6390 INCR city > /dev/null": "gets ERR value is not an integer",
+        r"printf 'MULTI\nLPOP city\nEXEC\n' | redis-cli -p 6390": "gets WRONGTYPE",
+        "redis-cli -p 6390 GET city  # NOAUTH": "gets no NOAUTH",
+        "redis-sentinel --version | cat": "command not found",
+        "mkdir node; mkdir node": "`mkdir node` fails",
+        "export REDISCLI_AUTH=secret": "left with REDISCLI_AUTH",
+        "echo port 7000": "not one of the lessons' ports",
+        "redis-cli -p 6390 SAVE": "dump.rdb is left",
+        "exit": "is still running",
+    }
+    for line, expected in mistakes.items():
+        (problem,) = terminal.run(f"{start}{line}\nredis-cli -p 6390 SHUTDOWN NOSAVE\n")
+        assert expected in problem
+        assert not terminal.processes()
+    assert "hangs" in terminal.run("sleep 600\n", seconds=1)[0]

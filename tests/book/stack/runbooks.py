@@ -1,0 +1,207 @@
+"""Run the command blocks of book/runbooks-stack.md on a `Deployment`, while a client writes."""
+
+import re
+import shutil
+import tempfile
+import threading
+import time
+from contextlib import contextmanager
+from itertools import count
+from pathlib import Path
+
+import pytest
+import redis
+
+from tests.book.sections import section_blocks
+from tests.book.stack.deployment import (
+    KEYS,
+    PROXY_HOSTS,
+    SEARCH_PATH,
+    SENTINEL_HOSTS,
+    Deployment,
+    Result,
+)
+from tests.conventions.source_files import ROOT
+from tests.procedures.harness import (
+    EXISTING_KEYS,
+    Outcome,
+    count_existing_keys,
+    longest_gap,
+    slow_snapshots,
+    store_existing_keys,
+)
+from tests.waiting import until
+
+RUNBOOKS = (ROOT / "book/runbooks-stack.md").read_text(encoding="utf-8")
+ADMIN_HOST = 33
+"""Every host's folder has all files, so any can stand in for the administrator's machine."""
+ACCOUNTS = dict(
+    zip(
+        re.findall(r"(?m)^\|.*\| `(servers|sentinels)` \| `(\w+)` \|$", RUNBOOKS),
+        [
+            f"change-me{end}"
+            for end in ("", "-replication", "-monitor", "-admin", "-sentinel", "-lookup")
+        ]
+        + ["change-me-exporter"] * 2,
+        strict=True,
+    )
+)
+"""The placeholder password of each row in the page's table."""
+WRITE_INTERVAL_S, SYNC_INTERVAL_S = 0.05, 15
+
+
+def blocks(title):
+    """Return the command blocks of one section of the page."""
+    return section_blocks(RUNBOOKS, title)
+
+
+def printed_variables(output):
+    """Return the variables that `force-failover` prints for the next step."""
+    return dict(re.findall(r"\b(SHARD|IP|PORT)=(\S+)", output))
+
+
+def skip_without_nutcracker(world="redis"):
+    if world == "redis" and not shutil.which("nutcracker", path=SEARCH_PATH):
+        pytest.skip("nutcracker is not installed")
+
+
+@contextmanager
+def operated_stack(pause=0, *, slow=True):
+    """Start the whole stack with a writer and the proxies' timer, and yield its `Operator`."""
+    skip_without_nutcracker()
+    with tempfile.TemporaryDirectory() as folder, Deployment(Path(folder)) as stack:
+        # A shard has about this many keys after three pauses, including the writer's.
+        keys = len(EXISTING_KEYS) + int(pause / WRITE_INTERVAL_S)
+        for host in (21, 24, 27) if slow else ():  # the procedures work on shard-1
+            with stack.path(host, "redis.conf").open("a") as file:
+                for setting in slow_snapshots("redis", keys).items():
+                    print(*setting, file=file)
+        stack.start_all()
+        with stack.client(PROXY_HOSTS[0]) as client:
+            store_existing_keys(client)
+        operator = Operator(stack, pause)
+        try:
+            operator.expect_writes()
+            yield operator
+        finally:
+            operator.stop()
+
+
+class Operator:
+    """Follows a runbook with `pause` seconds after each step, and counts the lost writes."""
+
+    def __init__(self, stack, pause):
+        self.stack, self.pause = stack, pause
+        self.acknowledged, self.lost = {}, {}  # the time of the reply, by key
+        self._stopped = threading.Event()
+        self._threads = [threading.Thread(target=job) for job in (self._write, self._sync)]
+        for thread in self._threads:
+            thread.start()
+
+    def spawn(self, block, host=ADMIN_HOST, **variables):
+        # The tests' servers don't run as the user redis.
+        commands = self.stack.with_local_paths(host, block).replace(" -o redis -g redis", "")
+        return self.stack.spawn(host, Path(shutil.which("bash")), "-c", commands, **variables)
+
+    def run(self, block, host=ADMIN_HOST, **variables):
+        return Result(self.spawn(block, host, **variables), seconds=120)
+
+    def step(self, block, *hosts, **variables):
+        """Run a block that must succeed on each host, and then pause."""
+        for host in hosts or [ADMIN_HOST]:
+            result = self.run(block, host, **variables)
+            assert result.ok, (block, result)
+        self.wait()
+        return result
+
+    def retry(self, block, status=0, **variables):
+        """Repeat a block for as long as Sentinel has no fresh report from a replica."""
+        for _ in range(10):
+            result = self.run(block, **variables)
+            if "NOGOODSLAVE" not in result.output:
+                break
+            time.sleep(10)
+        assert result.status == status, (block, result)
+        return result
+
+    def wait(self):
+        time.sleep(self.pause)
+
+    def crash(self, *hosts):
+        """Kill the hosts' programs, pause, and return when the last one died."""
+        self.stack.kill(*hosts)
+        crashed = time.monotonic()
+        self.wait()
+        return crashed
+
+    def status(self):
+        return self.run(*blocks("Check the stack"))
+
+    def master(self, shard):
+        _, port = self.stack.ask(SENTINEL_HOSTS[-1], "SENTINEL", "GET-MASTER-ADDR-BY-NAME", shard)
+        return next(host for host, each in self.stack.ports.items() if each == int(port))
+
+    def settle(self):
+        # The check starts about a hundred processes, so don't repeat it at full speed.
+        until(lambda: self.status().ok or time.sleep(4), lambda: self.status().output, seconds=60)
+
+    def expect_writes(self):
+        """Wait until both proxies accept writes for every shard, and the writer has had some."""
+
+        def accepts_writes():
+            try:
+                return all(self.stack.ask(at, "SET", key, 1) for at in PROXY_HOSTS for key in KEYS)
+            except redis.RedisError:
+                return time.sleep(0.5)
+
+        until(accepts_writes, "a shard refuses writes", seconds=60)
+        enough = len(self.acknowledged) + 30
+        until(lambda: len(self.acknowledged) >= enough, "the writer gets no replies")
+
+    def finish(self):
+        """Wait until the stack is healthy, and read every acknowledged write back."""
+        self.settle()
+        self.expect_writes()
+        self.stop()
+        keys = list(self.acknowledged)
+        for proxy in PROXY_HOSTS:
+            values = self.stack.ask(proxy, "MGET", *keys)
+            missing = (key for key, value in zip(keys, values, strict=True) if value is None)
+            self.lost |= {key: self.acknowledged[key] for key in missing}
+        with self.stack.client(PROXY_HOSTS[0]) as client:
+            return Outcome(len(keys), len(self.lost), count_existing_keys(client), self.outage())
+
+    def outage(self):
+        """Return the longest time so far in which shard-1 acknowledged no write."""
+        times = self.acknowledged.copy()
+        for shard in ("shard-2", "shard-3"):
+            for key in self.stack.ask(self.master(shard), "KEYS", "*"):
+                times.pop(key, None)
+        return longest_gap(times.values())
+
+    def stop(self):
+        self._stopped.set()
+        for thread in self._threads:
+            thread.join()
+
+    def _write(self):
+        clients = {}
+        for number in count():
+            if self._stopped.wait(WRITE_INTERVAL_S):
+                break
+            proxy, key = PROXY_HOSTS[number % 2], f"write:{number}"
+            if proxy not in clients:
+                clients[proxy] = self.stack.client(proxy)
+            try:
+                clients[proxy].set(key, 1)
+                self.acknowledged[key] = time.monotonic()
+            except redis.RedisError:
+                clients.pop(proxy).close()  # the password may have changed
+        for client in clients.values():
+            client.close()
+
+    def _sync(self):
+        """Stand in for sync-shards.timer."""
+        while not self._stopped.wait(SYNC_INTERVAL_S):
+            for proxy in PROXY_HOSTS:
+                self.stack.run(proxy, "sync-shards.sh")

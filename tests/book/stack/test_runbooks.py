@@ -1,0 +1,282 @@
+"""The runbooks survive a second fault, and what they warn of does lose data.
+
+tests/procedures/stack.py follows each runbook from start to end.
+"""
+
+import time
+
+import pytest
+
+from tests.book.stack.deployment import (
+    KEYS,
+    NEEDS_PROGRAMS,
+    PROXY_HOSTS,
+    SENTINEL_HOSTS,
+    Deployment,
+    Result,
+    kill_process_group,
+)
+from tests.book.stack.runbooks import ADMIN_HOST, blocks, operated_stack, printed_variables
+from tests.versions.advice import VALKEY, on_every_server
+from tests.waiting import until
+
+pytestmark = [pytest.mark.integration, *NEEDS_PROGRAMS, pytest.mark.timeout(600)]
+
+SHARD, MASTER, REPLICAS = "shard-1", 21, (24, 27)
+SWITCHOVER, _, _, RESET = blocks("Planned switchover")
+FORCE_FAILOVER, MOVE, _, _ = blocks("Lost quorum")
+ANY_REPLICA = f"{FORCE_FAILOVER.rstrip()} --any-replica"
+BACK_UP, _, RESTORE, _ = blocks("Back up and restore")
+
+
+@pytest.fixture
+def operator():
+    with operated_stack(slow=False) as started:
+        yield started
+
+
+def is_fenced(stack):
+    with stack.client(MASTER) as client:
+        return client.config_get("min-replicas-to-write") == {"min-replicas-to-write": "99"}
+
+
+def wait_for_the_end_of_the_failover(stack):
+    """Until then, the Sentinel would reconfigure a returning replica at once."""
+    log = stack.root(33) / "var/log/redis/redis-sentinel.log"
+    until(lambda: "+switch-master" in log.read_text(), "the failover did not end")
+
+
+def wait_until_the_replicas_are_too_old(stack):
+    """Sentinel tolerates ten times down-after-milliseconds."""
+
+    def link_down_s(host):
+        return stack.ask(host, "INFO").get("master_link_down_since_seconds", 0)
+
+    until(lambda: min(map(link_down_s, REPLICAS)) > 60 or time.sleep(1), seconds=90)
+
+
+def move_proxies(operator, printed):
+    operator.step(MOVE, *PROXY_HOSTS, **printed_variables(printed))
+    operator.expect_writes()
+
+
+def test_the_script_refuses_bad_arguments_and_fails_on_a_stack_that_is_down(tmp_path):
+    with Deployment(tmp_path) as stack:
+        for status, arguments in [
+            *[(2, line) for line in ("", "help", "switchover", "switchover shard-4", "servers")],
+            (2, "force-failover shard-1 --all"),
+            (1, "switchover shard-1"),
+            (1, "force-failover shard-1"),
+            (1, "backup new"),
+        ]:
+            result = stack.run(ADMIN_HOST, "stack-admin.sh", *arguments.split())
+            assert (result.status, result.output[:15]) == (status, "stack-admin.sh:"), arguments
+        result = stack.run(ADMIN_HOST, "stack-admin.sh", "status")
+        assert (result.status, result.output.count("PROBLEM")) == (1, len(stack.ports))
+
+
+@on_every_server(in_ci=[VALKEY])
+def test_the_check_fails_if_a_shard_refuses_writes_or_cannot_fail_over(operator):
+    stack = operator.stack
+
+    def expect_problems(*problems):
+        result = operator.status()
+        assert result.status == 1
+        assert [each for each in problems if each not in result.output] == [], result
+
+    def refuses(host, reason):
+        return f":{stack.ports[host]} refuses writes: {reason}"
+
+    operator.settle()
+    stack.ask(21, "ACL", "SETUSER", "default", "-@write")
+    stack.ask(22, "SETRANGE", "big", 20_000_000, "x")
+    stack.ask(22, "CONFIG", "SET", "maxmemory", int(stack.ask(22, "INFO")["used_memory"] * 1.03))
+    for host in REPLICAS:
+        stack.ask(host, "CONFIG", "SET", "replica-priority", 0)
+    expect_problems(refuses(11, "NOPERM"), "95% of maxmemory", f"no replica to promote in {SHARD}")
+
+    stack.kill(*REPLICAS, 26, 29)  # or a failover would repair shard-3
+    stack.ask(22, "CONFIG", "SET", "maxmemory", 1)
+    (stack.root(23) / "var/lib/redis/dump.rdb").mkdir()
+    stack.ask(23, "BGSAVE")
+    until(lambda: stack.ask(23, "INFO")["rdb_last_bgsave_status"] == "err")
+    expect_problems(refuses(21, "NOREPLICAS"), refuses(22, "OOM"), refuses(23, "MISCONF"))
+
+
+def test_a_switchover_succeeds_only_when_writes_do(operator):
+    stack = operator.stack
+    # If the failover outlasts the pause, the script waits for the full sync.
+    script = stack.path(ADMIN_HOST, "stack-admin.sh")
+    script.write_text(script.read_text().replace("PAUSE 4500", "PAUSE 1"))
+    for host in REPLICAS:
+        stack.ask(host, "CONFIG", "SET", "repl-diskless-sync-delay", 12)
+    running = operator.spawn(SWITCHOVER, SHARD=SHARD)
+    until(lambda: stack.ask(MASTER, "PUBLISH", "news", 1) or stack.is_replica(MASTER))
+    assert Result(running, seconds=120).ok
+    assert all(stack.ask(proxy, "SET", key, 1) for proxy in PROXY_HOSTS for key in KEYS)
+    assert stack.ask(operator.master(SHARD), "INFO")["sync_full"]
+    assert operator.finish().lost == 0
+
+    for host in (25, 28):
+        stack.ask(host, "CONFIG", "SET", "maxmemory", 1)
+    assert "isn't ready: OOM" in operator.retry(SWITCHOVER, status=1, SHARD="shard-2").output
+
+
+class TestSecondFault:
+    def test_steps_that_would_do_harm_are_refused(self, operator):
+        stack, folder = operator.stack, operator.stack.folder
+        assert "fails over by itself" in operator.run(FORCE_FAILOVER, SHARD=SHARD).output
+        assert "fails over by itself" in operator.run(ANY_REPLICA, SHARD=SHARD).output
+        assert not operator.run(BACK_UP, FOLDER=folder).ok, "the folder exists"
+        operator.step(BACK_UP, FOLDER=folder / "backup")
+        file = folder / "backup" / f"{SHARD}.rdb"
+        file.write_bytes(file.read_bytes()[:-20])
+        assert not operator.run(RESTORE, MASTER, FILE=file).ok
+
+        stack.hang(24)
+        assert "fewer than two replicas" in operator.run(SWITCHOVER, SHARD=SHARD).output
+        assert not is_fenced(stack)
+        stack.kill(24, 31, 32)
+        assert "no majority" in operator.run(SWITCHOVER, SHARD=SHARD).output
+        assert "IP=127.0.0.21 " in operator.step(FORCE_FAILOVER, SHARD=SHARD).output
+        stack.start(24, 31, 32)
+        assert (operator.finish().lost, operator.master(SHARD)) == (0, MASTER)
+
+    def test_an_interrupted_switchover_loses_nothing_and_is_reported(self, operator):
+        script = operator.spawn(SWITCHOVER, SHARD=SHARD)
+        log = operator.stack.root(31) / "var/log/redis/redis-sentinel.log"
+        until(lambda: "+try-failover" in log.read_text(), "no failover")
+        kill_process_group(script)
+        until(lambda: operator.stack.is_replica(MASTER))
+        assert "min-replicas-to-write 99" in operator.status().output
+        operator.step(RESET)
+        assert operator.finish().lost == 0
+
+    def test_a_master_that_crashes_during_a_switchover_loses_nothing(self, operator):
+        script = operator.spawn(SWITCHOVER, SHARD=SHARD)
+        until(lambda: is_fenced(operator.stack))
+        operator.crash(MASTER)
+        until(lambda: operator.master(SHARD) != MASTER, "no failover", seconds=90)
+        operator.stack.start(MASTER)
+        Result(script, seconds=120)
+        assert operator.finish().lost == 0
+
+    def test_an_old_master_that_returns_before_the_proxies_move_accepts_nothing(self, operator):
+        crashed = operator.crash(31, 32, MASTER)
+        printed = operator.retry(FORCE_FAILOVER, SHARD=SHARD).output
+        operator.stack.start(MASTER)
+        until(lambda: operator.stack.is_replica(MASTER), seconds=60)
+        move_proxies(operator, printed)
+        operator.stack.start(31, 32)
+        operator.finish()
+        assert all(at < crashed + 1 for at in operator.lost.values())
+
+    def test_two_racks_that_return_at_once_after_the_proxies_moved_lose_nothing(self, operator):
+        crashed = operator.crash(31, 32, 24, MASTER)
+        printed = operator.retry(FORCE_FAILOVER, status=1, SHARD=SHARD).output
+        assert "NOREPLICAS" in printed
+        operator.step(MOVE, *PROXY_HOSTS, **printed_variables(printed))
+        wait_for_the_end_of_the_failover(operator.stack)
+        operator.stack.start(MASTER, 24, 31, 32)
+        operator.finish()
+        assert all(at < crashed + 1 for at in operator.lost.values())
+
+    def test_a_last_sentinel_that_has_restarted_needs_any_replica(self, operator):
+        stack = operator.stack
+        crashed = operator.crash(31, 32, 33, MASTER)
+        wait_until_the_replicas_are_too_old(stack)
+        stack.start(33)
+        with stack.client(33) as sentinel:
+            until(lambda: sentinel.sentinel_master(SHARD)["is_sdown"])
+        assert "NOGOODSLAVE" in operator.run(FORCE_FAILOVER, SHARD=SHARD).output
+        result = operator.step(ANY_REPLICA, SHARD=SHARD)
+        assert f"{SHARD} 86400000" not in stack.path(33, "sentinel.conf").read_text()
+        move_proxies(operator, result.output)
+        stack.start(MASTER, 31, 32)
+        operator.finish()
+        assert all(at < crashed + 1 for at in operator.lost.values())
+
+    def test_a_majority_that_has_restarted_needs_any_replica(self, operator):
+        stack = operator.stack
+        crashed = operator.crash(31, 32, 33, MASTER)
+        wait_until_the_replicas_are_too_old(stack)
+        stack.start(32, 33)
+        logs = [stack.root(host) / "var/log/redis/redis-sentinel.log" for host in (32, 33)]
+        until(lambda: any("abort-no-good-slave" in log.read_text() for log in logs), seconds=90)
+        assert "fails over by itself" in operator.run(FORCE_FAILOVER, SHARD=SHARD).output
+        move_proxies(operator, operator.retry(ANY_REPLICA, SHARD=SHARD).output)
+        stack.start(31, MASTER)
+        operator.finish()
+        assert operator.master(SHARD) in REPLICAS
+        assert all(at < crashed + 1 for at in operator.lost.values())
+
+    @pytest.mark.parametrize("first", [MASTER, 24], ids=["last-master", "last-replica"])
+    def test_a_shard_that_dies_during_maintenance_survives_if_the_stale_server_starts_last(
+        self, operator, first
+    ):
+        stack = operator.stack
+        stack.kill(27)
+        operator.expect_writes()
+        crashed = operator.crash(MASTER, 24)
+        with stack.client(33) as sentinel:
+            until(lambda: sentinel.sentinel_master(SHARD)["is_sdown"])
+        stack.start(first)
+        listed = f"is the master of {SHARD}"
+        until(lambda: listed in operator.status().output or time.sleep(4), seconds=180)
+        stack.start(*{27, 24, MASTER} - {first})
+        operator.finish()
+        assert operator.master(SHARD) == first
+        assert all(crashed - 1 < at < crashed + 1 for at in operator.lost.values())
+
+    def test_the_check_reports_sentinels_that_cannot_log_in(self, operator):
+        stack = operator.stack
+        for host in (MASTER, *REPLICAS):
+            stack.ask(host, "ACL", "SETUSER", "sentinel", "resetpass", ">other")
+            stack.ask(host, "CLIENT", "KILL", "USER", "sentinel")
+        for host in SENTINEL_HOSTS:
+            stack.ask(host, "SENTINEL", "CONFIG", "SET", "sentinel-pass", "other")
+            stack.kill(host)
+            stack.start(host)
+
+        def reports_both():
+            result = operator.status()
+            counts = [result.output.count(each) for each in (f"master of {SHARD}, or", "NOQUORUM")]
+            return (not result.ok and counts == [3, 9]) or time.sleep(4)
+
+        assert until(reports_both, lambda: operator.status().output, seconds=60)
+
+
+class TestWarnings:
+    def test_a_bare_sentinel_failover_loses_writes(self, operator, record_property):
+        # A proxy that misses the call writes to the old master until its timer runs.
+        operator.stack.fault(11, "ssh-fails")
+        operator.stack.ask(31, "SENTINEL", "FAILOVER", SHARD)
+        until(lambda: operator.master(SHARD) != MASTER, "no failover")
+        writes = operator.finish()
+        record_property("writes", str(writes))
+        assert writes.lost
+
+    def test_an_old_master_and_replica_that_return_before_the_proxies_move_lose_writes(
+        self, operator
+    ):
+        operator.crash(31, 32, 24, MASTER)
+        operator.retry(FORCE_FAILOVER, status=1, SHARD=SHARD)
+        wait_for_the_end_of_the_failover(operator.stack)
+        returned = time.monotonic()
+        operator.stack.start(MASTER, 24)
+        until(lambda: operator.stack.is_replica(MASTER), seconds=60)
+        operator.stack.start(31, 32)
+        operator.finish()
+        assert any(at > returned for at in operator.lost.values())
+
+    def test_sentinels_that_return_without_the_survivor_undo_the_failover(self, operator):
+        stack = operator.stack
+        operator.crash(31, 32, MASTER)
+        move_proxies(operator, operator.retry(FORCE_FAILOVER, SHARD=SHARD).output)
+        promoted = operator.master(SHARD)
+        stack.kill(33)
+        stack.start(MASTER, 31, 32)
+        only_there = {*stack.ask(promoted, "KEYS", "*")} - {*stack.ask(MASTER, "KEYS", "*")}
+        assert only_there
+        until(lambda: stack.good_replicas(MASTER) == 2, "the old master got no replicas", 90)
+        assert stack.ask(promoted, "EXISTS", *only_there) == 0
