@@ -19,8 +19,10 @@ from redislab.attached.directory import Node
 from redislab.attached.world import refuse
 from redislab.i18n import join_sentences, tr, tr_noop
 from redislab.views.core.controls import Control
-from redislab.views.core.lab_view import LabView, LabWatch
+from redislab.views.core.lab_view import LabView
 from redislab.views.core.recording import Frame, Json, Recorder
+from redislab.views.core.watch import LabWatch
+from redislab.views.core.writers import WriterWatch
 from redislab.views.topologies.cluster import ClusterView, ClusterWatch
 from redislab.views.topologies.replication import (
     BacklogView,
@@ -84,36 +86,33 @@ def keep_sampling(lab: Any, sample: Callable[[], None], closed: Flag) -> None:
         due = now + sample_interval(time.thread_time() - began, now - last_activity)
 
 
-class _SafeControlsView(LabView):
-    """A view with only safe buttons, plus, with drills, actions that the servers support."""
+def safe_rows(
+    view: LabView[Any], failover: Callable[[], None] | None = None
+) -> list[list[Control]]:
+    """Return an attached lab's controls: a writer and, with drills, failover and pausing writes."""
+    watch, lab = view.watch, view.lab
+    clients = [_writer_button(view)]
+    if isinstance(watch, WriterWatch):
+        hint = tr("ask for every acknowledged one")
+        clients.append(view.button(tr_noop("find lost writes"), watch.find_lost, hint))
+    if not lab.drills:
+        return [clients]
+    drills = [
+        view.node_choice(),
+        view.button(
+            tr_noop("pause writes"),
+            lambda: lab.pause_writes(node=view.node),
+            tr("CLIENT PAUSE, 5 seconds"),
+        ),
+    ]
+    if failover:
+        drills.append(view.button(tr_noop("failover"), failover, tr("as the servers offer it")))
+    return [drills, clients]
 
-    def rows(self) -> list[list[Control]]:
-        """Return the controls: a writer and, with drills, failover and pausing writes."""
-        watch: Any = self.watch
-        lab: Any = watch.lab
-        hint = tr("one that writes, 10 times a second")
-        clients = [self.button(tr_noop("start a client"), lab.writer, hint)]
-        if hasattr(watch, "find_lost"):
-            hint = tr("ask for every acknowledged one")
-            clients.append(self.button(tr_noop("find lost writes"), watch.find_lost, hint))
-        if not lab.drills:
-            return [clients]
-        drills = [
-            Control("choice", tr_noop("node"), options=self._node_choices()),
-            self.button(
-                tr_noop("pause writes"),
-                lambda: lab.pause_writes(node=self.node),
-                tr("CLIENT PAUSE, 5 seconds"),
-            ),
-        ]
-        if hasattr(self, "_failover"):
-            drills.append(
-                self.button(tr_noop("failover"), self._failover, tr("as the servers offer it"))
-            )
-        return [drills, clients]
 
-    def _keep_sampling(self) -> None:
-        keep_sampling(self.watch.lab, self.watch.sample, self._closed)
+def _writer_button(view: LabView[Any]) -> Control:
+    hint = tr("one that writes, 10 times a second")
+    return view.button(tr_noop("start a client"), view.lab.writer, hint)
 
 
 def _as_faults(refusing: list[str], *sentences: str) -> dict[str, Json]:
@@ -132,6 +131,10 @@ class _ObservingWatch(LabWatch):
         # The Sentinel view has its own explanation of a failover that is stuck.
         faults = _as_faults(*self._refused, "" if frame.state.get("obstacle") else self._obstacle)
         super().add(recorder, Frame(frame.time, {**frame.state, **faults}))
+
+    def keep_sampling(self, closed: Flag) -> None:
+        """Record frames within the CPU budget."""
+        keep_sampling(self.lab, self.sample, closed)
 
     @cached_property
     def _write_refusals(self) -> WriteRefusals:
@@ -156,6 +159,10 @@ class _ServerWatch(ServerWatch):
         self._write_refusals = WriteRefusals(lab._backend.observer)
         self._faults: dict[str, Json] = {}
         super().__init__(lab)
+
+    def keep_sampling(self, closed: Flag) -> None:
+        """Record frames within the CPU budget."""
+        keep_sampling(self.lab, self.sample, closed)
 
     def _fetch_info(self) -> Mapping[str, Any] | None:
         now = self.lab.snapshot()
@@ -197,28 +204,44 @@ class _ClusterWatch(_ObservingWatch, ClusterWatch):
         return cluster_obstacle(now)
 
 
-class AttachedClusterView(_SafeControlsView, ClusterView):
+class AttachedClusterView(ClusterView):
     """A view of an attached cluster's slot map and nodes."""
 
     watch_class = _ClusterWatch
 
+    def rows(self) -> list[list[Control]]:
+        """Return only the safe controls."""
+        return safe_rows(self, self._failover)
 
-class AttachedSentinelView(_SafeControlsView, SentinelView):
+
+class AttachedSentinelView(SentinelView):
     """A view of attached servers and Sentinels, with their events on a timeline."""
 
     watch_class = _SentinelWatch
 
+    def rows(self) -> list[list[Control]]:
+        """Return only the safe controls."""
+        return safe_rows(self, self._failover)
 
-class AttachedTopologyView(_SafeControlsView, TopologyView):
+
+class AttachedTopologyView(TopologyView):
     """A view of the replication topology and lag of attached servers."""
 
     watch_class = _ReplicasWatch
 
+    def rows(self) -> list[list[Control]]:
+        """Return only the safe controls."""
+        return safe_rows(self)
 
-class AttachedBacklogView(_SafeControlsView, BacklogView):
+
+class AttachedBacklogView(BacklogView):
     """A view of the replication backlog as a ring, with each server's offset."""
 
     watch_class = _ReplicasWatch
+
+    def rows(self) -> list[list[Control]]:
+        """Return only the safe controls."""
+        return safe_rows(self)
 
 
 class AttachedServerView(ServerView):
@@ -226,11 +249,7 @@ class AttachedServerView(ServerView):
 
     def rows(self) -> list[list[Control]]:
         """Return the controls: a button that starts a writer."""
-        hint = tr("one that writes, 10 times a second")
-        return [[self.button(tr_noop("start a client"), self.watch.lab.writer, hint)]]
-
-    def _keep_sampling(self) -> None:
-        keep_sampling(self.watch.lab, self.watch.sample, self._closed)
+        return [[_writer_button(self)]]
 
 
 def server_view(lab: AttachedServer) -> ServerView:
@@ -238,9 +257,12 @@ def server_view(lab: AttachedServer) -> ServerView:
     return AttachedServerView(_ServerWatch(lab), background=True)
 
 
-def replicas_view(lab: AttachedReplicas, kind: str) -> LabView:
+def replicas_view(lab: AttachedReplicas, kind: str) -> LabView[Any]:
     """Return a view of a master and its replicas; raise ValueError for an unknown kind."""
-    kinds = {"topology": AttachedTopologyView, "backlog": AttachedBacklogView}
+    kinds: dict[str, type[TopologyView]] = {
+        "topology": AttachedTopologyView,
+        "backlog": AttachedBacklogView,
+    }
     if kind not in kinds:
         raise ValueError(f"unknown view {kind!r}; available: {', '.join(kinds)}")
     return kinds[kind].of(lab)

@@ -24,12 +24,11 @@ from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.core import script
 from redislab.views.core.display import View
 from redislab.views.core.errors import explain
-from redislab.views.core.fault_view import SAMPLE_SECONDS
-from redislab.views.core.lab_view import SAMPLES_MAX
 from redislab.views.core.link_limits import LinkError
 from redislab.views.core.links import Link
 from redislab.views.core.recording import Recording
 from redislab.views.core.scenarios import first_poll
+from redislab.views.core.watch import SAMPLE_SECONDS, SAMPLES_MAX
 
 _ROUNDING_SECONDS = 5e-7
 _POLL_SECONDS_MAX = 0.001  # from the start of a healthy lab's first poll to its frame

@@ -2,7 +2,7 @@
 
 from functools import cached_property
 
-from redislab.views.core.timed import TimedView
+from redislab.views.core.timed import PLAY_BUTTON_LABEL
 from redislab.views.lessons.gossip import frame_of
 
 FRAME_AGE_SECONDS_MAX = 0.05  # an older frame makes no claim about the present
@@ -21,7 +21,7 @@ class Facts:
     def is_current(self):
         """Whether the last frame shows the lab as it is. In real time, the lab has moved on."""
         if self.watch is self.view:  # a model or a finished measurement
-            is_timed = isinstance(self.view, TimedView)
+            is_timed = PLAY_BUTTON_LABEL in self.view.panel
             return not is_timed or self.view.now <= self.view.recording.frames[-1].time + 1e-3
         age = self.lab.now - self.view.recording.frames[-1].time
         return self.lab.world == "sim" and not self.lab.closed and age < FRAME_AGE_SECONDS_MAX

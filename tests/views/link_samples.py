@@ -15,8 +15,8 @@ import pytest
 
 from redislab.labs.scenarios.kinds import LAB_KIND_BY_NAME
 from redislab.views import resume
-from redislab.views.core.fault_view import SAMPLE_SECONDS
 from redislab.views.core.links import LINK_FORMAT_VERSION, Link
+from redislab.views.core.watch import SAMPLE_SECONDS
 from tests.views.monkey import Monkey
 from tests.views.sample_views import VIEW_FACTORIES
 

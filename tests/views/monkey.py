@@ -18,11 +18,10 @@ from pathlib import Path
 from random import Random
 
 from redislab.i18n import tr
-from redislab.views.core import fault_view, lab_view
+from redislab.views.core import fault_menu, watch
 from redislab.views.core.channel import Channel
 from redislab.views.core.errors import UNEXPECTED_ERROR_MESSAGE, describe
 from redislab.views.core.recording import Recording
-from redislab.views.core.scenarios import ScenarioView
 from redislab.views.core.timed import PLAY_BUTTON_LABEL, TICK_SECONDS
 from redislab.views.lessons.partition import QUESTIONS, SIDE_CHOICES
 from redislab.views.resume import resume_recording
@@ -149,7 +148,7 @@ class Monkey(logging.Handler):
             moves += [self.use_menu if hasattr(self.view, "watch") else self.use_model_menu] * 3
         if "cli" in abilities:
             moves += [self.use_prompt] * 3
-        if isinstance(self.view, ScenarioView):
+        if self.has_forks:
             moves += [self.fork, self.import_scenario]
         for _ in range(count if moves else 0):
             self.random.choice(moves)()
@@ -216,7 +215,7 @@ class Monkey(logging.Handler):
     def use_model_menu(self):
         """Choose any action for a node of a view that shows a model instead of a lab."""
         target = self.random.choice([*self.hosts(), "nobody"])
-        self.send(type="act", target=target, action=self.random.choice(fault_view.NODE_ACTIONS))
+        self.send(type="act", target=target, action=self.random.choice(fault_menu.NODE_ACTIONS))
 
     def click_random_target(self):
         a, b = (self.random.choice([*self.hosts(), "client"]) for _ in range(2))
@@ -226,9 +225,9 @@ class Monkey(logging.Handler):
         """Choose any action for a node or a link, including those that do not apply."""
         a, b = (self.random.choice([*self.view.watch.lab.nodes, "client"]) for _ in range(2))
         offered = self.view.describe_controls()["actions"]
-        actions = dict.fromkeys([*fault_view.NODE_ACTIONS, *fault_view.LINK_ACTIONS, *offered])
+        actions = dict.fromkeys([*fault_menu.NODE_ACTIONS, *fault_menu.LINK_ACTIONS, *offered])
         action = self.random.choice([*actions])
-        fitting = f"{a} - {b}" if action in fault_view.LINK_ACTIONS else a
+        fitting = f"{a} - {b}" if action in fault_menu.LINK_ACTIONS else a
         self.send(type="act", target=self.random.choice([fitting] * 5 + [b]), action=action)
 
     def use_prompt(self):
@@ -299,10 +298,14 @@ class Monkey(logging.Handler):
         return getattr(self.view.watch.lab if hasattr(self.view, "watch") else self.view, "now", 0)
 
     @property
+    def has_forks(self):
+        return getattr(self.view, "_forks", None) is not None
+
+    @property
     def can_run(self):
         """Whether time must advance: a closed lab may refuse unless its view can fork it."""
         closed = hasattr(self.view, "watch") and self.view.watch.lab.closed
-        return not closed or (isinstance(self.view, ScenarioView) and self.view.cell_thread_only)
+        return not closed or (self.has_forks and self.view.cell_thread_only)
 
     def check_clock(self):
         """Play at least four steps. Each must ask for the next one, and the clock must follow."""
@@ -367,7 +370,7 @@ def main():
     options = parser.parse_args()
     sys.stdout.reconfigure(errors="backslashreplace")
     first, last = map(int, options.seeds.split(".."))
-    lab_view.TICK_WORK_SECONDS = float("inf")
+    watch.TICK_WORK_SECONDS = float("inf")
     makers = {kind.__name__: make for kind, make in VIEW_FACTORIES.items()}
     if options.site:
         makers = {name: partial(resumed_view, each) for name, each in recordings_in(options.site)}

@@ -14,12 +14,12 @@ from redislab.caching import Application
 from redislab.caching.strategies import strategy
 from redislab.labs.scenarios.client_traffic import encode_traffic
 from redislab.views import RingView, resume
-from redislab.views.core import lab_view, link_limits, links
+from redislab.views.core import link_limits, links, watch
 from redislab.views.core.channel import Channel
 from redislab.views.core.experiment_view import ExperimentView
-from redislab.views.core.fault_view import SAMPLE_SECONDS
 from redislab.views.core.link_limits import LinkError
 from redislab.views.core.links import Link, link_offer
+from redislab.views.core.watch import SAMPLE_SECONDS
 from tests.conventions.source_files import ROOT
 from tests.tiers import sweep
 from tests.views.link_samples import (
@@ -90,7 +90,7 @@ def test_stored_link_opens_the_same_run(stored):
     ),
 )
 def test_link_opens_the_same_state_after_random_controls(name, seed, monkeypatch):
-    monkeypatch.setattr(lab_view, "TICK_WORK_SECONDS", float("inf"))
+    monkeypatch.setattr(watch, "TICK_WORK_SECONDS", float("inf"))
     with ExitStack() as labs:
         view = LINKABLE_VIEWS[name](labs.enter_context, seed)
         labs.callback(view.close)  # some views own their lab

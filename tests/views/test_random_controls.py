@@ -1,52 +1,31 @@
 """Random use of any lab widget's controls causes no error, stuck clock or false caption."""
 
-import pkgutil
 from contextlib import ExitStack
-from importlib import import_module
 
 import pytest
 
-import redislab
 from redislab import ReplicationLab, SingleLab
-from redislab.attached.views import _SafeControlsView
 from redislab.views import BenchmarkDashboard, WireView
-from redislab.views.core import lab_view
+from redislab.views.core import watch
 from redislab.views.core.display import View
 from redislab.views.core.experiment_view import ExperimentView
-from redislab.views.core.fault_view import FaultView
 from redislab.views.core.lab_view import LabView
-from redislab.views.core.prompt_view import PromptView
-from redislab.views.core.scenarios import ScenarioView
-from redislab.views.core.scripted_lab import ScriptedLabView
-from redislab.views.core.timed import TimedView
-from redislab.views.core.writers import WriterView
-from redislab.views.topologies.replication import _ReplicationView
-from redislab.views.topologies.sentinel_changes import SentinelChanges
+from redislab.views.core.scenarios import ScenarioWatch
 from tests.tiers import sweep
 from tests.views.caption_claims import CLAIMS
 from tests.views.captions import KINDS_WITH_CAPTION
+from tests.views.classes import our_subclasses
 from tests.views.monkey import Monkey, exercise
 from tests.views.sample_views import VIEW_FACTORIES
 
-BASE_CLASSES = {
-    TimedView,
-    FaultView,
-    LabView,
-    PromptView,
-    ExperimentView,
-    ScriptedLabView,
-    ScenarioView,
-    WriterView,
-    SentinelChanges,
-    _ReplicationView,
-    _SafeControlsView,
-}
+BASE_CLASSES = {LabView, ExperimentView}
 """Views that exist only through their subclasses."""
 
 VIEWS_WITH_NODE_BUTTONS = [
     kind
     for kind in VIEW_FACTORIES
-    if issubclass(kind, ScenarioView) and not issubclass(kind, _SafeControlsView)
+    if issubclass(getattr(kind, "watch_class", object), ScenarioWatch)
+    and kind.__module__.startswith("redislab.views.")
 ]
 # The seed and the number of random actions of each run of a view.
 RUNS = [(1, 15), (1, 40), (2, 40)]
@@ -55,28 +34,15 @@ RUNS = [(1, 15), (1, 40), (2, 40)]
 @pytest.fixture(autouse=True)
 def whole_steps(monkeypatch):
     """A busy machine must not cut steps short, or a seed would not repeat its run."""
-    monkeypatch.setattr(lab_view, "TICK_WORK_SECONDS", float("inf"))
-
-
-def all_subclasses(kind):
-    return {each for child in kind.__subclasses__() for each in (child, *all_subclasses(child))}
+    monkeypatch.setattr(watch, "TICK_WORK_SECONDS", float("inf"))
 
 
 def name_of(kind):
     return kind.__name__
 
 
-def view_classes():
-    """Return every concrete view class in the package."""
-    for module in pkgutil.walk_packages(redislab.__path__, "redislab."):
-        if not module.name.endswith("__main__"):
-            import_module(module.name)
-    kinds = {each for each in all_subclasses(View) if each.__module__.startswith("redislab.")}
-    return kinds - BASE_CLASSES
-
-
 def test_every_view_class_has_a_factory():
-    assert view_classes() == set(VIEW_FACTORIES)
+    assert our_subclasses(View) - BASE_CLASSES == set(VIEW_FACTORIES)
 
 
 def test_every_kind_of_view_with_a_caption_has_checks():

@@ -8,7 +8,7 @@ import pytest
 
 from redislab.i18n import UNTRANSLATED_MARK, use_language
 from redislab.labs.cluster.log_events import parse_cluster_event
-from redislab.views.core import lab_view
+from redislab.views.core import watch
 from redislab.views.core.event_texts import event_cells
 from redislab.views.core.links import Link
 from redislab.views.resume import resume_link
@@ -35,7 +35,7 @@ NAMES = re.compile(r"\w+[-:]\w+|\b(client|address|ms)\b")
 @pytest.fixture(autouse=True)
 def whole_steps(monkeypatch):
     """A busy machine must not cut steps short, or a seed would not repeat its run."""
-    monkeypatch.setattr(lab_view, "TICK_WORK_SECONDS", float("inf"))
+    monkeypatch.setattr(watch, "TICK_WORK_SECONDS", float("inf"))
 
 
 def numbers_in(data):

@@ -1,4 +1,4 @@
-"""Tests of lab widgets: resuming a paused node, delaying a link, and displaying a control."""
+"""Tests of lab widgets: a single server's faults, delaying a link, and displaying a control."""
 
 import pytest
 
@@ -8,11 +8,21 @@ from redislab.views.lessons.partition import PartitionView
 from redislab.views.topologies.server import ServerView
 
 
-def test_server_watch_resumes_a_paused_node():
+@pytest.mark.parametrize("names_hosts", [False, True])
+def test_server_watch_takes_faults_with_and_without_their_hosts(names_hosts):
     with SingleLab() as lab:
-        view = ServerView.of(lab)
-        view.watch.pause()
-        view.watch.resume()
+        view, name = ServerView.of(lab), lab.node.name
+        node, link = ([name], ["client", name]) if names_hosts else ([], [])
+        for fault, hosts, field, expected in [
+            ("pause", node, "paused", True),
+            ("resume", node, "paused", False),
+            ("kill", node, "up", False),
+            ("restart", node, "up", True),
+            ("cut", link, "cut", True),
+            ("heal", [], "cut", False),
+        ]:
+            getattr(view.watch, fault)(*hosts)
+            assert view.recorder.last.state[field] is expected, fault
         assert lab.client(socket_timeout=1).ping()
         with pytest.raises(ValueError, match="unexpected message"):
             view.receive({"clicked": "redis-1"})

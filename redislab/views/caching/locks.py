@@ -24,11 +24,12 @@ from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
-from redislab.views.core.lab_view import SAMPLES_MAX
+from redislab.views.core.lab_view import LabView
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.views.core.script import Script, replay_script, scripted
-from redislab.views.core.scripted_lab import ScriptedLabView, ScriptedLabWatch
+from redislab.views.core.scripted_lab import ScriptedLabWatch
 from redislab.views.core.traffic import Traffic
+from redislab.views.core.watch import SAMPLES_MAX
 from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import OBSERVER, Event
 
@@ -221,7 +222,7 @@ class LockWatch(ScriptedLabWatch):
             await asyncio.sleep(_POLL_SECONDS)
 
 
-class LockView(ScriptedLabView):
+class LockView(LabView[Any]):
     """Three workers that share a lock with a two-second TTL, on a simulated master and replica.
 
     Args:
@@ -237,7 +238,7 @@ class LockView(ScriptedLabView):
 
     def __init__(self, seed: int = 0) -> None:
         watch = LockWatch(seed)
-        super().__init__(watch, watch.recorder)
+        super().__init__(watch)
 
     @classmethod
     def from_script(cls, script_data: Mapping[str, Any], time: float) -> LockView:

@@ -202,7 +202,7 @@ class ShardedView(ApplicationView):
                 watch.add_cache,
                 tr("Start an empty one, and add it to the list"),
             ),
-            Control("choice", tr_noop("node"), options=self._node_choices()),
+            self.node_choice(),
             self.button(
                 tr_noop("remove this node"),
                 lambda: watch.remove_cache(self.node),

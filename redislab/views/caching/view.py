@@ -54,16 +54,16 @@ from redislab.labs.scenarios.validation import require
 from redislab.views.caching.watch import ApplicationWatch
 from redislab.views.core.controls import Control, ControlKind, Option, Value
 from redislab.views.core.fallback import fallback_for, line_chart_svg, table_html
+from redislab.views.core.lab_view import LabView
 from redislab.views.core.recording import Frame, Json, Recording
 from redislab.views.core.script import replay_script
-from redislab.views.core.scripted_lab import ScriptedLabView
 
 TRAFFIC_FACTORS = (0.1, 0.25, 0.5, 1, 1.5, 2, 3)  # of the initial rate
 QUEUE_LIMIT_SECONDS = (0.1, 0.5, 2)  # of the database's work
 _FALLBACK_ROWS_MAX = 12
 
 
-class ApplicationView(ScriptedLabView):
+class ApplicationView(LabView[Any]):
     """A view of an application's users, cache and database. It starts the traffic.
 
     Its controls are "flush the cache", "expire the hot key", "warm the cache", "traffic",
@@ -88,7 +88,7 @@ class ApplicationView(ScriptedLabView):
         watch = app if isinstance(app, ApplicationWatch) else self.watch_class(_checked(app))
         self._buttons: list[dict[str, Any]] = []
         watch.view_settings = {"view": self.script_name, "buttons": self._buttons}
-        super().__init__(watch, watch.recorder)
+        super().__init__(watch)
         watch.recorder.listen(self._update_fields)
 
     @classmethod

@@ -36,12 +36,11 @@ from redislab.views.caching.captions import (
 )
 from redislab.views.caching.meter import WINDOW_SECONDS, Meter, Reading
 from redislab.views.caching.nodes import CacheBox, NodeMonitor
-from redislab.views.core.fault_view import SAMPLE_SECONDS
-from redislab.views.core.lab_view import LabWatch
 from redislab.views.core.prompt import owns_its_servers
 from redislab.views.core.recording import Frame, Json, Recorder
 from redislab.views.core.script import Script, lab_of, scripted
 from redislab.views.core.scripted_lab import ScriptedLabWatch
+from redislab.views.core.watch import SAMPLE_SECONDS, LabWatch
 from redislab.wire.requests import split_words
 from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import Event

@@ -38,6 +38,8 @@ from redislab.worlds.any_thread import any_thread
 
 if TYPE_CHECKING:
     from redislab.views.core.channel import Channel
+    from redislab.views.core.prompt import Prompt
+    from redislab.views.core.timed import Playback
     from redislab.views.core.widget import ReplayWidget
 
 FEATURED_MAX = 4
@@ -52,7 +54,8 @@ class View(metaclass=HidesOldNames):
     """A cell output that shows a growing recording and offers controls to the reader.
 
     A view holds its own state, and its front ends connect through a `Channel`. Subclasses provide a
-    `recorder`, and override `rows` if they have controls.
+    `recorder`, and override `rows` if they have controls. A view with a redis-cli prompt sets
+    `_prompt`, and one whose time can be played sets `_playback`.
 
     Attributes:
         cell_thread_only: Whether the reader's commands must run in the thread that runs the cells.
@@ -67,6 +70,8 @@ class View(metaclass=HidesOldNames):
     opens_rewound = False
     cell_thread_only = False
     featured: tuple[str, ...] = ()
+    _prompt: Prompt | None = None
+    _playback: Playback | None = None
 
     def __init__(self, recorder: Recorder) -> None:
         self.recorder = recorder
@@ -153,10 +158,12 @@ class View(metaclass=HidesOldNames):
         """Apply the choices that a recording's metadata holds, such as those of `feature`."""
         stored = meta.get("controls", {}).get("featured", ())
         self.featured = tuple(stored) or self.featured
+        if self._prompt:
+            self._prompt.restore(meta)
 
     def _abilities(self, *, live: bool) -> dict[str, Json]:
         """Return what a reader can do besides using the controls, in a live view or a recording."""
-        return {}
+        return {"cli": self._prompt.to_plain(live=live)} if self._prompt else {}
 
     def _control_names(self) -> list[str]:
         names = (control.name for row in self.panel.rows for control in row)
@@ -209,12 +216,64 @@ class View(metaclass=HidesOldNames):
         self.dispatch_call(handle)
 
     def _handle_command(self, command: dict[str, Any]) -> None:
-        if command.get("type") in {"press", "set"}:
+        kind = command.get("type")
+        if kind in {"press", "set"}:
             self.panel.handle_command(command)
-        elif command.get("type") == "link":
+        elif kind == "link":
             self.send({"type": "link", **link_offer(self.recording, command.get("time"))})
+        elif kind == "cli" and self._prompt:
+            node, line = str(command.get("node")), str(command.get("line"))
+            self.run_action("redis-cli", lambda: self._enter(node, line))
+        elif kind in {"play", "hold"} and self._playback:
+            self._playback.switch(on=kind == "play")
         else:
             self.receive(command)
+
+    # -- the prompt and the clock, in views that have them ---------------------------------------
+
+    def suggest(self, *commands: tuple[object, str]) -> None:
+        """Offer commands under the prompt, as (node, command line). A click fills the prompt.
+
+        Raises:
+            ValueError: The view has no prompt, or the lab has no such node.
+        """
+        if not self._prompt:
+            raise ValueError("this view has no prompt")
+        self._prompt.suggest(commands)
+        self._controls_changed()
+
+    def _enter(self, node: str, line: str) -> None:
+        """Send a line from the prompt to a node."""
+        if self._prompt:
+            self._prompt.enter(node, line)
+
+    def time_controls(self) -> list[Control]:
+        """Return the play and speed controls, or none if time cannot be played."""
+        return self._playback.controls() if self._playback else []
+
+    def play(self, speed: float | None = None) -> None:
+        """Start playback, which advances time while the view is open.
+
+        Args:
+            speed: Lab seconds per real second, one of `SPEEDS`; None keeps the current speed.
+
+        Raises:
+            ValueError: The speed is not in `SPEEDS`.
+            RuntimeError: The view has no clock, or its lab is closed or runs in real time.
+        """
+        if not self._playback:
+            raise RuntimeError("this view has no clock")
+        self._playback.play(speed)
+
+    def hold(self) -> None:
+        """Pause playback."""
+        if self._playback:
+            self._playback.hold()
+
+    def take_step(self, turn: object) -> None:
+        """Run the playback step that a front end has requested."""
+        if self._playback:
+            self._playback.take_step(turn)
 
     # -- in a notebook ---------------------------------------------------------------------------
 
@@ -262,15 +321,18 @@ class View(metaclass=HidesOldNames):
             self._cell_thread[1].call_soon_threadsafe(call)
 
     def receive(self, message: dict[str, Any]) -> None:
-        """Handle a view-specific message from the drawing.
+        """Handle a time step, or in subclasses a message of their own drawing.
 
-        The default raises ValueError, because most views expect no messages.
+        Raises:
+            ValueError: The view expects no such message.
         """
-        raise ValueError(f"unexpected message: {message!r}")
+        if message.get("type") != "step" or not self._playback:
+            raise ValueError(f"unexpected message: {message!r}")
+        self.take_step(message.get("turn"))
 
     def greeting(self) -> dict[str, Any] | None:
-        """Return an extra message for a newly opened front end; most views have none."""
-        return None
+        """Return an extra message for a newly opened front end: the state of the clock."""
+        return self._playback.message() if self._playback else None
 
     def send(self, message: dict[str, Any]) -> None:
         """Send a message to all open front ends."""

@@ -12,9 +12,9 @@ from typing import Any, Self
 
 from redislab.i18n import tr, tr_noop
 from redislab.labs.scenarios.cli_sessions import CliSessions
+from redislab.views.core.display import View
 from redislab.views.core.errors import require_open
-from redislab.views.core.prompt import owns_its_servers
-from redislab.views.core.prompt_view import PromptView
+from redislab.views.core.prompt import Prompt, owns_its_servers
 from redislab.views.core.recording import Json
 from redislab.views.core.script import Script, replay_script
 
@@ -31,7 +31,7 @@ _RERUN_HINT = tr_noop(
 )
 
 
-class ExperimentView(PromptView, ABC):
+class ExperimentView(View, ABC):
     """A view of an experiment. Subclasses call `_attach_lab`, and mark their runs `@scripted`.
 
     Attributes:
@@ -41,6 +41,7 @@ class ExperimentView(PromptView, ABC):
 
     lab: Any = None
     script: Script
+    _prompt: Prompt
     _hint = ""
     _closes_lab = False
 
@@ -82,7 +83,7 @@ class ExperimentView(PromptView, ABC):
         self.lab = lab
         self.script = Script(lambda: 0.0, init_args)
         self.cell_thread_only = lab.world == "sim"
-        self._attach_prompt(lab)
+        self._prompt = Prompt(self, lambda: lab)
 
     def _script_meta(self) -> dict[str, Json]:
         """Return the metadata that lets a reader take the recording over."""

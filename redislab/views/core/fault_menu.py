@@ -8,12 +8,18 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 from redislab.i18n import tr, tr_noop
 from redislab.labs.core.faults.table import FAULT_EVENTS, FAULT_TYPES, FaultType, MenuItem
 from redislab.labs.core.network import NetworkLab
 from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.views.core.recording import Json, Recorder
+
+if TYPE_CHECKING:
+    from redislab.views.core.watch import LabWatch
+
+LINK_DELAY_SECONDS = 0.2  # the menu of a link states it, in the table of faults
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,6 +77,32 @@ MENU_ACTIONS = {
     if item is not None
 }
 """The actions by the name that a front end sends."""
+# The lab's own methods. Watches have them too, and scripts store their names.
+_OWN_FAULTS = [each.fault for each in MENU_ACTIONS.values() if not each.fault.is_composite]
+NODE_ACTIONS = tuple(each.name for each in _OWN_FAULTS if each.target == "node")
+LINK_ACTIONS = tuple(each.name for each in _OWN_FAULTS if each.target == "link")
+# The methods of `lab.faults`, and their ends.
+SERVER_ACTIONS = tuple(name for name, each in MENU_ACTIONS.items() if each.fault.is_composite)
+
+
+def act_on_node(watch: LabWatch, node: str, action: str) -> None:
+    """Perform a node's action, or raise a refusal if the node's state doesn't allow it."""
+    chosen, lab = MENU_ACTIONS[action], watch.lab
+    chosen.check(lab, node)
+    if chosen.fault.is_composite:
+        watch.do(lambda: chosen.apply(lab, node))
+    else:
+        getattr(watch, action)(node)
+
+
+def act_on_link(watch: LabWatch, a: str, b: str, action: str) -> None:
+    """Perform one of `LINK_ACTIONS`."""
+    if action == "cut":
+        watch.cut(a, b)
+    elif action == "delay":
+        watch.delay(a, b, LINK_DELAY_SECONDS)
+    else:
+        watch.heal_link(a, b)
 
 
 def describe(actions: Iterable[str]) -> list[Json]:

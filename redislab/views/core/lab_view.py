@@ -1,180 +1,80 @@
-"""Base classes for the views (notebook widgets) of multi-node labs.
+"""`LabView`, the base class of the views whose reader injects faults into a running lab.
 
-`LabWatch` is the logic: it samples frames of a lab as time passes, and applies the buttons' actions
-to nodes and links, all through the lab. `LabView` shows the recorded frames in a notebook, with
-buttons for faults and, in `sim`, for time.
-
-In `sim`, time is frozen between cells unless the reader starts playback (`timed.py`).
+It joins the parts that they share: a watch (`watch.py`), the clock (`timed.py`), the prompt
+(`prompt.py`), the menus of nodes and links (`fault_menu.py`) and forks (`scenarios.py`). A subclass
+picks its controls in `rows`, from the rows and buttons here and from its own.
 """
 
 from __future__ import annotations
 
-import time
-from abc import ABC, abstractmethod
-from collections.abc import Callable, Mapping
-from threading import RLock, Thread
-from typing import Any, ClassVar, Self
+from collections.abc import Mapping
+from threading import Event as Flag
+from threading import Thread
+from typing import Any, ClassVar, Generic, Self, cast
 
 from redislab.i18n import tr, tr_noop
-from redislab.labs.core.network import NetworkLab
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.scenario import Scenario
+from redislab.views.core import fault_menu
 from redislab.views.core.controls import Control
-from redislab.views.core.fault_view import SAMPLE_SECONDS, FaultView
+from redislab.views.core.display import View
 from redislab.views.core.prompt import Prompt, owns_its_servers
-from redislab.views.core.recording import Frame, Json, Recorder, Recording
+from redislab.views.core.recording import Json, Recorder, Recording
+from redislab.views.core.scenarios import AnyLab, Forks, ScenarioWatch
+from redislab.views.core.timed import Playback
+from redislab.views.core.watch import LabWatch
+from redislab.views.core.writers import writer_controls
 from redislab.worlds.any_thread import any_thread
-from redislab.worlds.base import Event
-
-SAMPLES_MAX = 240  # per `run_for`: a long wait is sampled more coarsely
-TICK_SAMPLES_MAX = 4  # per playback step
-TICK_WORK_SECONDS = 0.25  # a step that takes longer is cut short
-LINK_DELAY_SECONDS = 0.2  # the menu of a link states it, in the table of faults
+from redislab.worlds.base import CLIENT
 
 
-class LabWatch(ABC):
-    """Records frames of a lab and performs the actions of its views' buttons.
-
-    Attributes:
-        lab: The lab being watched.
-    """
-
-    def __init__(self, lab: NetworkLab) -> None:
-        self.lab = lab
-        self._is_playing = False
-        self._lock = RLock()  # both the sampling thread and the cell thread record frames
-
-    @classmethod
-    @any_thread()
-    def of(cls, lab: Any) -> Self:
-        """Return the lab's shared watch of this class, creating it on first use."""
-        if cls.__name__ not in lab._attachments:
-            lab._attachments[cls.__name__] = cls(lab)
-        watch: Self = lab._attachments[cls.__name__]
-        return watch
-
-    @abstractmethod
-    def sample(self) -> None:
-        """Record a frame now."""
-
-    def kill(self, node: str) -> None:
-        """Kill a node with `kill -9`."""
-        self.do(lambda: self.lab.kill(node))
-
-    def restart(self, node: str) -> None:
-        """Restart a node at the same address."""
-        self.do(lambda: self.lab.restart(node))
-
-    def pause(self, node: str) -> None:
-        """Suspend a node's process."""
-        self.do(lambda: self.lab.pause(node))
-
-    def resume(self, node: str) -> None:
-        """Resume a suspended node."""
-        self.do(lambda: self.lab.resume(node))
-
-    def cut(self, a: str, b: str) -> None:
-        """Block all traffic between two hosts."""
-        self.do(lambda: self.lab.cut(a, b))
-
-    def delay(self, a: str, b: str, seconds: float) -> None:
-        """Add latency between two hosts."""
-        self.do(lambda: self.lab.delay(a, b, seconds))
-
-    def drop(self, a: str, b: str) -> None:
-        """Discard the data in flight between two hosts and break their connections."""
-        self.do(lambda: self.lab.drop(a, b))
-
-    def heal(self) -> None:
-        """Undo every cut and delay."""
-        self.do(self.lab.heal)
-
-    def heal_link(self, a: str, b: str) -> None:
-        """Undo the cuts and delays between two hosts."""
-        self.do(lambda: self.lab.heal(a, b))
-
-    @any_thread()
-    def tick(self, seconds: float, run: Callable[[float], object] | None = None) -> None:
-        """Advance by one playback step, in one to four equal parts with a frame after each.
-
-        Args:
-            seconds: The duration, on the lab's clock.
-            run: The function that advances time, with any workload; None means `step`.
-        """
-        run = self.step if run is None else run
-        began = time.perf_counter()
-        steps = max(1, min(TICK_SAMPLES_MAX, round(seconds / SAMPLE_SECONDS)))
-        for _ in range(steps):
-            run(seconds / steps)
-            self._is_playing = True
-            try:
-                self.sample()
-            finally:
-                self._is_playing = False
-            if time.perf_counter() - began > TICK_WORK_SECONDS:
-                break
-
-    @any_thread()
-    def advance_time(self, seconds: float) -> None:
-        """Advance the lab's clock, recording frames along the way."""
-        steps = max(1, min(SAMPLES_MAX, round(seconds / SAMPLE_SECONDS)))
-        for _ in range(steps):
-            self.step(seconds / steps)
-            self.sample()
-
-    def step(self, seconds: float) -> None:
-        """Advance time to the next frame."""
-        self.lab.run_for(seconds)
-
-    @any_thread()
-    def do(self, action: Callable[[], object]) -> None:
-        """Run an action on the lab, recording a frame before and after it."""
-        self.sample()
-        action()
-        self.sample()
-
-    def _take_snapshot(self) -> Any:
-        """Return the lab's state for the next frame."""
-        lab: Any = self.lab  # each topology has its own kind of snapshot
-        return lab._brief_snapshot()
-
-    def _events(self) -> list[Event]:
-        """Return the events for the recording's log, in time order."""
-        return list(self.lab.events)
-
-    def add(self, recorder: Recorder, frame: Frame) -> None:
-        """Add a frame, and the lab's events, to a recording."""
-        if self.lab.closed:  # closed while sampling, so unresponsive nodes are not real failures
-            return
-        recorder.sync_events(self._events())
-        last = recorder.last
-        # In `sim`, only the sampling itself advances time between cells; skip such unchanged
-        # frames. During playback, the player needs every frame to move on.
-        gap_min = 0.0 if self._is_playing else SAMPLE_SECONDS / 2
-        if last is None or last.state != frame.state or frame.time - last.time > gap_min:
-            recorder.add(frame)
-
-
-class LabView(FaultView):
-    """A view of a `LabWatch`, with its buttons and, in real time, a sampling thread.
+class LabView(View, Generic[AnyLab]):
+    """A view of a `LabWatch`, whose nodes and links the reader can break and repair.
 
     In `live` and `redis`, a thread samples a frame every quarter of a second until `close`. In
     `sim`, where time is frozen between cells, frames are sampled as time is advanced.
 
+    Args:
+        watch: The watch that records the lab and performs the reader's actions.
+        recorder: The recorder to show; None means the watch's.
+        steps_time: Whether time advances only on request; None means that it does in `sim`.
+
     Attributes:
         watch_class: The class of the watch that records this view's frames.
+        kind: The kind of recording to show, if the watch records several kinds; otherwise "".
+        hint: The line under the controls, if any, marked with `tr_noop`.
     """
 
-    watch: LabWatch
     watch_class: ClassVar[type[Any]]
+    kind = ""
+    hint: ClassVar[str] = ""
+    _prompt: Prompt
+    _may_fork = True  # it also takes a `ScenarioWatch`
 
-    def __init__(self, watch: LabWatch, recorder: Recorder) -> None:
-        super().__init__(watch, recorder, steps_time=watch.lab.world == "sim")
+    def __init__(
+        self, watch: LabWatch, recorder: Recorder | None = None, *, steps_time: bool | None = None
+    ) -> None:
+        super().__init__(recorder or watch.recorder_of(self.kind))
+        self.watch = watch
+        self._closed = Flag()
+        self._steps_time = watch.lab.world == "sim" if steps_time is None else steps_time
+        self.cell_thread_only = self._steps_time
         self._prompt = Prompt(self, lambda: self.watch.lab, self._node_choices)
-        if recorder.last is None or not watch.lab.closed:  # a closed lab shows what was recorded
+        self._playback = Playback(
+            self,
+            self.pass_time,
+            is_over=lambda: self.is_over,
+            has_outcome=lambda: self._has_outcome,
+            steps_time=self._steps_time,
+        )
+        can_fork = self._may_fork and isinstance(watch, ScenarioWatch)
+        self._forks = Forks(self, self._closed) if can_fork else None
+        if self.recorder.last is None or not watch.lab.closed:  # else show what was recorded
             watch.sample()
         if not self._steps_time:
-            Thread(target=self._keep_sampling, name="redislab-view", daemon=True).start()
+            Thread(
+                target=watch.keep_sampling, args=[self._closed], name="redislab-view", daemon=True
+            ).start()
 
     @classmethod
     @any_thread()
@@ -199,15 +99,39 @@ class LabView(FaultView):
         cls.watch_class.of(lab).replay_until(run, time, recording)
         return cls.of(lab)
 
+    @property
+    def lab(self) -> AnyLab:
+        """The lab being shown: the original one, or the latest fork."""
+        return cast("AnyLab", self.watch.lab)
+
+    @property
+    def is_over(self) -> bool:
+        """Whether the view or its lab was closed."""
+        return self._closed.is_set() or self.watch.lab.closed
+
+    @property
+    def _has_outcome(self) -> bool:
+        """Whether the view's game, if it is one, has ended, which pauses playback once."""
+        return False
+
+    def close(self) -> None:
+        """Stop sampling frames, and close all forks if the original lab is closed."""
+        self.hold()
+        self._closed.set()
+        self.publish()
+        super().close()
+        if self._forks:
+            self._forks.close()
+
     def refresh(self) -> None:
         """Sample a frame and update the selectors after a cell, which may have changed the lab."""
-        super().refresh()
         if not self.is_over:
+            self.watch.sample()
             self.update_choices()
 
-    def controls(self) -> list[Any]:
-        """Return the rows of buttons, or none if the view is closed."""
-        return [] if self._closed.is_set() else super().controls()
+    def pass_time(self, seconds: float) -> None:
+        """Advance time by one playback step."""
+        self.watch.tick(seconds)
 
     def before_action(self) -> None:
         """Reopen a lab that is closed, if that is possible."""
@@ -215,19 +139,70 @@ class LabView(FaultView):
             self.reopen()
 
     def reopen(self) -> None:
-        """Continue after the lab was closed, in subclasses that support it.
+        """Fork the closed lab, so that the buttons still work after the lesson's last cell.
 
         Raises:
-            RuntimeError: The lab cannot be reopened.
+            RuntimeError: The view cannot fork, the run was in real time, or the view is closed.
         """
-        raise translated_refusal(RuntimeError, tr_noop("the lab is closed; run its cell again"))
+        if not self._forks or self.lab.world != "sim" or self._closed.is_set():
+            raise translated_refusal(RuntimeError, tr_noop("the lab is closed; run its cell again"))
+        self.fork()
+        self.show_message(tr("The lab was closed. This is a new one with the same past."))
+
+    def fork(self, time: float | None = None) -> AnyLab:
+        """Rewind to a moment and continue from there in a new lab with the same history.
+
+        The previously shown lab is left unchanged, because cells may still use it.
+
+        Args:
+            time: The moment, in seconds of the lab's clock; None means now.
+
+        Raises:
+            TypeError: This kind of view has no forks.
+            WorldError: The world is not `sim`, so the run cannot be repeated.
+        """
+        self._require_forks().fork(time)
+        return self.lab
+
+    def load(self, scenario: Scenario | str | bytes) -> AnyLab:
+        """Replay a scenario to its end and show the new lab, leaving the previous lab unchanged.
+
+        Args:
+            scenario: A scenario, or its JSON.
+
+        Raises:
+            TypeError: This kind of view has no forks.
+            ValueError: The scenario is not valid for this kind of lab; a one-line message says why.
+            WorldError: The world is not `sim`, so the replay would take real time.
+        """
+        self._require_forks().load(scenario)
+        return self.lab
+
+    def _require_forks(self) -> Forks:
+        if not self._forks:
+            raise TypeError(f"{type(self).__name__} cannot fork or load a scenario")
+        return self._forks
+
+    def switch_watch(self, watch: LabWatch, recorder: Recorder) -> None:
+        """Switch the view and its buttons to another lab's watch and recorder."""
+        self.hold()
+        self.watch = watch
+        self.show(recorder)
+        self.update_choices()
+
+    # -- controls --------------------------------------------------------------------------------
+
+    def controls(self) -> list[Any]:
+        """Return the rows of buttons, or none if the view is closed."""
+        return [] if self._closed.is_set() else super().controls()
 
     def node_row(self) -> list[Control]:
         """Return a node selector and the buttons that act on the selected node."""
-        return [
-            Control("choice", tr_noop("node"), options=self._node_choices()),
-            *self._node_buttons(),
-        ]
+        return [self.node_choice(), *self._node_buttons()]
+
+    def node_choice(self) -> Control:
+        """Return the selector whose value is `node`."""
+        return Control("choice", tr_noop("node"), options=self._node_choices())
 
     def link_row(self) -> list[Control]:
         """Return a link selector and the buttons that act on links."""
@@ -252,6 +227,48 @@ class LabView(FaultView):
             ),
         ]
 
+    def run_buttons(self) -> list[Control]:
+        """Return the buttons that advance time by one and by ten seconds."""
+        return [
+            self.button(
+                tr_noop("run 1 s"),
+                lambda: self._run(1.0),
+                tr("Jump one second ahead"),
+                caption=tr("Skip 1 s"),
+            ),
+            self.button(
+                tr_noop("run 10 s"),
+                lambda: self._run(10.0),
+                tr("Jump ten seconds ahead"),
+                caption=tr("Skip 10 s"),
+            ),
+        ]
+
+    def writer_buttons(self, find_hint: str) -> list[Control]:
+        """Return the buttons that start a client and find lost writes (tooltip: `find_hint`).
+
+        They need a `WriterWatch`.
+        """
+        return writer_controls(self, find_hint)
+
+    def _node_buttons(self) -> list[Control]:
+        """Return the buttons that kill, restart, freeze and resume a node."""
+
+        def button(name: str, action: str) -> Control:
+            def act() -> None:
+                fault_menu.act_on_node(self.watch, self.node, action)
+
+            item = fault_menu.MENU_ACTIONS[action].item
+            caption = "" if action == "restart" else tr(item.label)
+            return self.button(name, act, tr(item.hint), caption=caption)
+
+        return [
+            button("kill -9", "kill"),
+            button(tr_noop("restart"), "restart"),
+            button(tr_noop("pause"), "pause"),
+            button(tr_noop("resume"), "resume"),
+        ]
+
     def _run(self, seconds: float) -> None:
         """Advance the lab's clock, for the buttons that pass time."""
         self.watch.advance_time(seconds)
@@ -271,13 +288,6 @@ class LabView(FaultView):
         a, b = str(self.panel["link"].value).split(" - ")
         return a, b
 
-    def switch_watch(self, watch: LabWatch, recorder: Recorder) -> None:
-        """Switch the view and its buttons to another lab's watch and recorder."""
-        self.hold()
-        self.watch = watch
-        self.show(recorder)
-        self.update_choices()
-
     def update_choices(self) -> None:
         """Update the node and link selectors, keeping each selection if it still exists."""
         for name, options in (("node", self._node_choices()), ("link", self._link_choices())):
@@ -294,59 +304,70 @@ class LabView(FaultView):
         links = [f"{a} - {b}" for at, a in enumerate(names) for b in names[at + 1 :]]
         return links + [f"client - {name}" for name in names]
 
-    def pass_time(self, seconds: float) -> None:
-        """Advance time by one playback step."""
-        self.watch.tick(seconds)
-
-    def receive(self, message: dict[str, Any]) -> None:
-        """Handle a time step, or select the node or link that the reader clicked."""
-        if message.get("type") == "step":
-            super().receive(message)
-        else:
-            self._select(str(message.get("target", "")))
-
     def restore_controls(self, meta: Mapping[str, Any]) -> None:
         """Apply a recording's featured controls, suggested commands, and selected node and link."""
         super().restore_controls(meta)
         for target in meta.get("controls", {}).get("selected", ()):
             self._select(str(target))
 
+    # -- commands from the drawing ---------------------------------------------------------------
+
+    @property
+    def _actions(self) -> tuple[str, ...]:
+        """What the menus offer. Servers that the lab did not start are never harmed."""
+        return self.watch.menu_actions if owns_its_servers(self.watch.lab) else ()
+
     def _abilities(self, *, live: bool) -> dict[str, Json]:
-        abilities = super()._abilities(live=live)
+        abilities = super()._abilities(live=live) | {
+            "actions": [*self._actions],
+            "real_time": not self._steps_time,
+            "menu": fault_menu.describe(self._actions),
+        }
         if not live:  # a live view has them in its panel
             fields = [name for name in ("node", "link") if name in self.panel]
             abilities["selected"] = [self.panel[name].value for name in fields]
+        if self._forks:
+            abilities["forks"] = live and self.lab.world == "sim"
+        if self.hint:
+            abilities["hint"] = tr(self.hint)
         return abilities
 
     def _handle_command(self, command: dict[str, Any]) -> None:
-        if command.get("type") == "cli":
-            node, line = str(command.get("node")), str(command.get("line"))
-            self.run_action("redis-cli", lambda: self._enter(node, line))
+        if command.get("type") == "act":
+            target, action = str(command.get("target")), str(command.get("action"))
+            self.run_action(target, lambda: self._act(target, action))
         else:
             super()._handle_command(command)
 
+    def receive(self, message: dict[str, Any]) -> None:
+        """Handle a time step or a fork, or select the node or link that the reader clicked."""
+        if message.get("type") == "step":
+            super().receive(message)
+        elif self._forks and message.get("type") in Forks.MESSAGES:
+            self._forks.receive(message)
+        else:
+            self._select(str(message.get("target", "")))
+
     def _enter(self, node: str, line: str) -> None:
-        """Send a line from the prompt to a node."""
-        self.watch.do(lambda: self._prompt.enter(node, line))
+        self.watch.enter(self._prompt, node, line)
 
     def _act(self, target: str, action: str) -> None:
-        super()._act(target, action)
+        """Perform an action from the menu of a node, or of a link given as "a - b"."""
+        if action not in self._actions:
+            raise translated_refusal(ValueError, tr_noop("This lab does not offer that action."))
+        a, _, b = target.partition(" - ")
+        is_for_node = action not in fault_menu.LINK_ACTIONS
+        if is_for_node and target in self.watch.lab.nodes:
+            fault_menu.act_on_node(self.watch, target, action)
+        elif is_for_node or not self._has_link(a, b):
+            raise translated_refusal(ValueError, tr_noop("The lab has no such node or link."))
+        else:
+            fault_menu.act_on_link(self.watch, a, b, action)
         self.update_choices()  # a restart brings a removed node back
         self._select(target)
 
-    def _button_target(self) -> str:
-        return self.node
-
-    def _act_on_node(self, node: str, action: str) -> None:
-        getattr(self.watch, action)(node)
-
-    def _act_on_link(self, a: str, b: str, action: str) -> None:
-        if action == "cut":
-            self.watch.cut(a, b)
-        elif action == "delay":
-            self.watch.delay(a, b, LINK_DELAY_SECONDS)
-        else:
-            self.watch.heal_link(a, b)
+    def _has_link(self, a: str, b: str) -> bool:
+        return a != b and {a, b} <= {CLIENT, *self.watch.lab.backend.hosts}
 
     def _select(self, target: str) -> None:
         """Select a node or a link in the controls, if they offer it."""

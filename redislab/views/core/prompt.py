@@ -1,7 +1,6 @@
 """The redis-cli prompt under a lab's picture, which `static/cli-prompt.js` draws.
 
-A view creates a `Prompt`, includes `to_plain` in its abilities as "cli", and passes the reader's
-"cli" commands to `enter`. `LabView` shows how.
+A view that has a `Prompt` sends it to its front ends, and passes the reader's commands to `enter`.
 """
 
 from __future__ import annotations
@@ -131,17 +130,19 @@ class Prompt:
     Args:
         view: The view whose front ends show the prompt.
         lab: Returns the view's current lab, which changes with every fork.
-        nodes: Returns the names of the nodes to offer.
+        nodes: Returns the names of the nodes to offer; None offers all of the lab's.
 
     Attributes:
         suggestions: The suggested commands, as (node, line).
         timeline: If the suggestions change during the run, each set and the time it applies from.
     """
 
-    def __init__(self, view: View, lab: Callable[[], Any], nodes: Callable[[], list[str]]) -> None:
+    def __init__(
+        self, view: View, lab: Callable[[], Any], nodes: Callable[[], list[str]] | None = None
+    ) -> None:
         self._view = view
         self._lab = lab
-        self._nodes = nodes
+        self._nodes = nodes or (lambda: list(lab().nodes))
         self.suggestions: list[tuple[str, str]] = []
         self.timeline: list[tuple[float, list[tuple[str, str]]]] = []
         self._published: Json = None

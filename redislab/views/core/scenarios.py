@@ -1,9 +1,9 @@
-"""Base classes for lab widgets that can rewind, fork, export and import the lab's run.
+"""Rewind, fork, export and import a lab's run: `ScenarioWatch` replays it, and `Forks` shows that.
 
-Such a view can return to any moment of the run, which it reproduces from the seed and the recorded
-actions, and continue from there in a new lab with the same history. The reader can export the run
-as a scenario or a program (the buttons under the drawing, static/scenario-tools.js), and import a
-scenario.
+A view with forks can return to any moment of the run, which it reproduces from the seed and the
+recorded actions, and continue from there in a new lab with the same history. The reader can export
+the run as a scenario or a program (the buttons under the drawing, static/scenario-tools.js), and
+import a scenario.
 """
 
 from __future__ import annotations
@@ -12,7 +12,8 @@ import math
 import re
 import warnings
 from collections.abc import Callable, Mapping
-from typing import Any, ClassVar, Generic, TypeVar
+from threading import Event as Flag
+from typing import TYPE_CHECKING, Any, ClassVar, Generic, TypeVar, cast
 from weakref import WeakSet
 
 from redislab.i18n import tr, tr_noop
@@ -24,12 +25,13 @@ from redislab.labs.scenarios.recorded import RecordedLab
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.server.configuration.file import ConfigError
 from redislab.views.core.errors import describe
-from redislab.views.core.fault_menu import record_faults
-from redislab.views.core.fault_view import SAMPLE_SECONDS, SERVER_ACTIONS
-from redislab.views.core.lab_view import SAMPLES_MAX, LabView, LabWatch
+from redislab.views.core.fault_menu import LINK_ACTIONS, NODE_ACTIONS, SERVER_ACTIONS, record_faults
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
-from redislab.worlds.any_thread import any_thread
+from redislab.views.core.watch import SAMPLE_SECONDS, SAMPLES_MAX, LabWatch
 from redislab.worlds.base import WorldError
+
+if TYPE_CHECKING:
+    from redislab.views.core.lab_view import LabView
 
 AnyLab = TypeVar("AnyLab", bound=RecordedLab)
 
@@ -45,27 +47,22 @@ def first_poll(scenario: Scenario) -> float | None:
     return next((each.at for each in scenario.actions if each.do == "look"), None)
 
 
-class Rewindable:
-    """A mixin for watches that can replay a recorded scenario up to any moment.
+class ScenarioWatch(LabWatch, Generic[AnyLab]):
+    """A watch that can replay a recorded scenario up to any moment."""
 
-    Attributes:
-        lab: The lab being watched.
-        recorder: The recorder of the view's frames.
-    """
-
-    lab: Any
-    recorder: Recorder
+    lab: AnyLab
+    menu_actions: ClassVar[tuple[str, ...]] = (*NODE_ACTIONS, *SERVER_ACTIONS, *LINK_ACTIONS)
     _added_poll_seconds = 0.0  # between the polls that a replay has added; 0 if it has not
     _added_poll_at = -math.inf
 
-    @any_thread()
-    def sample(self) -> None:
-        """Record a frame now."""
-        raise NotImplementedError
+    def run_for(self, seconds: float) -> None:
+        """Advance time, recording frames along the way."""
+        self.advance_time(seconds)
 
-    def recorder_of(self, _kind: str) -> Recorder:
-        """Return the recorder for a kind of recording, for watches that have several."""
-        return self.recorder
+    def add(self, recorder: Recorder, frame: Frame) -> None:
+        """Add a frame with the active faults, and the lab's events, to a recording."""
+        state = {**frame.state, **record_faults(self.lab, recorder)}
+        super().add(recorder, Frame(frame.time, state))
 
     def replay_until(
         self, scenario: Scenario, until: float | None = None, seen: Recording | None = None
@@ -106,7 +103,8 @@ class Rewindable:
         if action.do == "look":
             (self._sample_if_due if self._added_poll_seconds else self.sample)()
         elif action.do == "write_for" and self._added_poll_seconds:  # it blocks the added polls
-            self.lab.write_for(**action.options, on_step=self._sample_if_due)
+            replication_lab: Any = self.lab
+            replication_lab.write_for(**action.options, on_step=self._sample_if_due)
         else:
             if action.do in {"kill", "pause"} and self._added_poll_seconds:
                 self.sample()  # the picture keeps a silent node's last known state
@@ -130,128 +128,66 @@ class Rewindable:
         return {"scenario": scenario.to_json(), "code": scenario.code()}
 
 
-class ScenarioWatch(Rewindable, LabWatch, Generic[AnyLab]):
-    """A rewindable watch of a multi-node lab."""
+class Forks:
+    """The labs that continue a view's run from an earlier moment, or play an imported scenario.
 
-    lab: AnyLab
-
-    def run_for(self, seconds: float) -> None:
-        """Advance time, recording frames along the way."""
-        self.advance_time(seconds)
-
-    def add(self, recorder: Recorder, frame: Frame) -> None:
-        """Add a frame with the active faults, and the lab's events, to a recording."""
-        state = {**frame.state, **record_faults(self.lab, recorder)}
-        super().add(recorder, Frame(frame.time, state))
-
-
-class ScenarioView(LabView, Generic[AnyLab]):
-    """A lab view that can fork its run at an earlier moment and import scenarios.
+    Args:
+        view: The view, whose watch is a `ScenarioWatch`. It switches to each new lab.
+        closed: Set when the view is closed.
 
     Attributes:
-        kind: The kind of recording to show, if the watch records several kinds; otherwise "".
+        original_lab: The lab that the view began with.
     """
 
-    watch: ScenarioWatch[AnyLab]
+    MESSAGES = frozenset({"fork", "scenario", "load"})
 
-    kind = ""
-    _server_actions: ClassVar[tuple[str, ...]] = SERVER_ACTIONS
-
-    def __init__(self, watch: ScenarioWatch[AnyLab]) -> None:
-        super().__init__(watch, watch.recorder_of(self.kind))
-        self._original_lab = watch.lab
-        self._forked: WeakSet[RecordedLab] = WeakSet()
+    def __init__(self, view: LabView[Any], closed: Flag) -> None:
+        self._view = view
+        self._closed = closed
+        self.original_lab = view.lab
+        self._labs: WeakSet[RecordedLab] = WeakSet()
 
     def close(self) -> None:
-        """Stop sampling frames, and close all forks if the original lab is closed."""
-        super().close()
-        if self._original_lab.closed:
-            for lab in list(self._forked):
+        """Close all forks if the original lab is closed."""
+        if self.original_lab.closed:
+            for lab in list(self._labs):
                 lab.close()
 
-    @property
-    def lab(self) -> AnyLab:
-        """The lab being shown: the original one, or the latest fork."""
-        return self.watch.lab
-
-    def fork(self, time: float | None = None) -> AnyLab:
-        """Rewind to a moment and continue from there in a new lab with the same history.
-
-        The previously shown lab is left unchanged, because cells may still use it.
-
-        Args:
-            time: The moment, in seconds of the lab's clock; None means now.
-
-        Raises:
-            WorldError: The world is not `sim`, so the run cannot be repeated.
-        """
+    def fork(self, time: float | None = None) -> None:
+        """Continue from a moment in a new lab; see `LabView.fork`."""
         self._require_sim_world()
         try:
-            before = self.lab.scenario()
+            before = self._view.lab.scenario()
         except ValueError as error:
             refusal(error, tr(_UNSAVABLE_RUN_MESSAGE))
             raise
-        self._replay_in_new_lab(before, before.seconds if time is None else time, self.recording)
-        self.show_message(
-            tr("Forked at {time:.2f} s. The controls now act on the fork.", time=self.lab.now)
+        self.replay(before, before.seconds if time is None else time, self._view.recording)
+        self._view.show_message(
+            tr("Forked at {time:.2f} s. The controls now act on the fork.", time=self._view.lab.now)
         )
-        return self.lab
 
-    def load(self, scenario: Scenario | str | bytes) -> AnyLab:
-        """Replay a scenario to its end and show the new lab, leaving the previous lab unchanged.
-
-        Args:
-            scenario: A scenario, or its JSON.
-
-        Raises:
-            ValueError: The scenario is not valid for this kind of lab; a one-line message says why.
-            WorldError: The world is not `sim`, so the replay would take real time.
-        """
+    def load(self, scenario: Scenario | str | bytes) -> None:
+        """Replay a scenario to its end in a new lab; see `LabView.load`."""
         self._require_sim_world()
-        self._replay_in_new_lab(self.lab._read_scenario(scenario), None)
-        self.show_message(
+        self.replay(self._view.lab._read_scenario(scenario), None)
+        self._view.show_message(
             tr(
                 "Imported a scenario of {time:.2f} s. The controls now act on it.",
-                time=self.lab.now,
+                time=self._view.lab.now,
             )
         )
-        return self.lab
 
-    def reopen(self) -> None:
-        """Fork the closed lab, so that the buttons still work after the lesson's last cell.
-
-        Raises:
-            RuntimeError: The run was in real time, or the view is closed.
-        """
-        if self.lab.world != "sim" or self._closed.is_set():
-            super().reopen()
-        self.fork()
-        self.show_message(tr("The lab was closed. This is a new one with the same past."))
-
-    def _abilities(self, *, live: bool) -> dict[str, Json]:
-        return super()._abilities(live=live) | {"forks": live and self.lab.world == "sim"}
-
-    def _require_sim_world(self) -> None:
-        if self._closed.is_set():
-            raise translated_refusal(
-                RuntimeError, tr_noop("this view is closed: run its cell again")
-            )
-        if self.lab.world != "sim":
-            error = WorldError(
-                f"a run in the world {self.lab.world!r} cannot be repeated: use 'sim'"
-            )
-            raise refusal(error, tr("A run in real time cannot be repeated."))
-
-    def _replay_in_new_lab(
+    def replay(
         self,
         scenario: Scenario,
         until: float | None,
         seen: Recording | None = None,
         before_showing: Callable[[Any], None] | None = None,
     ) -> None:
+        """Replay a scenario in a new lab, and show that; see `ScenarioWatch.replay_until`."""
         with registry.untracked():
             lab = scenario.start("sim")
-        watch = type(self.watch).of(lab)
+        watch = type(self._watch).of(lab)
         try:
             watch.replay_until(scenario, until, seen)
             if before_showing:
@@ -259,31 +195,46 @@ class ScenarioView(LabView, Generic[AnyLab]):
         except BaseException:
             lab.close()
             raise
-        self._forked.add(lab)
-        self._original_lab._adopt(lab)
-        self.switch_watch(watch, watch.recorder_of(self.kind))
+        self._labs.add(lab)
+        self.original_lab._adopt(lab)
+        self._view.switch_watch(watch, watch.recorder_of(self._view.kind))
 
     def receive(self, message: dict[str, Any]) -> None:
-        """Handle fork, export and import commands; pass other messages to the base class."""
+        """Handle one of `MESSAGES`: fork, export or import."""
         kind = message.get("type")
         if kind == "fork":
-            self._run_tool_action(tr("Fork from here"), lambda: self.fork(float(message["time"])))
+            self._run_tool_action(
+                tr("Fork from here"), lambda: self._view.fork(float(message["time"]))
+            )
         elif kind == "scenario":
-            run = self.watch.export_scenario()
-            self.send({"type": "scenario", **run})
+            run = self._watch.export_scenario()
+            self._view.send({"type": "scenario", **run})
             if not run:
-                self.show_message(tr(_UNSAVABLE_RUN_MESSAGE))
-        elif kind == "load":
-            self._run_tool_action(tr("Import scenario"), lambda: self._import(str(message["text"])))
+                self._view.show_message(tr(_UNSAVABLE_RUN_MESSAGE))
         else:
-            super().receive(message)
+            self._run_tool_action(tr("Import scenario"), lambda: self._import(str(message["text"])))
+
+    @property
+    def _watch(self) -> ScenarioWatch[Any]:
+        return cast("ScenarioWatch[Any]", self._view.watch)
+
+    def _require_sim_world(self) -> None:
+        if self._closed.is_set():
+            raise translated_refusal(
+                RuntimeError, tr_noop("this view is closed: run its cell again")
+            )
+        if self._view.lab.world != "sim":
+            error = WorldError(
+                f"a run in the world {self._view.lab.world!r} cannot be repeated: use 'sim'"
+            )
+            raise refusal(error, tr("A run in real time cannot be repeated."))
 
     def _run_tool_action(self, label: str, action: Callable[[], object]) -> None:
         """Run the action of a button under the drawing, and show any error there."""
         try:
             action()
         except Exception as error:
-            self.show_message(tr("{label}: {text}", label=label, text=describe(error)))
+            self._view.show_message(tr("{label}: {text}", label=label, text=describe(error)))
 
     def _import(self, text: str) -> None:
         """Load a reader's file, which may contain anything."""
@@ -291,7 +242,7 @@ class ScenarioView(LabView, Generic[AnyLab]):
         try:
             with warnings.catch_warnings():
                 warnings.simplefilter("ignore", IgnoredOptionWarning)  # a view has no stderr
-                scenario = self.lab._read_scenario(text)
+                scenario = self._view.lab._read_scenario(text)
         except ValueError as error:
             reason = tr("The file cannot be used: {problem}", problem=_problem_with_file(error))
             raise refusal(error, reason) from None
@@ -300,7 +251,7 @@ class ScenarioView(LabView, Generic[AnyLab]):
                 ValueError, tr_noop("This scenario is longer than a day, too long to play here.")
             )
         try:
-            self.load(scenario)
+            self._view.load(scenario)
         except Exception as error:  # options of actions are checked only by the lab's own methods
             reason = tr_noop(
                 "This scenario cannot be played: a setting or an action does not fit its lab"

@@ -1,15 +1,11 @@
-"""Base classes for lab views whose menus and prompt are recorded in a script (`script.py`)."""
+"""The base class of the watches that record faults and commands in a script (`script.py`)."""
 
 from __future__ import annotations
 
-from typing import ClassVar
-
-from redislab.i18n import tr
 from redislab.labs.scenarios.cli_sessions import CliEntry
-from redislab.views.core.lab_view import LabView, LabWatch
-from redislab.views.core.prompt import send_command
-from redislab.views.core.recording import Json
+from redislab.views.core.prompt import Prompt, send_command
 from redislab.views.core.script import Script, scripted
+from redislab.views.core.watch import LabWatch
 
 
 class ScriptedLabWatch(LabWatch):
@@ -38,6 +34,10 @@ class ScriptedLabWatch(LabWatch):
         self.sample()
         return entry
 
+    def enter(self, prompt: Prompt, node: str, line: str) -> None:
+        """Send a line from a view's prompt to a node, as a step."""
+        prompt.enter(node, line, self.cli)
+
     def _after_command(self, entry: CliEntry) -> None:
         """Take note of a typed command, before the next frame is recorded."""
 
@@ -45,21 +45,3 @@ class ScriptedLabWatch(LabWatch):
         """Advance the lab's clock to a given time."""
         if moment > self.lab.now:
             self.advance_time(moment - self.lab.now)
-
-
-class ScriptedLabView(LabView):
-    """A view of a `ScriptedLabWatch`.
-
-    Attributes:
-        hint: The line under the controls that says what a click on the picture does, marked
-            with `tr_noop`.
-    """
-
-    watch: ScriptedLabWatch
-    hint: ClassVar[str]
-
-    def _abilities(self, *, live: bool) -> dict[str, Json]:
-        return {**super()._abilities(live=live), "hint": tr(self.hint)}
-
-    def _enter(self, node: str, line: str) -> None:
-        self._prompt.enter(node, line, self.watch.cli)

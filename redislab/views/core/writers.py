@@ -1,4 +1,4 @@
-"""The outcomes of clients' writes, and base classes for the widgets that show them.
+"""The outcomes of clients' writes, and the watch and the buttons that show them.
 
 `WriteSpan` summarizes writes for a timeline, and `LostWrites` holds what the last check found.
 """
@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from functools import cached_property
 from itertools import chain
-from typing import Any
+from typing import TYPE_CHECKING, Any, cast
 
 from redislab.i18n import join_sentences, tr, tr_noop
 from redislab.labs.core.lost_writes import LostWrite, MasterTerm, describe_losses
@@ -22,9 +22,12 @@ from redislab.views.core.deletions import blame_deletion, typed_deletions
 from redislab.views.core.errors import without_class_name
 from redislab.views.core.prompt import owns_its_servers
 from redislab.views.core.recording import TIME_DIGITS, Json, Recording
-from redislab.views.core.scenarios import AnyLab, ScenarioView, ScenarioWatch
+from redislab.views.core.scenarios import AnyLab, ScenarioWatch
 from redislab.views.core.traffic import Traffic
 from redislab.worlds.base import CLIENT
+
+if TYPE_CHECKING:
+    from redislab.views.core.lab_view import LabView
 
 WRITE_RATE = 20.0  # writes per second of the client that the button starts
 SPAN_GAP_SECONDS = 1.0  # writes this close together, with the same outcome, form one span
@@ -248,8 +251,15 @@ class WriterWatch(ScenarioWatch[AnyLab]):
         return writer
 
     def find_lost(self) -> list[LostWrite]:
-        """Return the acknowledged writes that were lost."""
-        raise NotImplementedError
+        """Return the acknowledged writes that are missing, and show them as lost.
+
+        Raises:
+            redis.RedisError: A master does not answer, or a slot is not served.
+        """
+        writers = cast("Any", self.lab).writers
+        lost = [each for writer in writers for each in self._find_lost_of(writer)]
+        self.sample()
+        return lost
 
     def replay_until(
         self, scenario: Scenario, until: float | None = None, seen: Recording | None = None
@@ -318,31 +328,21 @@ class WriterWatch(ScenarioWatch[AnyLab]):
                 self.traffic.add_refused(write.sent, host, server, text)
 
 
-class WriterView(ScenarioView[AnyLab]):
-    """A view with buttons to start a writing client and to find lost writes."""
+def writer_controls(view: LabView[Any], find_hint: str) -> list[Control]:
+    """Return the buttons that start a client and find lost writes (tooltip: `find_hint`)."""
 
-    watch: WriterWatch[AnyLab]
-    featured: tuple[str, ...] = ("start a client", "find lost writes", "heal all")
+    def watch() -> WriterWatch[Any]:  # a fork replaces it
+        return cast("WriterWatch[Any]", view.watch)
 
-    def writer_buttons(self, find_hint: str) -> list[Control]:
-        """Return the buttons that start a client and find lost writes (tooltip: `find_hint`)."""
-        return [
-            self.button(
-                tr_noop("start a client"),
-                self._start_writer,
-                tr("It writes {rate:g} times a second", rate=WRITE_RATE),
-            ),
-            self.button(tr_noop("find lost writes"), self._find_lost, find_hint),
-        ]
-
-    # The buttons do not bind the watch's methods directly, because a fork replaces the watch.
-    def _start_writer(self) -> None:
-        self.watch.start_writer()
-
-    def _find_lost(self) -> None:
-        lab: Any = self.watch.lab
-        if not lab.writers:
+    def find_lost() -> None:
+        if not view.lab.writers:
             raise translated_refusal(
                 ValueError, tr_noop("No client has written yet. Start a client first.")
             )
-        self.watch.find_lost()
+        watch().find_lost()
+
+    start_hint = tr("It writes {rate:g} times a second", rate=WRITE_RATE)
+    return [
+        view.button(tr_noop("start a client"), lambda: watch().start_writer(), start_hint),
+        view.button(tr_noop("find lost writes"), find_lost, find_hint),
+    ]

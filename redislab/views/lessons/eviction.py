@@ -22,13 +22,13 @@ from redislab.i18n.records import tr_record
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.single import SingleLab
 from redislab.views.core.controls import Control
+from redislab.views.core.display import View
 from redislab.views.core.errors import require_open
 from redislab.views.core.fallback import fallback_for, line_chart_svg
-from redislab.views.core.prompt import send_command
-from redislab.views.core.prompt_view import PromptView
+from redislab.views.core.prompt import Prompt, send_command
 from redislab.views.core.recording import Json, Recorder, Recording
 from redislab.views.core.script import Script, replay_script, scripted
-from redislab.views.core.timed import TimedView
+from redislab.views.core.timed import Playback
 
 KEYS = 400
 ROOM_CHOICES = (25, 50, 100, 200, 400)
@@ -50,7 +50,7 @@ _BYTES_PER_KEY = 4170
 _TIMEOUT_SECONDS = 0.05
 
 
-class EvictionView(PromptView, TimedView):
+class EvictionView(View):
     """A simulated cache that has room for only some of its application's 400 keys.
 
     Args:
@@ -64,6 +64,8 @@ class EvictionView(PromptView, TimedView):
     """
 
     featured = ("run a scan", "room", "policy")
+    cell_thread_only = True
+    _prompt: Prompt
 
     def __init__(self, policy: str = "allkeys-lru", room: int = 100, *, seed: int = 0) -> None:
         _check_settings(policy, room)
@@ -87,8 +89,9 @@ class EvictionView(PromptView, TimedView):
             meta={"scan_keys": SCAN_KEYS, "window": _WINDOW_STEPS * STEP_SECONDS},
             late_meta=lambda: {"scenario": self.script.to_json()},
         )
-        super().__init__(recorder, steps_time=True)
-        self._attach_prompt(self.lab)
+        super().__init__(recorder)
+        self._prompt = Prompt(self, lambda: self.lab)
+        self._playback = Playback(self, self.pass_time, is_over=lambda: self.is_over)
         self._configure(policy, room)
 
     @classmethod
@@ -204,13 +207,6 @@ class EvictionView(PromptView, TimedView):
     def before_action(self) -> None:
         """Refuse if the view is closed."""
         require_open(self.lab)
-
-    def receive(self, message: dict[str, Any]) -> None:
-        """Handle a time step; raise ValueError for any other message."""
-        if message.get("type") == "step":
-            self.take_step(message.get("turn"))
-        else:
-            super().receive(message)
 
     def close(self) -> None:
         """Stop updating the output, and close the lab."""

@@ -26,8 +26,9 @@ from redislab.labs.sentinel.writer import SentinelWriter
 from redislab.views.core.controls import Control
 from redislab.views.core.deletions import last_deletion
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
+from redislab.views.core.lab_view import LabView
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
-from redislab.views.core.scenarios import ScenarioView
+from redislab.views.core.watch import LabWatch
 from redislab.views.lessons.failover_captions import INTRODUCTION, Moment, caption, verdict
 from redislab.views.topologies.sentinel import (
     FRAMES_MAX,
@@ -134,6 +135,8 @@ class FailoverWatch(SentinelWatch):
     Attributes:
         has_verdict: Whether the last frame says how many writes were lost.
     """
+
+    menu_actions = LabWatch.menu_actions  # the captions don't cover a server's other faults
 
     def __init__(self, lab: SentinelLab) -> None:
         super().__init__(lab)
@@ -294,12 +297,11 @@ class FailoverWatch(SentinelWatch):
         return self.lab.now - self.lab.master_history()[-1].since
 
 
-class FailoverView(ScenarioView[SentinelLab]):
+class FailoverView(LabView[SentinelLab]):
     """The failover demo, with buttons that kill the master and cut the network."""
 
     watch: FailoverWatch
     watch_class = FailoverWatch
-    _server_actions = ()  # its captions don't cover them
     featured = (KILL_BUTTON_LABEL, RESTART_BUTTON_LABEL)  # the verdict offers the second act
 
     def rows(self) -> list[list[Control]]:
@@ -340,10 +342,10 @@ class FailoverView(ScenarioView[SentinelLab]):
         if not faults:
             self.watch.cut_network()
             return
-        previous = self.lab
+        previous, forks = self.lab, self._require_forks()
         until = faults[0] - STEP_SECONDS
-        self._replay_in_new_lab(scenario, until, self.recording, FailoverWatch.cut_network)
-        if previous is not self._original_lab:
+        forks.replay(scenario, until, self.recording, FailoverWatch.cut_network)
+        if previous is not forks.original_lab:
             previous.close()
 
     def _restart_down_servers(self) -> None:

@@ -32,11 +32,11 @@ from redislab.i18n import tr, tr_label, tr_noop, trc
 from redislab.i18n.records import tr_record
 from redislab.labs.core.refusals import translated_refusal
 from redislab.views.core.controls import Control
+from redislab.views.core.display import View
 from redislab.views.core.fallback import fallback_for, table_html
-from redislab.views.core.prompt_view import PromptView
 from redislab.views.core.recording import Json, Recorder, Recording
 from redislab.views.core.script import Script, replay_script, scripted
-from redislab.views.core.timed import TICK_SECONDS, TimedView
+from redislab.views.core.timed import TICK_SECONDS, Playback
 from redislab.views.lessons.gossip_prompt import GossipPrompt, name_of
 from redislab.worlds import progress
 
@@ -59,7 +59,7 @@ LETTER_MEANINGS = {
 """The meaning of each letter in a frame's `letter_rows` field."""
 
 
-class GossipView(PromptView, TimedView):
+class GossipView(View):
     """An interactive model of cluster gossip, in which the reader can add and silence nodes.
 
     Nodes are named n1, n2 and so on. At the prompt, each reports what it knows about the others.
@@ -80,6 +80,7 @@ class GossipView(PromptView, TimedView):
     """
 
     featured = ("add a node", TRUST_GOSSIP_LABEL)
+    cell_thread_only = True
     _prompt: GossipPrompt
 
     def __init__(
@@ -102,7 +103,8 @@ class GossipView(PromptView, TimedView):
             "title": title,
         }
         self.script = Script(lambda: self.now, init_args)
-        super().__init__(self._start_cluster(nodes, timeout, trusts=trusts), steps_time=True)
+        super().__init__(self._start_cluster(nodes, timeout, trusts=trusts))
+        self._playback = Playback(self, self.pass_time, is_over=lambda: self.is_over)
 
     @classmethod
     def from_script(cls, script_data: Mapping[str, Any], time: float) -> GossipView:

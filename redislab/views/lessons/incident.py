@@ -20,10 +20,11 @@ from redislab.labs.core import registry
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.cli_sessions import CliEntry
 from redislab.views.core.controls import Control
-from redislab.views.core.lab_view import LabView, LabWatch
+from redislab.views.core.lab_view import LabView
 from redislab.views.core.prompt import Prompt
 from redislab.views.core.recording import TIME_DIGITS, Frame, Json, Recorder
 from redislab.views.core.script import Script, replay_script, scripted
+from redislab.views.core.watch import LabWatch
 from redislab.views.lessons.incident_data import WINDOW_SAMPLES, dashboard, debrief_to_plain
 
 SEEDS = 10_000
@@ -157,7 +158,7 @@ class IncidentWatch(LabWatch):
         return {"scenario": self.script.to_json(until=self.lab.now)}
 
 
-class IncidentView(LabView):
+class IncidentView(LabView[Any]):
     """An incident to play, with its alert, a dashboard, the prompts and, at the end, a debrief.
 
     The game's clock is the lab's, so it stands still while the lab is paused. *Copy link* works for
@@ -179,10 +180,11 @@ class IncidentView(LabView):
 
     watch: IncidentWatch
     featured = ("check", "hint", "give up", "run 10 s")
+    hint = _CHECK_HINT
 
     def __init__(self, incident: str | type[Incident] | Game, seed: int | None = None) -> None:
         watch = IncidentWatch(_game_of(incident, seed), is_own=not isinstance(incident, Game))
-        super().__init__(watch, watch.recorder)
+        super().__init__(watch)
         self._prompt = _GamePrompt(self)
         self.suggest((OPS, "help"), (OPS, "status"))
 
@@ -239,9 +241,6 @@ class IncidentView(LabView):
     @property
     def _actions(self) -> tuple[str, ...]:
         return ()
-
-    def _abilities(self, *, live: bool) -> dict[str, Json]:
-        return {**super()._abilities(live=live), "hint": tr(_CHECK_HINT)}
 
     def _node_choices(self) -> list[str]:
         return [OPS, *self.game.hosts.nodes]

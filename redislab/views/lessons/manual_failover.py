@@ -17,9 +17,9 @@ from redislab.i18n import tr, tr_noop
 from redislab.labs.core.refusals import translated_refusal
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
+from redislab.views.core.lab_view import LabView
 from redislab.views.core.recording import Recording
 from redislab.views.core.script import lab_of, replay_script
-from redislab.views.core.scripted_lab import ScriptedLabView
 from redislab.views.lessons.manual_failover_watch import (
     AFTER_STEP_SECONDS,
     BEHIND_SECONDS,
@@ -47,7 +47,7 @@ STEP_ACTIONS = ("promote", "point", "follow")
 """The operator's steps in the menu of a server."""
 
 
-class ManualFailoverView(ScriptedLabView):
+class ManualFailoverView(LabView[Any]):
     """A view of servers, a client and a clock, with a button for each failover step.
 
     Args:
@@ -67,7 +67,7 @@ class ManualFailoverView(ScriptedLabView):
     def __init__(
         self, watch: ManualFailoverWatch, *, clock: Callable[[], float] = time.monotonic
     ) -> None:
-        super().__init__(watch, watch.recorder)
+        super().__init__(watch)
         self._clock = clock
         self._last_press_at = clock()
         self._played_seconds = 0.0  # of the lab's clock, since the last step

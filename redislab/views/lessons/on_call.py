@@ -29,10 +29,10 @@ from redislab.views.caching.nodes import POLL_SECONDS
 from redislab.views.caching.watch import ApplicationWatch
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import fallback_for, line_chart_svg
+from redislab.views.core.lab_view import LabView
 from redislab.views.core.prompt import Prompt, only_reads
 from redislab.views.core.recording import Json, Recording
 from redislab.views.core.script import lab_of, replay_script, scripted
-from redislab.views.core.scripted_lab import ScriptedLabView
 from redislab.views.lessons.on_call_debrief import debrief, find_cures
 
 OPERATOR = "ops"
@@ -205,7 +205,7 @@ class OnCallWatch(ApplicationWatch):
         self.recorder.set_meta(debrief=story | {"outcome": outcome, "headline": self._alert()})
 
 
-class OnCallView(ScriptedLabView):
+class OnCallView(LabView[Any]):
     """The on-call game. It opens with the incident under way, and its clock is the lab's.
 
     Args:
@@ -224,7 +224,7 @@ class OnCallView(ScriptedLabView):
             raise TypeError(f"the game needs a SingleLab, not {lab!r}")
         watch = lab if isinstance(lab, OnCallWatch) else OnCallWatch(lab)
         self._first_lab: Any = watch.lab
-        super().__init__(watch, watch.recorder)
+        super().__init__(watch)
         self._prompt = _OperatorPrompt(self, lambda: self.watch.lab, self._node_choices)
         node = watch.lab.find()
         self.suggest((OPERATOR, "help"), (OPERATOR, "status"), (node, "DBSIZE"))

@@ -22,12 +22,12 @@ from redislab.labs.sentinel.lab import SentinelLab
 from redislab.views.core.controls import Control
 from redislab.views.core.errors import describe, require_open
 from redislab.views.core.fallback import fallback_for, table_html
+from redislab.views.core.lab_view import LabView
 from redislab.views.core.recording import Json, Recording
 from redislab.views.core.script import (
     finish_steps,
     replay_script,
 )
-from redislab.views.core.scripted_lab import ScriptedLabView
 from redislab.views.lessons.partition_rules import (
     QUESTIONS,
     SIDE_CHOICES,
@@ -85,7 +85,7 @@ __all__ = [
 ]
 
 
-class PartitionView(ScriptedLabView):
+class PartitionView(LabView[Any]):
     """The partition exercise, with a toggle that assigns each host to a side.
 
     Attributes:
@@ -98,7 +98,7 @@ class PartitionView(ScriptedLabView):
 
     def __init__(self, lab: SentinelLab, watch: PartitionWatch | None = None) -> None:
         watch = PartitionWatch(lab) if watch is None else watch
-        super().__init__(watch, watch.recorder)
+        super().__init__(watch)
         watch.changed = self._send_rounds
 
     @classmethod

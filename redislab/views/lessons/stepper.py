@@ -21,9 +21,9 @@ from redislab.labs.core.arguments import WorldName
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.single import SingleLab
 from redislab.views.core.controls import Control
+from redislab.views.core.display import View
 from redislab.views.core.errors import require_open
 from redislab.views.core.prompt import Prompt, send_command
-from redislab.views.core.prompt_view import PromptView
 from redislab.views.core.recording import Frame, Json, Recorder
 from redislab.views.core.script import Script, replay_script, scripted
 from redislab.views.diagrams.sequence import rows_of
@@ -53,7 +53,7 @@ _ACTOR_BY_BUTTON = {
 }
 
 
-class StepperView(PromptView):
+class StepperView(View):
     """A reader and a writer that advance one call at a time, on a lab of their own.
 
     Args:
@@ -71,6 +71,7 @@ class StepperView(PromptView):
     """
 
     featured = ("step the reader", "step the writer", "start over", "strategy")
+    _prompt: Prompt
 
     def __init__(
         self,
@@ -84,7 +85,7 @@ class StepperView(PromptView):
         self.cell_thread_only = True
         self._open({"strategy": strategy, "lagging": lagging, "seed": seed})
         super().__init__(self.recorder)
-        self._prompt = Prompt(self, lambda: self.lab, lambda: list(self.lab.nodes))
+        self._prompt = Prompt(self, lambda: self.lab)
         node = next(iter(self.lab.nodes))
         self._prompt.suggest((node, f"{command} {KEY}") for command in ("GET", "TTL", "DEL"))
 

@@ -21,15 +21,15 @@ from redislab.i18n import join_sentences, tr, tr_noop, trc
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.cluster.resharding import Resharding
 from redislab.labs.cluster.snapshot import ClusterSnapshot, Member, OwnedRange
-from redislab.labs.core.lost_writes import LostWrite
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.actions import Action
 from redislab.labs.scenarios.cli_sessions import INTERRUPT, CliEntry, CliSessions, request_words
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
+from redislab.views.core.lab_view import LabView
 from redislab.views.core.prompt import REPLY_WAIT_SECONDS, owns_its_servers
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
-from redislab.views.core.writers import WriterView, WriterWatch, WriteSpan, count_outcomes
+from redislab.views.core.writers import WriterWatch, WriteSpan, count_outcomes
 from redislab.views.topologies import cluster_maintenance as maintenance
 from redislab.views.topologies.cluster_changes import (
     CHANGE_KINDS,
@@ -277,16 +277,6 @@ class ClusterWatch(WriterWatch[ClusterLab]):
         """Like `reshard`, but the slots move while time passes; see `ClusterLab.start_reshard`."""
         self.do(lambda: self.lab.start_reshard(target, slots, source))
 
-    def find_lost(self) -> list[LostWrite]:
-        """Return the acknowledged writes that are missing from the cluster.
-
-        Raises:
-            redis.RedisError: A slot is not served.
-        """
-        lost = [each for writer in self.lab.writers for each in self._find_lost_of(writer)]
-        self.sample()
-        return lost
-
     def replay_action(self, action: Action) -> None:
         """Replay a recorded action; a "find_lost" action also marks the lost writes."""
         if action.do == "find_lost" and not action.refused:
@@ -310,7 +300,7 @@ def _slot_ranges_to_json(shares: Sequence[OwnedRange]) -> Json:
     return [list(share) for share in shares]
 
 
-class ClusterView(WriterView[ClusterLab]):
+class ClusterView(LabView[ClusterLab]):
     """A view of the slot map and of the nodes that serve the slots.
 
     Attributes:
@@ -319,6 +309,7 @@ class ClusterView(WriterView[ClusterLab]):
 
     watch: ClusterWatch
     watch_class = ClusterWatch
+    featured: tuple[str, ...] = ("start a client", "find lost writes", "heal all")
     _is_guided = False
     _guided_recorder: Recorder | None = None  # the run that the prompt's timeline describes
 

@@ -26,8 +26,9 @@ from redislab.ring.distributions import CIRCLE_SIZE, Continuum, ketama_counts, p
 from redislab.views.core.controls import Control
 from redislab.views.core.errors import without_class_name
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
+from redislab.views.core.lab_view import LabView
 from redislab.views.core.recording import TIME_DIGITS, Frame, Json, Recorder, Recording
-from redislab.views.core.scenarios import ScenarioView, ScenarioWatch
+from redislab.views.core.scenarios import ScenarioWatch
 from redislab.views.topologies.node_rows import node_rows
 from redislab.views.topologies.proxy_traffic import FLIGHT_SECONDS, ProxyTraffic
 from redislab.views.topologies.settings import RING_SETTINGS, setting_controls, show_settings
@@ -311,7 +312,7 @@ def _buckets(tally: Tally, errors: Sequence[str]) -> list[Json]:
     ]
 
 
-class ProxyView(ScenarioView[RingLab]):
+class ProxyView(LabView[RingLab]):
     """A view of clients, proxies and shards, with a timeline of events.
 
     Attributes:

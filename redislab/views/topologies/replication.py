@@ -30,11 +30,11 @@ from redislab.labs.sentinel.snapshot import SentinelSnapshot
 from redislab.views.core.controls import Control
 from redislab.views.core.errors import describe
 from redislab.views.core.fallback import fallback_for, line_chart_svg, table_html
-from redislab.views.core.fault_view import SAMPLE_SECONDS
-from redislab.views.core.lab_view import SAMPLES_MAX
+from redislab.views.core.lab_view import LabView
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
-from redislab.views.core.scenarios import ScenarioView, ScenarioWatch
+from redislab.views.core.scenarios import ScenarioWatch
 from redislab.views.core.traffic import Traffic
+from redislab.views.core.watch import SAMPLE_SECONDS, SAMPLES_MAX
 from redislab.views.topologies.node_rows import node_rows
 from redislab.views.topologies.replica_obstacles import SyncRefusals
 from redislab.views.topologies.replication_timers import ReplicaTimers
@@ -354,8 +354,8 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
             self.sample()
 
 
-class _ReplicationView(ScenarioView[ReplicationLab]):
-    """The base class of the topology and backlog views, with their shared buttons.
+class TopologyView(LabView[ReplicationLab]):
+    """A view of the replication topology, with each replica's lag and the network faults.
 
     Attributes:
         watch: The watch that records the lab and performs the reader's actions.
@@ -363,6 +363,7 @@ class _ReplicationView(ScenarioView[ReplicationLab]):
 
     watch: ReplicationWatch
     watch_class = ReplicationWatch
+    kind = "replication"
     featured: tuple[str, ...] = ("write 1,000 keys", WRITE_SLIDER_LABEL, "heal all")
 
     def rows(self) -> list[list[Control]]:
@@ -449,14 +450,8 @@ class _ReplicationView(ScenarioView[ReplicationLab]):
             self.panel.set_error(WRITE_SLIDER_LABEL if problem else "", problem)
 
 
-class TopologyView(_ReplicationView):
-    """A view of the replication topology, with each replica's lag and the network faults."""
-
-    kind = "replication"
-
-
-class BacklogView(_ReplicationView):
-    """A view of the backlog as a circular buffer, with each replica's position."""
+class BacklogView(TopologyView):
+    """A view of the backlog as a circular buffer, with the topology view's controls."""
 
     kind = "backlog"
 

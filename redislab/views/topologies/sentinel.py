@@ -17,15 +17,16 @@ from dataclasses import asdict, dataclass, fields, replace
 from typing import Any
 
 from redislab.i18n import join_sentences, tr, tr_noop, trc
-from redislab.labs.core.lost_writes import LostWrite, MasterTerm
+from redislab.labs.core.lost_writes import MasterTerm
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.actions import Action
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
+from redislab.views.core.lab_view import LabView
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
-from redislab.views.core.writers import WriterView, WriterWatch, count_outcomes, write_refusal
+from redislab.views.core.writers import WriterWatch, count_outcomes, write_refusal
 from redislab.views.topologies.node_rows import node_rows
 from redislab.views.topologies.replication import NodeState, node_states
 from redislab.views.topologies.sentinel_changes import SentinelChanges, discovery_note
@@ -35,6 +36,7 @@ from redislab.views.topologies.sentinel_timers import (
     timer_from_poll,
     timer_from_query,
 )
+from redislab.views.topologies.settings import SENTINEL_SETTINGS, show_settings
 from redislab.worlds.any_thread import any_thread
 
 FRAMES_MAX = 240  # a frame of three servers and three Sentinels is about 1,200 bytes of JSON
@@ -216,16 +218,6 @@ class SentinelWatch(WriterWatch[SentinelLab]):
             raise translated_refusal(ValueError, message, master=master)
         self.kill(master)
 
-    def find_lost(self) -> list[LostWrite]:
-        """Return the acknowledged writes that the current master lacks, and show them as lost.
-
-        Raises:
-            redis.RedisError: The master does not answer.
-        """
-        lost = [each for writer in self.lab.writers for each in self._find_lost_of(writer)]
-        self.sample()
-        return lost
-
     def replay_action(self, action: Action) -> None:
         """Replay a recorded action; a "find_lost" action also marks the lost writes."""
         if action.do == "find_lost":
@@ -234,7 +226,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
             super().replay_action(action)
 
 
-class SentinelView(SentinelChanges, WriterView[SentinelLab]):
+class SentinelView(LabView[SentinelLab]):
     """A view of servers and Sentinels, with a timeline of events.
 
     Attributes:
@@ -256,13 +248,17 @@ class SentinelView(SentinelChanges, WriterView[SentinelLab]):
             *self.change_rows(),
             self.link_row(),
             [*self.time_controls(), *self.run_buttons()],
-            [
-                *self.writer_buttons(tr("Look for every acknowledged write on the master")),
-            ],
+            self.writer_buttons(tr("Look for every acknowledged write on the master")),
         ]
 
-    def _groups(self) -> list[SentinelSnapshot]:
-        return [self.lab.snapshot()]
+    def change_rows(self) -> list[list[Control]]:
+        """Return a row that adds and removes nodes, and a row of settings."""
+        return SentinelChanges(self, lambda: [self.lab.snapshot()]).rows()
+
+    def update_choices(self) -> None:
+        """Update the selectors and the settings."""
+        super().update_choices()
+        show_settings(self, SENTINEL_SETTINGS)
 
     def _kill_master(self) -> None:
         self.watch.kill_master()

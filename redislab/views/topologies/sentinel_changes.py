@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from abc import abstractmethod
-from collections.abc import Sequence
-from typing import Any, ClassVar
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Any
 
 from redislab.i18n import join_sentences, tr, tr_noop, trc
 from redislab.labs.core.refusals import refusal, translated_refusal
@@ -19,81 +19,76 @@ from redislab.views.topologies.settings import (
     check_room,
     missed_remark,
     setting_controls,
-    show_settings,
 )
 
 
-class SentinelChanges(LabView):
-    """A mixin for the views of a `MonitoredLab`."""
+@dataclass(frozen=True)
+class SentinelChanges:
+    """The controls that change a lab with Sentinels.
 
-    _replicas_max: ClassVar[int] = REPLICAS_MAX
-    _sentinels_max: ClassVar[int] = SENTINELS_MAX
+    Attributes:
+        view: The lab's view.
+        groups: Returns the current state of each master with its replicas.
+        replicas_max: How many replicas of one master the picture has room for.
+        sentinels_max: How many Sentinels it has room for.
+    """
 
-    def change_rows(self) -> list[list[Control]]:
+    view: LabView[Any]
+    groups: Callable[[], Sequence[SentinelSnapshot]]
+    replicas_max: int = REPLICAS_MAX
+    sentinels_max: int = SENTINELS_MAX
+
+    def rows(self) -> list[list[Control]]:
         """Return a row that adds and removes nodes, and a row of settings."""
         nodes = [
-            self.button(
+            self.view.button(
                 tr_noop("add a replica"),
                 self._add_replica,
                 tr("Start a server that copies the master"),
             ),
-            self.button(
+            self.view.button(
                 tr_noop("add a Sentinel"), self._add_sentinel, tr("The quorum stays as it is")
             ),
-            self.button(
+            self.view.button(
                 tr_noop("remove this node"),
                 self._remove_node,
                 tr("Stop the selected replica or Sentinel, and send SENTINEL RESET"),
                 caption=tr("Remove the selected node"),
             ),
         ]
-        return [nodes, setting_controls(self, SENTINEL_SETTINGS, "configure")]
-
-    def update_choices(self) -> None:
-        """Update the selectors and the settings."""
-        super().update_choices()
-        show_settings(self, SENTINEL_SETTINGS)
-
-    @abstractmethod
-    def _groups(self) -> Sequence[SentinelSnapshot]:
-        """Return the current state of each master with its replicas."""
+        return [nodes, setting_controls(self.view, SENTINEL_SETTINGS, "configure")]
 
     def _add_replica(self) -> None:
         """Add a replica to the selected server's master, or else to the one with the fewest."""
-        lab: Any = self.watch.lab
-        groups = self._groups()
-        selected = (each for each in groups if self.node in [node.name for node in each.nodes])
+        groups = self.groups()
+        selected = (each for each in groups if self.view.node in [node.name for node in each.nodes])
         group = next(selected, min(groups, key=lambda each: len(each.nodes)))
-        check_room(
-            len(group.nodes) - 1, self._replicas_max, trc("room for", "replicas of a master")
-        )
+        check_room(len(group.nodes) - 1, self.replicas_max, trc("room for", "replicas of a master"))
         if not group.master.name:
             message = tr_noop("No Sentinel can say which server is the master.")
             raise translated_refusal(LookupError, message)
-        self.watch.do(lambda: lab.add_replica(group.master.name))
-        self.update_choices()
+        self.view.watch.do(lambda: self.view.lab.add_replica(group.master.name))
+        self.view.update_choices()
 
     def _add_sentinel(self) -> None:
-        lab: Any = self.watch.lab
-        check_room(len(lab.sentinels), self._sentinels_max, trc("room for", "Sentinels"))
-        self.watch.do(lab.add_sentinel)
-        self.update_choices()
+        check_room(len(self.view.lab.sentinels), self.sentinels_max, trc("room for", "Sentinels"))
+        self.view.watch.do(self.view.lab.add_sentinel)
+        self.view.update_choices()
 
     def _remove_node(self) -> None:
-        lab: Any = self.watch.lab
-        node = self.node
-        if advice := next(filter(None, map(_removal_advice, self._groups())), ""):
+        node = self.view.node
+        if advice := next(filter(None, map(_removal_advice, self.groups())), ""):
             reason = tr(
                 "SENTINEL RESET would make the Sentinels forget the replicas that they need."
             )
             error = ValueError(f"cannot remove {node} until every master works")
             raise refusal(error, join_sentences([advice, reason]))
-        self.watch.sample()
-        missed = lab.remove(node)
-        self.watch.sample()
-        self.update_choices()
+        self.view.watch.sample()
+        missed = self.view.lab.remove(node)
+        self.view.watch.sample()
+        self.view.update_choices()
         remark = missed_remark(missed, tr_noop("No answer from {nodes}, which will remember it."))
-        self.show_message(join_sentences([tr("Removed {node}.", node=node), remark]))
+        self.view.show_message(join_sentences([tr("Removed {node}.", node=node), remark]))
 
 
 def discovery_note(now: SentinelSnapshot) -> str:

@@ -11,7 +11,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
-from threading import Lock, Thread
 from typing import Any, Self
 
 from redislab.i18n import tr, tr_noop, trc
@@ -20,18 +19,18 @@ from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.labs.single import SingleLab
 from redislab.views.core.controls import Control
-from redislab.views.core.errors import require_open
+from redislab.views.core.display import View
 from redislab.views.core.fallback import fallback_for, last_frame_table, line_chart_svg
-from redislab.views.core.fault_menu import record_faults
-from redislab.views.core.fault_view import SERVER_ACTIONS, FaultView
+from redislab.views.core.fault_menu import NODE_ACTIONS, SERVER_ACTIONS, record_faults
+from redislab.views.core.lab_view import LabView
 from redislab.views.core.recording import Json, Recorder, Recording
-from redislab.views.core.scenarios import Rewindable
+from redislab.views.core.scenarios import ScenarioWatch
 from redislab.views.core.traffic import Traffic
+from redislab.views.core.watch import LabWatch
 from redislab.views.topologies.settings import SERVER_SETTINGS, setting_controls, show_settings
 from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import CLIENT, Event
 
-SAMPLE_EVERY = 0.25  # seconds between two frames while time passes
 STEPS_MAX = 400  # frames of one `run_for`: a long wait is sampled more coarsely
 LIFECYCLE_EVENTS = ("start", "kill", "pause", "resume", "stop", "crash")
 KEYS_PER_PRESS = 1000  # written by the button
@@ -115,19 +114,40 @@ def state_from_info(
     )
 
 
-class ServerWatch(Rewindable):
+def _on_the_server(fault: Callable[..., None], *other_hosts: str) -> Callable[..., None]:
+    """Return a fault method of `LabWatch` that acts on the only server if it gets no arguments."""
+
+    def method(watch: ServerWatch, *hosts: str, **named: str) -> None:
+        defaults = () if named else (*other_hosts, str(watch.lab.node))
+        fault(watch, *(hosts or defaults), **named)
+
+    method.__doc__ = fault.__doc__
+    return method
+
+
+class ServerWatch(ScenarioWatch[Any]):
     """Records frames of a single node and performs the actions of the view's buttons.
 
     `lab` is any lab with one node. `info`, if given, replaces the query through the lab: it returns
     the node's INFO as a mapping, or None if there was no reply.
+
+    The fault methods need no arguments: `kill()` kills the node, and `cut()` cuts its clients off.
     """
+
+    menu_actions = (*NODE_ACTIONS, *SERVER_ACTIONS, "cut", "heal")
+    _samples_max = STEPS_MAX
+
+    kill = _on_the_server(LabWatch.kill)
+    restart = _on_the_server(LabWatch.restart)
+    pause = _on_the_server(LabWatch.pause)
+    resume = _on_the_server(LabWatch.resume)
+    cut = _on_the_server(LabWatch.cut, CLIENT)
 
     def __init__(
         self, lab: Any, *, info: Callable[[], Mapping[str, Any] | None] | None = None
     ) -> None:
-        self.lab = lab
+        super().__init__(lab)
         self._info = self._fetch_info if info is None else info
-        self._lock = Lock()  # both the sampling thread and the cell thread record frames
         self._keys_written = 0
         self._writer: Any = None
         self._state = ServerState()
@@ -175,44 +195,9 @@ class ServerWatch(Rewindable):
             finally:  # a node that refuses some writes has still changed
                 self.sample()
 
-    def kill(self) -> None:
-        """Kill the node with `kill -9`."""
-        self.do(lambda: self.lab.kill(self.lab.node))
-
-    def restart(self) -> None:
-        """Restart the node at the same address."""
-        self.do(lambda: self.lab.restart(self.lab.node))
-
-    def pause(self) -> None:
-        """Suspend the node's process."""
-        self.do(lambda: self.lab.pause(self.lab.node))
-
-    def resume(self) -> None:
-        """Resume the suspended node."""
-        self.do(lambda: self.lab.resume(self.lab.node))
-
-    def cut(self) -> None:
-        """Cut the clients off from the node."""
-        self.lab.cut(CLIENT, self.lab.node)
-        self.sample()
-
-    def heal(self) -> None:
-        """Undo the cut."""
-        self.lab.heal()
-        self.sample()
-
-    def run_for(self, seconds: float) -> None:
-        """Advance the lab's clock, recording frames along the way."""
-        steps = max(1, min(STEPS_MAX, round(seconds / SAMPLE_EVERY)))
-        for _ in range(steps):
-            self.lab.run_for(seconds / steps)
-            self.sample()
-
-    def do(self, action: Callable[[], object]) -> None:
-        """Run an action on the lab, recording a frame before and after it."""
-        self.sample()
-        action()
-        self.sample()
+    def heal_link(self, a: str, b: str) -> None:
+        """Undo every cut, because the picture draws all clients on one link."""
+        self.heal()
 
     def _fetch_info(self) -> Mapping[str, Any] | None:
         node = self.lab.snapshot().node
@@ -245,11 +230,8 @@ class ServerWatch(Rewindable):
         return plain | record_faults(lab, self.recorder)
 
 
-class ServerView(FaultView):
+class ServerView(LabView[Any]):
     """The single-server view in a notebook, as created by `lab.view()`.
-
-    In `live` and `redis`, a thread samples a frame every quarter of a second until `close`. In
-    `sim`, where time is frozen between cells, frames are sampled as time is advanced.
 
     Attributes:
         watch: The watch that records the server.
@@ -257,15 +239,10 @@ class ServerView(FaultView):
 
     watch: ServerWatch
     featured: tuple[str, ...] = ("write 1,000 keys", "kill -9", "restart")
-    _link_actions = ("cut", "heal")
-    _server_actions = SERVER_ACTIONS
+    _may_fork = False
 
     def __init__(self, watch: ServerWatch, *, background: bool = False) -> None:
-        super().__init__(watch, watch.recorder, steps_time=not background)
-        self._attach_prompt(watch.lab)
-        watch.sample()
-        if background:
-            Thread(target=self._keep_sampling, name="redislab-view", daemon=True).start()
+        super().__init__(watch, steps_time=not background)
 
     @classmethod
     def of(cls, lab: Any) -> Self:
@@ -317,10 +294,22 @@ class ServerView(FaultView):
             return [row]
         return [row, setting_controls(self, SERVER_SETTINGS, "configure")]
 
-    def refresh(self) -> None:
-        """Sample a frame and update the settings after a cell, which may have changed them."""
-        super().refresh()
+    @property
+    def node(self) -> str:
+        """The server, which the buttons act on."""
+        return str(self.lab.node)
+
+    def update_choices(self) -> None:
+        """Update the settings, which a cell or a command may have changed."""
         show_settings(self, SERVER_SETTINGS)
+
+    def receive(self, message: dict[str, Any]) -> None:
+        """Handle a time step. There is nothing to select, so any other message is an error."""
+        View.receive(self, message)
+
+    def _enter(self, node: str, line: str) -> None:
+        self._prompt.enter(node, line)
+        self.refresh()
 
     def _start_writer(self) -> None:
         lab = self.watch.lab
@@ -329,24 +318,8 @@ class ServerView(FaultView):
         lab.writer(rate=WRITE_RATE)
         self.watch.sample()
 
-    def before_action(self) -> None:
-        """Refuse if the lab is closed."""
-        require_open(self.watch.lab)
-
-    def _button_target(self) -> str:
-        return str(self.watch.lab.node)
-
     def _has_link(self, a: str, b: str) -> bool:
-        return (a, b) == (CLIENT, self._button_target())
-
-    def _act_on_node(self, node: str, action: str) -> None:
-        getattr(self.watch, action)()
-
-    def _act_on_link(self, a: str, b: str, action: str) -> None:
-        getattr(self.watch, action)()
-
-    def _run(self, seconds: float) -> None:
-        self.watch.run_for(seconds)
+        return (a, b) == (CLIENT, self.node)
 
 
 @fallback_for("server")

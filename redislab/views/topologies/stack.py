@@ -34,7 +34,12 @@ from redislab.views.diagrams.state_machines import StateChange, StatesView
 from redislab.views.topologies.proxy import LOAD_RATE, ProxyView, ProxyWatch
 from redislab.views.topologies.sentinel_changes import SentinelChanges, discovery_note
 from redislab.views.topologies.sentinel_timers import timers_by_master
-from redislab.views.topologies.settings import STACK_REPLICAS_MAX, STACK_SENTINELS_MAX
+from redislab.views.topologies.settings import (
+    SENTINEL_SETTINGS,
+    STACK_REPLICAS_MAX,
+    STACK_SENTINELS_MAX,
+    show_settings,
+)
 from redislab.worlds.base import CLIENT
 
 ADVERTISEMENT_SECONDS = 1.0
@@ -178,14 +183,12 @@ class StackWatch(ProxyWatch):
         )
 
 
-class StackView(SentinelChanges, ProxyView):
+class StackView(ProxyView):
     """A view of clients, proxies, shards and Sentinels, with a timeline of events."""
 
     watch: StackWatch
     watch_class = StackWatch
     featured = ("start a client", "split the racks", "heal all", "find lost writes")
-    _replicas_max = STACK_REPLICAS_MAX
-    _sentinels_max = STACK_SENTINELS_MAX
 
     def rows(self) -> list[list[Control]]:
         """Return the controls for nodes, links, time, a client and settings."""
@@ -218,6 +221,15 @@ class StackView(SentinelChanges, ProxyView):
                 ),
             ],
         ]
+
+    def change_rows(self) -> list[list[Control]]:
+        """Return a row that adds and removes nodes, and a row of settings."""
+        return SentinelChanges(self, self._groups, STACK_REPLICAS_MAX, STACK_SENTINELS_MAX).rows()
+
+    def update_choices(self) -> None:
+        """Update the selectors and the settings."""
+        super().update_choices()
+        show_settings(self, SENTINEL_SETTINGS)
 
     def _groups(self) -> list[SentinelSnapshot]:
         return [each.group for each in self.watch.lab.snapshot().shards]

@@ -5,11 +5,11 @@ from contextlib import ExitStack, closing
 import pytest
 
 from redislab import ReplicationLab
-from redislab.attached.views import _SafeControlsView
 from redislab.sheets.drill import Drill
 from redislab.views.core.channel import Channel
 from redislab.views.core.display import FEATURED_MAX
-from redislab.views.core.lab_view import LINK_DELAY_SECONDS, LabView
+from redislab.views.core.fault_menu import LINK_DELAY_SECONDS
+from redislab.views.core.lab_view import LabView
 from redislab.views.lessons.incident import IncidentView
 from redislab.views.lessons.manual_failover import STEP_ACTIONS
 from redislab.views.lessons.on_call import OnCallView
@@ -65,7 +65,7 @@ def test_every_lab_answers_its_prompt_and_its_menus(kind):
         controls = page.last("controls")["controls"]
         assert len(controls["featured"]) <= FEATURED_MAX
         node = next(name for name in view._node_choices() if name in lab.nodes)
-        is_attached = isinstance(view, _SafeControlsView)
+        is_attached = kind.__name__.startswith("Attached")
         page.enter("PING", node)
         until(lambda: page.replies == ["PONG"])
         page.act(node, "kill")

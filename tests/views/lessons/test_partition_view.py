@@ -187,7 +187,7 @@ def test_controls_assign_sides_and_require_answers_before_the_cut():
 
 @pytest.mark.end_to_end
 def test_menus_and_prompt_are_replayed_and_playback_reaches_the_outcome(monkeypatch):
-    monkeypatch.setattr("redislab.views.core.lab_view.TICK_WORK_SECONDS", float("inf"))
+    monkeypatch.setattr("redislab.views.core.watch.TICK_WORK_SECONDS", float("inf"))
     with SentinelLab(seed=7, **FAST_FAILOVER) as lab:
         view = PartitionView(lab)
         for command in (
