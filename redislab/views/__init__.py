@@ -1,14 +1,24 @@
 """Views: interactive displays of labs, live in a notebook or replayed on a web page.
 
-A view holds its own state, describes its controls as plain data, and draws a `Recording` with a
-small JavaScript module. Frames go out and commands come in as JSON, so the same view has three
-hosts: a notebook turns it into widgets, a web page runs it in a Web Worker, and static HTML replays
-its recording without Python. ipywidgets, anywidget and plotly are imported only when a notebook
-displays something.
+A *lab* is a set of servers that you can inspect and break (`redislab.labs`), and it knows nothing
+about pictures. A *watch* polls a lab, turns each answer into a frame, and performs the reader's
+actions on the lab. Those frames, with the lab's events, are a *recording*: plain data that a small
+JavaScript module draws, even without Python. A *view* shows a growing recording with its controls,
+and passes the reader's commands to the watch; a view of a model or of a finished run needs no
+watch. To let a reader take a recording over, we repeat its run in a new lab. The lab's own log of
+actions, its *scenario*, is enough for that unless the view keeps state outside the lab. Then the
+recording has a *script* instead, which is a log of the calls made to the watch or the view.
 
-- `core/` is the framework. Start with `recording.py`, `controls.py` and `channel.py`. `widget.py`
-  is the notebook host, `static_html.py` the static one, and `lab_view.py` has the base classes for
-  views of labs. `scenarios.py` and `script.py` rewind and fork a run.
+Frames go out and commands come in as JSON, so the same view has three hosts: a notebook turns it
+into widgets, a web page runs it in a Web Worker, and static HTML replays its recording. ipywidgets,
+anywidget and plotly are imported only when a notebook displays something. `README.md` has the rules
+for changing a view, and the steps for adding a control.
+
+- `core/` is the framework. Start with `recording.py`, `controls.py` and `display.py`, which has
+  `View`. Then read `watch.py` and `lab_view.py`, whose `LabView` has a clock (`timed.py`), a prompt
+  (`prompt.py`) and menus (`fault_menu.py`). `scenarios.py` and `script.py` repeat a run.
+  `channel.py` lists the messages, `widget.py` is the notebook host, and `static_html.py` the static
+  one.
 - `topologies/` has a view for each kind of lab; `lab_views.py` maps the labs to them.
 - `caching/` has the view of an application with its cache and its database.
 - `diagrams/` has charts, space-time diagrams and state machines of finished runs.
