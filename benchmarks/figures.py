@@ -1,4 +1,4 @@
-"""Rewrite the measured figures in book/figures.md and README.md from benchmarks/results/*.json.
+"""Rewrite the measured figures in book/figures.md and both READMEs from benchmarks/results/*.json.
 
 `python -m benchmarks --json` and `python -m benchmarks.suites --json` write those files. A
 generated block lies between the lines `<!-- figures: NAME -->` and `<!-- end -->`.
@@ -21,7 +21,7 @@ Report = dict[str, Any]
 # The folder of the result files.
 RESULTS = ROOT / "benchmarks" / "results"
 # The Markdown files that contain generated blocks.
-PAGES = ("book/figures.md", "README.md")
+PAGES = ("book/figures.md", "README.md", "README.zh-CN.md")
 # Matches a generated block, and captures its name and its text.
 BLOCK = re.compile(r"(?ms)^<!-- figures: (\S+) -->\n(.*?)^<!-- end -->$")
 NOT_MEASURED = "Not measured yet."
@@ -37,15 +37,38 @@ BLOCK_GROUPS = {
     "browser": ("page",),
     "build": ("build",),
 }
-# The rows that README repeats, each with its description there. Ratios without pipelining are left
-# out, because they measure the client and the system calls rather than the programs.
+# The rows that a user waits for, each with its description in the English and the Chinese README.
 HEADLINES = {
-    "server, get, -P 16": "Server throughput relative to Redis, `GET` in pipelines of 16",
-    "a failover in sim, 30 s down-after": "Simulating a failover with a 30-second timeout",
-    "cache-aside, one server": "Simulating an application with a cache and a database",
-    "page, first visit: click to live frame": "Starting a lab in the browser, without the download",
-    "page, download for the first lab": "Download for the lab on the welcome page",
+    "make book, address and welcome page": (
+        "`make book` until it serves the first page, after the installation",
+        "安装完成后，从 `make book` 到可以打开首页",
+    ),
+    "page, the first lab at 20 Mbit/s": (
+        "Starting a lab in the browser, with its download at 20 Mbit/s",
+        "在浏览器中启动实验台，含 20 Mbit/s 下的下载时间",
+    ),
+    "page, download for the first lab": ("The size of that download", "上述下载的大小"),
+    "a reset after a test without faults, live": (
+        "Resetting Redis after a test without faults",
+        "未注入故障的测试结束后，重置 Redis",
+    ),
+    "a clean lab, live": (
+        "Resetting Redis after a test with a failover",
+        "含故障转移的测试结束后，重置 Redis",
+    ),
 }
+# The header of that table, and its last row, in both languages.
+HEADLINE_HEADERS = (("what", "measured"), ("项目", "实测"))
+SUITE_HEADLINES = (
+    (
+        "Redis's own tests, {ran} of {files} files",
+        "{passed:,} passed, {failed:,} failed ({known:,} known), {skipped:,} skipped",
+    ),
+    (
+        "Redis 自带的测试，{files} 个文件中的 {ran} 个",
+        "{passed:,} 个通过，{failed:,} 个失败（{known:,} 个已知），{skipped:,} 个跳过",
+    ),
+)
 # The test counts in a suite's result, in column order; "known" is known failures.
 COUNTS = ("passed", "known", "failed", "skipped")
 
@@ -56,7 +79,7 @@ def main() -> int:
     for name in PAGES:
         page = ROOT / name
         page.write_text(render(page.read_text(encoding="utf-8"), reports), encoding="utf-8")
-    print(f"Wrote {' and '.join(PAGES)} from {len(reports)} result files.")
+    print(f"Wrote {', '.join(PAGES)} from {len(reports)} result files.")
     return 0
 
 
@@ -80,8 +103,8 @@ def render(page: str, reports: Sequence[Report]) -> str:
 
     def render_block(found: re.Match[str]) -> str:
         name = found[1]
-        if name == "headline":
-            text = _render_headline_table(reports)
+        if name in {"headline", "headline-zh"}:
+            text = _render_headline_table(reports, in_chinese=name == "headline-zh")
         elif name == "sources":
             text = _render_sources(reports)
         elif name == "suites":
@@ -93,29 +116,24 @@ def render(page: str, reports: Sequence[Report]) -> str:
     return BLOCK.sub(render_block, page)
 
 
-def _render_headline_table(reports: Sequence[Report]) -> str:
+def _render_headline_table(reports: Sequence[Report], *, in_chinese: bool) -> str:
     rows = {row["what"]: row for report in reports for row in report.get("rows", ())}
-    lines = [
-        (text, _measured(rows[row_name]).replace("/s cpu", " per CPU second"))
-        for row_name, text in HEADLINES.items()
-        if row_name in rows
+    lines: list[Sequence[str]] = [
+        (texts[in_chinese], _measured(rows[name]))
+        for name, texts in HEADLINES.items()
+        if name in rows
     ]
     if suites := [each for report in reports for each in report.get("suites", {}).values()]:
         results = [result for each in suites for result in each["results"]]
-        passed, known, failed, skipped = _totals(results)
-        files = f"{_files(_finished(results))} of {sum(each['files'] for each in suites)} files"
-        counts = (
-            f"{passed:,} passed, {known + failed:,} failed ({known:,} known), {skipped:,} skipped"
-        )
-        lines.append((f"Redis's own tests, {files}", counts))
-    if rows:
-        reached = sum(bool(row["reached"]) for row in rows.values())
-        lines.append(("Benchmarks that meet our own target", f"{reached} of {len(rows)}"))
+        counts = dict(zip(COUNTS, _totals(results), strict=True))
+        counts["failed"] += counts["known"]
+        counts |= {"ran": _files(_finished(results)), "files": sum(x["files"] for x in suites)}
+        lines.append([text.format_map(counts) for text in SUITE_HEADLINES[in_chinese]])
     if not lines:
         return ""
-    table = _table(("what", "measured"), lines)
+    table = _table(HEADLINE_HEADERS[in_chinese], lines)
     hardware = ", or on ".join(dict.fromkeys(x["hardware"] for x in reports if x.get("rows")))
-    return f"{table}\n\nThe benchmarks ran on {hardware}." if hardware else table
+    return f"{table}\n\nThe benchmarks ran on {hardware}." if hardware and not in_chinese else table
 
 
 def _render_benchmark_tables(reports: Sequence[Report], groups: Sequence[str]) -> str:

@@ -65,16 +65,18 @@ def test_the_page_states_each_command_and_the_shared_hardware_once():
     assert "| server | `later` | 2026-01-02, commit abc1234, CPython 3.12 |" in page
 
 
-def test_both_pages_show_a_missed_target_and_the_hardware():
-    report = RUN | {"rows": [ROW], "not_measured": {"proxy": "nutcracker is not installed"}}
-    page, readme = (figures.render(text_of(name), [report]) for name in figures.PAGES)
-    for text in (page, readme):
-        assert "| 0.43\N{MULTIPLICATION SIGN} |" in text
-        assert "a test machine" in text
+def test_the_readmes_show_only_headlines_and_the_page_also_a_missed_target():
+    rows = [ROW, ROW | {"group": "fixtures", "what": "a clean lab, live", "unit": "s"}]
+    report = RUN | {"rows": rows, "not_measured": {"proxy": "nutcracker is not installed"}}
+    page, readme, chinese = (figures.render(text_of(name), [report]) for name in figures.PAGES)
+    for text in (page, readme, chinese):
+        assert "| 0.43 s |" in text
+        assert ("| 0.43\N{MULTIPLICATION SIGN} |" in text) == (text == page)
+    assert "a test machine" in page
+    assert "a test machine" in readme
     assert "**missed**" in page
     assert "`python -m benchmarks server`" in page
     assert "nutcracker is not installed" in page
-    assert "| 0 of 1 |" in readme
 
 
 @pytest.mark.integration
@@ -103,7 +105,7 @@ def test_both_pages_count_suite_failures_and_files_that_did_not_run():
     job = suites.Job("unit", "unit/type/string", lambda _timeout: (ours, real))
     results = [suites.run_job(job, time.monotonic() + seconds) for seconds in (1000, -1)]
     report = RUN | {"suites": {"unit": {"files": 9, "results": results}}}
-    page, readme = (figures.render(text_of(name), [report]) for name in figures.PAGES)
+    page, readme, _ = (figures.render(text_of(name), [report]) for name in figures.PAGES)
     assert "| unit | 1 / 2 / 9 | 2 | 2 | 2 | 3 |" in page
     assert "`unit/type/string`: never reached" in page
     assert "Not run within the time limit: `unit/type/string`" in page
