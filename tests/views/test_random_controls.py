@@ -41,8 +41,13 @@ def name_of(kind):
     return kind.__name__
 
 
+def view_classes():
+    """Return every concrete view class in the package."""
+    return our_subclasses(View) - BASE_CLASSES
+
+
 def test_every_view_class_has_a_factory():
-    assert our_subclasses(View) - BASE_CLASSES == set(VIEW_FACTORIES)
+    assert view_classes() == set(VIEW_FACTORIES)
 
 
 def test_every_kind_of_view_with_a_caption_has_checks():
