@@ -17,11 +17,12 @@ import { columns } from "./translate.js";
  * @property {number} [least]
  * @property {number} [most]
  *
+ * @typedef {Pick<Control, "options" | "value">} Choices
  * @typedef {{element: HTMLElement, refresh(): void}} Drawn `refresh` shows the control's current state
  * @typedef {(control: Control, set: (value: any) => void) => Drawn} Field
  */
 
-/** @param {Control} control */
+/** @param {Choices} control */
 const selectedIndex = ({ options = [], value }) => options.findIndex((option) => option[1] === value);
 
 /**
@@ -67,8 +68,8 @@ function slider(control, set) {
   };
 }
 
-/** @type {Field} */
-function toggle(control, set) {
+/** @type {(control: Choices, set: (value: any) => void) => Drawn} Radio buttons, side by side. */
+export function toggle(control, set) {
   const name = `rl-toggle-${Math.random()}`; // unique even if a notebook loads this module twice
   const element = html("span", { class: "rl-toggle" });
   /** @type {HTMLInputElement[]} */

@@ -1,4 +1,4 @@
-// Elements and stylesheets for the views.
+// Elements, stylesheets and sizes for the views.
 
 const SVG = "http://www.w3.org/2000/svg";
 
@@ -56,4 +56,19 @@ export function condense(label, font, room) {
   if (isTooWide) label.setAttribute("textLength", String(room));
   else label.removeAttribute("textLength");
   return isTooWide ? room : width;
+}
+
+/**
+ * Keep a drawing's width in CSS px, and pass it on to its parts. A kind returns this `resize` from `mount`.
+ * @param {{resize(width: number): void}[]} parts
+ */
+export function drawingSize(...parts) {
+  const size = {
+    width: 640,
+    resize(/** @type {number} */ available) {
+      size.width = Math.max(available, 240);
+      for (const part of parts) part.resize(size.width);
+    },
+  };
+  return size;
 }

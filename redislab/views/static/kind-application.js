@@ -5,7 +5,7 @@ import { dashboard } from "./application-charts.js";
 import { databaseParts } from "./application-database.js";
 import { flowLayer, flowLegend } from "./application-flows.js";
 import { applicationLayout } from "./application-layout.js";
-import { html, setText, svg, useStyle } from "./dom.js";
+import { drawingSize, html, setText, svg, useStyle } from "./dom.js";
 import { format } from "./format.js";
 import { isCut } from "./network-layout.js";
 import { routeBetween } from "./network-nodes.js";
@@ -171,7 +171,7 @@ export default {
     stage.querySelector(".rl-net-legend")?.append(...flowLegend(), scale);
     const canvas = chartCanvas(stage);
     let recording = first;
-    let width = 640;
+    const size = drawingSize(picture);
     /** @type {Flow[]} */
     let flows = [];
     let sparseness = 1; // short links have room for fewer dots
@@ -181,13 +181,10 @@ export default {
       destroy: picture.destroy,
       /** @param {Recording} grown */
       update(grown) { recording = grown; },
-      /** @param {number} available */
-      resize(available) {
-        width = Math.max(available, 240);
-        picture.resize(width);
-      },
+      resize: size.resize,
       /** @type {(frame: {time: number, state: State}, index: number) => void} */
       show({ time, state }, index) {
+        const { width } = size;
         const { frames, meta } = recording;
         if (canvas.isOutdated(state, frames.at(-1), width, context.player.playing && context.player.isSlowed)) {
           const scene = sceneOf(state, width);

@@ -2,7 +2,7 @@
 // byte of the stream lies at its offset modulo the size. An arrow marks where the master writes
 // next, a dot the next byte that a replica needs, and an arc what that replica is missing.
 
-import { html, setText, svg } from "./dom.js";
+import { drawingSize, html, setText, svg } from "./dom.js";
 import { format } from "./format.js";
 import { networkPicture } from "./network.js";
 import { withFaults } from "./node-labels.js";
@@ -179,12 +179,13 @@ export default {
     const form = outageForm(drawRing);
     stage.append(form.element);
     let outages = outagesOf([], {});
-    let width = 640;
+    const size = drawingSize(picture);
     /** @type {Backlog | null} */
     let shown = null;
 
     function drawRing() {
       if (!shown) return;
+      const { width } = size;
       const state = form.apply(shown);
       if (!state.active || !state.size) {
         const reason = state.master ? tr("A master has a backlog only once it has a replica.") : tr("Without a master, there is no backlog.");
@@ -216,16 +217,12 @@ export default {
       captionAt,
       update,
       destroy: picture.destroy,
-      /** @param {number} available */
-      resize(available) {
-        width = Math.max(available, 240);
-        picture.resize(width);
-      },
+      resize: size.resize,
       /** @param {{time: number, state: Backlog}} frame */
       show({ time, state }) {
         picture.show({ ...replicationNetwork(topologyOf(state), topologyOf(context.player.recording.frames[0].state)), ...captionAt({ time, state }) });
         shown = state;
-        if (canvas.isOutdated(state, width)) drawRing();
+        if (canvas.isOutdated(state, size.width)) drawRing();
       },
     };
   },

@@ -1,7 +1,7 @@
 // A manual failover: the servers and a client with a fixed address, above a timeline of the current
 // run. A server shows its offset only after the operator has read its INFO.
 
-import { html } from "./dom.js";
+import { drawingSize, html } from "./dom.js";
 import { eventTitle } from "./event-text.js";
 import { format } from "./format.js";
 import { isCut, sidesOf, tiers } from "./network-layout.js";
@@ -247,11 +247,7 @@ export default {
       captionAt,
       update,
       destroy: picture.destroy,
-      /** @param {number} width */
-      resize(width) {
-        picture.resize(width);
-        timeline.resize(width);
-      },
+      resize: drawingSize(picture, timeline).resize,
       /** @type {(frame: {time: number, state: State}, index: number) => void} */
       show(frame, index) {
         const { state } = frame;

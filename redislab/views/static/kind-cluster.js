@@ -3,6 +3,7 @@
 
 import { narrateCluster } from "./cluster-captions.js";
 import { clusterNetwork, haveMet } from "./cluster-model.js";
+import { drawingSize } from "./dom.js";
 import { eventTitle, faultTone, isTableFault } from "./event-text.js";
 import { networkPicture } from "./network.js";
 import { faultLabel, withFaults } from "./node-labels.js";
@@ -103,7 +104,7 @@ export default {
     stage.querySelector(".rl-net")?.before(bars.element);
     const timeline = writesTimeline(stage);
     let recording = first;
-    let width = 640;
+    const size = drawingSize(picture, timeline);
     let hasPrompt = false;
 
     /** @param {Recording} grown */
@@ -143,18 +144,13 @@ export default {
       heightAt: (frame) => picture.heightOf(networkOf(momentOf(frame, frame.time))),
       update,
       destroy: picture.destroy,
-      /** @param {number} available */
-      resize(available) {
-        width = Math.max(available, 240);
-        picture.resize(width);
-        timeline.resize(width);
-      },
+      resize: size.resize,
       /** @param {{time: number, state: State}} frame */
       show(frame) {
         const { now } = context.player;
         const moment = momentOf(frame, now);
         const { state, narration } = moment;
-        bars.show(state, width);
+        bars.show(state, size.width);
         picture.show({ ...networkOf(moment), ...narration });
         const { acknowledged = 0, failed = 0, lost = null } = state.client ?? {};
         timeline.show(now, { acknowledged, refused: failed, lost });

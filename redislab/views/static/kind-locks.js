@@ -1,7 +1,7 @@
 // Workers that share a lock, above a timeline of who believed they held it. The frames are described
 // in locks-model.js. `meta.holds` has a row [worker, start, end or null, whether it overlaps another] for each job.
 
-import { html, setText, svg, useStyle } from "./dom.js";
+import { drawingSize, html, setText, svg, useStyle } from "./dom.js";
 import { holdSpans, lockCaption, lockLayout, lockNetwork, withNewestKey } from "./locks-model.js";
 import { networkPicture } from "./network.js";
 import { writesTimeline } from "./timeline.js";
@@ -88,11 +88,7 @@ export default {
       captionAt: ({ time, state }) => lockCaption(state, recording.events, time, recording.frames),
       update,
       destroy: picture.destroy,
-      /** @param {number} width */
-      resize(width) {
-        picture.resize(width);
-        timeline.resize(width);
-      },
+      resize: drawingSize(picture, timeline).resize,
       /** @param {{time: number, state: State}} frame */
       show({ time, state }) {
         const { now } = context.player;

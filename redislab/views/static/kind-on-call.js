@@ -2,7 +2,7 @@
 // of kind-application.js takes their place, so that a replay shows what the dashboard could not.
 
 import { dashboard } from "./application-charts.js";
-import { html, setText, useStyle } from "./dom.js";
+import { drawingSize, html, setText, useStyle } from "./dom.js";
 import { format } from "./format.js";
 import application from "./kind-application.js";
 import { chartCanvas } from "./run-chart.js";
@@ -81,7 +81,7 @@ export default {
     const canvas = chartCanvas(game);
     const picture = application.mount(replay, first, context);
     let recording = first;
-    let width = 640;
+    const size = drawingSize(picture);
     /** @type {string | undefined} */
     let drawnDebrief;
 
@@ -107,13 +107,10 @@ export default {
         recording = grown;
         picture.update(grown);
       },
-      /** @param {number} available */
-      resize(available) {
-        width = Math.max(available, 240);
-        picture.resize(available);
-      },
+      resize: size.resize,
       /** @type {(frame: import("./run-chart.js").Frame, index: number) => void} */
       show(frame, index) {
+        const { width } = size;
         if (showDebrief()) {
           picture.show(frame, index);
           return;

@@ -4,7 +4,7 @@
 // The frames are described in proxy-model.js. `meta.loads` has each client's outcomes in buckets of
 // `meta.bucket` seconds: [number, answered, [[index into meta.errors, count]], missed].
 
-import { html, setText, svg, useStyle } from "./dom.js";
+import { drawingSize, html, setText, svg, useStyle } from "./dom.js";
 import { eventTitle, faultTone } from "./event-text.js";
 import { format } from "./format.js";
 import { networkPicture } from "./network.js";
@@ -187,11 +187,7 @@ export default {
       captionAt: (frame, _, now) => withFaults(frame.state, proxyCaption(momentOf(frame, now))),
       update,
       destroy: picture.destroy,
-      /** @param {number} width */
-      resize(width) {
-        picture.resize(width);
-        timeline.resize(width);
-      },
+      resize: drawingSize(picture, timeline).resize,
       /** @param {{time: number, state: State}} frame */
       show({ time, state }) {
         const { now } = context.player;

@@ -1,6 +1,7 @@
 // A client, a master and its replicas, above a chart of how far each replica was behind.
 // The frames are described in replication-model.js.
 
+import { drawingSize } from "./dom.js";
 import { faultTone } from "./event-text.js";
 import { format } from "./format.js";
 import { isCut } from "./network-layout.js";
@@ -49,7 +50,7 @@ export default {
     const canvas = chartCanvas(stage);
     let recording = first;
     let outages = outagesOf([], {});
-    let width = 640;
+    const size = drawingSize(picture);
 
     /** @param {Recording} grown */
     function update(grown) {
@@ -61,6 +62,7 @@ export default {
     /** @param {number} index */
     function drawChart(index) {
       const { frames, events, meta } = recording;
+      const { width } = size;
       const faults = events.filter(({ time, kind }) => time > frames[0].time && kind !== "start")
         .map(({ time, kind }) => ({ time, label: faultLabel(kind === "pause" ? "freeze" : kind, "", meta), tone: faultTone(kind) }));
       const resyncs = outages.filter(({ outcome }) => outcome === "full resync" || outcome === "partial resync")
@@ -79,15 +81,11 @@ export default {
       heightAt: ({ state }) => picture.heightOf(replicationNetwork(state, recording.frames[0].state)),
       update,
       destroy: picture.destroy,
-      /** @param {number} available */
-      resize(available) {
-        width = Math.max(available, 240);
-        picture.resize(width);
-      },
+      resize: size.resize,
       /** @type {(frame: {time: number, state: State}, index: number) => void} */
       show(frame, index) {
         picture.show({ ...replicationNetwork(frame.state, recording.frames[0].state), ...withFaults(frame.state, narrate(frame.state, outages, frame.time)) });
-        if (canvas.isOutdated(frame, outages, width)) drawChart(index);
+        if (canvas.isOutdated(frame, outages, size.width)) drawChart(index);
       },
     };
   },

@@ -1,6 +1,7 @@
 // A master, its replicas, their Sentinels and the clients, above a timeline of faults, log events
 // and writes. The frames are described in sentinel-model.js, and `meta.writes` in timeline.js.
 
+import { drawingSize } from "./dom.js";
 import { eventTitle, faultTone, isTableFault } from "./event-text.js";
 import { isCut } from "./network-layout.js";
 import { networkPicture } from "./network.js";
@@ -145,11 +146,7 @@ export default {
       heightAt: ({ time, state }) => picture.heightOf(sentinelNetwork(state, recording.meta.writes ?? [], time, words, recording.frames[0].state.master)),
       update,
       destroy: picture.destroy,
-      /** @param {number} width */
-      resize(width) {
-        picture.resize(width);
-        timeline.resize(width);
-      },
+      resize: drawingSize(picture, timeline).resize,
       /** @param {{time: number, state: State}} frame */
       show(frame) {
         const { now } = context.player;

@@ -1,5 +1,6 @@
 // One server and its client, above charts of its keys, memory and throughput, all from INFO.
 
+import { drawingSize } from "./dom.js";
 import { faultTone, isTableFault } from "./event-text.js";
 import { format } from "./format.js";
 import { networkPicture } from "./network.js";
@@ -115,7 +116,7 @@ export default {
     const picture = networkPicture(stage, context);
     const canvas = first.meta.charts === false ? null : chartCanvas(stage);
     let recording = first;
-    let width = 640;
+    const size = drawingSize(picture);
     picture.update(first);
 
     /** @type {import("./player.js").Narrator} */
@@ -130,13 +131,10 @@ export default {
         recording = grown;
         picture.update(grown);
       },
-      /** @param {number} available */
-      resize(available) {
-        width = Math.max(available, 240);
-        picture.resize(width);
-      },
+      resize: size.resize,
       /** @type {(frame: {time: number, state: State}, index: number) => void} */
       show(frame, index) {
+        const { width } = size;
         const { state } = frame;
         const { frames, meta } = recording;
         const name = meta.node ?? "redis";

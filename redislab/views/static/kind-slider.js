@@ -1,6 +1,7 @@
 // A slider figure (views/sliders.py). Every outcome is already in the recording, so a drag only redraws.
 // The sliders are above the picture, because nothing may move under the reader's pointer.
 
+import { toggle } from "./controls.js";
 import { html, useStyle } from "./dom.js";
 import { markPicture } from "./slider-marks.js";
 import { columns, tr } from "./translate.js";
@@ -11,7 +12,7 @@ const PRINTED_ROWS_MAX = 5;
 
 /**
  * @typedef {{label: string, texts: string[], start: number, is_choice?: boolean}} Slider
- * @typedef {{element: HTMLElement, at(): number, refresh?(): void}} Control
+ * @typedef {{element: HTMLElement, at(): number, refresh(): void}} Control
  * @typedef {{sentence: string, verdict: string, marks: import("./slider-marks.js").Mark[]}} Outcome
  * @typedef {{sliders: Slider[], outcomes: Outcome[], source: string, unit?: string, x: string, y: string}} Meta
  */
@@ -24,16 +25,10 @@ function spread(count) {
 
 /** @type {(slider: Slider, oninput: () => void) => Control} */
 function choiceControl({ label, texts, start }, oninput) {
-  // Each form is a radio group of its own, whatever the name.
-  const inputs = texts.map((_, at) => html("input", { type: "radio", name: "choice", checked: at === start, oninput }));
-  return {
-    element: html(
-      "form", { autocomplete: "off", onsubmit: (/** @type {Event} */ event) => event.preventDefault() },
-      html("span", {}, label),
-      html("div", { class: "rl-toggle", role: "radiogroup", "aria-label": label }, inputs.map((input, at) => html("label", {}, input, texts[at]))),
-    ),
-    at: () => inputs.findIndex((input) => input.checked),
-  };
+  /** @type {import("./controls.js").Choices} */
+  const choices = { options: texts.map((text, at) => [text, at]), value: start };
+  const { element, refresh } = toggle(choices, (at) => { choices.value = at; oninput(); });
+  return { element: html("div", { role: "radiogroup", "aria-label": label }, html("span", {}, label), element), at: () => choices.value, refresh };
 }
 
 /** @type {(slider: Slider, oninput: () => void) => Control} */
@@ -75,7 +70,7 @@ export default {
     function draw() {
       const position = controls.map((each) => each.at());
       const outcome = outcomeAt(position);
-      for (const each of controls) each.refresh?.();
+      for (const each of controls) each.refresh();
       picture.show(outcome.marks);
       if (sentence.textContent !== outcome.sentence) sentence.textContent = outcome.sentence;
       sentence.dataset.verdict = outcome.verdict;

@@ -49,6 +49,7 @@ export default {
   mount(stage, recording) {
     let { frames, meta } = recording;
     let currentY = 0; // the middle of the current state
+    // In this kind, `meta.story` has a caption for each state, by its name.
     const captionAt = (frame) => ({ caption: meta.story?.[frame.state.state] ?? sentence(frame, meta) });
 
     // Words in as many lines as they need; the last one that there is room for is cut.
