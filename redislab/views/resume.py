@@ -26,11 +26,10 @@ from redislab.views.core.display import View
 from redislab.views.core.errors import explain
 from redislab.views.core.link_limits import LinkError
 from redislab.views.core.links import Link
-from redislab.views.core.recording import Recording
+from redislab.views.core.recording import ROUNDING_SECONDS, Recording
 from redislab.views.core.scenarios import first_poll
 from redislab.views.core.watch import SAMPLE_SECONDS, SAMPLES_MAX
 
-_ROUNDING_SECONDS = 5e-7
 _POLL_SECONDS_MAX = 0.001  # from the start of a healthy lab's first poll to its frame
 
 VIEWS = {
@@ -129,7 +128,7 @@ def resume_scenario(
             message = tr_noop("a recording of the view {view!r} cannot be resumed")
             raise translated_refusal(ValueError, message, view=variant)
         # A step at the very moment belongs to it, even if a frame or a link rounded its time down.
-        until = math.inf if time is None else time + _ROUNDING_SECONDS
+        until = math.inf if time is None else time + ROUNDING_SECONDS
         played: View = _view_class(*SCRIPTED_VIEWS[variant]).from_script(script_data, until)
         return played
     if kind not in VIEWS:

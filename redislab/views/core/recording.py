@@ -26,6 +26,7 @@ Json: TypeAlias = (
 
 FORMAT_VERSION = 1
 TIME_DIGITS = 6  # a microsecond: finer than anything a view can show
+ROUNDING_SECONDS = 0.5 * 10**-TIME_DIGITS  # the most that the time of a frame or a link is off
 FRAMES_MAX = 600  # about 100 kB of JSON for a server view
 
 

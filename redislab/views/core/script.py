@@ -23,13 +23,12 @@ from math import isfinite
 from typing import Any, ParamSpec, TypeVar
 
 from redislab.labs.scenarios.scenario import Scenario
-from redislab.views.core.recording import Json
+from redislab.views.core.recording import ROUNDING_SECONDS, Json
 
 P = ParamSpec("P")
 T = TypeVar("T")
 
 SCRIPT_FORMAT_VERSION = 1
-_ROUNDING_SECONDS = 1e-6  # of the time of a frame
 
 
 class Script:
@@ -126,7 +125,7 @@ def finish_steps(steps: list[dict[str, Any]], until: float, name: str) -> list[d
 
     A run that follows a step of another name is included only if it has begun by that time.
     """
-    count = sum(step["at"] <= until + _ROUNDING_SECONDS for step in steps)
+    count = sum(step["at"] <= until + ROUNDING_SECONDS for step in steps)
     if count == 0 or steps[count - 1]["do"] == name:
         while count < len(steps) and steps[count]["do"] == name:
             count += 1
