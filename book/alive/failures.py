@@ -7,7 +7,7 @@ import traceback
 from collections.abc import Iterator
 
 from redislab.i18n import tr
-from redislab.i18n.typed_text import half_width_advice
+from redislab.i18n.typed_text import curly_quote_advice, half_width_advice
 from redislab.worlds.base import ProgramMissingError
 
 TITLE_LENGTH_MAX = 2000
@@ -42,7 +42,7 @@ def format_error(failure: BaseException, file: str) -> dict[str, str]:
     if isinstance(failure, SyntaxError):
         text = "".join(traceback.format_exception_only(failure)[:-1])
         if not str(failure.msg).isascii():  # it quotes the character that Python refused
-            text += half_width_advice(failure.msg) or _curly_quote_advice(failure.msg)
+            text += half_width_advice(failure.msg) or curly_quote_advice(failure.msg)
         return {
             "title": f"{name}: {failure.msg}"[:TITLE_LENGTH_MAX],
             "text": text[:TITLE_LENGTH_MAX],
@@ -58,12 +58,6 @@ def format_error(failure: BaseException, file: str) -> dict[str, str]:
     if frames and frames[-1] not in cell_frames:
         lines.append(tr("raised by {function}()", function=frames[-1].name))
     return {"title": f"{name}: {failure}".rstrip(": ")[:TITLE_LENGTH_MAX], "text": "\n".join(lines)}
-
-
-def _curly_quote_advice(message: str) -> str:
-    if not re.search("[\u2018\u2019\u201c\u201d]", message):
-        return ""
-    return tr("Use straight quotes. On a phone, hold the quote key to choose them.")
 
 
 def _describe_frame(frame: traceback.FrameSummary, file: str) -> str:

@@ -73,6 +73,13 @@ def half_width_advice(text: str) -> str:
     return tr("Try the half-width {meant} for {typed}.", typed=typed, meant=half_width(typed))
 
 
+def curly_quote_advice(text: str) -> str:
+    """Say how to type straight quotes if a text has curly ones, as phones type by default."""
+    if not re.search("[\u2018\u2019\u201c\u201d]", text):
+        return ""
+    return tr("Use straight quotes. On a phone, hold the quote key to choose them.")
+
+
 def _character_name(character: str) -> str:
     """Return a character's Unicode name, or the character where the name wouldn't help."""
     if character == "\N{IDEOGRAPHIC SPACE}":

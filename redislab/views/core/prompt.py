@@ -10,7 +10,8 @@ from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from redislab.i18n import ENGLISH, current_language, tr, tr_noop
+from redislab.i18n import ENGLISH, current_language, join_sentences, tr, tr_noop
+from redislab.i18n.typed_text import curly_quote_advice
 from redislab.labs.core.cli_line import CliError, find_node, parse_line
 from redislab.labs.core.network import NetworkLab
 from redislab.labs.core.refusals import translated_refusal
@@ -71,10 +72,8 @@ def _non_ascii_note(entry: CliEntry, *, is_redis_cli: bool) -> dict[str, Json]:
     since they see their own words this way.
     """
     if current_language() == ENGLISH:
-        note = tr(
-            "To redis-cli, curly quotes are ordinary text. Use straight quotes; on a phone, hold"
-            " the quote key to choose them."
-        )
+        problem = tr("To redis-cli, curly quotes are ordinary text.")
+        note = join_sentences([problem, curly_quote_advice(entry.line)])
         return {"note": note} if is_redis_cli and _CURLY_QUOTING.search(entry.line) else {}
     if is_redis_cli and entry.failed and _WIDE_SEPARATOR.search(entry.line):
         return {"note": tr("redis-cli understands only half-width spaces and quotes.")}
