@@ -27,6 +27,7 @@ from redislab.server.configuration.file import ConfigError
 from redislab.views.core.errors import describe
 from redislab.views.core.fault_menu import LINK_ACTIONS, NODE_ACTIONS, SERVER_ACTIONS, record_faults
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
+from redislab.views.core.traffic import Traffic
 from redislab.views.core.watch import SAMPLE_SECONDS, SAMPLES_MAX, LabWatch
 from redislab.worlds.base import WorldError
 
@@ -35,6 +36,7 @@ if TYPE_CHECKING:
 
 AnyLab = TypeVar("AnyLab", bound=RecordedLab)
 
+SLOW_MOTION_STEP_SECONDS_MAX = 0.2  # a playback step at twice the normal speed
 IMPORT_SECONDS_MAX = 24 * 3600  # no control answers while an imported scenario is played
 _UNSAVABLE_RUN_MESSAGE = tr_noop("This run is too large or too unusual to be saved or repeated.")
 # Validation errors quote the file's values as Python spells them.
@@ -48,9 +50,14 @@ def first_poll(scenario: Scenario) -> float | None:
 
 
 class ScenarioWatch(LabWatch, Generic[AnyLab]):
-    """A watch that can replay a recorded scenario up to any moment."""
+    """A watch that can replay a recorded scenario up to any moment.
+
+    Attributes:
+        traffic: The messages that the drawing shows.
+    """
 
     lab: AnyLab
+    traffic: Traffic
     menu_actions: ClassVar[tuple[str, ...]] = (*NODE_ACTIONS, *SERVER_ACTIONS, *LINK_ACTIONS)
     _added_poll_seconds = 0.0  # between the polls that a replay has added; 0 if it has not
     _added_poll_at = -math.inf
@@ -58,6 +65,26 @@ class ScenarioWatch(LabWatch, Generic[AnyLab]):
     def run_for(self, seconds: float) -> None:
         """Advance time, recording frames along the way."""
         self.advance_time(seconds)
+
+    def tick(self, seconds: float, run: Callable[[float], object] | None = None) -> None:
+        """Advance by one playback step. At low speeds, decisive messages run in slow motion."""
+        is_slow = seconds <= SLOW_MOTION_STEP_SECONDS_MAX
+        super().tick(self._slowed(seconds) if is_slow else seconds, run)
+
+    def _slowed(self, seconds: float) -> float:
+        return self.traffic.pace(seconds)
+
+    def _make_recorder(self, kind: str, title: str, frames_max: int, **meta: Json) -> Recorder:
+        """Return a recorder for the frames of `add`, whose recording includes the scenario."""
+        return Recorder(
+            kind,
+            title,
+            now=lambda: self.lab.now,
+            sample=dict,
+            meta={"world": self.lab.world, **meta},
+            late_meta=self.export_scenario,
+            frames_max=frames_max,
+        )
 
     def add(self, recorder: Recorder, frame: Frame) -> None:
         """Add a frame with the active faults, and the lab's events, to a recording."""

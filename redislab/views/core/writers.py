@@ -227,11 +227,7 @@ class LostWrites:
 
 
 class WriterWatch(ScenarioWatch[AnyLab]):
-    """A watch that can start writing clients and check them for lost writes.
-
-    Attributes:
-        traffic: The messages that the drawing shows.
-    """
+    """A watch that can start writing clients and check them for lost writes."""
 
     _spans_name_nodes = True
 

@@ -146,15 +146,7 @@ class FailoverWatch(SentinelWatch):
         self._checked_count = 0  # the acknowledged writes at the last check
 
     def _new_recorder(self) -> Recorder:
-        return Recorder(
-            "failover",
-            tr(TITLE),
-            now=lambda: self.lab.now,
-            sample=dict,
-            meta={"writes": [], "world": self.lab.world, "speed": 1},
-            late_meta=self.export_scenario,
-            frames_max=FRAMES_MAX,
-        )
+        return self._make_recorder("failover", tr(TITLE), FRAMES_MAX, writes=[], speed=1)
 
     @property
     def master(self) -> str:

@@ -11,7 +11,7 @@ notebook, with buttons.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from typing import Any
 
@@ -39,7 +39,6 @@ from redislab.views.topologies.cluster_changes import (
 )
 from redislab.views.topologies.node_rows import node_rows
 from redislab.views.topologies.replica_obstacles import election_bars
-from redislab.views.topologies.sentinel import SLOW_MOTION_STEP_SECONDS_MAX
 from redislab.views.topologies.settings import CLUSTER_SETTINGS, setting_controls, show_settings
 from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import Event
@@ -155,15 +154,8 @@ class ClusterWatch(WriterWatch[ClusterLab]):
         self._named: set[str] = set()  # the nodes that the traffic knows by ID and address
         self._changes: list[Event] = []
         self._owners = [""] * SLOTS
-        self.recorder = Recorder(
-            "cluster",
-            tr("A Redis Cluster and its slots"),
-            now=lambda: self.lab.now,
-            sample=dict,
-            meta={"world": lab.world},
-            late_meta=self.export_scenario,
-            frames_max=FRAMES_MAX,
-        )
+        title = tr("A Redis Cluster and its slots")
+        self.recorder = self._make_recorder("cluster", title, FRAMES_MAX)
 
     @any_thread()
     def sample(self) -> None:
@@ -225,11 +217,6 @@ class ClusterWatch(WriterWatch[ClusterLab]):
                 if reply.sent - since > PING_WAIT_SECONDS_MIN:
                     timers[name] = [round(since, 3), self.lab.node_timeout]
         return timers
-
-    def tick(self, seconds: float, run: Callable[[float], object] | None = None) -> None:
-        """Advance by one playback step. At low speeds, decisive messages run in slow motion."""
-        is_slow = seconds <= SLOW_MOTION_STEP_SECONDS_MAX
-        super().tick(self.traffic.pace(seconds) if is_slow else seconds, run)
 
     @property
     def shown_nodes(self) -> list[str]:

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import html
 from collections import Counter, deque
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any, ClassVar, cast
@@ -27,7 +27,7 @@ from redislab.views.core.controls import Control
 from redislab.views.core.errors import without_class_name
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.lab_view import LabView
-from redislab.views.core.recording import TIME_DIGITS, Frame, Json, Recorder, Recording
+from redislab.views.core.recording import TIME_DIGITS, Frame, Json, Recording
 from redislab.views.core.scenarios import ScenarioWatch
 from redislab.views.topologies.node_rows import node_rows
 from redislab.views.topologies.proxy_traffic import FLIGHT_SECONDS, ProxyTraffic
@@ -40,7 +40,6 @@ BUCKET_SECONDS = 0.25  # the width of the time buckets for client results
 LOAD_RATE = 50.0  # requests per second of the client that the button starts
 # The number of distinct keys that a load client uses.
 LOAD_KEYS = 1000
-SLOW_MOTION_STEP_SECONDS_MAX = 0.2  # a playback step at twice the normal speed
 
 
 @dataclass(slots=True)
@@ -89,6 +88,7 @@ class ProxyWatch(ScenarioWatch[RingLab]):
         traffic: The messages that the drawing shows.
     """
 
+    traffic: ProxyTraffic
     title = tr_noop("Clients, proxies and shards")
 
     def __init__(self, lab: RingLab) -> None:
@@ -97,20 +97,14 @@ class ProxyWatch(ScenarioWatch[RingLab]):
         self._count_history: deque[tuple[float, dict[tuple[str, str], int]]] = deque()
         self._rerouted = 0  # acknowledged writes whose own shard was ejected
         self.traffic = ProxyTraffic(lab)
-        self.recorder = Recorder(
+        self.recorder = self._make_recorder(
             "proxy",
             tr(self.title),
-            now=lambda: self.lab.now,
-            sample=dict,
-            meta={
-                "world": lab.world,
-                "bucket": BUCKET_SECONDS,
-                "loads": [],
-                "errors": [],
-                "flight_seconds": FLIGHT_SECONDS,
-            },
-            late_meta=self.export_scenario,
-            frames_max=FRAMES_MAX,
+            FRAMES_MAX,
+            bucket=BUCKET_SECONDS,
+            loads=[],
+            errors=[],
+            flight_seconds=FLIGHT_SECONDS,
         )
 
     @any_thread()
@@ -132,11 +126,6 @@ class ProxyWatch(ScenarioWatch[RingLab]):
         """
         is_short = seconds * 1000 < self.lab.pool.server_retry_timeout_ms
         (self.lab._run_without_polling if is_short else self.lab.run_for)(seconds)
-
-    def tick(self, seconds: float, run: Callable[[float], object] | None = None) -> None:
-        """Advance by one playback step, in slow motion while a decisive message is in flight."""
-        is_slow = seconds <= SLOW_MOTION_STEP_SECONDS_MAX
-        super().tick(self.traffic.pace(seconds) if is_slow else seconds, run)
 
     def start_load(self, rate: float = LOAD_RATE, kind: LoadKind = "set") -> Load:
         """Start a client that sends `rate` requests per second; see `RingLab.load`."""

@@ -50,7 +50,6 @@ from redislab.worlds.base import CLIENT
 
 FRAMES_MAX = 300  # per recording: a frame of four nodes is about 600 bytes of JSON
 ACK_INTERVAL_SECONDS = 0.8  # short enough to draw every REPLCONF ACK
-SLOW_MOTION_STEP_SECONDS_MAX = 0.2  # a playback step at twice the normal speed
 KEYS_PER_PRESS = 1000  # written by the button
 WRITE_RATE_CHOICES = (0, 1_000, 10_000, 50_000, 100_000, 500_000)  # bytes per second, on the slider
 DEFAULT_WRITE_RATE = 50_000  # the slider's initial value
@@ -225,8 +224,12 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
         self._refusals = SyncRefusals(lab)
         self.traffic = Traffic(lab)
         self.traffic.intervals["ping"] = ACK_INTERVAL_SECONDS
-        self.topology = self._make_recorder("replication", tr("A master and its replicas"))
-        self.backlog = self._make_recorder("backlog", tr("The master's replication backlog"))
+        self.topology = self._make_recorder(
+            "replication", tr("A master and its replicas"), FRAMES_MAX
+        )
+        self.backlog = self._make_recorder(
+            "backlog", tr("The master's replication backlog"), FRAMES_MAX
+        )
 
     @any_thread()
     def sample(self) -> None:
@@ -273,11 +276,6 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
             source, copy = copy, source
         self.traffic.record(source)
         copy.set_meta(**{key: rows for key, rows in source.meta.items() if "traffic" in key})
-
-    def tick(self, seconds: float, run: Callable[[float], object] | None = None) -> None:
-        """Advance by one playback step. At low speeds, a PSYNC runs in slow motion."""
-        is_slow = seconds <= SLOW_MOTION_STEP_SECONDS_MAX
-        super().tick(self.traffic.pace(seconds) if is_slow else seconds, run)
 
     def recorder_of(self, kind: str) -> Recorder:
         """Return the backlog recorder for kind "backlog", and the topology recorder otherwise."""
@@ -335,17 +333,6 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
         self.advance_time(seconds)
 
     # -- internals ---------------------------------------------------------------------------------
-
-    def _make_recorder(self, kind: str, title: str) -> Recorder:
-        return Recorder(
-            kind,
-            title,
-            now=lambda: self.lab.now,
-            sample=dict,
-            meta={"world": self.lab.world},
-            late_meta=self.export_scenario,
-            frames_max=FRAMES_MAX,
-        )
 
     def _sample_after(self, gap: float) -> None:
         """Record a frame if the last one is at least `gap` seconds old."""

@@ -12,7 +12,7 @@ A node that does not answer is shown with its last reported state.
 from __future__ import annotations
 
 import html
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, fields, replace
 from typing import Any
 
@@ -43,7 +43,6 @@ FRAMES_MAX = 240  # a frame of three servers and three Sentinels is about 1,200 
 KILL_MASTER_LABEL = tr_noop("kill the master")
 KILL_MASTER_HINT = tr_noop("End the master's process with kill -9")
 ELECTION_SECONDS = 0.3  # from the expiry of a down-after timer to REPLICAOF NO ONE, roughly
-SLOW_MOTION_STEP_SECONDS_MAX = 0.2  # a playback step at twice the normal speed
 TIMER_JITTER_SECONDS = 0.05  # two readings of a timer that differ by less are the same timer
 
 
@@ -116,15 +115,8 @@ class SentinelWatch(WriterWatch[SentinelLab]):
         self.recorder = self._new_recorder()
 
     def _new_recorder(self) -> Recorder:
-        return Recorder(
-            "sentinel",
-            tr("A master, its replicas, and the Sentinels that watch them"),
-            now=lambda: self.lab.now,
-            sample=dict,
-            meta={"writes": [], "world": self.lab.world},
-            late_meta=self.export_scenario,
-            frames_max=FRAMES_MAX,
-        )
+        title = tr("A master, its replicas, and the Sentinels that watch them")
+        return self._make_recorder("sentinel", title, FRAMES_MAX, writes=[])
 
     @any_thread()
     def sample(self) -> None:
@@ -193,13 +185,10 @@ class SentinelWatch(WriterWatch[SentinelLab]):
         timers = frame_state.get("timers", {})
         self._timers = {name: DownAfterTimer(*timer) for name, timer in timers.items()}
 
-    def tick(self, seconds: float, run: Callable[[float], object] | None = None) -> None:
-        """Advance by one playback step. At low speeds, an election runs in slow motion."""
-        if seconds <= SLOW_MOTION_STEP_SECONDS_MAX:
-            # Short steps around a timer's expiry catch the first message of an election.
-            is_near = self._is_election_near(seconds)
-            seconds = min(self.traffic.pace(seconds), seconds / 4 if is_near else seconds)
-        super().tick(seconds, run)
+    def _slowed(self, seconds: float) -> float:
+        # Short steps around a timer's expiry catch the first message of an election.
+        is_near = self._is_election_near(seconds)
+        return min(super()._slowed(seconds), seconds / 4 if is_near else seconds)
 
     def _is_election_near(self, seconds: float) -> bool:
         """Return whether a down-after timer expires in the next step, or has just expired."""

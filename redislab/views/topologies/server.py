@@ -152,7 +152,7 @@ class ServerWatch(ScenarioWatch[Any]):
         self._writer: Any = None
         self._state = ServerState()
         self._last_info_at = 0.0
-        self._traffic = Traffic(lab)
+        self.traffic = Traffic(lab)
         name = str(lab.node)
         self.recorder = Recorder(
             "server",
@@ -168,7 +168,7 @@ class ServerWatch(ScenarioWatch[Any]):
         """Record a frame now."""
         with self._lock:
             self.recorder.sync_events(self.lab.events)
-            self._traffic.record(self.recorder)
+            self.traffic.record(self.recorder)
             self.recorder.sample()
 
     def restore_state(self, state: Mapping[str, Json]) -> None:
