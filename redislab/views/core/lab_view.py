@@ -61,11 +61,7 @@ class LabView(View, Generic[AnyLab]):
         self.cell_thread_only = self._steps_time
         self._prompt = Prompt(self, lambda: self.watch.lab, self._node_choices)
         self._playback = Playback(
-            self,
-            self.pass_time,
-            is_over=lambda: self.is_over,
-            has_outcome=lambda: self._has_outcome,
-            steps_time=self._steps_time,
+            self, has_outcome=lambda: self._has_outcome, steps_time=self._steps_time
         )
         can_fork = self._may_fork and isinstance(watch, ScenarioWatch)
         self._forks = Forks(self, self._closed) if can_fork else None

@@ -10,18 +10,36 @@ The drawing also holds its requests back while a caption is being read (`static/
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 from redislab.i18n import tr, tr_noop
 from redislab.labs.core.refusals import translated_refusal
-from redislab.views.core.controls import Control
-
-if TYPE_CHECKING:
-    from redislab.views.core.display import View
+from redislab.views.core.controls import Control, Panel
 
 SPEEDS = (0.1, 0.25, 0.5, 1.0, 2.0, 5.0, 10.0, 30.0, 60.0)  # lab seconds per real second
 PLAY_BUTTON_LABEL = tr_noop("play time")
 TICK_SECONDS = 0.1  # real time between two steps; duplicated in redislab-view.js
+
+
+class Playable(Protocol):
+    """What `Playback` needs of a view. `View` has all but the first two."""
+
+    @property
+    def is_over(self) -> bool:
+        """Whether the view or its subject was closed, so that time cannot advance."""
+
+    def pass_time(self, seconds: float) -> None:
+        """Advance time by one playback step."""
+
+    @property
+    def panel(self) -> Panel:
+        """The view's controls."""
+
+    def run_action(self, label: str, action: Callable[[], object], *, clears: bool) -> bool:
+        """Run an action, show any error, and return whether it succeeded."""
+
+    def send(self, message: dict[str, Any]) -> None:
+        """Send a message to all open front ends."""
 
 
 class Playback:
@@ -29,24 +47,18 @@ class Playback:
 
     Args:
         view: The view whose controls and front ends show the clock.
-        advance: Advances time by one step, given in seconds.
-        is_over: Returns whether the view or its subject was closed, so that time cannot advance.
         has_outcome: Returns whether the view's game has ended. Time can still advance after that.
         steps_time: Whether time advances only on request. Otherwise there is nothing to play.
     """
 
     def __init__(
         self,
-        view: View,
-        advance: Callable[[float], object],
+        view: Playable,
         *,
-        is_over: Callable[[], bool],
         has_outcome: Callable[[], bool] = lambda: False,
         steps_time: bool = True,
     ) -> None:
         self._view = view
-        self._advance = advance
-        self._is_over = is_over
         self._has_outcome = has_outcome
         self._steps_time = steps_time
         self._turn: int | None = None  # the number of the next step; None while paused
@@ -69,7 +81,7 @@ class Playback:
 
     def play(self, speed: float | None = None) -> None:
         """Start playback; see `View.play`."""
-        if not self._steps_time or self._is_over():
+        if not self._steps_time or self._view.is_over:
             reason = tr_noop("this view cannot let time run: its lab is closed or in real time")
             raise translated_refusal(RuntimeError, reason)
         if speed is not None and speed not in SPEEDS:
@@ -105,14 +117,14 @@ class Playback:
         """
         if self._turn is None or turn != self._turn:
             return
-        if self._is_over():
+        if self._view.is_over:
             self.hold()
             return
         speed = float(self._view.panel["speed"].value) if "speed" in self._view.panel else 1.0
         had_outcome = self._has_outcome()
         # A successful step keeps the last button's error.
         has_run = self._view.run_action(
-            PLAY_BUTTON_LABEL, lambda: self._advance(speed * TICK_SECONDS), clears=False
+            PLAY_BUTTON_LABEL, lambda: self._view.pass_time(speed * TICK_SECONDS), clears=False
         )
         if not has_run or (self._has_outcome() and not had_outcome):
             self.hold()

@@ -91,7 +91,7 @@ class EvictionView(View):
         )
         super().__init__(recorder)
         self._prompt = Prompt(self, lambda: self.lab)
-        self._playback = Playback(self, self.pass_time, is_over=lambda: self.is_over)
+        self._playback = Playback(self)
         self._configure(policy, room)
 
     @classmethod

@@ -104,7 +104,7 @@ class GossipView(View):
         }
         self.script = Script(lambda: self.now, init_args)
         super().__init__(self._start_cluster(nodes, timeout, trusts=trusts))
-        self._playback = Playback(self, self.pass_time, is_over=lambda: self.is_over)
+        self._playback = Playback(self)
 
     @classmethod
     def from_script(cls, script_data: Mapping[str, Any], time: float) -> GossipView:
