@@ -12,7 +12,7 @@ from statistics import median
 from benchmarks.rows import Plan, Row
 from redislab import ClusterLab, ReplicationLab, RingLab, SentinelLab, SingleLab, StackLab
 from redislab.caching import Application, Database, Workload, strategies
-from redislab.labs.core.lab import Lab
+from redislab.labs.lab import Lab
 
 REQUESTS_PER_CPU_SECOND_MIN = 5000
 WORKLOAD = Workload(rate=1000, keys=2000, writes=0.05)

@@ -24,8 +24,8 @@ if TYPE_CHECKING:
     from redislab.cluster.slots import key_slot
     from redislab.i18n import set_language
     from redislab.labs.caches import CacheLab
+    from redislab.labs.cells.advice import explain_errors
     from redislab.labs.cluster.lab import ClusterLab
-    from redislab.labs.core.cell_advice import explain_errors
     from redislab.labs.proxy.ring_lab import RingLab
     from redislab.labs.replication.lab import ReplicationLab
     from redislab.labs.replication.router import mixed_load
@@ -73,7 +73,7 @@ _MODULE_BY_EXPORT = {
     "StackLab": "labs.stack.lab",
     "Work": "worlds.sim",
     "attach": "attached.labs",
-    "explain_errors": "labs.core.cell_advice",
+    "explain_errors": "labs.cells.advice",
     "key_slot": "cluster.slots",
     "mixed_load": "labs.replication.router",
     "server_here": "worlds.programs",

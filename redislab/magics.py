@@ -25,8 +25,8 @@ from redislab.i18n import (
     tr,
     tr_noop,
 )
-from redislab.labs.core.cell_advice import explain_errors
-from redislab.labs.core.cli_input import NoLabError, find_lab, run_command, run_session
+from redislab.labs.cells.advice import explain_errors
+from redislab.labs.prompt.magic import NoLabError, find_lab, run_command, run_session
 
 if TYPE_CHECKING:
     from IPython.core.interactiveshell import InteractiveShell

@@ -115,7 +115,7 @@ class Cells:
     async def _run_source(self, source: str, file: str) -> None:
         """Run a cell's source, which is Python code or a `%%redis` session."""
         if source.lstrip().startswith("%%redis"):
-            from redislab.labs.core.cli_input import find_lab, run_session
+            from redislab.labs.prompt.magic import find_lab, run_session
 
             head, _, commands = source.lstrip().partition("\n")
             for answer in run_session(
@@ -147,7 +147,7 @@ class Cells:
 
     def _run_redis_magic(self, command: str) -> None:
         """Run the line magic `%redis ...` and print the reply."""
-        from redislab.labs.core.cli_input import find_lab, run_command
+        from redislab.labs.prompt.magic import find_lab, run_command
 
         print(run_command(find_lab(self.names), command))
 

@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from collections.abc import Set as AbstractSet
 
 from redislab.i18n import tr
-from redislab.labs.core.cell_names import NameUsage, name_usage
+from redislab.labs.cells.names import NameUsage, name_usage
 
 
 def to_python(source: str) -> str:

@@ -10,12 +10,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from secrets import token_hex
-from typing import Any, cast
+from typing import Any, ClassVar, cast
 
 import redis
 import redis.asyncio
-from redis.backoff import NoBackoff
-from redis.retry import Retry
 
 from redislab.attached.connections import UNKNOWN_HOST
 from redislab.attached.directory import Node
@@ -27,32 +25,49 @@ from redislab.labs.cluster.lab import CLIENT_TIMEOUT_SECONDS, ClusterLab
 from redislab.labs.cluster.slot_client import SlotClient
 from redislab.labs.cluster.snapshot import ClusterSnapshot, Member, NodeView
 from redislab.labs.cluster.writer import ClusterWriter
-from redislab.labs.core.lab import QUERY_TIMEOUT_SECONDS, NodeRef
 from redislab.labs.core.lost_writes import MasterTerm
-from redislab.labs.core.network import NetworkLab
+from redislab.labs.core.observer import QUERY_TIMEOUT_SECONDS, Observer
 from redislab.labs.core.refusals import refusal
 from redislab.labs.core.snapshot import NodeSnapshot
+from redislab.labs.lab import Lab, NodeRef
 from redislab.labs.replication.lab import (
     ReplicaStatus,
     ReplicationLab,
     ReplicationSnapshot,
     replica_status,
 )
-from redislab.labs.scenarios.recorded import RecordedLab
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus, parse_sentinel_status
 from redislab.labs.sentinel.writer import SentinelWriter
 from redislab.labs.single import SingleLab
-from redislab.worlds.base import CLIENT, OBSERVER, Address, NodeHandle, World
+from redislab.worlds.base import CLIENT, Address, NodeHandle, World
 
 # The TTL of the keys that an attached lab writes.
 KEYS_EXPIRE_SECONDS = 3600
 
 
-class Backend(RecordedLab):
+class _AttachedObserver(Observer):
+    """An observer whose connections log in by themselves, and select no database."""
+
+    _lab: Backend
+
+    def client(self, name: str) -> redis.Redis:
+        if name not in self.clients:
+            timeout = QUERY_TIMEOUT_SECONDS
+            self.clients[name] = self._connect(name, db=0, socket_connect_timeout=timeout)
+        return self.clients[name]
+
+    def snapshot(self, handle: NodeHandle) -> NodeSnapshot:
+        node = super().snapshot(handle)
+        state = "" if node.up else self._lab._unpolled_state(node.name)
+        return replace(node, state=state) if state else node
+
+
+class Backend(Lab):
     """The base class of the four backends."""
 
     _relayed = False
+    _observer_class: ClassVar[type[Observer]] = _AttachedObserver
 
     def __init__(self, watcher: Watcher) -> None:
         self._keys_prefix = f"redislab:{token_hex(4)}:"
@@ -60,8 +75,7 @@ class Backend(RecordedLab):
         self.watcher = watcher
         self.members = watcher.world.members
         self._make_world = cast("Callable[..., World]", lambda *_, **__: watcher.world)
-        self._init_recording({})
-        NetworkLab.__init__(self, "redis", 0)  # the labs' own constructors would start nodes
+        Lab.__init__(self, "redis", 0)  # the labs' own constructors would start nodes
 
     def name_of(self, node: NodeRef | None) -> str:
         """Return a node's name. None selects a reachable master, or else the first node."""
@@ -79,21 +93,7 @@ class Backend(RecordedLab):
 
     def observer(self, name: str) -> Any:
         """Return the client for the lab's own commands. It selects no database."""
-        if name not in self._observers:
-            self._observers[name] = self._world.client(
-                name,
-                OBSERVER,
-                db=0,
-                socket_timeout=QUERY_TIMEOUT_SECONDS,
-                socket_connect_timeout=QUERY_TIMEOUT_SECONDS,
-                retry=Retry(NoBackoff(), 0),
-                decode_responses=True,
-            )
-        return self._observers[name]
-
-    def _observer(self, name: str) -> redis.Redis:
-        """Return the client for the lab's own commands to a node; see `observer`."""
-        return cast("redis.Redis", self.observer(name))
+        return self._observer.client(name)
 
     def _unpolled_state(self, name: str) -> str:
         """Return the state of a node that the lab does not poll, or "" for any other node.
@@ -104,12 +104,6 @@ class Backend(RecordedLab):
         if not problem or self.watcher.member(name).trouble:
             return ""
         return "not followed" if problem.endswith(NOT_FOLLOWED_REASON) else "not reached"
-
-    def _snapshot_of(self, handle: NodeHandle) -> NodeSnapshot:
-        node = super()._snapshot_of(handle)
-        return (
-            node if node.up else replace(node, state=self._unpolled_state(node.name) or node.state)
-        )
 
     def _replica_statuses(self, nodes: Sequence[NodeSnapshot]) -> tuple[ReplicaStatus, ...]:
         by_name = {each.name: each for each in nodes}
@@ -164,7 +158,7 @@ class ReplicasBackend(Backend, ReplicationLab):
 
     def snapshot(self) -> ReplicationSnapshot:
         """Query the servers for their state. A server that does not respond is not `up`."""
-        nodes = tuple(self._snapshot_of(handle) for handle in self.nodes.values())
+        nodes = tuple(self._observer.snapshot(handle) for handle in self.nodes.values())
         followers = self._replica_statuses(nodes)
         masters = [each.name for each in nodes if each.up and each.role != "slave"]
         following = [each.master for each in followers]
@@ -189,7 +183,7 @@ class SentinelsBackend(Backend, SentinelLab):
 
     def snapshot(self) -> SentinelSnapshot:
         """Query the servers and Sentinels. A node that does not respond is not `up`."""
-        nodes = tuple(self._snapshot_of(handle) for handle in self.servers)
+        nodes = tuple(self._observer.snapshot(handle) for handle in self.servers)
         return SentinelSnapshot(
             self.now, nodes, self._replica_statuses(nodes), self._sentinel_statuses()
         )

@@ -34,16 +34,14 @@ from redislab.attached.world import ExternalWorld, Refusing, refuse
 from redislab.compat import HidesOldNames
 from redislab.i18n.records import tr_record
 from redislab.labs.core.events import EventTable
-from redislab.labs.core.lab import Lab, NodeRef
-from redislab.labs.core.resp_client import (
-    REPLY_TIMEOUT_S,
-    SILENCE_S,
-    CliConnection,
-    cli_connection,
-    exchange_over,
-)
 from redislab.labs.core.timing import HasSnapshot, SnapshotT
 from redislab.labs.core.writer import NumberedWriter
+from redislab.labs.lab import Lab, NodeRef
+from redislab.labs.prompt.resp_client import (
+    SILENCE_S,
+    CliConnection,
+    exchange_over,
+)
 from redislab.labs.replication.writer import FixedWriter
 from redislab.worlds.base import Journal, NodeHandle, WorldError, check_rate
 from redislab.worlds.programs import Server
@@ -97,6 +95,7 @@ class AttachedLab(metaclass=HidesOldNames):
         async_client: A method that returns an asyncio redis-py client.
     """
 
+    _is_attached = True
     _backend_class: ClassVar[type] = Backend  # supplies the docstrings of delegated members
 
     def __init__(self, backend: Backend, *, drills: bool) -> None:
@@ -129,7 +128,7 @@ class AttachedLab(metaclass=HidesOldNames):
     close = DelegatedMethod[None]()
     closed = Delegated[bool]()
 
-    # Bookkeeping that views and helpers expect of a lab. None of it reaches a server.
+    # Bookkeeping that `Internals` and released names stand for. None of it reaches a server.
     actions = Delegated[tuple[Any, ...]]()
     _adopt = DelegatedMethod[None]()
     _attachments = Delegated[dict[str, Any]]()
@@ -483,8 +482,3 @@ def _may_write(test: str | Sequence[str | bytes]) -> bool:
 
 # `%redis` finds a notebook's lab by its type. A virtual subclass inherits nothing.
 Lab.register(AttachedLab)
-
-
-@cli_connection.register
-def _attached_cli_connection(lab: AttachedLab, node: NodeHandle) -> CliConnection:
-    return lab._cli_connection(node, None, timeout_s=REPLY_TIMEOUT_S)

@@ -27,7 +27,7 @@ from redislab.attached.directory import Endpoint, Node, ip_addresses
 from redislab.attached.identity import UnverifiedError, verification, verification_error
 from redislab.benchmark.connection import tls_context
 from redislab.benchmark.settings import Tls
-from redislab.labs.core.resp_client import CliConnection
+from redislab.labs.prompt.resp_client import CliConnection
 from redislab.wire.replies import Reply, ReplyParser
 from redislab.worlds.base import Address, NodeHandle
 from redislab.worlds.real.loop_thread import CURRENT_OWNER

@@ -27,9 +27,9 @@ from redislab.attached.world import ExternalWorld, refuse
 from redislab.cluster.slots import key_slot
 from redislab.i18n import tr_noop
 from redislab.labs.cluster.snapshot import ClusterSnapshot
-from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.core.snapshot import Snapshot
+from redislab.labs.lab import NodeRef
 from redislab.labs.replication.lab import ReplicationSnapshot
 from redislab.labs.replication.writer import FixedWriter
 from redislab.labs.sentinel.snapshot import SentinelSnapshot

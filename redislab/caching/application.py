@@ -21,8 +21,9 @@ from redislab.caching.requests import Request, Step
 from redislab.caching.tracing import trace_client
 from redislab.caching.workload import KEYS_MAX, Arrival, Kind, Workload
 from redislab.i18n import tr
-from redislab.labs.core.lab import Lab
 from redislab.labs.core.limits import MAX_RUN_SECONDS
+from redislab.labs.internals import Internals
+from redislab.labs.lab import Lab
 from redislab.labs.scenarios.validation import require, require_duration
 from redislab.worlds.base import CLIENT
 from redislab.worlds.tasks import cancel_task
@@ -89,7 +90,7 @@ class Application:
         at: str = CLIENT,
     ) -> None:
         _check_type(lab, "lab", Lab)
-        lab._require_drills("an application that sets and deletes its workload's keys")
+        Internals(lab).require_drills("an application that sets and deletes its workload's keys")
         self.lab = lab
         self.database = Database() if database is None else database
         _check_type(self.database, "database", Database)
@@ -348,7 +349,7 @@ class Application:
     def _longest_plan_seconds(self) -> float:
         if self.lab.world != "sim":
             return MAX_RUN_SECONDS
-        return min(cast("SimWorld", self.lab._world_record).loop.max_wait_s, MAX_RUN_SECONDS)
+        return min(cast("SimWorld", Internals(self.lab).record).loop.max_wait_s, MAX_RUN_SECONDS)
 
     def _check_arrivals(self, arrivals: list[Arrival]) -> None:
         require(len(arrivals) <= REQUESTS_MAX, f"a plan has at most {REQUESTS_MAX:,} requests")

@@ -6,8 +6,9 @@ import math
 from itertools import pairwise
 
 from redislab.caching.application import Application
-from redislab.labs.core.lab import Lab
 from redislab.labs.core.limits import MAX_RUN_SECONDS
+from redislab.labs.internals import Internals
+from redislab.labs.lab import Lab
 
 _SIMULATED_SECONDS_MAX = 75.0
 _REAL_SECONDS_MAX = 3.0
@@ -17,9 +18,10 @@ _AWAKE_SECONDS = 10.0  # for background work, such as a delayed delete
 def expiry_times(lab: Lab) -> list[float]:
     """Return the lab times at which the keys of the lab's masters expire, in order."""
     times: list[float] = []
+    observer = Internals(lab).observer
     for name in lab.nodes:
-        if (lab._fetch_info(name) or {}).get("role") == "master":
-            client = lab._observer(name)
+        if (observer.info(name) or {}).get("role") == "master":
+            client = observer.client(name)
             pipeline = client.pipeline(transaction=False)
             for key in client.execute_command("KEYS", "*", NEVER_DECODE=True):  # type: ignore[no-untyped-call]
                 pipeline.pttl(key)

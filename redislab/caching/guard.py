@@ -27,7 +27,8 @@ from redislab.caching.seeded_random import SeededRandom
 from redislab.caching.watchdog import EndlessLoopError, Watchdog
 from redislab.caching.wording import ABORTED, NEVER_FINISHES, RAISED, problem_text
 from redislab.i18n import tr, tr_label, tr_noop
-from redislab.labs.core.lab import Lab
+from redislab.labs.internals import Internals
+from redislab.labs.lab import Lab
 from redislab.worlds.clock import use_clock, use_sleep
 
 if TYPE_CHECKING:
@@ -204,7 +205,7 @@ class Guard:
         In a simulation, this only provides the lab's clock, whichever call lets the time pass.
         """
         if self._lab.world == "sim":
-            world = cast("SimWorld", self._lab._world_record)
+            world = cast("SimWorld", Internals(self._lab).record)
             with world.loop.around_each_run(partial(self._on_lab_clock, world)):
                 await asyncio.Future()
         loop = asyncio.get_running_loop()

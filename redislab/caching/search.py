@@ -58,7 +58,7 @@ from redislab.caching.schedules import (
 from redislab.caching.wording import NOT_SAVED, WRONG_VALUE
 from redislab.caching.workload import Arrival, Kind, Workload
 from redislab.i18n import join_sentences, tr, trn
-from redislab.labs.core.lab import Lab
+from redislab.labs.lab import Lab
 from redislab.labs.scenarios.validation import require, require_duration, require_int
 from redislab.labs.single import SingleLab
 from redislab.worlds import progress

@@ -14,7 +14,7 @@ from redislab.caching.database import Database
 from redislab.caching.interleaving import Call, calls_of, command_text
 from redislab.caching.requests import Request, Step
 from redislab.caching.workload import Arrival, Workload
-from redislab.labs.core.lab import Lab
+from redislab.labs.lab import Lab
 from redislab.labs.scenarios.validation import require
 
 KEY = "price"

@@ -14,8 +14,8 @@ from typing import Any
 
 import redis
 
-from redislab.labs.core.lab import Lab
 from redislab.labs.core.writer import NumberedWriter
+from redislab.labs.lab import Lab
 from redislab.worlds.tasks import cancel_task
 
 

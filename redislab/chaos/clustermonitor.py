@@ -20,7 +20,6 @@ The rules are restated here so that the checks do not trust the code under test.
 from __future__ import annotations
 
 import re
-from typing import Any
 
 from redislab.chaos.checks import Failure
 from redislab.chaos.keytracking import Removal
@@ -28,6 +27,7 @@ from redislab.chaos.monitor import Monitor
 from redislab.cluster.model import Cluster, Member
 from redislab.cluster.node import ClusterNode
 from redislab.cluster.slots import key_slot, lowest
+from redislab.labs.cluster.lab import ClusterLab
 from redislab.worlds.base import LogLine
 
 _ELECTION_DELAYED_LOG = re.compile(r"Start of election delayed for (\d+) milliseconds")
@@ -52,7 +52,7 @@ class ClusterMonitor(Monitor):
         moved: The slots whose migration has ever been started, as a bit set.
     """
 
-    def __init__(self, lab: Any, failures: list[Failure]) -> None:
+    def __init__(self, lab: ClusterLab, failures: list[Failure]) -> None:
         self.moved = 0
         # Per node: its process, its marks of unclaimed slots, and each master's slots and epoch.
         self._views: dict[str, tuple[ClusterNode, int, dict[Member, tuple[int, int]]]] = {}
@@ -161,7 +161,7 @@ class ClusterMonitor(Monitor):
 
     def _is_stranded(self, name: str, key: bytes) -> bool:
         """Whether a key's slot belongs to another shard, in this node's view."""
-        cluster = self.lab.backend.running(name).cluster
+        cluster = self._world.running(name).cluster
         return cluster.owners[key_slot(key)] is not cluster.my_master
 
     # -- claims ----------------------------------------------------------------------------------
@@ -190,7 +190,7 @@ class ClusterMonitor(Monitor):
 
     def _on_log_line(self, name: str, line: LogLine) -> None:
         super()._on_log_line(name, line)
-        node, text = self.lab.backend.running(name), line.text
+        node, text = self._world.running(name), line.text
         if node is None:
             return
         if found := _ELECTION_DELAYED_LOG.search(text):

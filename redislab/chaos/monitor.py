@@ -16,16 +16,18 @@ from __future__ import annotations
 
 import re
 from functools import partial
-from typing import Any
+from typing import Any, cast
 
 from redislab.chaos.checks import Failure
 from redislab.chaos.keytracking import KeyLossChecker, NodeKeys, Removal
 from redislab.chaos.losses import Evidence
 from redislab.chaos.schedule import REPL_TIMEOUT_S
 from redislab.engine.keyspace import Keyspace
+from redislab.labs.lab import Lab
 from redislab.server.node import Node
 from redislab.server.persistence.appendfile import State
 from redislab.worlds.base import LogLine
+from redislab.worlds.sim.world import SimWorld
 
 # Log lines at which a server's role or history changes, which cannot wait for the next check.
 _ROLE_CHANGE_LOG = re.compile(
@@ -54,8 +56,9 @@ class Monitor:
         evidence: Explains lost writes from that record.
     """
 
-    def __init__(self, lab: Any, failures: list[Failure]) -> None:
+    def __init__(self, lab: Lab, failures: list[Failure]) -> None:
         self.lab = lab
+        self._world = cast("SimWorld", lab.backend)
         self.failures = failures
         self.key_checker = KeyLossChecker(failures)
         self.evidence = Evidence(self.key_checker, self._was_moved, self._is_stranded)
@@ -63,7 +66,7 @@ class Monitor:
         self._names = {each.port: each.name for each in lab.nodes.values()}
         self._behind: dict[str, tuple[float, str, int]] = {}  # since when, ID and target offset
         self._reported: set[tuple[str, str]] = set()
-        lab.backend.log_watchers.append(self._on_log_line)
+        self._world.log_watchers.append(self._on_log_line)
         self.check_nodes()
 
     def check_nodes(self) -> None:
@@ -80,7 +83,7 @@ class Monitor:
         return {
             name: node
             for name in self.lab.nodes
-            if isinstance(node := self.lab.backend.running(name), Node)
+            if isinstance(node := self._world.running(name), Node)
             and node.config.appendonly
             and not node.persistence.loading.running
         }
@@ -195,7 +198,7 @@ class Monitor:
 
     def _check_resume(self, name: str, replication_id: str) -> None:
         """Check a partial resynchronization with a master that has another replication ID."""
-        node = self.lab.backend.running(name)
+        node = self._world.running(name)
         if node is None:
             return
         own, new = node.replication.history, self.key_checker.histories.get(replication_id)

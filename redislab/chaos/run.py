@@ -13,16 +13,20 @@ from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import Awaitable, Callable
 from dataclasses import asdict, dataclass
-from typing import Any
+from typing import Any, cast
 
 from redislab.chaos.checks import Failure
 from redislab.chaos.clients import Reader
 from redislab.chaos.monitor import Monitor
 from redislab.chaos.probe import Probe
 from redislab.chaos.schedule import REPL_TIMEOUT_S, Action, ClusterSetup, Schedule, Setup
+from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.core.lost_writes import LostWrite, MasterTerm
 from redislab.labs.core.writer import Write
+from redislab.labs.sentinel.lab import SentinelLab
+from redislab.labs.stack.lab import StackLab
 from redislab.worlds.base import WorldError
+from redislab.worlds.sim.world import SimWorld
 
 # The interval between checks, in virtual and in real seconds.
 STEP_SECONDS = {"sim": 0.1}
@@ -128,7 +132,7 @@ class Run(ABC):
         writers, readers: The clients.
     """
 
-    lab: Any
+    lab: SentinelLab | ClusterLab | StackLab
     _step_seconds_real = STEP_SECONDS_REAL
     _journal_bytes_max: int | None = None
 
@@ -333,7 +337,7 @@ class Run(ABC):
 
     def _node(self, name: str) -> Any:
         """Return the node object in `sim`, or None while it is not running."""
-        return self.lab.backend.running(name)
+        return cast("SimWorld", self.lab.backend).running(name)
 
     def _fail(self, message: str) -> None:
         """Record a failure at the lab's current time."""

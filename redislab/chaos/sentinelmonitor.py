@@ -10,14 +10,17 @@ log lines of all nodes in exact chronological order, which only a simulation pro
 
 from __future__ import annotations
 
-from typing import Any
+from typing import cast
 
 from redislab.chaos.checks import Failure, SentinelChecks
 from redislab.chaos.observations import observe_sentinel
 from redislab.chaos.schedule import Setup
+from redislab.labs.sentinel.lab import SentinelLab
 from redislab.labs.sentinel.snapshot import parse_sentinel_event
+from redislab.labs.stack.lab import StackLab
 from redislab.sentinel.model import SentinelState
 from redislab.worlds.base import LogLine
+from redislab.worlds.sim.world import SimWorld
 
 
 class SentinelMonitor:
@@ -31,7 +34,11 @@ class SentinelMonitor:
     """
 
     def __init__(
-        self, lab: Any, setup: Setup, checks: dict[str, SentinelChecks], failures: list[Failure]
+        self,
+        lab: SentinelLab | StackLab,
+        setup: Setup,
+        checks: dict[str, SentinelChecks],
+        failures: list[Failure],
     ) -> None:
         self._lab = lab
         self._setup = setup
@@ -44,7 +51,8 @@ class SentinelMonitor:
         # switch.
         self._seen_down: dict[str, set[str]] = {}
         self._selected: set[str] = set()
-        lab.backend.log_watchers.append(self._on_log_line)
+        self._world = cast("SimWorld", lab.backend)
+        self._world.log_watchers.append(self._on_log_line)
 
     def on_exit(self, name: str) -> None:
         """Record that a node has exited and will restart with only its files."""
@@ -53,7 +61,7 @@ class SentinelMonitor:
 
     def check_nodes(self) -> None:
         """Check the current state of the Sentinels."""
-        nodes = {name: self._lab.backend.running(name) for name in self._sentinel_names}
+        nodes = {name: self._world.running(name) for name in self._sentinel_names}
         states = {name: node.state for name, node in nodes.items() if node is not None}
         for service, checks in self._checks.items():
             seen = [
@@ -68,7 +76,7 @@ class SentinelMonitor:
             if "MASTER MODE enabled" in line.text and not is_selected:
                 self._fail(f"{name} is promoted, though no leader has selected it")
             return
-        event, node = parse_sentinel_event(name, line), self._lab.backend.running(name)
+        event, node = parse_sentinel_event(name, line), self._world.running(name)
         if event is None or node is None:
             return
         if event.kind == "+vote-for-leader":

@@ -164,6 +164,6 @@ class StackRun(Run):
         if self._monitor is not None:
             return self._monitor.evidence.explain(request.key, request.ended)
         write = Write(request.key, 0, request.sent, request.ended, acknowledged=True, node="")
-        targets = self.lab._targets(request.shard, request.sent, request.ended)
+        targets = self.lab.targets(request.shard, request.sent, request.ended)
         # No restarts: with the run's AOF, a write that a killed process loses is a violation.
         return explain_proxied_loss(write, targets, terms, ())

@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any, cast
 import redis
 
 from redislab.labs.cluster.lab import ClusterLab
-from redislab.labs.core.network import NetworkLab
-from redislab.labs.scenarios.recorded import RecordedLab
+from redislab.labs.internals import Internals
+from redislab.labs.lab import Lab
 
 if TYPE_CHECKING:
     from redislab.worlds.real.world import RealWorld
@@ -61,7 +61,7 @@ class _ServerState:
 class Baseline:
     """The state of a new lab in real time, to which `restore` returns it."""
 
-    def __init__(self, lab: NetworkLab) -> None:
+    def __init__(self, lab: Lab) -> None:
         self._lab, self._roles = lab, lab.roles
         self._world = cast("RealWorld", lab.backend)
         self._nodes = list(lab.nodes)
@@ -111,7 +111,7 @@ class Baseline:
     def _is_as_started(self) -> bool:
         """Return whether the lab has its first nodes, all running, and nothing else going on."""
         lab = self._lab
-        actions = lab.actions[self._actions_seen :] if isinstance(lab, RecordedLab) else ()
+        actions = lab.actions[self._actions_seen :] if Internals(lab).is_recorded else ()
         self._actions_seen += len(actions)
         return (
             not (lab.closed or self._world.has_background_work or lab.faults.active)

@@ -19,7 +19,7 @@ from redislab.deployment.topologies import TOPOLOGIES, with_defaults
 from redislab.labs.core.arguments import WorldName
 from redislab.labs.core.faults.faults import Fault as Fault  # noqa: PLC0414 - the package exports it
 from redislab.labs.core.faults.faults import Faults as Faults  # noqa: PLC0414
-from redislab.labs.core.network import NetworkLab
+from redislab.labs.lab import Lab
 from redislab.worlds.base import Address, NodeHandle
 from redislab.worlds.real.endpoint import Endpoint
 from redislab.worlds.real.ports import LOCALHOST, reusing_ports
@@ -103,7 +103,7 @@ class Deployment:
     """
 
     topology: str
-    lab: NetworkLab
+    lab: Lab
     faults: Faults
 
     def __init__(
@@ -223,7 +223,7 @@ class Deployment:
         return self._baseline.restore()
 
     def _start(self, topology: str, settings: Mapping[str, Any]) -> None:
-        create: Callable[..., NetworkLab] = TOPOLOGIES[topology].lab_class
+        create: Callable[..., Lab] = TOPOLOGIES[topology].lab_class
         with self._replacing, reusing_ports(self._ports.setdefault(topology, {})):
             if self._is_closed:
                 raise RuntimeError("the deployment is closed")

@@ -10,7 +10,7 @@ from redislab.labs.core.faults.table import FAULT_TYPES, LOST_REPLY_EVENT
 from redislab.server.later_commands import IN_VALKEY
 
 if TYPE_CHECKING:
-    from redislab.labs.core.network import NetworkLab
+    from redislab.labs.lab import Lab
 
 # A dead node refuses connections, which nobody can count.
 _KILLS = frozenset({"kill", "faults.crash", "faults.failover"})
@@ -19,7 +19,7 @@ _KILLS = frozenset({"kill", "faults.crash", "faults.failover"})
 class Evidence:
     """Watches a lab from now on."""
 
-    def __init__(self, lab: NetworkLab) -> None:
+    def __init__(self, lab: Lab) -> None:
         self._lab = lab
         self._traffic, self._faults = lab.faults.traffic, len(lab.faults.history)
         self._events = len(lab.journal.events)

@@ -9,7 +9,7 @@ from typing import Any
 
 from redislab.labs.caches import CacheLab
 from redislab.labs.cluster.lab import ClusterLab
-from redislab.labs.core.network import NetworkLab
+from redislab.labs.lab import Lab
 from redislab.labs.proxy.ring_lab import RingLab
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.sentinel.lab import SentinelLab
@@ -30,7 +30,7 @@ class Topology:
         defaults: The lab's arguments: few nodes, and timeouts that are short enough for real time.
     """
 
-    lab_class: type[NetworkLab]
+    lab_class: type[Lab]
     defaults: Mapping[str, Any]
 
     def takes(self, argument: str) -> bool:

@@ -23,7 +23,7 @@ from redislab.i18n import (
     tr,
 )
 from redislab.labs.cluster.lab import ClusterLab
-from redislab.labs.core.lost_writes import LostWrite, explain_loss
+from redislab.labs.core.lost_writes import LostWrite, explain_loss, restarts_of
 from redislab.labs.core.writer import Write, find_missing_writes
 from redislab.worlds.base import OBSERVER, Event
 
@@ -155,7 +155,7 @@ class ExternalWriter:
             raise TypeError("the client does not report which node accepted a write: use missing()")
         missing = self.missing()
         history = self._lab.master_history()
-        restarts = self._lab._restarts()
+        restarts = restarts_of(self._lab)
         return [explain_loss(write, history, restarts) for write in missing]
 
     def _read_output(self) -> None:

@@ -14,8 +14,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
-from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.writer import Write
+from redislab.labs.lab import NodeRef
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.replication.writer import FixedWriter, count_failures
 from redislab.worlds.base import OBSERVER

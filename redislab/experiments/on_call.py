@@ -24,8 +24,8 @@ from redislab.caching.report import Report
 from redislab.caching.wording import padded
 from redislab.caching.workload import Workload
 from redislab.i18n import tr, tr_noop, trc
-from redislab.labs.core.lab import Lab
 from redislab.labs.core.refusals import translated_refusal
+from redislab.labs.lab import Lab
 from redislab.labs.scenarios.validation import require, require_number
 
 RATE = 50

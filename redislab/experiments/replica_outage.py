@@ -12,7 +12,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, Literal, Protocol
 
-from redislab.labs.core.lab import NodeRef
+from redislab.labs.lab import NodeRef
 from redislab.labs.replication.lab import ReplicationLab, ReplicationSnapshot
 from redislab.worlds.base import NodeHandle
 

@@ -19,7 +19,7 @@ from math import exp
 from random import Random
 from typing import Any
 
-from redislab.labs.core.lab import NodeRef
+from redislab.labs.lab import NodeRef
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.worlds.base import check_rate
 

@@ -16,7 +16,7 @@ from redislab.incidents.monitor import shop_totals
 
 if TYPE_CHECKING:
     from redislab.incidents.game import Game
-    from redislab.labs.scenarios.cli_sessions import CliEntry
+    from redislab.labs.prompt.sessions import CliEntry
 
 _QUOTED_LINES_MAX = 3
 _COLUMNS = 96

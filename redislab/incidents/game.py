@@ -25,11 +25,11 @@ from redislab.incidents.incident import Clue, Incident, translate
 from redislab.incidents.monitor import Monitor, Sample, shop_totals
 from redislab.incidents.safeguards import inspect_servers
 from redislab.incidents.shop import Shop
-from redislab.labs.core.cli_line import error_line
-from redislab.labs.core.lab import Lab
 from redislab.labs.core.limits import check_duration
 from redislab.labs.core.refusals import translated_refusal
-from redislab.labs.scenarios.cli_sessions import CliEntry, CliSessions
+from redislab.labs.lab import Lab
+from redislab.labs.prompt.line import error_line
+from redislab.labs.prompt.sessions import CliEntry, CliSessions
 
 if TYPE_CHECKING:
     from redislab.labs.core.arguments import WorldName

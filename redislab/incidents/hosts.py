@@ -14,7 +14,7 @@ from redislab.worlds.base import NodeHandle, WorldError
 
 if TYPE_CHECKING:
     from redislab.incidents.services import Service
-    from redislab.labs.core.lab import Lab
+    from redislab.labs.lab import Lab
 
 DNS_NAME = "redis.internal"
 DISK_BYTES = 1_000_000_000

@@ -16,7 +16,7 @@ from redislab.i18n import tr, tr_label
 if TYPE_CHECKING:
     from redislab.incidents.game import Game
     from redislab.labs.core.arguments import WorldName
-    from redislab.labs.core.lab import Lab
+    from redislab.labs.lab import Lab
 
 MethodT = TypeVar("MethodT", bound=Callable[..., None])
 ItemT = TypeVar("ItemT")

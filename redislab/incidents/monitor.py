@@ -14,7 +14,7 @@ from redislab.incidents.routes import client_options
 from redislab.worlds.base import OBSERVER
 
 if TYPE_CHECKING:
-    from redislab.labs.core.lab import Lab
+    from redislab.labs.lab import Lab
 
 _TIMEOUTS = {"socket_timeout": 0.5, "socket_connect_timeout": 0.5}
 

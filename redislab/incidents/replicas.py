@@ -15,7 +15,7 @@ from redislab.worlds.programs import real_server
 
 if TYPE_CHECKING:
     from redislab.incidents.game import Game
-    from redislab.labs.core.lab import Lab
+    from redislab.labs.lab import Lab
 
 _SYNC_SECONDS_MAX = 30
 _SYMPTOM_BY_ROLE = {

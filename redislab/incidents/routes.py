@@ -15,7 +15,7 @@ from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.sentinel.lab import SentinelLab
 
 if TYPE_CHECKING:
-    from redislab.labs.core.lab import Lab
+    from redislab.labs.lab import Lab
 
 TIMEOUT_SECONDS = 1.0
 

@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from redislab.labs.core.lab import Lab
+    from redislab.labs.lab import Lab
 
 LOG_LINES_MAX = 200
 _REPEAT_SECONDS = 5.0

@@ -15,7 +15,7 @@ from redislab.incidents.routes import Route, open_route, uses_dns
 from redislab.incidents.services import Service
 
 if TYPE_CHECKING:
-    from redislab.labs.core.lab import Lab
+    from redislab.labs.lab import Lab
 
 WORKERS = 4
 REQUESTS_PER_SECOND = 10

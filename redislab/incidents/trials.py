@@ -12,7 +12,7 @@ from redislab.i18n import ENGLISH, use_language
 from redislab.incidents.check import RECOVERY_SECONDS, RESOLVED
 from redislab.incidents.game import OPS, Game
 from redislab.incidents.incident import Incident
-from redislab.labs.scenarios.cli_sessions import CliEntry
+from redislab.labs.prompt.sessions import CliEntry
 
 if TYPE_CHECKING:
     from redislab.labs.core.arguments import WorldName

@@ -11,8 +11,8 @@ from dataclasses import asdict, dataclass
 from typing import Any, Unpack
 
 from redislab.labs.core.arguments import WorldName, WorldOptions, config_directives, relay_mode
-from redislab.labs.core.network import NetworkLab
 from redislab.labs.core.snapshot import NodeSnapshot
+from redislab.labs.lab import Lab
 from redislab.labs.scenarios.kinds import NODES_MAX
 from redislab.labs.scenarios.validation import require_int
 from redislab.worlds.base import NodeHandle, NodeSpec
@@ -35,7 +35,7 @@ class CachesSnapshot:
         return asdict(self)
 
 
-class CacheLab(NetworkLab):
+class CacheLab(Lab):
     """Several independent Redis servers, in any world.
 
     The servers are named `cache-1`, `cache-2`, and so on. `redislab.ring` maps keys to them.
@@ -91,4 +91,6 @@ class CacheLab(NetworkLab):
 
     def snapshot(self) -> CachesSnapshot:
         """Return the current state of the servers. `up` is false for an unresponsive one."""
-        return CachesSnapshot(self.now, tuple(self._snapshot_of(each) for each in self.caches))
+        return CachesSnapshot(
+            self.now, tuple(self._observer.snapshot(each) for each in self.caches)
+        )

@@ -8,18 +8,18 @@ from typing import TYPE_CHECKING, Any, Unpack, cast
 import redis
 
 from redislab.labs.core.arguments import WorldName, WorldOptions, config_directives, relay_mode
-from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.snapshot import Snapshot
+from redislab.labs.direct import DirectLab
+from redislab.labs.lab import NodeRef
 from redislab.labs.replication.writer import MasterWriter
 from redislab.labs.scenarios.kinds import SINGLE
-from redislab.labs.writer_lab import StandaloneLab
 from redislab.worlds.base import CLIENT, NodeHandle, NodeSpec
 
 if TYPE_CHECKING:
     from redislab.views.topologies.server import ServerView
 
 
-class SingleLab(StandaloneLab[MasterWriter]):
+class SingleLab(DirectLab[MasterWriter]):
     """One Redis server, in any world.
 
     The server starts when the lab is created, and stops when the lab is closed.
@@ -101,7 +101,7 @@ class SingleLab(StandaloneLab[MasterWriter]):
             at: The host that the client runs on. Faults between this host and the node affect it.
             options: Arguments for `redis.Redis`, such as `decode_responses=True`.
         """
-        return self._record_traffic(super().client(node, at=at, **options), self.node, at)
+        return self._recorder.traffic(super().client(node, at=at, **options), self.node.name, at)
 
     def view(self, name: str = "") -> ServerView:
         """Return a view of the server: live in a notebook, a recording on a page."""
@@ -109,7 +109,7 @@ class SingleLab(StandaloneLab[MasterWriter]):
 
     def snapshot(self) -> Snapshot:
         """Return the current state of the server. `up` is false if it does not respond."""
-        node = self._snapshot_of(self.node)
+        node = self._observer.snapshot(self.node)
         return Snapshot(self.now, node)
 
     def _new_writer(self, name: str, **options: Any) -> MasterWriter:

@@ -129,8 +129,8 @@ class Host:
         self._slept = 0.0
         self._loop: SimLoop | None = None  # of the first client
         self._offset = 0.0
-        lab: Any = getattr(sleep, "__self__", None)
-        self._now = now or ((lambda: lab.now) if hasattr(lab, "now") else self._elapsed)
+        clock: Any = getattr(sleep, "__self__", None)  # such as the lab of `lab.run_for`
+        self._now = now or ((lambda: clock.now) if hasattr(clock, "now") else self._elapsed)
         self._deadline = self._now() + SECONDS_MAX
         self._requests = 0
         self._functions: list[Callable[..., Any]] = []

@@ -126,7 +126,7 @@ class Interpreter:
     def run_line_magic(self, name: str, line: str) -> Unavailable:
         """Run `%redis`, which can change a lab, and skip any other magic."""
         if name == "redis":
-            from redislab.labs.core.cli_input import find_lab, run_command
+            from redislab.labs.prompt.magic import find_lab, run_command
 
             run_command(find_lab(self.names), self._expanded(line))
         return Unavailable(tr("the result of %{magic}", magic=name))
@@ -135,7 +135,7 @@ class Interpreter:
         """Run `%%redis` and `%%writefile`, whose effects an answer can use, and skip the others."""
         line = self._expanded(line)
         if name == "redis":
-            from redislab.labs.core.cli_input import find_lab, run_session
+            from redislab.labs.prompt.magic import find_lab, run_session
 
             list(run_session(find_lab(self.names), line.strip(), body))
         elif name in {"writefile", "file"}:

@@ -10,7 +10,7 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 from redislab.i18n import join_sentences, tr
-from redislab.labs.core.lab import Lab
+from redislab.labs.lab import Lab
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.sheets.function_host import FAILURE_SECONDS, run_program
 from redislab.sheets.messages import describe_function_failure

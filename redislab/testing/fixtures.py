@@ -52,6 +52,7 @@ if TYPE_CHECKING:
     from redislab.caching.application import Application
     from redislab.deployment import Addresses, Deployment, Fault, Faults
     from redislab.labs.sentinel.lab import SentinelLab
+    from redislab.worlds.sim.world import SimWorld
 
 
 @pytest.fixture(scope="session")
@@ -155,11 +156,14 @@ globals().update({row.method: _fault_fixture(row) for row in COMMAND_FAULTS})
 def pytest_runtest_call(item: pytest.Item) -> Generator[None]:
     """Fail a test whose code needs the world "live", even if a fallback has caught the error."""
     __tracebackhide__ = True
-    lab: Any = getattr(item, "funcargs", {}).get("redis_lab")
-    if getattr(lab, "world", None) != "sim":
+    lab = getattr(item, "funcargs", {}).get("redis_lab")
+    if lab is None or getattr(lab, "world", None) != "sim":
         return (yield)
+    from redislab.labs.internals import Internals  # pytest imports this module in every run
+
+    world = cast("SimWorld", Internals(lab).record)
     test = getattr(inspect.unwrap(getattr(item, "function", print)), "__code__", None)
-    with lab._world_record.loop.refusals.raised_at_end(test):
+    with world.loop.refusals.raised_at_end(test):
         return (yield)
 
 

@@ -10,7 +10,7 @@ from typing import Any
 
 from redislab.caching.guard import Guard
 from redislab.i18n import tr
-from redislab.labs.core.lab import Lab
+from redislab.labs.lab import Lab
 
 # Coroutines of the cache, the database and asyncio that caching code calls.
 _AWAITED_CALL = {

@@ -17,7 +17,7 @@ from redislab.testing import NoEvidenceWarning, options
 if TYPE_CHECKING:
     from redislab.deployment import Addresses
     from redislab.deployment.evidence import Evidence
-    from redislab.labs.core.network import NetworkLab
+    from redislab.labs.lab import Lab
 
 _ADVICE_PROPERTY = "redislab_advice"
 _SHADOWED = (
@@ -40,7 +40,7 @@ class _Watch:
 _WATCH = pytest.StashKey[_Watch]()
 
 
-def watch(item: pytest.Item, lab: NetworkLab, addresses: Addresses | None) -> None:
+def watch(item: pytest.Item, lab: Lab, addresses: Addresses | None) -> None:
     """Begin to watch a test's lab, which has addresses if it's the run's deployment."""
     from redislab.deployment.evidence import Evidence
 

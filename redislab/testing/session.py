@@ -17,7 +17,7 @@ from redislab.testing import options, report
 
 if TYPE_CHECKING:
     from redislab.deployment import Deployment, Faults
-    from redislab.labs.core.network import NetworkLab
+    from redislab.labs.lab import Lab
 
 _DOWN_AFTER_MS = 1000  # of a test's own lab; released tests rely on its timing
 _TOO_LATE_MESSAGE = (
@@ -97,7 +97,7 @@ def prepare(item: pytest.Item) -> None:
 
 
 @contextmanager
-def lab_for(item: pytest.Item, seed: int) -> Generator[NetworkLab]:
+def lab_for(item: pytest.Item, seed: int) -> Generator[Lab]:
     """Return a context with a test's lab: the deployment's, or a new one that it closes."""
     from redislab.deployment.topologies import TOPOLOGIES, with_defaults
 
@@ -116,7 +116,7 @@ def lab_for(item: pytest.Item, seed: int) -> Generator[NetworkLab]:
         yield lab
 
 
-def faults_for(item: pytest.Item, lab: NetworkLab) -> Faults:
+def faults_for(item: pytest.Item, lab: Lab) -> Faults:
     """Return the faults for a test's lab."""
     faults = lab.faults
     if options.needs_sockets(item):

@@ -14,7 +14,7 @@ from redislab.worlds.any_thread import any_thread
 
 if TYPE_CHECKING:
     from redislab.caching.application import Application
-    from redislab.labs.core.lab import Lab
+    from redislab.labs.lab import Lab
     from redislab.views.caching.view import ApplicationView
     from redislab.views.core.display import View
 

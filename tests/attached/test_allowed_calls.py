@@ -16,9 +16,9 @@ from redislab.attached.delegation import Delegated
 from redislab.attached.labs import DrillsOffError
 from redislab.attached.watcher import SENTINEL_PERMISSIONS
 from redislab.attached.world import refuse
-from redislab.labs.core.cli_input import find_lab, run_command
 from redislab.labs.core.faults.table import FAULT_TYPES
-from redislab.labs.core.lab import Lab
+from redislab.labs.lab import Lab
+from redislab.labs.prompt.magic import find_lab, run_command
 from redislab.worlds.base import WorldError
 from tests.attached.servers import PASSWORD, SENTINEL_PASSWORD, read_keys, write_some
 from tests.waiting import until

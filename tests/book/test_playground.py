@@ -53,12 +53,12 @@ def names(view, prefix):
 
 
 def directive(view, key):
-    clients = (view.watch.lab._observer(name) for name in names(view, "redis"))
+    clients = (view.watch.lab._observer.client(name) for name in names(view, "redis"))
     return {each.config_get(key)[key] for each in clients}
 
 
 def sentinel_field(view, field):
-    clients = (view.watch.lab._observer(name) for name in names(view, "sentinel"))
+    clients = (view.watch.lab._observer.client(name) for name in names(view, "sentinel"))
     return {int(master[field]) for each in clients for master in each.sentinel_masters().values()}
 
 
@@ -70,7 +70,7 @@ def proxy_line(view, key):
 
 
 def roles(view):
-    return [view.watch.lab._observer(name).info()["role"] for name in names(view, "redis")]
+    return [view.watch.lab._observer.client(name).info()["role"] for name in names(view, "redis")]
 
 
 def has_effect(view, setting, value):

@@ -32,7 +32,7 @@ def python(*args):
 
 def test_old_path_is_an_attribute_of_its_package_before_any_import():
     code = "import redislab.labs; print(redislab.labs.base.Lab.__module__)"
-    assert python("-c", code) == "redislab.labs.core.lab"
+    assert python("-c", code) == "redislab.labs.lab"
 
 
 def test_old_path_below_a_moved_package_loads_the_module_once():
@@ -161,7 +161,7 @@ class InheritsOld(OldSubclass):
     ("cls", "depth"), [(OldSubclass, 1), (OldMixin, 1), (OldTwice, 2), (InheritsOld, 1)]
 )
 def test_override_of_an_old_method_runs_under_both_names(cls, depth):
-    current = compat.table().names["redislab.labs.scenarios.recorded"]["RecordedLab.glance"]
+    current = compat.table().names["redislab.labs.direct"]["DirectLab.glance"]
     expected = "base"
     for _ in range(depth):
         expected = ["old", expected]
@@ -185,7 +185,7 @@ def test_patching_an_old_method_of_a_class_serves_its_callers_and_is_undone():
 
 
 def test_patching_an_old_global_by_its_old_path_patches_the_current_one():
-    module = redislab.labs.core.lab
+    module = redislab.labs.lab
     before = module.POLL_SECONDS
     with mock.patch("redislab.labs.base.LOOK_SECONDS", 99):
         assert vars(module)["POLL_SECONDS"] == 99
@@ -199,7 +199,7 @@ def test_listeners_are_notified_of_every_kind_of_old_name(monkeypatch):
         monkeypatch.setattr(compat.aliases, "listeners", [lambda old, _: used.append(old)])
         exec("from redislab.labs.base import Named; lab.place", {"lab": lab})
         lab.power_off(lab.node, kept=0)
-    assert {"redislab.labs.base", "redislab.labs.core.lab.Named", "Lab.place"} <= set(used)
+    assert {"redislab.labs.base", "redislab.labs.lab.Named", "Lab.place"} <= set(used)
     assert used[-1].endswith("power_off(kept=)")
 
 

@@ -27,7 +27,7 @@ import redislab
 from redislab.attached.backends import Backend
 from redislab.attached.base import AttachedLab
 from redislab.caching import Application, ApplicationError, Arrival, watchdog
-from redislab.labs.core.lab import Lab
+from redislab.labs.lab import Lab
 from redislab.worlds import clock
 from redislab.worlds.base import NodeSpec
 from redislab.worlds.sim import blocking

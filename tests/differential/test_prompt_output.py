@@ -10,7 +10,7 @@ import pytest
 
 from redislab import SingleLab
 from redislab.labs import CliSessions
-from redislab.labs.core.cli_help import command_specs
+from redislab.labs.prompt.help import command_specs
 from redislab.server.command_specs import COMMANDS
 from tests.differential.test_cli_help import help_of, read_terminal, redis_cli_path
 from tests.servers import Address

@@ -5,7 +5,7 @@ import shutil
 import pytest
 import redis
 
-from redislab.labs.core.lab import Lab
+from redislab.labs.lab import Lab
 from redislab.worlds.base import NodeSpec
 from tests.waiting import TIMEOUT_SCALE
 from tests.worlds.toy_server import ToyServer
@@ -51,7 +51,7 @@ class Pair(Lab):
             self._start(spec)
 
     def snapshot(self):
-        return [self._snapshot_of(handle) for handle in self.nodes.values()]
+        return [self._observer.snapshot(handle) for handle in self.nodes.values()]
 
     def short_timeout_client(self, node, **options):
         """Return a client with short timeouts, for requests that should get no reply."""

@@ -55,9 +55,9 @@ def test_outage_impact_covers_the_failover_only(failed_over):
 
 def test_proxy_targets_before_during_and_after_a_failover(failed_over):
     lab, _, killed_at = failed_over
-    assert lab._targets("shard-1", 0.0, killed_at) == ["redis-1"]
-    assert lab._targets("shard-1", killed_at, lab.now) == ["redis-1", "redis-2"]
-    assert lab._targets("shard-1", lab.now, lab.now) == ["redis-2"]
+    assert lab.targets("shard-1", 0.0, killed_at) == ["redis-1"]
+    assert lab.targets("shard-1", killed_at, lab.now) == ["redis-1", "redis-2"]
+    assert lab.targets("shard-1", lab.now, lab.now) == ["redis-2"]
 
 
 def test_snapshot_finds_proxies_and_shards_by_name(failed_over):

@@ -3,9 +3,9 @@
 import pytest
 import redis
 
+from redislab.labs.core.events import LogParser
 from redislab.labs.core.lost_writes import MasterTerm
 from redislab.labs.core.writer import Write, mget_in_batches
-from redislab.labs.failover import LogParser
 from redislab.labs.replication.writer import classify_error, count_failures
 from redislab.labs.sentinel.writer import master_history_from_logs
 from redislab.worlds.base import LogLine

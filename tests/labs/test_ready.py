@@ -8,6 +8,7 @@ import redis
 from redislab import ClusterLab, ReplicationLab, RingLab, SentinelLab, StackLab, labs
 from redislab.deployment import Faults
 from redislab.deployment.topologies import TOPOLOGIES, with_defaults
+from redislab.labs.core.readiness import wait_for_start
 from redislab.worlds.real.ports import free_port
 from tests.tiers import sweep
 
@@ -134,4 +135,4 @@ def test_new_lab_only_warns_if_its_sentinel_cannot_reach_a_replica():
     with SentinelLab("live", replicas=1, sentinels=1, quorum=1, config=config, ready=False) as lab:
         lab.wait_until(lambda now: now.settled, 60, every=0.25)
         with pytest.warns(UserWarning, match="can't reach each other"):
-            lab._wait_for_start(0.2)
+            wait_for_start(lab, 0.2)

@@ -12,7 +12,7 @@ import redis
 
 from redislab.engine.keyspace import Engine
 from redislab.engine.rdbsave import rdb_chunks
-from redislab.labs.core.lab import Lab
+from redislab.labs.lab import Lab
 from redislab.server import Environment
 from redislab.server.configuration.config import Config
 from redislab.wire.requests import RequestParser

@@ -29,7 +29,7 @@ CHANGES = {
         "@ refuses writes .*? is #, and it has #": lambda f, name, needed, good: (
             f.had_good_replicas(name, good)
             and good < needed
-            and f.lab._observer(name).config_get("min-*-to-write")["min-replicas-to-write"]
+            and f.lab._observer.client(name).config_get("min-*-to-write")["min-replicas-to-write"]
             == str(needed)
         ),
     },

@@ -3,7 +3,7 @@
 import pytest
 
 from redislab import ReplicationLab
-from redislab.labs.scenarios.cli_sessions import CliSessions
+from redislab.labs.prompt.sessions import CliSessions
 from redislab.views import ManualFailoverView, ManualFailoverWatch
 from tests.tiers import sweep
 from tests.views.test_captions_under_faults import Reader, open_lab  # noqa: F401

@@ -36,7 +36,7 @@ PACKAGES = (
     "redislab.sheets",
 )
 
-INTERNAL_RESULTS = ("LabKind", "PoolConfig", "RecordedLab", "SimDisk", "World", "WorldFacade")
+INTERNAL_RESULTS = ("LabKind", "PoolConfig", "SimDisk", "View", "World", "WorldFacade")
 """Classes that public members return, but whose own members are internal."""
 
 TYPE_NAME = re.compile(r"(?<![\w.'\"])[A-Z]\w*")
@@ -211,7 +211,7 @@ def _related_classes(value: Any) -> Iterator[type]:
         annotations = [(each.owner.__module__, each.annotation) for each in members(value)]
         options = inspect.get_annotations(value.__init__).get("options", "")
         annotations.append((value.__module__, annotation_text(options)))
-        # The writer class of `FailoverLab[SentinelWriter]`.
+        # The writer class of `DirectLab[SentinelWriter]`.
         for base in getattr(value, "__orig_bases__", ()):
             yield from (each for each in get_args(base) if inspect.isclass(each) and _is_ours(each))
         # `attach` returns one of several subclasses.

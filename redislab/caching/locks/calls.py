@@ -16,7 +16,7 @@ from redislab.caching.locks.strategy import LockStrategy
 from redislab.caching.watchdog import EndlessLoopError
 from redislab.caching.wording import RETURNED, RETURNED_COROUTINE, STILL_WAITING
 from redislab.i18n import tr
-from redislab.labs.core.lab import Lab
+from redislab.labs.lab import Lab
 
 TIME_LIMITS = {"acquire": 10.0, "release": 10.0, "renew": 1.5}
 """The seconds of lab time after which a call counts as hanging."""

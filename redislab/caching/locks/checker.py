@@ -15,7 +15,7 @@ from redislab.caching.locks.strategy import LockStrategy
 from redislab.caching.locks.workers import Workers
 from redislab.labs.caches import CacheLab
 from redislab.labs.core.arguments import WorldName
-from redislab.labs.core.lab import Lab
+from redislab.labs.lab import Lab
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.worlds.base import Event
 

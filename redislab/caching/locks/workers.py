@@ -18,7 +18,7 @@ from redislab.caching.locks.report import Hold, Outcome
 from redislab.caching.locks.resource import LATENCY_SECONDS, Resource, Row
 from redislab.caching.locks.strategy import LockStrategy
 from redislab.i18n import tr, trc
-from redislab.labs.core.lab import Lab
+from redislab.labs.lab import Lab
 from redislab.worlds.base import Event
 from redislab.worlds.tasks import cancel_task, cancel_tasks
 

@@ -20,7 +20,7 @@ from typing import Any
 
 from redislab.experiments.gossip.analysis import Detection, Traffic
 from redislab.labs.core.limits import MAX_CLUSTER_NODES, check_amount, check_duration
-from redislab.labs.core.network import NetworkLab
+from redislab.labs.lab import Lab
 from redislab.worlds.base import BUS_PORT_OFFSET, OBSERVER, NodeSpec
 from redislab.worlds.real.ports import LOCALHOST, free_port
 from redislab.worlds.real.processes import RedisWorld
@@ -181,7 +181,7 @@ class _Downstream(asyncio.Protocol):
             upstream.close()
 
 
-class BusLab(NetworkLab):
+class BusLab(Lab):
     """A Redis Cluster of real servers, all masters, for measuring the cluster bus.
 
     Args:

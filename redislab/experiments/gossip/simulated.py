@@ -11,7 +11,7 @@ from typing import Any
 
 from redislab.experiments.gossip.analysis import Traffic
 from redislab.labs.cluster.lab import ClusterLab
-from redislab.labs.core.lab import NodeRef
+from redislab.labs.lab import NodeRef
 from redislab.wire.bus import BusReader, MessageType
 from redislab.worlds.base import WorldError
 from redislab.worlds.sim.journal import Message

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import redis
 
 from redislab.labs.cluster.snapshot import ClusterSnapshot
-from redislab.labs.core.readiness import READY_SECONDS
+from redislab.labs.core.readiness import READY_SECONDS, wait_for_start
 from redislab.wire.bus import SLOTS
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ def create_cluster(lab: ClusterLab, masters: int) -> None:
     wait_until_settled(lab)
     # One more poll would change the history of every seed, and so every stored scenario.
     if lab.world != "sim":
-        lab._wait_for_start()
+        wait_for_start(lab)
 
 
 def slot_shares(masters: int) -> list[tuple[int, int]]:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cached_property, partial
-from typing import TYPE_CHECKING, Any, Unpack, cast
+from typing import TYPE_CHECKING, Any, ClassVar, Unpack, cast, overload
 
 import redis
 import redis.asyncio
@@ -13,10 +13,6 @@ from redislab.cluster.slots import key_slot
 from redislab.i18n import tr_noop
 from redislab.labs.cluster import formation, migration
 from redislab.labs.cluster import reshard as plans
-from redislab.labs.cluster.clients import (
-    CLIENT_TIMEOUT_SECONDS as CLIENT_TIMEOUT_SECONDS,  # noqa: PLC0414
-)
-from redislab.labs.cluster.clients import ClusterClients
 from redislab.labs.cluster.log_events import parse_cluster_event
 from redislab.labs.cluster.manager.main import run_manager
 from redislab.labs.cluster.migration import (
@@ -25,27 +21,47 @@ from redislab.labs.cluster.migration import (
 from redislab.labs.cluster.migration import MIGRATE_TIMEOUT_SECONDS
 from redislab.labs.cluster.resharding import Resharding
 from redislab.labs.cluster.roles import ClusterRoles
+from redislab.labs.cluster.slot_client import Address, SlotClient
 from redislab.labs.cluster.snapshot import ClusterSnapshot, Member, NodeView, parse_cluster_nodes
 from redislab.labs.cluster.writer import ClusterWriter, shard_master_history
 from redislab.labs.core.arguments import WorldName, WorldOptions, warn
-from redislab.labs.core.lab import NodeRef
+from redislab.labs.core.events import LogParser
 from redislab.labs.core.limits import MAX_CLUSTER_NODES, check_nodes
 from redislab.labs.core.network import RealNodes, is_real
+from redislab.labs.core.observer import Observer
 from redislab.labs.core.refusals import translated_refusal
-from redislab.labs.core.resp_client import Mode
 from redislab.labs.core.snapshot import NodeSnapshot
-from redislab.labs.failover import LogParser
+from redislab.labs.direct import DirectLab
+from redislab.labs.lab import NodeRef
+from redislab.labs.prompt.resp_client import Mode
 from redislab.labs.scenarios.kinds import CLUSTER
 from redislab.labs.scenarios.validation import require_number
-from redislab.worlds.base import OBSERVER, Event, LogLine, NodeHandle, NodeSpec
+from redislab.worlds.base import CLIENT, OBSERVER, Event, LogLine, NodeHandle, NodeSpec
+from redislab.worlds.cluster_client import async_cluster_client, cluster_client
 from redislab.worlds.nodes import Word
 
 if TYPE_CHECKING:
     from redislab.labs.core.lost_writes import MasterTerm
     from redislab.views.topologies.cluster import ClusterView
 
+CLIENT_TIMEOUT_SECONDS = 1.0
+_CLIENT_TIMEOUT_OPTIONS = dict.fromkeys(
+    ("socket_timeout", "socket_connect_timeout"), CLIENT_TIMEOUT_SECONDS
+)
 
-class ClusterLab(ClusterClients):
+
+class _RawObserver(Observer):
+    """An observer whose clients leave the replies to CLUSTER commands unparsed."""
+
+    def _connect(self, name: str, **options: Any) -> redis.Redis:
+        client = super()._connect(name, **options)
+        callbacks: Any = client.response_callbacks
+        for words in [key for key in callbacks if key.startswith("CLUSTER")]:
+            del callbacks[words]
+        return client
+
+
+class ClusterLab(DirectLab[ClusterWriter]):
     """A Redis Cluster in any world.
 
     The nodes are named `redis-1`, `redis-2`, and so on: first the masters, then their replicas.
@@ -92,6 +108,7 @@ class ClusterLab(ClusterClients):
 
     _kind = CLUSTER
     _roles_class = ClusterRoles
+    _observer_class: ClassVar[type[Observer]] = _RawObserver
     _ready_poll_seconds = formation.POLL_SECONDS
     resharding: Resharding | None = None
 
@@ -164,6 +181,102 @@ class ClusterLab(ClusterClients):
             for each in self.topology().members
             if each.myself is not None and each.myself.master == name
         ]
+
+    # -- clients ----------------------------------------------------------------------------------
+
+    @overload  # type: ignore[override]
+    def client(
+        self, node: None = None, *, first: NodeRef | None = None, at: str = CLIENT, **options: Any
+    ) -> redis.RedisCluster: ...
+    @overload
+    def client(self, node: NodeRef, *, at: str = CLIENT, **options: Any) -> redis.Redis: ...
+    def client(
+        self,
+        node: NodeRef | None = None,
+        *,
+        first: NodeRef | None = None,
+        at: str = CLIENT,
+        **options: Any,
+    ) -> redis.RedisCluster | redis.Redis:
+        """Return a blocking redis-py `RedisCluster` client.
+
+        Args:
+            node: Connect to this node only. The client then does not follow redirects.
+            first: The seed node to fetch the slot map from. None means the first running node.
+            at: The host that the client runs on.
+            options: Arguments for redis-py.
+        """
+        self._register_host(at)
+        options.setdefault("password", self._password)
+        if node is not None:
+            return self._world.client(self.find(node).name, at, **options)
+        start, options = self._seed_node(first), _CLIENT_TIMEOUT_OPTIONS | options
+        retry = options.pop("retry", None)
+        connection = self._world.connection_class(at, options)
+        client: redis.RedisCluster = cluster_client(
+            connection, start.host, start.port, options, retry
+        )
+        self._world.register_client(client)
+        return client
+
+    @overload  # type: ignore[override]
+    def async_client(
+        self, node: None = None, *, first: NodeRef | None = None, at: str = CLIENT, **options: Any
+    ) -> redis.asyncio.RedisCluster: ...
+    @overload
+    def async_client(
+        self, node: NodeRef, *, at: str = CLIENT, **options: Any
+    ) -> redis.asyncio.Redis: ...
+    def async_client(
+        self,
+        node: NodeRef | None = None,
+        *,
+        first: NodeRef | None = None,
+        at: str = CLIENT,
+        **options: Any,
+    ) -> redis.asyncio.RedisCluster | redis.asyncio.Redis:
+        """Return an asyncio redis-py `RedisCluster` client; the arguments are those of `client`.
+
+        Like the lab's other asyncio clients, it retries once unless you pass `retry`. In "sim", use
+        it only in coroutines that you pass to `run`.
+        """
+        self._register_host(at)
+        options.setdefault("password", self._password)
+        if node is not None:
+            return self._world.async_client(self.find(node).name, at, **options)
+        start, options = self._seed_node(first), _CLIENT_TIMEOUT_OPTIONS | options
+        connection = self._world.async_connection_class(at, options)
+        client: redis.asyncio.RedisCluster = async_cluster_client(
+            connection, start.host, start.port, options, self.seed
+        )
+        self._world.register_client(client)
+        return client
+
+    def slot_client(self, *, at: str = CLIENT, **options: Any) -> SlotClient:
+        """Return an asyncio client that exposes its slot map and counts redirects."""
+        options = {"password": self._password, **_CLIENT_TIMEOUT_OPTIONS, **options}
+        names = {(each.host, each.port): each.name for each in self.nodes.values()}
+
+        def connect(address: Address) -> redis.asyncio.Redis:
+            if address not in names:
+                names.update({(each.host, each.port): each.name for each in self.nodes.values()})
+            if address not in names:  # such as ":0", for a master whose address a node has lost
+                raise redis.ConnectionError(f"no node is at {address[0]}:{address[1]}")
+            return self._world.async_client(names[address], at, **options)
+
+        return SlotClient(connect, list(names))
+
+    async def read_all(self, keys: Sequence[str]) -> list[str | None]:
+        """Return the values of keys, read from the nodes that currently own them.
+
+        Raises:
+            redis.RedisError: A slot is not served.
+        """
+        client = self.slot_client(at=OBSERVER, decode_responses=True)
+        try:
+            return [(await client.execute(key, "GET", key))[0] for key in keys]
+        finally:
+            await client.aclose()
 
     # -- cluster administration ------------------------------------------------------------------
 
@@ -330,7 +443,7 @@ class ClusterLab(ClusterClients):
                     self.cluster_command(other, "FORGET", node_id)
             if name in peers:
                 self.cluster_command(name, "RESET")
-            self._retire(name)
+            self._changes.retire(name)
 
     def configure(
         self, config: Mapping[str, Any] | None = None, *, node_timeout_ms: int | None = None
@@ -351,11 +464,13 @@ class ClusterLab(ClusterClients):
         self._kind.check(given)
         timeout = {} if node_timeout_ms is None else {"cluster-node-timeout": node_timeout_ms}
         with self._record_after("configure", **given):
-            missed = self._set_config(self._current_nodes, {**(config or {}), **timeout})
-        self._directives |= self._changed_config
+            missed = self._changes.set_config(
+                self._changes.current_nodes, {**(config or {}), **timeout}
+            )
+        self._directives = {**self._directives, **self._changes.config}
         if node_timeout_ms is not None:
             self.node_timeout = node_timeout_ms / 1000
-            self._changed_arguments = {"node_timeout_ms": node_timeout_ms}
+            self._changes.arguments = {"node_timeout_ms": node_timeout_ms}
         return missed
 
     def failover(self, replica: NodeRef, how: str = "") -> None:
@@ -446,7 +561,7 @@ class ClusterLab(ClusterClients):
         Raises:
             redis.RedisError: The node returns an error or does not respond.
         """
-        client: Any = self._observer(self.find(node).name)
+        client: Any = self._observer.client(self.find(node).name)
         return client.execute_command("CLUSTER", *args)
 
     def wait_until(
@@ -475,11 +590,11 @@ class ClusterLab(ClusterClients):
         return {b"--cluster": partial(run_manager, is_simulated=self.world == "sim")}
 
     def _is_ready(self, now: ClusterSnapshot) -> bool:
-        return formation.is_ready(now, self._removed)
+        return formation.is_ready(now, self._changes.removed)
 
     @property
     def _replicating_servers(self) -> list[str]:
-        return [each.name for each in self._current_nodes]
+        return [each.name for each in self._changes.current_nodes]
 
     def _node_or_default(self, node: NodeRef | None) -> str:
         """Return the name of a node, or of the default seed node if `node` is None."""
@@ -488,15 +603,10 @@ class ClusterLab(ClusterClients):
     def _new_writer(self, name: str, **options: Any) -> ClusterWriter:
         return ClusterWriter(self, name, **options)
 
-    def _observer(self, name: str) -> redis.Redis:
-        """Return the lab's own query client for a node, with CLUSTER replies left unparsed."""
-        is_new = name not in self._observers
-        client = super()._observer(name)
-        if is_new:  # keep redis-py from parsing the replies
-            callbacks: Any = client.response_callbacks
-            for words in [key for key in callbacks if key.startswith("CLUSTER")]:
-                del callbacks[words]
-        return client
+    def _seed_node(self, first: NodeRef | None) -> NodeHandle:
+        """Return the node from which a client fetches its initial slot map."""
+        running = [name for name in self.nodes if self._world.state(name) == "running"]
+        return self.find(first or next(iter(running or self.nodes)))
 
     @staticmethod
     def _reshard_plan(
@@ -550,7 +660,7 @@ class ClusterLab(ClusterClients):
             return {}
         names = {f"{each.host}:{each.port}": each.name for each in self.nodes.values()}
         names[f":{self.nodes[name].port}"] = name  # it may not have learned its own IP address yet
-        client: Any = self._observer(name)
+        client: Any = self._observer.client(name)
         for _ in range(2):
             try:
                 return parse_cluster_nodes(client.execute_command("CLUSTER", "NODES"), names)
@@ -567,7 +677,7 @@ class ClusterLab(ClusterClients):
         return NodeSnapshot(handle.name, handle.host, handle.port, state == "running", state)
 
     def _member_snapshot(self, handle: NodeHandle) -> Member:
-        node = self._snapshot_of(handle)
+        node = self._observer.snapshot(handle)
         if not node.up:
             return Member(node, None, {})
         views = self._node_views(handle.name)

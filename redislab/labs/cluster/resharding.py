@@ -11,7 +11,7 @@ from redislab.labs.cluster import reshard as plans
 from redislab.labs.cluster.manager.nodes import SLOT_OPEN_SECONDS, Manager, Node, NodeError
 from redislab.labs.cluster.manager.options import Options
 from redislab.labs.cluster.snapshot import ClusterSnapshot
-from redislab.labs.core.resp_client import CliConnection
+from redislab.labs.prompt.resp_client import CliConnection
 from redislab.worlds.tasks import cancel_task
 
 if TYPE_CHECKING:

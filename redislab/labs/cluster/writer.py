@@ -19,6 +19,7 @@ from redislab.labs.core.lost_writes import (
     Restart,
     blame_restart,
     explain_loss,
+    restarts_of,
 )
 from redislab.labs.core.writer import NumberedWriter, Write
 from redislab.worlds.base import CLIENT, LogLine
@@ -73,6 +74,8 @@ class ClusterWriter(NumberedWriter):
         options: Arguments for its redis-py connections.
     """
 
+    _lab: ClusterLab
+
     def __init__(
         self, lab: ClusterLab, name: str, *, rate: float, at: str = CLIENT, **options: Any
     ) -> None:
@@ -119,7 +122,7 @@ class ClusterWriter(NumberedWriter):
 
     def lost(self) -> list[LostWrite]:
         """Return the acknowledged writes that were lost, each with the cause."""
-        missing, restarts = self.missing(), self._lab._restarts()
+        missing, restarts = self.missing(), restarts_of(self._lab)
         return [self._explain_loss(write, restarts) for write in missing]
 
     def _explain_loss(self, write: Write, restarts: Sequence[Restart]) -> LostWrite:

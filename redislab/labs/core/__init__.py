@@ -1,1 +1,1 @@
-"""The framework that all labs share. Start with `lab.py`."""
+"""The parts and helpers that all labs share. Start with `observer.py` and `faults/`."""

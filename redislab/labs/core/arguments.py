@@ -21,7 +21,7 @@ from redislab.worlds.base import Relayed
 from redislab.worlds.nodes import Word
 
 if TYPE_CHECKING:
-    from redislab.labs.core.lab import Lab
+    from redislab.labs.lab import Lab
     from redislab.worlds.nodes import NodeFactory
     from redislab.worlds.sim.faults import Faults
     from redislab.worlds.sim.work import Work

@@ -13,7 +13,7 @@ import redis
 from redislab.labs.core.limits import check_benchmark
 
 if TYPE_CHECKING:
-    from redislab.labs.core.lab import Lab
+    from redislab.labs.lab import Lab
 
 
 def benchmark_report(lab: Lab, node: str, args: Sequence[str], password: str | None) -> str:

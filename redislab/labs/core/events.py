@@ -1,13 +1,16 @@
-"""`EventTable`: a list of lab events that displays as a table."""
+"""A lab's events: a list that displays as a table, and the parser that finds them in logs."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Sequence
 from html import escape
+from typing import Generic, TypeVar
 
 from redislab.i18n import tr
 from redislab.i18n.records import shown
-from redislab.worlds.base import Event
+from redislab.worlds.base import Event, LogLine
+
+Parsed = TypeVar("Parsed")
 
 
 class EventTable(list[Event]):
@@ -35,3 +38,25 @@ class EventTable(list[Event]):
             for event in self
         )
         return f"<table><thead><tr>{head}</tr></thead><tbody>{rows}</tbody></table>"
+
+
+class LogParser(Generic[Parsed]):
+    """Parses each line of the nodes' logs once, because a view reads the events for every frame.
+
+    Args:
+        parse: Returns what a node's log line means, or None for a line to skip.
+    """
+
+    def __init__(self, parse: Callable[[str, LogLine], Parsed | None]) -> None:
+        self._parse = parse
+        self._known: dict[str, tuple[Sequence[LogLine], list[Parsed]]] = {}
+
+    def parse(self, node: str, lines: Sequence[LogLine]) -> list[Parsed]:
+        """Return the results for a node's whole log, in order."""
+        before, found = self._known.get(node, ([], []))
+        if lines[: len(before)] != before:  # the log has dropped its oldest lines
+            before, found = [], []
+        fresh = (self._parse(node, line) for line in lines[len(before) :])
+        found = [*found, *(each for each in fresh if each is not None)]
+        self._known[node] = lines, found
+        return found

@@ -12,11 +12,14 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import reduce
 from itertools import takewhile
-from typing import Literal
+from typing import TYPE_CHECKING, Literal
 
 from redislab.i18n import tr, tr_label, tr_noop, trc
 from redislab.labs.core.writer import Write
 from redislab.worlds.base import Event, LogLine
+
+if TYPE_CHECKING:
+    from redislab.labs.lab import Lab
 
 UNSYNCED_SECONDS = 2.5
 """The longest time that a running server with `appendfsync everysec` may leave a write unsynced."""
@@ -182,6 +185,11 @@ def explain_proxied_loss(
     """Determine why a write was lost that a proxy sent to one of the servers in `targets`."""
     found = [explain_loss(replace(write, node=name), terms, restarts) for name in targets]
     return next((each for each in found if each.reason != "unexplained"), found[0])
+
+
+def restarts_of(lab: Lab) -> list[Restart]:
+    """Return the restarts of a lab's nodes, oldest first."""
+    return find_restarts(lab.journal.events, lab.log_lines, lab.world)
 
 
 def find_restarts(

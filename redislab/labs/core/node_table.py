@@ -1,25 +1,42 @@
-"""Render a lab's nodes as an HTML table for notebooks."""
+"""Show a lab's nodes as text, and as an HTML table for notebooks."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from html import escape
+from typing import TYPE_CHECKING
 
 from redislab.i18n import tr, trc
-from redislab.worlds.base import NodeHandle
+
+if TYPE_CHECKING:
+    from redislab.labs.lab import Lab
 
 
-def table_html(caption: str, nodes: Iterable[tuple[NodeHandle, str]]) -> str:
-    """Return an HTML table with the name, address and state of each node.
+def describe(lab: Lab) -> str:
+    """Return a lab's world, time and nodes in one line."""
+    if lab.closed:
+        return f"<{type(lab).__name__} in {lab.world}, closed>"
+    nodes = ", ".join(f"{name} ({lab._world_record.state(name)})" for name in lab.nodes)
+    seed = f" seed {lab.seed}," if lab.world == "sim" else ""
+    return (
+        f"<{type(lab).__name__} in {lab.world} with {_server_versions(lab)},{seed}"
+        f" at {lab.now:.3f} s: {nodes}>"
+    )
 
-    Args:
-        caption: The table caption, as HTML.
-        nodes: Pairs of a node and its state.
-    """
+
+def table_html(lab: Lab) -> str:
+    """Return an HTML table with the name, address and state of each node."""
+    caption = tr(
+        "{lab} in {world} with {servers}, at {now:.3f} s",
+        lab=type(lab).__name__,
+        world=f"<code>{lab.world}</code>",
+        servers=escape(_server_versions(lab)),
+        now=lab.now,
+    )
+    states = {name: "closed" if lab.closed else lab._world_record.state(name) for name in lab.nodes}
     rows = "".join(
-        f"<tr><td>{escape(handle.name)}</td><td>{escape(handle.host)}:{handle.port}</td>"
-        f"<td>{escape(state_label(state))}</td></tr>"
-        for handle, state in nodes
+        f"<tr><td>{escape(name)}</td><td>{escape(handle.host)}:{handle.port}</td>"
+        f"<td>{escape(state_label(states[name]))}</td></tr>"
+        for name, handle in lab.nodes.items()
     )
     head = "".join(f"<th>{each}</th>" for each in (tr("node"), tr("address"), tr("state")))
     return (
@@ -45,3 +62,9 @@ def state_label(state: str) -> str:
         "not reached": trc("process", "not reached"),
     }
     return labels.get(state, state)
+
+
+def _server_versions(lab: Lab) -> str:
+    """Return the distinct server implementations of the nodes, as text."""
+    kinds = dict.fromkeys(map(lab._world_record.server_of, lab.nodes))
+    return " and ".join(str(each) for each in kinds if each) or str(lab.server)

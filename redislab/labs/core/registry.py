@@ -27,8 +27,8 @@ def set_cell_provider(provider: Callable[[], tuple[str, int]]) -> None:
     _cell_provider = provider
 
 
-def register(lab: Any) -> None:
-    """Register a lab for the current cell, and close the labs from the cell's earlier runs."""
+def register(closable: Any) -> None:
+    """Register a lab or view for the current cell, and close those from its earlier runs."""
     current = None if _UNTRACKED.get() else _cell()
     if current is None:
         return
@@ -42,7 +42,7 @@ def register(lab: Any) -> None:
             alive.append((earlier_run, reference))
         else:
             earlier.close()
-    _labs_by_cell[cell] = [*alive, (run, weakref.ref(lab))]
+    _labs_by_cell[cell] = [*alive, (run, weakref.ref(closable))]
 
 
 def registered() -> list[Any]:

@@ -11,12 +11,14 @@ from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from contextlib import nullcontext
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import redis
 
-from redislab.labs.core.lab import Lab
 from redislab.worlds.tasks import cancel_task, repeat
+
+if TYPE_CHECKING:
+    from redislab.labs.lab import Lab
 
 _MGET_BATCH_SIZE = 500
 
@@ -64,7 +66,7 @@ class NumberedWriter(ABC):
     def __init__(self, lab: Lab, client: Any, *, name: str, rate: float) -> None:
         self.name = name
         self.writes: list[Write] = []
-        self._lab: Any = lab
+        self._lab = lab
         self._client = client
         self._rate = rate
         self._task: asyncio.Task[None] | None = None

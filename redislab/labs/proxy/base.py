@@ -8,23 +8,28 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from dataclasses import fields
+from random import Random
+from typing import TYPE_CHECKING, Any, ClassVar
 
 import redis
 import redis.asyncio
 from redis.asyncio.retry import Retry as AsyncRetry
 from redis.backoff import NoBackoff
 
+from redislab.labs.core import timing
 from redislab.labs.core.events import EventTable
-from redislab.labs.core.lab import QUERY_TIMEOUT_SECONDS, NodeRef
-from redislab.labs.core.resp_client import read_until_eof
+from redislab.labs.core.observer import QUERY_TIMEOUT_SECONDS
+from redislab.labs.lab import Lab, NodeRef
+from redislab.labs.prompt.resp_client import read_until_eof
 from redislab.labs.proxy.load import CLIENTS_MAX, LOAD_KINDS, Load, LoadKind, key_list
+from redislab.labs.proxy.pool import PoolConfig
 from redislab.labs.proxy.snapshot import EjectionTracker, ProxyState, proxy_state
 from redislab.labs.scenarios.actions import POLL_ACTIONS
-from redislab.labs.scenarios.kinds import non_default_arguments
-from redislab.labs.scenarios.recorded import RecordedLab
+from redislab.labs.scenarios.kinds import LabKind, non_default_arguments
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.labs.scenarios.validation import require_int, require_number
+from redislab.ring.servers import Server
 from redislab.ring.sharding import encode_key
 from redislab.worlds.base import (
     CLIENT,
@@ -48,32 +53,27 @@ _POLL_SECONDS = 0.25
 _STATS_CACHE_SECONDS = 0.05
 
 
-class ProxyLab(RecordedLab):
+class ProxyLab(Lab):
     """A lab with proxies in front of shards.
 
     Args:
-        arguments: The lab's constructor arguments; see `RecordedLab`.
-        password: The password of the shards and proxies.
-        retry_ms: Milliseconds for which a failing shard stays ejected.
+        arguments: `locals()` at the start of a subclass's constructor, plus its extra options.
         options: Options for the world.
 
     Attributes:
         placement: The proxies' key-to-shard mapping while no shard is ejected.
     """
 
+    _kind: ClassVar[LabKind]
     placement: Placement
 
-    def __init__(
-        self,
-        arguments: Mapping[str, Any],
-        *,
-        password: str | None,
-        retry_ms: int,
-        **options: Any,
-    ) -> None:
-        super().__init__(arguments, password=password, **options)
+    def __init__(self, arguments: Mapping[str, Any], **options: Any) -> None:
+        self._keep_arguments(arguments)
+        world, seed = arguments["world"], arguments["seed"]
+        super().__init__(world, seed, password=arguments["password"], **options)
+        self._random = Random(f"owner/{seed}")
         self._loads: list[Load] = []
-        self._ejections = EjectionTracker(retry_ms / 1000)
+        self._ejections = EjectionTracker(arguments["server_retry_timeout_ms"] / 1000)
         self._polled_at = -_STATS_CACHE_SECONDS
         # Shard names by the label that the proxies use for them.
         self._labels: dict[str, str] = {}
@@ -279,16 +279,20 @@ class ProxyLab(RecordedLab):
         """The injected faults and the shard ejections, in time order."""
         if not self.closed and self.now - self._polled_at > _STATS_CACHE_SECONDS:
             self.topology()
-        found = [*self.journal.events, *self.log_events()]
-        return EventTable(sorted(found, key=lambda event: event.time))
+        return super().events
 
     def log_events(self) -> list[Event]:
         """Return the ejection and return events known from the proxy statistics read so far."""
         return self._ejections.events(self.now)
 
+    @property
+    def ejections(self) -> list[tuple[str, float, float]]:
+        """The ejections in the statistics read so far, as (shard, start, end) in lab time."""
+        return self._ejections.periods()
+
     def run_for(self, seconds: float) -> None:
         """Run the lab for a number of seconds, polling for ejections; see `Lab.run_for`."""
-        with self._running_for(seconds):
+        with timing.running_for(self, seconds):
             ends = self.now + seconds
             while self._ejection_enabled and seconds > _POLL_SECONDS:
                 super().run_for(_POLL_SECONDS)
@@ -298,14 +302,14 @@ class ProxyLab(RecordedLab):
 
     def run_until(self, moment: float) -> None:
         """Run the lab until a given lab time, polling for ejections; see `Lab.run_until`."""
-        with self._running_until(moment):
+        with timing.running_until(self, moment):
             while self._ejection_enabled and moment - self.now > _POLL_SECONDS:
                 super().run_for(_POLL_SECONDS)
                 self.topology()
             super().run_until(moment)
 
     def scenario(self) -> Scenario:
-        """Return the lab's arguments and actions so far; see `RecordedLab.scenario`."""
+        """Return the lab's arguments and actions so far; see `Lab.scenario`."""
         if (
             self.world == "sim"
             and not self.closed
@@ -315,6 +319,20 @@ class ProxyLab(RecordedLab):
         return super().scenario()
 
     # -- internals -------------------------------------------------------------------------------
+
+    def _first_pool(self, servers: Mapping[str, Server]) -> PoolConfig:
+        """Return the pool that the constructor's arguments describe, and set `placement`."""
+        settings = self._arguments.keys() & {each.name for each in fields(PoolConfig)}
+        given = {name: self._arguments[name] for name in settings}
+        pool = PoolConfig(servers, **given | {"proxy_config": given["proxy_config"] or {}})
+        self.placement = pool.placement(self._random)
+        return pool
+
+    def _pool_entry(self, shard: str, node: NodeHandle, weight: int = 1) -> Server:
+        """Return a shard's entry in the pool, and remember the label that proxies use for it."""
+        server = Server(node.host, node.port, weight, shard if self._arguments["named"] else "")
+        self._labels[decode_label(server.label)] = shard
+        return server
 
     def _prepare_client(self, node: NodeRef | None, at: str, options: dict[str, Any]) -> str:
         """Resolve a new client's target, register its host, and add defaults to `options`."""

@@ -7,7 +7,6 @@ from contextlib import suppress
 from dataclasses import replace
 from importlib import import_module
 from itertools import count
-from random import Random
 from typing import TYPE_CHECKING, Any, Unpack, cast
 
 import redis
@@ -20,9 +19,9 @@ from redislab.labs.core.arguments import (
     WorldOptions,
     config_directives,
 )
-from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.network import RealNodes, is_real
-from redislab.labs.proxy.base import ProxyLab, decode_label
+from redislab.labs.lab import NodeRef
+from redislab.labs.proxy.base import ProxyLab
 from redislab.labs.proxy.pool import PoolChanges, PoolConfig, check_weight
 from redislab.labs.proxy.roles import RingRoles
 from redislab.labs.proxy.snapshot import RingSnapshot, shard_state
@@ -121,38 +120,20 @@ class RingLab(ProxyLab):
         **options: Unpack[WorldOptions],
     ) -> None:
         self._relayed = relayed
-        super().__init__(
-            {**locals(), **options},
-            password=password,
-            retry_ms=server_retry_timeout_ms,
-            **options,
-        )
-        self._random = Random(f"owner/{seed}")
+        super().__init__({**locals(), **options}, **options)
         self._real_servers = real_servers
-        self._is_named = named
         self._shard_numbers = count(1)
-        self._directives = config_directives(config)
-        if password:
-            self._directives["requirepass"] = Word(password)
+        login = {"requirepass": Word(password)} if password else {}
+        self._directives = config_directives(config) | login
         with self._starting_up():
             shard_weights = list(weights) or [1] * shards
             if len(shard_weights) != shards:
                 raise ValueError(f"{shards} shards need {shards} weights, not {len(shard_weights)}")
             for weight in shard_weights:
                 check_weight(weight)
-            self._pool = PoolConfig(
-                dict(self._start_shard(self._start, weight) for weight in shard_weights),
-                distribution,
-                hash,
-                hash_tag,
-                auto_eject,
-                server_failure_limit,
-                server_retry_timeout_ms,
-                timeout_ms,
-                password,
-                proxy_config or {},
+            self._pool = self._first_pool(
+                dict(self._start_shard(self._start, weight) for weight in shard_weights)
             )
-            self.placement = self._pool.placement(self._random)
             lines = self._pool.directives()
             for index in range(proxies):
                 real = is_real(real_proxies, index)
@@ -212,7 +193,7 @@ class RingLab(ProxyLab):
         description = ", ".join(f"{name}={value!r}" for name, value in changes.items())
         with self._record_after("reload", **changes):
             self._reload(replace(self._pool, servers=servers, **cast("Any", settings)), description)
-        self._changed_arguments = {**self._changed_arguments, **settings}
+        self._changes.arguments = {**self._changes.arguments, **settings}
 
     def add_shard(self, weight: int = 1) -> NodeHandle:
         """Start another shard, add it to the proxy configuration, and return its handle.
@@ -267,7 +248,7 @@ class RingLab(ProxyLab):
             return RingSnapshot(
                 self.now,
                 tuple(
-                    shard_state(self._snapshot_of(self.nodes[name]), server.weight, proxies)
+                    shard_state(self._observer.snapshot(self.nodes[name]), server.weight, proxies)
                     for name, server in self._pool.servers.items()
                 ),
                 proxies,
@@ -293,9 +274,7 @@ class RingLab(ProxyLab):
         number = next(self._shard_numbers)
         real = is_real(self._real_servers, number - 1)
         node = start(NodeSpec(f"redis-{number}", self._directives, real=real))
-        server = Server(node.host, node.port, weight, node.name if self._is_named else "")
-        self._labels[decode_label(server.label)] = node.name
-        return node.name, server
+        return node.name, self._pool_entry(node.name, node, weight)
 
     def _reload(self, pool: PoolConfig, description: str) -> None:
         """Apply a new pool configuration to all proxies, and end their active ejections."""
@@ -310,15 +289,15 @@ class RingLab(ProxyLab):
     def _drain_and_stop(self, name: str) -> None:
         """Stop a server as soon as the proxies have disconnected from it."""
         deadline = self.now + _DRAIN_TIMEOUT_SECONDS
-        while self.now < deadline and (info := self._fetch_info(name)) is not None:
+        while self.now < deadline and (info := self._observer.info(name)) is not None:
             if info["connected_clients"] <= 1:  # the lab's own connection
                 break
             self.run_for(_DRAIN_POLL_SECONDS)
         deadline = self.now + _DRAIN_TIMEOUT_SECONDS
         with suppress(redis.RedisError):
-            self._observer(name).shutdown()
+            self._observer.client(name).shutdown()
         while self.now < deadline and self._world.state(name) == "running":
             self.run_for(_DRAIN_POLL_SECONDS)
         if self._world.state(name) in {"running", "paused"}:
             self.kill(name)
-        self._ledger.clear({"down"}, name)
+        self._injector.ledger.clear({"down"}, name)

@@ -285,6 +285,12 @@ class EjectionTracker:
         """Return whether a proxy's latest ejection of a shard, at time `at`, is still in effect."""
         return self._reset_at.get(proxy, -1.0) < at and now < at + self.retry_s
 
+    def periods(self) -> list[tuple[str, float, float]]:
+        """Return the shard, the start and the end of each ejection, by any proxy."""
+        return [
+            (shard, at, end) for (_, shard), times in self._times.items() for at, _, end in times
+        ]
+
     def events(self, now: float) -> list[Event]:
         """Return an "eject" event for each ejection, and a "return" event if it has ended."""
         found = []

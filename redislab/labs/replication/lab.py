@@ -14,19 +14,21 @@ import redis
 import redis.asyncio
 
 from redislab.i18n import tr, tr_noop
+from redislab.labs.core import timing
 from redislab.labs.core.arguments import WorldName, WorldOptions, check_writable, config_directives
-from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.limits import MAX_REQUESTS, MAX_VALUE_BYTES, check_amount, check_duration
 from redislab.labs.core.network import RealNodes, check_can_replicate, is_real
+from redislab.labs.core.readiness import wait_for_start
 from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.labs.core.snapshot import NodeSnapshot
+from redislab.labs.direct import DirectLab
+from redislab.labs.lab import NodeRef
 from redislab.labs.replication.roles import ReplicationRoles
 from redislab.labs.replication.router import Router
 from redislab.labs.replication.writer import MasterWriter
 from redislab.labs.scenarios.history import suppress_recording
 from redislab.labs.scenarios.kinds import NODES_MAX, REPLICATION, non_default_arguments
 from redislab.labs.scenarios.validation import require_int
-from redislab.labs.writer_lab import StandaloneLab
 from redislab.wire.resp import bulks
 from redislab.worlds.base import CLIENT, NodeHandle, NodeSpec, check_seconds
 
@@ -130,7 +132,7 @@ class ReplicationSnapshot:
         return asdict(self)
 
 
-class ReplicationLab(StandaloneLab[MasterWriter]):
+class ReplicationLab(DirectLab[MasterWriter]):
     """A master and its replicas, in any world.
 
     Each server is named after its port, such as `redis-6379`; the first one is the master. When the
@@ -216,7 +218,7 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
                 if upstream is None or chain:
                     upstream = handle
             if ready:
-                self._wait_for_start(_SYNC_SECONDS)
+                wait_for_start(self, _SYNC_SECONDS)
 
     # -- nodes and roles -------------------------------------------------------------------------
 
@@ -241,7 +243,7 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
     def replicas(self) -> list[NodeHandle]:
         """All servers except the master, including unresponsive ones."""
         master = self.snapshot().master
-        return [handle for handle in self._current_nodes if handle.name != master]
+        return [handle for handle in self._changes.current_nodes if handle.name != master]
 
     def owner(self, key: str | bytes) -> NodeHandle:
         """Return the server that takes the writes for a key, which here is always `master`."""
@@ -255,7 +257,7 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
         """
         master = self.master if of is None else self.find(of)
         replicaof = {"replicaof": f"{master.host} {master.port}"}
-        directives = {**self._directives, **self._changed_config, **replicaof}
+        directives = {**self._directives, **self._changes.config, **replicaof}
         self._check_node_limit()
         with self._record_after("add_replica", master.name):
             handle = self._start(NodeSpec(config=directives))
@@ -271,7 +273,7 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
         """
         name = self.find(node).name
         now = self.snapshot()
-        if name in self._removed:
+        if name in self._changes.removed:
             raise translated_refusal(
                 ValueError, tr_noop("{name} has already been removed"), name=name
             )
@@ -282,7 +284,7 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
             message = tr_noop("{name} has replicas of its own. Remove those first")
             raise translated_refusal(ValueError, message, name=name)
         with self._record_after("remove", name):
-            self._retire(name)
+            self._changes.retire(name)
 
     def promote(self, node: NodeRef) -> None:
         """Promote a replica with `REPLICAOF NO ONE`. The other servers are not reconfigured."""
@@ -300,7 +302,7 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
 
     def _admin_command(self, node: NodeRef, *words: str) -> None:
         """Send a command from the observer host, which injected faults do not affect."""
-        client: Any = self._observer(self.find(node).name)
+        client: Any = self._observer.client(self.find(node).name)
         client.execute_command(*words)
 
     # -- clients ---------------------------------------------------------------------------------
@@ -316,7 +318,7 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
             options: Arguments for `redis.Redis`, such as `decode_responses=True`.
         """
         server = self.master if node is None else node
-        return self._record_traffic(super().client(server, at=at, **options), server, at)
+        return self._recorder.traffic(super().client(server, at=at, **options), str(server), at)
 
     def async_client(
         self, node: NodeRef | None = None, *, at: str = CLIENT, **options: Any
@@ -367,7 +369,7 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
             redis.ConnectionError: The master does not respond.
             LookupError: There is no master.
         """
-        running = self._running_for(seconds)
+        running = timing.running_for(self, seconds)
         check_amount(value_bytes, "value_bytes", MAX_VALUE_BYTES)
         check_amount(bytes_per_second, "bytes_per_second", sys.maxsize)
         writes = seconds * bytes_per_second / (value_bytes + _SET_OVERHEAD_BYTES)
@@ -465,7 +467,7 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
         """
         check_duration(timeout, "timeout")
         self.heal()
-        for name in (each.name for each in self._current_nodes):
+        for name in (each.name for each in self._changes.current_nodes):
             state = self._world.state(name)
             if state == "paused":
                 self.resume(name)
@@ -489,7 +491,7 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
 
     def snapshot(self) -> ReplicationSnapshot:
         """Return the current state of the servers. `up` is false for an unresponsive one."""
-        nodes = tuple(self._snapshot_of(handle) for handle in self._current_nodes)
+        nodes = tuple(self._observer.snapshot(handle) for handle in self._changes.current_nodes)
         by_address = {(each.host, each.port): each for each in nodes}
         followers = tuple(
             replica_status(each, by_address) for each in nodes if each.role == "slave"
@@ -514,7 +516,7 @@ class ReplicationLab(StandaloneLab[MasterWriter]):
 
     @property
     def _replicating_servers(self) -> list[str]:
-        return [each.name for each in self._current_nodes]
+        return [each.name for each in self._changes.current_nodes]
 
     def _node_or_default(self, node: NodeRef | None) -> str:
         """Return the name of a node, or of the master if `node` is None."""

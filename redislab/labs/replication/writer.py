@@ -7,16 +7,20 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any, cast
 
 import redis
 import redis.asyncio
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from redislab.labs.core.lab import Lab, NodeRef
 from redislab.labs.core.writer import NumberedWriter, Write, find_missing_writes
+from redislab.labs.lab import Lab, NodeRef
 from redislab.worlds.base import OBSERVER, check_rate
+
+if TYPE_CHECKING:
+    from redislab.labs.replication.lab import ReplicationLab
+    from redislab.labs.single import SingleLab
 
 TIMEOUT_SECONDS = 0.5  # the client's read and connect timeout
 
@@ -104,7 +108,7 @@ class MasterWriter(FixedWriter):
             LookupError: There is no master.
             redis.RedisError: The master does not respond.
         """
-        return self.missing(self._lab.owner(self.name))
+        return self.missing(cast("SingleLab | ReplicationLab", self._lab).owner(self.name))
 
 
 def fail_fast_client(lab: Lab, node: str, **options: Any) -> redis.asyncio.Redis:

@@ -18,15 +18,15 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from numbers import Integral, Real
 from operator import attrgetter
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 from redislab.labs.core.faults.table import FAULT_TYPES, FaultType
-from redislab.labs.scenarios.cli_sessions import CliSessions, is_session_command
+from redislab.labs.prompt.sessions import CliSessions, is_session_command
 from redislab.labs.scenarios.client_traffic import traffic_code
 from redislab.worlds.base import BOTH, CLIENT
 
 if TYPE_CHECKING:
-    from redislab.labs.scenarios.recorded import RecordedLab
+    from redislab.labs.lab import Lab
 
 ActionName = str
 """A name in the table of faults, one of a lab's `extra_actions`, "host", "look", "ask" or "cli"."""
@@ -103,13 +103,13 @@ class Action:
         a, b, *_ = *hosts, "", ""
         return cls(at, name, a, b, **stored, options=options)
 
-    def apply(self, lab: RecordedLab) -> None:
+    def apply(self, lab: Lab) -> None:
         """Perform the action on a lab. Killing, pausing or resuming a dead node does nothing.
 
         Raises:
             redis.RedisError: A Sentinel returns an error, or the master does not respond.
         """
-        any_lab: Any = lab  # some methods exist only in subclasses
+        any_lab = cast("Any", lab)  # which methods it has depends on its kind
         match self.do:
             case "kill" | "pause" | "resume" if lab.backend.state(self.a) not in _ALIVE:
                 pass  # but a dead process can lose power, with its last writes not yet on disk

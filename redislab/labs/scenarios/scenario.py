@@ -27,7 +27,6 @@ import math
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
-from functools import partial
 from itertools import takewhile
 from typing import TYPE_CHECKING, Any, Self
 
@@ -35,10 +34,9 @@ import redis
 
 from redislab.i18n import tr
 from redislab.labs.core.faults.table import FAULT_TYPES
-from redislab.labs.core.lab import Lab
 from redislab.labs.core.limits import check_sentinels
+from redislab.labs.prompt.sessions import is_session_command, request_words
 from redislab.labs.scenarios.actions import POLL_ACTIONS, Action, actions_json, code_with_timestamps
-from redislab.labs.scenarios.cli_sessions import is_session_command, request_words
 from redislab.labs.scenarios.client_traffic import encode_traffic
 from redislab.labs.scenarios.kinds import (
     CLUSTER,
@@ -66,7 +64,7 @@ from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import CLIENT
 
 if TYPE_CHECKING:
-    from redislab.labs.scenarios.recorded import RecordedLab
+    from redislab.labs.lab import Lab
 
 _MICROSECOND = 1e-6
 # Version 2 adds client traffic and labs without Sentinels. A run that uses neither is still saved
@@ -149,7 +147,7 @@ class Scenario:
 
     # -- replay ----------------------------------------------------------------------------------
 
-    def start(self, world: str | None = None) -> RecordedLab:
+    def start(self, world: str | None = None) -> Lab:
         """Create the scenario's lab without replaying any action. Constructor errors propagate.
 
         Args:
@@ -158,11 +156,11 @@ class Scenario:
         arguments = {name: deserialize_argument(name, value) for name, value in self.setup.items()}
         if world is not None:
             arguments["world"] = world
-        lab: RecordedLab = LAB_KIND_BY_NAME[self.lab].lab_class(seed=self.seed, **arguments)
+        lab: Lab = LAB_KIND_BY_NAME[self.lab].lab_class(seed=self.seed, **arguments)
         return lab
 
     @any_thread()
-    def play(self, until: float | None = None, *, world: str | None = None) -> RecordedLab:
+    def play(self, until: float | None = None, *, world: str | None = None) -> Lab:
         """Create the lab, replay the scenario on it, and return it still running.
 
         Args:
@@ -179,9 +177,9 @@ class Scenario:
 
     def replay_on(
         self,
-        lab: RecordedLab,
+        lab: Lab,
         until: float | None = None,
-        do: Callable[[Action, RecordedLab], object] = Action.apply,
+        do: Callable[[Action, Lab], object] = Action.apply,
     ) -> None:
         """Replay the actions on a newly started lab.
 
@@ -198,7 +196,7 @@ class Scenario:
         # Some labs poll their nodes automatically while they run. If the scenario has recorded
         # polls, an extra one would change the run.
         has_polls = any(each.do in POLL_ACTIONS for each in self.actions)
-        run_until = partial(Lab.run_until, lab) if has_polls else lab.run_until
+        run_until = lab._run_until_without_polling if has_polls else lab.run_until
         actions = list(takewhile(lambda each: each.at <= ends, self.actions))
         done, steps = 0, sum(each.times for each in actions)
 
@@ -209,7 +207,7 @@ class Scenario:
         with progress.Progress(describe_progress):
             for action in actions:
                 run_until(action.at)
-                canonical = lab._kind.canonical_names(self.setup, len(lab.nodes))
+                canonical = LAB_KIND_BY_NAME[self.lab].canonical_names(self.setup, len(lab.nodes))
                 names = dict(zip(canonical, lab.nodes, strict=False))
                 single = replace(action, times=1, every=0.0).renamed(names)
                 for repetition in range(action.times):
@@ -341,7 +339,7 @@ def _from_file_keys(setup: object, lab: str) -> object:
     return {arguments.get(key, key): value for key, value in setup.items()}
 
 
-def _do_once(do: Callable[[Action, RecordedLab], object], action: Action, lab: RecordedLab) -> None:
+def _do_once(do: Callable[[Action, Lab], object], action: Action, lab: Lab) -> None:
     """Perform one action, ignoring Redis and network errors; raise ValueError for bad options."""
     try:
         do(action, lab)

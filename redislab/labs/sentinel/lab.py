@@ -16,7 +16,7 @@ import redis.sentinel
 from redislab import redis_adapter
 from redislab.i18n import tr_noop
 from redislab.labs.core.arguments import WorldName, WorldOptions, check_writable, warn
-from redislab.labs.core.lab import NodeRef
+from redislab.labs.core.events import LogParser
 from redislab.labs.core.lost_writes import MasterTerm
 from redislab.labs.core.network import (
     RealNodes,
@@ -24,13 +24,14 @@ from redislab.labs.core.network import (
     is_real,
     replication_incompatibility,
 )
-from redislab.labs.core.readiness import READY_SECONDS
+from redislab.labs.core.readiness import READY_SECONDS, wait_for_start
 from redislab.labs.core.refusals import translated_refusal
-from redislab.labs.failover import FailoverLab, LogParser
+from redislab.labs.core.streams import StreamProbe
+from redislab.labs.direct import DirectLab
+from redislab.labs.lab import NodeRef
 from redislab.labs.replication.lab import replica_status
 from redislab.labs.scenarios.kinds import SENTINEL
-from redislab.labs.sentinel.changes import MonitoredLab, is_sentinel
-from redislab.labs.sentinel.changes import monitor_directives as monitor_directives  # noqa: PLC0414
+from redislab.labs.sentinel.monitors import Monitors, is_sentinel
 from redislab.labs.sentinel.roles import SentinelRoles
 from redislab.labs.sentinel.snapshot import (
     SentinelSnapshot,
@@ -59,7 +60,7 @@ _BLOCKING_SENTINEL: Any = redis.sentinel.Sentinel
 _ASYNC_SENTINEL: Any = redis.asyncio.sentinel.Sentinel
 
 
-class SentinelLab(MonitoredLab, FailoverLab[SentinelWriter]):
+class SentinelLab(DirectLab[SentinelWriter]):
     """A master with replicas, and Sentinels that monitor them, in any world.
 
     The servers are named `redis-1` (the initial master), `redis-2`, and so on. The Sentinels are
@@ -111,6 +112,7 @@ class SentinelLab(MonitoredLab, FailoverLab[SentinelWriter]):
 
     _kind = SENTINEL
     _roles_class = SentinelRoles
+    _ready_poll_seconds = 0.25
 
     def __init__(
         self,
@@ -179,9 +181,19 @@ class SentinelLab(MonitoredLab, FailoverLab[SentinelWriter]):
             for index in range(sentinels):
                 self._start_sentinel(f"sentinel-{index + 1}", {service: first})
             if ready:
-                self._wait_for_start()
+                wait_for_start(self)
 
     # -- nodes and roles -------------------------------------------------------------------------
+
+    @property
+    def servers(self) -> list[NodeHandle]:
+        """The Redis servers, both masters and replicas."""
+        return self._monitors.servers
+
+    @property
+    def sentinels(self) -> list[NodeHandle]:
+        """The Sentinels."""
+        return self._monitors.sentinels
 
     @property
     def master(self) -> NodeHandle:
@@ -213,6 +225,71 @@ class SentinelLab(MonitoredLab, FailoverLab[SentinelWriter]):
         """Return the server that takes the writes for a key, which here is always `master`."""
         return self.master
 
+    # -- changes to the running lab ---------------------------------------------------------------
+
+    def configure(
+        self,
+        config: Mapping[str, Any] | None = None,
+        *,
+        quorum: int | None = None,
+        down_after_ms: int | None = None,
+        failover_timeout_ms: int | None = None,
+    ) -> list[str]:
+        """Change settings with `CONFIG SET` on every server and `SENTINEL SET` on every Sentinel.
+
+        The settings survive a restart, and nodes that you add later get them too.
+
+        Args:
+            config: redis.conf directives, such as {"min-replicas-to-write": 1}.
+            quorum: The number of Sentinels that have to agree that a master is down.
+            down_after_ms: Milliseconds without a valid reply after which a node counts as down.
+            failover_timeout_ms: Milliseconds that a step of a failover may take.
+
+        Returns:
+            The names of the nodes that did not answer, which keep their old settings.
+
+        Raises:
+            ValueError: A number is out of range.
+            redis.ResponseError: A node rejects a setting.
+        """
+        return self._monitors.configure(locals())
+
+    def add_replica(self, of: NodeRef | None = None) -> NodeHandle:
+        """Start another replica and return its handle. The Sentinels find it within ten seconds.
+
+        Args:
+            of: The server to replicate from. None means the master.
+
+        Raises:
+            LookupError: No Sentinel responds.
+            ValueError: The node is not a server.
+        """
+        return self._monitors.add_replica(of)
+
+    def add_sentinel(self) -> NodeHandle:
+        """Start another Sentinel and return its handle. The quorum stays as it is.
+
+        Raises:
+            LookupError: No Sentinel responds, so the master is unknown.
+        """
+        return self._monitors.add_sentinel()
+
+    def remove(self, node: NodeRef) -> list[str]:
+        """Stop a replica or a Sentinel, and make the Sentinels forget it with `SENTINEL RESET`.
+
+        They forget the other replicas too, and need up to ten seconds to find them again through
+        the master. The lab resets all Sentinels at once; in production, wait 30 seconds between
+        two. `restart` brings the node back.
+
+        Returns:
+            The names of the Sentinels that did not answer, which still know the node.
+
+        Raises:
+            ValueError: The node is the master or the last Sentinel, or was already removed.
+            LookupError: No Sentinel responds, so the master is unknown.
+        """
+        return self._monitors.remove(node)
+
     def failover(self, sentinel: NodeRef | None = None) -> None:
         """Force a failover with `SENTINEL FAILOVER`, which needs no election.
 
@@ -227,7 +304,7 @@ class SentinelLab(MonitoredLab, FailoverLab[SentinelWriter]):
         if not is_sentinel(name):
             available = ", ".join(each.name for each in self.sentinels)
             raise ValueError(f"failover needs a Sentinel, but {name} is a server: {available}")
-        client: Any = self._observer(name)
+        client: Any = self._observer.client(name)
         with self._record_before("failover", name):
             client.execute_command("SENTINEL", "FAILOVER", self.service)
 
@@ -323,7 +400,7 @@ class SentinelLab(MonitoredLab, FailoverLab[SentinelWriter]):
     def snapshot(self) -> SentinelSnapshot:
         """Return the state of all servers and Sentinels. `up` is false for an unresponsive one."""
         with self._record_poll("look"):
-            nodes = tuple(self._snapshot_of(handle) for handle in self.servers)
+            nodes = tuple(self._observer.snapshot(handle) for handle in self.servers)
             by_address = {(each.host, each.port): each for each in nodes}
             return SentinelSnapshot(
                 self.now,
@@ -346,6 +423,20 @@ class SentinelLab(MonitoredLab, FailoverLab[SentinelWriter]):
         """The object that polls the lab for its views. It was released as `watch`."""
         return import_module("redislab.views.topologies.sentinel").SentinelWatch.of(self)
 
+    def _is_ready(self, now: SentinelSnapshot) -> bool:
+        return now.settled
+
+    def _passes_probes(self, streams: StreamProbe) -> bool:
+        return super()._passes_probes(streams) and self._monitors.can_fail_over()
+
+    @property
+    def _replicating_servers(self) -> list[str]:
+        return [each.name for each in self.servers]
+
+    @property
+    def _monitors(self) -> Monitors:
+        return Monitors(self)
+
     def _node_or_default(self, node: NodeRef | None) -> str:
         """Return the name of a node, or of the master if `node` is None."""
         return self._node_name(self.master if node is None else node)
@@ -362,14 +453,14 @@ class SentinelLab(MonitoredLab, FailoverLab[SentinelWriter]):
 
     def _start_replica(self, name: str, master: NodeHandle) -> NodeHandle:
         replicaof = {"replicaof": f"{master.host} {master.port}"}
-        spec = NodeSpec(name, {**self._directives, **self._changed_config, **replicaof})
+        spec = NodeSpec(name, {**self._directives, **self._changes.config, **replicaof})
         handle = self._start(spec)
         check_can_replicate(self, handle, master)
         return handle
 
     def _start_sentinel(self, name: str, masters: Mapping[str, NodeHandle]) -> NodeHandle:
         directives = dict(self._arguments["sentinel_config"] or {})
-        lines = self._monitor_lines(self.service, masters[self.service])
+        lines = self._monitors.monitor_lines(self.service, masters[self.service])
         if self._sentinel_password:
             directives["requirepass"] = Word(self._sentinel_password)
             lines.append(f"sentinel-pass {quote(self._sentinel_password)}")
@@ -388,7 +479,7 @@ class SentinelLab(MonitoredLab, FailoverLab[SentinelWriter]):
         unresponsive = SentinelStatus(handle.name, handle.host, handle.port, up=False, state=state)
         if state != "running":
             return unresponsive
-        client: Any = self._observer(handle.name)
+        client: Any = self._observer.client(handle.name)
         for _ in range(2):
             try:
                 return self._query_sentinel(client, unresponsive)

@@ -12,10 +12,10 @@ from redislab.labs.core.faults.roles import Roles
 from redislab.worlds.base import NodeHandle
 
 if TYPE_CHECKING:
-    from redislab.labs.sentinel.changes import MonitoredLab
+    from redislab.labs.lab import Lab
     from redislab.labs.sentinel.lab import SentinelLab
 
-LabT_co = TypeVar("LabT_co", bound="MonitoredLab", covariant=True)
+LabT_co = TypeVar("LabT_co", bound="Lab", covariant=True)
 
 NO_SUCCESSOR = (
     "the Sentinels did not replace {master}. A majority of them must be running, and able to reach"
@@ -111,7 +111,9 @@ class SentinelRoles(MonitoredRoles["SentinelLab"]):
         if not wait:
             return
         sentinels = self.named("sentinel")
-        if len(sentinels) == 1 and self.lab._endpoint is not None:  # others could start a second
+        if (
+            len(sentinels) == 1 and self.lab._injector.endpoint is not None
+        ):  # others could start a second
             self.poll(lambda: "NOGOODSLAVE" not in self._force_failover(*sentinels), _HURRY_SECONDS)
         self.wait(is_replaced, NO_SUCCESSOR.format(master=master))
 
@@ -193,7 +195,7 @@ class SentinelRoles(MonitoredRoles["SentinelLab"]):
 
     def _disconnect_clients(self, server: str) -> None:
         """Do as Sentinel does when it demotes a server, but spare the connections of the URL."""
-        spared = self.lab._url_connections(server)
+        spared = self.lab._injector.url_connections(server)
         clients: Any = self.client(server).client_list()
         for each in clients:
             is_internal = each["name"].startswith("sentinel-") or {"M", "S"} & set(each["flags"])

@@ -9,8 +9,8 @@ from dataclasses import asdict, dataclass
 from typing import Any
 
 from redislab.i18n.records import tr_record
-from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.snapshot import NodeSnapshot
+from redislab.labs.lab import NodeRef
 from redislab.labs.replication.lab import ReplicaStatus
 from redislab.worlds.base import Event, LogLine
 

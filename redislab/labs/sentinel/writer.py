@@ -14,7 +14,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from redislab.labs.core.lost_writes import LostWrite, MasterTerm, explain_loss
+from redislab.labs.core.lost_writes import LostWrite, MasterTerm, explain_loss, restarts_of
 from redislab.labs.core.writer import NumberedWriter, Write, find_missing_writes
 from redislab.worlds.base import CLIENT, OBSERVER, LogLine
 
@@ -37,6 +37,8 @@ class SentinelWriter(NumberedWriter):
         options: Arguments for the client; see `SentinelLab.async_client`.
     """
 
+    _lab: SentinelLab
+
     def __init__(
         self, lab: SentinelLab, name: str, *, rate: float, at: str = CLIENT, **options: Any
     ) -> None:
@@ -57,7 +59,7 @@ class SentinelWriter(NumberedWriter):
 
     def lost(self) -> list[LostWrite]:
         """Return the acknowledged writes that were lost, each with the cause."""
-        terms, restarts = self._lab.master_history(), self._lab._restarts()
+        terms, restarts = self._lab.master_history(), restarts_of(self._lab)
         known = {key: each for key, each in self._explained.items() if each.reason != "unexplained"}
         # A fault cannot be the cause of a loss that was found before it.
         self._explained = {

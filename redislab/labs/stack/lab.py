@@ -11,7 +11,6 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from random import Random
 from threading import RLock
 from typing import TYPE_CHECKING, Any, Unpack, cast
 from weakref import ref
@@ -30,15 +29,16 @@ from redislab.labs.core.arguments import (
     config_directives,
     warn,
 )
-from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.limits import check_nodes, check_sentinels
 from redislab.labs.core.lost_writes import MasterTerm
-from redislab.labs.core.readiness import READY_SECONDS
+from redislab.labs.core.readiness import READY_SECONDS, wait_for_start
 from redislab.labs.core.refusals import translated_refusal
-from redislab.labs.proxy.base import ProxyLab, decode_label
+from redislab.labs.core.streams import StreamProbe
+from redislab.labs.lab import NodeRef
+from redislab.labs.proxy.base import ProxyLab
 from redislab.labs.proxy.pool import PoolConfig
 from redislab.labs.scenarios.kinds import STACK
-from redislab.labs.sentinel.changes import MonitoredLab, is_sentinel
+from redislab.labs.sentinel.monitors import Monitors, is_sentinel
 from redislab.labs.sentinel.snapshot import SentinelStatus, parse_sentinel_event
 from redislab.labs.sentinel.writer import master_history_from_logs
 from redislab.labs.stack.roles import StackRoles
@@ -49,7 +49,6 @@ from redislab.labs.stack.snapshot import (
     shard_group,
 )
 from redislab.labs.stack.virtual_ip import VIRTUAL_IP_NAME, VirtualIp
-from redislab.ring.servers import Server
 from redislab.worlds.base import Event, NodeHandle, NodeSpec
 from redislab.worlds.nodes import Word, quote
 from redislab.worlds.proxies import CLIENT_OPTIONS
@@ -61,7 +60,7 @@ if TYPE_CHECKING:
 _EXIT_OK, _EXIT_RETRY = 0, 1
 
 
-class StackLab(MonitoredLab, ProxyLab):
+class StackLab(ProxyLab):
     """Proxies, masters with replicas, and Sentinels that monitor the masters, in any world.
 
     With three shards and one replica each, the initial masters are `redis-1` to `redis-3` and their
@@ -122,6 +121,7 @@ class StackLab(MonitoredLab, ProxyLab):
 
     _kind = STACK
     _roles_class = StackRoles
+    _ready_poll_seconds = 0.25
 
     def __init__(
         self,
@@ -153,20 +153,13 @@ class StackLab(MonitoredLab, ProxyLab):
         ready: bool = True,
         **options: Unpack[WorldOptions],
     ) -> None:
-        super().__init__(
-            {**locals(), **options},
-            password=password,
-            retry_ms=server_retry_timeout_ms,
-            **options,
-        )
+        super().__init__({**locals(), **options}, **options)
         if quorum > sentinels:
             warn(
                 f"quorum={quorum} with {sentinels} Sentinels: they can never agree that a master"
                 " is down, so there will be no automatic failover"
             )
         check_writable(config, replicas)
-        self._random = Random(f"owner/{seed}")
-        self._is_named = named
         self._auto_eject = auto_eject
         # Several Sentinels may run their scripts at once, each in its own thread.
         self._reconfig_lock = RLock()
@@ -181,19 +174,9 @@ class StackLab(MonitoredLab, ProxyLab):
             self._start_servers(shards, replicas, config_directives(config))
             if ready:  # a Sentinel polls the master for its replicas only every ten seconds
                 self._wait_for_links(replicas)
-            pool = PoolConfig(
-                {name: self._pool_entry(name, each[0]) for name, each in self._members.items()},
-                distribution,
-                hash,
-                hash_tag,
-                auto_eject,
-                server_failure_limit,
-                server_retry_timeout_ms,
-                timeout_ms,
-                password,
-                proxy_config or {},
+            pool = self._first_pool(
+                {name: self._pool_entry(name, each[0]) for name, each in self._members.items()}
             )
-            self.placement = pool.placement(self._random)
             for index in range(proxies):
                 name = f"proxy-{index + 1}"
                 self._pools[name] = pool
@@ -213,9 +196,19 @@ class StackLab(MonitoredLab, ProxyLab):
                 # The virtual IP comes up last, and checking it needs no network traffic.
                 while not self.holders and self.now < READY_SECONDS:
                     self._run_without_polling(self._ready_poll_seconds)
-                self._wait_for_start()
+                wait_for_start(self)
 
     # -- nodes and roles -------------------------------------------------------------------------
+
+    @property
+    def servers(self) -> list[NodeHandle]:
+        """The Redis servers, both masters and replicas."""
+        return self._monitors.servers
+
+    @property
+    def sentinels(self) -> list[NodeHandle]:
+        """The Sentinels."""
+        return self._monitors.sentinels
 
     @property
     def shards(self) -> list[str]:
@@ -230,7 +223,7 @@ class StackLab(MonitoredLab, ProxyLab):
         """
         if shard not in self._members:
             raise KeyError(f"no shard {shard!r} in this lab; available: {', '.join(self._members)}")
-        return [each for each in self._members[shard] if each.name not in self._removed]
+        return [each for each in self._members[shard] if each.name not in self._changes.removed]
 
     def master(self, shard: str) -> NodeHandle:
         """Return the current master of a shard, according to the Sentinels.
@@ -288,6 +281,31 @@ class StackLab(MonitoredLab, ProxyLab):
         """Return the current configuration of a proxy."""
         return self._pools[str(proxy)]
 
+    # -- changes to the running lab ---------------------------------------------------------------
+
+    def configure(
+        self,
+        config: Mapping[str, Any] | None = None,
+        *,
+        quorum: int | None = None,
+        down_after_ms: int | None = None,
+        failover_timeout_ms: int | None = None,
+    ) -> list[str]:
+        """Change settings of the servers and Sentinels; see `SentinelLab.configure`."""
+        return self._monitors.configure(locals())
+
+    def add_replica(self, of: NodeRef | None = None) -> NodeHandle:
+        """Start a replica, by default of the first shard; see `SentinelLab.add_replica`."""
+        return self._monitors.add_replica(of)
+
+    def add_sentinel(self) -> NodeHandle:
+        """Start another Sentinel; see `SentinelLab.add_sentinel`."""
+        return self._monitors.add_sentinel()
+
+    def remove(self, node: NodeRef) -> list[str]:
+        """Stop a replica or a Sentinel; see `SentinelLab.remove`."""
+        return self._monitors.remove(node)
+
     # -- fault injection -------------------------------------------------------------------------
 
     def power_off(
@@ -331,7 +349,7 @@ class StackLab(MonitoredLab, ProxyLab):
     def log_events(self) -> list[Event]:
         """Return the Sentinel and keepalived log events, and the shard ejections."""
         names = filter(is_sentinel, self.nodes)
-        lines = [(name, line) for name in names for line in self._world_record.log_lines(name)]
+        lines = [(name, line) for name in names for line in self.log_lines(name)]
         events = (parse_sentinel_event(name, line) for name, line in lines)
         seen = [event for event in events if event is not None]
         return [*super().log_events(), *self._virtual_ip.events, *seen]
@@ -341,7 +359,7 @@ class StackLab(MonitoredLab, ProxyLab):
         self.members(shard)  # raises KeyError for an unknown shard
         members = self._members[shard]
         names = {f"{each.host}:{each.port}": each.name for each in members}
-        logs = {each.name: self._world_record.log_lines(each.name) for each in members}
+        logs = {each.name: self.log_lines(each.name) for each in members}
         found = [
             (event.time, names[address])
             for event in self.log_events()
@@ -349,7 +367,7 @@ class StackLab(MonitoredLab, ProxyLab):
         ]
         return master_history_from_logs(members[0].name, logs, found, names)
 
-    def _targets(self, shard: str, since: float, until: float) -> list[str]:
+    def targets(self, shard: str, since: float, until: float) -> list[str]:
         """Return the servers that any proxy routed a shard's keys to between two lab times."""
         found: dict[str, None] = {}
         for proxy in self._pools:
@@ -374,6 +392,17 @@ class StackLab(MonitoredLab, ProxyLab):
 
     def _is_ready(self, now: StackSnapshot) -> bool:
         return now.settled and not now.ring.ejected
+
+    def _passes_probes(self, streams: StreamProbe) -> bool:
+        return super()._passes_probes(streams) and self._monitors.can_fail_over()
+
+    @property
+    def _replicating_servers(self) -> list[str]:
+        return [each.name for each in self.servers]
+
+    @property
+    def _monitors(self) -> Monitors:
+        return Monitors(self)
 
     def _node_or_default(self, node: NodeRef | None) -> str:
         """Return the name of a node, or of the virtual IP's holder if `node` is None."""
@@ -400,7 +429,9 @@ class StackLab(MonitoredLab, ProxyLab):
         """Wait until each shard's initial master has this many connected replicas."""
         deadline = self.now + READY_SECONDS
         for members in self._members.values():
-            while (self._fetch_info(members[0].name) or {}).get("connected_slaves", 0) < replicas:
+            while (self._observer.info(members[0].name) or {}).get(
+                "connected_slaves", 0
+            ) < replicas:
                 if self.now > deadline:
                     raise TimeoutError(f"{members[0]} has no replicas after {READY_SECONDS:g} s")
                 self._run_without_polling(self._ready_poll_seconds)
@@ -417,7 +448,7 @@ class StackLab(MonitoredLab, ProxyLab):
 
     def _start_replica(self, name: str, master: NodeHandle) -> NodeHandle:
         replicaof = {"replicaof": f"{master.host} {master.port}"}
-        spec = NodeSpec(name, {**self._directives, **self._changed_config, **replicaof})
+        spec = NodeSpec(name, {**self._directives, **self._changes.config, **replicaof})
         handle = self._start(spec)
         self._members[self._service_of(master)].append(handle)
         return handle
@@ -427,17 +458,11 @@ class StackLab(MonitoredLab, ProxyLab):
         program = self._world.provide(script, partial(_reconfigure, ref(self), name))
         lines: list[str] = []
         for shard, master in masters.items():
-            lines += self._monitor_lines(shard, master)
+            lines += self._monitors.monitor_lines(shard, master)
             lines.append(f"client-reconfig-script {shard} {quote(program)}")
         config = self._arguments["sentinel_config"] or {}
         directives = {**config, "sentinel": (*lines, *config.get("sentinel", ()))}
         return self._start(NodeSpec(name, directives, program="sentinel"))
-
-    def _pool_entry(self, shard: str, node: NodeHandle) -> Server:
-        """Return the proxy configuration entry for a shard with the given master."""
-        server = Server(node.host, node.port, 1, shard if self._is_named else "")
-        self._labels[decode_label(server.label)] = shard
-        return server
 
     def _reconfigure(self, sentinel: str, arguments: Sequence[str]) -> int:
         """Point all proxies at a shard's master. This is the Sentinels' `client-reconfig-script`.
@@ -453,7 +478,7 @@ class StackLab(MonitoredLab, ProxyLab):
         Returns:
             The exit code. After a 1, the Sentinel retries in 30 seconds.
         """
-        shard, client = arguments[1], self._observer(sentinel)
+        shard, client = arguments[1], self._observer.client(sentinel)
         try:
             address: Any = redis_adapter.sentinel_master_address(client, shard)
         except redis.RedisError:
@@ -493,7 +518,7 @@ class StackLab(MonitoredLab, ProxyLab):
         state = self._world.state(handle.name)
         unresponsive = SentinelStatus(handle.name, handle.host, handle.port, up=False, state=state)
         if state == "running":
-            client: Any = self._observer(handle.name)
+            client: Any = self._observer.client(handle.name)
             for _ in range(2):  # the connection may predate a restart
                 try:
                     return parse_sentinel_masters(unresponsive, client.sentinel_masters(), names)
@@ -515,7 +540,7 @@ class StackLab(MonitoredLab, ProxyLab):
         return shard_group(
             shard,
             self.now,
-            [self._snapshot_of(each) for each in members],
+            [self._observer.snapshot(each) for each in members],
             [each[shard] for each in statuses.values()],
             {proxy: by_address[each.host, each.port] for proxy, each in servers.items()},
         )

@@ -10,7 +10,7 @@ from redislab.experiments.manual_failover import (
 )
 from redislab.i18n import join_sentences, tr, trc
 from redislab.labs.core.arguments import WorldName
-from redislab.labs.core.lab import NodeRef
+from redislab.labs.lab import NodeRef
 from redislab.views import (
     Bar,
     Figure,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from redislab.i18n import tr
-from redislab.labs.core.lab import NodeRef
+from redislab.labs.lab import NodeRef
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.sheets import drill as first
 from redislab.sheets.drill import Drill, offsets_of, replay

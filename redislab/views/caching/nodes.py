@@ -15,7 +15,8 @@ import redis
 from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
 
-from redislab.labs.core.lab import Lab
+from redislab.labs.internals import Internals
+from redislab.labs.lab import Lab
 from redislab.views.caching.meter import Meter
 from redislab.views.core.recording import Json
 from redislab.views.topologies.server import keys_in
@@ -144,7 +145,7 @@ class NodeMonitor:
             self._clients[name] = self._lab.backend.async_client(
                 name,
                 OBSERVER,
-                password=self._lab._password_of(name),
+                password=Internals(self._lab).password_of(name),
                 socket_timeout=POLL_TIMEOUT_SECONDS,
                 # The pooled connection may predate a restart of the node.
                 retry=Retry(NoBackoff(), 1, (redis.ConnectionError,)),

@@ -49,7 +49,7 @@ from redislab.caching.database import Database
 from redislab.caching.strategies import DEFAULT_TTL
 from redislab.caching.workload import Workload
 from redislab.i18n import tr, tr_noop, trc
-from redislab.labs.core.lab import Lab
+from redislab.labs.lab import Lab
 from redislab.labs.scenarios.validation import require
 from redislab.views.caching.watch import ApplicationWatch
 from redislab.views.core.controls import Control, ControlKind, Option, Value

@@ -7,7 +7,7 @@ import math
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict, replace
-from typing import Any, ClassVar, Self, cast
+from typing import Any, ClassVar, Self
 
 import redis
 
@@ -17,11 +17,10 @@ from redislab.caching.strategies import DEFAULT_TTL, strategy
 from redislab.caching.workload import Workload
 from redislab.i18n import tr, tr_label, tr_noop, trc
 from redislab.i18n.records import tr_record
-from redislab.labs.core.lab import Lab
-from redislab.labs.core.network import NetworkLab
 from redislab.labs.core.refusals import translated_refusal
-from redislab.labs.scenarios.cli_sessions import CliEntry
-from redislab.labs.scenarios.recorded import RecordedLab
+from redislab.labs.internals import Internals
+from redislab.labs.lab import Lab
+from redislab.labs.prompt.sessions import CliEntry
 from redislab.labs.scenarios.validation import require, require_duration
 from redislab.views.caching.captions import (
     Caption,
@@ -76,7 +75,7 @@ class ApplicationWatch(ScriptedLabWatch):
     kind: ClassVar[str] = "application"
 
     def __init__(self, app: Application) -> None:
-        super().__init__(cast("NetworkLab", app.lab))  # an attached lab refuses the faults itself
+        super().__init__(app.lab)  # an attached lab refuses the faults itself
         self.app = app
         self.strategies: tuple[str, ...] = ()
         self.strategy = ""
@@ -122,7 +121,7 @@ class ApplicationWatch(ScriptedLabWatch):
         names = strategies or ("cache-aside",)
         first, *_ = [strategy(name, ttl) for name in names]
         scenario = None
-        if isinstance(lab, RecordedLab):
+        if Internals(lab).is_recorded:
             with suppress(ValueError):  # the lab's arguments or traffic don't fit into JSON
                 scenario = json.loads(lab.scenario().to_json())
         # Rows that the caller has added are not part of a script.

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from redislab.labs.core.lost_writes import DeletedWrite, LostWrite, MasterTerm
-from redislab.labs.scenarios.cli_sessions import (
+from redislab.labs.prompt.sessions import (
     CliSessions,
     command_words,
     is_session_command,
@@ -39,7 +39,7 @@ class Deletion:
 
 def typed_deletions(lab: Any) -> list[Deletion]:
     """Return a lab's deletions, oldest first, without those that the prompt shows as failed."""
-    actions = [x for x in lab._history.actions if x.do == "cli"] if owns_its_servers(lab) else []
+    actions = [x for x in lab.actions if x.do == "cli"] if owns_its_servers(lab) else []
     if not actions:
         return []
     entries = list(CliSessions.of(lab).transcript)

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from typing import Any, Self
 
 from redislab.i18n import tr, tr_noop
-from redislab.labs.scenarios.cli_sessions import CliSessions
+from redislab.labs.prompt.sessions import CliSessions
 from redislab.views.core.display import View
 from redislab.views.core.errors import require_open
 from redislab.views.core.prompt import Prompt, owns_its_servers

@@ -12,8 +12,9 @@ from typing import TYPE_CHECKING
 
 from redislab.i18n import tr, tr_noop
 from redislab.labs.core.faults.table import FAULT_EVENTS, FAULT_TYPES, FaultType, MenuItem
-from redislab.labs.core.network import NetworkLab
 from redislab.labs.core.refusals import refusal, translated_refusal
+from redislab.labs.internals import Internals
+from redislab.labs.lab import Lab
 from redislab.views.core.recording import Json, Recorder
 
 if TYPE_CHECKING:
@@ -36,7 +37,7 @@ class MenuAction:
     item: MenuItem
     ends: bool
 
-    def check(self, lab: NetworkLab, node: str) -> None:
+    def check(self, lab: Lab, node: str) -> None:
         """Raise a refusal if the action would not change a node, so that it gives an answer."""
         state = "down" if lab.roles.is_dead(node) else lab.backend.state(node)
         is_active = (self.fault.name, (node,)) in lab.faults.active
@@ -58,7 +59,7 @@ class MenuAction:
             message = tr_noop("{node} is frozen. Resume it first.")
         raise translated_refusal(ValueError, message, node=node)
 
-    def apply(self, lab: NetworkLab, node: str) -> None:
+    def apply(self, lab: Lab, node: str) -> None:
         """Inject or end a fault of `lab.faults`. If the lab declines, that is a refusal."""
         try:
             if self.ends:
@@ -120,9 +121,9 @@ def describe(actions: Iterable[str]) -> list[Json]:
     ]
 
 
-def record_faults(lab: object, recorder: Recorder) -> dict[str, Json]:
+def record_faults(lab: Lab, recorder: Recorder) -> dict[str, Json]:
     """Update a recording's metadata, and return what the active faults add to a frame."""
-    if not isinstance(lab, NetworkLab):  # an attached lab has no faults
+    if Internals(lab).is_attached:  # an attached lab has no faults
         return {}
     recorder.set_meta(servers=[*lab.roles.servers()], fault_events=[*FAULT_EVENTS])
     active: list[Json] = [

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, Any
 
 from redislab.i18n import ENGLISH, current_language, join_sentences, tr, tr_noop
 from redislab.i18n.typed_text import curly_quote_advice
-from redislab.labs.core.cli_line import CliError, find_node, parse_line
-from redislab.labs.core.network import NetworkLab
 from redislab.labs.core.refusals import translated_refusal
-from redislab.labs.scenarios.cli_sessions import INTERRUPT, CliEntry, CliSessions, command_words
+from redislab.labs.internals import Internals
+from redislab.labs.prompt.line import CliError, find_node, parse_line
+from redislab.labs.prompt.sessions import INTERRUPT, CliEntry, CliSessions, command_words
 from redislab.views.core.controls import well_formed
 from redislab.views.core.recording import Json
 
@@ -48,7 +48,7 @@ _NOTE_CHARACTERS_MAX = 20
 
 def owns_its_servers(lab: Any) -> bool:
     """Return whether a lab started its servers itself, as all but the attached labs do."""
-    return isinstance(lab, NetworkLab)  # an attached lab only wraps one
+    return not Internals(lab).is_attached  # an attached lab only wraps one
 
 
 def only_reads(line: str) -> bool:

@@ -19,9 +19,10 @@ from weakref import WeakSet
 from redislab.i18n import tr, tr_noop
 from redislab.labs.core import registry
 from redislab.labs.core.refusals import refusal, translated_refusal
+from redislab.labs.internals import Internals
+from redislab.labs.lab import Lab
 from redislab.labs.scenarios.actions import Action
 from redislab.labs.scenarios.options import IgnoredOptionWarning
-from redislab.labs.scenarios.recorded import RecordedLab
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.server.configuration.file import ConfigError
 from redislab.views.core.errors import describe
@@ -34,7 +35,7 @@ from redislab.worlds.base import WorldError
 if TYPE_CHECKING:
     from redislab.views.core.lab_view import LabView
 
-AnyLab = TypeVar("AnyLab", bound=RecordedLab)
+AnyLab = TypeVar("AnyLab", bound=Lab)
 
 SLOW_MOTION_STEP_SECONDS_MAX = 0.2  # a playback step at twice the normal speed
 IMPORT_SECONDS_MAX = 24 * 3600  # no control answers while an imported scenario is played
@@ -172,7 +173,7 @@ class Forks:
         self._view = view
         self._closed = closed
         self.original_lab = view.lab
-        self._labs: WeakSet[RecordedLab] = WeakSet()
+        self._labs: WeakSet[Lab] = WeakSet()
 
     def close(self) -> None:
         """Close all forks if the original lab is closed."""
@@ -196,7 +197,7 @@ class Forks:
     def load(self, scenario: Scenario | str | bytes) -> None:
         """Replay a scenario to its end in a new lab; see `LabView.load`."""
         self._require_sim_world()
-        self.replay(self._view.lab._read_scenario(scenario), None)
+        self.replay(Internals(self._view.lab).read_scenario(scenario), None)
         self._view.show_message(
             tr(
                 "Imported a scenario of {time:.2f} s. The controls now act on it.",
@@ -223,7 +224,7 @@ class Forks:
             lab.close()
             raise
         self._labs.add(lab)
-        self.original_lab._adopt(lab)
+        Internals(self.original_lab).adopt(lab)
         self._view.switch_watch(watch, watch.recorder_of(self._view.kind))
 
     def receive(self, message: dict[str, Any]) -> None:
@@ -269,7 +270,7 @@ class Forks:
         try:
             with warnings.catch_warnings():
                 warnings.simplefilter("ignore", IgnoredOptionWarning)  # a view has no stderr
-                scenario = self._view.lab._read_scenario(text)
+                scenario = Internals(self._view.lab).read_scenario(text)
         except ValueError as error:
             reason = tr("The file cannot be used: {problem}", problem=_problem_with_file(error))
             raise refusal(error, reason) from None

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from redislab.labs.scenarios.cli_sessions import CliEntry
+from redislab.labs.prompt.sessions import CliEntry
 from redislab.views.core.prompt import Prompt, send_command
 from redislab.views.core.script import Script, scripted
 from redislab.views.core.watch import LabWatch

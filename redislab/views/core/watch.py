@@ -13,7 +13,8 @@ from threading import Event as Flag
 from threading import RLock
 from typing import Any, ClassVar, Self
 
-from redislab.labs.core.network import NetworkLab
+from redislab.labs.internals import Internals
+from redislab.labs.lab import Lab
 from redislab.views.core.fault_menu import LINK_ACTIONS, NODE_ACTIONS
 from redislab.views.core.prompt import Prompt
 from redislab.views.core.recording import Frame, Recorder
@@ -39,7 +40,7 @@ class LabWatch(ABC):
     menu_actions: ClassVar[tuple[str, ...]] = (*NODE_ACTIONS, *LINK_ACTIONS)
     _samples_max = SAMPLES_MAX
 
-    def __init__(self, lab: NetworkLab) -> None:
+    def __init__(self, lab: Lab) -> None:
         self.lab = lab
         self._is_playing = False
         self._lock = RLock()  # both the sampling thread and the cell thread record frames
@@ -48,10 +49,7 @@ class LabWatch(ABC):
     @any_thread()
     def of(cls, lab: Any) -> Self:
         """Return the lab's shared watch of this class, creating it on first use."""
-        if cls.__name__ not in lab._attachments:
-            lab._attachments[cls.__name__] = cls(lab)
-        watch: Self = lab._attachments[cls.__name__]
-        return watch
+        return Internals(lab).attachment(cls)
 
     @abstractmethod
     def sample(self) -> None:
@@ -150,7 +148,7 @@ class LabWatch(ABC):
     def _take_snapshot(self) -> Any:
         """Return the lab's state for the next frame."""
         lab: Any = self.lab  # each topology has its own kind of snapshot
-        return lab._brief_snapshot()
+        return Internals(lab).brief_snapshot()
 
     def _events(self) -> list[Event]:
         """Return the events for the recording's log, in time order."""

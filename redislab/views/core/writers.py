@@ -311,7 +311,7 @@ class WriterWatch(ScenarioWatch[AnyLab]):
         """Look up the hosts of new writers in the lab's history."""
         lab: Any = self.lab
         if len(lab.writers) != len(self._hosts):
-            actions = lab._history.actions if owns_its_servers(lab) else []
+            actions = lab.actions if owns_its_servers(lab) else []
             hosts = iter(each.a for each in actions if each.do == "write")
             self._hosts = {each.name: next(hosts, "") or CLIENT for each in lab.writers}
 

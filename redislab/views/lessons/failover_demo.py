@@ -18,6 +18,7 @@ import redis
 from redislab.i18n import join_list, tr, tr_label, tr_noop
 from redislab.labs.core.lost_writes import LostWrite
 from redislab.labs.core.refusals import translated_refusal
+from redislab.labs.internals import Internals
 from redislab.labs.scenarios.actions import Action
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.labs.sentinel.lab import SentinelLab
@@ -167,7 +168,7 @@ class FailoverWatch(SentinelWatch):
             snapshot,
             spans,
             self._lost.checked_at,
-            self.lab._arguments["down_after_ms"] / 1000,
+            Internals(self.lab).arguments["down_after_ms"] / 1000,
             events=self.lab.events,
             obstacle=str(state["obstacle"]),
             refusal=str(state["refusal"]),

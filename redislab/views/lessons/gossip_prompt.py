@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from redislab.experiments.gossip.model import Bus, Node
 from redislab.i18n import tr, tr_noop
 from redislab.labs.core.refusals import translated_refusal
-from redislab.labs.scenarios.cli_sessions import INTERRUPT, TRANSCRIPT_ENTRIES_MAX, CliEntry
+from redislab.labs.prompt.sessions import INTERRUPT, TRANSCRIPT_ENTRIES_MAX, CliEntry
 from redislab.views.core.controls import well_formed
 from redislab.views.core.prompt import Prompt
 

@@ -18,7 +18,7 @@ from redislab.incidents.console import COMMANDS
 from redislab.incidents.game import OPS, TIME_LIMIT_SECONDS
 from redislab.labs.core import registry
 from redislab.labs.core.refusals import translated_refusal
-from redislab.labs.scenarios.cli_sessions import CliEntry
+from redislab.labs.prompt.sessions import CliEntry
 from redislab.views.core.controls import Control
 from redislab.views.core.lab_view import LabView
 from redislab.views.core.prompt import Prompt

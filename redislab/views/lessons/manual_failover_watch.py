@@ -25,11 +25,11 @@ from redislab.experiments.manual_failover import (
     wait_for_replication,
 )
 from redislab.i18n import tr, tr_noop, trc
-from redislab.labs.core.lab import NodeRef
 from redislab.labs.core.refusals import refusal, translated_refusal
+from redislab.labs.lab import NodeRef
+from redislab.labs.prompt.sessions import CliEntry, command_words
 from redislab.labs.replication.lab import ReplicationLab, ReplicationSnapshot
 from redislab.labs.replication.writer import FixedWriter, count_failures
-from redislab.labs.scenarios.cli_sessions import CliEntry, command_words
 from redislab.views.core.recording import TIME_DIGITS, Frame, Json, Recorder
 from redislab.views.core.script import Script, script_meta, scripted
 from redislab.views.core.scripted_lab import ScriptedLabWatch

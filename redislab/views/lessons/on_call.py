@@ -22,7 +22,8 @@ from redislab.experiments.on_call import (
 )
 from redislab.i18n import join_sentences, tr, tr_noop
 from redislab.labs.core.refusals import reason_of, translated_refusal
-from redislab.labs.scenarios.cli_sessions import CliEntry, CliSessions, command_words
+from redislab.labs.internals import Internals
+from redislab.labs.prompt.sessions import CliEntry, CliSessions, command_words
 from redislab.labs.single import SingleLab
 from redislab.views.caching.meter import WINDOW_SECONDS, Reading
 from redislab.views.caching.nodes import POLL_SECONDS
@@ -149,7 +150,7 @@ class OnCallWatch(ApplicationWatch):
         target = "redis"
         if command in {"FLUSHALL", "FLUSHDB"} and entry.reply == "OK":
             target = "cache"
-        elif self.lab._paused_until.get(entry.node, 0) > self.lab.now and subcommand == "PAUSE":
+        elif Internals(self.lab).observer.is_paused(entry.node) and subcommand == "PAUSE":
             target = "pause"
         self.site.changes.append(Change(self.lab.now, "type", target, line=entry.line))
         self.mark("operator", str(self.site.changes[-1]))
@@ -282,7 +283,7 @@ class OnCallView(LabView[Any]):
     def _try_again(self) -> None:
         old = self.watch
         lab = SingleLab(old.lab.world, seed=old.lab.seed + 1)
-        self._first_lab._adopt(lab)
+        Internals(self._first_lab).adopt(lab)
         watch = OnCallWatch(lab)
         self.switch_watch(watch, watch.recorder)
         old.close()

@@ -12,7 +12,7 @@ from typing import Any, Self
 
 from redislab.experiments.stale_reads import ReadStats, expected_stale_fraction, stale_reads
 from redislab.i18n import tr, tr_noop
-from redislab.labs.core.lab import NodeRef
+from redislab.labs.lab import NodeRef
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.views.core.controls import Control
 from redislab.views.core.experiment_view import ExperimentView

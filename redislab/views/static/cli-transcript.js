@@ -17,7 +17,7 @@ import { tr } from "./translate.js";
  * @property {"prose" | "definitions"} [layout] text with code in backticks, or lines with two columns
  */
 
-const INTERRUPT = "^C"; // as in `labs/scenarios/cli_sessions.py`
+const INTERRUPT = "^C"; // as in `labs/prompt/sessions.py`
 const SLACK = 4; // px of rounding in scroll positions
 
 /** @param {Entry} entry */

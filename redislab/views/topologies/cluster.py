@@ -22,8 +22,9 @@ from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.cluster.resharding import Resharding
 from redislab.labs.cluster.snapshot import ClusterSnapshot, Member, OwnedRange
 from redislab.labs.core.refusals import translated_refusal
+from redislab.labs.internals import Internals
+from redislab.labs.prompt.sessions import INTERRUPT, CliEntry, CliSessions, request_words
 from redislab.labs.scenarios.actions import Action
-from redislab.labs.scenarios.cli_sessions import INTERRUPT, CliEntry, CliSessions, request_words
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.lab_view import LabView
@@ -213,7 +214,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
         for name, replies in self.traffic.poll_replies.items():
             reply = next((each for each in reversed(replies) if b" myself," in each.data), None)
             if reply is not None and (pings := _PENDING_PING.findall(reply.data)):
-                since = min(map(int, pings)) / 1000 - self.lab._world.began_at
+                since = min(map(int, pings)) / 1000 - self.lab.backend.began_at
                 if reply.sent - since > PING_WAIT_SECONDS_MIN:
                     timers[name] = [round(since, 3), self.lab.node_timeout]
         return timers
@@ -496,7 +497,7 @@ class ClusterView(LabView[ClusterLab]):
             self.panel[STEP_BUTTON].label = tr(maintenance.STEP_CAPTIONS[self._next_step()])
 
     def _type_at_prompt(self, node: str, *words: str) -> None:
-        self._enter(node, maintenance.manager_line(self.lab._password, *words))
+        self._enter(node, maintenance.manager_line(Internals(self.lab).password_of(node), *words))
         self.watch.run_for(REPLY_WAIT_SECONDS)  # the prompt waits only for the first line
 
     def _current_state(self) -> Mapping[str, Any]:

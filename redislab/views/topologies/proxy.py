@@ -18,6 +18,7 @@ from typing import Any, ClassVar, cast
 
 from redislab.i18n import tr, tr_noop, trc, trn
 from redislab.labs.core.refusals import translated_refusal
+from redislab.labs.internals import Internals
 from redislab.labs.proxy.load import Load, LoadKind, Request
 from redislab.labs.proxy.ring_lab import RingLab
 from redislab.labs.proxy.snapshot import ProxyState, RingSnapshot
@@ -125,7 +126,7 @@ class ProxyWatch(ScenarioWatch[RingLab]):
         steps.
         """
         is_short = seconds * 1000 < self.lab.pool.server_retry_timeout_ms
-        (self.lab._run_without_polling if is_short else self.lab.run_for)(seconds)
+        (Internals(self.lab).run_without_polling if is_short else self.lab.run_for)(seconds)
 
     def start_load(self, rate: float = LOAD_RATE, kind: LoadKind = "set") -> Load:
         """Start a client that sends `rate` requests per second; see `RingLab.load`."""
@@ -171,12 +172,7 @@ class ProxyWatch(ScenarioWatch[RingLab]):
     def _count_rerouted(self, writes: Sequence[Request]) -> int:
         """Count the acknowledged writes that were sent while their shard was ejected."""
         earliest = min((each.sent for each in writes), default=self.lab.now)
-        ejections = [
-            (shard, since, until)
-            for (_, shard), times in self.lab._ejections._times.items()
-            for since, _, until in times
-            if until > earliest
-        ]
+        ejections = [each for each in self.lab.ejections if each[2] > earliest]
         return sum(
             any(each.shard == shard and a <= each.sent < b for shard, a, b in ejections)
             for each in writes

@@ -10,6 +10,7 @@ from typing import Any
 
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.cluster.snapshot import ClusterSnapshot, Member
+from redislab.labs.internals import Internals
 from redislab.labs.replication.lab import ReplicationLab, ReplicationSnapshot
 from redislab.views.core.recording import Json
 
@@ -43,7 +44,7 @@ class SyncRefusals:
         names = [each.name for each in snapshot.followers if each.link != "up"]
         for name in names:
             start = self._lines_read.get(name, 0)
-            lines = self._lab._world_record.log_lines(name, start)
+            lines = Internals(self._lab).record.log_lines(name, start)
             self._lines_read[name] = start + len(lines)
             for line in lines:
                 for kind, pattern in _SYNC_OUTCOMES.items():
@@ -82,7 +83,7 @@ def _is_data_too_old(lab: ClusterLab, replica: Member) -> bool:
 
 def _setting(lab: ClusterLab, node: str, pattern: str, default: int) -> int:
     """Return a numeric setting: the last one typed since the node's start, or the lab's."""
-    for action in reversed(lab._history.actions):
+    for action in reversed(lab.actions):
         if action.a != node or action.refused:
             continue
         if action.do == "restart":
@@ -90,5 +91,9 @@ def _setting(lab: ClusterLab, node: str, pattern: str, default: int) -> int:
         command = str(action.options.get("command", ""))
         if typed := re.match(rf"\s*config\s+set\s.*\b{pattern}\s+(\d+)", command, re.IGNORECASE):
             return int(typed[1])
-    values = [str(value) for name, value in lab._directives.items() if re.fullmatch(pattern, name)]
+    values = [
+        str(value)
+        for name, value in Internals(lab).directives.items()
+        if re.fullmatch(pattern, name)
+    ]
     return int(values[-1]) if values and values[-1].isdecimal() else default

@@ -20,6 +20,7 @@ import redis
 from redislab.i18n import tr, tr_noop, trc
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.core.snapshot import NodeSnapshot
+from redislab.labs.internals import Internals
 from redislab.labs.replication.lab import (
     NO_MASTER_MESSAGE,
     ReplicaStatus,
@@ -260,7 +261,7 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
         good = snapshot.node(snapshot.master).info.get("min_slaves_good_slaves")
         if good is None:  # INFO has the field only while the rule is on
             return None
-        client: Any = self.lab._observer(snapshot.master)
+        client: Any = Internals(self.lab).observer.client(snapshot.master)
         try:
             needed = int(client.config_get("min-replicas-to-write")["min-replicas-to-write"])
         except redis.RedisError:

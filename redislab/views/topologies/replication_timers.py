@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from redislab.labs.internals import Internals
 from redislab.labs.replication.lab import ReplicationLab, ReplicationSnapshot
 from redislab.views.core.recording import Json
 
@@ -24,7 +25,7 @@ class ReplicaTimers:
         self._lab = lab
         self._timeout = 0
         if isinstance(lab, ReplicationLab):
-            configured = str(lab._directives.get(DIRECTIVE, DEFAULT_TIMEOUT_SECONDS))
+            configured = str(Internals(lab).directives.get(DIRECTIVE, DEFAULT_TIMEOUT_SECONDS))
             self._timeout = int(configured) if configured.isdecimal() else 0
         self._actions_read = 0
         self._since: dict[str, float] = {}
@@ -36,7 +37,7 @@ class ReplicaTimers:
     def update(self, snapshot: ReplicationSnapshot) -> dict[str, Json]:
         """Return [since, timeout] in seconds for each connected replica of a silent master."""
         if self._timeout:
-            fresh = self._lab._history.actions[self._actions_read :]
+            fresh = self._lab.actions[self._actions_read :]
             self._actions_read += len(fresh)
             if any(DIRECTIVE in str(each.options).lower() for each in fresh):
                 self._timeout = 0

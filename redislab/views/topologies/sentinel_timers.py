@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import redis
 
 from redislab import redis_adapter
+from redislab.labs.internals import Internals
 from redislab.wire.replies import ReplyParser
 
 if TYPE_CHECKING:
@@ -58,7 +59,7 @@ def _fields(items: Sequence[Any]) -> dict[str, str]:
 
 def timer_from_query(lab: SentinelLab, sentinel: str) -> DownAfterTimer | None:
     """Ask a Sentinel for its timer, in a lab that runs in real time."""
-    client: Any = lab._observer(sentinel)
+    client: Any = Internals(lab).observer.client(sentinel)
     try:
         return _timer(redis_adapter.sentinel_master(client, lab.service), lab.now)
     except redis.RedisError:

@@ -14,8 +14,8 @@ from dataclasses import asdict, dataclass
 from typing import Any, Self
 
 from redislab.i18n import tr, tr_noop, trc
-from redislab.labs.core.network import NetworkLab
 from redislab.labs.core.refusals import translated_refusal
+from redislab.labs.internals import Internals
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.labs.single import SingleLab
 from redislab.views.core.controls import Control
@@ -206,7 +206,7 @@ class ServerWatch(ScenarioWatch[Any]):
     def _sample(self) -> dict[str, Json]:
         """Return the node's current state as a frame's JSON data, from INFO if it answers."""
         lab, now, node = self.lab, self.lab.now, str(self.lab.node)
-        if isinstance(lab, NetworkLab):
+        if not Internals(lab).is_attached:
             paused, is_cut = lab.backend.state(node) == "paused", lab.roles.is_cut(CLIENT, node)
         else:  # an attached lab has only its events
             paused = last_event_kind(self.recorder.events, node, LIFECYCLE_EVENTS) == "pause"
@@ -224,7 +224,7 @@ class ServerWatch(ScenarioWatch[Any]):
             plain["ops"] = 0.0
         if not plain["up"]:
             plain.update(clients=0, blocked=0, keys=0, used=0, rss=0)
-            process = lab.backend.state(node) if isinstance(lab, NetworkLab) else "unknown"
+            process = lab.backend.state(node) if not Internals(lab).is_attached else "unknown"
             if process not in {"killed", "stopped", "crashed"}:
                 plain["silent"] = True
         return plain | record_faults(lab, self.recorder)

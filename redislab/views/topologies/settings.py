@@ -12,7 +12,8 @@ from typing import Any
 
 from redislab.i18n import join_list, tr, tr_label, tr_noop
 from redislab.labs.core.refusals import translated_refusal
-from redislab.labs.scenarios.recorded import RecordedLab
+from redislab.labs.internals import Internals
+from redislab.labs.lab import Lab
 from redislab.views.core.controls import Control, Option, Value
 from redislab.views.core.display import View
 
@@ -50,9 +51,9 @@ class Setting:
         """Return the keyword arguments that set it to a value."""
         return {"config": {self.key: value}} if self.is_directive else {self.key: value}
 
-    def value_in(self, lab: RecordedLab) -> Value:
+    def value_in(self, lab: Lab) -> Value:
         """Return the last configured value, which a command at the prompt does not change."""
-        arguments = lab._current_arguments
+        arguments = Internals(lab).arguments
         if not self.is_directive:
             value: Value = arguments[self.key]
             return value
@@ -228,7 +229,7 @@ def _choose(view: View, setting: Setting, method: str) -> None:
     show_settings(view, [setting])
 
 
-def _show(control: Control, setting: Setting, lab: RecordedLab) -> None:
+def _show(control: Control, setting: Setting, lab: Lab) -> None:
     value, options = setting.value_in(lab), setting.options
     if value not in [each for _, each in options]:
         is_duration = setting.key.endswith("_ms")

@@ -15,7 +15,7 @@ from itertools import combinations
 from typing import Any
 
 from redislab.i18n import tr, tr_noop
-from redislab.labs.core.lost_writes import LostWrite, explain_proxied_loss, find_restarts
+from redislab.labs.core.lost_writes import LostWrite, explain_proxied_loss, restarts_of
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.core.writer import Write
 from redislab.labs.proxy.load import Load, Request
@@ -58,11 +58,11 @@ _VRRP_LABELS = {
 def explain_requests(lab: StackLab, lost: Iterable[Request]) -> list[LostWrite]:
     """Return the lost writes of a load with their causes."""
     terms = {shard: lab.master_history(shard) for shard in lab.shards}
-    restarts = find_restarts(lab.journal.events, lab._world_record.log_lines, lab.world)
+    restarts = restarts_of(lab)
     found = []
     for each in lost:
         write = Write(each.key, 0, each.sent, each.ended, acknowledged=True)
-        targets = lab._targets(each.shard, each.sent, each.ended or each.sent)
+        targets = lab.targets(each.shard, each.sent, each.ended or each.sent)
         found.append(explain_proxied_loss(write, targets, terms[each.shard], restarts))
     return found
 

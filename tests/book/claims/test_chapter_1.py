@@ -9,7 +9,7 @@ import redis
 from book.tools.solutions import read_notebook
 from redislab import SingleLab
 from redislab.experiments.memory_release import measure_memory_release
-from redislab.labs.core.cli_input import run_command
+from redislab.labs.prompt.magic import run_command
 from tests.book.conftest import ROOT
 from tests.versions.advice import REDIS_7, REDIS_8, VALKEY, on_every_server
 from tests.waiting import until

@@ -93,6 +93,8 @@ def test_closed_lab_rejects_every_operation(kind, world):
     known = readable_state(lab)
     assert known["log"]
     operations = {name: act for name, act in OPERATIONS.items() if hasattr(type(lab), name)}
+    if isinstance(lab, CacheLab):
+        del operations["view"]  # it has none, even while it is open
     assert len(operations) >= 21
     for act in operations.values():
         with pytest.raises(RuntimeError, match=CLOSED_ERROR_PATTERN):
@@ -106,7 +108,7 @@ def readable_state(lab):
     name = next(iter(lab.nodes))
     known = {"now": lab.now, "nodes": lab.nodes, "log": lab.log(name), "html": lab._repr_html_()}
     known |= {"events": list(lab.events), "journal": lab.journal.to_json()}
-    if hasattr(lab, "scenario"):
+    if not isinstance(lab, CacheLab):
         known |= {"scenario": lab.scenario().to_json(), "code": lab.scenario().code()}
     return known
 

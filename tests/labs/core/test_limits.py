@@ -11,7 +11,7 @@ import redislab
 from redislab import ClusterLab, ReplicationLab, RingLab, SingleLab, StackLab
 from redislab.experiments.gossip.real import BusLab
 from redislab.labs.core import limits
-from redislab.labs.core.lab import Lab
+from redislab.labs.lab import Lab
 from tests.conventions.source_files import ROOT
 
 HUGE_NUMBER = 10**9

@@ -8,7 +8,7 @@ from redislab import ReplicationLab
 from redislab.i18n import use_language
 from redislab.labs.core.lost_writes import LostWrite, describe_losses
 from redislab.labs.core.refusals import reason_of
-from redislab.labs.scenarios.cli_sessions import CliEntry
+from redislab.labs.prompt.sessions import CliEntry
 
 UNREPLICATED = LostWrite("a", 1.0, "redis-1", "asynchronous replication", "redis-2", 2.0)
 LOSSES = [

@@ -245,7 +245,7 @@ def test_failed_action_is_amended_despite_concurrent_recording():
         def fail_during_failover(failure):
             with lab._record_before("failover", "sentinel-1"):
                 # In a real world this may come from another thread.
-                lab._history.add(Action(lab.now - 0.5, "restart", "redis-1"))
+                lab._recorder.history.add(Action(lab.now - 0.5, "restart", "redis-1"))
                 raise failure
 
         lab.run_for(1)

@@ -22,7 +22,7 @@ from redislab.attached.backends import Backend
 from redislab.caching import Application, Database, Workload
 from redislab.caching.strategies import STRATEGIES, strategy
 from redislab.experiments.gossip.real import BusLab
-from redislab.labs.core.lab import Lab
+from redislab.labs.lab import Lab
 from redislab.views import ApplicationView
 from redislab.views.core.fallback import fallback_html
 from redislab.views.resume import resume_recording

@@ -6,7 +6,7 @@ import pytest
 
 from redislab import ClusterLab, SentinelLab
 from redislab.labs.core.writer import NumberedWriter, Write
-from redislab.labs.failover import LogParser
+from redislab.labs.direct import LogParser
 from redislab.views.core.channel import Channel
 from redislab.views.core.writers import SPANS_MAX, count_outcomes
 from redislab.worlds.base import LogLine

@@ -6,7 +6,7 @@ import pytest
 
 from redislab import ReplicationLab
 from redislab.labs import CliSessions
-from redislab.labs.scenarios.cli_sessions import (
+from redislab.labs.prompt.sessions import (
     STREAM_CHARACTERS_MAX,
     STREAMS_MAX,
     TRANSCRIPT_ENTRIES_MAX,

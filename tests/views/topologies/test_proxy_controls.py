@@ -6,7 +6,7 @@ import shutil
 import pytest
 
 from redislab import RingLab
-from redislab.labs.scenarios.cli_sessions import CliSessions
+from redislab.labs.prompt.sessions import CliSessions
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.core.static_html import page_html
 from tests.servers import WORLDS

@@ -7,8 +7,8 @@ from collections.abc import Awaitable, Callable
 from redislab.labs.cluster.manager import check, fix, membership, moves
 from redislab.labs.cluster.manager.nodes import SLOT_OPEN_SECONDS, Manager
 from redislab.labs.cluster.manager.options import USAGE, ManagerError, Options, parse_options
-from redislab.labs.core.cli_line import CliLine
-from redislab.labs.core.resp_client import CliConnection, Show
+from redislab.labs.prompt.line import CliLine
+from redislab.labs.prompt.resp_client import CliConnection, Show
 
 SUBCOMMANDS: dict[str, tuple[Callable[..., Awaitable[None]], int | None]] = {
     "create": (membership.create, None),

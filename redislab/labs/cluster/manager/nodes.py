@@ -17,7 +17,7 @@ from redislab.cluster.slots import iter_slots
 from redislab.labs.cluster import migration
 from redislab.labs.cluster.manager.options import ManagerError, Options
 from redislab.labs.cluster.snapshot import NodeView, parse_cluster_nodes, to_slot_ranges
-from redislab.labs.core.resp_client import REPLY_TIMEOUT_S, CliConnection
+from redislab.labs.prompt.resp_client import REPLY_TIMEOUT_S, CliConnection
 from redislab.wire.replies import INTEGER, Reply
 from redislab.worlds.base import NodeHandle
 

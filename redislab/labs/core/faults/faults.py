@@ -17,8 +17,7 @@ from redislab.labs.core.faults.table import FAULT_TYPES, LOST_REPLY_EVENT, REPAI
 from redislab.worlds.base import CLIENT
 
 if TYPE_CHECKING:
-    from redislab.labs.core.lab import Lab, NodeRef
-    from redislab.labs.core.network import NetworkLab
+    from redislab.labs.lab import Lab, NodeRef
     from redislab.worlds.real.endpoint import Endpoint
 
 P = ParamSpec("P")
@@ -69,7 +68,7 @@ def _through_the_lab(
         with ExitStack() as guards:
             for guard in self.guards:
                 guards.enter_context(guard())
-            with self._lab._applying(name, *hosts, **arguments) as recorded:
+            with self._lab._recorder.fault(name, *hosts, **arguments) as recorded:
                 result = method(self, *args, **kwargs)
                 recorded.update(result._choices if isinstance(result, Fault) else {})
                 return result
@@ -94,10 +93,10 @@ class Faults:
 
     def __init__(self, lab: Lab, endpoint: Endpoint | None = None) -> None:
         self.guards: list[Callable[[], AbstractContextManager[object]]] = []
-        self._lab = cast("NetworkLab", lab)
-        self._roles, self._ledger = self._lab.roles, self._lab._ledger
+        self._lab, self._roles = lab, lab.roles
+        self._injector, self._ledger = lab._injector, lab._injector.ledger
         if endpoint is not None:
-            self._lab._endpoint = endpoint
+            self._injector.endpoint = endpoint
 
     @property
     def active(self) -> list[tuple[str, tuple[str, ...]]]:
@@ -115,7 +114,7 @@ class Faults:
     @property
     def traffic(self) -> int:
         """A number that grows whenever a client connects to the lab or sends it something."""
-        return self._lab._traffic
+        return self._injector.traffic
 
     @_through_the_lab
     def masters(self) -> list[str]:
@@ -262,7 +261,7 @@ class Faults:
         """
         from redislab.labs.core.faults.lost_reply import LostReply
 
-        endpoint, journal = self._lab._endpoint, self._lab.journal
+        endpoint, journal = self._injector.endpoint, self._lab.journal
         if endpoint is None or self._roles.redirects_clients:
             raise RuntimeError("a reply can only be lost at the URL, which these clients don't use")
 
@@ -451,7 +450,7 @@ class Faults:
 
     @contextmanager
     def _entering(self, name: str, node: str) -> Iterator[Entry]:
-        injection = self._lab._injection(name)
+        injection = self._injector.injection(name)
         with self._ledger.beginning(name, node) as entry:
             try:
                 yield entry
@@ -470,7 +469,7 @@ class Faults:
         if (began := entry.injection) and FAULT_TYPES[entry.name].is_transient:
             is_brief = self._lab.now - began.time < _BRIEF_SECONDS
             began.has_left_no_trace = is_brief and self.traffic == began.traffic
-        self._lab._release(number)
+        self._injector.release(number)
         if entry.undo is None or any(each.undo is entry.undo for each in entries.values()):
             return
         if entry.undo.end() is False:

@@ -151,6 +151,15 @@ class Ledger:
         self.effects = [each for each in self.effects if each.holder != number]
         return held
 
+    def cuts(self) -> tuple[tuple[str, str], ...]:
+        """Return the cut links, as (from, to)."""
+        return tuple(dict.fromkeys((x.hosts[0], x.hosts[1]) for x in self.find("cut")))
+
+    def delays(self) -> tuple[tuple[str, str, float], ...]:
+        """Return the delayed links, as (a, b, one-way seconds)."""
+        links = {frozenset(each.hosts): each.hosts for each in self.find("delay")}
+        return tuple((a, b, self.delay_between(a, b)[0]) for a, b in links.values())
+
     def delay_between(self, a: str, b: str) -> tuple[float, float]:
         """Return the sum of the delays between two hosts, and that of their jitters."""
         delays = self.find("delay", a, b)

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from redislab.labs.core.faults.roles import Roles
-    from redislab.labs.core.network import NetworkLab
+    from redislab.labs.lab import Lab
 
 # COMMAND doesn't flag these as writes, because that depends on what they run.
 _INDIRECT_WRITES = frozenset({"EVAL", "EVALSHA", "FCALL", "EXEC"})
@@ -52,7 +52,7 @@ class LostReply(Interceptor):
 
     def __init__(
         self,
-        roles: Roles[NetworkLab],
+        roles: Roles[Lab],
         command: str | None,
         key: str | bytes | None,
         on_hit: Callable[[str], None],

@@ -15,9 +15,9 @@ import redis
 from redislab.worlds.base import OBSERVER, NodeHandle
 
 if TYPE_CHECKING:
-    from redislab.labs.core.network import NetworkLab
+    from redislab.labs.lab import Lab
 
-LabT_co = TypeVar("LabT_co", bound="NetworkLab", covariant=True)
+LabT_co = TypeVar("LabT_co", bound="Lab", covariant=True)
 Condition = Callable[[], bool]
 
 # In real time, a Sentinel that stalls for two seconds stops acting for 30.
@@ -69,7 +69,7 @@ class Roles(Generic[LabT_co]):
 
     def named(self, *prefixes: str) -> list[str]:
         """Return the nodes whose names begin with a prefix, or all, without the removed ones."""
-        names = (name for name in self.lab.nodes if name not in self.lab._removed)
+        names = (name for name in self.lab.nodes if name not in self.lab._changes.removed)
         return [name for name in names if name.startswith(prefixes or "")]
 
     def servers(self) -> list[str]:
@@ -174,7 +174,7 @@ class Roles(Generic[LabT_co]):
 
     def client(self, node: str) -> redis.Redis:
         """Return the lab's own client for a node, which no fault affects. It decodes replies."""
-        return self.lab._observer(node)
+        return self.lab._observer.client(node)
 
     def send(self, node: str, *words: object) -> Any:
         """Send a command with that client, and return the reply."""
@@ -192,7 +192,7 @@ class Roles(Generic[LabT_co]):
 
     def info(self, node: str) -> Mapping[str, Any]:
         """Return a node's INFO fields, or nothing if it doesn't answer."""
-        return self.lab._fetch_info(node) or {}
+        return self.lab._observer.info(node) or {}
 
     def setting(self, node: str, name: str) -> str:
         """Return the current value of a server's directive."""

@@ -11,7 +11,7 @@ from redislab.labs.core.faults.ledger import Undo
 
 if TYPE_CHECKING:
     from redislab.labs.core.faults.roles import Roles
-    from redislab.labs.core.network import NetworkLab
+    from redislab.labs.lab import Lab
 
 # The policy comes first, and last on the way back, or it would evict every key.
 _FULL_MEMORY = {"maxmemory-policy": "noeviction", "maxmemory": "1"}
@@ -33,11 +33,11 @@ _LONG_PAUSE_MS = 60_000
 class Override:
     """Settings that replace the servers' own for a while. The last one must be distinctive."""
 
-    def __init__(self, roles: Roles[NetworkLab], settings: Mapping[str, str]) -> None:
+    def __init__(self, roles: Roles[Lab], settings: Mapping[str, str]) -> None:
         self._roles = roles
         self._settings = settings
         self._saved: dict[str, dict[str, str]] = {}
-        self._configured = roles.lab._changed_config
+        self._configured = roles.lab._changes.config
 
     def apply(self, server: str) -> None:
         """Change the settings of a server, unless it is dead. A frozen one wakes up for that."""
@@ -51,7 +51,7 @@ class Override:
 
     def lift(self) -> None:
         """Restore the settings, except those that somebody has changed in the meantime."""
-        roles, now = self._roles, self._roles.lab._changed_config
+        roles, now = self._roles, self._roles.lab._changes.config
         chosen = {x: now[x] for x in self._settings if now.get(x) != self._configured.get(x)}
         for server, saved in self._saved.items():
             wanted = saved | chosen
@@ -73,7 +73,7 @@ class Override:
             world.put_config_file(server, re.sub(ours, b"", text) + _lines(wanted))
 
 
-def fill_memory(roles: Roles[NetworkLab]) -> Undo:
+def fill_memory(roles: Roles[Lab]) -> Undo:
     """Put all servers at their memory limit, without eviction."""
     override = Override(roles, _FULL_MEMORY)
     for server in roles.servers():
@@ -81,7 +81,7 @@ def fill_memory(roles: Roles[NetworkLab]) -> Undo:
     return Undo(override.lift, override.apply)
 
 
-def restart_slowly(roles: Roles[NetworkLab], server: str) -> Undo:
+def restart_slowly(roles: Roles[Lab], server: str) -> Undo:
     """Restart a server from a snapshot that takes `LOADING_SECONDS` to load, until it is undone.
 
     Raises:
@@ -107,7 +107,7 @@ def restart_slowly(roles: Roles[NetworkLab], server: str) -> Undo:
     config = world.config_file(server)
     world.put_config_file(server, config + b"\n" + _lines(_SLOW_LOADING))
     try:
-        lab._apply("restart", server, wipe=False, until_loaded=False)
+        lab._injector.apply("restart", server, wipe=False, until_loaded=False)
     finally:
         world.put_config_file(server, config)
 
@@ -122,7 +122,7 @@ def restart_slowly(roles: Roles[NetworkLab], server: str) -> Undo:
 
 
 @contextmanager
-def lending_snapshot(roles: Roles[NetworkLab], replica: str, master: str) -> Iterator[None]:
+def lending_snapshot(roles: Roles[Lab], replica: str, master: str) -> Iterator[None]:
     """Give a dead master its replica's data to start from, or it would wipe that replica."""
     world, path = roles.lab.backend, roles.setting(replica, "dbfilename")
     own, replicas_own = (world.files(each).get(path) for each in (master, replica))
@@ -137,7 +137,7 @@ def lending_snapshot(roles: Roles[NetworkLab], replica: str, master: str) -> Ite
         _put_back(roles, master, path, snapshot, own)
 
 
-def _file_to_load(roles: Roles[NetworkLab], server: str) -> str:
+def _file_to_load(roles: Roles[Lab], server: str) -> str:
     if roles.setting(server, "appendonly") != "yes":
         return roles.setting(server, "dbfilename")
     roles.wait(
@@ -150,13 +150,11 @@ def _file_to_load(roles: Roles[NetworkLab], server: str) -> str:
     raise RuntimeError("with an append-only file, this needs Redis 7.0 and aof-use-rdb-preamble")
 
 
-def _wait_until_loaded(roles: Roles[NetworkLab], server: str) -> None:
+def _wait_until_loaded(roles: Roles[Lab], server: str) -> None:
     roles.wait(lambda: roles.info(server).get("loading") == 0, f"{server} did not finish loading")
 
 
-def _put_back(
-    roles: Roles[NetworkLab], node: str, path: str, ours: bytes, original: bytes | None
-) -> None:
+def _put_back(roles: Roles[Lab], node: str, path: str, ours: bytes, original: bytes | None) -> None:
     """Restore a file, unless the server has replaced it. A later crash must not find our data."""
     world = roles.lab.backend
     if world.files(node).get(path) == ours:

@@ -4,15 +4,16 @@ from __future__ import annotations
 
 import asyncio
 import re
-from collections.abc import Coroutine, Iterable, Sequence
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Coroutine, Iterable, Sequence
+from typing import TYPE_CHECKING, Any, cast
 
-from redislab.labs.core.cli_line import CliError, parse_line
+from redislab.labs.prompt.line import CliError, parse_line
 from redislab.worlds.base import CLIENT
 from redislab.worlds.sim.loop import DeadlockError
 from redislab.worlds.sim.waits import user_code_can_run
 
 if TYPE_CHECKING:
+    from redislab.labs.lab import Lab
     from redislab.worlds.sim.world import SimWorld
 
 # Enough virtual time for what the nodes do by themselves, such as a resync that WAIT waits for.
@@ -24,6 +25,19 @@ _TIMEOUT_POSITIONS = {
     b"BZMPOP": 1,
 }
 _ZERO = re.compile(rb"[+-]?0*\.?0+\.?")
+
+
+def reply_or_explain(
+    lab: Lab, node: str, line: str, reply: Callable[[], Coroutine[Any, Any, str]]
+) -> str:
+    """Run a simulated lab until a line has its reply; raise DeadlockError if none will come."""
+    world = cast("SimWorld", lab.backend)
+    if not (cause := silence_cause(world, line, node, lab.cuts)):
+        return lab.run(reply())
+    try:
+        return lab.run(reply_or_give_up(world, reply()))
+    except DeadlockError:
+        raise DeadlockError(cause) from None
 
 
 def silence_cause(world: SimWorld, line: str, node: str, cuts: Iterable[tuple[str, str]]) -> str:

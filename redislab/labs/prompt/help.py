@@ -7,7 +7,7 @@ from functools import cache
 from typing import TYPE_CHECKING
 
 from redislab.i18n import tr, tr_noop
-from redislab.labs.core.cli_line import error_line
+from redislab.labs.prompt.line import error_line
 
 if TYPE_CHECKING:
     from redislab.server.command_specs import Argument, CommandSpec

@@ -6,18 +6,21 @@ import asyncio
 import contextlib
 import copy
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
-from functools import singledispatch
-from typing import Any
+from functools import partial
+from typing import TYPE_CHECKING, Any
 
 from redislab import redis_adapter
 from redislab.i18n import tr
-from redislab.labs.core.cli_help import help_text
-from redislab.labs.core.cli_line import CliError, CliLine, error_line, find_node, parse_line
-from redislab.labs.core.key_scans import parse_options, scan_keys
+from redislab.labs.prompt.help import help_text
+from redislab.labs.prompt.key_scans import parse_options, scan_keys
+from redislab.labs.prompt.line import CliError, CliLine, error_line, find_node, parse_line
 from redislab.wire.clitext import format_raw, format_reply
 from redislab.wire.replies import Reply, ReplyParser
 from redislab.wire.resp import bulks
 from redislab.worlds.base import Address, NodeHandle, World
+
+if TYPE_CHECKING:
+    from redislab.labs.lab import Lab
 
 REPLY_TIMEOUT_S = 10.0
 SILENCE_S = 0.05  # a reply counts as complete after this much silence
@@ -91,7 +94,7 @@ class CliConnection:
             raise
 
     async def run_line(self, command: str, show: Show | None = None) -> str:
-        """Run a line (see `cli_line.py`), and return what redis-cli would print.
+        """Run a line (see `line.py`), and return what redis-cli would print.
 
         Args:
             command: The line.
@@ -287,11 +290,9 @@ class CliConnection:
         return self._parser.feed(data)
 
 
-@singledispatch
-def cli_connection(lab: Any, node: NodeHandle) -> CliConnection:
-    """Return a connection to a lab's node. Labs that need a login or TLS register an overload."""
-    modes = getattr(lab, "_cli_modes", None)
-    return CliConnection(node, peers=lambda: list(lab.nodes.values()), modes=modes)
+def cli_connection(lab: Lab, node: NodeHandle) -> CliConnection:
+    """Return a connection to a lab's node, which logs in only if the lab is an attached one."""
+    return lab._cli_connection(node, None, timeout_s=REPLY_TIMEOUT_S)
 
 
 async def run_cli_command(
@@ -310,6 +311,17 @@ async def run_cli_command(
         return await connection.run_line(command)
     finally:
         await connection.close()
+
+
+def run_in_lab(lab: Lab, node: str, command: str, password: str | None) -> str:
+    """Run a lab until one command line has its reply, as `Lab.cli` does."""
+    handle, peers = lab.find(node), list(lab.nodes.values())
+    reply = partial(run_cli_command, handle, password, command, peers, lab._cli_modes)
+    if lab.world != "sim":
+        return lab.run(reply())  # a client outside the lab may end any wait
+    from redislab.labs.prompt.silence import reply_or_explain
+
+    return reply_or_explain(lab, node, command, reply)
 
 
 async def exchange(

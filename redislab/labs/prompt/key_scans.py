@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from difflib import get_close_matches
 
 from redislab.i18n import join_list, tr
-from redislab.labs.core.cli_line import CliError, error_line
+from redislab.labs.prompt.line import CliError, error_line
 from redislab.wire.clitext import quote
 from redislab.wire.replies import ARRAY, INTEGER, Reply
 

@@ -14,16 +14,17 @@ import asyncio
 import math
 from collections import deque
 from collections.abc import Callable
-from contextlib import AbstractContextManager, nullcontext, suppress
+from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from redislab.i18n import tr
-from redislab.labs.core.cli_line import CliError, error_line, parse_line
-from redislab.labs.core.resp_client import CliConnection, cli_connection
+from redislab.labs.prompt.line import CliError, error_line, parse_line
+from redislab.labs.prompt.resp_client import CliConnection, cli_connection
 from redislab.worlds.base import CLIENT
 
 if TYPE_CHECKING:
+    from redislab.labs.lab import Lab
     from redislab.labs.scenarios.actions import Action
 
 TRANSCRIPT_ENTRIES_MAX = 40
@@ -87,7 +88,7 @@ class CliSessions:
         listeners: Called after output has arrived, on the lab's event loop.
     """
 
-    def __init__(self, lab: Any) -> None:
+    def __init__(self, lab: Lab) -> None:
         self._lab = lab
         self.transcript: deque[CliEntry] = deque(maxlen=TRANSCRIPT_ENTRIES_MAX)
         self.listeners: list[Callable[[], object]] = []
@@ -98,7 +99,7 @@ class CliSessions:
         self._closer: asyncio.Task[None] | None = None
 
     @classmethod
-    def of(cls, lab: Any) -> CliSessions:
+    def of(cls, lab: Lab) -> CliSessions:
         """Return a lab's sessions, creating them on first use."""
         if cls.__name__ not in lab._attachments:
             lab._attachments[cls.__name__] = cls(lab)
@@ -124,7 +125,7 @@ class CliSessions:
         if node not in self._connections:
             self._connections[node] = cli_connection(self._lab, handle)
             self._connections[node].timeout_s = None
-        with self._recording(entry):
+        with self._lab._record_before("cli", node, b=CLIENT, options={"command": line}):
             if command_words(line) == ("LOG", ""):
                 entry.reply, entry.ends_with_latest = self._log(node), True
             elif command_words(line) == ("CLEAR", ""):
@@ -152,15 +153,6 @@ class CliSessions:
             f"{entry.node}> {entry.line}\n{missing if entry.reply is None else entry.reply}"
             for entry in self.entries
         )
-
-    def _recording(self, entry: CliEntry) -> AbstractContextManager[object]:
-        """Return a context that adds a command to the lab's scenario, if the lab keeps one."""
-        if not hasattr(self._lab, "_record_before"):
-            return nullcontext()
-        recording: AbstractContextManager[object] = self._lab._record_before(
-            "cli", entry.node, b=CLIENT, options={"command": entry.line}
-        )
-        return recording
 
     async def _start(self, entry: CliEntry) -> None:
         if self._closer is None and self._lab.world != "sim":  # its sockets close with its world
@@ -215,7 +207,7 @@ class CliSessions:
         else:
             entry.reply = reply
         if reply == "OK" and (seconds := _client_pause_seconds(entry.line)):
-            self._lab._paused_until[entry.node] = self._lab.now + seconds
+            self._lab._observer.paused_until[entry.node] = self._lab.now + seconds
         if command_words(entry.line)[0] in _REPLICATION_COMMANDS and not entry.failed:
             await connection.close()
             note = tr("(this prompt does not show replication; the connection was closed)")

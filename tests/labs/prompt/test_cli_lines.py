@@ -7,9 +7,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from redislab import ClusterLab, ReplicationLab
-from redislab.labs.core.cli_help import command_specs, help_text
-from redislab.labs.core.cli_input import run_session
-from redislab.labs.core.cli_line import CliError, parse_line
+from redislab.labs.prompt.help import command_specs, help_text
+from redislab.labs.prompt.line import CliError, parse_line
+from redislab.labs.prompt.magic import run_session
 from redislab.views.core.assets import asset
 from redislab.wire.clitext import quote
 

@@ -3,7 +3,7 @@
 import pytest
 
 from redislab import SingleLab
-from redislab.labs.core import silence
+from redislab.labs.prompt import silence
 from redislab.worlds.sim import DeadlockError
 
 FOREVER = [

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from redislab.labs.core.lab import Lab
-from redislab.labs.core.resp_client import cli_connection
+from redislab.labs.lab import Lab
+from redislab.labs.prompt.resp_client import cli_connection
 
 
 class NoLabError(LookupError):

@@ -1,24 +1,32 @@
-"""The base class of labs whose clients write numbered keys directly to the servers."""
+"""`DirectLab`: the base class of labs whose clients connect to the servers, without proxies."""
 
 from __future__ import annotations
 
 from abc import abstractmethod
 from collections.abc import Mapping
-from typing import Any, Generic, TypeVar
+from typing import Any, ClassVar, Generic, TypeVar
 
 from redislab.labs.core.writer import NumberedWriter
-from redislab.labs.scenarios.recorded import RecordedLab
+from redislab.labs.lab import Lab
+from redislab.labs.scenarios.kinds import LabKind
 from redislab.worlds.base import CLIENT, check_rate, host_name
 
 WriterT = TypeVar("WriterT", bound=NumberedWriter)
 
 
-class WriterLab(RecordedLab, Generic[WriterT]):
-    """A lab that starts writers and keeps a list of them."""
+class DirectLab(Lab, Generic[WriterT]):
+    """A lab with writers and settings for its servers.
+
+    Args:
+        arguments: `locals()` at the start of a subclass's constructor, plus its extra options.
+        options: As for `Lab`.
+    """
+
+    _kind: ClassVar[LabKind]
 
     def __init__(self, arguments: Mapping[str, Any], **options: Any) -> None:
-        """Initialize the lab with no writers."""
-        super().__init__(arguments, **options)
+        self._keep_arguments(arguments)
+        super().__init__(arguments["world"], arguments["seed"], **options)
         self._writers: list[WriterT] = []
 
     def writer(self, *, rate: float = 10.0, at: str = CLIENT, **options: Any) -> WriterT:
@@ -35,7 +43,7 @@ class WriterLab(RecordedLab, Generic[WriterT]):
         check_rate(rate, "writes")
         at = host_name(at)
         host = "" if at == CLIENT else at
-        self._hosts_known.add(at)
+        self._recorder.known_hosts.add(at)
         with self._record_before("write", host, rate=rate, options=options):
             name = f"{self._keys_prefix}write-{len(self._writers) + 1}"
             writer = self._new_writer(name, rate=rate, at=at, **options)
@@ -62,10 +70,6 @@ class WriterLab(RecordedLab, Generic[WriterT]):
                 return writer
         raise KeyError(f"unknown writer {name!r}")
 
-
-class StandaloneLab(WriterLab[WriterT]):
-    """A lab of servers without Sentinels or cluster mode, whose only settings are directives."""
-
     def configure(self, config: Mapping[str, Any]) -> list[str]:
         """Change redis.conf directives with `CONFIG SET` and `CONFIG REWRITE` on every server.
 
@@ -79,4 +83,4 @@ class StandaloneLab(WriterLab[WriterT]):
             redis.ResponseError: A server rejects a directive or its value.
         """
         with self._record_after("configure", config=config):
-            return self._set_config(self._current_nodes, config)
+            return self._changes.set_config(self._changes.current_nodes, config)

@@ -29,13 +29,13 @@ from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any
 
 from redislab.i18n import tr
+from redislab.labs.cells.names import NameUsage, name_usage
 from redislab.labs.core import registry
-from redislab.labs.core.cell_names import NameUsage, name_usage
 
 if TYPE_CHECKING:
     from IPython.core.interactiveshell import ExecutionResult
 
-    from redislab.labs.core.lab import Lab
+    from redislab.labs.lab import Lab
 
 FIRST_LINE_MAX = 80
 _MAGIC = "%redis"
@@ -211,7 +211,7 @@ class _Adviser:
 
 
 def _open_labs() -> list[Lab]:
-    from redislab.labs.core.lab import Lab
+    from redislab.labs.lab import Lab
 
     # A lab whose constructor failed has no `closed`.
     labs = (each for each in registry.registered() if isinstance(each, Lab))

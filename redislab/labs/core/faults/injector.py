@@ -1,0 +1,144 @@
+"""`FaultInjector`: the one way in which a lab's processes, network and clocks are changed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import permutations, product
+from typing import TYPE_CHECKING, Any, cast
+from weakref import proxy
+
+from redislab.labs.core.faults.ledger import Injection, Ledger
+from redislab.labs.core.faults.table import FAULT_TYPES
+from redislab.labs.core.network import Side, host_names, partition_sides
+from redislab.worlds.base import WorldError, check_seconds, directions
+
+if TYPE_CHECKING:
+    from redislab.labs.lab import Lab
+    from redislab.worlds.real.endpoint import Endpoint
+    from redislab.worlds.real.world import RealWorld
+
+
+class FaultInjector:
+    """Applies faults to a lab's world, and keeps the ledger in step with it.
+
+    Attributes:
+        ledger: The active faults, whether the lab's own methods or `lab.faults` injected them.
+        endpoint: The URL in front of the lab, if it has one.
+    """
+
+    def __init__(self, lab: Lab) -> None:
+        self._lab: Lab = proxy(lab)
+        self.ledger = Ledger()
+        self.endpoint: Endpoint | None = None
+
+    def apply(self, fault: str, *hosts: str, **arguments: Any) -> None:
+        """Validate one of the lab's own faults or repairs, apply it, record it and track it."""
+        row, ledger = FAULT_TYPES[fault], self.ledger
+        if row.target == "host" and self._lab.backend.name != "sim":
+            raise WorldError(f"the world {self._lab.world!r} cannot set a clock: use world='sim'")
+        injection = self.injection(fault)
+        with self._lab._recorder.fault(fault, *hosts, **arguments):
+            if fault == "heal" and ledger.cuts():
+                self._settle_endpoint()
+            is_shared = fault == "delay" and ledger.find("delay", *hosts)
+            method = getattr(self._lab.backend, fault)
+            method(*hosts, **self._total(hosts, arguments) if is_shared else arguments)
+            self._track(fault, hosts, arguments)
+        if not (row.is_repair or ledger.is_inside_fault):
+            ledger.history.append(injection)
+
+    def partition(self, sides: Iterable[Side], between: Side) -> None:
+        """Cut every link between the sides, as one action."""
+        named, others = tuple(tuple(host_names(side)) for side in sides), tuple(host_names(between))
+        groups = partition_sides(self._lab.backend.hosts, named, others)
+        injection = self.injection("partition")
+        with self._lab._recorder.fault("partition", sides=named, between=others):
+            self._lab.backend.partition(groups)
+        self.ledger.history.append(injection)
+        for side, other in permutations(groups, 2):
+            for link in product(side, other):
+                self.ledger.add("cut", *link)
+
+    def release(self, number: int) -> None:
+        """End the effects of a fault of `faults`, except those that another one holds too."""
+        ledger, world = self.ledger, self._lab.backend
+        held = ledger.release(number)
+        ended = [each for each in held if not ledger.find(each.kind, *each.hosts)]
+        if healed := {frozenset(x.hosts): x.hosts for x in reversed(ended) if x.kind == "cut"}:
+            self._settle_endpoint()
+        for a, b in reversed(healed.values()):
+            world.heal(a, b)  # which also ends a delay, and a cut in the other direction
+            for source, target in {(a, b), (b, a)} & set(ledger.cuts()):
+                world.cut(source, target, "a->b")
+            if ledger.find("delay", a, b):
+                world.delay(a, b, *ledger.delay_between(a, b))
+        for each in held:
+            if each.kind == "delay":
+                a, b = each.hosts
+                world.delay(a, b, *ledger.delay_between(a, b))
+            elif each in ended and each.kind == "pause":
+                self._lab.resume(each.hosts[0])
+            elif (
+                each in ended
+                and each.kind == "down"
+                and each.hosts[0] not in self._lab._changes.removed
+            ):
+                self._lab.restart(each.hosts[0])
+
+    @property
+    def traffic(self) -> int:
+        """A number that grows whenever a client connects to the lab or sends it something."""
+        return self._lab.backend.client_traffic() + (self.endpoint.traffic if self.endpoint else 0)
+
+    def injection(self, fault: str) -> Injection:
+        """Describe a fault that is about to begin. A waiting client gets it without a packet."""
+        is_awaited = self.endpoint is not None and self.endpoint.has_waiting_client
+        return Injection(fault, self.traffic - is_awaited, self._lab.now)
+
+    def url_connections(self, node: str) -> set[str]:
+        """Return the connections that came through the URL, as `CLIENT LIST` on a node has them."""
+        if self.endpoint is None:
+            return set()
+        seen = cast("RealWorld", self._lab.backend).addresses_seen_by(node, self.endpoint.sources())
+        return {f"{host}:{port}" for host, port in seen}
+
+    def _track(self, fault: str, hosts: Sequence[str], arguments: Mapping[str, Any]) -> None:
+        ledger = self.ledger
+        match fault:
+            case "cut":
+                for link in directions(hosts[0], hosts[1], arguments["direction"]):
+                    ledger.add("cut", *link)
+            case "delay":
+                ledger.add("delay", *hosts, **arguments)
+            case "heal":
+                ledger.clear({"cut", "delay"}, *hosts)
+            case "drift" if arguments["rate"] == 1:
+                ledger.clear({"drift"}, *hosts)
+            case "drift":
+                ledger.add("drift", *hosts)
+            case "pause" if self._lab.backend.state(hosts[0]) == "paused":
+                ledger.add("pause", *hosts)
+            case "resume":
+                ledger.clear({"pause"}, *hosts)
+            case "kill" | "power_off":
+                ledger.clear({"pause"}, *hosts)
+                ledger.add("down", *hosts)
+            case "restart":
+                ledger.clear({"pause", "down"}, *hosts)
+                self._lab._changes.removed -= {hosts[0]}
+                self._lab.roles.note_restart(hosts[0])
+                for undo in dict.fromkeys(x.undo for x in ledger.entries.values() if x.undo):
+                    undo.on_restart(hosts[0])
+
+    def _total(self, link: Sequence[str], delay: Mapping[str, Any]) -> dict[str, float]:
+        """Add the delays that other faults hold on a link to a new one."""
+        others = self.ledger.held_by_others("delay", *link)
+        return {
+            name: check_seconds(delay[name], name) + sum(getattr(each, name) for each in others)
+            for name in ("seconds", "jitter")
+        }
+
+    def _settle_endpoint(self) -> None:
+        """Let the URL pass on that a client has given up, before a cut ends."""
+        if self.endpoint is not None:
+            self.endpoint.settle()

@@ -1,0 +1,91 @@
+"""`Observer`: a lab's own connections to its nodes, from a host that no fault affects."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, cast
+from weakref import proxy
+
+import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
+
+from redislab.labs.core.snapshot import NodeSnapshot, node_snapshot
+from redislab.worlds.base import OBSERVER, NodeHandle
+
+if TYPE_CHECKING:
+    from redislab.labs.lab import Lab
+
+QUERY_TIMEOUT_SECONDS = 1.0
+
+
+class Observer:
+    """Queries a lab's nodes over the Redis protocol.
+
+    Attributes:
+        clients: The client for each node that it has queried.
+        sections: The INFO sections to request; empty means all.
+        paused_until: The end of each node's known CLIENT PAUSE. Until then, a query would time out.
+    """
+
+    def __init__(self, lab: Lab) -> None:
+        self._lab: Lab = proxy(lab)
+        self.clients: dict[str, redis.Redis] = {}
+        self.sections: tuple[str, ...] = ()
+        self.paused_until: dict[str, float] = {}
+
+    def client(self, name: str) -> redis.Redis:
+        """Return the cached client for a node. It decodes replies, and never retries."""
+        self._lab.backend.check_idle()  # an open connection would block the loop until its timeout
+        if name not in self.clients:
+            self.clients[name] = self._connect(name, password=self._lab._password_of(name))
+        return self.clients[name]
+
+    def is_paused(self, name: str) -> bool:
+        """Return whether a node is known to be in a CLIENT PAUSE."""
+        return self._lab.now < self.paused_until.get(name, 0.0)
+
+    def info(self, name: str) -> Mapping[str, Any] | None:
+        """Return a node's INFO fields, or None if it does not respond."""
+        if self._lab.backend.state(name) != "running" or self.is_paused(name):
+            return None
+        client = self.client(name)
+        # The pooled connection may predate a restart of the node, so retry once.
+        for _ in range(2):
+            try:
+                return cast("Mapping[str, Any]", client.info(*self.sections))
+            except redis.ConnectionError:
+                client.connection_pool.disconnect()
+            except redis.RedisError:
+                client.connection_pool.disconnect()
+                return None
+        return None
+
+    def snapshot(self, handle: NodeHandle) -> NodeSnapshot:
+        """Return a node's state and its INFO."""
+        info = self.info(handle.name)
+        state = self._lab.backend.state(handle.name)
+        return node_snapshot(handle.name, handle.host, handle.port, state, info)
+
+    def send_to_each(self, nodes: Iterable[NodeHandle], *commands: Sequence[object]) -> list[str]:
+        """Send commands to nodes, past all network faults; return those that did not answer."""
+        missed = []
+        for name in (each.name for each in nodes):
+            # Fetching INFO also replaces a connection that predates a restart.
+            if self.info(name) is None:
+                missed.append(name)
+                continue
+            client: Any = self.client(name)
+            for command in commands:
+                client.execute_command(*command)
+        return missed
+
+    def _connect(self, name: str, **options: Any) -> redis.Redis:
+        return self._lab.backend.client(
+            name,
+            OBSERVER,
+            socket_timeout=QUERY_TIMEOUT_SECONDS,
+            retry=Retry(NoBackoff(), 0),
+            decode_responses=True,
+            **options,
+        )
