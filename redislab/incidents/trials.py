@@ -69,6 +69,17 @@ def trials(incident: type[Incident]) -> Iterator[Trial]:
     yield Trial("random", _type_at_random)
 
 
+def check_repair(game: Game) -> str:
+    """Have the game check a repair, and return what is wrong with the outcome, or ""."""
+    deadline = game.lab.now + RECOVERY_SECONDS
+    outcome, text = _finish(game)
+    # The hit rate of a cache that is warming up can dip once more, so a player checks again.
+    while not outcome and game.lab.now < deadline:
+        outcome, text = _finish(game, deadline - game.lab.now)
+    typed = "\n".join(f"{x.node}> {x.line}\n{(x.reply or '')[-300:]}" for _, x in game.commands)
+    return "" if outcome == RESOLVED else f"the fix does not win:\n{typed}\n{text}"
+
+
 class _SlowGame(Game):
     def type(self, node: str, line: str) -> CliEntry:
         self.run_for(SLOW_TYPING_SECONDS)
@@ -108,9 +119,7 @@ def _take_shortcut(name: str, game: Game) -> str:
 
 def _apply_fix(name: str, game: Game) -> str:
     getattr(game.incident, name)(game)
-    outcome, text = _finish(game)
-    typed = "\n".join(f"{x.node}> {x.line}\n{(x.reply or '')[-300:]}" for _, x in game.commands)
-    return "" if outcome == RESOLVED else f"the fix does not win:\n{typed}\n{text}"
+    return check_repair(game)
 
 
 def _type_at_random(game: Game) -> str:
@@ -128,8 +137,8 @@ def _type_at_random(game: Game) -> str:
     return f"random commands win:\n{text}" if game.verdict and game.verdict.is_won else ""
 
 
-def _finish(game: Game) -> tuple[str, str]:
+def _finish(game: Game, seconds: float = RECOVERY_SECONDS) -> tuple[str, str]:
     """Ask for the check once the alert has cleared; return the outcome, if any, and the output."""
-    game.wait_until_quiet(RECOVERY_SECONDS)
+    game.wait_until_quiet(seconds)
     text = game.check()
     return ("" if game.verdict is None else game.verdict.outcome), text

@@ -9,7 +9,7 @@ from importlib.util import find_spec
 import pytest
 
 from redislab.incidents import Game, incidents
-from redislab.incidents.check import RECOVERY_SECONDS, RESOLVED
+from redislab.incidents.trials import check_repair
 from tests.tiers import sweep
 from tests.versions.advice import REDIS_8, VALKEY
 from tests.versions.packages import ADVICE_SERVERS
@@ -38,13 +38,7 @@ OTHERS = [(name, repair) for name in incidents() for repair in other_repairs(nam
 def test_repair_wins_and_loses_no_order(name, repair, advice_server):
     with Game(name, seed=2, world="redis") as game:
         (other_repairs(name).get(repair) or getattr(game.incident, repair))(game)
-        deadline = game.lab.now + RECOVERY_SECONDS
-        text = ""
-        # The hit rate of a cache that is warming up can dip once more, so a player checks again.
-        while game.debrief is None and game.lab.now < deadline:
-            game.wait_until_quiet(deadline - game.lab.now)
-            text = game.check()
-        typed = [f"{x.node}> {x.line}\n{(x.reply or '')[-300:]}" for _, x in game.commands]
         # Even one order that is lost, before or during the drills, would be a cost.
-        assert text.splitlines()[0].lower() == RESOLVED, "\n".join([*typed, text])
+        problem = check_repair(game)
+        assert not problem, problem
         assert [each.clue for each in game.debrief.evidence] == game.incident.clues()
