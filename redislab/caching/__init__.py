@@ -35,6 +35,7 @@ and `watchdog.py` turn mistakes in your code into messages, and `wording.py` tra
 
 `search.py` looks for stale reads in random plans (`plans.py`) and in enumerated ones
 (`schedules.py`). `interleaving.py` explains one, and `stepper.py` runs requests by hand.
+`interception.py` holds a client before a command, for this search and the others.
 """
 
 from typing import TYPE_CHECKING
