@@ -6,9 +6,9 @@ from collections.abc import Callable
 from itertools import product
 
 from redislab import SingleLab
+from redislab.caching.interception import Call, intercept_calls
 from redislab.caching.watchdog import EndlessLoopError
 from redislab.i18n import join_sentences, tr
-from redislab.lessons.caching._blocking_calls import from_command
 from redislab.testing.mistakes import call_and_locate
 from redislab.views import require
 from redislab.worlds.base import CLIENT
@@ -59,9 +59,13 @@ class PriceTrial:
 
     def _try_fault(self, fault: str, working: int, *, is_cached: bool) -> bool:
         """Inject a fault after some working commands, and return whether the call got that far."""
-        lab = self._lab
+        lab, sent = self._lab, 0
 
-        def inject(failed: int) -> None:
+        def inject(_: Call, send: Callable[[], object]) -> object:
+            nonlocal sent
+            failed, sent = sent - working, sent + 1
+            if failed < 0:
+                return send()
             if failed == 0 and fault == "partition":
                 lab.cut(CLIENT, lab.node)
             elif failed == 0 and fault == "crash":
@@ -70,6 +74,7 @@ class PriceTrial:
                 self._admin.delete(_KEY)
             elif fault == "partition" or (fault == "crash" and failed == _REFUSALS_MAX):
                 raise _TooManyTries(failed + 1)
+            return send()
 
         situation = (
             tr("The key expired after {count} of your commands.", count=working)
@@ -80,11 +85,12 @@ class PriceTrial:
         if is_cached:
             self._admin.set(_KEY, "12", ex=60)
         try:
-            with from_command(self._client, working, inject) as affected:
+            with intercept_calls(self._client, inject):
                 call = self._ask("12", join_sentences([situation, tr("The price is '12'.")]))
         except _TooManyTries as tries:
             waited = tr("The user waited for {count} commands to time out.", count=tries.args[0])
             require(False, join_sentences([situation, self._locate(tries, waited)]))
+        affected = sent > working
         if affected and fault == "partition":
             lab.drop(CLIENT, lab.node)  # or TCP would still deliver the command
             lab.heal()
@@ -100,7 +106,7 @@ class PriceTrial:
         )
         self._admin.flushall()
         self._ask("10", tr("Redis is back, and the price has changed from '12' to '10' meanwhile."))
-        return bool(affected)
+        return affected
 
     def _ask(self, stored: str, problem: str, expected: str | None = None) -> str:
         """Require a price, by default the database's, and return words that describe the call."""

@@ -1,14 +1,14 @@
 """The checkers and figures of lesson 7.6, When the Cache Is Full."""
 
 from collections.abc import Callable
-from itertools import product
+from itertools import count, product
 
 import redis
 
 from redislab import SingleLab
 from redislab.caching import lru_hits, miss_ratio_curve, replay_trace, zipf_trace
+from redislab.caching.interception import Call, intercept_calls
 from redislab.i18n import tr, trc
-from redislab.lessons.caching._blocking_calls import from_command
 from redislab.views import Curve, EvictionView, Figure, Outcome, Slider, exercise, require
 
 __all__ = [
@@ -210,16 +210,20 @@ def _overtake_export(
         is_refilled: Whether a customer's read caches the new value at once.
     """
     old, new = _row(key), _row(f"new {key}")
-    rows = {key: old}
+    rows, indexes = {key: old}, count()
 
-    def update(commands_since: int = 0) -> None:
-        if commands_since == 0:
-            rows[key] = new
-            shop.delete(key)
-            if is_refilled:
-                shop.set(key, new)
+    def update() -> None:
+        rows[key] = new
+        shop.delete(key)
+        if is_refilled:
+            shop.set(key, new)
 
-    with from_command(client, step, update) as later_commands:
+    def update_at_step(_: Call, send: Callable[[], object]) -> object:
+        if next(indexes) == step:
+            update()
+        return send()
+
+    with intercept_calls(client, update_at_step):
         value = read_product(client, rows.__getitem__, key)
     require(
         value in (old, new),
@@ -230,7 +234,7 @@ def _overtake_export(
             value=value,
         ),
     )
-    if not later_commands:
+    if rows[key] == old:  # the export had fewer commands
         update()
     cached = client.get(key)
     require(
