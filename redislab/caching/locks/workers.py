@@ -7,12 +7,13 @@ import random
 from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from itertools import count
+from itertools import chain, count
 from typing import Any, Literal
 
 from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
 
+from redislab.caching.interception import Command, Exchange, intercept_writes
 from redislab.caching.locks.calls import LockCalls
 from redislab.caching.locks.report import Hold, Outcome
 from redislab.caching.locks.resource import LATENCY_SECONDS, Resource, Row
@@ -195,19 +196,12 @@ class Worker:
             socket_connect_timeout=SOCKET_TIMEOUT_SECONDS,
             retry=Retry(NoBackoff(), 1),  # a pooled connection may predate a restart
         )
-        base = client.connection_pool.connection_class
-
-        async def send_packed_command(
-            connection: Any, command: Any, *args: Any, **options: Any
-        ) -> None:
-            packed = command if isinstance(command, bytes) else b"".join(command)
-            self._group.uses_wait |= b"\r\nWAIT\r\n" in packed.upper()
-            await self._reach_command(packed.split(b"\r\n", 3)[2].decode(errors="replace"))
-            await base.send_packed_command(connection, command, *args, **options)
-
-        methods = {"send_packed_command": send_packed_command}
-        client.connection_pool.connection_class = type("Pausable", (base,), methods)
+        intercept_writes(client, self._before_write)
         return client
+
+    async def _before_write(self, commands: list[Command], _: Exchange) -> None:
+        self._group.uses_wait |= b"WAIT" in map(bytes.upper, chain(*commands))
+        await self._reach_command(commands[0][0].decode(errors="replace"))
 
     async def _run(self, *, is_eager: bool = False) -> None:
         try:
