@@ -11,19 +11,17 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-import io
-from collections import deque
-from collections.abc import Awaitable, Callable, Iterable, Iterator
+from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
 import redis
 
+from redislab.caching.interception import Command, Exchange, intercept_writes
 from redislab.experiments.flash_sale.runs import SERVER, Run, Step
 from redislab.i18n import tr, trc
 
 Function = Callable[..., Awaitable[Any]]
-Command = list[bytes]
 
 # These don't touch the data, so their order makes no difference.
 _HOUSEKEEPING = frozenset({b"AUTH", b"CLIENT", b"HELLO", b"PING", b"SCRIPT", b"SELECT", b"UNWATCH"})
@@ -54,15 +52,15 @@ class Actor:
         self._changed = asyncio.Event()
         self._has_crashed = False
         self._kept_fault: str | None = None
-        pool = client.connection_pool
-        make_connection, get_connection = pool.make_connection, pool.get_connection
+        get_connection = client.connection_pool.get_connection
 
         async def connect(*args: Any, **options: Any) -> Any:
             with self._using_network():
                 return await get_connection(*args, **options)
 
-        pool.make_connection = lambda: self._intercept(make_connection())
-        pool.get_connection = connect
+        # A task that is still connecting has a step to come, which no hook has seen yet.
+        client.connection_pool.get_connection = connect
+        intercept_writes(client, self._send_steps)
 
     @property
     def ready_steps(self) -> int:
@@ -144,40 +142,17 @@ class Actor:
         finally:
             self._changed.set()
 
-    def _intercept(self, connection: Any) -> Any:
-        """Make a connection read each step's replies at once, and keep them for redis-py."""
-        send, read = connection.send_packed_command, connection.read_response
-        unread: deque[Any] = deque()
-
-        async def exchange(commands: list[Command]) -> list[Any]:
-            replies = []
+    async def _send_steps(self, commands: list[Command], exchange: Exchange) -> list[Any]:
+        """Send each step in its turn, and return all the replies."""
+        replies = []
+        for step in _steps_in(commands):
+            needs_turn = step[0][0].upper() not in _HOUSEKEEPING
+            fault = await self._wait_for_turn(step) if needs_turn else ""
             with self._using_network():
-                await send(connection.pack_commands(commands), check_health=False)
-                for _ in commands:
-                    try:
-                        replies.append(await read())
-                    except redis.ResponseError as error:
-                        replies.append(error)
-            return replies
-
-        async def send_steps(packed: Iterable[bytes], *_: Any, **__: Any) -> None:
-            replies = []
-            for commands in _steps_in(b"".join(packed)):
-                if commands[0][0].upper() in _HOUSEKEEPING:
-                    replies += await exchange(commands)
-                    continue
-                fault = await self._wait_for_turn(commands)
-                replies += await exchange(commands)
-                self._finish_step(commands, replies[-1], fault)
-            unread.extend(replies)
-
-        async def next_reply(*_: Any, **__: Any) -> Any:
-            if isinstance(reply := unread.popleft(), redis.ResponseError):
-                raise reply
-            return reply
-
-        connection.send_packed_command, connection.read_response = send_steps, next_reply
-        return connection
+                replies += await exchange(step)
+            if needs_turn:
+                self._finish_step(step, replies[-1], fault)
+        return replies
 
     async def _wait_for_turn(self, commands: list[Command]) -> str:
         if self._has_crashed:
@@ -210,13 +185,11 @@ class Actor:
         self._run.steps.append(Step(self.name, target, text))
 
 
-def _steps_in(packed: bytes) -> Iterator[list[Command]]:
+def _steps_in(commands: list[Command]) -> Iterator[list[Command]]:
     """Split what redis-py sends at once into steps."""
-    stream = io.BytesIO(packed)
     step: list[Command] = []
-    while header := stream.readline():
-        words = range(int(header[1:]))
-        step.append([stream.read(int(stream.readline()[1:]) + 2)[:-2] for _ in words])
+    for command in commands:
+        step.append(command)
         if step[0][0].upper() != b"MULTI" or step[-1][0].upper() == b"EXEC":
             yield step
             step = []
