@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from redis import RedisCluster
 
 from redislab import ClusterLab
+from redislab.caching.interception import Call, intercept_calls
 from redislab.experiments.cluster_steps import RETRY_PAUSE_SECONDS, with_retries, write_attempts
 from redislab.i18n import tr, trc, trn
 from redislab.labs.core.arguments import WorldName
@@ -261,18 +262,18 @@ def _time_write(
 ) -> tuple[float, BaseException | None]:
     """Kill nodes, call `write`, and return its seconds and its exception."""
     store, began = lab.client(), lab.now
-    execute: Callable[..., Any] = store.execute_command
 
     def sleep(seconds: float) -> None:
         lab.run_for(max(0, min(seconds, began + 21 - lab.now)))
         if lab.now - began > 20:
             raise _StillTrying
 
-    def execute_in_time(*args: Any, **options: Any) -> Any:
-        sleep(0.05)  # so that time passes in a loop that never sleeps
-        return execute(*args, **options)
+    def send_in_time(call: Call, send: Callable[[], object]) -> object:
+        if call[0] != "PIPELINE":
+            sleep(0.05)  # so that time passes in a loop that never sleeps
+        return send()
 
-    store.execute_command = execute_in_time  # type: ignore[method-assign]
+    intercept_calls(store, send_in_time)
     for victim in victims:
         lab.kill(victim)
     try:
