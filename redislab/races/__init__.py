@@ -17,7 +17,8 @@ with Deployment("single") as deployment:
 Begin with `search.py`, which chooses the orders. `scheduler.py` runs one of them by holding
 commands at the deployment's endpoint, while `actors.py` runs your code in threads. `commands.py`
 classifies and formats commands, `mistakes.py` notices a search that proves nothing, and `result.py`
-reports what was found.
+reports what was found. No client is patched, as `caching/interception.py` would do, because your
+clients may be in another process or language.
 """
 
 from typing import TYPE_CHECKING

@@ -1,10 +1,13 @@
 """A hook sees what a client is about to send, and nothing else patches clients for that."""
 
-import pytest
-import redis
+import re
 
 from redislab import ClusterLab, SingleLab
 from redislab.caching.interception import intercept_calls, intercept_writes
+from tests.conventions.source_files import project_files, relative_name
+
+NAMES = r"(\w*execute_command|pipeline|send_packed_command|read_response|(get|make)_connection)"
+PATCH = re.compile(rf'\.({NAMES}|connection_class)(, [\w.]+)? = |(setattr|object)\(.*"{NAMES}"')
 
 
 def test_a_call_hook_runs_before_each_call_until_it_is_removed():
@@ -36,15 +39,28 @@ def test_a_call_hook_sees_a_split_command_instead_of_its_pipeline():
 
 
 def test_a_write_hook_lets_a_write_pass_or_supplies_its_replies():
-    async def resend_pipelines(commands, exchange):
-        return (
-            (await exchange(commands * 2))[2:] if commands[0] == [b"INCRBY", b"a", b"1"] else None
-        )
+    async def send_twice(commands, exchange):
+        return (await exchange(commands * 2))[2:] if commands[0][0] == b"INCRBY" else None
 
     with SingleLab() as lab:
         client = lab.async_client()
-        intercept_writes(client, resend_pipelines)
+        intercept_writes(client, send_twice)
         pipeline = client.pipeline(transaction=False).incr("a").lpop("a")
-        with pytest.raises(redis.ResponseError, match="WRONGTYPE"):
-            lab.run(pipeline.execute())
+        count, error = lab.run(pipeline.execute(raise_on_error=False))
+        assert (count, str(error)[:9]) == (2, "WRONGTYPE")
         assert lab.run(client.get("a")) == b"2"
+
+
+def test_no_other_module_patches_a_client():
+    """Labs and worlds create the clients, so they may choose how those connect."""
+    found = [
+        f"{relative_name(path)}: {match[0]}"
+        for path in project_files(".py", under="redislab")
+        if not relative_name(path).startswith(("redislab/labs/", "redislab/worlds/"))
+        and path.name != "interception.py"
+        for match in PATCH.finditer(path.read_text("utf-8"))
+    ]
+    assert found == [  # neither holds a command
+        "redislab/experiments/flash_sale/actor.py: .get_connection = ",
+        "redislab/lessons/sentinel/clients_and_passwords.py: .read_response = ",
+    ]

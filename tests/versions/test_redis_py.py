@@ -64,6 +64,12 @@ with SingleLab(world="sim") as lab:
         assert client.ping()
         assert 2.5 <= lab.now - began < 4
 """,
+    "the hooks that hold a client": """
+from tests.caching import test_interception
+
+for test in [each for name, each in vars(test_interception).items() if "_hook_" in name]:
+    test()
+""",
     "a client of a proxy": """
 from redislab import RingLab, StackLab
 
