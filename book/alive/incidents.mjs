@@ -1,5 +1,5 @@
 // The page of incidents: starts the one that the address names, and remembers which ones the reader has won.
-// book/tools/incidents.py writes its list.
+// book/tools/generated/incidents.py writes its list.
 
 import { carryOnSwitch, forgetStoredRun, storedRun, storeRun } from "./carry.mjs";
 import { openRun } from "./run.mjs";

@@ -1,4 +1,4 @@
-// The playground page: turns the form of book/tools/playground.py into a run, and opens its lab.
+// The playground page: turns the form of book/tools/generated/playground.py into a run, and opens its lab.
 
 import { openRun } from "./run.mjs";
 

@@ -13,7 +13,7 @@ The parts of a build share `lessons.py` (the table of contents), `solutions.py` 
 solutions), `published.py` (the files that may reach the website) and `terminal.py`. The parts are:
 
 - `running/` runs the lessons, and `notebooks/` converts them for pages and for readers.
-- `generated/`, `api/`, `incidents.py` and `playground.py` write the pages that have no source.
+- `generated/` and `api/` write the pages that have no source.
 - `runtime/` packs Python for the browser, and `website/` assembles and publishes everything.
 - `translation/` maintains the catalogs.
 """

@@ -2,7 +2,7 @@
 
 import pytest
 
-from book.tools.incidents import move_texts
+from book.tools.generated.incidents import move_texts
 from book.tools.translation.sources import catalog_sources
 from redislab.i18n import UNTRANSLATED_MARK, use_language
 from redislab.incidents import Game, incidents

@@ -4,9 +4,9 @@ from itertools import combinations
 
 import pytest
 
-from book.tools.playground import TOPOLOGIES
+from book.tools.generated.playground import TOPOLOGIES
 from redislab.views.core.static_html import page_html
-from tests.book.test_playground import BY_TITLE, HIGHEST, extremes, opened, use
+from tests.book.generated.test_playground import BY_TITLE, HIGHEST, extremes, opened, use
 from tests.tiers import sweep
 from tests.waiting import until
 

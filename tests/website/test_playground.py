@@ -3,7 +3,7 @@
 import pytest
 from selenium.webdriver.support.ui import Select
 
-from tests.book.test_playground import BY_TITLE
+from tests.book.generated.test_playground import BY_TITLE
 from tests.tiers import sweep
 
 pytestmark = [pytest.mark.site, pytest.mark.browser]

@@ -30,9 +30,9 @@ from markdown_it.token import Token
 import redislab
 from book.tools.editions import Edition
 from book.tools.generated import client_results
-from book.tools.incidents import incident_list
+from book.tools.generated.incidents import incident_list
+from book.tools.generated.playground import playground_form
 from book.tools.lessons import Lesson, LessonError
-from book.tools.playground import playground_form
 from redislab.i18n import current_language, tr, trc
 from redislab.i18n.messages import read_catalog
 from redislab.sheets.repository import repository_url

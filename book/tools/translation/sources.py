@@ -11,7 +11,7 @@ from typing import Any
 
 import yaml
 
-from book.tools.incidents import move_texts
+from book.tools.generated.incidents import move_texts
 from book.tools.lessons import pages
 from book.tools.solutions import read_notebook
 from book.tools.translation.planner_rules import rule_texts

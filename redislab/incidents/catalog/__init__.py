@@ -1,7 +1,7 @@
 """The book's incidents, one in each file of this package.
 
 Their texts go through `tr`, except for the docstrings of drills, fixes and shortcuts, which
-`book/tools/incidents.py` lists for the catalogs.
+`book/tools/generated/incidents.py` lists for the catalogs.
 """
 
 from __future__ import annotations

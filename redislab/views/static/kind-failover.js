@@ -2,7 +2,7 @@
 // and a button for the other act.
 //
 // A frame has the keys described in sentinel-model.js, plus `words` (the caption) and `verdict`.
-// On the welcome page, each act is a recording inside a `[data-act]` element (book/tools/inserts.py).
+// On the welcome page, each act is a recording inside a `[data-act]` element (book/tools/generated/inserts.py).
 
 import { html, useStyle } from "./dom.js";
 import { failoverIntroduction } from "./failover-introduction.js";

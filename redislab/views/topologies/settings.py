@@ -1,6 +1,6 @@
 """The settings that a reader can choose for a lab, and their controls in a running lab's view.
 
-The playground's form (`book/tools/playground.py`) offers the same values for a new lab.
+The playground's form (`book/tools/generated/playground.py`) offers the same values for a new lab.
 """
 
 from __future__ import annotations

@@ -9,7 +9,7 @@ import pytest
 
 from book.alive import host
 from book.alive.failures import format_error
-from book.tools.playground import playground_form
+from book.tools.generated.playground import playground_form
 from book.tools.runtime import bundle
 from book.tools.runtime.alive import publish_languages
 from book.tools.website.manifest import manifest

@@ -11,7 +11,7 @@ from redislab.views.core.assets import LINKER_SCRIPT, asset, modules
 from redislab.views.core.channel import Channel
 from redislab.views.core.links import Link
 from redislab.views.core.static_html import page_html
-from tests.book.test_playground import BY_TITLE, opened
+from tests.book.generated.test_playground import BY_TITLE, opened
 from tests.views.conftest import console_errors
 from tests.waiting import until
 

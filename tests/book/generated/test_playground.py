@@ -7,7 +7,7 @@ from contextlib import closing, contextmanager
 import pytest
 from bs4 import BeautifulSoup
 
-from book.tools.playground import SEED, TOPOLOGIES, playground_form
+from book.tools.generated.playground import SEED, TOPOLOGIES, playground_form
 from redislab.views.core.links import Link
 from redislab.views.resume import resume_link, resume_scenario
 from tests.tiers import sweep
