@@ -15,6 +15,7 @@ DOCUMENTS = [
     ROOT / "CONTRIBUTING.md",
     ROOT / "notebooks" / "writing-a-lesson.md",
     ROOT / "tests" / "README.md",
+    *sorted([*ROOT.glob("redislab/*/README.md"), *ROOT.glob("book/tools/**/README.md")]),
     *sorted((ROOT / "book").glob("*.md")),
 ]
 FENCED_CODE = re.compile(r"(?ms)^```.*?^```")
@@ -48,7 +49,7 @@ EXTERNAL_NAMES_BY_DOCUMENT = {
 
 @cache
 def project_paths():
-    files = project_files(*SOURCE_SUFFIXES, ".md", ".cff", ".json", ".txt", "")
+    files = project_files(*SOURCE_SUFFIXES, ".md", ".cff", ".json", ".po", ".txt", "")
     return [f"/{relative_name(path)}/" for path in files]
 
 
@@ -135,7 +136,9 @@ def test_each_kind_of_dead_link_is_detected():
     assert list(dead_links(text, ROOT / "book" / "api.md")) == dead
 
 
-@pytest.mark.parametrize("path", [*DOCUMENTS, ROOT / "CHANGELOG.md"], ids=relative_name)
+@pytest.mark.parametrize(
+    "path", [*DOCUMENTS, ROOT / "CHANGELOG.md", ROOT / "examples" / "README.md"], ids=relative_name
+)
 def test_relative_links_work_in_the_repository(path):
     assert list(dead_links(path.read_text(encoding="utf-8"), path)) == []
 

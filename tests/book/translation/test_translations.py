@@ -144,7 +144,7 @@ def write_lesson(root, text):
 
 @pytest.fixture
 def german_book(tmp_path):
-    """Start a third language as CONTRIBUTING says, and translate one lesson."""
+    """Start a third language as the tool's README says, and translate one lesson."""
     (tmp_path / LESSON).parent.mkdir(parents=True)
     write_book(tmp_path, {LESSON: notebook()})
     write_lesson(tmp_path, "It takes 30 seconds.")
