@@ -23,9 +23,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from benchmarks.rows import Plan, Row
-from redislab.sheets import Sheet, notebooks
+from redislab.sheets import Sheet
 from redislab.sheets.catalog import find_sheet
-from redislab.sheets.forms import Choice, Number, Program
+from redislab.sheets.handout import notebooks
+from redislab.sheets.parsing.forms import Choice, Number, Program
 from redislab.sheets.seeds import seed_of
 
 STUDENT_COUNT = 100

@@ -24,7 +24,7 @@ COMMANDS = {
     "proxy": ("redislab.ring.proxy.main", "shard keys, like nutcracker (twemproxy)"),
     "chaos": ("redislab.chaos.command", "inject random faults and check invariants"),
     "benchmark": ("redislab.benchmark", "benchmark a server, like redis-benchmark"),
-    "sheets": ("redislab.sheets.command", "generate and grade exercise sheets"),
+    "sheets": ("redislab.sheets.cli.command", "generate and grade exercise sheets"),
     "cache-size": ("redislab.caching.eviction.command", "size a cache from a trace of requests"),
     "incident-test": ("redislab.deployment.incident_trials", "test an incident by playing it"),
 }

@@ -288,7 +288,7 @@ def _as_graded(source: str) -> str:
     sheet = notebook().names.get("sheet")
     if sheet is None:
         return source
-    from redislab.sheets.answer_lines import repair_cell
+    from redislab.sheets.runner.answer_lines import repair_cell
     from redislab.sheets.sheet import Sheet
 
     return repair_cell(source, sheet, notes={}) if isinstance(sheet, Sheet) else source

@@ -11,8 +11,8 @@ import secrets
 from typing import Any
 
 from redislab.i18n import tr, tr_noop
-from redislab.sheets import notebooks
-from redislab.sheets.forms import Program
+from redislab.sheets.handout import notebooks
+from redislab.sheets.parsing.forms import Program
 from redislab.sheets.seeds import PRACTICE_PREFIX
 from redislab.sheets.sheet import Sheet
 

@@ -18,15 +18,15 @@ from redis.retry import Retry
 from redislab.i18n import join_sentences, tr
 from redislab.labs.proxy.ring_lab import RingLab
 from redislab.labs.replication.lab import ReplicationLab
-from redislab.sheets import cache_trials
-from redislab.sheets.configs import directives
-from redislab.sheets.drill import read_steps
+from redislab.sheets.edition1.drill import read_steps
+from redislab.sheets.edition1.final import members_of
+from redislab.sheets.edition1.shard import proxy_spec
 from redislab.sheets.edition2.cluster import route_keys
 from redislab.sheets.edition2.scoring import settings_of
-from redislab.sheets.final import members_of
-from redislab.sheets.programs import failure_of, survivor_trial
 from redislab.sheets.questions import Numbers
-from redislab.sheets.shard import proxy_spec
+from redislab.sheets.trials import cache_trials
+from redislab.sheets.trials.configs import directives
+from redislab.sheets.trials.programs import failure_of, survivor_trial
 from redislab.worlds.base import CLIENT, OBSERVER
 from redislab.worlds.proxies import CLIENT_OPTIONS
 

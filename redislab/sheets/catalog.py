@@ -81,8 +81,7 @@ class CatalogEntry:
                 f"sheet {self.name} has no edition {number} in this version of redislab,"
                 f" which supports 1 to {self.edition}: upgrade redislab"
             )
-        package = "redislab.sheets" if number == 1 else f"redislab.sheets.edition{number}"
-        module = import_module(f"{package}.{self.module}")
+        module = import_module(f"redislab.sheets.edition{number}.{self.module}")
         by_name = {each.name: each for each in vars(module).values() if isinstance(each, Question)}
         return tuple(by_name[name] for name in self.editions[number - 1])
 

@@ -25,9 +25,9 @@ from typing import Any
 
 from redislab.i18n import join_list, join_sentences, tr, trc
 from redislab.i18n.typed_text import full_width_character, half_width_advice, unusual_character
-from redislab.sheets.forms import Data, Form, FormError, Number, Text
-from redislab.sheets.messages import PERIODS, as_sentence
-from redislab.sheets.pasted_text import clean, trailing_comment_advice
+from redislab.sheets.bridge.messages import PERIODS, as_sentence
+from redislab.sheets.parsing.forms import Data, Form, FormError, Number, Text
+from redislab.sheets.parsing.pasted_text import clean, trailing_comment_advice
 from redislab.sheets.seeds import Draw
 
 # A question's randomly drawn parameters for one student, by name.

@@ -23,10 +23,10 @@ from redislab.i18n import (
     use_language,
 )
 from redislab.i18n.typed_text import unusual_character
+from redislab.sheets.bridge.messages import as_sentence, describe_error
 from redislab.sheets.catalog import find_sheet
-from redislab.sheets.forms import Choice, FormError, Text
-from redislab.sheets.messages import as_sentence, describe_error
-from redislab.sheets.pasted_text import trailing_comment_advice
+from redislab.sheets.parsing.forms import Choice, FormError, Text
+from redislab.sheets.parsing.pasted_text import trailing_comment_advice
 from redislab.sheets.questions import Question, Solution, Verdict
 from redislab.sheets.seeds import SAMPLE, Draw
 from redislab.sheets.translation import available_language

@@ -15,7 +15,7 @@ from book.tools.translation.sources import catalog_sources
 from book.tools.website.site import Site
 from tests.book.minimal_book import notebook, write_book
 from tests.conventions.source_files import ROOT
-from tests.sheets.submissions import write_files
+from tests.sheets.sample_submissions import write_files
 
 SECRET = b"a private file of the course"
 PRIVATE_FILES = (

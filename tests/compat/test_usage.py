@@ -223,9 +223,9 @@ def test_constant_that_moved_to_another_module_has_its_released_value(name, valu
     [
         ("attached.finding:changes", "attached.topology:changes"),
         ("attached.talk:SecureTalk", "attached.connections:NodeCliSession"),
-        ("sheets.final:partition", "sheets.sentinel:partition_outcome_question"),
-        ("sheets.sentinel:drill", "sheets.drill:failover_drill_question"),
-        ("sheets.child:OutOfTimeError", "sheets.messages:LimitExceededError"),
+        ("sheets.final:partition", "sheets.edition1.sentinel:partition_outcome_question"),
+        ("sheets.sentinel:drill", "sheets.edition1.drill:failover_drill_question"),
+        ("sheets.child:OutOfTimeError", "sheets.bridge.messages:LimitExceededError"),
     ],
 )
 def test_definition_keeps_its_released_name(old, current):

@@ -303,8 +303,12 @@ RESTRICTED_NAMES = {
     "gc.disable": DEDICATED_SERVERS,
     "gc.freeze": DEDICATED_SERVERS,
     # The grader counts the steps of a student's code, in a process of its own.
-    "dis": {"sheets/standins.py"},
-    "sys.settrace": {"caching/watchdog.py", "sheets/standins.py", "sheets/application_standins.py"},
+    "dis": {"sheets/bridge/standins.py"},
+    "sys.settrace": {
+        "caching/watchdog.py",
+        "sheets/bridge/standins.py",
+        "sheets/bridge/application_standins.py",
+    },
 }
 
 

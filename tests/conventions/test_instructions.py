@@ -21,7 +21,7 @@ INSTALL_BY_NAME = re.compile(
     """,
     re.VERBOSE,
 )
-# The address comes from the clone (`redislab/sheets/repository.py`).
+# The address comes from the clone (`redislab/sheets/handout/repository.py`).
 REPOSITORY_URL = re.compile(r"git clone (https:|git@)|git(hub|lab)\.com[/:]redislab\b")
 
 

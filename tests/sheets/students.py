@@ -2,8 +2,9 @@
 
 from functools import cache
 
-from redislab.sheets import Sheet, notebooks
+from redislab.sheets import Sheet
 from redislab.sheets.catalog import SHEETS, find_sheet
+from redislab.sheets.handout import notebooks
 from redislab.sheets.seeds import seed_of
 
 COURSE_KEY = "a key for tests"

@@ -6,7 +6,7 @@ from itertools import combinations, islice
 import pytest
 
 from redislab.sheets.catalog import SHEETS
-from redislab.sheets.forms import Choice, Number, Program, Text
+from redislab.sheets.parsing.forms import Choice, Number, Program, Text
 from tests.sheets.students import cached_sheet
 
 QUESTIONS = [(name, each) for name, entry in SHEETS.items() for each in entry.questions()]

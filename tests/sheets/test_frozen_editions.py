@@ -13,10 +13,11 @@ import re
 
 import pytest
 
-from redislab.sheets import Sheet, notebooks
+from redislab.sheets import Sheet
 from redislab.sheets.catalog import SHEETS
-from redislab.sheets.forms import Choice, Program
-from redislab.sheets.submission import read
+from redislab.sheets.handout import notebooks
+from redislab.sheets.parsing.forms import Choice, Program
+from redislab.sheets.submissions.submission import read
 from tests.conventions.source_files import ROOT
 from tests.sheets.students import EDITIONS, sheet_of
 

@@ -13,7 +13,7 @@ import yaml
 
 from redislab.sheets.audits import AUDITS
 from redislab.sheets.catalog import SHEETS
-from redislab.sheets.forms import Data, Program, Text
+from redislab.sheets.parsing.forms import Data, Program, Text
 from tests.sheets.students import EDITIONS, cached_sheet
 from tests.tiers import sweep
 

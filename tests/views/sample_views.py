@@ -10,7 +10,7 @@ from redislab.attached import views as attached
 from redislab.caching import Database, Workload, find_stale_read
 from redislab.experiments.durability import persistence_modes
 from redislab.experiments.flash_sale import explore, sale
-from redislab.sheets.drill import Drill
+from redislab.sheets.edition1.drill import Drill
 from redislab.views.caching.locks import LockView
 from redislab.views.caching.sharded import ShardedView, ShardedWatch
 from redislab.views.caching.view import ApplicationView

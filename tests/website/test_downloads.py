@@ -6,7 +6,7 @@ import pytest
 from book.tools.editions import Edition
 from book.tools.lessons import lessons
 from book.tools.notebooks.downloads import downloaded_notebook
-from redislab.sheets.repository import repository_url
+from redislab.sheets.handout.repository import repository_url
 from tests.conventions.source_files import ROOT
 from tests.waiting import until
 

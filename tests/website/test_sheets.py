@@ -12,8 +12,10 @@ import pytest
 from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.support.select import Select
 
-from redislab.sheets import Sheet, command, notebooks
+from redislab.sheets import Sheet
 from redislab.sheets.catalog import SHEETS
+from redislab.sheets.cli import command
+from redislab.sheets.handout import notebooks
 from tests.book.conftest import ROOT
 from tests.tiers import sweep
 from tests.waiting import until

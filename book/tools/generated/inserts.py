@@ -35,7 +35,7 @@ from book.tools.generated.playground import playground_form
 from book.tools.lessons import Lesson, LessonError
 from redislab.i18n import current_language, tr, trc
 from redislab.i18n.messages import read_catalog
-from redislab.sheets.repository import repository_url
+from redislab.sheets.handout.repository import repository_url
 from redislab.views.core.recording import Recording
 from redislab.views.core.static_html import recording_html
 from redislab.views.lessons.failover_demo import record_failover, record_partition
@@ -130,7 +130,7 @@ def _plain_text(token: Token) -> str:
 
 
 def _sheet_examples(_lessons: Sequence[Lesson], _folder: Path) -> str:
-    from redislab.sheets.notebooks import examples
+    from redislab.sheets.handout.notebooks import examples
 
     return examples()
 

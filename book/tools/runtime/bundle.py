@@ -20,8 +20,8 @@ import redislab
 from book.tools.published import PACKAGE_FILES, WEB_FILES, lesson_files, matching_files
 from redislab.i18n import ENGLISH, tr_noop, use_language
 from redislab.i18n.messages import read_catalog
-from redislab.sheets import notebooks
 from redislab.sheets.catalog import SHEETS
+from redislab.sheets.handout import notebooks
 
 OPTIONAL_PACKAGES = {
     "charts": ("plotly", tr_noop("the chart library")),

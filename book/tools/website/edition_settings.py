@@ -16,7 +16,7 @@ from book.tools.lessons import pages, read_contents
 from book.tools.website.dropped import dropped_script_targets
 from redislab.i18n import ENGLISH, tr, tr_label, tr_noop, use_language
 from redislab.i18n.messages import read_catalog
-from redislab.sheets.repository import repository_url
+from redislab.sheets.handout.repository import repository_url
 
 THEME_LABELS = (
     tr_noop("Back to top"),

@@ -54,7 +54,7 @@ from book.tools.website.parser_race import retry_on_parser_race
 from book.tools.website.redirects import redirect_pages
 from redislab.i18n import ENGLISH, use_language
 from redislab.i18n.myst import headings
-from redislab.sheets.repository import repository_url
+from redislab.sheets.handout.repository import repository_url
 from redislab.views.core.static_html import STATIC_PATH
 
 STATUS_PAGE = "book/status"

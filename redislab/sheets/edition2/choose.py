@@ -7,9 +7,13 @@ from dataclasses import replace
 from redislab.choosing import choose
 from redislab.i18n import tr, tr_noop
 from redislab.labs.sentinel.lab import SentinelLab
-from redislab.sheets import choose as first
-from redislab.sheets.choose import backup_loss_question, max_lag_question, replica_count_question
-from redislab.sheets.forms import Choice
+from redislab.sheets.edition1 import choose as first
+from redislab.sheets.edition1.choose import (
+    backup_loss_question,
+    max_lag_question,
+    replica_count_question,
+)
+from redislab.sheets.parsing.forms import Choice
 from redislab.sheets.questions import Mistake, Numbers, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
 

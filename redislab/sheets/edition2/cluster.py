@@ -10,15 +10,15 @@ from typing import Any
 from redislab.cluster.slots import key_slot
 from redislab.i18n import join_sentences, tr
 from redislab.labs.cluster.lab import ClusterLab
-from redislab.sheets import cluster as first
-from redislab.sheets.cluster import node_failures_question
-from redislab.sheets.configs import directives
+from redislab.sheets.bridge.messages import LimitExceededError
+from redislab.sheets.edition1 import cluster as first
+from redislab.sheets.edition1.cluster import node_failures_question
 from redislab.sheets.edition2 import scoring
 from redislab.sheets.edition2.scoring import Requirement
-from redislab.sheets.messages import LimitExceededError
-from redislab.sheets.programs import as_port, failure_of
 from redislab.sheets.questions import Numbers, Solution, Verdict
 from redislab.sheets.seeds import Draw
+from redislab.sheets.trials.configs import directives
+from redislab.sheets.trials.programs import as_port, failure_of
 
 __all__ = [
     "hash_tags_question",

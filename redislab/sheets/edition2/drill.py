@@ -7,8 +7,8 @@ from dataclasses import replace
 from redislab.i18n import tr
 from redislab.labs.lab import NodeRef
 from redislab.labs.replication.lab import ReplicationLab
-from redislab.sheets import drill as first
-from redislab.sheets.drill import Drill, offsets_of, replay
+from redislab.sheets.edition1 import drill as first
+from redislab.sheets.edition1.drill import Drill, offsets_of, replay
 from redislab.sheets.questions import Numbers, Solution, Verdict
 from redislab.sheets.seeds import Draw
 from redislab.views.lessons.manual_failover import QUIET_SECONDS, Incident, ManualFailoverWatch

@@ -9,12 +9,12 @@ from typing import Any
 from redislab.experiments.replica_outage import outage
 from redislab.i18n import tr, tr_noop
 from redislab.labs.replication.lab import ReplicationLab
-from redislab.sheets import replicate as first
-from redislab.sheets.forms import Choice
-from redislab.sheets.programs import failure_of
+from redislab.sheets.edition1 import replicate as first
+from redislab.sheets.edition1.replicate import best_replica_question, wait_latency_question
+from redislab.sheets.parsing.forms import Choice
 from redislab.sheets.questions import Numbers, Solution, Verdict
-from redislab.sheets.replicate import best_replica_question, wait_latency_question
 from redislab.sheets.seeds import Draw
+from redislab.sheets.trials.programs import failure_of
 from redislab.wire.resp import request
 from redislab.worlds.base import OBSERVER
 

@@ -13,8 +13,8 @@ from redislab.i18n import join_sentences, tr, tr_label
 from redislab.labs.single import SingleLab
 from redislab.ring.proxy.conf import ConfError
 from redislab.server.configuration.file import StartupExit
-from redislab.sheets.configs import summarize_error
 from redislab.sheets.questions import Numbers, Verdict
+from redislab.sheets.trials.configs import summarize_error
 from redislab.worlds.base import WorldError
 
 # A function that judges a config file's text, given the question's parameters.

@@ -8,15 +8,15 @@ from typing import Any
 from redislab.i18n import tr
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.sentinel.lab import SentinelLab
-from redislab.sheets import sentinel as first
-from redislab.sheets.configs import directives
+from redislab.sheets.edition1 import sentinel as first
+from redislab.sheets.edition1.sentinel import downtime_from_log_question
 from redislab.sheets.edition2 import scoring
 from redislab.sheets.edition2.drill import failover_drill_question
 from redislab.sheets.edition2.scoring import Requirement
-from redislab.sheets.programs import survivor_trial
 from redislab.sheets.questions import Numbers, Solution, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
-from redislab.sheets.sentinel import downtime_from_log_question
+from redislab.sheets.trials.configs import directives
+from redislab.sheets.trials.programs import survivor_trial
 from redislab.worlds.base import OBSERVER, NodeSpec
 
 __all__ = [

@@ -11,18 +11,18 @@ import redis
 from redislab.i18n import tr, tr_noop
 from redislab.labs.proxy.ring_lab import RingLab
 from redislab.ring import Ring
-from redislab.sheets import shard as first
-from redislab.sheets.edition2 import scoring
-from redislab.sheets.edition2.scoring import Requirement
-from redislab.sheets.questions import Numbers, Solution, Verdict
-from redislab.sheets.seeds import Draw
-from redislab.sheets.shard import (
+from redislab.sheets.edition1 import shard as first
+from redislab.sheets.edition1.shard import (
     ejection_time_question,
     inherited_load_question,
     keys_by_user,
     modulo_remapping_question,
     proxy_spec,
 )
+from redislab.sheets.edition2 import scoring
+from redislab.sheets.edition2.scoring import Requirement
+from redislab.sheets.questions import Numbers, Solution, Verdict
+from redislab.sheets.seeds import Draw
 from redislab.worlds.base import CLIENT
 from redislab.worlds.proxies import CLIENT_OPTIONS
 

@@ -22,7 +22,7 @@ from book.tools.website.redirects import redirect_pages
 from book.tools.website.site import Site
 from tests.book.conftest import ROOT
 from tests.book.minimal_book import notebook, write_book
-from tests.sheets.submissions import write_files
+from tests.sheets.sample_submissions import write_files
 
 LESSON = "notebooks/my course/第 1.5 课"
 PICTURE = (ROOT / "book" / "images" / "failover.png").read_bytes()

@@ -5,7 +5,7 @@ from contextlib import ExitStack, closing
 import pytest
 
 from redislab import ReplicationLab
-from redislab.sheets.drill import Drill
+from redislab.sheets.edition1.drill import Drill
 from redislab.views.core.channel import Channel
 from redislab.views.core.display import FEATURED_MAX
 from redislab.views.core.fault_menu import LINK_DELAY_SECONDS

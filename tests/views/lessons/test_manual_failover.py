@@ -15,7 +15,7 @@ from redislab.experiments.manual_failover import (
 )
 from redislab.labs.core.writer import Write
 from redislab.labs.replication.writer import FixedWriter
-from redislab.sheets.drill import failover_drill_question, offsets_of
+from redislab.sheets.edition1.drill import failover_drill_question, offsets_of
 from redislab.views import ManualFailoverView, ManualFailoverWatch
 from redislab.views.core.fallback import fallback_html
 from redislab.views.core.recording import Recording

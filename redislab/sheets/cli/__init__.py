@@ -1,0 +1,4 @@
+"""The command `redislab sheets`. Start with `command.py`, which parses its arguments.
+
+`command_make.py` and `command_grade.py` do the work, and `report.py` and `console.py` print it.
+"""

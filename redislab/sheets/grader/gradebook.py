@@ -1,0 +1,415 @@
+"""Write exercise sheet points as a gradebook file for an LMS (Canvas, Moodle or Blackboard).
+
+The file has the columns that identify students and a single column of grades. The export's other
+grades are left out, because importing them would undo every change made since the download.
+"""
+
+from __future__ import annotations
+
+import csv
+import io
+import re
+import unicodedata
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+
+from redislab.sheets.grader.grades import as_text
+from redislab.sheets.roster.classlist import ClassListError, Roster, Student
+from redislab.sheets.roster.columns import Layout
+from redislab.sheets.roster.headings import (
+    ALL_EMAIL_HEADINGS,
+    ALL_LOGIN_HEADINGS,
+    heading_set,
+    normalize_heading,
+)
+from redislab.sheets.roster.platforms import Format, export_time_column, is_points_row
+from redislab.sheets.roster.table import Row
+from redislab.sheets.seeds import without_float_suffix
+
+_GRADE_HEADINGS = heading_set(
+    "grade, bewertung, note, calificación, valutazione, nota, cijfer, оценка, 成绩, 評点"
+)
+_MAX_GRADE_HEADINGS = heading_set(
+    "maximum grade, bestwertung, note maximale, calificación máxima, voto massimo, nota máxima,"
+    "maximumcijfer, максимальная оценка, 最高成绩, 最大評点"
+)
+_SCALE_HEADINGS = heading_set("scale, skala, barème, escala, scala")
+_EDITABLE_HEADINGS = heading_set("grade can be changed, bewertung kann geändert werden")
+_FREE_TEXT_HEADING = re.compile(r"feedback|comment|kommentar|online|enligne|enlinea")
+_NON_POINT_GRADE_TYPES = heading_set(
+    "percentage, letter, feedback, prozent, prozentwert, note, pourcentage, lettre, porcentaje,"
+    "letra, retroalimentación"
+)
+_COMPUTED_COLUMN_HEADING = re.compile(
+    r"(Current|Final) (Score|Points|Grade)$|^Course total|^(Weighted )?Total \[|Total Pts: up to"
+)
+_EXCUSED_MARKERS = heading_set("ex, excused, exempt")
+
+
+@dataclass(frozen=True)
+class Export:
+    """A CSV file to import, and notes about it for the instructor."""
+
+    data: bytes
+    notes: tuple[str, ...]
+
+
+def export(
+    roster: Roster,
+    item: str,
+    possible: float,
+    points: Mapping[str, float | None],
+    *,
+    column: str | None = None,
+) -> Export:
+    """Fill in one gradebook item. Points are scaled if the export shows another maximum.
+
+    Args:
+        roster: The class list, ideally a fresh export from the platform.
+        item: The name of the gradebook item, such as "Sheet 3".
+        possible: The sheet's maximum points.
+        points: The points by `Student.id`. A student who is missing or has None keeps their cell.
+        column: The column to fill, by heading or number, if it is not named like `item`.
+
+    Raises:
+        ClassListError: The column is missing, ambiguous, or cannot take points. This does not
+            depend on `points`, so a call with no points detects it before any grading.
+    """
+    draft = _Draft(roster, item, possible, points, column)
+    write = {
+        Format.CANVAS: _export_canvas,
+        Format.MOODLE_GRADES: _export_moodle_grades,
+        Format.MOODLE_WORKSHEET: _export_moodle_worksheet,
+        Format.BLACKBOARD: _export_blackboard,
+        Format.PLAIN: _export_plain,
+    }[roster.layout.format]
+    data = write(draft)
+    return Export(data, tuple(draft.notes))
+
+
+class _Draft:
+    """The state shared by all formats: the column to fill, its new cells, and the notes so far."""
+
+    def __init__(
+        self,
+        roster: Roster,
+        item: str,
+        possible: float,
+        points: Mapping[str, float | None],
+        choice: str | None,
+    ) -> None:
+        self.roster, self.layout = roster, roster.layout
+        self.possible, self.points = possible, points
+        by_line = {row.line: row for row in self.layout.rows}
+        self.rows = [by_line[each.row] for each in roster.students]
+        self.column = _grade_column(self.layout, item, choice)
+        self.heading = item if self.column is None else self.layout.heading(self.column) or item
+        self.notes: list[str] = []
+        if self.column is not None:
+            self.notes.append(f"Filled in {self.layout.label(self.column)}.")
+            return
+        self.notes.append(f'Added the column "{item}", because the class list has none for it.')
+        self.notes.extend(
+            f'If "{heading}" is this sheet, pass --gradebook-column {at + 1}.'
+            for at, heading in enumerate(self.layout.headings)
+            if _tokens(item) in _tokens(heading)
+        )
+
+    def grades(self, maximum: float | None = None, *, blank: str = "") -> list[str]:
+        """Return each student's cell, scaled to the platform's `maximum` if it has one."""
+        factor = maximum / self.possible if maximum and self.possible else 1
+        if factor != 1:
+            self.notes.append(
+                f"The sheet has {self.possible:g} points and the gradebook's maximum is"
+                f" {maximum:g}, so the points are scaled: {self.possible:g} becomes {maximum:g}."
+            )
+        cells = []
+        excused, replaced, unchanged = [], [], []
+        for student, row in zip(self.roster.students, self.rows, strict=True):
+            old = "" if self.column is None else row.cell(self.column)
+            old_number = _number(old)
+            earned = self.points.get(student.id)
+            if earned is None or normalize_heading(old) in _EXCUSED_MARKERS:
+                cells.append(
+                    old.replace(",", ".") if re.fullmatch(r"\d+,\d+", old) else old or blank
+                )
+                if earned is not None:
+                    excused.append(student)
+                elif old_number is not None:
+                    unchanged.append(student)
+                continue
+            cells.append(_format_points(earned * factor))
+            if old_number is not None and old_number != float(cells[-1]):
+                replaced.append(student)
+        self.note("Excused in the gradebook, so left unchanged", excused)
+        self.note("The new points replace a different grade for", replaced)
+        self.note("No new points, so the file repeats the exported grade for", unchanged)
+        known = {each.id for each in self.roster.students}
+        unknown = [student_id for student_id, earned in self.points.items() if earned is not None]
+        self.note(
+            "Not in the class list, so not in the file", [u for u in unknown if u not in known]
+        )
+        return cells
+
+    def note(self, text: str, students: Sequence[Student | str]) -> None:
+        """Add a note that lists students, if there are any."""
+        if students:
+            self.notes.append(f"{text}: {', '.join(map(str, students))}.")
+
+    def students_without(self, column: int) -> list[Student]:
+        """Return the students whose cell in a column is blank."""
+        pairs = zip(self.roster.students, self.rows, strict=True)
+        return [student for student, row in pairs if not row.cell(column)]
+
+    def cell(self, row: Row, column: int) -> str:
+        """Return a cell of the class list. A platform doesn't find the user 4711 under 4711.0."""
+        text = row.cell(column)
+        return without_float_suffix(text) if column in self.layout.identifiers else text
+
+    def table(self, columns: Sequence[int | None], grades: Sequence[str]) -> list[list[str]]:
+        """Return the headings and a row per student. None in `columns` is the grade column."""
+        keys = set(self.layout.identifiers) - set(self.layout.names)
+
+        def cell(row: Row, at: int) -> str:
+            text = self.cell(row, at)
+            # The platform matches identifiers exactly, and these characters call no function.
+            return (
+                text if at in keys and re.fullmatch(r"[\w.@+-]+", text) else _escape_formula(text)
+            )
+
+        headings = [self.heading if at is None else self.layout.heading(at) for at in columns]
+        return [
+            [_escape_formula(each) for each in headings],
+            *(
+                [_escape_formula(grade) if at is None else cell(row, at) for at in columns]
+                for row, grade in zip(self.rows, grades, strict=True)
+            ),
+        ]
+
+    def identity_columns(self) -> list[int]:
+        """Return the columns with names and identifiers."""
+        return sorted({*self.layout.names, *self.layout.identifiers})
+
+
+def _export_canvas(draft: _Draft) -> bytes:
+    layout = draft.layout
+    # Canvas recognizes its student columns by position, up to and including Section.
+    identity = range(layout.columns_with(heading_set("section"))[0] + 1)
+    points_row = next((row for row in layout.rows if is_points_row(row, layout.headings)), None)
+    maximum = None
+    if draft.column is None:
+        maximum = draft.possible
+        draft.notes.append(
+            f"Canvas will ask about the new column: make it an assignment with {maximum:g} points."
+        )
+    elif points_row is not None:
+        maximum = _number(points_row.cell(draft.column))
+    if not maximum:
+        draft.notes.append(_unknown_maximum_note(draft))
+    table = draft.table([*identity, None], draft.grades(maximum))
+    if maximum is not None:  # importing this row sets the assignment's maximum
+        table.insert(1, ["Points Possible", *[""] * (len(identity) - 1), _format_points(maximum)])
+    draft.notes.append("In Canvas, open Grades, choose Import, and review the changes it lists.")
+    return _csv(table)
+
+
+def _export_moodle_grades(draft: _Draft) -> bytes:
+    layout = draft.layout
+    identity = draft.identity_columns()
+    emails = layout.columns_with(ALL_EMAIL_HEADINGS)
+    # Moodle matches users by one field, and an ID number is optional.
+    key = min(
+        layout.identifiers, key=lambda at: (len(draft.students_without(at)), at not in emails)
+    )
+    # With this column, Moodle refuses to overwrite grades that changed after the export.
+    exported = export_time_column(layout.headings, draft.rows)
+    columns = [*identity, None, *([] if exported is None else [exported])]
+    table = draft.table(columns, draft.grades(blank="-"))
+    unmatched = draft.students_without(key)
+    draft.note(f'Moodle cannot match students without "{layout.heading(key)}"', unmatched)
+    left_out = {each.row for each in unmatched}
+    rows = [
+        cells for cells, row in zip(table[1:], draft.rows, strict=True) if row.line not in left_out
+    ]
+    target = "a new grade item" if draft.column is None else "its grade item"
+    draft.notes += [
+        _unknown_maximum_note(draft),
+        (
+            "In Moodle, open Grades, Import, CSV file (UTF-8, comma). Identify users by"
+            f' "{layout.heading(key)}" under both Map from and Map to, map "{draft.heading}" to'
+            f" {target}, and ignore the other columns."
+        ),
+    ]
+    if exported is not None:
+        draft.notes.append(
+            "Moodle refuses the file if one of these grades changed after the export, as it has"
+            " when you regrade: export again, or check Force import."
+        )
+    return _csv([table[0], *rows])
+
+
+def _export_moodle_worksheet(draft: _Draft) -> bytes:
+    layout, first = draft.layout, draft.rows[0]
+    assert draft.column is not None
+    # Moodle puts the maximum right after the grade, in any language.
+    beside = next(iter(layout.columns_with(_MAX_GRADE_HEADINGS)), draft.column + 1)
+    if normalize_heading(layout.heading(beside)) in _SCALE_HEADINGS:
+        raise ClassListError(
+            "this Moodle assignment is graded with a scale: set its grade type to Point, and"
+            " download the worksheet again"
+        )
+    maximum = _number(first.cell(beside))
+    if not maximum:
+        draft.notes.append(_unknown_maximum_note(draft))
+    # Moodle needs "Last modified (grade)". Feedback follows it, and would be imported too.
+    dates = [at for at, each in enumerate(layout.headings) if each.endswith((")", "\uff09"))]
+    end = max(dates[-1], beside) + 1 if dates else len(layout.headings)
+    columns = [
+        None if at == draft.column else at
+        for at in range(max(end, draft.column + 1))
+        if at == draft.column
+        or not _FREE_TEXT_HEADING.search(normalize_heading(layout.heading(at)))
+    ]
+    grades = draft.grades(maximum)
+    table = draft.table(columns, grades)
+    # Moodle's importer tests the parsed number for truth, so no spelling of 0 gets through.
+    zeros = [
+        student
+        for student, row, grade in zip(draft.roster.students, draft.rows, grades, strict=True)
+        if _number(grade) == 0 and _number(row.cell(draft.column)) != 0
+    ]
+    draft.note("Recent versions of Moodle skip a grade of 0, so enter it by hand for", zeros)
+    for at in layout.columns_with(_EDITABLE_HEADINGS):
+        pairs = zip(draft.roster.students, draft.rows, strict=True)
+        locked = [
+            student for student, row in pairs if normalize_heading(row.cell(at)) in {"no", "nein"}
+        ]
+        draft.note("Moodle will skip grades that are locked or overridden", locked)
+    if not dates:
+        draft.notes.append(
+            'Moodle refuses a worksheet without "Last modified (grade)": download a complete one.'
+        )
+    draft.notes.append(
+        "In Moodle, open the assignment that this worksheet came from, and choose Upload grading"
+        " worksheet. Moodle skips grades that changed after the worksheet was downloaded."
+    )
+    return _csv(table)
+
+
+def _export_blackboard(draft: _Draft) -> bytes:
+    stated = re.search(r"\[[^\]\d]*(\d[\d.,]*)[^\]]*\] ?(\|\d+)?$", draft.heading)
+    maximum = _number(stated[1]) if stated else None
+    table = draft.table([*draft.identity_columns(), None], draft.grades(maximum))
+    logins = draft.layout.columns_with(ALL_LOGIN_HEADINGS)
+    unmatched = draft.students_without(logins[0]) if logins else draft.roster.students
+    draft.note("Blackboard cannot match students without a username", unmatched)
+    draft.notes.append("In Blackboard's gradebook, choose Upload, with the comma as delimiter.")
+    if draft.column is None:
+        draft.notes.append(
+            "Blackboard creates the new column as text with 0 points: edit it to show a score out"
+            f" of {draft.possible:g}."
+        )
+    elif not maximum:
+        draft.notes.append(_unknown_maximum_note(draft))
+    return _csv(table, quote_all=True)
+
+
+def _export_plain(draft: _Draft) -> bytes:
+    """Return a table for a spreadsheet, with the separator of the instructor's own list."""
+    layout, separator = draft.layout, draft.roster.separator
+    identity = draft.identity_columns()
+    unnamed = {**dict.fromkeys(layout.names, "name"), layout.ids[0]: "student id"}
+    headings = [layout.heading(at) or unnamed.get(at, "email") for at in identity]
+    table = [[as_text(each) for each in (*headings, draft.heading)]]
+    for row, grade in zip(draft.rows, draft.grades(), strict=True):
+        number = grade.replace(".", ",") if separator == ";" else grade
+        cell = number if re.fullmatch(r"-?\d+(\.\d+)?", grade) else as_text(grade)
+        table.append([*(as_text(draft.cell(row, at)) for at in identity), cell])
+    draft.notes.append(
+        f"The class list is not a platform export, so this is a table of points out of"
+        f" {draft.possible:g} for a spreadsheet."
+    )
+    return b"\xef\xbb\xbf" + _csv(table, separator=separator)  # or Excel won't read it as UTF-8
+
+
+def _grade_column(layout: Layout, item: str, choice: str | None) -> int | None:
+    """Find an item's column by exact name, so "Sheet 3" does not match "Sheet 3 bonus"."""
+    reserved = {*layout.identifiers, *layout.names}
+    if layout.format is Format.CANVAS:
+        reserved.update(range(layout.columns_with(heading_set("section"))[0] + 1))
+    if layout.format is Format.MOODLE_WORKSHEET and not choice:
+        found = layout.columns_with(_GRADE_HEADINGS)[:1]
+        if not found:
+            raise ClassListError("cannot find the worksheet's Grade column: use --gradebook-column")
+        return found[0]
+    by_name = not (choice or "").strip().isdecimal() and choice not in layout.headings
+    target = _tokens(choice or item)
+    found = [
+        at
+        for at, heading in enumerate(layout.headings)
+        if by_name and at not in reserved and target in _item_names(heading, layout.format)
+    ]
+    if len(found) > 1:
+        listed = " and ".join(map(layout.label, found))
+        raise ClassListError(f'{listed} could each be "{choice or item}": use --gradebook-column')
+    if found or not choice:
+        return found[0] if found else None
+    column = layout.find(choice)
+    if column in reserved or _COMPUTED_COLUMN_HEADING.search(layout.heading(column)):
+        raise ClassListError(f"{layout.label(column)} cannot take points: choose an assignment")
+    return column
+
+
+def _item_names(heading: str, kind: Format) -> set[str]:
+    """Return the possible item names in a heading, without the platform's decorations."""
+    text = unicodedata.normalize("NFKC", heading)
+    names = [text]
+    if kind is Format.CANVAS:
+        names = [re.sub(r" \(\d+\)$", "", text)]
+    elif kind is Format.BLACKBOARD:
+        names = [re.sub(r"( ?\[[^\]]*\])? ?(\|\d+)?$", "", text)]
+    elif kind is Format.MOODLE_GRADES:
+        match = re.fullmatch(r"(.+?) ?\(([^()]+)\)", text)
+        if match and normalize_heading(match[2]) in _NON_POINT_GRADE_TYPES:
+            return set()
+        name = match[1] if match else text
+        names = [name, name.partition(":")[2]]
+    return {_tokens(each) for each in names}
+
+
+def _tokens(name: str) -> str:
+    """Normalize a name so that "sheet03" equals "Sheet 3" and is not part of "Sheet 30"."""
+    parts = re.findall(r"\d+|[^\W\d_]+", name.casefold())
+    return f" {' '.join(part.lstrip('0') or '0' for part in parts)} "
+
+
+def _unknown_maximum_note(draft: _Draft) -> str:
+    return (
+        f"The points are out of {draft.possible:g}, and the export shows no maximum to compare:"
+        f" make sure that the gradebook item's maximum is {draft.possible:g}."
+    )
+
+
+def _number(cell: str) -> float | None:
+    """Parse 12, 12.50, 12,50 or 1,000.00: the last mark is the decimal one."""
+    match = re.fullmatch(r"(-?\d[\d.,]{0,15}?)(?:[.,](\d+))?", cell)
+    return float(f"{re.sub('[.,]', '', match[1])}.{match[2] or 0}") if match else None
+
+
+def _format_points(number: float) -> str:
+    return f"{number:.2f}".rstrip("0").rstrip(".")
+
+
+def _escape_formula(cell: str) -> str:
+    """Keep a spreadsheet from running a cell as a formula, if someone opens the file to look."""
+    is_formula = cell.startswith(("=", "+", "-", "@")) and cell != "-" and _number(cell) is None
+    return f"'{cell}" if is_formula else cell
+
+
+def _csv(rows: Iterable[Sequence[str]], *, separator: str = ",", quote_all: bool = False) -> bytes:
+    out = io.StringIO()
+    writer = csv.writer(
+        out, delimiter=separator, quoting=csv.QUOTE_ALL if quote_all else csv.QUOTE_MINIMAL
+    )
+    writer.writerows(rows)
+    return out.getvalue().encode()

@@ -1,0 +1,160 @@
+"""Write the exercise sheet grades: a table for the instructor and a feedback page per student."""
+
+from __future__ import annotations
+
+import csv
+import io
+import re
+import zlib
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from redislab.sheets.grader.feedback import page
+from redislab.sheets.grader.grading import NEEDS_REVIEW
+from redislab.sheets.grader.results import PROVISIONAL_NOTE
+from redislab.sheets.handout.privacy import make_private_folder, writing_private
+from redislab.sheets.submissions.records import Grade, Mark
+
+NEEDS_REVIEW_MARKER = "NEEDS REVIEW"
+"""Marks a grade that stays out of the gradebook."""
+
+
+def table(grades: Sequence[Grade], *, separator: str = ",", plain: bool = False) -> str:
+    """Return the grades as CSV, with a row for each student and sheet.
+
+    Args:
+        grades: The grades, in row order.
+        separator: The cell separator. With a semicolon, numbers use a decimal comma, because
+            spreadsheets that expect one also expect the other.
+        plain: Write text unchanged, for a learning platform, and omit the provisional points of a
+            grade that needs review. Otherwise, text that a spreadsheet would evaluate or strip of
+            leading zeros is escaped.
+    """
+    max_questions = max((len(grade.marks) for grade in grades), default=0)
+    point = "," if separator == ";" else "."
+    escape = str if plain else as_text
+    out = io.StringIO()
+    writer = csv.writer(out, delimiter=separator, lineterminator="\r\n")
+    question_headings = [f"question {number}" for number in range(1, max_questions + 1)]
+    writer.writerow(["student", "name", "sheet", "points", "of", *question_headings, "notes"])
+    for grade in grades:
+        numbers = [grade.points, grade.possible, *(mark.points for mark in grade.marks)]
+        shown = [f"{number:g}".replace(".", point) for number in numbers]
+        if grade.held and (plain or not grade.marks):
+            shown = ["", shown[1]]
+        blank = [""] * (max_questions + 2 - len(shown))
+        identity = (escape(grade.student.id), escape(grade.student.name), grade.sheet)
+        notes = notes_for_instructor(grade)
+        if not plain and as_text(notes).startswith("="):  # escaping costs the line breaks
+            notes = as_text(notes)
+        writer.writerow([*identity, *shown, *blank, notes])
+    return out.getvalue()
+
+
+def notes_for_instructor(grade: Grade) -> str:
+    """Return everything that is noted about a grade, an item per line, with the decisions first."""
+    marked = [f"{NEEDS_REVIEW_MARKER}: {each}" for each in decisions(grade)]
+    others = _items(x for x in (*grade.remarks, *grade.notes) if x != PROVISIONAL_NOTE)
+    return "\n".join([*marked, *(each for each in others if each not in decisions(grade))])
+
+
+def decisions(grade: Grade) -> list[str]:
+    """Return what the instructor has to decide before a grade is final, each on one line."""
+    return _items(grade.decisions)
+
+
+def _items(notes: Iterable[str]) -> list[str]:
+    lines = (" ".join(each.replace(f"{NEEDS_REVIEW}: ", "", 1).split()) for each in notes)
+    return list(dict.fromkeys(lines))
+
+
+@dataclass(frozen=True)
+class QuestionResult:
+    """Class statistics for one question. The last five fields count students.
+
+    Those whose answer is not final are only in `review`. Without any others, `mean` is None.
+    """
+
+    sheet: str
+    number: int
+    question: str
+    possible: int
+    mean: float | None
+    full: int
+    partial: int
+    zero: int
+    blank: int
+    review: int
+
+
+def by_question(grades: Sequence[Grade]) -> list[QuestionResult]:
+    """Summarize each question over the students whose answer to it is final."""
+    groups: dict[tuple[str, int, str, int], list[Mark]] = {}
+    to_review: Counter[tuple[str, int, str, int]] = Counter()
+    for grade in grades:
+        for number, mark in enumerate(grade.marks, 1):
+            question = (grade.sheet, number, mark.question, mark.possible)
+            final = groups.setdefault(question, [])
+            if mark.question in grade.open_questions:
+                to_review[question] += 1
+            else:
+                final.append(mark)
+    return [
+        QuestionResult(
+            *question,
+            mean=round(sum(mark.points for mark in marks) / len(marks), 2) if marks else None,
+            full=sum(mark.points == mark.possible for mark in marks),
+            partial=sum(0 < mark.points < mark.possible for mark in marks),
+            zero=sum(not mark.points and bool(mark.answer) for mark in marks),
+            blank=sum(not mark.points and not mark.answer for mark in marks),
+            review=to_review[question],
+        )
+        for question, marks in sorted(groups.items())
+    ]
+
+
+def question_table(results: Sequence[QuestionResult], *, separator: str = ",") -> str:
+    """Return the results per question as CSV, with numbers as in `table`."""
+    out = io.StringIO()
+    writer = csv.writer(out, delimiter=separator, lineterminator="\r\n")
+    counted = ("full", "partial", "zero", "blank", "review")
+    writer.writerow(["sheet", "question", "name", "mean", "of", *counted])
+    point = "," if separator == ";" else "."
+    for each in results:
+        mean = "" if each.mean is None else f"{each.mean:g}".replace(".", point)
+        counts = (getattr(each, name) for name in counted)
+        writer.writerow([each.sheet, each.number, each.question, mean, each.possible, *counts])
+    return out.getvalue()
+
+
+def as_text(cell: str) -> str:
+    """Escape a cell so that a spreadsheet neither evaluates it nor drops digits."""
+    text = " ".join(cell.split())
+    if re.match(r"[=+\-@]", text) or re.fullmatch(r"0\d+|\d{12,}|\d+[eE]\d+|[\d./-]+", text):
+        quoted = text.replace('"', '""')
+        return text if re.fullmatch(r"[1-9]\d{0,10}", text) else f'="{quoted}"'
+    return text
+
+
+def write_pages(grades: Sequence[Grade], folder: Path) -> None:
+    """Write a feedback page for each student with a graded notebook or an override.
+
+    For any other student in `grades`, delete the page that an earlier run may have left.
+    """
+    make_private_folder(folder)
+    paths = [folder / f"sheet-{x.sheet}-{safe_filename(x.student.id)}.html" for x in grades]
+    with writing_private(paths):
+        for grade, path in zip(grades, paths, strict=True):
+            if grade.marks or grade.override is not None:
+                path.write_text(page(grade), encoding="utf-8")
+            else:
+                path.unlink(missing_ok=True)  # a page from an earlier run would show a wrong grade
+
+
+def safe_filename(student: str) -> str:
+    """Convert a student ID into a file name component that is valid on any system."""
+    part = re.sub(r"[^\w@.+-]+", "-", student).strip(".-")
+    # The checksum keeps IDs apart that differ only in the replaced characters.
+    return part if part == student else f"{part}-{zlib.crc32(student.encode()):08x}".lstrip("-")

@@ -1,0 +1,484 @@
+"""Run submitted exercise sheets (notebooks) and score their answers.
+
+Each student's questions have different numbers. The grader derives them from the course's secret
+key (`course_key.py`) and does not read them from the notebook. So a copied sheet earns points only
+where its answers happen to match.
+
+A separate process (`sandbox.py`) produces the answers and `answers.py` picks the one that counts.
+It is judged in this process, which the notebook cannot reach.
+
+Lost points are final only if the question is blank, or if its answer was understood. Anything else
+gets a note that starts with `NEEDS_REVIEW`.
+
+Feedback is in the language of the student's sheet, and what the instructor reads is in English.
+"""
+
+from __future__ import annotations
+
+import gc
+import re
+import signal
+import threading
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ProcessPoolExecutor, as_completed
+from concurrent.futures.process import BrokenProcessPool
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from functools import partial
+from multiprocessing import get_context
+from pathlib import Path
+from typing import Any
+
+from redislab.i18n import ENGLISH, join_list, join_sentences, tr, tr_noop, use_language
+from redislab.sheets.bridge.messages import GraderError, as_sentence, describe_error
+from redislab.sheets.handout import notebooks
+from redislab.sheets.parsing.forms import Number, Program, Text
+from redislab.sheets.parsing.readings import other_readings
+from redislab.sheets.questions import Question, Verdict
+from redislab.sheets.runner.answer_lines import repair, stray_line
+from redislab.sheets.runner.answers import (
+    ChosenAnswer,
+    choose_answer,
+    is_answer,
+    is_attempt,
+    render_answer,
+)
+from redislab.sheets.runner.sandbox import Function, Limits, Sandbox, UnsupportedValue, running
+from redislab.sheets.sheet import Sheet
+from redislab.sheets.submissions.matching import ID_IN_PATH_MIN, match_submissions
+from redislab.sheets.submissions.records import Grade, Mark, SubmissionBatch, Task
+from redislab.sheets.submissions.submission import Submission
+from redislab.sheets.translation import fingerprint
+
+__all__ = [
+    "ID_IN_PATH_MIN",
+    "Grade",
+    "Mark",
+    "SubmissionBatch",
+    "Task",
+    "grade",
+    "grade_task",
+    "match_submissions",
+]
+
+JUDGE_SECONDS = 60.0
+"""The CPU time that the lab may use to judge one answer."""
+
+NEEDS_REVIEW = "Needs review by the instructor"
+"""The prefix of a note that says the points may be too low through no fault of the student."""
+
+_MAX_PROBLEM_NOTES = 8
+_NOT_GRADED_MESSAGE = tr_noop(
+    "This answer could not be graded automatically. Your instructor has to review it."
+)
+_UNSTEADY_NOTE = f"{NEEDS_REVIEW}: two runs of the notebook earned different points."
+
+
+@dataclass(frozen=True)
+class _Note:
+    """A note for the student and the instructor, perhaps about one question."""
+
+    text: str
+    question: str = ""
+    needs_review: bool = False
+
+
+def grade(
+    tasks: Sequence[Task], *, jobs: int, limits: Limits, private: Sequence[Path]
+) -> Iterator[Grade]:
+    """Grade notebooks, several at a time, and yield each grade when it is ready."""
+    if jobs == 1 or len(tasks) <= 1:
+        yield from (grade_task(task, limits, private) for task in tasks)
+        return
+    left = list(tasks)
+    while left:
+        unfinished: list[Task] = []
+        yield from _in_pool(left, jobs, limits, private, unfinished)
+        # A process that dies takes its pool with it. The cause is among the tasks that were
+        # running, so each of those gets a pool of its own.
+        suspects, left = unfinished[:jobs], unfinished[jobs:]
+        for task in suspects:
+            died: list[Task] = []
+            yield from _in_pool([task], 1, limits, private, died)
+            if died:
+                yield _for_both_readers(task, partial(_died, task))
+
+
+def _in_pool(
+    tasks: Sequence[Task],
+    jobs: int,
+    limits: Limits,
+    private: Sequence[Path],
+    unfinished: list[Task],
+) -> Iterator[Grade]:
+    """Yield grades; if the pool breaks, append the remaining tasks to `unfinished` in order."""
+    # Labs create many objects that stay, which the collector would visit again and again.
+    pool = ProcessPoolExecutor(jobs, get_context("spawn"), gc.set_threshold, (20_000,))
+    done = set()
+    try:
+        futures = {
+            pool.submit(grade_task, task, limits, private): n for n, task in enumerate(tasks)
+        }
+        for future in as_completed(futures):
+            if not isinstance(future.exception(), BrokenProcessPool):
+                done.add(futures[future])
+                yield future.result()
+    except BrokenProcessPool:
+        pass  # it broke while tasks were still being submitted
+    finally:
+        pool.shutdown(cancel_futures=True)
+    unfinished += [task for n, task in enumerate(tasks) if n not in done]
+
+
+def _died(task: Task, sheet: Sheet, _handed_out: Sheet) -> Grade:
+    return _ungraded(task, sheet, tr("nothing was graded, because the grader's process died."))
+
+
+def _ungraded(task: Task, sheet: Sheet, reason: str) -> Grade:
+    """Return a zero grade, marked for review, for a notebook that could not be graded."""
+    words = tr(_NOT_GRADED_MESSAGE)
+    marks = [Mark(each.name, 0, each.points, words=words) for each in sheet.questions.values()]
+    return _make_grade(task, sheet, marks, [_Note(reason, needs_review=True)])
+
+
+def _make_grade(task: Task, sheet: Sheet, marks: Sequence[Mark], notes: Sequence[_Note]) -> Grade:
+    return Grade(
+        student=task.student,
+        sheet=sheet.entry.name,
+        possible=sum(mark.possible for mark in marks),
+        marks=tuple(marks),
+        file=str(task.work.path),
+        notes=(*map(tr, task.notes), *(_format_note(sheet, each) for each in notes)),
+        edition=sheet.edition,
+    )
+
+
+def grade_task(task: Task, limits: Limits, private: Sequence[Path] = ()) -> Grade:
+    """Run one notebook, and judge its answers.
+
+    If the grader fails, the grade has a note that starts with `NEEDS_REVIEW`.
+    """
+    return _for_both_readers(task, partial(_run_and_judge, task, limits, private))
+
+
+def _for_both_readers(task: Task, grade_as: Callable[[Sheet, Sheet], Grade]) -> Grade:
+    """Return a grade with marks in the language of its sheet, and with notes in English too.
+
+    Notes quote the lab and the notebook's process, whose texts can't be translated afterward. So a
+    translated sheet that has any is graded once more, in English.
+
+    Args:
+        task: The notebook.
+        grade_as: Grades it in the language of the first sheet. The second is the one handed out.
+    """
+    work = task.work
+    sheet_in = partial(
+        Sheet, work.sheet, student=task.student.id, seed=task.seed, edition=work.edition
+    )
+    own = sheet_in(language=work.language)
+    with use_language(own.language):
+        shown = replace(grade_as(own, own), language=own.language)
+    if own.language == ENGLISH or not (shown.notes or shown.remarks):
+        return shown
+    with use_language(ENGLISH):
+        english = grade_as(sheet_in(language=ENGLISH), own)
+    if [mark.points for mark in english.marks] != [mark.points for mark in shown.marks]:
+        return replace(english, notes=(_UNSTEADY_NOTE, *english.notes))
+    return replace(
+        shown, notes=english.notes, remarks=english.remarks, translated_notes=shown.notes
+    )
+
+
+def _run_and_judge(
+    task: Task, limits: Limits, private: Sequence[Path], sheet: Sheet, handed_out: Sheet
+) -> Grade:
+    notes: list[_Note] = []
+    remarks: list[str] = []
+    try:
+        cells = notebooks.for_student(sheet.entry, handed_out)["cells"]
+        cells += _unchanged_cells(task.work)
+        work, repairs = repair(task.work, sheet)
+        notes += [_Note(text, name) for name, text in repairs.items()]
+        starters = _starters(sheet, cells)
+        with running(work, starters, limits, private) as sandbox:
+            missing = [
+                name
+                for name, question in sheet.questions.items()
+                if not any(is_answer(question.form, each) for each in sandbox.values[name])
+            ]
+            if missing:
+                sandbox.recover(missing)
+            results = [
+                _mark_question(sheet, each, work, sandbox, notes, remarks)
+                for each in sheet.questions.values()
+            ]
+            marks = [mark for mark, _ in results]
+            judged = [mark for mark, has_verdict in results if has_verdict]
+            notes += _reading_notes(sheet, task.work, sandbox, judged, starters)
+            notes += _problem_notes(sheet, work, sandbox, marks)
+            notes += list(_stray_notes(sheet, work, sandbox, cells, notes))
+    except Exception as failure:
+        error = describe_error(failure)
+        reason = tr("nothing was graded, because the grader failed ({error}).", error=error)
+        return _ungraded(task, sheet, reason)
+    notes.sort(key=lambda note: not note.needs_review)
+    return replace(_make_grade(task, sheet, marks, notes), remarks=tuple(remarks))
+
+
+def _unchanged_cells(work: Submission) -> Iterator[notebooks.Cell]:
+    """Yield the cells that are as they were handed out, even if their translation has changed."""
+    questions = dict(zip(work.cells, work.answer_cells, strict=False))
+    for _, text in work.sections if work.fingerprints else ():
+        if fingerprint(text) in work.fingerprints:
+            nbgrader = {"solution": questions.get(text), "grade_id": questions.get(text)}
+            yield {"source": text, "metadata": {"nbgrader": nbgrader}}
+
+
+def _starters(sheet: Sheet, cells: Sequence[notebooks.Cell]) -> dict[str, str]:
+    """Return the code that each answer cell was handed out with."""
+    found = dict.fromkeys(sheet.questions, "")
+    for cell in cells:
+        if (name := notebooks.question_of(cell)) in found:
+            found[name] = notebooks.text_of(cell)
+    return found
+
+
+def _format_note(sheet: Sheet, note: _Note) -> str:
+    """Return a note's text after its labels, such as "Question 2 (name)"."""
+    text = note.text
+    if name := note.question:
+        number = list(sheet.questions).index(name) + 1
+        text = tr("Question {number} ({name}): {note}", number=number, name=name, note=text)
+    return tr("Needs review by the instructor: {note}", note=text) if note.needs_review else text
+
+
+def _mark_question(
+    sheet: Sheet,
+    question: Question,
+    work: Submission,
+    sandbox: Sandbox,
+    notes: list[_Note],
+    remarks: list[str],
+) -> tuple[Mark, bool]:
+    """Judge one question, and append to the `notes` for both and the instructor's `remarks`.
+
+    Returns:
+        The mark, and whether the grader reached a verdict.
+    """
+    name, form = question.name, question.form
+    chosen = choose_answer(name, form, sandbox.values[name], len(work.cells))
+    answer = chosen.value.answer if chosen.value else None
+    if chosen.value and chosen.value.is_starter and not isinstance(answer, Function):
+        answer = None
+    if chosen.note:
+        notes.append(_Note(chosen.note, name))
+    verdict = not_graded = Verdict(0.0, tr(_NOT_GRADED_MESSAGE))
+    right = explanation = ""
+    try:
+        if chosen.value is None:
+            unset = tr("No answer was found: the notebook never sets {name}.", name=f"`{name}`")
+            verdict = Verdict(0.0, chosen.note or unset)
+        else:
+            verdict = _judge(sheet, name, answer)
+        if isinstance(answer, Function) and verdict.share < 1:
+            if answer.overwritten:
+                names, answer.restore = join_list(answer.overwritten, conjunction=False), True
+                verdict = max(verdict, _judge(sheet, name, answer), key=lambda each: each.share)
+                text = tr(
+                    "The function uses {names}, which a later cell reuses for something else. It"
+                    " was graded as if that cell had not run.",
+                    names=names,
+                )
+                notes.append(_Note(text, name))
+            if (answer.problem or "").startswith("UnavailableError"):
+                text = as_sentence(str(answer.problem).partition(" ")[2])
+                notes.append(_Note(text, name, needs_review=True))
+        if verdict.share < 1:
+            if doubt := _doubt_about_loss(sheet, name, chosen, verdict):
+                notes.append(_Note(doubt, name, needs_review=True))
+        elif doubt := _audit(sheet, name, answer):
+            remarks.append(_format_note(sheet, _Note(doubt, name)))
+            verdict = Verdict(1.0, doubt)
+        solved = sheet.solved(name)
+        right = str(solved.answer) if isinstance(form, Program) else form.show(solved.answer)
+        explanation = solved.why
+    # A lab that one answer has brought down must not cost the other answers their points.
+    except Exception as failure:
+        text = tr("the grader failed ({error}).", error=describe_error(failure))
+        notes.append(_Note(text, name, needs_review=True))
+    is_blank = chosen.value and chosen.value.is_starter and not verdict.share
+    mark = Mark(
+        question=name,
+        points=round(verdict.share * question.points, 2),
+        possible=question.points,
+        answer="" if is_blank else render_answer(form, answer),
+        words=verdict.words,
+        right=right,
+        why=explanation,
+    )
+    return mark, verdict is not not_graded
+
+
+def _doubt_about_loss(sheet: Sheet, name: str, chosen: ChosenAnswer, verdict: Verdict) -> str:
+    """Explain why the student may deserve more points than the verdict gives, or return ""."""
+    form = sheet.question(name).form
+    if chosen.rival and _judge(sheet, name, chosen.rival.answer).share > verdict.share:
+        return tr(
+            "{name} is set more than once, and a value that does not count would have earned"
+            " more points.",
+            name=f"`{name}`",
+        )
+    if chosen.value and is_attempt(chosen.value) and not verdict.is_understood:
+        shown = render_answer(form, chosen.value.answer)[:60]
+        if isinstance(form, Text) and "\n" in shown.strip():
+            return verdict.words  # it names the cause, and the start of a file would not
+        doubt = tr("The grader did not understand {answer!r}.", answer=shown)
+        return join_sentences([doubt, verdict.words])
+    if chosen.unread:
+        shown = render_answer(form, chosen.unread.answer)[:60]
+        return tr("The grader did not understand the later value {answer!r}.", answer=shown)
+    return ""
+
+
+def _audit(sheet: Sheet, name: str, answer: Any) -> str:
+    """Run the stricter test of an answer with full points. Its failure can't hold the grade."""
+    try:
+        with _cpu_limit(JUDGE_SECONDS):
+            return sheet.audit(name, answer)
+    except GraderError as failure:
+        return tr("The answer keeps its points. In a stricter test, {problem}.", problem=failure)
+
+
+def _judge(sheet: Sheet, name: str, answer: Any) -> Verdict:
+    """Score one answer within the CPU time limit."""
+    if isinstance(answer, UnsupportedValue):
+        expected = sheet.question(name).form.expected
+        words = tr(
+            "The answer should be {form}, but its type is {kind}.", form=expected, kind=answer.kind
+        )
+        return Verdict(0.0, words, is_understood=False)
+    with _cpu_limit(JUDGE_SECONDS):
+        return sheet.judge(name, answer)
+
+
+def _reading_notes(
+    sheet: Sheet,
+    work: Submission,
+    sandbox: Sandbox,
+    marks: Sequence[Mark],
+    starters: dict[str, str],
+) -> Iterator[_Note]:
+    """Yield a note for each number that would earn more points if it were read in another way."""
+    for mark in marks:
+        name, form = mark.question, sheet.question(mark.question).form
+        if mark.points == mark.possible or not isinstance(form, Number):
+            continue
+        value = choose_answer(name, form, sandbox.values[name], len(work.cells)).value
+        if value is None or not is_answer(form, value):
+            continue
+        readings = other_readings(name, form, value.answer, work.cells, starters[name])
+        for number, reason in readings.items():
+            if round(_judge(sheet, name, number).share * mark.possible, 2) > mark.points:
+                text = tr(
+                    "The answer was read as {answer}. It may deserve more points if {condition}.",
+                    answer=mark.answer,
+                    condition=reason,
+                )
+                yield _Note(text, name, needs_review=True)
+                break
+
+
+def _problem_notes(
+    sheet: Sheet, work: Submission, sandbox: Sandbox, marks: Sequence[Mark]
+) -> list[_Note]:
+    """Describe the cells that failed, by their questions where possible."""
+    lost = {mark.question for mark in marks if mark.points < mark.possible}
+    reviews, notes = [], []
+    for cell, problem in sorted(sandbox.problems.items()):
+        if cell >= len(work.cells) or problem.text.startswith("NotImplementedError"):
+            continue
+        text = work.cells[cell]
+        if all(line.startswith(("#", "sheet.check(", "sheet.grade(")) for line in _lines(text)):
+            continue  # it fails only because the answer's cell did
+        names = [
+            name
+            for name in sheet.questions
+            if name in work.answer_cells[cell : cell + 1]
+            or re.search(rf"^[^\S\n]*(?:def +{name}\b|{name}\s*[=\uff1d])", text, re.MULTILINE)
+        ]
+        if len(names) == 1:
+            note = _Note(tr("Its cell failed: {error}", error=problem.text), names[0])
+        else:
+            first = text.strip().partition("\n")[0][:40]
+            note = _Note(
+                tr(
+                    'The cell that starts with "{line}" failed: {error}',
+                    line=first,
+                    error=problem.text,
+                )
+            )
+        # What the cell would have given the variable is unknown, whatever made it fail.
+        if lost.intersection(names):
+            reviews.append(replace(note, needs_review=True))
+        else:
+            notes.append(note)
+    if len(notes) > _MAX_PROBLEM_NOTES:
+        more = tr("More cells failed ({count}).", count=len(notes) - _MAX_PROBLEM_NOTES)
+        notes[_MAX_PROBLEM_NOTES:] = [_Note(more)]
+    return [*reviews[:_MAX_PROBLEM_NOTES], *notes]
+
+
+def _stray_notes(
+    sheet: Sheet,
+    work: Submission,
+    sandbox: Sandbox,
+    handed_out: Sequence[notebooks.Cell],
+    notes: Sequence[_Note],
+) -> Iterator[_Note]:
+    """Yield a note for each question that has no answer in its variable, but is not blank."""
+    texts = [notebooks.text_of(cell) for cell in handed_out]
+    under_review = {note.question for note in notes if note.needs_review}
+    for number, name in enumerate(sheet.questions, 1):
+        form, values = sheet.question(name).form, sandbox.values[name]
+        chosen = choose_answer(name, form, values, len(work.cells)).value
+        if (chosen and is_attempt(chosen)) or name in under_review:
+            continue
+        if line := stray_line(work, name, number, texts):
+            text = tr(
+                "{name} has no answer, but the student wrote {line!r}.",
+                name=f"`{name}`",
+                line=line[:60],
+            )
+            yield _Note(text, name, needs_review=True)
+
+
+def _lines(text: str) -> list[str]:
+    """Return the nonblank lines of a text, stripped."""
+    return [line.strip() for line in text.splitlines() if line.strip()]
+
+
+class _OutOfTime(SystemExit):
+    """Interrupts a trial. An event loop lets only SystemExit and KeyboardInterrupt through."""
+
+
+@contextmanager
+def _cpu_limit(seconds: float) -> Iterator[None]:
+    """Raise `GraderError` if the block exceeds this CPU time, where signals are available."""
+    if not hasattr(signal, "setitimer") or threading.current_thread() != threading.main_thread():
+        yield
+        return
+
+    def raise_out_of_time(*_: Any) -> None:
+        raise _OutOfTime
+
+    before = signal.signal(signal.SIGVTALRM, raise_out_of_time)
+    signal.setitimer(signal.ITIMER_VIRTUAL, seconds, 1.0)
+    try:
+        yield
+    except _OutOfTime:
+        raise GraderError(
+            tr("the lab needed more than {seconds:g} seconds of CPU time", seconds=seconds)
+        ) from None
+    finally:
+        signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+        signal.signal(signal.SIGVTALRM, before)

@@ -1,0 +1,65 @@
+"""Load or create the course key, the secret that determines each student's exercise sheet.
+
+The key is in the file `course.key` next to the sheets, or on the command line. Anyone who has it
+can generate every student's sheet, and sheets that were handed out cannot be graded without it.
+"""
+
+from __future__ import annotations
+
+import os
+import secrets
+from pathlib import Path
+
+from redislab.sheets.handout.privacy import keep_private, writing_private
+
+KEY_FILE = "course.key"
+
+
+class KeyMissingError(ValueError):
+    """The course key is missing or empty; the message says where it was expected."""
+
+
+def key_files(given: str | None) -> list[Path]:
+    """Return the files that may hold a key, which notebooks must not read."""
+    # Path.is_file raises for a key that is too long to be a file name.
+    return [Path(name) for name in (KEY_FILE, given) if name and os.path.isfile(name)]  # noqa: PTH113
+
+
+def load_key(key_or_path: str | None, *, may_create: bool) -> tuple[str, str]:
+    """Return the course key and a message for the user, which may be empty.
+
+    Args:
+        key_or_path: The key itself, or a file that contains it. None means `course.key` in the
+            current folder.
+        may_create: Whether to create `course.key` if it does not exist.
+
+    Raises:
+        KeyMissingError: There is no key, or it is empty.
+    """
+    path = Path(KEY_FILE if key_or_path is None else key_or_path)
+    if key_or_path is not None and path not in key_files(key_or_path):
+        if path.suffix == ".key" or os.sep in key_or_path:
+            raise KeyMissingError(f"course key file not found: {key_or_path}")
+        if not key_or_path.strip():
+            raise KeyMissingError("the key is empty")
+        if path.suffix:
+            return key_or_path.strip(), "--key names no file, so that text itself is the key."
+        return key_or_path.strip(), ""
+    if path.is_file():
+        keep_private([path])
+        key = path.read_text(encoding="utf-8-sig").strip()
+        if not key:
+            raise KeyMissingError(f"{path} is empty")
+        return key, ""
+    if not may_create:
+        raise KeyMissingError(
+            f"there is no {KEY_FILE} here: go to the folder where you made the sheets, or name the"
+            " file with --key"
+        )
+    key = secrets.token_hex(16)
+    with (
+        writing_private([path]),
+        os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w") as file,
+    ):
+        file.write(key + "\n")
+    return key, f"Created {KEY_FILE}. Keep this file, because you need it to grade the sheets."

@@ -1,0 +1,333 @@
+"""Read the submitted exercise sheets from a folder, a zip file, or any mix of the two.
+
+A member of a zip file is extracted under a generated name, so its own name cannot point outside the
+temporary folder. That folder is deleted before any notebook runs.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+import struct
+import tempfile
+import unicodedata
+import zipfile
+import zlib
+from collections import Counter
+from collections.abc import Callable, Collection, Iterator
+from dataclasses import dataclass, replace
+from pathlib import Path, PurePosixPath
+
+from redislab.sheets.submissions.submission import (
+    BYTES_MAX,
+    EXTENSIONS,
+    Submission,
+    UnreadableError,
+    read,
+)
+from redislab.sheets.submissions.uploaders import uploader_in
+
+PathParts = tuple[str, ...]
+
+DEPTH_MAX = 4
+"""The maximum nesting depth of zip files, including the platform's download."""
+
+
+@dataclass(frozen=True)
+class Quota:
+    """Limits on the number of files in a zip file and on the megabytes extracted from it."""
+
+    files: int
+    megabytes: int
+
+
+DOWNLOAD_MAX = Quota(20_000, 2_000)
+"""The quota for the download of a whole class."""
+
+UPLOAD_MAX = Quota(1_000, 200)
+"""The quota for one student's zip file, including the zip files inside it."""
+
+_UNSUPPORTED_ARCHIVES = (".rar", ".7z", ".tar", ".gz", ".tgz", ".bz2", ".xz")
+_SYSTEM_FILES = ("__macosx", "__pycache__", "thumbs.db", "desktop.ini")
+# A zip file does not record the code page of its names. The first is the format's own default.
+_CODE_PAGES = (
+    *("cp437", "cp850", "cp852", "cp857", "cp866", "cp1252", "cp1251"),
+    *("gb18030", "big5", "cp932", "cp949"),
+)
+_CORRUPT_ZIP_ERRORS = (
+    *(zipfile.BadZipFile, zlib.error, struct.error),
+    *(EOFError, NotImplementedError, OSError, OverflowError, ValueError),
+)
+
+
+@dataclass(frozen=True)
+class File:
+    """A submitted file.
+
+    Attributes:
+        parts: The path inside the download, where a zip file counts as a folder.
+        work: The sheet that the file contains, or None.
+        reason: Why the file has no sheet.
+        lost: Whether the file may contain a sheet that could not be read.
+        solutions: Whether the file is the instructor's edition of a sheet.
+    """
+
+    parts: PathParts
+    work: Submission | None = None
+    reason: str = ""
+    lost: bool = False
+    solutions: bool = False
+
+    @property
+    def name(self) -> str:
+        """The path as it is reported."""
+        return "/".join(self.parts)
+
+
+def collect(
+    source: Path,
+    names_student: Callable[[PathParts], bool] = lambda _: False,
+    ignore: Collection[Path] = (),
+) -> list[File]:
+    """Return every file in `source`, sorted by name. Names are unique.
+
+    Args:
+        source: A folder, a zip file or a single notebook.
+        names_student: Returns whether a path names a student. Used to pick the code page of
+            non-UTF-8 names.
+        ignore: The instructor's own files and folders, which are not submissions.
+
+    Raises:
+        ValueError: `source` is a zip file that cannot be read.
+    """
+    with tempfile.TemporaryDirectory(prefix="redislab-unzip-") as scratch:
+        reader = _Reader(Path(scratch), names_student, {each.resolve() for each in ignore})
+        if source.is_dir():
+            found = list(reader.read_folder(source, ()))
+        elif _is_zip(source, source.name):
+            found = reader.read_archive(source, (), 1, None)
+            if not found[0].parts:
+                raise ValueError(f"cannot grade {source}: {found[0].reason}")
+        else:
+            found = reader.read_file(source, reader.decode_path(os.fsencode(source.name)), 0, None)
+    return _with_unique_names(found)
+
+
+def _with_unique_names(files: list[File]) -> list[File]:
+    """Number the files that share a name, as a zip file allows, in the order of their content."""
+    unique: dict[PathParts, File] = {}
+    for file in sorted(set(files), key=lambda each: (each.parts, repr(each))):
+        parts, number = file.parts, 1
+        while parts in unique:
+            number += 1
+            parts = (*file.parts[:-1], f"{file.parts[-1]} #{number}")
+        unique[parts] = replace(file, parts=parts)
+    return list(unique.values())
+
+
+class _OverQuotaError(Exception):
+    """A zip file exceeds its quota; the message names the limit."""
+
+
+class _Budget:
+    """Tracks the usage of a quota."""
+
+    def __init__(self, quota: Quota) -> None:
+        self._quota = quota
+        self._used: Counter[str] = Counter()
+
+    def spend(self, files: int, size: int) -> None:
+        """Count extracted files and bytes; raise `_OverQuotaError` beyond the quota."""
+        self._used.update(files=files, size=size)
+        if self._used["files"] > self._quota.files:
+            raise _OverQuotaError(f"the zip file holds more than {self._quota.files:,} files")
+        if self._used["size"] > self._quota.megabytes * 1_000_000:
+            raise _OverQuotaError(f"the zip file unpacks to more than {self._quota.megabytes:,} MB")
+
+
+@dataclass
+class _Reader:
+    """Walks folders and nested zip files, and yields the submitted files in them."""
+
+    scratch: Path
+    names_student: Callable[[PathParts], bool]
+    ignore: set[Path]
+
+    def read_folder(self, path: Path, parts: PathParts) -> Iterator[File]:
+        try:
+            children = list(path.iterdir())
+        except OSError as error:
+            if not parts:
+                raise
+            yield File(parts, reason=f"the folder cannot be read: {error.strerror}", lost=True)
+            return
+        for child in children:
+            inner = (*parts, *self.decode_path(os.fsencode(child.name)))
+            if Path(os.path.realpath(child)) in self.ignore:
+                continue
+            if skipped := _skip_if_hidden(parts, inner[len(parts) :]):
+                yield skipped
+            elif child.is_dir() and not child.is_symlink():
+                yield from self.read_folder(child, inner)
+            elif not child.is_file():
+                yield File(inner, reason="it is a link or a special file", lost=True)
+            elif skipped := _skip_if_wrong_type(inner):
+                yield skipped
+            else:
+                yield from self.read_file(child, inner, 0, None)
+
+    def read_file(
+        self, path: Path, parts: PathParts, depth: int, budget: _Budget | None
+    ) -> list[File]:
+        """Read a notebook or a zip file that lies inside `depth` zip files."""
+        try:
+            if _is_zip(path, parts[-1]):
+                return self.read_archive(path, parts, depth + 1, budget)
+            work = replace(read(path), path=Path(*parts))
+            return [File(parts, work, solutions=b'"edition_for"' in path.read_bytes())]
+        except _OverQuotaError:
+            raise
+        except UnreadableError as error:
+            reason = str(error)
+        except OSError as error:
+            reason = f"it cannot be read: {error.strerror}"
+        except Exception as error:  # one malformed file must not stop the whole class
+            reason = f"it is a damaged notebook ({type(error).__name__})"
+        return [File(parts, reason=reason, lost=".ipynb" in parts[-1].lower())]
+
+    def read_archive(
+        self, path: Path, parts: PathParts, depth: int, budget: _Budget | None
+    ) -> list[File]:
+        """Read a zip file. `budget` is that of the student's zip file around it, if any."""
+        if depth > DEPTH_MAX:
+            reason = f"zip files are nested more than {DEPTH_MAX} deep"
+            return [File(parts, reason=reason, lost=True)]
+        # Each upload has its own budget, so that a huge one costs nobody else their grade.
+        is_download = depth == 1 and uploader_in(parts) is None
+        own = budget or _Budget(DOWNLOAD_MAX if is_download else UPLOAD_MAX)
+        try:
+            with zipfile.ZipFile(path) as archive:
+                found = self._read_members(archive, parts, depth, own, None if is_download else own)
+        except _OverQuotaError as error:
+            if budget is not None:
+                raise
+            return [File(parts, reason=str(error), lost=True)]
+        except _CORRUPT_ZIP_ERRORS:
+            return [File(parts, reason="the zip file is damaged or incomplete", lost=True)]
+        return found or [File(parts, reason="the zip file is empty", lost=True)]
+
+    def _read_members(
+        self,
+        archive: zipfile.ZipFile,
+        parts: PathParts,
+        depth: int,
+        budget: _Budget,
+        inner_budget: _Budget | None,
+    ) -> list[File]:
+        found, to_extract = [], []
+        for member in archive.infolist():
+            if member.filename.endswith(("/", "\\")):
+                continue
+            names = self.decode_path(_raw_name(member))
+            inner = (*parts, *names)
+            skipped = _skip_if_hidden(parts, names)
+            if skipped is None:
+                skipped = _skip_if_wrong_type(inner) or _skip_if_not_extractable(member, inner)
+                # zipfile never returns more than the declared size.
+                budget.spend(1, 0 if skipped else member.file_size)
+            if skipped is None:
+                to_extract.append((member, inner))
+            else:
+                found.append(skipped)
+        for member, inner in to_extract:
+            target = self.scratch / f"{depth}{_suffix(inner[-1])}"
+            with target.open("wb") as out:
+                try:
+                    with archive.open(member) as data:
+                        shutil.copyfileobj(data, out)
+                except _CORRUPT_ZIP_ERRORS:
+                    found.append(File(inner, reason="its data in the zip is damaged", lost=True))
+                    continue
+            found += self.read_file(target, inner, depth, inner_budget)
+        return found
+
+    def decode_path(self, raw: bytes) -> PathParts:
+        """Decode and split a path."""
+        try:
+            return _split(raw.decode("utf-8"))
+        except UnicodeDecodeError:
+            pages = ("gb18030", *_CODE_PAGES) if _looks_chinese(raw) else _CODE_PAGES
+            guesses = [_split(raw.decode(each, "replace")) for each in pages]
+            return next(filter(self.names_student, guesses), guesses[0])
+
+
+def _looks_chinese(raw: bytes) -> bool:
+    """Whether a name is valid GBK, and at least half of its characters are common ones.
+
+    Both bytes of a common character are above 0xA0, which is rare for accented Latin letters.
+    """
+    try:
+        wide = [each for each in raw.decode("gbk") if not each.isascii()]
+    except UnicodeDecodeError:
+        return False
+    return 2 * sum(bool(each.encode("gb2312", "ignore")) for each in wide) >= len(wide)
+
+
+def _split(name: str) -> PathParts:
+    """Split a path into normalized parts that are safe to print."""
+    text = unicodedata.normalize("NFC", name).replace("\\", "/")
+    text = "".join("?" if unicodedata.category(each) == "Cc" else each for each in text)
+    return tuple(part for part in text.split("/") if part not in {"", ".", ".."}) or ("?",)
+
+
+def _raw_name(member: zipfile.ZipInfo) -> bytes:
+    """Return the bytes of a member's name, in UTF-8 if the zip file has that form."""
+    if member.flag_bits & 0x800:
+        return member.orig_filename.encode("utf-8")
+    extra = member.extra
+    while len(extra) >= 4:
+        kind, size = struct.unpack_from("<HH", extra)
+        if kind == 0x7075 and size > 5:  # Info-ZIP Unicode Path: version, CRC, name
+            return extra[9 : 4 + size]
+        extra = extra[4 + size :]
+    return member.orig_filename.encode("cp437")
+
+
+def _suffix(name: str) -> str:
+    return PurePosixPath(name.strip()).suffix.lower()
+
+
+def _is_zip(path: Path, name: str) -> bool:
+    with path.open("rb") as file:
+        return file.read(4) == b"PK\x03\x04" or _suffix(name) == ".zip"
+
+
+def _skip_if_hidden(parts: PathParts, names: PathParts) -> File | None:
+    """Report a hidden file. A hidden folder is reported once, with everything in it."""
+    for at, name in enumerate(names):
+        if name.startswith(".") or name.lower() in _SYSTEM_FILES:
+            return File((*parts, *names[: at + 1]), reason="it is a hidden or system file")
+    return None
+
+
+def _skip_if_wrong_type(parts: PathParts) -> File | None:
+    suffix = _suffix(parts[-1])
+    if suffix in _UNSUPPORTED_ARCHIVES:
+        return File(parts, reason="only zip archives are read: unpack this one by hand", lost=True)
+    if suffix not in {*EXTENSIONS, ".zip"}:
+        return File(parts, reason="it is not a notebook or a zip file")
+    return None
+
+
+def _skip_if_not_extractable(member: zipfile.ZipInfo, parts: PathParts) -> File | None:
+    size_limit = UPLOAD_MAX.megabytes * 1_000_000 if _suffix(parts[-1]) == ".zip" else BYTES_MAX
+    if member.flag_bits & 1:
+        reason = "it is encrypted with a password"
+    # With the other methods, zipfile does not bound the memory that one chunk expands to.
+    elif member.compress_type not in {zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED}:
+        reason = "it is compressed with an unusual method: unpack the zip file by hand"
+    elif member.file_size > size_limit:
+        reason = f"it is larger than {size_limit // 1_000_000} MB"
+    else:
+        return None
+    return File(parts, reason=reason, lost=True)

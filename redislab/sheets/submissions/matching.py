@@ -1,0 +1,499 @@
+"""Match each submitted exercise sheet to a student, and flag what the instructor has to decide.
+
+A file can identify a student in two ways. Its sender is the uploader, according to the file name
+that the learning platform assigned (`uploaders.py`). Its owner is the student for whom the sheet
+was generated, according to the seed or ID in the notebook. The sender gets the grade; the owner
+gets it only if the file name does not identify the sender. Nothing depends on file times or file
+order.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter, defaultdict
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from redislab.i18n import tr_noop
+from redislab.sheets.catalog import find_sheet
+from redislab.sheets.roster.classlist import Student
+from redislab.sheets.seeds import PRACTICE_PREFIX, SAMPLE, accepted_seeds, normalize_id, seed_of
+from redislab.sheets.submissions.archives import File, collect
+from redislab.sheets.submissions.overrides import Overrides
+from redislab.sheets.submissions.records import Flag, Hold, SubmissionBatch, Task
+from redislab.sheets.submissions.submission import Submission
+from redislab.sheets.submissions.uploaders import ID_IN_PATH_MIN, Directory, Evidence, Sender
+
+__all__ = ["ID_IN_PATH_MIN", "VERSIONS_MAX", "full_name", "match_submissions"]
+
+VERSIONS_MAX = 10
+"""The maximum number of versions of one sheet that are graded for a student."""
+
+_LONG_ID_DIGITS = 6  # a shorter number in a file name can be anything
+_COMMON_WORD_STUDENTS = 3  # a word in the paths of so many is a course or a group, not a person
+_DOCUMENTS = (".pdf", ".doc", ".docx", ".odt")  # what a student may hand in instead of a notebook
+
+
+def match_submissions(
+    folder: Path,
+    key: str,
+    students: Sequence[Student] = (),
+    *,
+    platform: str = "",
+    sheet: str | None = None,
+    edition: int | None = None,
+    overrides: Overrides | None = None,
+    ignore: Collection[Path] = (),
+) -> SubmissionBatch:
+    """Collect the submitted files and match them to students.
+
+    Args:
+        folder: A folder of any depth, a zip file or a notebook.
+        key: The course key.
+        students: The class. By default, everyone who is named on a sheet.
+        platform: The platform that exported the class list.
+        sheet: The only sheet to grade; None grades all.
+        edition: The edition to grade every notebook as; None trusts the notebooks.
+        overrides: The instructor's overrides, which may assign files to students.
+        ignore: The instructor's own files and folders.
+
+    Raises:
+        ValueError: The zip file cannot be read, there is no such sheet or edition, or an override
+            does not name exactly one file.
+    """
+    directory = Directory(students, platform)
+    files = collect(folder, directory.names_student, ignore)
+    senders = directory.senders([file.parts for file in files], folder.resolve().name)
+    if not students:
+        ids = sorted({file.work.student for file in files if file.work and file.work.student})
+        students = list({normalize_id(each): Student(each) for each in ids}.values())
+        directory = Directory(students)
+    matcher = _Matcher(key, students, directory, sheet and find_sheet(sheet).name, edition)
+    files = [_with_known_sheet(file, edition) for file in files]
+    sheets = {matcher.sheet} if matcher.sheet else {f.work.sheet for f in files if f.work}
+    assigned = overrides.assignments(files, sheets, directory) if overrides else {}
+    matcher.with_sheets = {s.account for f, s in zip(files, senders, strict=True) if f.work}
+    if len(files) > 1:
+        matcher.shared_folders = set.intersection(*({*file.parts[:-1]} for file in files))
+    for file, sender in zip(files, senders, strict=True):
+        matcher.add(file, sender, assigned)
+    batch = matcher.finish(sheets)
+    root = folder if folder.is_dir() else folder.parent
+    batch.tasks = [replace(t, work=replace(t.work, path=root / t.name)) for t in batch.tasks]
+    return batch
+
+
+def full_name(student: Student) -> str:
+    """Return a student's ID and name, for messages."""
+    return f"{student.id} {student.name}".strip()
+
+
+def _with_known_sheet(file: File, edition: int | None) -> File:
+    """Give the sheet its canonical name, or mark the file unreadable if there is no such sheet."""
+    if file.work is None:
+        return file
+    try:
+        sheet = find_sheet(file.work.sheet)
+        if edition is None:
+            sheet.questions(file.work.edition)
+    except ValueError as problem:
+        return File(file.parts, reason=str(problem), lost=True)
+    return replace(file, work=replace(file.work, sheet=sheet.name))
+
+
+@dataclass(frozen=True)
+class _Upload:
+    """A readable sheet and the evidence for whose it is.
+
+    Attributes:
+        named: The student whose ID is on the sheet.
+        seeded: The student whose seed is on the sheet.
+    """
+
+    file: File
+    work: Submission
+    sender: Sender
+    named: Student | None
+    seeded: Student | None
+    assigned: bool
+
+    @property
+    def owner(self) -> Student | None:
+        """The student whom the sheet was made for, by its seed or else by the ID in it."""
+        return self.seeded or self.named
+
+    def is_for(self, student: Student) -> bool:
+        """Return whether the sheet was made for the student, as far as it shows."""
+        if self.work.seed:
+            return self.seeded == student
+        return self.named == student or not self.work.student
+
+
+class _Matcher:
+    """Builds a `SubmissionBatch` from files that are added one by one."""
+
+    def __init__(
+        self,
+        key: str,
+        students: Sequence[Student],
+        directory: Directory,
+        sheet: str | None,
+        edition: int | None,
+    ) -> None:
+        self.key = key
+        self.students = students
+        self.directory = directory
+        self.sheet = sheet
+        self.edition = edition
+        self.batch = SubmissionBatch()
+        self.uploads: list[_Upload] = []
+        self.other_sheets: set[str] = set()
+        self.unverified: set[str] = set()
+        self.with_sheets: set[str] = set()  # the accounts that uploaded a readable sheet
+        self.shared_folders: set[str] = set()  # those around all files, which name no sender
+        self.seeds: dict[str, dict[str, Student]] = {}
+
+    def add(self, file: File, sender: Sender, assigned: dict[str, Student | None]) -> None:
+        """Record a submitted file; `assigned` has the instructor's manual assignments."""
+        if file.name in assigned:
+            student = assigned[file.name]
+            if student is None:
+                self.batch.strays[file.name] = "the overrides assign it to nobody"
+                return
+            self._flag_reassignment(file, sender, student)
+            sender = Sender(Evidence.ACCOUNT, (student,))
+        work = file.work
+        if work is None:
+            self._skip(file, sender.students, file.reason, lost=file.lost)
+            is_only_upload = sender.account and sender.account not in self.with_sheets
+            suspects = self._partly_named(file, sender, sender.students)
+            self._skip(file, suspects, file.reason)
+            is_document = not sender.account and file.name.lower().endswith(_DOCUMENTS)
+            is_anyones = file.lost or is_only_upload or (is_document and not suspects)
+            if not sender.students and is_anyones:
+                self._flag_unknown_sender(file, "")
+            return
+        if work.sheet not in self.seeds:
+            self.seeds[work.sheet] = {
+                seed: student
+                for student in self.students
+                for seed in accepted_seeds(self.key, work.sheet, student.id)
+            }
+        named = self.directory.by_id(work.student) if work.student else None
+        seeded = self.seeds[work.sheet].get(work.seed)
+        if self.sheet in {None, work.sheet}:
+            self.uploads.append(_Upload(file, work, sender, named, seeded, file.name in assigned))
+        else:
+            self.other_sheets.add(work.sheet)
+            students = sender.students or tuple(filter(None, [seeded or named]))
+            students += tuple(self._partly_named(file, sender, students))
+            self._skip(file, students, f"it is sheet {work.sheet}, not sheet {self.sheet}")
+
+    def _partly_named(self, file: File, sender: Sender, known: Sequence[Student]) -> list[Student]:
+        """Return who else may have sent a file, unless a platform or the instructor says who."""
+        if sender.account or sender.evidence is Evidence.ACCOUNT:
+            return []
+        return self.directory.partly_named(self._own_parts(file), known)
+
+    def _own_parts(self, file: File) -> list[str]:
+        return [each for each in file.parts if each not in self.shared_folders]
+
+    def _flag_reassignment(self, file: File, sender: Sender, student: Student) -> None:
+        if file.work and sender.evidence >= Evidence.NAME and sender.students != (student,):
+            text = f"the overrides assign their file {file.name} to {full_name(student)}"
+            self.batch.flags.append(Flag(sender.students[0], file.work.sheet, text))
+
+    def _skip(
+        self, file: File, students: Sequence[Student], reason: str, *, lost: bool = False
+    ) -> None:
+        """Record a file that has no sheet to grade. Its sender gets no automatic zero."""
+        self.batch.strays[file.name] = reason
+        text = f"{file.name} was not graded: {reason}"
+        hold: Hold = "if zero" if lost else "if missing"
+        self.batch.flags += [Flag(each, "", text, hold, quiet=not lost) for each in students]
+
+    def _flag_unknown_sender(self, file: File, sheet: str) -> None:
+        self.batch.unmatched.append(file.name)
+        self._hold_missing(sheet)
+
+    def _hold_missing(self, sheet: str) -> None:
+        text = "an unmatched file may be theirs"
+        self.batch.flags.append(Flag(None, sheet, text, "if missing", quiet=True))
+
+    def finish(self, sheets: set[str]) -> SubmissionBatch:
+        """Match the recorded uploads to students, and return the batch to grade."""
+        self.batch.error = self._class_wide_error()
+        for sheet in sorted(sheets):
+            uploads = [each for each in self.uploads if each.work.sheet == sheet]
+            self._choose_edition(sheet, uploads)
+            by_student = self._by_student(uploads)
+            is_anyone_missing = len(by_student) < len(self.students)
+            self._flag_unknown_names(by_student)
+            for student, own in by_student.items():
+                self._flag_nameless_versions(student, own, is_anyone_missing=is_anyone_missing)
+                self._flag_partial_names(student, own, by_student.keys())
+                self._add_tasks(student, self._from_one_account(student, own))
+        if self.unverified:
+            self.batch.warnings.append(
+                "These students were matched only by the ID on their sheet, because the uploader"
+                f" could not be checked against a class list: {', '.join(sorted(self.unverified))}."
+            )
+        self.batch.strays = dict(sorted(self.batch.strays.items()))
+        self.batch.unmatched = sorted(set(self.batch.unmatched))
+        return self.batch
+
+    def _class_wide_error(self) -> str:
+        """Explain why the grades would be wrong for the whole class, if they would."""
+        if self.other_sheets and not self.uploads:
+            found = ", ".join(sorted(self.other_sheets))
+            return f"no notebook is sheet {self.sheet}; the hand-ins have sheet {found}"
+        checked = [u for u in self.uploads if u.work.seed not in {"", SAMPLE} and not u.assigned]
+        checked = [u for u in checked if not u.work.seed.startswith(PRACTICE_PREFIX)]
+        groups = [[u for u in checked if u.work.sheet == each] for each in sorted(self.seeds)]
+        several = [group for group in groups if len({u.work.seed for u in group}) > 1]
+        for group in filter(None, [checked, *several]):
+            matching = sum(each.seeded is not None for each in group)
+            ids_with_valid_seed = [
+                work.student
+                for work in (each.work for each in group if each.seeded is None)
+                if work.seed == seed_of(self.key, work.sheet, work.student)
+            ]
+            aliases = [each for each in ids_with_valid_seed if self.directory.by_alias(each)]
+            if len(aliases) > matching or (ids_with_valid_seed and not matching):
+                return (
+                    f"the sheets were made for IDs such as "
+                    f"{(aliases or ids_with_valid_seed)[0]!r}, but the"
+                    f" class list has IDs such as {self.students[0].id!r}. Use the class list and"
+                    " the --id-column that you made the sheets with. Nothing was graded."
+                )
+            if not matching:
+                return (
+                    f"no notebook of sheet {group[0].work.sheet} was made with this course key."
+                    " Use --key to name the course.key that you made the sheets with. Nothing was"
+                    " graded."
+                )
+        return ""
+
+    def _choose_edition(self, sheet: str, uploads: list[_Upload]) -> None:
+        """Set a sheet's edition to the requested or the most common one; warn of a mix."""
+        find_sheet(sheet).questions(self.edition)
+        counts = Counter(each.work.edition for each in uploads if each.work.edition)
+        usual = max(sorted(counts), key=counts.__getitem__, default=find_sheet(sheet).edition)
+        self.batch.editions[sheet] = usual if self.edition is None else self.edition
+        if len(counts) > 1 and self.edition is None:
+            mix = ", ".join(f"{counts[each]} of edition {each}" for each in sorted(counts))
+            self.batch.warnings.append(
+                f"Sheet {sheet} was handed in in mixed editions ({mix}), and each notebook was"
+                " graded as the edition that it names. Students can edit that number, so if you"
+                " handed out only one edition, name it with --edition."
+            )
+
+    def _by_student(self, uploads: list[_Upload]) -> dict[Student, list[_Upload]]:
+        """Group the uploads by who sent them, and set aside those where that is unknown."""
+        owners: dict[str, set[Student]] = defaultdict(set)
+        for upload in uploads:
+            if upload.owner is not None and upload.sender.account:
+                owners[upload.sender.account].add(upload.owner)
+        found: dict[Student, list[_Upload]] = defaultdict(list)
+        for upload in uploads:
+            sender, student = upload.sender, upload.named or upload.seeded
+            if other := self._other_id(upload):
+                self._unmatched(upload, f"its path has {other}, which looks like another ID")
+                self._hold_missing(upload.work.sheet)
+            elif sender.evidence >= Evidence.NAME:
+                found[sender.students[0]].append(upload)
+            elif sender.evidence is Evidence.OUTSIDER:
+                self._unmatched(upload, f"its uploader, {sender.label}, is not in the class list")
+            elif sender.is_disputed:
+                people = " and ".join(map(full_name, sender.students))
+                self._unmatched(upload, f"its path names {people}")
+            elif sender.students and student not in sender.students:
+                self._unmatched(upload, f"{sender.label} could be any of several students")
+            elif len(owners[sender.account]) > 1:
+                self._unmatched(upload, f"{sender.label} uploaded the sheets of several students")
+            elif student is not None:
+                found[student].append(upload)
+            elif upload.work.student:
+                self._unmatched(upload, f"the class list has no student {upload.work.student!r}")
+            else:
+                self._unmatched(upload, "neither the notebook nor its file name says whose it is")
+        return found
+
+    def _other_id(self, upload: _Upload) -> str:
+        """Return a number in the path that may be a mistyped ID, or one from another class."""
+        sender, own = upload.sender, normalize_id(upload.work.student)
+        if sender.account or upload.assigned or len(own) < _LONG_ID_DIGITS:
+            return ""
+        for number in map(normalize_id, re.findall(r"\d+", upload.file.name)):
+            is_alike = abs(len(number) - len(own)) <= 1 and number.startswith(own[: len(own) // 2])
+            is_explained = any(number == normalize_id(each.id) for each in sender.students)
+            if is_alike and number != own and not is_explained:
+                return number
+        return ""
+
+    def _flag_unknown_names(self, by_student: dict[Student, list[_Upload]]) -> None:
+        """Hold a grade if a sheet's path may name somebody who is not in the class list."""
+        paths = [
+            (student, upload, self.directory.unknown_words(self._own_parts(upload.file), student))
+            for student, uploads in by_student.items()
+            for upload in uploads
+            if not (upload.sender.account or upload.assigned)
+        ]
+        users = Counter(word for _, word in {(s, word) for s, _, words in paths for word in words})
+        for student, upload, words in paths:
+            rare = " ".join(each for each in words if users[each] < _COMMON_WORD_STUDENTS)
+            if rare and student.name:
+                text = f"the path {upload.file.name} has {rare!r}, which may name somebody else"
+                self._flag(student, upload, text, "always")
+                self.batch.unmatched.append(upload.file.name)
+                # Without a suspect, the word may be any classmate's nickname.
+                if not self._partly_named(upload.file, upload.sender, [student]):
+                    self._hold_missing(upload.work.sheet)
+            elif rare and upload.sender.evidence is Evidence.NONE:
+                self.unverified.add(student.id)
+
+    def _flag_nameless_versions(
+        self, student: Student, uploads: list[_Upload], *, is_anyone_missing: bool
+    ) -> None:
+        """Hold a grade if one of several files could be a classmate's copy.
+
+        Only the sheet says whose such a file is, and a copy says the same.
+        """
+        nameless = [
+            each
+            for each in uploads
+            if not each.sender.account
+            and each.sender.evidence is Evidence.NONE
+            and not any(student in self.directory.ids_in(p) for p in self._own_parts(each.file))
+        ]
+        if len(uploads) > 1 and (is_anyone_missing or len(nameless) < len(uploads)):
+            for upload in nameless:
+                text = f"{upload.file.name} is one of several versions, but has no sender's name"
+                self._flag(student, upload, f"{text}, so it could be a classmate's copy", "always")
+                self._flag_unknown_sender(upload.file, upload.work.sheet)
+
+    def _flag_partial_names(
+        self, student: Student, uploads: list[_Upload], present: Collection[Student]
+    ) -> None:
+        """Hold both grades if a sheet's path has a part of a classmate's name, or their ID.
+
+        Such a word can be chance, so it is ignored if both have just their own sheets.
+        """
+        for upload in uploads:
+            others = self._partly_named(upload.file, upload.sender, [student])
+            others = [each for each in others if len(uploads) > 1 or each not in present]
+            start = f"conflict: the path {upload.file.name} may refer to"
+            if others:
+                names = " or ".join(map(full_name, others))
+                text = f"{start} {names}, so it could be their copy"
+                self._flag(student, upload, text, "always")
+            for other in others:
+                text = f"{start} them, but was matched to {full_name(student)}"
+                self._flag(other, upload, text, "if missing")
+
+    def _unmatched(self, upload: _Upload, reason: str) -> None:
+        """Set aside a sheet, and flag it for every student that it may belong to."""
+        file, work, owner = upload.file, upload.work, upload.owner
+        self.batch.strays[file.name] = reason + (
+            f"; it is the sheet of {full_name(owner)}" if owner else ""
+        )
+        students = list(dict.fromkeys(filter(None, (owner, *upload.sender.students))))
+        for student in (*students, *self._partly_named(file, upload.sender, students)):
+            subject = "their sheet" if student == owner else "the file"
+            text = f"conflict: {subject} {file.name} was not graded, because {reason}"
+            self.batch.flags.append(Flag(student, work.sheet, text, "if missing"))
+        # A genuine sheet for an ID outside the class list belongs to no student in this class.
+        is_genuine = work.seed != SAMPLE and work.seed == seed_of(
+            self.key, work.sheet, work.student
+        )
+        sender = upload.sender
+        is_anonymous = sender.account and sender.evidence is Evidence.NONE and not sender.students
+        if (students or is_genuine) and not is_anonymous:
+            self.batch.unmatched.append(file.name)
+        else:
+            self._flag_unknown_sender(file, work.sheet)
+
+    def _from_one_account(self, student: Student, uploads: list[_Upload]) -> list[_Upload]:
+        """Keep the uploads of the one account that is the student's, if that can be decided."""
+        ranks: dict[str, tuple[Evidence, bool]] = {}
+        for upload in uploads:
+            if account := upload.sender.account:
+                rank = (upload.sender.evidence, upload.is_for(student))
+                ranks[account] = max(rank, ranks.get(account, rank))
+        best = [account for account, rank in ranks.items() if rank == max(ranks.values())]
+        is_clear = len(best) == 1 or all(ranks[each][0] is Evidence.ACCOUNT for each in best)
+        labels = " and ".join(sorted({u.sender.label for u in uploads if u.sender.account}))
+        accepted = []
+        for upload in uploads:
+            if not upload.sender.account or (is_clear and upload.sender.account in best):
+                accepted.append(upload)
+            else:
+                self._unmatched(upload, f"{labels} each handed in as {student.id}")
+        return accepted
+
+    def _add_tasks(self, student: Student, uploads: list[_Upload]) -> None:
+        """Queue a student's versions. Someone else's sheet is graded only if they have no other."""
+        own = [each for each in uploads if each.assigned or each.is_for(student)]
+        for upload in uploads:
+            name = upload.file.name
+            notes = []
+            if upload not in own:
+                problem = self._report_foreign(student, upload)
+                if own:
+                    self.batch.strays[name] = f"it {problem}, and {student.id} has their own sheet"
+                    self._flag(student, upload, f"conflict: {name} {problem}", "if zero")
+                    continue
+                text = f"conflict: {name} {problem}"
+                self._flag(student, upload, text, "always")
+                notes.append(
+                    tr_noop(
+                        "This sheet was not made for this student. It was graded with the student's"
+                        " own numbers."
+                    )
+                )
+            if len(own or uploads) > VERSIONS_MAX:
+                reason = f"{student.id} handed in more than {VERSIONS_MAX} versions of this sheet"
+                self.batch.strays[name] = reason
+                self._flag(student, upload, reason, "always")
+                continue
+            work = replace(upload.work, edition=self._edition_of(student, upload))
+            seed = self._seed_for(student, upload)
+            self.batch.tasks.append(Task(work, student, seed, tuple(notes), name, upload.assigned))
+            if upload.file.solutions:
+                self._flag(student, upload, f"{name} is the instructor's edition, with solutions")
+            if upload.sender.account and upload.sender.evidence is Evidence.NONE:
+                self.unverified.add(student.id)
+
+    def _seed_for(self, student: Student, upload: _Upload) -> str:
+        """Return the student's own seed. Their sheet tells which, if their ID has two."""
+        if upload.seeded == student:
+            return upload.work.seed
+        made_for = upload.work.student if upload.named == student else student.id
+        return seed_of(self.key, upload.work.sheet, made_for)
+
+    def _report_foreign(self, student: Student, upload: _Upload) -> str:
+        """Describe a sheet that was not made for its sender, and flag it for its owner."""
+        owner, work = upload.owner, upload.work
+        if owner is not None and owner != student:
+            text = f"conflict: {full_name(student)} handed in their sheet as {upload.file.name}"
+            self._flag(owner, upload, text, "if missing")
+            return f"is the sheet of {full_name(owner)}"
+        if work.seed == SAMPLE:
+            return "is the sample sheet"
+        if owner is None and work.student:
+            return f"was made for {work.student!r}, who is not in the class list"
+        return "has a seed that does not come from this course key"
+
+    def _edition_of(self, student: Student, upload: _Upload) -> int:
+        """Return the edition to grade an upload as, and flag it if it names an unusual one."""
+        usual, stated = self.batch.editions[upload.work.sheet], upload.work.edition
+        used = self.edition or stated or usual
+        if stated not in {None, usual}:
+            text = f"the notebook names edition {stated}, not {usual}, and was graded as {used}"
+            self._flag(student, upload, text)
+        return used
+
+    def _flag(self, student: Student, upload: _Upload, text: str, hold: Hold = "never") -> None:
+        """Report an issue with a student's upload to the instructor."""
+        self.batch.flags.append(Flag(student, upload.work.sheet, text, hold))

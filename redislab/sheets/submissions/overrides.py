@@ -1,0 +1,268 @@
+"""Read the instructor's manual corrections to exercise sheet grades from a CSV file.
+
+student,sheet,question,points,file,reason
+4711,3,,20,,Oral exam                     sets the total
+4712,3,4,2.5,,Right idea                  sets one question, by number or name
+4713,3,,,late/x.ipynb,Sent by email       assigns a file, or a folder, to a student
+nobody,3,,,demo.ipynb,My own test         leaves a file out
+"""
+
+from __future__ import annotations
+
+import csv
+import io
+import re
+import unicodedata
+from collections.abc import Callable, Collection, Iterable, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+from pathlib import Path
+
+from redislab.i18n import tr, tr_noop, use_language
+from redislab.sheets.catalog import find_sheet
+from redislab.sheets.questions import Question
+from redislab.sheets.roster.classlist import Student
+from redislab.sheets.roster.table import decode
+from redislab.sheets.seeds import normalize_id
+from redislab.sheets.submissions.archives import File, PathParts
+from redislab.sheets.submissions.records import Grade, Mark, SubmissionBatch
+from redislab.sheets.submissions.uploaders import Directory
+
+DEFAULT_FILE = "overrides.csv"
+COLUMNS = ("student", "sheet", "question", "points", "file", "reason")
+# The value of the `student` column that excludes a file from grading.
+NO_STUDENT = "nobody"
+
+_FILE_NOTE = tr_noop("The instructor assigned a file to this student: {reason}")
+_TOTAL_NOTE = tr_noop("The instructor set the total to {points:g} (was {before:g}): {reason}")
+_QUESTION_NOTE = tr_noop(
+    "The instructor set the points for question {number} to {points:g} (was {before:g}): {reason}"
+)
+_QUESTION_WORDS = tr_noop("The instructor set the points to {points:g} (was {before:g}): {reason}")
+
+
+class OverridesError(ValueError):
+    """The overrides cannot be used; the message names each bad row."""
+
+
+@dataclass(frozen=True)
+class Override:
+    """A row of the file. It has either `points` or `file`."""
+
+    row: int
+    student: str
+    sheet: str
+    question: str
+    points: float | None
+    file: PathParts
+    reason: str
+
+
+class Overrides:
+    """The rows of an overrides file.
+
+    Args:
+        path: The CSV file.
+        students: The class; empty if there is no class list.
+
+    Raises:
+        OverridesError: The file has bad rows.
+    """
+
+    def __init__(self, path: Path, students: Sequence[Student] = ()) -> None:
+        self.path = path
+        self.rows: list[Override] = []
+        directory = Directory(students) if students else None
+        problems = []
+        for number, cells in _rows(path):
+            try:
+                self.rows.append(_parse(number, cells, directory))
+            except ValueError as problem:
+                problems.append((number, str(problem)))
+        self._reject(problems)
+
+    def assignments(
+        self, files: Sequence[File], sheets: Collection[str], directory: Directory
+    ) -> dict[str, Student | None]:
+        """Return the student for each assigned file by its name, or None to leave it out.
+
+        Raises:
+            OverridesError: A row names no file, several, or the same one as another row.
+        """
+        found: dict[str, Student | None] = {}
+        problems = []
+        for row in self.rows:
+            if not row.file or row.sheet not in sheets:
+                continue
+            candidates = [f for f in files if f.work is None or f.work.sheet == row.sheet]
+            places = _matching_paths(row.file, candidates)
+            name = "/".join(row.file)
+            if len(places) != 1:
+                many = f"{len(places)} files are called {name}: write the whole path"
+                none = f"the hand-ins of sheet {row.sheet} have no file {name}"
+                problems.append((row.row, many if places else none))
+                continue
+            student = directory.by_id(row.student) or Student(row.student)
+            for file in candidates:
+                if file.parts[: len(places[0])] == places[0]:
+                    if file.name in found:
+                        problems.append((row.row, f"an earlier row already assigns {file.name}"))
+                    found[file.name] = None if row.student == NO_STUDENT else student
+        self._reject(problems)
+        return found
+
+    def check(self, batch: SubmissionBatch, *, has_class_list: bool) -> None:
+        """Check the points against each student's edition, before any notebook runs.
+
+        Raises:
+            OverridesError: A row names no question, has too many points, or repeats another.
+        """
+        problems = []
+        seen: dict[tuple[str, str, str], int] = {}
+        involved = [
+            *(t.student for t in batch.tasks),
+            *(f.student for f in batch.flags if f.student),
+        ]
+        for row in self.rows:
+            if row.points is None or row.sheet not in batch.editions:
+                continue
+            student = normalize_id(row.student)
+            editions = {
+                task.work.edition or batch.editions[row.sheet]
+                for task in batch.tasks
+                if (normalize_id(task.student.id), task.work.sheet) == (student, row.sheet)
+            }
+            try:
+                for edition in sorted(editions or {batch.editions[row.sheet]}):
+                    question = _check_points(row, find_sheet(row.sheet).questions(edition))
+            except ValueError as problem:
+                problems.append((row.row, str(problem)))
+                continue
+            first = seen.setdefault((student, row.sheet, question), row.row)
+            if first != row.row:
+                problems.append((row.row, f"row {first} already sets these points"))
+            if not has_class_list and student not in {normalize_id(each.id) for each in involved}:
+                problems.append((row.row, f"{row.student} handed in nothing: add --students"))
+        self._reject(problems)
+
+    def apply(self, grade: Grade, questions: Sequence[Question]) -> Grade:
+        """Return the grade with its overrides. `questions` serve if no notebook was graded."""
+        notes: list[Callable[[], str]] = []
+        total = None
+        marks = list(grade.marks)
+        for row in self.rows:
+            if (normalize_id(row.student), row.sheet) != (
+                normalize_id(grade.student.id),
+                grade.sheet,
+            ):
+                continue
+            if row.points is None:
+                notes.append(partial(tr, _FILE_NOTE, reason=row.reason))
+                continue
+            change = partial(tr, points=row.points, reason=row.reason)
+            if row.question:
+                marks = marks or [Mark(q.name, 0, q.points, words="Not graded.") for q in questions]
+                at = _question_index(row.question, [mark.question for mark in marks])
+                notes.append(
+                    partial(change, _QUESTION_NOTE, number=at + 1, before=marks[at].points)
+                )
+                with use_language(grade.language):
+                    words = change(_QUESTION_WORDS, before=marks[at].points)
+                marks[at] = replace(marks[at], points=row.points, words=words, overridden=True)
+            else:
+                total = row.points
+                notes.append(partial(change, _TOTAL_NOTE, before=grade.points))
+        for note in reversed(notes):
+            grade = grade.with_note(note)
+        grade = replace(grade, marks=tuple(marks), override=total)
+        return replace(grade, held=False, decisions=()) if grade.is_decided else grade
+
+    def _reject(self, problems: Iterable[tuple[int, str]]) -> None:
+        """Raise OverridesError listing the (row number, problem) pairs, if there are any."""
+        lines = "".join(f"\n  row {number}: {text}" for number, text in problems)
+        if lines:
+            raise OverridesError(f"nothing was graded, because {self.path} has bad rows:{lines}")
+
+
+def _rows(path: Path) -> list[tuple[int, dict[str, str]]]:
+    """Return each row with its number in a spreadsheet. Surplus cells are under the key ""."""
+    text = decode(path.read_bytes())
+    if not text.strip():
+        return []
+    text = re.sub(r'\A"?sep=.*\n', "", text)
+    heading = text.strip().splitlines()[0] if text.strip() else ""
+    reader = csv.reader(io.StringIO(text, newline=""), delimiter=max(",;\t", key=heading.count))
+    try:
+        rows = [(n, [*map(_clean, row)]) for n, row in enumerate(reader, 1) if "".join(row).strip()]
+    except csv.Error as error:
+        raise OverridesError(f"{path} is not a CSV file: {error}") from error
+    head = [cell.casefold() for cell in rows[0][1]] if rows else []
+    # A misspelled "question" would silently turn its rows into totals.
+    unknown = set(head) - {*COLUMNS, "name", ""}
+    if unknown or not {"student", "sheet", "reason"} <= set(head):
+        raise OverridesError(
+            f"{path} must be a CSV file with the headings {', '.join(COLUMNS)}, but its first row"
+            f" is {heading[:80]!r}"
+        )
+    found = []
+    for number, cells in rows[1:]:
+        surplus = [cell for at, cell in enumerate(cells) if at >= len(head) or not head[at]]
+        found.append((number, dict(zip(head, cells, strict=False)) | {"": "".join(surplus)}))
+    return found
+
+
+def _clean(cell: str) -> str:
+    """Undo the quoting with which the grades table protects an ID."""
+    return re.sub(r'^="(.*)"$', r"\1", cell.strip())
+
+
+def _parse(number: int, cells: dict[str, str], directory: Directory | None) -> Override:
+    """Validate one CSV row and return it as an `Override`."""
+    student, sheet, question, points, file, reason = (cells.get(each, "") for each in COLUMNS)
+    if cells[""]:
+        raise ValueError("it has more cells than headings; put text with a comma in quotes")
+    for name in ("student", "sheet", "reason"):
+        if not cells.get(name):
+            raise ValueError(f"the {name} is missing")
+    if bool(points) == bool(file) or (file and question):
+        raise ValueError("a row needs either points, or a file and no question")
+    if points and not re.fullmatch(r"\d+([.,]\d+)?", points):
+        raise ValueError(f"the points must be a non-negative number, not {points!r}")
+    if file and student.casefold() == NO_STUDENT:
+        student = NO_STUDENT
+    elif directory is not None:
+        known = directory.by_id(student) or directory.by_alias(student)
+        if known is None:
+            raise ValueError(f"the class list has no student {student!r}")
+        student = known.id
+    value = round(float(points.replace(",", ".")), 2) if points else None
+    parts = tuple(filter(None, re.split(r"[/\\]", unicodedata.normalize("NFC", file))))
+    if file and not parts:
+        raise ValueError(f"{file!r} is not the name of a file")
+    return Override(number, student, find_sheet(sheet).name, question, value, parts, reason)
+
+
+def _matching_paths(path: PathParts, files: Sequence[File]) -> list[PathParts]:
+    """Return the files and folders with this path, or else those whose path ends with it."""
+    paths = {file.parts[: end + 1] for file in files for end in range(len(file.parts))}
+    return [path] if path in paths else [p for p in paths if p[-len(path) :] == path]
+
+
+def _question_index(question: str, names: Sequence[str]) -> int:
+    word = question.casefold().removeprefix("question").strip()
+    for at, name in enumerate(names):
+        if word in {str(at + 1), name.casefold()}:
+            return at
+    raise ValueError(
+        f"there is no question {question!r}: use 1 to {len(names)}, or one of {', '.join(names)}"
+    )
+
+
+def _check_points(row: Override, questions: Sequence[Question]) -> str:
+    """Return the name of the row's question, or "" for the total."""
+    if row.question:
+        questions = [questions[_question_index(row.question, [each.name for each in questions])]]
+    possible = sum(each.points for each in questions)
+    if (row.points or 0) > possible:
+        raise ValueError(f"{row.points:g} points exceed the maximum of {possible}")
+    return questions[0].name if row.question else ""

@@ -1,0 +1,460 @@
+"""Identify who uploaded an exercise sheet from its LMS file name (Canvas, Moodle, Blackboard).
+
+    Moodle      Ada Okafor_501_assignsubmission_file/x.ipynb
+                Ada Okafor_501_assignsubmission_file_x.ipynb
+    Canvas      okaforada_LATE_31001_9900101_x.ipynb
+    Blackboard  Sheet 3_aokafor_attempt_2026-03-01-09-30-00_x.ipynb
+
+`x.ipynb` is the student's own file name. That name, and any path inside an uploaded zip file, could
+imitate these patterns, so only the leftmost match in a path counts.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import unicodedata
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from enum import IntEnum
+from functools import lru_cache
+from itertools import pairwise
+from typing import TypeVar
+
+from redislab.sheets.roster.classlist import Student
+from redislab.sheets.seeds import normalize_id
+
+T = TypeVar("T")
+
+ID_IN_PATH_MIN = 4
+"""The minimum length of a student ID that is searched for in file names."""
+
+_FILE_NAME_PATTERNS = {
+    "Moodle": re.compile(r"(?P<name>.*?)_(?P<account>\d+)_assignsubmission_"),
+    "Canvas": re.compile(
+        r"(?:(?P<name>[^\sA-Z_]*?(?:_[^\sA-Z\d_]+)*?)[_-])??(?:(?:LATE|late)_)?"
+        r"(?<![^_-])(?P<account>[1-9]\d*)_(?:question_\d+_)?(?P<attachment>\d+)_"
+    ),
+    # The word "attempt" is translated.
+    "Blackboard": re.compile(r"(?P<account>.+?_.+?)_[^\W\d_]+_\d{4}(?:-\d\d){5}(?=[_.]|$)"),
+}
+_ANONYMOUS_NAMES = {"", "participant", "anon", "anonymous"}
+_UMLAUTS = str.maketrans({"ä": "ae", "ö": "oe", "ü": "ue"})
+_NAME_MAX = 64  # the longest ID or name that is searched for in a file name
+# Chinese, Japanese and Korean need no space between words, so each of their characters is a token.
+_TOKEN = re.compile(r"\d+|[^\W\d_\u1100-\u11ff\u2e80-\U0003ffff]+|\S")
+_YEAR = r"(?:19|20)\d\d"
+_DATE = re.compile(
+    rf"(?<!\d)(?:{_YEAR}([-_.])\d\d?\1\d\d?|\d\d?([-_.])\d\d\2{_YEAR}|{_YEAR}-{_YEAR}"
+    rf"|(?:spring|summer|fall|autumn|winter)[-_ ]?{_YEAR}|{_YEAR}(?:年|级|届|学年|[春秋]季?))(?!\d)"
+    r"|第.{1,2}[周章]",
+    re.IGNORECASE,
+)
+_MAYBE_DATE = re.compile(rf"{_YEAR}(?:(?:0[1-9]|1[0-2])[0-3]\d)?")
+# Words in a path that are nobody's name.
+_ORDINARY_WORDS = frozenset(
+    """
+    and answer answers assignment attempt backup class completed copy corrected course done
+    download downloads draft edited email ex exercise exercises fall files final finished fixed for
+    from group hand handin handins homework hw in inbox inner ins ipynb lab last late latest mail
+    mine my new notebook notebooks of old redis redislab resubmission revised section sheet sheets
+    solution solutions solved spring submission submissions submit submitted the to
+    untitled update updated upload uploads ver version week with work zip
+    cache choose cluster measure replicate sentinel shard
+    abgabe aufgabe blatt devoir hoja kopie losung tarea ubung zuoye
+    作业 作業 练习 习题 实验 报告 答案 副本 最终 修改 提交 补交 完成 未命名 学号 姓名
+    的 我 第 次 版 新 班 组 年 月 日 一 二 三 四 五 六 七
+    """.split()  # noqa: SIM905
+)
+
+
+@dataclass(frozen=True)
+class Uploader:
+    """The uploader details encoded in a platform's file name.
+
+    Attributes:
+        platform: "Moodle", "Canvas" or "Blackboard".
+        name: The person's name, or "" if the platform gives none.
+        account: The platform's user number, or Blackboard's "assignment_username".
+        download: The path of the folder or zip file that the platform created.
+    """
+
+    platform: str
+    name: str
+    account: str
+    download: tuple[str, ...]
+
+
+def _has_long_id_numbers(found: re.Match[str]) -> bool:
+    """Return whether a file name's account and attachment IDs have at least 3 and 5 digits."""
+    return len(found["account"]) >= 3 and len(found["attachment"]) >= 5
+
+
+def uploader_in(
+    parts: Sequence[str], is_canvas: Callable[[re.Match[str]], bool] = _has_long_id_numbers
+) -> Uploader | None:
+    """Parse the outermost part of a path that a platform has named.
+
+    Canvas's names have no keyword, so `is_canvas` has to tell them from "sheet_3_2026_final".
+    """
+    for at, part in enumerate(parts):
+        matches = {
+            name: found for name, each in _FILE_NAME_PATTERNS.items() if (found := each.match(part))
+        }
+        if "Canvas" in matches and not is_canvas(matches["Canvas"]):
+            del matches["Canvas"]
+        if matches:
+            platform = min(matches, key=lambda each: matches[each].end())
+            name = matches[platform].groupdict().get("name") or ""
+            name = "" if name.casefold() in _ANONYMOUS_NAMES else name
+            return Uploader(platform, name, matches[platform]["account"], tuple(parts[:at]))
+    return None
+
+
+class Evidence(IntEnum):
+    """How well a file's name identifies a student. Stronger evidence is greater."""
+
+    OUTSIDER = 0
+    """The file name identifies someone who is not in the class list."""
+    NONE = 1
+    """The file name identifies no student or several, so only the sheet shows whose it is."""
+    NAME = 2
+    ACCOUNT = 3
+
+
+@dataclass(frozen=True)
+class Sender:
+    """The student who submitted a file, as far as the file's name shows.
+
+    Attributes:
+        evidence: The strength of the identification.
+        students: The candidates: one student, several with the same name, or none.
+        account: A unique key for the uploader on the platform; "" if no platform named the file.
+        label: A description of the uploader, for messages.
+        is_disputed: Whether the path names different people, so the sheet can't settle it.
+    """
+
+    evidence: Evidence = Evidence.NONE
+    students: tuple[Student, ...] = ()
+    account: str = ""
+    label: str = ""
+    is_disputed: bool = False
+
+
+class Directory:
+    """Looks up students by ID, alias or name.
+
+    Args:
+        students: the class.
+        platform: the platform that exported the class list, if any.
+    """
+
+    def __init__(self, students: Sequence[Student], platform: str = "") -> None:
+        self._students = students
+        self._platform = platform.casefold()
+        self._ids = {normalize_id(each.id): each for each in students}
+        self._names: dict[str, list[Student]] = defaultdict(list)
+        for student in students:
+            words = _words(_without_accents(student.name))
+            for spelling in {"".join(words[at:] + words[:at]) for at in range(len(words))}:
+                self._names[spelling].append(student)
+        self._partial_names: dict[str, list[Student]] = defaultdict(list)
+        for student in students:
+            for piece in _name_pieces(student.name):
+                self._partial_names[piece].append(student)
+        self._aliases: dict[str, list[Student]] = defaultdict(list)
+        for student in students:
+            for alias in {normalize_id(each) for each in student.aliases if each}:
+                self._aliases[alias].append(student)
+
+    def by_id(self, text: str) -> Student | None:
+        """Return the student with this ID."""
+        return self._ids.get(normalize_id(text))
+
+    def by_alias(self, text: str) -> Student | None:
+        """Return the only student with this platform ID, login or email address."""
+        found = self._aliases.get(normalize_id(text), [])
+        return found[0] if len(found) == 1 else None
+
+    def by_name(self, name: str, *, lossy: bool = False) -> tuple[Student, ...]:
+        """Return the students with this name, in any order, case and punctuation.
+
+        Accents are ignored only if nobody has the name as it is written. With `lossy`, letters
+        outside ASCII may also be missing, as in Canvas's file names.
+        """
+        folds: list[Callable[[str], str]] = [str, _without_accents]
+        for fold in [*folds, _ascii_only] if lossy else folds:
+            target = _words(fold(name))
+            found = tuple(s for s in self._students if _same_name(target, _words(fold(s.name))))
+            if found:
+                return found
+        return ()
+
+    def names_student(self, parts: Sequence[str]) -> bool:
+        """Return whether a path has a student's name where a platform or instructor puts it."""
+        uploader = uploader_in(parts)
+        if uploader is not None:
+            return bool(self.by_name(uploader.name))
+        return any(self.by_name(part) or self._names_in(part) for part in parts)
+
+    def partly_named(self, parts: Sequence[str], known: Sequence[Student]) -> list[Student]:
+        """Return the students who have their ID or a part of their name in a path.
+
+        What is also in the name of a `known` student doesn't count.
+        """
+        found = [each for part in parts for each in self.ids_in(part) if each not in known]
+        for part in parts:
+            text, edges = _joined_tokens(part)
+            for group in _longest_matches(text, edges, edges, self._partial_names.get):
+                if set(group).isdisjoint(known):
+                    found += group
+        return list(dict.fromkeys(found))
+
+    def unknown_words(self, parts: Sequence[str], student: Student) -> list[str]:
+        """Return the words in a student's path that may be the name or the ID of an outsider.
+
+        What follows the student's full name, or is inside their own folder, doesn't count.
+        """
+        own = {"".join(_words(_without_accents(each))) for each in (student.id, *student.aliases)}
+        own |= {each.partition("@")[0].casefold() for each in (student.id, *student.aliases)}
+        digits = {len(each) for each in re.findall(rf"\d{{{ID_IN_PATH_MIN},}}", student.id)}
+
+        def known(word: str) -> bool:
+            people = (*self._names.get(word, ()), *self._partial_names.get(word, ()))
+            return word in own or word in _ORDINARY_WORDS or student in people
+
+        found: list[str] = []
+        for part in parts:
+            if student in {self.by_id(name := part.removesuffix(".zip")), self.by_alias(name)}:
+                break
+            spaced = re.sub(rf"(?i){re.escape(student.id)}(?<=\d)(?!\d)", " ", part)
+            spaced = re.sub(r"-(?=\d*[a-f])[\da-f]{8}\b", " ", spaced)  # `safe_filename`'s checksum
+            text, edges = _joined_tokens(_DATE.sub(" ", spaced))
+            words = [
+                word
+                for word in _unmatched_tokens(text, edges, known)
+                if (
+                    len(word) in digits and not (self.by_id(word) or _MAYBE_DATE.fullmatch(word))
+                    if word.isdecimal()
+                    else len(word) > 1 or not word.isascii()
+                )
+            ]
+            if any(student in group for group in self._names_in(part)):
+                # One more character makes another Chinese name: 李明华 is not 李明.
+                return found + (words if len("".join(words)) == 1 else [])
+            found += words
+        return found
+
+    def senders(self, paths: Sequence[Sequence[str]], source: str = "") -> list[Sender]:
+        """Identify the sender of each path. `source` is the name of the folder around them."""
+        around = uploader_in([source], self._is_canvas)
+        uploaders = [uploader_in(parts, self._is_canvas) or around for parts in paths]
+        downloads: dict[tuple[str, tuple[str, ...]], set[Uploader]] = defaultdict(set)
+        for uploader in filter(None, uploaders):
+            downloads[uploader.platform, uploader.download].add(uploader)
+        known: dict[Uploader, Sender] = {}
+        for (platform, _), group in downloads.items():
+            identify = self._by_username if platform == "Blackboard" else self._by_number
+            known |= identify(group)
+        return [
+            self._sender_from_path(parts) if uploader is None else known[uploader]
+            for parts, uploader in zip(paths, uploaders, strict=True)
+        ]
+
+    def _is_canvas(self, found: re.Match[str]) -> bool:
+        name, account = found["name"] or "", found["account"]
+        if self.by_name(name, lossy=True) or self.by_alias(account):
+            return True
+        if self._platform == "canvas":
+            return _has_long_id_numbers(found) or (bool(name) and found.string.endswith(".ipynb"))
+        has_id = self.by_id(account) or self.by_id(found["attachment"])
+        return _has_long_id_numbers(found) and not has_id
+
+    def _by_number(self, group: set[Uploader]) -> dict[Uploader, Sender]:
+        """Identify the uploaders of one Moodle or Canvas download."""
+        named = {u: self.by_name(u.name, lossy=u.platform == "Canvas") for u in group}
+        numbered = {u: self.by_alias(u.account) for u in group}
+        are_aliases = any(numbered.values())
+        for uploader in group:
+            student = self.by_id(uploader.account)
+            if not are_aliases or (student in named[uploader] and not numbered[uploader]):
+                numbered[uploader] = student
+        # A platform's number can equal an unrelated student ID by chance. The numbers count only
+        # if the class list is known to have them: it is Canvas's own, or most names confirm them.
+        confirmed = {
+            u for u in group if numbered[u] in named[u] and (are_aliases or len(named[u]) == 1)
+        }
+        is_canvas = self._platform == "canvas" and all(u.platform == "Canvas" for u in group)
+        has_numbers = is_canvas or 2 * len(confirmed) > sum(map(bool, named.values()))
+        has_names = any(each.name for each in self._students)
+        found = {}
+        for uploader in group:
+            student, students = numbered[uploader], named[uploader]
+            comparable = bool(uploader.name) and has_names
+            trusted = has_numbers or uploader in confirmed or (are_aliases and not comparable)
+            if student and trusted:
+                evidence, students = Evidence.ACCOUNT, (student,)
+            elif has_numbers or (comparable and not students):
+                evidence = Evidence.OUTSIDER
+            else:
+                evidence = Evidence.NAME if len(students) == 1 else Evidence.NONE
+            account = f"{uploader.platform} {uploader.account}"
+            label = f"{uploader.name} ({account})" if uploader.name else account
+            found[uploader] = Sender(evidence, students, account, label)
+        return found
+
+    def _by_username(self, group: set[Uploader]) -> dict[Uploader, Sender]:
+        """Identify the uploaders of one Blackboard download."""
+        # Both the assignment and the username may contain underscores, but all files share the
+        # assignment. Without this limit, the stranger "j_smith" would pass for "smith".
+        shared = os.path.commonprefix([each.account for each in group]).count("_")  # noqa: RUF071
+        logins = {
+            each: [each.account.split("_", at + 1)[-1] for at in range(max(shared, 1))]
+            for each in group
+        }
+        students = {u: next(filter(None, map(self._by_login, logins[u])), None) for u in group}
+        has_logins = self._platform == "blackboard" or any(students.values())
+        unknown = Evidence.OUTSIDER if has_logins else Evidence.NONE
+        found = {}
+        for uploader, student in students.items():
+            account = f"Blackboard {logins[uploader][-1]}"
+            found[uploader] = (
+                Sender(Evidence.ACCOUNT, (student,), account, account)
+                if student
+                else Sender(unknown, (), account, account)
+            )
+        return found
+
+    def _by_login(self, login: str) -> Student | None:
+        return self.by_alias(login) or self.by_id(login)
+
+    def _sender_from_path(self, parts: Sequence[str]) -> Sender:
+        """Look for a student's ID or name in the folders and the file name, from the outside in."""
+        suspects: dict[Student, None] = {}
+        is_disputed = False
+        for at, part in enumerate(parts):
+            is_folder = at < len(parts) - 1
+            named = self._names_in(part)
+            # An ID such as 2024 may be a year, unless it is all that the file is called.
+            stem = "" if is_folder else re.sub(r"^sheet-\w+-|\.\w+$", "", part)
+            ids = [s for s in self.ids_in(part) if s.id == stem or not _MAYBE_DATE.fullmatch(s.id)]
+            if not ids and is_folder:
+                name = re.sub(r"(?i)\.zip$", "", part)
+                alias = self.by_alias(name) if len(name) >= ID_IN_PATH_MIN else None
+                exact = (alias,) if alias else self.by_name(name)
+                ids, named = (list(exact), []) if len(exact) == 1 else ([], named)
+            # An ID settles which of several namesakes is meant.
+            people = [[each] for each in ids] + [g for g in named if set(g).isdisjoint(ids)]
+            found = [student for group in people for student in group]
+            is_disputed |= len(people) > 1 or bool(
+                found and suspects and set(found).isdisjoint(suspects)
+            )
+            # A folder with a name among other words may be the whole class's.
+            if len(found) == 1 and not is_disputed and (ids or not is_folder):
+                return Sender(Evidence.NAME, tuple(found))
+            suspects |= dict.fromkeys(found)
+        return Sender(students=tuple(suspects), label="its uploader", is_disputed=is_disputed)
+
+    def ids_in(self, part: str) -> list[Student]:
+        """Return the students whose ID is in a file name, even if it touches other words."""
+        text = _DATE.sub(" ", unicodedata.normalize("NFKC", part))
+
+        def find(word: str) -> Student | None:
+            return self.by_id(word) if len(word) >= ID_IN_PATH_MIN else None
+
+        starts = {each.start() for each in _TOKEN.finditer(text)}
+        # An ID such as B2201 can follow a name in the same script.
+        for digits in re.finditer(r"(?<=[A-Za-z])\d", text):
+            starts |= set(range(max(0, digits.start() - 3), digits.start()))
+        ends = {each.end() for each in _TOKEN.finditer(text)}
+        return list(dict.fromkeys(_longest_matches(text, starts, ends, find)))
+
+    def _names_in(self, part: str) -> list[list[Student]]:
+        """Return the names in a file name, each as the students who have it."""
+        text, edges = _joined_tokens(part)
+
+        def find(word: str) -> list[Student] | None:
+            return self._names.get(word) if len(word) >= (4 if word.isascii() else 2) else None
+
+        groups = _longest_matches(text, edges, edges, find)
+        return [group for at, group in enumerate(groups) if group not in groups[:at]]
+
+
+def _joined_tokens(part: str) -> tuple[str, set[int]]:
+    """Return a file name's words as one text, and the positions where a name can begin or end."""
+    text, edges = "", {0}
+    stem = re.sub(r"\.\w+$", "", re.sub(r"(?<=[a-z])(?=[A-Z])", " ", part))
+    for word in _words(_without_accents(stem)):
+        for token in _TOKEN.findall(word):
+            text += token
+            edges.add(len(text))
+    return text, edges
+
+
+def _name_pieces(name: str) -> set[str]:
+    """Return what a person may be called for short: "müller", "mueller", or "娜娜" for 欧阳娜娜."""
+    spelled_out = unicodedata.normalize("NFC", name).casefold().translate(_UMLAUTS)
+    pieces: set[str] = set()
+    for word in (*_words(_without_accents(name)), *_words(_without_accents(spelled_out))):
+        tokens = _TOKEN.findall(word)
+        for at in range(len(tokens)):
+            pieces |= {"".join(tokens[:at]), "".join(tokens[at:])}
+    return {each for each in pieces if len(each) > 1 and not each.isdecimal()}
+
+
+def _longest_matches(
+    text: str, starts: set[int], ends: set[int], find: Callable[[str], T | None]
+) -> list[T]:
+    """Look up the pieces of a text between given positions, except those inside a longer match."""
+    found, covered = [], 0
+    for start in sorted(starts):
+        for end in range(min(len(text), start + _NAME_MAX), max(start, covered), -1):
+            if end in ends and (match := find(text[start:end])):
+                found.append(match)
+                covered = end
+                break
+    return found
+
+
+def _unmatched_tokens(text: str, edges: set[int], is_known: Callable[[str], bool]) -> Iterator[str]:
+    """Yield the tokens of a text that belong to no known word. A word may have several tokens."""
+    covered = 0
+    for start, end in pairwise(sorted(edges)):
+        ends = (at for at in edges if start < at <= start + _NAME_MAX and is_known(text[start:at]))
+        covered = max(covered, *ends, 0)
+        if end > covered:
+            yield text[start:end]
+
+
+@lru_cache(maxsize=8192)
+def _words(name: str) -> tuple[str, ...]:
+    """Split a name into lowercase words. Combining marks are part of a word in many scripts."""
+    text = unicodedata.normalize("NFKC", name).casefold()
+    text = re.sub("['\u2019\u02bc`\u200c\u200d]", "", text)
+    return tuple("".join(c if unicodedata.category(c)[0] in "LMN" else " " for c in text).split())
+
+
+def _without_accents(name: str) -> str:
+    return re.sub("[\u0300-\u036f]", "", unicodedata.normalize("NFKD", name.casefold()))
+
+
+def _ascii_only(name: str) -> str:
+    return unicodedata.normalize("NFC", name).encode("ascii", "ignore").decode()
+
+
+def _same_name(one: tuple[str, ...], other: tuple[str, ...]) -> bool:
+    """Return whether the words of either name, in some order, spell the other."""
+    first, second = "".join(one), "".join(other)
+    if not first or len(first) != len(second):
+        return False
+    return _words_spell_text(one, second) or _words_spell_text(other, first)
+
+
+def _words_spell_text(words: tuple[str, ...], text: str) -> bool:
+    """Return whether the words, concatenated in some order, form the start of `text`."""
+    return not words or any(
+        _words_spell_text(words[:at] + words[at + 1 :], text[len(word) :])
+        for at, word in enumerate(words)
+        if text.startswith(word) and word not in words[:at]
+    )

@@ -1,0 +1,87 @@
+"""The source notebooks of the exercise sheets, and the variants generated from them."""
+
+import json
+import re
+from itertools import pairwise
+
+import pytest
+
+from redislab.sheets import Sheet
+from redislab.sheets.catalog import SHEETS
+from redislab.sheets.handout import notebooks, printing
+from tests.conventions.source_files import ROOT
+
+ALL_SHEETS = list(SHEETS.values())
+
+
+@pytest.mark.parametrize("entry", ALL_SHEETS, ids=lambda each: each.name)
+class TestSource:
+    """Checks of each exercise sheet's source notebook."""
+
+    def test_shows_the_numbers_of_the_sample_student(self, entry):
+        stored = (notebooks.folder() / f"{entry.file}.ipynb").read_text(encoding="utf-8")
+        assert notebooks.refreshed_source(entry) == stored
+
+    def test_has_cells_for_each_question_with_its_points(self, entry):
+        nbgrader = [
+            cell["metadata"]["nbgrader"]
+            for cell in notebooks.source(entry)["cells"]
+            if "nbgrader" in cell["metadata"]
+        ]
+        names = [each.name for each in entry.questions()]
+        assert [each["grade_id"] for each in nbgrader if each["solution"]] == names
+        graded = {each["grade_id"]: each["points"] for each in nbgrader if each["grade"]}
+        assert graded == {f"{each.name}-check": each.points for each in entry.questions()}
+
+    def test_gives_students_neither_solutions_nor_hidden_tests(self, entry):
+        text = notebooks.dumps(notebooks.for_student(entry, Sheet(entry.name, seed="5")))
+        for word in ("SOLUTION", "HIDDEN", "sheet.grade", "given = ", "<!--"):
+            assert word not in text
+        assert 'seed = \\"5\\"' in text
+
+    def test_fits_into_one_class_period(self, entry):
+        questions = entry.questions()
+        assert 5 <= len(questions) <= 8
+        assert sum(each.minutes for each in questions) <= 75
+
+
+def test_instructor_edition_has_solutions_mistakes_and_minutes():
+    notebook = notebooks.for_instructor(SHEETS["3"], Sheet("3", student="4711", seed="5"))
+    text = json.dumps(notebook)
+    assert "vote_and_promotion" in text
+    assert "Common wrong answers" in text
+    assert "3 points, 6 minutes" in text
+    assert "HIDDEN" not in text
+
+
+@pytest.mark.parametrize("entry", ALL_SHEETS, ids=lambda each: each.name)
+def test_the_printed_sheet_has_a_name_field_and_needs_no_notebook(entry):
+    sheet = Sheet(entry.name)
+    page = printing.page(entry, sheet, notebooks.for_student(entry, sheet))
+    assert '<p class="name">Name:' in page
+    assert page.count('class="answer"') == len(sheet.questions)
+    assert re.findall(r"\bcell\b|notebook|sheet\.\w+\(|\bpress\b|install", page) == []
+
+
+@pytest.mark.parametrize("entry", ALL_SHEETS, ids=lambda each: each.name)
+def test_notebook_has_instructions_and_the_cells_it_mentions(entry):
+    cells = notebooks.for_student(entry, Sheet(entry.name))["cells"]
+    assert "-m venv .venv\n.venv/bin/python -m pip install" in notebooks.text_of(cells[1])
+    assert "**To hand in,**" in notebooks.text_of(cells[1])
+    for cell, following in pairwise(cells[2:]):
+        assert not notebooks.has_tag(cell, "paper-only")
+        if "next cell" in notebooks.text_of(cell):
+            assert following["cell_type"] == "code"
+            assert not notebooks.question_of(following)
+
+
+def test_every_question_tests_exactly_one_listed_objective():
+    page = (ROOT / "book" / "instructors.md").read_text(encoding="utf-8")
+    table = page.partition("## Learning objectives")[2].partition("\n## ")[0]
+    rows = [line.split("|")[3] for line in table.splitlines() if line.startswith("|")][2:]
+    questions = [
+        f"{each.name[0].upper()}.{number}"
+        for each in ALL_SHEETS
+        for number, _ in enumerate(each.questions(), 1)
+    ]
+    assert sorted(", ".join(rows).replace(",", " ").split()) == sorted(questions)

@@ -1,0 +1,63 @@
+"""Build fake exercise sheet submissions: tiny notebooks, LMS file names and zip files."""
+
+import io
+import json
+import re
+import zipfile
+
+from redislab.sheets.grader.results import finalize_grades
+from redislab.sheets.seeds import seed_of
+from redislab.sheets.sheet import Sheet
+from redislab.sheets.submissions.matching import match_submissions
+from redislab.sheets.submissions.records import Grade, Mark
+from tests.sheets.students import COURSE_KEY
+
+
+def notebook_json(student, *code, sheet="5", edition=1, key=COURSE_KEY):
+    about = {"sheet": sheet, "edition": edition, "student": student}
+    about["seed"] = seed_of(key, sheet, student)
+    cells = [{"cell_type": "code", "source": each} for each in code]
+    return json.dumps({"cells": cells, "metadata": {"redislab": about}}).encode()
+
+
+def moodle_path(name, number, file="x.ipynb"):
+    return f"{name}_{number}_assignsubmission_file/{file}"
+
+
+def zipped(files):
+    """Return a zip file of `files`, in which a dict stands for another zip file."""
+    out = io.BytesIO()
+    with zipfile.ZipFile(out, "w", zipfile.ZIP_DEFLATED) as archive:
+        for name, data in files.items():
+            archive.writestr(name, zipped(data) if isinstance(data, dict) else data)
+    return out.getvalue()
+
+
+def write_files(folder, files):
+    for name, data in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_bytes(zipped(data) if isinstance(data, dict) else data)
+    return folder
+
+
+def match_and_grade(source, students, **options):
+    """Return the batch and the grades by ID. A notebook with a cell `worth N` earns N points."""
+    batch = match_submissions(source, COURSE_KEY, students, **options)
+    graded = []
+    for task in batch.tasks:
+        worth = re.search(r"worth (\d+)", "".join(task.work.cells))
+        questions = Sheet(task.work.sheet, edition=task.work.edition).questions.values()
+        marks = tuple(
+            Mark(each.name, int(worth[1]) if worth and not at else 0, each.points, words="Judged.")
+            for at, each in enumerate(questions)
+        )
+        possible = sum(each.possible for each in marks)
+        path = str(task.work.path)
+        graded.append(Grade(task.student, task.work.sheet, possible, marks, path, task.notes))
+    grades = finalize_grades(batch, graded, students, options.get("overrides"))
+    return batch, {each.student.id: each for each in grades}
+
+
+def gradebook(grades):
+    """Return each student's points, or None if the grade is held for review."""
+    return {student: None if each.held else each.points for student, each in grades.items()}

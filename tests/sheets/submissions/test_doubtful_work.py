@@ -1,0 +1,211 @@
+"""A grade is held if a file may be a classmate's, or if an answer is right in another reading."""
+
+import pytest
+
+from redislab.sheets.grader.grades import safe_filename
+from redislab.sheets.parsing.forms import Number
+from redislab.sheets.parsing.readings import other_readings
+from redislab.sheets.roster.classlist import Student
+from tests.sheets.grader.test_no_silent_zero import graded, typed
+from tests.sheets.sample_submissions import gradebook, match_and_grade, notebook_json, write_files
+from tests.sheets.students import cached_sheet
+
+NAMES = {"4711": "Anna Müller", "4712": "John Smith", "s123": "Mary O'Brien", "jdoe": "Jane Doe"}
+NAMES |= {"5001": "欧阳娜娜", "5002": "Jörg Smith"}
+CLASS = [Student(*each) for each in NAMES.items()]
+
+
+def points_for(folder, files):
+    return gradebook(match_and_grade(write_files(folder, files), CLASS)[1])
+
+
+def held(points):
+    return {student for student, each in points.items() if each is None}
+
+
+@pytest.mark.parametrize("has_original", [True, False])
+@pytest.mark.parametrize(
+    ("path", "suspects"),
+    [
+        ("sheet-5-4711 - Smith", {"4712", "5002"}),
+        ("OBrien/sheet-5-4711", {"s123"}),
+        ("娜娜/sheet-5-4711", {"5001"}),
+        ("欧阳的作业4711", {"5001"}),
+        ("4711_joerg", {"5002"}),
+    ],
+)
+def test_a_classmates_partial_name_holds_both(tmp_path, path, suspects, has_original):
+    files = {f"{path}.ipynb": notebook_json("4711", "worth 2")}
+    if has_original:
+        files["sheet-5-4711.ipynb"] = notebook_json("4711")
+    assert held(points_for(tmp_path, files)) == {"4711", *suspects}
+
+
+@pytest.mark.parametrize(
+    "paths",
+    [
+        {"4712 Smith": "4712", "Mueller_4711": "4711"},
+        {"Dr Doe/4712": "4712", "Dr Doe/4711": "4711"},
+        {"John Smith thanks to Anna": "4712", "4711": "4711"},
+    ],
+)
+def test_a_partial_name_that_is_explained_holds_nobody(tmp_path, paths):
+    files = {f"{path}.ipynb": notebook_json(owner, "worth 2") for path, owner in paths.items()}
+    assert points_for(tmp_path, files) == dict.fromkeys(NAMES, 0) | {"4711": 2, "4712": 2}
+
+
+@pytest.mark.parametrize(
+    ("name", "suspects"), [("Doe_sheet5.pdf", {"jdoe"}), ("scan.pdf", NAMES.keys() - {"4711"})]
+)
+def test_an_unmatched_document_stops_the_automatic_zero(tmp_path, name, suspects):
+    files = {"4711.ipynb": notebook_json("4711"), name: b"%PDF-1.4"}
+    assert held(points_for(tmp_path, files)) == suspects
+
+
+@pytest.mark.parametrize(
+    ("unit", "answer", "code", "meant"),
+    [
+        ("bytes", 1.5, "1.5  # bytes, I mean MiB", 1.5 * 2**20),
+        ("s", 1529, "1529  # ms", 1.529),
+        ("s", 1.5, "1.5  # 单位是分钟", 90),
+        ("writes", 798.12, "798.12  # 万", 7_981_200),
+        ("writes", 7.98, "7.98  # Mio.", 7_980_000),
+        ("kB", "2.130 kB", '"2.130 kB"', 2130),
+        ("kB", 2.13, "2.130", 2130),
+    ],
+)
+def test_other_readings(unit, answer, code, meant):
+    readings = other_readings("x", Number(unit), answer, [f"x = {code}"], f"x = None  # {unit}")
+    assert pytest.approx(meant) in list(readings)
+
+
+def test_the_starters_comment_gives_no_other_reading():
+    assert other_readings("x", Number("kB"), 2.13, ["x = 2.13  # kB"], "x = None  # kB") == {}
+
+
+@pytest.mark.end_to_end
+def test_only_a_better_reading_holds_a_grade(tmp_path, monkeypatch):
+    sheet = cached_sheet("1", 4711, 1)
+    right = {name: sheet.solved(name).answer for name in ("received", "memory", "clients")}
+    lines = {
+        "received": f"NAME = {right['received'] / 1e6}  # MB",
+        "memory": f'NAME = "{right["memory"] / 1000:.3f} kB"',
+        "clients": f"NAME = {right['clients']}  # thousand",
+        "pipeline": "NAME = 987654321987654  # ms",
+        "request": 'NAME = "*1\\r\\n\uff044\\r\\nPING\\r\\n"',
+    }
+
+    def edit(name, cell):
+        return typed(lines[name])(name, cell) if name in lines else [cell]
+
+    grade, printed = graded(tmp_path, sheet, edit, monkeypatch)
+    assert grade.held
+    doubted = {name for name in lines if any(f"({name})" in each for each in grade.remarks)}
+    assert doubted == {"received", "memory", "request"}
+    assert [mark.question for mark in grade.marks if mark.points] == ["clients"]
+    assert "U+FF04 (fullwidth dollar sign) in place of '$'" in printed
+
+
+def test_a_wrong_request_with_an_accent_is_understood():
+    verdict = cached_sheet("1", 4711, 1).judge("request", "*1\r\n$6\r\nZürich\r\n")
+    assert (verdict.share, verdict.is_understood) == (0, True)
+
+
+@pytest.mark.parametrize("has_original", [True, False])
+@pytest.mark.parametrize(
+    "path",
+    [
+        *(
+            "Eve Ng",
+            "赵六",
+            "赵六的作业/x",
+            "Eve Ng/sheet-5-4711",
+            "sheet-5-4711 - eve",
+            "4711赵六",
+        ),
+        *("Eve Müller", "Jane Smith", "Eve/Anna Müller", "Иванов", "9876", "Eve.zip/4711"),
+    ],
+)
+def test_a_file_named_after_an_outsider_is_held(tmp_path, path, has_original):
+    files = {
+        f"{each}.ipynb": notebook_json(each) for each in NAMES if has_original or each != "4711"
+    }
+    files[f"{path}.ipynb"] = notebook_json("4711", "worth 2")
+    batch, grades = match_and_grade(write_files(tmp_path, files), CLASS)
+    assert held(gradebook(grades)) == {"4711"}
+    assert batch.unmatched == [f"{path}.ipynb"]
+
+
+def test_a_longer_chinese_name_is_an_outsiders(tmp_path):
+    write_files(tmp_path, {"李明华.ipynb": notebook_json("1")})
+    assert gradebook(match_and_grade(tmp_path, [Student("1", "李明")])[1]) == {"1": None}
+
+
+@pytest.mark.parametrize(
+    "path",
+    [
+        *(
+            "homework 5 (final)",
+            "第五次作业-副本",
+            "sheet-5-4711 - Copy",
+            "Mueller_hw5",
+            "4711/whatever",
+        ),
+        *("Anna Müller second try", "Anna Müller/whatever", "2026-03-01/Untitled1", "anna4711"),
+    ],
+)
+def test_ordinary_words_in_a_path_hold_nobody(tmp_path, path):
+    points = points_for(tmp_path, {f"{path}.ipynb": notebook_json("4711", "worth 2")})
+    assert points == dict.fromkeys(NAMES, 0) | {"4711": 2}
+
+
+def test_a_word_that_many_students_use_is_not_a_name(tmp_path):
+    files = {
+        f"Tuesday/NoSQL {each}.ipynb": notebook_json(each) for each in ("4711", "5001", "s123")
+    }
+    assert not held(points_for(tmp_path, files | {"4712.ipynb": notebook_json("4712")}))
+
+
+def test_the_names_that_were_handed_out_hold_nobody(tmp_path):
+    ids = ["Participant 501", "Teilnehmer/in502", "i.lund@example.edu", "2024", "jdoe", "B-77"]
+    files = {f"sheet-5-{safe_filename(each)}.ipynb": notebook_json(each) for each in ids}
+    students = [Student(each, "Bo Berg") for each in ids]
+    assert not held(gradebook(match_and_grade(write_files(tmp_path, files), students)[1]))
+
+
+WITH_YEAR = [Student("2024", "Bo Berg"), *CLASS]
+
+
+@pytest.mark.parametrize("path", ["2024-03-01/x", "Fall 2024/4711", "hw 01.03.2024", "2024年作业"])
+def test_a_date_is_not_an_id(tmp_path, path):
+    write_files(tmp_path, {f"{path}.ipynb": notebook_json("4711", "worth 2")})
+    points = gradebook(match_and_grade(tmp_path, WITH_YEAR)[1])
+    assert (points["4711"], points["2024"]) == (2, 0)
+
+
+@pytest.mark.parametrize("path", ["2024/4711", "hw_2024"])
+@pytest.mark.parametrize(("others", "expected"), [(["2024"], set()), ([], {"2024", "4711"})])
+def test_a_bare_year_is_in_doubt_only_if_that_student_has_no_sheet(
+    tmp_path, path, others, expected
+):
+    files = {f"2024/v{n}.ipynb": notebook_json(each) for each in others for n in (1, 2)}
+    files |= {f"{path}.ipynb": notebook_json("4711"), "4712.ipynb": notebook_json("4712")}
+    grades = match_and_grade(write_files(tmp_path, files), WITH_YEAR)[1]
+    assert held(gradebook(grades)) == expected
+
+
+@pytest.mark.parametrize(
+    ("mode", "texts"),
+    [
+        ("single", ["单机", "单机模式", "Standalone"]),
+        ("replicas", ["主从复制", "master-replica"]),
+        ("sentinel", ["哨兵模式", "Redis Sentinel"]),
+        ("cluster", ["Redis集群", "cluster mode"]),
+        ("proxy", ["代理", "twemproxy"]),
+    ],
+)
+def test_a_mode_is_read_by_its_synonyms(mode, texts):
+    sheet = cached_sheet("6", 4711, 1)
+    question, numbers = sheet.question("cheapest"), sheet.numbers("cheapest")
+    assert {question.read(numbers, each) for each in texts} == {mode}
+    assert not sheet.judge("cheapest", f"{texts[0]}或分片").is_understood

@@ -1,0 +1,118 @@
+"""The instructor's overrides of exercise sheet grades: points, assigned files, and bad rows."""
+
+from dataclasses import replace
+
+import pytest
+
+from redislab.sheets.grader.grading import NEEDS_REVIEW
+from redislab.sheets.grader.results import finalize_grades
+from redislab.sheets.roster.classlist import Student
+from redislab.sheets.submissions.matching import match_submissions
+from redislab.sheets.submissions.overrides import COLUMNS, Overrides, OverridesError
+from redislab.sheets.submissions.records import Grade, Mark
+from tests.sheets.sample_submissions import (
+    gradebook,
+    match_and_grade,
+    moodle_path,
+    notebook_json,
+    write_files,
+)
+from tests.sheets.students import COURSE_KEY
+
+ROSTER = [Student("0041", "Ada"), Student("42", "Bo"), Student("43", "Cy")]
+SUBMITTED_FILES = {
+    moodle_path("Ada", 1): notebook_json("41", "worth 2"),
+    moodle_path("Bo", 2): notebook_json("41", "worth 1"),
+    moodle_path("Cyril", 3): notebook_json("43", "worth 2"),
+}
+
+
+def overrides_of(folder, *rows):
+    """Write these rows to `overrides.csv` and return the parsed overrides."""
+    path = folder / "overrides.csv"
+    path.write_text("\n".join([",".join(COLUMNS), *rows]), encoding="utf-8")
+    return Overrides(path, ROSTER)
+
+
+@pytest.mark.parametrize(
+    ("rows", "expected"),
+    [
+        ([], [2, None, None]),
+        (["42,5,,0,,Copied", "41,5,joined,1.5,,Close"], [3.5, 0, None]),
+        (["41,5,,9,,Oral exam", "41,5,1,0,,Guessed"], [9, None, None]),
+        (["42,5,2,1,,One question does not settle a conflict"], [2, None, None]),
+        (["41,3,,9,,Another sheet", "43,3,,,gone.ipynb,Another sheet"], [2, None, None]),
+        ([f"43,5,,,{moodle_path('Cyril', 3)},Full name"], [2, None, 2]),
+        (["42,5,,,Bo_2_assignsubmission_file,Worked in a pair"], [2, 1, None]),
+        ([f"Nobody,5,,,{moodle_path('Cyril', 3)},Not enrolled"], [2, None, 0]),
+    ],
+)
+def test_overrides_decide_grades(tmp_path, rows, expected):
+    overrides = overrides_of(tmp_path, *rows)
+    _, grades = match_and_grade(
+        write_files(tmp_path / "in", SUBMITTED_FILES), ROSTER, overrides=overrides
+    )
+    assert list(gradebook(grades).values()) == expected
+
+
+@pytest.mark.parametrize(
+    ("row", "problem"),
+    [
+        ("99,5,,1,,Why", "the class list has no student '99'"),
+        ("42,,,1,,Why", "the sheet is missing"),
+        ("42,9,,1,,Why", "unknown sheet '9'"),
+        ("42,5,,1,,", "the reason is missing"),
+        ("42,5,,,,Why", "a row needs either points"),
+        ("42,5,,nan,,Why", "the points must be a non-negative number"),
+        ("42,5,,-1,,Why", "the points must be a non-negative number"),
+        ("42,5,,1,5,,Why", "it has more cells than headings"),
+        ("42,5,,99,,Why", "99 points exceed"),
+        ("42,5,1,9,,Why", "9 points exceed"),
+        ("42,5,77,1,,Why", "there is no question '77'"),
+        ("41,5,remapped,2,,Why", "row 2 already sets these points"),
+        ("42,5,,,y.ipynb,Why", "the hand-ins of sheet 5 have no file y.ipynb"),
+        ("42,5,,,x.ipynb,Why", "3 files are called x.ipynb"),
+    ],
+)
+def test_bad_override_row_is_reported_with_its_number(tmp_path, row, problem):
+    def load_and_check_overrides():
+        overrides = overrides_of(tmp_path, "41,5,1,1,,Fine", ",,,,,", row)
+        batch = match_submissions(
+            write_files(tmp_path / "in", SUBMITTED_FILES), COURSE_KEY, ROSTER, overrides=overrides
+        )
+        overrides.check(batch, has_class_list=True)
+
+    with pytest.raises(OverridesError, match=f"bad rows:\n  row 4: {problem}"):
+        load_and_check_overrides()
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "cp1252"])
+@pytest.mark.parametrize("separator", [";", "\t"])
+def test_overrides_are_read_in_spreadsheet_encodings_and_separators(tmp_path, encoding, separator):
+    text = 'Reason;Points;Sheet;Student\r\nMündlich;7,5;Sheet 5;"=""0041"""\r\n'
+    path = tmp_path / "o.csv"
+    path.write_bytes(text.replace(";", separator).encode(encoding))
+    (row,) = Overrides(path, ROSTER).rows
+    assert (row.student, row.sheet, row.points, row.reason) == ("0041", "5", 7.5, "Mündlich")
+
+
+def test_a_misspelled_heading_is_refused(tmp_path):
+    path = tmp_path / "o.csv"
+    path.write_text("student,sheet,qestion,points,reason\n42,5,1,2,Why\n", encoding="utf-8")
+    with pytest.raises(OverridesError, match="with the headings"):
+        Overrides(path, ROSTER)
+
+
+@pytest.mark.parametrize(
+    ("rows", "held"),
+    [([], True), (["41,5,2,1,,Why"], True), (["41,5,1,0,,Why"], False), (["41,5,,0,,Why"], False)],
+)
+def test_review_flag_holds_the_grade_until_it_is_overridden(tmp_path, rows, held):
+    batch = match_submissions(
+        write_files(tmp_path / "in", {"x.ipynb": notebook_json("41")}), COURSE_KEY, ROSTER
+    )
+    marks = (Mark("remapped", 0, 2), Mark("joined", 0, 2))
+    note = f"{NEEDS_REVIEW}: Question 1 (remapped): the grader failed."
+    possible = finalize_grades(replace(batch, tasks=[]), [], ROSTER)[0].possible
+    graded = Grade(ROSTER[0], "5", possible, marks, str(batch.tasks[0].work.path), (note,))
+    assert finalize_grades(batch, [graded], ROSTER, overrides_of(tmp_path, *rows))[0].held is held
