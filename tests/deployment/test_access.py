@@ -21,19 +21,7 @@ from tests.waiting import TIMEOUT_SCALE
 pytestmark = pytest.mark.integration
 
 OPTIONS = {"tls": True, "user": "shop", "password": "p@ss word", "acl": "~shop:* &* +@all"}
-# What a write gets during each fault, on a connection that was open before.
-ERRORS = {
-    "failover": redis.ConnectionError,
-    "switchover": redis.ReadOnlyError,
-    "crash": redis.ConnectionError,
-    "freeze": redis.TimeoutError,
-    "partition": redis.TimeoutError,
-    "latency": redis.TimeoutError,
-    "lose_reply": redis.ConnectionError,
-    "full_memory": redis.OutOfMemoryError,
-    "full_disk": redis.ResponseError,
-    "slow_restart": redis.BusyLoadingError,
-}
+FAULTS = [row for row in COMMAND_FAULTS if row.topology == "replication"]
 
 
 def connect(deployment, url=None, **options):
@@ -51,21 +39,20 @@ def deployment(request):
         yield running
 
 
-def test_every_fault_has_an_expected_error_or_causes_none():
-    assert {row.method for row in COMMAND_FAULTS} - ERRORS.keys() == {"reshard", "cold_cache"}
-
-
-@pytest.mark.parametrize("fault", ERRORS)
-def test_every_fault_reaches_a_client_with_tls_and_a_user(deployment, fault):
+@pytest.mark.parametrize("row", FAULTS, ids=lambda row: row.method)
+def test_every_fault_reaches_a_client_with_tls_and_a_user(deployment, row):
     deployment.reset()
-    timeout = 0.5 * TIMEOUT_SCALE if ERRORS[fault] is redis.TimeoutError else 30
+    timeout = 0.5 * TIMEOUT_SCALE if row.symptom == "TimeoutError" else 30
     with connect(deployment, socket_timeout=timeout) as client:
         client.set("shop:n", 1)
-        getattr(deployment.faults, fault)(*[60][: fault == "latency"])
-        if fault == "slow_restart":
+        getattr(deployment.faults, row.method)(**row.example)
+        if row.symptom == "BusyLoadingError":  # only a new connection gets that far
             client.connection_pool.disconnect()
-        with pytest.raises(ERRORS[fault]):
-            client.incr("shop:n")
+        if row.symptom:
+            with pytest.raises(getattr(redis.exceptions, row.symptom)):
+                client.incr("shop:n")
+        else:
+            assert client.incr("shop:n") == (1 if row.loses_data else 2)
     deployment.faults.heal()
     with connect(deployment) as client:
         assert client.set("shop:n", 1)

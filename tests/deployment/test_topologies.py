@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from contextlib import suppress
+from functools import partial
 from itertools import product
 
 import pytest
@@ -13,9 +14,10 @@ from redis.connection import parse_url
 from redis.retry import Retry
 
 from redislab.deployment import Deployment
-from redislab.deployment.control import COMMANDS, Controller
+from redislab.deployment.control import Controller
 from redislab.deployment.topologies import TOPOLOGIES
 from redislab.labs.core.faults.faults import SIDES
+from redislab.labs.core.faults.table import COMMAND_FAULTS
 from redislab.worlds.proxies import CLIENT_OPTIONS
 from tests.tiers import sweep
 from tests.waiting import TIMEOUT_SCALE, until
@@ -199,6 +201,18 @@ def check_cold_cache(app):
     assert app.read() == {None}
 
 
+def check_injected_or_refused(app, command, row):
+    """Check a fault that has no check of its own. Only other topologies than its own may refuse."""
+    before = len(app.deployment.faults.history)
+    try:
+        app.control(" ".join([command, *map(str, row.example.values())]))
+    except (RuntimeError, ValueError):
+        if app.deployment.topology == row.topology:
+            raise
+    else:
+        assert row.name in [each.name for each in app.deployment.faults.history[before:]]
+
+
 CHECKS = {
     "FAILOVER": check_failover,
     "SWITCHOVER": check_switchover,
@@ -215,6 +229,10 @@ CHECKS = {
     "RESHARD": check_reshard,
     "COLD-CACHE": check_cold_cache,
 }
+for row in COMMAND_FAULTS:
+    command = row.method.upper().replace("_", "-")
+    if command not in {line.split()[0] for line in CHECKS}:
+        CHECKS[command] = partial(check_injected_or_refused, command=command, row=row)
 
 
 @pytest.fixture
@@ -232,9 +250,7 @@ def cases(always):
         yield pytest.param(topology, world, marks=marks)
 
 
-def test_every_fault_has_a_check():
-    faults = set(COMMANDS) - {"HEAL", "RESET", "STATUS", "FAULTS", "HELP"}
-    assert {line.split()[0] for line in CHECKS} == faults
+def test_every_side_of_a_partition_has_a_check():
     assert {f"PARTITION {side}" for side in SIDES} <= set(CHECKS)
 
 

@@ -7,8 +7,10 @@ sentences may be general explanations, except in `KINDS_WITHOUT_EXPLANATIONS`.
 
 import re
 from collections import Counter
+from functools import partial
 
 from redislab.cluster.election import _is_data_too_old
+from redislab.labs.core.faults.table import FAULT_TYPES
 from redislab.worlds.base import CLIENT
 from tests.views.application_claims import APPLICATION, ON_CALL
 from tests.views.attached_claims import ATTACHED
@@ -60,9 +62,17 @@ def is_close(value, shown, tolerance=0.06):
     return abs(value - float(shown)) <= tolerance
 
 
+def has_fault(facts, name, *, fault):
+    return (fault, (name,)) in facts.lab.faults.active
+
+
 ANY = {
     "@ is frozen": lambda f, name: f.state(name) == "paused",
-    "disk of @ is full": lambda f, name: ("faults.full_disk", (name,)) in f.lab.faults.active,
+    **{
+        re.escape(row.caption).replace(r"\{node\}", "@"): partial(has_fault, fault=row.name)
+        for row in FAULT_TYPES.values()
+        if row.caption
+    },
     "@ is killed": lambda f, name: f.state(name) == "killed",
     "@ is down(?! \\(ODOWN| and to elect)": lambda f, name: (
         f.state(name) != "running" or f.is_out(name)

@@ -8,12 +8,11 @@ import redis
 
 from redislab import ClusterLab, ReplicationLab, RingLab, SentinelLab, SingleLab
 from redislab.deployment import Faults
-from redislab.deployment.topologies import with_defaults
+from redislab.deployment.topologies import TOPOLOGIES, with_defaults
 from redislab.labs.core.faults.table import COMMAND_FAULTS, FAULT_TYPES
 from redislab.labs.scenarios.scenario import Scenario
 
 RECORDED = [each for each in COMMAND_FAULTS if not each.needs_url]
-ARGUMENTS = {"latency": (0.1,), "reshard": ("key",)}
 
 
 def sentinel_lab(**arguments):
@@ -30,11 +29,11 @@ def test_the_table_has_every_method_of_faults_and_only_methods_that_exist():
 @pytest.mark.end_to_end
 @pytest.mark.parametrize("row", RECORDED, ids=lambda row: row.method)
 def test_every_fault_is_in_a_fork_and_in_the_scenarios_code(row):
-    make = ClusterLab if row.method == "reshard" else ReplicationLab
-    with make(replicas=0 if make is ClusterLab else 1) as lab:
+    arguments = with_defaults(row.topology, {"replicas": 0} if row.topology == "cluster" else {})
+    with TOPOLOGIES[row.topology].lab_class(**arguments) as lab:
         first = next(iter(lab.nodes))
         lab.cli("-c SET key value", first)
-        getattr(lab.faults, row.method)(*ARGUMENTS.get(row.method, ()))
+        getattr(lab.faults, row.method)(**row.example)
         scenario, program = Scenario.from_json(lab.scenario().to_json()), {}
         assert '"version": 4' in scenario.to_json()
         exec(scenario.code().replace("print(", "("), program)

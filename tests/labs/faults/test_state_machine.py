@@ -24,8 +24,6 @@ STEPS = 14
 ALWAYS = [*product(TOPOLOGIES, [0]), *product(["single"], [1, 8, 19])]
 USER = "user"
 REFUSALS = (RuntimeError, ValueError)
-# After one of these, a correct system may have lost the keys that were written before.
-MAY_LOSE_DATA = {"crash", "cold_cache"}
 ARGUMENTS = {
     "failover": lambda random: {"wait": random.random() < 0.5},
     "partition": lambda random: {"side": random.choice(["client", "replicas", "master"])},
@@ -85,8 +83,9 @@ class Machine:
     # -- faults.* --
 
     def inject(self):
-        name = self.random.choice([each.method for each in COMMAND_FAULTS if not each.needs_url])
-        arguments = ARGUMENTS.get(name, lambda _: {})(self.random)
+        row = self.random.choice([each for each in COMMAND_FAULTS if not each.needs_url])
+        name = row.method
+        arguments = ARGUMENTS.get(name, lambda _: row.example)(self.random)
         self.steps.append((name, arguments))
         master = self.faults.masters()[0]
         if name in {"failover", "switchover", "slow_restart"} and self.outages + len(self.cuts):
@@ -97,13 +96,26 @@ class Machine:
             return
         self.open.append(fault)
         self.outages += name not in {"latency", "full_memory", "cold_cache", "switchover"}
-        self.value = None if name in MAY_LOSE_DATA else self.value
+        self.value = None if row.loses_data else self.value
         if name == "freeze":
             self.pauses.add((fault, master))
         elif name == "latency":
             self.delays |= {(fault, node): arguments["seconds"] / 2 for node in self.lab.nodes}
         elif name == "partition":
             self.cuts |= {(fault, link) for link in self.links_of(arguments["side"], master)}
+        else:  # the model predicts those three, and only checks that the others' effects end
+            for each in self.lab._injector.ledger.effects:
+                if each.holder == fault.number > 0:
+                    self.hold(fault, each)
+
+    def hold(self, fault, effect):
+        if effect.kind == "cut":
+            self.cuts.add((fault, frozenset(effect.hosts)))
+        elif effect.kind == "pause":
+            self.pauses.add((fault, effect.hosts[0]))
+        elif effect.kind == "delay":
+            key = (fault, effect.hosts[1])
+            self.delays[key] = self.delays.get(key, 0) + effect.seconds
 
     def links_of(self, side, master):
         if side == "client":

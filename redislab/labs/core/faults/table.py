@@ -44,6 +44,10 @@ class FaultType:
         needs_url: Whether it acts at a deployment's URL, so that a scenario can't hold it.
         arguments: Its arguments on the control port, with the optional ones in brackets.
         summary: What it does. With one, it's a command of the control port and a pytest fixture.
+        symptom: The redis-py exception that a client's next write gets, by name; "" for none.
+        topology: The deployment in which the tests try it, and expect that symptom.
+        example: Arguments for that, if it has required ones.
+        loses_data: Whether a correct system may lose keys that were written before it.
         event: The kind of its event, unless the cuts, kills and pauses that it causes say it all.
         menu: Its item in a view's menus. A method of `lab.faults` is offered for servers.
         end_menu: The item that ends it, which replaces `menu` while it is active.
@@ -59,6 +63,10 @@ class FaultType:
     needs_url: bool = False
     arguments: str = ""
     summary: str = ""
+    symptom: str = ""
+    topology: str = "replication"
+    example: Mapping[str, object] = field(default_factory=dict)
+    loses_data: bool = False
     event: str = ""
     menu: MenuItem | None = None
     end_menu: MenuItem | None = None
@@ -139,21 +147,31 @@ FAULT_TYPES = {
             "node",
             arguments="[node] [NOWAIT]",
             summary="kill a master; wait for its successor",
+            symptom="ConnectionError",
         ),
         FaultType(
             "faults.switchover",
             "node",
             arguments="[node]",
             summary="swap a master and its replica, as planned",
+            symptom="ReadOnlyError",
             event=tr_noop("switchover"),
         ),
-        FaultType("faults.crash", "node", arguments="[node]", summary="kill a node"),
+        FaultType(
+            "faults.crash",
+            "node",
+            arguments="[node]",
+            summary="kill a node",
+            symptom="ConnectionError",
+            loses_data=True,
+        ),
         FaultType(
             "faults.freeze",
             "node",
             is_transient=True,
             arguments="[node]",
             summary="suspend a node; its connections stay open",
+            symptom="TimeoutError",
         ),
         FaultType(
             "faults.partition",
@@ -161,6 +179,7 @@ FAULT_TYPES = {
             is_transient=True,
             arguments="[side] [node]",
             summary="cut off a side: client, replicas, master",
+            symptom="TimeoutError",
         ),
         FaultType(
             "faults.latency",
@@ -168,6 +187,8 @@ FAULT_TYPES = {
             is_transient=True,
             arguments="milliseconds",
             summary="slow every round trip down",
+            symptom="TimeoutError",
+            example={"seconds": 60},
         ),
         FaultType(
             "faults.lose_reply",
@@ -175,12 +196,14 @@ FAULT_TYPES = {
             needs_url=True,
             arguments="[command] [key]",
             summary="apply the next write; lose its reply",
+            symptom="ConnectionError",
         ),
         FaultType(
             "faults.full_memory",
             "lab",
             is_transient=True,
             summary="refuse writes with OOM",
+            symptom="OutOfMemoryError",
             event=tr_noop("full memory"),
         ),
         FaultType(
@@ -189,6 +212,7 @@ FAULT_TYPES = {
             is_transient=True,
             arguments="[node]",
             summary="fill a server's disk; writes get MISCONF",
+            symptom="ResponseError",
             event=tr_noop("full disk"),
             menu=MenuItem(
                 tr_noop("Fill disk"), tr_noop("Saving fails, and writes get MISCONF"), "running"
@@ -207,6 +231,7 @@ FAULT_TYPES = {
             "node",
             arguments="[node]",
             summary="restart a server, which answers LOADING",
+            symptom="BusyLoadingError",
             event=tr_noop("loading"),
         ),
         FaultType(
@@ -214,10 +239,15 @@ FAULT_TYPES = {
             "lab",
             arguments="[key]",
             summary="leave slots half migrated, with ASK redirects",
+            topology="cluster",
             event=tr_noop("resharding"),
         ),
         FaultType(
-            "faults.cold_cache", "lab", summary="delete every key", event=tr_noop("cold cache")
+            "faults.cold_cache",
+            "lab",
+            summary="delete every key",
+            loses_data=True,
+            event=tr_noop("cold cache"),
         ),
         FaultType("faults.end", "lab", is_repair=True),
         FaultType("faults.end_all", "lab", is_repair=True),
