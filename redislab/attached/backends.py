@@ -59,7 +59,7 @@ class _AttachedObserver(Observer):
 
     def snapshot(self, handle: NodeHandle) -> NodeSnapshot:
         node = super().snapshot(handle)
-        state = "" if node.up else self._lab._unpolled_state(node.name)
+        state = "" if node.up else self._lab.unpolled_state(node.name)
         return replace(node, state=state) if state else node
 
 
@@ -95,7 +95,7 @@ class Backend(Lab):
         """Return the client for the lab's own commands. It selects no database."""
         return self._observer.client(name)
 
-    def _unpolled_state(self, name: str) -> str:
+    def unpolled_state(self, name: str) -> str:
         """Return the state of a node that the lab does not poll, or "" for any other node.
 
         Such a node is not considered down, unless its peers report a problem with it.
@@ -196,7 +196,7 @@ class SentinelsBackend(Backend, SentinelLab):
         return (
             found
             if found.up
-            else replace(found, state=self._unpolled_state(found.name) or found.state)
+            else replace(found, state=self.unpolled_state(found.name) or found.state)
         )
 
     def _query_sentinel(self, client: Any, known: SentinelStatus) -> SentinelStatus:

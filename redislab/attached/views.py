@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import cached_property
 from threading import Event as Flag
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 from redislab.attached.captions import WriteRefusals, cluster_obstacle, sentinel_obstacle
 from redislab.attached.directory import Node
@@ -34,12 +34,15 @@ from redislab.views.topologies.sentinel import SentinelView, SentinelWatch
 from redislab.views.topologies.server import ServerView, ServerWatch
 
 if TYPE_CHECKING:
+    from redislab.attached.base import AttachedLab
     from redislab.attached.labs import (
         AttachedCluster,
         AttachedReplicas,
         AttachedSentinels,
         AttachedServer,
     )
+    from redislab.labs.lab import Lab
+    from redislab.labs.single import SingleLab
 
 # The interval at which a view checks whether a sample is due.
 POLL_SECONDS = 0.25
@@ -61,7 +64,7 @@ def sample_interval(cost_s: float, quiet_s: float) -> float:
     return cost_s / (BUSY_CPU_SHARE if quiet_s < BUSY_SECONDS else IDLE_CPU_SHARE)
 
 
-def keep_sampling(lab: Any, sample: Callable[[], None], closed: Flag) -> None:
+def keep_sampling(lab: AttachedLab, sample: Callable[[], None], closed: Flag) -> None:
     """Sample until the view or its lab is closed, within the CPU budget.
 
     Args:
@@ -134,12 +137,11 @@ class _ObservingWatch(LabWatch):
 
     def keep_sampling(self, closed: Flag) -> None:
         """Record frames within the CPU budget."""
-        keep_sampling(self.lab, self.sample, closed)
+        keep_sampling(cast("AttachedLab", self.lab), self.sample, closed)
 
     @cached_property
     def _write_refusals(self) -> WriteRefusals:
-        lab: Any = self.lab
-        return WriteRefusals(lab._backend.observer)
+        return WriteRefusals(cast("AttachedLab", self.lab)._backend.observer)
 
     def _take_snapshot(self) -> Any:
         now = super()._take_snapshot()
@@ -158,11 +160,11 @@ class _ServerWatch(ServerWatch):
     def __init__(self, lab: AttachedServer) -> None:
         self._write_refusals = WriteRefusals(lab._backend.observer)
         self._faults: dict[str, Json] = {}
-        super().__init__(lab)
+        super().__init__(cast("SingleLab", lab))
 
     def keep_sampling(self, closed: Flag) -> None:
         """Record frames within the CPU budget."""
-        keep_sampling(self.lab, self.sample, closed)
+        keep_sampling(cast("AttachedLab", self.lab), self.sample, closed)
 
     def _fetch_info(self) -> Mapping[str, Any] | None:
         now = self.lab.snapshot()
@@ -184,7 +186,7 @@ class _SentinelWatch(_ObservingWatch, SentinelWatch):
 
     def sample(self) -> None:
         """Record a frame, using the Sentinels' report for servers that are not polled."""
-        lab: Any = self.lab
+        lab = cast("AttachedSentinels", self.lab)
         with self._lock:
             for node, member in lab._watcher.topology.items():
                 if node.problem and not node.is_sentinel:
@@ -193,7 +195,7 @@ class _SentinelWatch(_ObservingWatch, SentinelWatch):
         super().sample()
 
     def _find_obstacle(self, now: Any) -> str:
-        lab: Any = self.lab
+        lab = cast("AttachedSentinels", self.lab)
         return sentinel_obstacle(now, lab.service, lab._backend.observer)
 
 
@@ -265,14 +267,14 @@ def replicas_view(lab: AttachedReplicas, kind: str) -> LabView[Any]:
     }
     if kind not in kinds:
         raise ValueError(f"unknown view {kind!r}; available: {', '.join(kinds)}")
-    return kinds[kind].of(lab)
+    return kinds[kind].of(cast("Lab", lab))
 
 
 def sentinels_view(lab: AttachedSentinels) -> SentinelView:
     """Return the view of servers behind Sentinels."""
-    return AttachedSentinelView.of(lab)
+    return AttachedSentinelView.of(cast("Lab", lab))
 
 
 def cluster_view(lab: AttachedCluster) -> ClusterView:
     """Return the view of a cluster."""
-    return AttachedClusterView.of(lab)
+    return AttachedClusterView.of(cast("Lab", lab))

@@ -521,7 +521,7 @@ def _checked_property(expect: object) -> Property:
     return expect
 
 
-def _checked_lab(lab: Any) -> Callable[..., Lab]:
+def _checked_lab(lab: object) -> Callable[..., Lab]:
     if not callable(lab):
         raise TypeError(
             "each seed needs a new lab, so lab must be a class or a function, such as SingleLab"

@@ -13,6 +13,7 @@ from redislab.experiments.flash_sale.actor import Actor, Function
 from redislab.experiments.flash_sale.runs import Run, Scenario, Search
 from redislab.i18n import tr
 from redislab.labs.core.arguments import WorldName
+from redislab.labs.lab import Lab
 from redislab.labs.single import SingleLab
 
 FAULTS = ("crash", "lost reply")
@@ -82,11 +83,11 @@ class Stage:
     """A scenario's actors on one server of a lab. The arguments are those of `explore`."""
 
     def __init__(
-        self, lab: Any, function: Function, scenario: Scenario, node: Any = None, retries: int = 1
+        self, lab: Lab, function: Function, scenario: Scenario, node: Any = None, retries: int = 1
     ) -> None:
         self._function, self._scenario = function, scenario
-        self._admin = lab.async_client(node, decode_responses=True)
-        options = {"decode_responses": True, "retry": Retry(NoBackoff(), retries)}
+        self._admin: Any = lab.async_client(node, decode_responses=True)
+        options: dict[str, Any] = {"decode_responses": True, "retry": Retry(NoBackoff(), retries)}
         self._actors = [
             Actor(name, lab.async_client(node, **options)) for name in scenario.requests
         ]

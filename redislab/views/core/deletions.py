@@ -4,15 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, cast
 
 from redislab.labs.core.lost_writes import DeletedWrite, LostWrite, MasterTerm
+from redislab.labs.direct import DirectLab
+from redislab.labs.lab import Lab
 from redislab.labs.prompt.sessions import (
     CliSessions,
     command_words,
     is_session_command,
     request_words,
 )
+from redislab.labs.proxy.base import ProxyLab
 from redislab.views.core.prompt import owns_its_servers
 
 _FLUSHES = frozenset({"FLUSHDB", "FLUSHALL", "SWAPDB"})
@@ -37,7 +40,7 @@ class Deletion:
     arguments: tuple[str, ...]
 
 
-def typed_deletions(lab: Any) -> list[Deletion]:
+def typed_deletions(lab: Lab) -> list[Deletion]:
     """Return a lab's deletions, oldest first, without those that the prompt shows as failed."""
     actions = [x for x in lab.actions if x.do == "cli"] if owns_its_servers(lab) else []
     if not actions:
@@ -56,7 +59,7 @@ def typed_deletions(lab: Any) -> list[Deletion]:
     return found[::-1]
 
 
-def last_deletion(lab: Any) -> float:
+def last_deletion(lab: Lab) -> float:
     """Return when the reader last deleted keys at the prompt; 0 if they never did."""
     return max((each.at for each in typed_deletions(lab)), default=0.0)
 
@@ -90,6 +93,6 @@ def blame_deletion(
     return lost
 
 
-def _names_a_written_key(deletion: Deletion, lab: Any) -> bool:
-    prefixes = tuple(f"{writer.name}:" for writer in lab.writers)
+def _names_a_written_key(deletion: Deletion, lab: Lab) -> bool:
+    prefixes = tuple(f"{writer.name}:" for writer in cast("DirectLab[Any] | ProxyLab", lab).writers)
     return any(each.startswith(prefixes) for each in deletion.arguments)

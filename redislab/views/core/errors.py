@@ -10,11 +10,11 @@ from __future__ import annotations
 
 import logging
 import re
-from typing import Any
 
 from redislab.i18n import ENGLISH, current_language, tr, tr_noop
 from redislab.i18n.spacing import columns
 from redislab.labs.core.refusals import reason_of, translated_refusal
+from redislab.labs.lab import Lab
 from redislab.worlds.base import WorldError
 
 UNEXPECTED_ERROR_MESSAGE = tr_noop(
@@ -79,7 +79,7 @@ def without_class_name(failure: str) -> str:
     return message or ("timed out" if "Timeout" in name else "connection lost")
 
 
-def require_open(lab: Any) -> None:
+def require_open(lab: Lab) -> None:
     """Raise a refusal if a lab is closed, as it is after the last cell of a lesson."""
     if lab.closed:
         raise translated_refusal(RuntimeError, tr_noop("the lab is closed; run its cell again"))

@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from typing import Any, Self
 
 from redislab.i18n import tr, tr_noop
+from redislab.labs.lab import Lab
 from redislab.labs.prompt.sessions import CliSessions
 from redislab.views.core.display import View
 from redislab.views.core.errors import require_open
@@ -39,7 +40,8 @@ class ExperimentView(View, ABC):
         script: The log of the runs so far.
     """
 
-    lab: Any = None
+    lab: Lab | None = None
+    _lab: Lab  # the same, for the methods that only a view with a lab calls
     script: Script
     _prompt: Prompt
     _hint = ""
@@ -76,18 +78,18 @@ class ExperimentView(View, ABC):
         """Stop updating the output, and close the lab if the view created it."""
         super().close()
         if self._closes_lab:
-            self.lab.close()
+            self._lab.close()
 
-    def _attach_lab(self, lab: Any, **init_args: Any) -> None:
+    def _attach_lab(self, lab: Lab, **init_args: Any) -> None:
         """Offer a prompt for a lab, and store the JSON arguments that `_in_simulation` needs."""
-        self.lab = lab
+        self.lab = self._lab = lab
         self.script = Script(lambda: 0.0, init_args)
         self.cell_thread_only = lab.world == "sim"
         self._prompt = Prompt(self, lambda: lab)
 
     def _script_meta(self) -> dict[str, Json]:
         """Return the metadata that lets a reader take the recording over."""
-        return {"scenario": self.script.to_json()} if owns_its_servers(self.lab) else {}
+        return {"scenario": self.script.to_json()} if owns_its_servers(self._lab) else {}
 
     def _abilities(self, *, live: bool) -> dict[str, Json]:
         if self.lab is None:
@@ -98,7 +100,7 @@ class ExperimentView(View, ABC):
 
     def _simulated_prompt(self) -> Json:
         """Return the prompt as it will be after a take-over, where ports and so names differ."""
-        ports = enumerate(self.lab.nodes, _SIMULATED_FIRST_PORT)
+        ports = enumerate(self._lab.nodes, _SIMULATED_FIRST_PORT)
         names = {name: f"redis-{port}" for port, name in ports}
         suggestions = self._prompt.suggestions
         return {
@@ -107,10 +109,10 @@ class ExperimentView(View, ABC):
         }
 
     def _enter(self, node: str, line: str) -> None:
-        self._prompt.enter(node, line, self._simulate_command if self.lab.world == "sim" else None)
+        self._prompt.enter(node, line, self._simulate_command if self._lab.world == "sim" else None)
 
     def _simulate_command(self, node: str, line: str) -> None:
-        self.lab.run_for(TYPING_SECONDS)
-        sessions = CliSessions.of(self.lab)
+        self._lab.run_for(TYPING_SECONDS)
+        sessions = CliSessions.of(self._lab)
         sessions.send(node, line)
         sessions.wait(node, BLOCKED_SECONDS_MAX)

@@ -14,6 +14,7 @@ from typing import Any, ClassVar, Generic, Self, cast
 
 from redislab.i18n import tr, tr_noop
 from redislab.labs.core.refusals import translated_refusal
+from redislab.labs.lab import Lab
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.core import fault_menu
 from redislab.views.core.controls import Control
@@ -74,7 +75,7 @@ class LabView(View, Generic[AnyLab]):
 
     @classmethod
     @any_thread()
-    def of(cls, lab: Any) -> Self:
+    def of(cls, lab: Lab) -> Self:
         """Return a view of a lab."""
         make: Any = cls
         view: Self = make(cls.watch_class.of(lab))
@@ -82,7 +83,7 @@ class LabView(View, Generic[AnyLab]):
 
     @classmethod
     def from_replay(
-        cls, lab: Any, run: Scenario, time: float | None = None, recording: Recording | None = None
+        cls, lab: Lab, run: Scenario, time: float | None = None, recording: Recording | None = None
     ) -> Self:
         """Replay a scenario on a fresh lab up to a given time, and return the lab's view.
 

@@ -14,6 +14,7 @@ from redislab.i18n import ENGLISH, current_language, join_sentences, tr, tr_noop
 from redislab.i18n.typed_text import curly_quote_advice
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.internals import Internals
+from redislab.labs.lab import Lab
 from redislab.labs.prompt.line import CliError, find_node, parse_line
 from redislab.labs.prompt.sessions import INTERRUPT, CliEntry, CliSessions, command_words
 from redislab.views.core.controls import well_formed
@@ -46,7 +47,7 @@ _CURLY_QUOTING = re.compile(r"""^[^"']*\s[\u2018\u201c]""")
 _NOTE_CHARACTERS_MAX = 20
 
 
-def owns_its_servers(lab: Any) -> bool:
+def owns_its_servers(lab: Lab) -> bool:
     """Return whether a lab started its servers itself, as all but the attached labs do."""
     return not Internals(lab).is_attached  # an attached lab only wraps one
 
@@ -57,7 +58,7 @@ def only_reads(line: str) -> bool:
     return command in _READ_COMMANDS or subcommand in _READ_SUBCOMMANDS.get(command, ())
 
 
-def send_command(lab: Any, node: str, line: str) -> CliEntry:
+def send_command(lab: Lab, node: str, line: str) -> CliEntry:
     """Send a command line in a node's session, and wait briefly for the reply."""
     sessions = CliSessions.of(lab)
     entry = sessions.send(node, line)
@@ -109,7 +110,7 @@ def _unescape(quoted: str) -> str:
     ).decode()
 
 
-def _addressed_node(lab: Any, node: str, line: str) -> str:
+def _addressed_node(lab: Lab, node: str, line: str) -> str:
     """Return the node that a line's `-h` and `-p` name, or else the prompt's node."""
     try:
         nodes = lab.nodes

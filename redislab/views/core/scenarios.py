@@ -33,6 +33,7 @@ from redislab.views.core.watch import SAMPLE_SECONDS, SAMPLES_MAX, LabWatch
 from redislab.worlds.base import WorldError
 
 if TYPE_CHECKING:
+    from redislab.labs.replication.lab import ReplicationLab
     from redislab.views.core.lab_view import LabView
 
 AnyLab = TypeVar("AnyLab", bound=Lab)
@@ -131,8 +132,9 @@ class ScenarioWatch(LabWatch, Generic[AnyLab]):
         if action.do == "look":
             (self._sample_if_due if self._added_poll_seconds else self.sample)()
         elif action.do == "write_for" and self._added_poll_seconds:  # it blocks the added polls
-            replication_lab: Any = self.lab
-            replication_lab.write_for(**action.options, on_step=self._sample_if_due)
+            cast("ReplicationLab", self.lab).write_for(
+                **action.options, on_step=self._sample_if_due
+            )
         else:
             if action.do in {"kill", "pause"} and self._added_poll_seconds:
                 self.sample()  # the picture keeps a silent node's last known state

@@ -22,6 +22,7 @@ from functools import wraps
 from math import isfinite
 from typing import Any, ParamSpec, TypeVar
 
+from redislab.labs.lab import Lab
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.core.recording import ROUNDING_SECONDS, Json
 
@@ -76,7 +77,7 @@ def scripted(method: Callable[P, T]) -> Callable[P, T]:
     return wrapper
 
 
-def script_meta(script: Script, lab: Any, began: float) -> dict[str, Json]:
+def script_meta(script: Script, lab: Lab, began: float) -> dict[str, Json]:
     """Return recording metadata that holds a script and its lab's scenario.
 
     Args:

@@ -26,9 +26,10 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Literal, NamedTuple
+from typing import TYPE_CHECKING, Literal, NamedTuple, cast
 
 from redislab.i18n import tr, tr_label
+from redislab.labs.lab import Lab
 from redislab.views.core.message_text import (
     BUS_SIGNATURE,
     Category,
@@ -41,7 +42,7 @@ from redislab.worlds.base import OBSERVER
 
 if TYPE_CHECKING:
     from redislab.views.core.recording import Json, Recorder
-    from redislab.worlds.sim.journal import Segment
+    from redislab.worlds.sim.journal import Journal, Segment
 
 BYTES_MAX = 120_000  # of JSON, for all rows of a recording
 PAGE_ROWS = 16
@@ -108,7 +109,7 @@ class Traffic:
         poll_replies: Each node's replies to the lab's own polling, as read by the last `record`.
     """
 
-    def __init__(self, lab: Any) -> None:
+    def __init__(self, lab: Lab) -> None:
         self._lab = lab
         self.names: dict[str, str] = {}
         self.intervals = dict(INTERVAL_SECONDS)
@@ -138,7 +139,7 @@ class Traffic:
             frames = recorder.recording.frames if recorder.last else ()
             self._since = frames[0].time if frames else self._lab.now
         self.poll_replies = {}
-        segments, self._read = self._lab.journal.segments_since(self._read)
+        segments, self._read = cast("Journal", self._lab.journal).segments_since(self._read)
         for segment in segments:
             if segment.target == OBSERVER:
                 self.poll_replies.setdefault(segment.source, []).append(segment)

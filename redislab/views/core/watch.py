@@ -47,7 +47,7 @@ class LabWatch(ABC):
 
     @classmethod
     @any_thread()
-    def of(cls, lab: Any) -> Self:
+    def of(cls, lab: Lab) -> Self:
         """Return the lab's shared watch of this class, creating it on first use."""
         return Internals(lab).attachment(cls)
 
@@ -147,8 +147,7 @@ class LabWatch(ABC):
 
     def _take_snapshot(self) -> Any:
         """Return the lab's state for the next frame."""
-        lab: Any = self.lab  # each topology has its own kind of snapshot
-        return Internals(lab).brief_snapshot()
+        return Internals(self.lab).brief_snapshot()
 
     def _events(self) -> list[Event]:
         """Return the events for the recording's log, in time order."""

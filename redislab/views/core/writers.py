@@ -10,19 +10,21 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from functools import cached_property
 from itertools import chain
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from redislab.i18n import join_sentences, tr, tr_noop
 from redislab.labs.core.lost_writes import LostWrite, MasterTerm, describe_losses
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.core.writer import NumberedWriter, Write
+from redislab.labs.direct import DirectLab
+from redislab.labs.lab import Lab
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.core.controls import Control
 from redislab.views.core.deletions import blame_deletion, typed_deletions
 from redislab.views.core.errors import without_class_name
 from redislab.views.core.prompt import owns_its_servers
 from redislab.views.core.recording import TIME_DIGITS, Json, Recording
-from redislab.views.core.scenarios import AnyLab, ScenarioWatch
+from redislab.views.core.scenarios import ScenarioWatch
 from redislab.views.core.traffic import Traffic
 from redislab.worlds.base import CLIENT
 
@@ -43,6 +45,8 @@ _REMEDIES = {
     ),
 }
 _REFUSED_ADDRESS = re.compile(r"Error 111 connecting to (\S+):(\d+)")
+
+DirectLabT = TypeVar("DirectLabT", bound=DirectLab[Any])
 
 
 @dataclass(frozen=True)
@@ -189,7 +193,7 @@ class LostWrites:
         return self._by_writer.get(writer, {})
 
     def explain(
-        self, writer: str, found: Iterable[LostWrite], lab: Any, terms: Sequence[MasterTerm] = ()
+        self, writer: str, found: Iterable[LostWrite], lab: Lab, terms: Sequence[MasterTerm] = ()
     ) -> list[LostWrite]:
         """Update `causes` with a client's lost writes, and return them with the causes to show.
 
@@ -226,12 +230,12 @@ class LostWrites:
         self.checked_at = round(now, TIME_DIGITS)
 
 
-class WriterWatch(ScenarioWatch[AnyLab]):
+class WriterWatch(ScenarioWatch[DirectLabT]):
     """A watch that can start writing clients and check them for lost writes."""
 
     _spans_name_nodes = True
 
-    def __init__(self, lab: AnyLab) -> None:
+    def __init__(self, lab: DirectLabT) -> None:
         super().__init__(lab)
         self.traffic = Traffic(lab)
         self._hosts: dict[str, str] = {}  # the host of each writer
@@ -240,7 +244,7 @@ class WriterWatch(ScenarioWatch[AnyLab]):
 
     def start_writer(self, rate: float = WRITE_RATE) -> Any:
         """Start a client that writes `rate` times per second."""
-        lab: Any = self.lab
+        lab = self.lab
         self.sample()
         writer = lab.writer(rate=rate)
         self.sample()
@@ -252,7 +256,7 @@ class WriterWatch(ScenarioWatch[AnyLab]):
         Raises:
             redis.RedisError: A master does not answer, or a slot is not served.
         """
-        writers = cast("Any", self.lab).writers
+        writers = self.lab.writers
         lost = [each for writer in writers for each in self._find_lost_of(writer)]
         self.sample()
         return lost
@@ -285,7 +289,7 @@ class WriterWatch(ScenarioWatch[AnyLab]):
 
     def _record_writes(self) -> list[WriteSpan]:
         """Bring the recording's writes up to date, and return the spans of all clients."""
-        lab: Any = self.lab
+        lab = self.lab
         self._update_hosts()
         spans = [span for writer in lab.writers for span in self._spans_of(writer)]
         self.recorder.set_meta(writes=[each.to_plain() for each in spans])
@@ -309,7 +313,7 @@ class WriterWatch(ScenarioWatch[AnyLab]):
 
     def _update_hosts(self) -> None:
         """Look up the hosts of new writers in the lab's history."""
-        lab: Any = self.lab
+        lab = self.lab
         if len(lab.writers) != len(self._hosts):
             actions = lab.actions if owns_its_servers(lab) else []
             hosts = iter(each.a for each in actions if each.do == "write")

@@ -13,7 +13,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Literal, cast
 
 from redislab.i18n import tr, tr_label, tr_noop, trc
 from redislab.views.core.display import View
@@ -26,6 +26,10 @@ from redislab.wire.replies import ReplyParser
 from redislab.wire.requests import ProtocolError, RequestParser
 from redislab.worlds.base import OBSERVER, Event
 from redislab.worlds.sim.journal import Message
+
+if TYPE_CHECKING:
+    from redislab.labs.lab import Lab
+    from redislab.worlds.sim.journal import Journal
 
 Tone = Literal["request", "reply", "data", "error", "quiet"]
 
@@ -348,7 +352,7 @@ class SpaceTimeView(View):
 
 
 def spacetime(
-    lab: Any,
+    lab: Lab,
     *,
     hosts: Sequence[Any] = (),
     title: str = tr_noop("Messages between hosts"),
@@ -366,7 +370,8 @@ def spacetime(
         ValueError: There is nothing to draw, or too much.
     """
     names = [str(host) for host in hosts]
-    return SpaceTimeView(entries(lab.journal, hosts=names, **filters), hosts=names, title=title)
+    journal = cast("Journal", lab.journal)
+    return SpaceTimeView(entries(journal, hosts=names, **filters), hosts=names, title=title)
 
 
 @fallback_for("spacetime")

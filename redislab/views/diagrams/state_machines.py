@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Literal, cast
 
 from redislab.cluster import migration
 from redislab.cluster.election import STATES as ELECTION
@@ -38,6 +38,11 @@ from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.wire.requests import RequestParser
 from redislab.worlds.base import Event
 from redislab.worlds.sim.journal import Message
+
+if TYPE_CHECKING:
+    from redislab.labs.lab import Lab
+    from redislab.labs.sentinel.lab import SentinelLab
+    from redislab.worlds.sim.journal import Journal
 
 Machine = Mapping[str, Mapping[str, str]]
 """A transition table: {state: {answer: next state}}."""
@@ -117,7 +122,7 @@ class StatesView(View):
 
 
 def handshake(
-    lab: Any = None, replica: Any = None, *, since: float = 0.0, title: str = ""
+    lab: Lab | None = None, replica: Any = None, *, since: float = 0.0, title: str = ""
 ) -> StatesView:
     """Return a diagram of the replication handshake, drawn from its transition table.
 
@@ -134,7 +139,8 @@ def handshake(
     descriptions = {step.value: words for step, words in COMMAND_SENT.items()}
     steps: Sequence[StateChange] = ()
     if lab is not None:
-        steps = list(trace_handshake(lab.journal.messages, str(replica), since=since))
+        messages = cast("Journal", lab.journal).messages
+        steps = list(trace_handshake(messages, str(replica), since=since))
     heading = title or (
         tr("How a replica connects to its master")
         if lab is None
@@ -204,7 +210,9 @@ _STEP_BY_COMMAND = {
 }
 
 
-def failover(lab: Any = None, sentinel: Any = None, *, title: str = "") -> StatesView:
+def failover(
+    lab: SentinelLab | None = None, sentinel: Any = None, *, title: str = ""
+) -> StatesView:
     """Return a diagram of the Sentinel failover state machine, drawn from its transition table.
 
     Args:

@@ -22,6 +22,7 @@ from redislab.benchmark.settings import BenchmarkError, Settings, settings_for
 from redislab.benchmark.virtual import run_async
 from redislab.i18n import join_list, tr, tr_label, tr_noop, trc, trn
 from redislab.labs.core.refusals import refusal, translated_refusal
+from redislab.labs.lab import Lab
 from redislab.labs.single import SingleLab
 from redislab.views.core.controls import Control
 from redislab.views.core.errors import describe, require_open
@@ -216,7 +217,7 @@ class Run(Protocol):
 class _VirtualRun:
     """A benchmark run in simulated time, which runs to completion inside `stream`."""
 
-    def __init__(self, lab: Any, settings: Settings) -> None:
+    def __init__(self, lab: Lab, settings: Settings) -> None:
         self._lab = lab
         self._settings = settings
 
@@ -267,7 +268,7 @@ class BenchmarkDashboard(ExperimentView):
         self._thread: Thread | None = None
 
     @classmethod
-    def of(cls, lab: Any, *, seconds: float = 5.0) -> Self:
+    def of(cls, lab: SingleLab, *, seconds: float = 5.0) -> Self:
         """Return a dashboard for a lab's node; in `sim`, runs take only simulated time."""
 
         def start_run(settings: Settings) -> Run:

@@ -38,6 +38,8 @@ class DurabilityView(ExperimentView):
         plug: The result of the crash.
     """
 
+    lab: SingleLab
+
     _hint = tr_noop("The prompt talks to the server after its restart.")
 
     def __init__(self, mode: PersistenceMode, fault: Fault, moment: float, **options: Any) -> None:

@@ -224,7 +224,7 @@ class OnCallView(LabView[Any]):
         if not isinstance(lab, SingleLab | OnCallWatch):
             raise TypeError(f"the game needs a SingleLab, not {lab!r}")
         watch = lab if isinstance(lab, OnCallWatch) else OnCallWatch(lab)
-        self._first_lab: Any = watch.lab
+        self._first_lab = watch.lab
         super().__init__(watch)
         self._prompt = _OperatorPrompt(self, lambda: self.watch.lab, self._node_choices)
         node = watch.lab.find()

@@ -13,10 +13,11 @@ import json
 import math
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from typing import Any, Self
+from typing import Any, Self, cast
 
 from redislab.i18n import join_list, tr, tr_noop, trc
 from redislab.labs.core.refusals import translated_refusal
+from redislab.labs.lab import Lab
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.views.core.controls import Control
@@ -102,9 +103,9 @@ class PartitionView(LabView[Any]):
         watch.changed = self._send_rounds
 
     @classmethod
-    def of(cls, lab: Any) -> Self:
+    def of(cls, lab: Lab) -> Self:
         """Return a view of a lab, with its own watch."""
-        return cls(lab)
+        return cls(cast("SentinelLab", lab))
 
     @classmethod
     def from_script(cls, script_data: Mapping[str, Any], time: float) -> PartitionView:

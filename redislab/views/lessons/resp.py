@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
 from redislab import redis_adapter
 from redislab.i18n import join_sentences, tr, tr_noop, trc, trn
@@ -24,6 +24,9 @@ from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.wire.replies import ReplyParser
 from redislab.wire.requests import RequestParser, split_words
 from redislab.wire.resp import bulks
+
+if TYPE_CHECKING:
+    from redislab.labs.single import SingleLab
 
 # The part of a RESP message that a segment is. "type" is the type byte, such as `$`, and "rest" is
 # trailing bytes that are incomplete or not RESP.
@@ -422,7 +425,7 @@ class WireView(View):
         conversation: The record of the requests and replies so far.
     """
 
-    def __init__(self, lab: Any) -> None:
+    def __init__(self, lab: SingleLab) -> None:
         self._lab = lab
         client = lab.client(protocol=2, driver_info=None)
         self.conversation = Conversation(

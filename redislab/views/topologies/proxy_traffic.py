@@ -9,9 +9,10 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from redislab.i18n import tr, trc
+from redislab.labs.proxy.base import ProxyLab
 from redislab.ring.vrrp.messages import RESIGN_PRIORITY
 from redislab.views.core.message_text import Decoded, decode_reply, decode_request
 from redislab.views.core.traffic import PROMPT_REPLY_SECONDS, Fate, Row, Traffic
@@ -48,7 +49,9 @@ class ProxyTraffic(Traffic):
         advertisements: The time and priority of the last VRRP advertisement to reach each proxy.
     """
 
-    def __init__(self, lab: Any) -> None:
+    _lab: ProxyLab
+
+    def __init__(self, lab: ProxyLab) -> None:
         super().__init__(lab)
         self.targets: dict[tuple[str, str], str] = {}
         self.last_proxy: dict[str, str] = {}

@@ -6,11 +6,11 @@ Nothing here queries a server, because extra queries would change a simulation.
 from __future__ import annotations
 
 import re
-from typing import Any
 
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.cluster.snapshot import ClusterSnapshot, Member
 from redislab.labs.internals import Internals
+from redislab.labs.lab import Lab
 from redislab.labs.replication.lab import ReplicationLab, ReplicationSnapshot
 from redislab.views.core.recording import Json
 
@@ -32,7 +32,7 @@ _SYNC_OUTCOMES = {
 class SyncRefusals:
     """Reads from each replica's log why its master turned down its last attempt to sync."""
 
-    def __init__(self, lab: Any) -> None:
+    def __init__(self, lab: Lab) -> None:
         self._lab = lab
         self._lines_read: dict[str, int] = {}
         self._latest: dict[str, str] = {}
@@ -53,7 +53,7 @@ class SyncRefusals:
         return {name: self._latest[name] for name in names if self._latest.get(name)}
 
 
-def election_bars(lab: Any, snapshot: ClusterSnapshot) -> dict[str, Json]:
+def election_bars(lab: ClusterLab, snapshot: ClusterSnapshot) -> dict[str, Json]:
     """Return "no failover" or "too old" for each replica that wouldn't run for election."""
     bars: dict[str, Json] = {}
     for member in snapshot.members:

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any
 
 from redislab.labs.internals import Internals
+from redislab.labs.lab import Lab
 from redislab.labs.replication.lab import ReplicationLab, ReplicationSnapshot
 from redislab.views.core.recording import Json
 
@@ -21,7 +21,7 @@ class ReplicaTimers:
     attached servers, and once a recorded command has mentioned it.
     """
 
-    def __init__(self, lab: Any) -> None:
+    def __init__(self, lab: Lab) -> None:
         self._lab = lab
         self._timeout = 0
         if isinstance(lab, ReplicationLab):

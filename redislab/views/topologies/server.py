@@ -11,11 +11,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
-from typing import Any, Self
+from typing import Any, Self, cast
 
 from redislab.i18n import tr, tr_noop, trc
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.internals import Internals
+from redislab.labs.lab import Lab
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.labs.single import SingleLab
 from redislab.views.core.controls import Control
@@ -125,7 +126,7 @@ def _on_the_server(fault: Callable[..., None], *other_hosts: str) -> Callable[..
     return method
 
 
-class ServerWatch(ScenarioWatch[Any]):
+class ServerWatch(ScenarioWatch[SingleLab]):
     """Records frames of a single node and performs the actions of the view's buttons.
 
     `lab` is any lab with one node. `info`, if given, replaces the query through the lab: it returns
@@ -144,7 +145,7 @@ class ServerWatch(ScenarioWatch[Any]):
     cut = _on_the_server(LabWatch.cut, CLIENT)
 
     def __init__(
-        self, lab: Any, *, info: Callable[[], Mapping[str, Any] | None] | None = None
+        self, lab: SingleLab, *, info: Callable[[], Mapping[str, Any] | None] | None = None
     ) -> None:
         super().__init__(lab)
         self._info = self._fetch_info if info is None else info
@@ -230,7 +231,7 @@ class ServerWatch(ScenarioWatch[Any]):
         return plain | record_faults(lab, self.recorder)
 
 
-class ServerView(LabView[Any]):
+class ServerView(LabView[SingleLab]):
     """The single-server view in a notebook, as created by `lab.view()`.
 
     Attributes:
@@ -245,16 +246,16 @@ class ServerView(LabView[Any]):
         super().__init__(watch, steps_time=not background)
 
     @classmethod
-    def of(cls, lab: Any) -> Self:
+    def of(cls, lab: Lab) -> Self:
         """Return a view of a lab with one node."""
-        return cls(ServerWatch(lab), background=lab.world != "sim")
+        return cls(ServerWatch(cast("SingleLab", lab)), background=lab.world != "sim")
 
     @classmethod
     def from_replay(
-        cls, lab: Any, run: Scenario, time: float | None = None, recording: Recording | None = None
+        cls, lab: Lab, run: Scenario, time: float | None = None, recording: Recording | None = None
     ) -> Self:
         """Replay a scenario on a fresh lab and return its view; see `LabView.from_replay`."""
-        watch = ServerWatch(lab)
+        watch = ServerWatch(cast("SingleLab", lab))
         watch.replay_until(run, time, recording)
         return cls(watch)
 
@@ -290,7 +291,7 @@ class ServerView(LabView[Any]):
             self.button(tr_noop("heal"), watch.heal, tr("Undo the cut")),
         ]
         row += [*(self.run_buttons() if self._steps_time else ()), *self.time_controls()]
-        if not isinstance(watch.lab, SingleLab):
+        if Internals(watch.lab).is_attached:
             return [row]
         return [row, setting_controls(self, SERVER_SETTINGS, "configure")]
 

@@ -12,7 +12,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping
 from itertools import combinations
-from typing import Any
+from typing import TYPE_CHECKING, Any, cast
 
 from redislab.i18n import tr, tr_noop
 from redislab.labs.core.lost_writes import LostWrite, explain_proxied_loss, restarts_of
@@ -41,6 +41,9 @@ from redislab.views.topologies.settings import (
     show_settings,
 )
 from redislab.worlds.base import CLIENT
+
+if TYPE_CHECKING:
+    from redislab.labs.proxy.ring_lab import RingLab
 
 ADVERTISEMENT_SECONDS = 1.0
 ADVERTISEMENT_LATE_SECONDS = 1.1  # a backup's timer is drawn once an advertisement is overdue
@@ -74,12 +77,11 @@ class StackWatch(ProxyWatch):
         lab: The lab to watch.
     """
 
-    lab: Any
+    lab: StackLab  # type: ignore[assignment]  # it has what `ProxyWatch` polls of a RingLab
     title = tr_noop("Clients, proxies, shards and Sentinels")
 
     def __init__(self, lab: StackLab) -> None:
-        given: Any = lab
-        super().__init__(given)
+        super().__init__(cast("RingLab", lab))
         self._lost = LostWrites()
 
     def split_racks(self) -> None:
