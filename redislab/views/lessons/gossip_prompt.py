@@ -71,6 +71,9 @@ class GossipPrompt(Prompt):
     def _prompts(self) -> dict[str, str]:
         return {name: f"{name}:{_PORT}>" for name in self._nodes()}
 
+    def _nodes_without_log(self) -> list[str]:
+        return self._nodes()
+
     def _transcript(self) -> Iterable[CliEntry]:
         return self._entries
 

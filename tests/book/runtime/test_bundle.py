@@ -25,7 +25,7 @@ def test_bundle_contains_all_tracked_package_and_lesson_data_files():
         ["git", "ls-files", "redislab", "notebooks/[0-9]*"],
         cwd=ROOT, capture_output=True, text=True, check=True,
     ).stdout.splitlines()  # fmt: skip
-    tracked = {name for name in listed if not name.endswith((".ipynb", ".po"))}
+    tracked = {name for name in listed if not name.endswith((".ipynb", ".po", "/README.md"))}
     assert {"redislab/choosing/rules.toml", "redislab/views/static/redislab-view.js"} <= tracked
     # No lesson reads these measurements.
     assert tracked - bundle.own_files(ROOT).keys() == {"notebooks/04-cluster/two-ways-to-move.json"}

@@ -5,8 +5,8 @@ import json
 import pytest
 
 from redislab import ClusterLab, SentinelLab
+from redislab.labs.core.events import LogParser
 from redislab.labs.core.writer import NumberedWriter, Write
-from redislab.labs.direct import LogParser
 from redislab.views.core.channel import Channel
 from redislab.views.core.writers import SPANS_MAX, count_outcomes
 from redislab.worlds.base import LogLine
