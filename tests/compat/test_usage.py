@@ -128,6 +128,12 @@ def test_replace_accepts_old_and_current_field_names():
     assert dataclasses.replace(kind, extra_actions=("x",)).own == ("x",)
 
 
+def test_folded_base_class_still_says_which_labs_have_scenarios():
+    recorded = pkgutil.resolve_name("redislab.labs.scenarios.recorded:RecordedLab")
+    labs = [name for name in redislab.__all__ if name.endswith("Lab")]
+    assert [x for x in labs if not issubclass(getattr(redislab, x), recorded)] == ["CacheLab"]
+
+
 class OldOverride:
     """A mixin that overrides a lab method under its old name, `glance`."""
 

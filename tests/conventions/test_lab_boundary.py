@@ -48,6 +48,16 @@ def is_lab(node):
     return False
 
 
+def is_part_of_lab(node):
+    """Return whether an expression is a lab, its `Internals`, or such a part as `lab.faults`."""
+    match node:
+        case ast.Attribute(owner, "faults" | "roles" | "observer" | "backend" | "journal"):
+            return is_part_of_lab(owner)
+        case ast.Call(ast.Name("Internals")):
+            return True
+    return is_lab(node)
+
+
 def private_uses(module):
     """Return each use of a private member of a lab, also under a name that the file never binds."""
     nodes = list(ast.walk(module))
@@ -59,13 +69,13 @@ def private_uses(module):
             case ast.Attribute(owner, name) | ast.Call(
                 ast.Name("getattr" | "hasattr" | "setattr"), [owner, ast.Constant(name), *_]
             ) if PRIVATE.fullmatch(name):
-                if is_lab(owner) or name in foreign:
+                if is_part_of_lab(owner) or name in foreign:
                     found.append(ast.unparse(node))
     return found
 
 
 def untyped_labs(module):
-    """Return each parameter or variable that holds a lab as `Any`."""
+    """Return each parameter, variable, function or view that holds a lab as `Any`."""
     found = []
     for node in ast.walk(module):
         match node:
@@ -73,6 +83,10 @@ def untyped_labs(module):
                 found += [name] * is_any(annotation)
             case ast.AnnAssign(target, annotation, value) if is_lab(target) or is_lab(value):
                 found += [ast.unparse(target)] * is_any(annotation)
+            case ast.FunctionDef(name, returns=returns) if returns and LAB_NAME.fullmatch(name):
+                found += [name] * is_any(returns)
+            case ast.ClassDef(name, bases):
+                found += [name for x in bases if re.search(r"(View|Watch)\[Any]", ast.unparse(x))]
             case ast.Call(ast.Name("cast"), [annotation, value]) if is_lab(value):
                 found += [ast.unparse(node)] * is_any(annotation)
     return found
@@ -107,6 +121,10 @@ def test_no_other_package_holds_a_lab_as_any():
         (private_uses, "self.lab._anything"),
         (private_uses, "other = view.lab; other._recorder"),
         (private_uses, "getattr(lab, '_password', None)"),
+        (private_uses, "self.lab.faults._end(0)"),
+        (private_uses, "Internals(lab)._lab"),
+        (untyped_labs, "def lab(self) -> Any: ..."),
+        (untyped_labs, "class MyView(LabView[Any]): ..."),
         (untyped_labs, "def f(lab: Any | None): ..."),
         (untyped_labs, "given: Any = self._lab"),
         (untyped_labs, "cast('Any', first_lab).master"),

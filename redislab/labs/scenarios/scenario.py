@@ -256,7 +256,7 @@ class Scenario:
         return [each.renamed(names) for each in self.actions]
 
     def to_json(self) -> str:
-        """Serialize the scenario as JSON, with one action per line."""
+        """Serialize the scenario as JSON, in the oldest of the formats 1 to 4 that can hold it."""
         keys = _FILE_KEYS_BY_LAB.get(self.lab, _FILE_KEYS)
         head = {
             "version": self._format_version(),

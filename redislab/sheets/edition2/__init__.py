@@ -1,5 +1,7 @@
 """The second edition of the exercise sheets; unchanged questions are imported from the first.
 
+Start with `measure.py`, for sheet 1.
+
 Every question here follows four rules, which `tests/sheets/test_fairness.py` checks:
 
 - The simulation that judges an answer does what the question's text describes.

@@ -21,6 +21,7 @@ from redislab.caching.locks.workers import Worker, Workers
 from redislab.i18n import tr, tr_label, tr_noop, trc
 from redislab.i18n.records import tr_record
 from redislab.labs.core.refusals import refusal, translated_refusal
+from redislab.labs.lab import Lab
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
@@ -222,7 +223,7 @@ class LockWatch(ScriptedLabWatch):
             await asyncio.sleep(_POLL_SECONDS)
 
 
-class LockView(LabView[Any]):
+class LockView(LabView[Lab]):
     """Three workers that share a lock with a two-second TTL, on a simulated master and replica.
 
     Args:

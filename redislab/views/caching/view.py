@@ -63,7 +63,7 @@ QUEUE_LIMIT_SECONDS = (0.1, 0.5, 2)  # of the database's work
 _FALLBACK_ROWS_MAX = 12
 
 
-class ApplicationView(LabView[Any]):
+class ApplicationView(LabView[Lab]):
     """A view of an application's users, cache and database. It starts the traffic.
 
     Its controls are "flush the cache", "expire the hot key", "warm the cache", "traffic",

@@ -95,7 +95,7 @@ def script_meta(script: Script, lab: Lab, began: float) -> dict[str, Json]:
     return {"scenario": script.to_json(lab=json.loads(before.to_json()))}
 
 
-def lab_of(script_data: Mapping[str, Any]) -> Any:
+def lab_of(script_data: Mapping[str, Any]) -> Lab:
     """Recreate a script's lab in a simulation, as it was when the script started."""
     return Scenario.from_json(json.dumps(script_data["lab"])).play(world="sim")
 

@@ -18,6 +18,7 @@ from redislab.incidents.console import COMMANDS
 from redislab.incidents.game import OPS, TIME_LIMIT_SECONDS
 from redislab.labs.core import registry
 from redislab.labs.core.refusals import translated_refusal
+from redislab.labs.lab import Lab
 from redislab.labs.prompt.sessions import CliEntry
 from redislab.views.core.controls import Control
 from redislab.views.core.lab_view import LabView
@@ -158,7 +159,7 @@ class IncidentWatch(LabWatch):
         return {"scenario": self.script.to_json(until=self.lab.now)}
 
 
-class IncidentView(LabView[Any]):
+class IncidentView(LabView[Lab]):
     """An incident to play, with its alert, a dashboard, the prompts and, at the end, a debrief.
 
     The game's clock is the lab's, so it stands still while the lab is paused. *Copy link* works for

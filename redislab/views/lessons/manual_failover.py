@@ -11,10 +11,11 @@ import html
 import time
 from collections.abc import Callable, Mapping
 from functools import partial
-from typing import Any
+from typing import Any, cast
 
 from redislab.i18n import tr, tr_noop
 from redislab.labs.core.refusals import translated_refusal
+from redislab.labs.replication.lab import ReplicationLab
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.lab_view import LabView
@@ -47,7 +48,7 @@ STEP_ACTIONS = ("promote", "point", "follow")
 """The operator's steps in the menu of a server."""
 
 
-class ManualFailoverView(LabView[Any]):
+class ManualFailoverView(LabView[ReplicationLab]):
     """A view of servers, a client and a clock, with a button for each failover step.
 
     Args:
@@ -76,7 +77,9 @@ class ManualFailoverView(LabView[Any]):
     @classmethod
     def from_script(cls, script_data: Mapping[str, Any], time: float) -> ManualFailoverView:
         """Return the view that results from replaying a script up to a time of the lab's clock."""
-        watch = ManualFailoverWatch(lab_of(script_data), **script_data["made"])
+        watch = ManualFailoverWatch(
+            cast("ReplicationLab", lab_of(script_data)), **script_data["made"]
+        )
         replay_script(watch, script_data, time)
         view = cls(watch)
         view._is_just_staged = watch.in_incident and not watch.incidents[-1].steps

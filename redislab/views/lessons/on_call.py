@@ -11,7 +11,7 @@ import html
 import json
 from collections.abc import Mapping
 from contextlib import suppress
-from typing import Any, ClassVar, Self
+from typing import Any, ClassVar, Self, cast
 
 from redislab.experiments.on_call import (
     OUTAGE_SECONDS,
@@ -206,7 +206,7 @@ class OnCallWatch(ApplicationWatch):
         self.recorder.set_meta(debrief=story | {"outcome": outcome, "headline": self._alert()})
 
 
-class OnCallView(LabView[Any]):
+class OnCallView(LabView[SingleLab]):
     """The on-call game. It opens with the incident under way, and its clock is the lab's.
 
     Args:
@@ -233,7 +233,7 @@ class OnCallView(LabView[Any]):
     @classmethod
     def from_script(cls, script_data: Mapping[str, Any], time: float) -> Self:
         """Return the game as it was at a time of the lab's clock, but not before the page."""
-        watch = OnCallWatch(lab_of(script_data))
+        watch = OnCallWatch(cast("SingleLab", lab_of(script_data)))
         replay_script(watch, script_data, min(time, script_data["until"]))
         return cls(watch)
 

@@ -86,7 +86,7 @@ __all__ = [
 ]
 
 
-class PartitionView(LabView[Any]):
+class PartitionView(LabView[SentinelLab]):
     """The partition exercise, with a toggle that assigns each host to a side.
 
     Attributes:
@@ -206,11 +206,11 @@ class PartitionView(LabView[Any]):
         self.watch.heal()
 
 
-def _lab_before_clients(script_data: Mapping[str, Any]) -> Any:
+def _lab_before_clients(script_data: Mapping[str, Any]) -> SentinelLab:
     """Recreate a script's lab without the two clients, which a new watch starts again."""
     scenario = Scenario.from_json(json.dumps(script_data["lab"]))
     actions = [each for each in scenario.actions if each.do != "write" or each.a not in CLIENTS]
-    return replace(scenario, actions=tuple(actions)).play(world="sim")
+    return cast("SentinelLab", replace(scenario, actions=tuple(actions)).play(world="sim"))
 
 
 @fallback_for("partition")

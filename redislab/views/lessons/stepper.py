@@ -19,6 +19,7 @@ from redislab.caching.wording import actor_label, problem_text
 from redislab.i18n import join_sentences, tr, tr_noop, trc
 from redislab.labs.core.arguments import WorldName
 from redislab.labs.core.refusals import translated_refusal
+from redislab.labs.lab import Lab
 from redislab.labs.single import SingleLab
 from redislab.views.core.controls import Control
 from redislab.views.core.display import View
@@ -102,7 +103,7 @@ class StepperView(View):
         return view
 
     @property
-    def lab(self) -> Any:
+    def lab(self) -> Lab:
         """The current lab."""
         return self.stepper.app.lab
 

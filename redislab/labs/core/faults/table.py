@@ -49,7 +49,8 @@ class FaultType:
         example: Arguments for that, if it has required ones.
         loses_data: Whether a correct system may lose keys that were written before it.
         event: The kind of its event, unless the cuts, kills and pauses that it causes say it all.
-        menu: Its item in a view's menus. A method of `lab.faults` is offered for servers.
+        menu: Its item in a view's menus. A method of `lab.faults` is offered for servers, and
+            then needs an `event` for the timeline.
         end_menu: The item that ends it, which replaces `menu` while it is active.
         caption: What a view says about `{node}` while it is active.
     """
