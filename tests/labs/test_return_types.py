@@ -26,9 +26,7 @@ def expected_types() -> dict[str, str]:
         "ClusterLab().async_client()": "RedisCluster",
         "ClusterLab().async_client('redis-1')": "Redis",
         "attach('')": ATTACHED,
-        "attach('').view()": (
-            "ServerView | TopologyView | BacklogView | SentinelView | ClusterView"
-        ),
+        "attach('').view()": "ServerView | TopologyView | SentinelView | ClusterView",
         "attach('').wait_until(lambda now: now.time, 1)": (
             "Snapshot | ReplicationSnapshot | SentinelSnapshot | ClusterSnapshot"
         ),
@@ -36,7 +34,8 @@ def expected_types() -> dict[str, str]:
     for name in (kind.lab for kind in LAB_KIND_BY_NAME.values()):
         snapshot = SNAPSHOT_TYPE_BY_LAB.get(name, name.replace("Lab", "Snapshot"))
         types[f"{name}().wait_until(lambda now: now.time, 1)"] = snapshot
-        types[f"{name}().view()"] = " | ".join(view for _, view in VIEWS[name].values())
+        # The default view. mypy leaves out `BacklogView`, which is a `TopologyView`.
+        types[f"{name}().view()"] = next(iter(VIEWS[name].values()))[1]
     return types
 
 

@@ -15,7 +15,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
-from weakref import proxy
+from weakref import proxy, ref
 
 import redis
 
@@ -131,11 +131,12 @@ class Recorder:
     def traffic(self, client: redis.Redis, name: str, at: str) -> redis.Redis:
         """Record everything that a cell's client sends, and return the client."""
         host = "" if at == CLIENT else host_name(at)
+        recorder = ref(self)  # weak, because the client and this callback may outlive the lab
 
         def on_send(connection_id: int, data: bytes | None) -> None:
-            with suppress(ReferenceError):  # the client may outlive its lab
-                if not self._lab.closed:
-                    self.history.add_traffic(self._lab.now, name, host, connection_id, data)
+            with suppress(ReferenceError):  # a lab that was dropped is closing its clients
+                if (found := recorder()) and not found._lab.closed:
+                    found.history.add_traffic(found._lab.now, name, host, connection_id, data)
 
         if at != OBSERVER:
             self._traffic_recorder.attach(client, on_send)

@@ -36,6 +36,6 @@ def test_the_wheel_has_every_tracked_file_and_no_other(tmp_path):
         target + name.removeprefix(folder)
         for folder, target in SOURCES.items()
         for name in listed
-        if name.startswith(folder)
+        if name.startswith(folder) and not name.endswith("/README.md")  # those are for contributors
     }
     assert packed == expected | {"redislab/sheets/sources/_config.yml"}
