@@ -61,6 +61,14 @@ HEADLESS_SHELL_FLAGS = (
     "--disable-software-rasterizer",  # only WebGL needs it
     "--enable-features=NetworkServiceInProcess2",
 )
+# Choose "Explore" before a lesson's labs are drawn, but after `Reader.open` clears the storage.
+EXPLORED_SCRIPT = """
+document.addEventListener('readystatechange', () => {
+  try {
+    if (document.querySelector('.cell .redislab-view')) localStorage['redislab-explored'] ??= 'yes';
+  } catch {} // some tests block the storage
+}, {once: true});
+"""
 # A playing view takes 10 ms of CPU time per frame, mostly while a test waits for something else.
 # So this delays a callback that requests its own next frame. Any other gets the next frame.
 SLOW_ANIMATIONS_SCRIPT = """{
@@ -113,13 +121,17 @@ def address(site):
 @pytest.fixture
 def chromium(request):
     """Start a browser for this test alone, so that no test has to undo what it does to it."""
-    full = any(mark.kwargs.get("full") for mark in request.node.iter_markers("browser"))
-    with start_chromium(full=full) as browser:
+    marks = request.node.iter_markers("browser")
+    options = {name: value for mark in marks for name, value in mark.kwargs.items()}
+    with start_chromium(**options) as browser:
         yield browser
 
 
-def start_chromium(*, full=False):
-    """Start a browser with an empty profile. The caller quits it."""
+def start_chromium(*, full=False, newcomer=False):
+    """Start a browser with an empty profile. The caller quits it.
+
+    Opening labs show all their controls, as after "Explore", unless it is a newcomer's.
+    """
     program, driver = shutil.which("chromium"), shutil.which("chromedriver")
     if not (program and driver):
         skip_or_fail("chromium and chromedriver are not installed (apt install chromium-driver)")
@@ -133,6 +145,9 @@ def start_chromium(*, full=False):
     browser.set_page_load_timeout(90 * TIMEOUT_SCALE)
     if not full:
         script = {"source": SLOW_ANIMATIONS_SCRIPT}
+        browser.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", script)
+    if not newcomer:
+        script = {"source": EXPLORED_SCRIPT}
         browser.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", script)
     return browser
 

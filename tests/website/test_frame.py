@@ -65,7 +65,8 @@ const isSeen = (part) => {
 # Those must also fit below the site's header, which returns when the reader scrolls up.
 UNSEEN_PARTS_SCRIPT = """
 const view = document.querySelector('.redislab-view:not([data-act][hidden] *)');
-const find = (selector) => [...view.querySelectorAll(selector)].find((x) => x.checkVisibility());
+const find = (selector) => [...view.querySelectorAll(selector)]
+  .find((x) => x.checkVisibility({visibilityProperty: true}));
 const slider = find('.rl-slider');
 const unseen = new Set();
 for (let step = 0; step <= 20; step += 1) {
@@ -163,7 +164,7 @@ return Math.abs(scrollY - before);
 """
 
 
-@pytest.mark.browser(full=True)  # it has to see every frame
+@pytest.mark.browser(full=True, newcomer=True)  # it has to see every frame
 @pytest.mark.parametrize("page", sweep([WELCOME_PAGE, *LESSONS], always=CI_PAGES))
 def test_page_stands_still_on_a_slow_line_and_its_opening_lab_fits_a_phone(site, reader, page):
     command = reader.browser.execute_cdp_cmd
@@ -184,6 +185,11 @@ def test_page_stands_still_on_a_slow_line_and_its_opening_lab_fits_a_phone(site,
     assert reader.run(IS_SEEN + UNSEEN_PARTS_SCRIPT, may_scroll) == []
     assert reader.run(STORY_SCRIPT) == {"resized": [], "covering": []}
     assert reader.run(OVERFLOWING_SENTENCES_SCRIPT) == []
+    for explore in reader.browser.find_elements("xpath", "//article//button[.='Explore']"):
+        assert page != WELCOME_PAGE
+        reader.run("arguments[0].click()", explore)
+        assert reader.run(IS_SEEN + UNSEEN_PARTS_SCRIPT, may_scroll) == []
+        assert reader.run(STORY_SCRIPT) == {"resized": [], "covering": []}
     if page == LESSON:
         check_phone_navigation(reader)
         reader.run("document.querySelector('.rl-story > button').click()")

@@ -161,6 +161,7 @@ function table(runs, allRuns, meta, current) {
 
 export default {
   player: true,
+  opening: { buttons: 2 }, // Start and Stop
   events: false,
   mount(stage, recording) {
     let { frames, meta } = recording;

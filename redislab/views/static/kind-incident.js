@@ -105,6 +105,7 @@ function hostTable(perform) {
 
 export default {
   player: true,
+  opensMore: true,
   still: "last",
   /** @type {(stage: HTMLElement, first: Recording, context: any) => object} */
   mount(stage, first, context) {

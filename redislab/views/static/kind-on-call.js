@@ -68,6 +68,7 @@ function debriefParts({ outcome, headline, cause, steps, parallel, incidents }, 
 
 export default {
   player: true,
+  opening: { prompt: true },
   events: true,
   still: "last",
   /** @type {(stage: HTMLElement, first: Recording, context: Context) => object} */

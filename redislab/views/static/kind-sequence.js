@@ -135,6 +135,7 @@ function draw(state, room, width) {
 
 export default {
   player: true,
+  opening: { buttons: 2 }, // one for each client
   events: false,
   /** @type {(stage: HTMLElement, recording: {meta: {rows: number}}) => object} */
   mount: (stage, { meta }) => ({

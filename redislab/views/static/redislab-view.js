@@ -12,7 +12,9 @@
 //     events: true,                  // has an event log, under "More"
 //     scenario: true,                // can be exported and imported (scenario-tools.js)
 //     still: "last",                 // optional: open on the last frame, because the first is empty
-//     mount(stage, recording, context) { // {live, send, pick, perform, player}
+//     opening: {prompt: true},       // optional: what it shows before "Explore" (opening.js)
+//     opensMore: true,               // optional: shows all of its tools at once
+//     mount(stage, recording, context) { // {live, send, pick, perform, player, opening}
 //       return {
 //         show(frame, index, player),        // draw this frame, the index-th
 //         captionAt(frame, index, now),      // optional: {caption} of any moment, which sets the pace
@@ -35,6 +37,7 @@
 
 import { html, stylesheets } from "./dom.js";
 import { language } from "./language.js";
+import { openingOf } from "./opening.js";
 import { Player } from "./player.js";
 import { Shell } from "./shell.js";
 import { ignoreScrollingTouches } from "./touch-sliders.js";
@@ -158,10 +161,11 @@ export async function mount(element, recording, context = {}) {
     shell.show();
   }, live);
   element.addEventListener("click", ({ target }) => player.prepareFor(target.closest("[data-control]")?.dataset.control), { capture: true });
-  const shell = new Shell(element, kind, player, live ? context.send : null);
+  const opening = kind.player ? openingOf(element, recording.meta) : null;
+  const shell = new Shell(element, kind, player, live ? context.send : null, opening);
   const pick = live || context.resumable ? shell.pick : null;
   const perform = pick && shell.perform;
-  drawing = kind.mount(stage, recording, { send: null, ...context, live, player, pick, perform });
+  drawing = kind.mount(stage, recording, { send: null, ...context, live, player, pick, perform, opening });
   player.narrator = drawing.captionAt ?? null;
   shell.update();
   let width = stage.clientWidth; // of before: what is drawn may bring a scroll bar
@@ -185,6 +189,11 @@ export async function mount(element, recording, context = {}) {
     player.onchange();
   });
   watcher.observe(stage);
+  opening?.onChange(() => {
+    shell.update();
+    resize();
+    player.onchange();
+  });
 
   return {
     player,
@@ -205,6 +214,7 @@ export async function mount(element, recording, context = {}) {
       player.playing = false;
       watcher.disconnect();
       stopPrinting?.();
+      opening?.destroy();
       shell.menu.close();
       drawing.destroy?.();
     },

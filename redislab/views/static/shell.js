@@ -1,5 +1,5 @@
 // The frame around a picture: the player, the featured controls, "More", and the redis-cli prompt.
-// A notebook, a live page and a recording all get it from here.
+// A notebook, a live page and a recording all get it from here. An opening lab begins with less (opening.js).
 //
 // Everything that the reader does to a lab goes through `perform`. A live lab is sent the command,
 // after a fork if the reader has gone back in time. A recording passes it to its page, which starts
@@ -7,9 +7,11 @@
 
 import { actionMenu, menuItem } from "./action-menu.js";
 import { cliPrompt } from "./cli-prompt.js";
+import { headingOf } from "./control-groups.js";
 import { captionOf, drawControl } from "./controls.js";
 import { copyLink } from "./copy-link.js";
-import { html, useStyle } from "./dom.js";
+import { html, setText, useStyle } from "./dom.js";
+import { actionOf } from "./opening.js";
 import { eventList, keepKeys, onKey, playerBar } from "./player-bar.js";
 import { scenarioTools } from "./scenario-tools.js";
 import { statusLine } from "./status-line.js";
@@ -65,8 +67,12 @@ export class Shell {
    * @param {any} kind what the drawing's module created
    * @param {any} player
    * @param {((command: Message) => void) | null} send null for a recording
+   * @param {import("./opening.js").Opening} [opening]
    */
-  constructor(view, kind, player, send) {
+  constructor(view, kind, player, send, opening = null) {
+    this.opening = opening;
+    /** @type {import("./opening.js").Needs} */
+    this.needs = kind.opening ?? {};
     this.player = player;
     this.send = send;
     this.status = statusLine();
@@ -76,8 +82,10 @@ export class Shell {
     this.tools = kind.scenario ? scenarioTools(player, send, (/** @type {string} */ message) => this.status.set({ message })) : null;
     this.view = view;
     this.link = copyLink(view, player, send, (/** @type {string} */ message) => this.status.set({ message, complaint: "" }));
+    this.link.button.classList.add("rl-extra");
     this.prompt = cliPrompt(this.perform);
     this.menu = actionMenu(view, (/** @type {string} */ target, /** @type {string} */ action) => {
+      if (action === "cli" || action === "log") this.revealPrompt();
       if (action === "cli") this.prompt.focus(target);
       else if (action === "log") this.prompt.showLog(target);
       else this.perform({ type: "act", target, action });
@@ -86,7 +94,8 @@ export class Shell {
     this.others = html("div", { class: "rl-rows" });
     this.more = html("div", { class: "rl-more", hidden: true }, this.others, this.tools?.bar, this.events?.box);
     this.moreButton = html("button", {
-      type: "button", class: "rl-more-button", "aria-expanded": "false", onclick: () => this.toggleMore(),
+      type: "button", class: "rl-more-button", "aria-expanded": "false",
+      onclick: () => (opening?.isSimple ? this.explore() : this.setMoreOpen(Boolean(this.more.hidden))),
     }, tr("More"));
     this.row = html("div", { class: "rl-actions" }, this.featured, this.moreButton);
     this.footer = html("div", { class: "rl-footer" }, this.status.element, this.link.button);
@@ -99,8 +108,31 @@ export class Shell {
       view.addEventListener("keydown", (event) => onKey(event, player));
     }
     view.append(this.element);
+    this.simplifyButton = html("button", { type: "button", class: "rl-simplify rl-extra", onclick: () => this.simplify() }, tr("Simple view"));
+    if (opening) view.append(this.simplifyButton);
     if (this.story) view.append(this.story.element);
     view.addEventListener("keydown", keepKeys);
+    if (kind.opensMore) this.setMoreOpen(true);
+  }
+
+  explore() {
+    this.opening?.setExplored(true);
+    if (this.moreButton.hidden) this.simplifyButton.focus();
+  }
+
+  /** Undo "Explore". */
+  simplify() {
+    this.opening?.setExplored(false);
+    this.moreButton.focus(); // the pressed button is gone
+  }
+
+  revealPrompt() {
+    if (this.opening?.isSimple && !this.isPromptNeeded) this.explore();
+  }
+
+  /** Whether the story is about the prompt. A guided one suggests each next command. */
+  get isPromptNeeded() {
+    return Boolean(this.needs.prompt || this.panel.cli?.timeline?.length);
   }
 
   /**
@@ -180,6 +212,7 @@ export class Shell {
     this.connectPlayer();
     if (panel.cli && !this.prompt.element.parentNode) this.element.append(this.prompt.element);
     this.prompt.update(panel.cli);
+    this.prompt.element.classList.toggle("rl-extra", !this.isPromptNeeded);
     this.tools?.allowForks(Boolean(panel.forks));
     this.status.set({ hint: panel.hint ?? defaultHint(panel.actions ?? []) });
     if (panel.complaint) this.complain(panel.complaint);
@@ -193,10 +226,12 @@ export class Shell {
     const elementOf = (/** @type {string} */ name) => this.controls.get(name)?.element;
     const inRow = featured.filter((name) => name !== first?.control).map(elementOf);
     if (!first) inRow.find((element) => element?.matches("button"))?.classList.add("rl-primary");
+    const action = actionOf(featured.flatMap((name) => this.controls.get(name)?.control ?? []), this.needs);
+    for (const name of featured) elementOf(name)?.classList.toggle("rl-extra", !action.includes(name));
     const rest = rows
-      .map((row) => row.map(({ name }) => name).filter((name) => ![PLAY_CONTROL, SPEED_CONTROL, ...featured].includes(name)))
-      .filter((names) => names.length)
-      .map((names) => html("div", { class: "rl-row" }, names.map(elementOf)));
+      .map((row) => row.filter(({ name }) => ![PLAY_CONTROL, SPEED_CONTROL, ...featured].includes(name)))
+      .filter((row) => row.length)
+      .map((row) => html("div", { class: "rl-row", role: "group", "aria-label": headingOf(row) }, row.map(({ name }) => elementOf(name))));
     // A view that features nothing is a form, which needs all of its fields in sight.
     this.featured.replaceChildren(...(first ? [first.element] : []), ...(featured.length ? inRow.filter((each) => !!each) : rest));
     this.others.replaceChildren(...(featured.length ? rest : []));
@@ -218,7 +253,16 @@ export class Shell {
     }
     for (const name of Object.keys(this.player.recording.meta.after_story ?? {})) {
       const earlyCaption = this.player.earlyCaptionOf(name);
+      this.controls.get(name)?.element.classList.toggle("rl-early", Boolean(earlyCaption));
       if (this.controls.get(name)?.control.earlyCaption !== earlyCaption) this.changeControl(name, { earlyCaption });
+    }
+  }
+
+  /** A button that a caption tells the reader to press doesn't wait for "Explore". */
+  revealQuotedControls() {
+    const caption = this.view.querySelector(".rl-caption")?.textContent ?? "";
+    for (const { control, element } of this.controls.values()) {
+      if (caption.includes(`“${captionOf(control)}”`)) element.classList.remove("rl-extra");
     }
   }
 
@@ -265,9 +309,10 @@ export class Shell {
     }
   }
 
-  toggleMore() {
-    this.more.hidden = !this.more.hidden;
-    this.moreButton.setAttribute("aria-expanded", String(!this.more.hidden));
+  /** @param {boolean} isOpen */
+  setMoreOpen(isOpen) {
+    this.more.hidden = !isOpen;
+    this.moreButton.setAttribute("aria-expanded", String(isOpen));
   }
 
   /** @param {any} message from Python, or from the page that runs it */
@@ -289,7 +334,10 @@ export class Shell {
     this.bar?.update();
     this.tools?.update();
     if (this.story) this.story.element.hidden = Boolean(this.bar?.bar.hidden) || !this.player.hasStory;
-    this.moreButton.hidden = !(this.others.children.length || (this.tools && meta.scenario) || (this.events && events.length));
+    const isSimple = Boolean(this.opening?.isSimple);
+    if (isSimple) this.setMoreOpen(false);
+    setText(this.moreButton, isSimple ? tr("Explore") : tr("More"));
+    this.moreButton.hidden = !(isSimple || this.others.children.length || (this.tools && meta.scenario) || (this.events && events.length));
     // A live lab that can't be linked keeps the button, which then says why.
     this.link.button.hidden = !(this.send ? meta.scenario || this.panel.cli : this.view.dataset.link);
     this.element.hidden = this.moreButton.hidden && this.link.button.hidden && !this.featured.children.length && !this.host.button && !this.panel.cli;
@@ -305,6 +353,7 @@ export class Shell {
     const { following, recording, index } = this.player;
     this.prompt.showMoment(following ? null : recording.frames[index]?.time ?? null);
     this.showRecordedValues();
+    if (this.opening?.isSimple) this.revealQuotedControls();
     this.bar?.show();
     this.events?.show();
     this.story?.show();

@@ -1,0 +1,23 @@
+// Names the rows of controls under "More".
+
+import { trc } from "./translate.js";
+
+/** @type {() => [string, RegExp][]} A row gets the first heading that fits one of its controls' names. */
+const headings = () => [
+  [trc("group of controls", "Network"), /^link$/],
+  [trc("group of controls", "Nodes"), /^node$/],
+  [trc("group of controls", "Add and remove"), /^(add an?|remove this) /],
+  [trc("group of controls", "Cache"), /^warm the cache$/],
+  [trc("group of controls", "Game"), /^new game$/],
+  [trc("group of controls", "Traffic"), /^(start a client|find lost writes|writes|write 1,000 keys)$/],
+];
+
+/** @type {(row: {name: string, kind: string}[]) => string} */
+export function headingOf(row) {
+  const has = (/** @type {RegExp} */ pattern) => row.some(({ name }) => pattern.test(name));
+  if (has(/^run \d+ s$/)) {
+    return row.every(({ name }) => name.startsWith("run ")) ? trc("group of controls", "Time") : trc("group of controls", "Actions and time");
+  }
+  const fallback = row.some(({ kind }) => kind === "button") ? trc("group of controls", "Actions") : trc("group of controls", "Settings");
+  return headings().find(([, pattern]) => has(pattern))?.[0] ?? fallback;
+}

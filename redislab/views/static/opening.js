@@ -1,0 +1,71 @@
+// A lesson's opening lab begins simple: a caption, the picture, the player and one action. "Explore" brings the
+// rest, and the browser remembers that for all lessons. shell.css hides what has to wait.
+//
+// The lab's cell holds the state in `data-opening`, because a recording and the live lab that replaces it have to agree.
+
+// On the website, it is the first view before a lesson's first heading. A notebook has none.
+const OPENING_CELL = ".bd-article .cell:not(section section *):has(.redislab-view, .lab-living)";
+const EXPLORED_KEY = "redislab-explored";
+const CHANGE = "redislab:opening";
+
+/**
+ * @typedef {object} Needs what a kind's story can't do without, as its `opening`
+ * @property {number} [buttons] how many of the featured buttons make up its action; one by default
+ * @property {boolean} [prompt]
+ *
+ * @typedef {ReturnType<typeof openingOf>} Opening
+ */
+
+function hasExplored() {
+  try {
+    return localStorage.getItem(EXPLORED_KEY) === "yes";
+  } catch {
+    return false; // storage is blocked
+  }
+}
+
+/** @param {boolean} isExplored */
+function remember(isExplored) {
+  try {
+    localStorage.setItem(EXPLORED_KEY, isExplored ? "yes" : "no");
+  } catch {
+    // Storage is blocked, so the choice lasts until the page is left.
+  }
+}
+
+/**
+ * Return the names of the controls that make up the action: the first buttons, and the fields before them, which
+ * say what they act on.
+ *
+ * @type {(featured: {name: string, kind: string}[], needs?: Needs) => string[]}
+ */
+export function actionOf(featured, { buttons = 1 } = {}) {
+  const last = featured.filter(({ kind }) => kind === "button").slice(0, buttons).at(-1);
+  return featured.slice(0, last ? featured.indexOf(last) + 1 : 1).map(({ name }) => name);
+}
+
+/**
+ * @param {HTMLElement} view
+ * @param {Record<string, any>} meta of its recording. `is_introduction` says that readers know no technical terms yet.
+ * @returns null unless the view is an opening lab
+ */
+export function openingOf(view, meta) {
+  const holder = /** @type {HTMLElement | null} */ (view.closest(".cell"));
+  if (!holder || holder !== document.querySelector(OPENING_CELL)) return null;
+  const { dataset } = holder;
+  dataset.opening ||= hasExplored() ? "explored" : "simple";
+  if (meta.is_introduction) dataset.introduction = "";
+  const listening = new AbortController();
+  return {
+    get isSimple() { return dataset.opening === "simple"; },
+    get isIntroduction() { return this.isSimple && "introduction" in dataset; },
+    /** @param {boolean} isExplored */
+    setExplored(isExplored) {
+      dataset.opening = isExplored ? "explored" : "simple";
+      remember(isExplored);
+      holder.dispatchEvent(new Event(CHANGE));
+    },
+    onChange: (/** @type {() => void} */ listener) => holder.addEventListener(CHANGE, listener, { signal: listening.signal }),
+    destroy: () => listening.abort(),
+  };
+}
