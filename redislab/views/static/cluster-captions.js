@@ -13,9 +13,17 @@ const { exact } = format;
  * @typedef {import("./cluster-model.js").State} State
  * @typedef {import("./cluster-model.js").Member} Member
  * @typedef {import("./kind-cluster.js").LabEvent} LabEvent
+ * @typedef {import("./network.js").Caption} Caption
  */
 
 const FAULT = /^(kill|stop|crash|pause|cut|partition)$/;
+// The categories of messages that a caption can be about.
+const GOSSIP = ["ping", "gossip"];
+const DETECTION = [...GOSSIP, "fail"];
+const FAIL_NEWS = ["fail"];
+const VOTES = ["vote"];
+const WRITES = ["request", "ok", "error", "redirect"];
+const COPIES = [...WRITES, "replication"];
 
 /** @type {(event: LabEvent) => number} The detail of a "resharded" event is a log record that begins with the number. */
 const slotsMovedIn = ({ detail }) => parseInt(detail, 10);
@@ -100,53 +108,54 @@ function obstacleCaption(state, past) {
   return "";
 }
 
-/** @type {(state: State, past: LabEvent[]) => string} The stages from a failure to a promotion; "" at other times. */
+/** @type {(state: State, past: LabEvent[]) => Caption | null} The stages from a failure to a promotion; null at other times. */
 function failureCaption(state, past) {
   const { nodes, cuts } = state;
   const voters = votersOf(state);
   const majority = { needed: Math.floor(voters.length / 2) + 1, masters: masterCount(voters.length) };
   const winner = nodes.find(({ election }) => election === "elected");
   const obstacle = winner ? "" : obstacleCaption(state, past);
-  if (obstacle) return obstacle;
+  if (obstacle) return { caption: obstacle };
   const candidate = winner ?? nodes.find(({ election }) => election === "election");
-  if (candidate) return tr("{replica} runs for election. With the votes of {needed} of the {masters}, it takes over its master's slots.", { replica: candidate.name, ...majority });
+  if (candidate) return { about: VOTES, caption: tr("{replica} runs for election. With the votes of {needed} of the {masters}, it takes over its master's slots.", { replica: candidate.name, ...majority }) };
   const failed = voters.find(({ failed_by }) => failed_by.length);
   if (failed && !isOut(failed) && !failed.failed_by.some((name) => isCut(cuts, name, failed.name))) {
-    return tr("{master} answers, but is still marked as FAIL. The others clear that flag after a while, unless a replica takes over first.", { master: failed.name });
+    return { about: DETECTION, caption: tr("{master} answers, but is still marked as FAIL. The others clear that flag after a while, unless a replica takes over first.", { master: failed.name }) };
   }
   if (failed) {
     const replicas = nodes.filter((node) => node.master === failed.name && !isOut(node));
     if (replicas.length && replicas.every(({ name }) => state.barred?.[name])) {
-      return tr("A majority of the masters has marked {master} as FAIL, but {reason}.", { master: failed.name, reason: barredReason(state, replicas) });
+      return { about: FAIL_NEWS, caption: tr("A majority of the masters has marked {master} as FAIL, but {reason}.", { master: failed.name, reason: barredReason(state, replicas) }) };
     }
     const next = replicas.length
       ? tr("Its replica prepares to take over.")
       : tr("It has no working replica, so nobody can take over its slots.");
-    return joinSentences([tr("A majority of the masters has marked {master} as FAIL.", { master: failed.name }), next]);
+    return { about: FAIL_NEWS, caption: joinSentences([tr("A majority of the masters has marked {master} as FAIL.", { master: failed.name }), next]) };
   }
   const deposed = nodes.find((node) => node.successor && !isOut(node));
   if (deposed) {
     const names = { successor: deposed.successor, master: deposed.name };
-    return tr("{successor} has replaced {master}, which doesn't know yet. Writes that only {master} has will be lost when it becomes a replica.", names);
+    return { about: WRITES, caption: tr("{successor} has replaced {master}, which doesn't know yet. Writes that only {master} has will be lost when it becomes a replica.", names) };
   }
   const isolated = voters.find((node) => !isOut(node) && voters.length > 2 && voters.every((other) => other === node || isCut(cuts, node.name, other.name)));
-  if (isolated?.ok && !hasFault(state, isolated.name)) return tr("{master} is cut off from the other masters, but keeps accepting writes until cluster-node-timeout has passed.", { master: isolated.name });
+  if (isolated?.ok && !hasFault(state, isolated.name)) return { about: WRITES, caption: tr("{master} is cut off from the other masters, but keeps accepting writes until cluster-node-timeout has passed.", { master: isolated.name }) };
   const suspect = voters.filter(({ suspected_by }) => suspected_by.length).sort((a, b) => b.suspected_by.length - a.suspected_by.length)[0];
   if (suspect) {
     const values = { master: suspect.name, nodes: trn("{count} node", "{count} nodes", suspect.suspected_by.length), ...majority };
-    return tr("{master} is suspected (PFAIL) by {nodes}. Gossip spreads that, but FAIL takes {needed} of the {masters}.", values);
+    return { about: DETECTION, caption: tr("{master} is suspected (PFAIL) by {nodes}. Gossip spreads that, but FAIL takes {needed} of the {masters}.", values) };
   }
   const silent = voters.find(isOut);
-  if (silent) return tr("{master} doesn't answer. The others wait for cluster-node-timeout, because it may only be slow.", { master: silent.name });
+  if (silent) return { about: DETECTION, caption: tr("{master} doesn't answer. The others wait for cluster-node-timeout, because it may only be slow.", { master: silent.name }) };
   const cutOff = nodes.find((node) => node.master && !isOut(node) && isCut(cuts, node.name, node.master) && nodes.some(({ name, ok }) => name === node.master && ok));
-  if (cutOff && !hasFault(state, cutOff.master)) return tr("{master} can't reach its replica {replica}. It still acknowledges writes, but {replica} gets no copy.", { master: cutOff.master, replica: cutOff.name });
-  if (!Object.keys(state.timers ?? {}).length) return "";
+  if (cutOff && !hasFault(state, cutOff.master)) return { about: COPIES, caption: tr("{master} can't reach its replica {replica}. It still acknowledges writes, but {replica} gets no copy.", { master: cutOff.master, replica: cutOff.name }) };
+  if (!Object.keys(state.timers ?? {}).length) return null;
   // The pings to a node that has just restarted are about to be answered.
-  if (!cuts.length && !nodes.some(isOut) && restartedLast(past)) return "";
+  if (!cuts.length && !nodes.some(isOut) && restartedLast(past)) return null;
   const replica = nodes.find((node) => node.master && isOut(node));
-  return replica && !cuts.length
+  const caption = replica && !cuts.length
     ? tr("{replica} doesn't answer, but it's only a replica.", { replica: replica.name })
     : tr("Some pings go unanswered. Their senders wait for cluster-node-timeout before they suspect anyone.");
+  return { about: DETECTION, caption };
 }
 
 /** @type {(state: State, isNew: boolean) => string} What a cluster still lacks; "" if nothing. */
@@ -244,7 +253,7 @@ function membersOf(state) {
  * @param {State} state
  * @param {{past: LabEvent[], isNew: boolean, failedAt: number, isFailing?: boolean, isClientDue?: boolean}} history the events so
  *   far, whether the run began without slots, when writes last began to fail, whether they still do, and whether a client is about to start
- * @returns {Pick<import("./network.js").Model, "caption" | "verdict">}
+ * @returns {Caption}
  */
 export function narrateCluster(state, { past, isNew, failedAt, isFailing, isClientDue }) {
   const { client, nodes, moving = [] } = state;
@@ -252,8 +261,8 @@ export function narrateCluster(state, { past, isNew, failedAt, isFailing, isClie
   const migration = migrationCaption(state, interruption);
   // A server can stay outside a working cluster for good, so it must not hide what happens inside.
   const hasNews = !isNew && Boolean(migration || client?.lost);
-  const caption = failureCaption(state, past) || (hasNews ? "" : formationCaption(state, isNew));
-  if (caption) return { caption: moving.length ? joinSentences([interruption, caption]) : caption };
+  const { caption, about } = failureCaption(state, past) ?? { caption: hasNews ? "" : formationCaption(state, isNew) };
+  if (caption) return { about, caption: moving.length ? joinSentences([interruption, caption]) : caption };
   if (migration) return { caption: migration };
   const change = past.findLast(({ kind }) => kind === "elected" || kind === "resharded");
   const news = interruption ? joinSentences([interruption, tr("No slot is open now.")]) : change ? changeCaption(change, past) : "";
@@ -266,21 +275,21 @@ export function narrateCluster(state, { past, isNew, failedAt, isFailing, isClie
     const changedAt = Math.max(failedAt, change?.time ?? -Infinity, (past.findLast(({ kind }) => FAULT.test(kind))?.time ?? -Infinity) + 1e-6);
     const unreachable = votersOf(state).find(({ name }) => isCut(state.cuts, "client", name));
     if (unreachable && (client.hosts ?? ["client"]).includes("client")) {
-      return { caption: tr("The client is cut off from {master}, so writes to its slots fail until that link heals.", { master: unreachable.name }) };
+      return { about: WRITES, caption: tr("The client is cut off from {master}, so writes to its slots fail until that link heals.", { master: unreachable.name }) };
     }
     if (client.lost !== null && (client.checked ?? Infinity) >= changedAt) {
       const result = client.lost ? tr("{writes} acknowledged, {refused} refused, and {lost} lost.", totals) : tr("{writes} acknowledged, {refused} refused, and none lost.", totals);
       return { ...afterNews(result, client.causes || tr("The client followed {redirects}.", { redirects })), verdict: client.lost ? "bad" : "good" };
     }
     if (idle && !isFailing) return { caption: idle };
-    if (staleSlots(state)) return afterNews(tr("Part of the client's slot map is stale, until MOVED redirects correct it."));
-    if (isFailing) return afterNews(tr("Some of the latest writes failed."));
+    if (staleSlots(state)) return { about: WRITES, ...afterNews(tr("Part of the client's slot map is stale, until MOVED redirects correct it.")) };
+    if (isFailing) return { about: WRITES, ...afterNews(tr("Some of the latest writes failed.")) };
     if (client.failed) return afterNews(tr("Some writes were refused. Is every acknowledged write still there? “Find lost writes” reads them back."));
     const returned = nodes.find((node) => node.master && !isOut(node) && node.name === restartedLast(past));
     if (returned && !interruption) return { caption: tr("{replica} is back as a replica, and no write has failed.", { replica: returned.name }) };
     if (news) return afterNews(tr("The client's slot map is up to date, after {redirects}.", { redirects }));
   }
-  if (client || isClientDue) return { caption: tr("The client hashes each key to a slot, and writes straight to that slot's master.") };
+  if (client || isClientDue) return { about: WRITES, caption: tr("The client hashes each key to a slot, and writes straight to that slot's master.") };
   const running = nodes.filter((node) => !isOut(node));
   if (!running.length || running.some(({ ok, state: process }) => !ok && process === "running")) {
     return afterNews(tr("Not every node reports cluster_state:ok, so some requests get CLUSTERDOWN."));
@@ -288,5 +297,5 @@ export function narrateCluster(state, { past, isNew, failedAt, isFailing, isClie
   if (idle) return { caption: idle };
   if (news) return afterNews(tr("Clients with an old slot map get a MOVED redirect."));
   if (isNew) return newClusterCaption(state);
-  return { caption: tr("A cluster of {members} serves all 16,384 slots. The nodes watch each other through gossip.", { members: membersOf(state) }) };
+  return { about: GOSSIP, caption: tr("A cluster of {members} serves all 16,384 slots. The nodes watch each other through gossip.", { members: membersOf(state) }) };
 }

@@ -1,15 +1,19 @@
 // Places a cluster in a network picture (network.js): the first masters in a row under the slot bar, each
-// above its replicas, and the clients between the first two shards. Pure functions, without any DOM.
+// above its replicas, and the clients on top, out of the nodes' traffic. Pure functions, without any DOM.
 
 /**
  * @typedef {import("./cluster-model.js").Member} Member
  * @typedef {import("./network-layout.js").Place} Place
  * @typedef {{head: string, below: string[]}} Column
  * @typedef {{columns: Column[], clients: string[]}} Side
+ * @typedef {object} Room
+ * @property {boolean} [expectsClient] keeps the clients' row free, so that no node moves when one starts
+ * @property {number} [extraHeight] px to share among the rows
  */
 
 const CELL_WIDTH_MIN = 100;
-const ROOMY_CELL_WIDTH = 210; // from here on, a client fits between two replicas
+const CLIENT_Y = 24;
+const CLIENT_ROW = 44;
 const HEAD_Y = 62;
 const ROW_PITCH = 80;
 const LABEL_HEIGHT = 62;
@@ -59,25 +63,31 @@ const weightOf = ({ columns, clients }) => columns.reduce((sum, column) => sum +
  * @param {Side} side
  * @param {{x: number, y: number, width: number}} box
  * @param {Map<string, Place>} places receives the result
+ * @param {Room} room
  * @returns {number} the height that the side needs
  */
-function placeSide(side, box, places) {
+function placeSide(side, box, places, { expectsClient = false, extraHeight = 0 }) {
   const perRow = Math.max(1, Math.min(weightOf(side), Math.floor(box.width / CELL_WIDTH_MIN)));
   const pitch = box.width / perRow;
   const isBeside = side.columns.length < 2;
-  const hasClientRow = !isBeside && side.clients.length > 0 && pitch < ROOMY_CELL_WIDTH && side.columns.some(({ below }) => below.length);
-  let [cell, top, bottom] = [0, box.y + HEAD_Y, box.y + HEAD_Y];
+  const perClientRow = isBeside ? perRow : Math.max(perRow - 1, 1);
+  const clientRows = isBeside ? 0 : Math.ceil(Math.max(side.clients.length, Number(expectsClient)) / perClientRow);
+  const aboveHeads = clientRows ? clientRows * CLIENT_ROW + extraHeight / 3 : 0;
+  const firstTop = box.y + HEAD_Y + aboveHeads;
+  let drop = ROW_PITCH + (clientRows ? (extraHeight * 2) / 3 : extraHeight);
+  let [cell, top, bottom] = [0, firstTop, firstTop];
+  const bottomMin = firstTop + drop;
   /** @type {(name: string, at: number, y: number, label: Place["label"]) => void} */
   const put = (name, at, y, label) => {
-    places.set(name, { x: box.x + at * pitch, y, label, room: pitch - 4 });
+    places.set(name, { x: box.x + at * pitch, y, label, room: pitch - (label === "left" ? 33 : 4) });
     bottom = Math.max(bottom, y);
   };
   side.clients.forEach((name, index) => {
-    const perClientRow = isBeside ? perRow : Math.max(perRow - 1, 1);
-    put(name, (index % perClientRow) + (isBeside ? 0.5 : 1), top + ROW_PITCH * (1 + Math.floor(index / perClientRow)), "below");
+    const [row, at] = [Math.floor(index / perClientRow), index % perClientRow];
+    if (isBeside) put(name, at + 0.5, top + ROW_PITCH * (1 + row), "below");
+    else put(name, at + 1, box.y + CLIENT_Y + row * CLIENT_ROW, "left");
   });
   if (isBeside) cell = side.clients.length;
-  let drop = ROW_PITCH + (hasClientRow ? bottom - top : 0);
   for (const column of side.columns) {
     const cells = Math.min(cellsOf(column), perRow);
     if (cell + cells > perRow) [cell, top, drop] = [0, bottom + LABEL_HEIGHT + HEAD_Y, ROW_PITCH];
@@ -87,15 +97,16 @@ function placeSide(side, box, places) {
     }
     cell += cells;
   }
-  return Math.max(bottom, box.y + HEAD_Y + ROW_PITCH) + LABEL_HEIGHT - box.y;
+  return Math.max(bottom, bottomMin) + LABEL_HEIGHT - box.y;
 }
 
 /**
  * @param {Side[]} sides one for each side of a partition
  * @param {number} width
+ * @param {Room} [room]
  * @returns {import("./network-layout.js").Layout}
  */
-export function clusterLayout(sides, width) {
+export function clusterLayout(sides, width, room = {}) {
   const total = sides.reduce((sum, side) => sum + weightOf(side), 0);
   const free = width - SIDE_GAP * (sides.length - 1);
   const isWide = free / total >= CELL_WIDTH_MIN * 1.2;
@@ -104,7 +115,7 @@ export function clusterLayout(sides, width) {
   let offset = 0;
   const boxes = sides.map((side) => {
     const box = isWide ? { x: offset, y: 0, width: (free * weightOf(side)) / total } : { x: 0, y: offset, width };
-    const height = placeSide(side, box, places);
+    const height = placeSide(side, box, places, isWide || sides.length === 1 ? room : {});
     offset += (isWide ? box.width : height) + SIDE_GAP;
     return { ...box, height };
   });

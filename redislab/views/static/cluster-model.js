@@ -34,6 +34,8 @@ import { joinList, tr, trc } from "./translate.js";
 
 const MESH_NODES_MAX = 8; // with more, only neighbors are linked
 const CUTS_DRAWN_MAX = 6; // more are a partition
+// Shards have the colors, and teal is an acknowledged write, so these messages differ only in shape.
+const MESSAGE_TONES = { request: "ink", vote: "ink", replication: "muted", ack: "muted", gossip: "muted" };
 
 /** @type {(node: Member) => boolean} An attached lab doesn't query it, so only its peers describe it. */
 export const isUnasked = ({ state }) => state === "not followed" || state === "not reached";
@@ -52,7 +54,7 @@ function statusOf(node, state) {
   }
   if (node.election) {
     const status = { election: tr("asks for votes"), vote: tr("has voted"), elected: tr("elected") }[node.election];
-    return { status, tone: "violet", isLeader: node.election === "elected" };
+    return { status, tone: "ink", isLeader: node.election === "elected" };
   }
   // An isolated node suspects everyone, which says more about it than about them.
   if (node.failed_by.length || node.suspected_by.length >= state.nodes.length / 2) return { status: `${stateLabel(node.role)} · ${flag}`, tone: flag === "FAIL" ? "red" : "amber" };
@@ -65,7 +67,7 @@ function statusOf(node, state) {
   if (move) return { status: move[1] === node.name ? trc("node", "migrating") : trc("node", "importing"), tone: "amber" };
   if (node.role === "replica") return { status: node.keys === null ? tr("replica") : `${tr("replica")} · ${keyCount(node.keys)}` };
   if (!node.slots) return { status: state.peers?.[node.name]?.length === 0 ? trc("node", "alone") : tr("no slots") };
-  return node.ok ? { status: `${tr("master")} · ${slotCount(node.slots)}`, tone: "blue" } : { status: `${slotCount(node.slots)} · CLUSTERDOWN`, tone: "red" };
+  return node.ok ? { status: `${tr("master")} · ${slotCount(node.slots)}`, tone: "ink" } : { status: `${slotCount(node.slots)} · CLUSTERDOWN`, tone: "red" };
 }
 
 /** @type {(node: Member, state: State) => NetworkNode} */
@@ -82,15 +84,17 @@ function memberNode(node, state) {
 /**
  * @param {State} state
  * @param {{isFailing: boolean, hasPrompt: boolean}} activity whether writes fail, and whether redis-cli is used
+ * @param {import("./cluster-layout.js").Room & {toneOf: (name: string) => string}} look `toneOf` gives the color of a master's slots
  */
-export function clusterNetwork(state, { isFailing, hasPrompt }) {
+export function clusterNetwork(state, { isFailing, hasPrompt }, { toneOf, ...room }) {
+  const shardTone = (/** @type {Member} */ { name, master, slots }) => (master || slots ? toneOf(master || name) : "muted");
   const isForming = state.nodes.some((node) => node.role === "master" && !node.slots && !isOut(node));
   const clients = state.client ? state.client.hosts ?? ["client"] : hasPrompt && !isForming ? ["client"] : [];
   const status = !state.client ? "redis-cli" : isFailing ? tr("writes fail") : tr("writing");
   /** @type {NetworkNode[]} */
   const nodes = [
     ...clients.map((name) => /** @type {NetworkNode} */ ({ name, role: "client", state: "running", status, tone: isFailing ? "red" : "muted" })),
-    ...state.nodes.map((node) => memberNode(node, state)),
+    ...state.nodes.map((node) => ({ ...memberNode(node, state), bodyTone: shardTone(node) })),
   ];
   const sides = sidesOf(nodes, state.cuts).map((names) => ({
     columns: columnsOf(state.nodes.filter(({ name }) => names.includes(name))), clients: clients.filter((name) => names.includes(name)),
@@ -113,7 +117,7 @@ export function clusterNetwork(state, { isFailing, hasPrompt }) {
       note: delay ? `+${Math.round(delay[2] * 1000)} ms` : "", state: isCut(state.cuts, a, b) ? "cut" : isBroken ? "down" : "up",
     });
   };
-  for (const { name, master } of state.nodes) connect(master, name, "data", "teal");
+  for (const { name, master } of state.nodes) connect(master, name, "data", toneOf(master));
   // Every node gossips with every other, but the links between masters are enough to show that.
   const masters = state.nodes.filter(({ role, successor, state: process }) => role !== "replica" && !(successor && process !== "running"));
   masters.forEach(({ name }, index) => {
@@ -121,7 +125,10 @@ export function clusterNetwork(state, { isFailing, hasPrompt }) {
     for (const peer of peers) if (haveMet(state, name, peer.name)) connect(name, peer.name, "watch");
   });
   const owners = new Set(state.client?.table.map(([, , owner]) => owner));
-  if (owners.size <= MESH_NODES_MAX) for (const name of clients) for (const owner of owners) connect(name, owner, "data", "blue");
+  if (owners.size <= MESH_NODES_MAX) for (const name of clients) for (const owner of owners) connect(name, owner, "data", "muted");
   if (state.cuts.length <= CUTS_DRAWN_MAX) for (const [a, b] of state.cuts) connect(a, b, "watch");
-  return { nodes, links: [...links.values()], cuts: state.cuts, layout: (/** @type {number} */ width) => clusterLayout(sides, width) };
+  return {
+    nodes, links: [...links.values()], cuts: state.cuts, messageTones: MESSAGE_TONES, hasShortLegend: true,
+    layout: (/** @type {number} */ width) => clusterLayout(sides, width, room),
+  };
 }

@@ -3,13 +3,15 @@
 
 import { narrateCluster } from "./cluster-captions.js";
 import { clusterNetwork, haveMet } from "./cluster-model.js";
-import { drawingSize } from "./dom.js";
+import { drawingSize, useStyle } from "./dom.js";
 import { eventTitle, faultTone, isTableFault } from "./event-text.js";
 import { networkPicture } from "./network.js";
 import { faultLabel, withFaults } from "./node-labels.js";
 import { slotBars } from "./slot-bars.js";
 import { writesTimeline } from "./timeline.js";
 import { tr } from "./translate.js";
+
+useStyle("cluster.css");
 
 /**
  * @typedef {import("./cluster-model.js").State} State
@@ -21,6 +23,7 @@ const ELECTION_SECONDS = 0.3; // how long a step of an election stays on its nod
 const ELECTION_STEPS = /** @type {const} */ (["election", "vote", "elected"]); // kinds of events
 /** @type {Record<string, number>} These steps are shown once the slowed messages that cause them have landed. */
 const STEP_DELAYS = { vote: 0.03, elected: 0.06 };
+const TIMELINE_HEIGHT = 60; // px that the picture gets while the timeline is hidden
 const MARKED = /^(kill|pause|cut|start|resume|heal|repair)$/;
 
 /**
@@ -87,7 +90,7 @@ function marksOf({ frames, events, meta }) {
     const isFault = MARKED.test(kind) || isTableFault(kind, meta);
     const label = milestones[kind] ?? (isFault ? faultLabel(kind, node, meta) : "");
     return {
-      time, tone: isFault ? faultTone(kind) : label ? "violet" : "muted", label: isFirst ? label : "",
+      time, tone: isFault ? faultTone(kind) : label ? "ink" : "muted", label: isFirst ? label : "",
       title: eventTitle({ time, node, kind, detail }, meta),
     };
   });
@@ -106,6 +109,7 @@ export default {
     let recording = first;
     const size = drawingSize(picture, timeline);
     let hasPrompt = false;
+    let expectsClient = false;
 
     /** @param {Recording} grown */
     function update(grown) {
@@ -113,6 +117,7 @@ export default {
       const { frames, meta } = grown;
       picture.update({ meta: withReadableElections(grown) });
       bars.update(frames);
+      expectsClient = frames.some(({ state }) => state.client);
       hasPrompt ||= Object.entries(meta).some(([key, rows]) => /^traffic\d+$/.test(key) && rows.some((/** @type {unknown[]} */ row) => row[1] === "client"));
       if (frames.length) timeline.update({ start: frames[0].time, end: frames[frames.length - 1].time, marks: marksOf(grown), spans: meta.writes ?? [] });
     }
@@ -134,7 +139,9 @@ export default {
     }
 
     /** @param {ReturnType<typeof momentOf>} moment */
-    const networkOf = ({ state, isFailing, isNew }) => clusterNetwork(state, { isFailing, hasPrompt: hasPrompt && !isNew });
+    const networkOf = ({ state, isFailing, isNew }) => clusterNetwork(state, { isFailing, hasPrompt: hasPrompt && !isNew }, {
+      toneOf: bars.toneOf, expectsClient: expectsClient || (hasPrompt && !isNew), extraHeight: context.opening?.isSimple ? TIMELINE_HEIGHT : 0,
+    });
 
     update(first);
     return {

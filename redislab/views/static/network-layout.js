@@ -12,7 +12,7 @@
 /**
  * @typedef {"master" | "replica" | "sentinel" | "proxy" | "client"} Role
  * @typedef {{name: string, role: Role, tier?: Role, state?: string}} Member `tier` places it with another role
- * @typedef {{x: number, y: number, label: "above" | "below" | "below-right" | "right", room: number}} Place
+ * @typedef {{x: number, y: number, label: "above" | "below" | "below-right" | "right" | "left", room: number}} Place
  *   `room` is the width that its label may take, in px. "below-right" stays clear of links from the left.
  * @typedef {{x: number, y: number, width: number, height: number}} Box
  * @typedef {{places: Map<string, Place>, panels: Box[], height: number}} Layout

@@ -8,7 +8,7 @@
 //   traffic.categories     -> the categories that occur, for the legend
 //   traffic.recent(time)   -> the messages that are in flight at this lab time, or just were
 //   const layer = messageLayer(onSelect);          // layer.element is an SVG group
-//   layer.draw(flights, routeOf, {isPaused, isStill, width, height, nodeLabels});
+//   layer.draw(flights, routeOf, {isPaused, isStill, width, height, nodeLabels, about, tones});
 //
 // A real message arrives within a millisecond, so each gets FLIGHT_SECONDS of display time, and a
 // reply waits until its request has landed. A whole election would still be over in a tenth of a
@@ -176,11 +176,11 @@ export const describeMessage = ({ source, target, category, text, fate, time }) 
   heading: `${source} → ${target} · ${categoryNames()[category]} · ${time.toFixed(2)} s`, text, note: explainFate(fate),
 });
 
-/** @param {string[]} categories */
-export const legendItems = (categories) => categories.map((category) => {
+/** @type {(categories: string[], tones?: Record<string, string>) => HTMLElement[]} */
+export const legendItems = (categories, tones = {}) => categories.map((category) => {
   const { tone, shape } = MESSAGE_CATEGORIES[category];
   const icon = svg("svg", { viewBox: "-8 -8 16 16", width: 14, height: 14, "aria-hidden": "true" }, svg("path", { d: shape }));
-  return html("span", { "data-tone": tone }, icon, categoryNames()[category]);
+  return html("span", { "data-tone": tones[category] ?? tone }, icon, categoryNames()[category]);
 });
 
 /** @param {(message: Message, element: Element) => void} onSelect */
@@ -225,9 +225,10 @@ export function messageLayer(onSelect) {
   /**
    * @param {Flight[]} flights
    * @param {(message: Message) => Route | null} routeOf null leaves a message out
-   * @param {{isPaused: boolean, isStill: boolean, width: number, height: number, nodeLabels: Box[]}} options
+   * @param {{isPaused: boolean, isStill: boolean, width: number, height: number, nodeLabels: Box[],
+   *   about?: string[], tones?: Record<string, string>}} options
    */
-  function draw(flights, routeOf, { isPaused, isStill, width, height, nodeLabels }) {
+  function draw(flights, routeOf, { isPaused, isStill, width, height, nodeLabels, about, tones = {} }) {
     const shown = new Set();
     /** @type {{x: number, y: number, half: number}[]} */
     const labels = [];
@@ -241,11 +242,14 @@ export function messageLayer(onSelect) {
       const cutAt = route.cutAt ?? CUT_AT;
       const { share, hasFailed } = positionOf(flight, isStill, cutAt);
       const { x, y } = route(share);
-      const { tone, shape } = MESSAGE_CATEGORIES[hasFailed ? "error" : message.category];
+      const category = hasFailed ? "error" : message.category;
+      const { tone, shape } = MESSAGE_CATEGORIES[category];
+      const recedes = about !== undefined && !about.includes(category) && !about.includes(message.category);
+      for (const part of [mark.group, mark.arrow]) part.classList.toggle("rl-net-receded", recedes);
       mark.group.setAttribute("transform", `translate(${x.toFixed(1)},${y.toFixed(1)})`);
       mark.group.setAttribute("tabindex", isPaused ? "0" : "-1");
       mark.group.classList.toggle("rl-net-passing", !isPaused && !message.label);
-      mark.group.dataset.tone = mark.arrow.dataset.tone = tone;
+      mark.group.dataset.tone = mark.arrow.dataset.tone = tones[category] ?? tone;
       mark.shape.setAttribute("d", shape);
       const isQuiet = message.category === "ping" || message.category === "gossip";
       // A decisive message shows its whole way. In a still picture, the others show their direction.

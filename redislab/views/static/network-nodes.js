@@ -17,6 +17,7 @@ import { columns, tr, trNoop } from "./translate.js";
  * @property {"running" | "paused" | "down" | "unknown"} state
  * @property {string} status a few words under the name
  * @property {string} [tone] the status's color: "red", "amber", "teal", "blue" or "violet"
+ * @property {string} [bodyTone] replaces the color of its role
  * @property {string} [detail] a longer description, for the tooltip and screen readers
  * @property {string} [title] is shown instead of the name
  * @property {string} [glyph] an SVG path that replaces the role's symbol
@@ -44,7 +45,7 @@ const LETTER_WIDTH = 6.3; // of 12 px text, on average
 const LINE_HEIGHT = 15;
 const ASCENT = 11.5; // px from the top of a line to its baseline
 const PANEL_PADDING = 3;
-const LABEL_OFFSETS = { above: [0, -47], below: [0, 41], "below-right": [-12, 41], right: [31, -3] };
+const LABEL_OFFSETS = { above: [0, -47], below: [0, 41], "below-right": [-12, 41], right: [31, -3], left: [-31, -8] };
 
 const DATABASE = "M-9,-7c0,-5 18,-5 18,0v14c0,5 -18,5 -18,0zM-9,-7c0,5 18,5 18,0M-9,0c0,5 18,5 18,0";
 export const GLYPHS = {
@@ -105,6 +106,7 @@ function roomInPanel({ x, y, label }, panels) {
   if (!panel) return Infinity;
   const [left, right] = [x - panel.x - PANEL_PADDING, panel.x + panel.width - x - PANEL_PADDING];
   const [offset] = LABEL_OFFSETS[label];
+  if (label === "left") return left + offset;
   return offset ? right - offset : 2 * Math.min(left, right);
 }
 
@@ -174,7 +176,7 @@ export function nodeElement(name, pick) {
       if (!hasChanged([node, label, room, widthMax, left])) return;
       const words = timer ? `${timer.label} ${left.toFixed(1)} s` : node.status;
       Object.assign(element.dataset, {
-        role: node.role, state: node.state, tone: ROLE_TONES[node.role], pickState: node.state === "unknown" ? "running" : node.state,
+        role: node.role, state: node.state, tone: node.bodyTone ?? ROLE_TONES[node.role], pickState: node.state === "unknown" ? "running" : node.state,
       });
       glyph.setAttribute("d", node.glyph ?? GLYPHS[node.role]);
       ring.style.display = timer ? "" : "none";
@@ -192,9 +194,9 @@ export function nodeElement(name, pick) {
       [title, status].forEach((text, line) => {
         text.setAttribute("x", String(x));
         text.setAttribute("y", String(top + line * LINE_HEIGHT));
-        text.setAttribute("text-anchor", x ? "start" : "middle");
+        text.setAttribute("text-anchor", label === "left" ? "end" : x ? "start" : "middle");
         const width = condense(text, fonts[line], widthMax);
-        const box = { x: x || -width / 2, y: top + line * LINE_HEIGHT - ASCENT, width, height: LINE_HEIGHT };
+        const box = { x: label === "left" ? x - width : x || -width / 2, y: top + line * LINE_HEIGHT - ASCENT, width, height: LINE_HEIGHT };
         labelBoxes[line] = box;
         for (const [key, value] of Object.entries(box)) backings[line].setAttribute(key, String(value));
       });

@@ -27,7 +27,7 @@ useStyle("network.css");
  * @typedef {import("./network-nodes.js").Point} Point
  * @typedef {import("./network-layout.js").Layout} Layout
  * @typedef {import("./network-messages.js").Message} Message
- * @typedef {Pick<Model, "caption" | "verdict">} Caption
+ * @typedef {Pick<Model, "caption" | "verdict" | "about">} Caption
  *
  * @typedef {object} Model
  * @property {string} caption what is happening, and why
@@ -36,9 +36,12 @@ useStyle("network.css");
  * @property {NetworkLink[]} links
  * @property {string[][]} cuts the (from, to) pairs of hosts that are cut
  * @property {(width: number) => Layout} [layout] replaces the default arrangement
+ * @property {string[]} [about] the categories of messages that the caption is about; the others recede
+ * @property {Record<string, string>} [messageTones] replaces the colors of some categories
  * @property {boolean} [hasShortLegend] lists only the messages in the picture, instead of those of the whole run
  *
- * @typedef {{pick?: import("./network-nodes.js").Pick, player: any, live?: boolean, send?: ((command: object) => void) | null}} Context
+ * @typedef {{pick?: import("./network-nodes.js").Pick, player: any, live?: boolean, send?: ((command: object) => void) | null,
+ *   opening?: import("./opening.js").Opening}} Context
  */
 
 const GLIDE_MS = 130; // the time constant of a node's approach to its place
@@ -272,7 +275,9 @@ export function networkPicture(stage, { pick = null, player }) {
       links.get(nameOf(link))?.move((share) => route(share * end));
     }
     const nodeLabels = [...points].flatMap(([name, point]) => nodes.get(name)?.labelsAt(point) ?? []);
-    messages.draw(traffic.at(player.now), routeOf, { isPaused: !player.playing, isStill: reducedMotion.matches, width, height: layout.height, nodeLabels });
+    messages.draw(traffic.at(player.now), routeOf, {
+      isPaused: !player.playing, isStill: reducedMotion.matches, width, height: layout.height, nodeLabels, about: model.about, tones: model.messageTones,
+    });
     if (player.playing || card.isStale()) card.close();
   }
 
@@ -281,7 +286,7 @@ export function networkPicture(stage, { pick = null, player }) {
     const categories = model.hasShortLegend ? categoriesOf(current().filter(routeOf)) : traffic.categories;
     if (categories.join() === drawnLegend) return;
     drawnLegend = categories.join();
-    legend.replaceChildren(...legendItems(categories));
+    legend.replaceChildren(...legendItems(categories, model.messageTones));
   }
 
   function drawSides() {

@@ -16,7 +16,7 @@ const BAR_HEIGHT = 20;
 const PITCH = 23;
 const NARROW_WIDTH = 560; // below this, a bar's heading goes above it
 const HEADING_WIDTH = 124;
-const TONES = ["blue", "teal", "violet", "amber", "ink"];
+const TONES = ["blue", "pink", "violet", "cyan", "olive"]; // see cluster.css
 
 /** @type {(ranges: Range[]) => number} */
 const slotsIn = (ranges) => ranges.reduce((sum, [first, last]) => sum + last - first + 1, 0);
@@ -32,8 +32,13 @@ function staleRanges({ client, shares }) {
 /** @type {(frames: {state: State}[]) => Map<string, string>} A shard keeps its color through a failover. */
 function shardTones(frames) {
   const tones = new Map();
+  let count = 0;
   for (const { state } of frames) {
-    for (const { name, slots } of state.nodes) if (slots && !tones.has(name)) tones.set(name, TONES[new Set(tones.values()).size % TONES.length]);
+    for (const { name, slots } of state.nodes) {
+      if (!slots || tones.has(name)) continue;
+      tones.set(name, TONES[count % TONES.length]);
+      count += 1;
+    }
     for (const { name, master } of state.nodes) if (!tones.has(name) && tones.has(master)) tones.set(name, tones.get(master));
   }
   return tones;
@@ -105,7 +110,7 @@ export function slotBars() {
     hasClient = frames.some(({ state }) => state.client);
   }
 
-  return { element, show, update };
+  return { element, show, update, toneOf: (/** @type {string} */ name) => tones.get(name) ?? "muted" };
 }
 
 export const unservedSlots = (/** @type {State} */ { shares }) => SLOTS - slotsIn(shares);

@@ -89,6 +89,31 @@ test("replicas stand below their masters, and keep their place in a failover", a
   assert.deepEqual(NODES.map(({ name }) => [places.get(name).x, places.get(name).y]), [[150, 62], [450, 62], [750, 62], [150, 142], [450, 142], [750, 142]]);
 });
 
+test("the client stands above all nodes, in a row that is kept free for it", async () => {
+  const frames = framesOf(stateOf(), stateOf({ client: CLIENT }));
+  const placesAt = async (/** @type {number} */ index) => (await draw("cluster", { frames }, { index })).picture.layout(900).places;
+  const [before, after] = [await placesAt(0), await placesAt(1)];
+  assert.ok(NODES.every(({ name }) => after.get(name).y > after.get("client").y + 60));
+  assert.deepEqual(NODES.map(({ name }) => before.get(name)), NODES.map(({ name }) => after.get(name)));
+});
+
+test("a shard keeps its color through a failover, and no message has that color", async () => {
+  const { MESSAGE_CATEGORIES } = await load("network-messages.js");
+  const nodes = { a: { role: "replica", master: "a2", slots: 0 }, a2: { role: "master", master: "", slots: 100 } };
+  const { picture } = await show({ nodes, shares: SHARES.with(0, [0, 99, "a2"]) });
+  const tones = picture.nodes.map((/** @type {any} */ { bodyTone }) => bodyTone);
+  assert.deepEqual(tones, ["blue", "pink", "violet", "blue", "pink", "violet"]);
+  const messageTones = Object.entries(MESSAGE_CATEGORIES).map(([category, { tone }]) => picture.messageTones[category] ?? tone);
+  assert.deepEqual(messageTones.filter((tone) => tones.includes(tone)), []);
+});
+
+test("a caption names the messages that it is about", async () => {
+  const aboutOf = async (/** @type {any} */ changes) => (await show(changes)).picture.about;
+  assert.deepEqual(await aboutOf({ nodes: { a: KILLED }, events: [event(0.9, "a2", "election")] }), ["vote"]);
+  assert.deepEqual(await aboutOf({ nodes: { a: { ...KILLED, failed_by: ["b"] } } }), ["fail"]);
+  assert.equal(await aboutOf({ nodes: { a: KILLED, a2: KILLED } }), undefined);
+});
+
 test("a new cluster isn't up until every node says so", async () => {
   assert.match((await show({ nodes: { c2: { ok: false } } }, { shares: [] })).caption, /^Every node has its role/);
 });
