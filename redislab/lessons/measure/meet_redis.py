@@ -50,7 +50,8 @@ def opening_view(seed: int) -> ApplicationView:
     view.feature("flush the cache", "strategy")
     # At first, there is no cache to flush.
     view.recorder.set_meta(after_story={"flush the cache": tr("Skip ahead and flush")})
-    view.suggest((lab.node, "KEYS *"))
+    view.recorder.set_meta(is_introduction=True)
+    view.suggest((lab.node, "GET product:1"))
     return view
 
 

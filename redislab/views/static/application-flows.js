@@ -68,8 +68,8 @@ export function flowLayer() {
 export function flowLegend() {
   /** @type {Record<string, string>} */
   const names = { request: tr("request"), hit: tr("hit or answer"), miss: tr("miss or query"), failure: tr("failure") };
-  return Object.entries(DOTS).map(([dot, { tone, shape }]) => html(
+  return Object.fromEntries(Object.entries(DOTS).map(([dot, { tone, shape }]) => [dot, html(
     "span", { "data-tone": tone },
     svg("svg", { viewBox: "-7 -7 14 14", width: 14, height: 14, "aria-hidden": "true" }, svg("path", { d: shape })), names[dot],
-  ));
+  )]));
 }

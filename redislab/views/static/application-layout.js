@@ -24,15 +24,16 @@ function evenRows(names, perRow) {
  * @param {string[]} names the cache's nodes; the first ones are placed nearest to the application
  * @param {number} width
  * @param {number} [sentinelCount] how many of the last names are Sentinels, which get their own rows unless one row holds all
+ * @param {number} [extraHeight] px to add between the cache and the bottom row
  * @returns {ApplicationLayout}
  */
-export function applicationLayout(names, width, sentinelCount = 0) {
+export function applicationLayout(names, width, sentinelCount = 0, extraHeight = 0) {
   const isNarrow = width < NARROW_WIDTH;
   const perRow = Math.max(2, Math.floor(width / (isNarrow ? 84 : 104)));
   const split = names.length - (names.length > perRow ? sentinelCount : 0);
   const rows = [names.slice(0, split), names.slice(split)].flatMap((group) => evenRows(group, perRow));
   const rowCount = rows.length;
-  const y = names.length === 1 ? 132 : 74 + rowCount * ROW_HEIGHT;
+  const y = extraHeight + (names.length === 1 ? 132 : 74 + rowCount * ROW_HEIGHT);
   const [usersX, applicationX] = isNarrow ? [30, width * 0.36] : [56, width * 0.3];
   /** @type {Map<string, Place>} */
   const places = new Map([

@@ -33,6 +33,7 @@ useStyle("application.css");
  * @property {Record<"arrived" | "served" | "failed" | "queries" | "rows" | "refused" | "stale", number>} totals
  * @property {number} rate requests per second
  * @property {string} status a few words under the application
+ * @property {Record<string, unknown>} [control_values]
  * @property {string} caption
  * @property {"good" | "bad" | ""} verdict
  *
@@ -46,6 +47,7 @@ const FLIGHT_SECONDS = 0.9;
 // Some requests are always under way, so fewer than these, or than this much traffic, are not a stall.
 const WAITING_MIN = 5;
 const WAITING_SECONDS_MIN = 0.05;
+const CHARTS_HEIGHT = 92; // of their row, which the picture gets while they are hidden
 const LANE = 6; // px between a link and the dots of one direction
 const NODE_REACH = 27; // routeBetween stops this far from a point, in px
 const USERS = "M-7.5,-4.5a3.8,3.8 0 1 0 7.6,0a3.8,3.8 0 1 0 -7.6,0M-11,9c0,-9 14.6,-9 14.6,0M3.5,-8a3.6,3.6 0 0 1 0,7M6,2.6q5,1 5,6.4";
@@ -139,10 +141,10 @@ function flowsOf({ nodes }, links, { places, queue }) {
   return { flows, roads: `M${users.x + NODE_REACH},${users.y}H${application.x - NODE_REACH}M${application.x + NODE_REACH},${users.y}H${queue.x}` };
 }
 
-/** @type {(state: State, width: number) => {model: import("./network.js").Model, layout: Layout, flows: Flow[], roads: string}} */
-function sceneOf(state, width) {
+/** @type {(state: State, width: number, extraHeight: number) => {model: import("./network.js").Model, layout: Layout, flows: Flow[], roads: string}} */
+function sceneOf(state, width, extraHeight) {
   const ordered = state.nodes.toSorted((a, b) => ROLE_RANKS[a.role] - ROLE_RANKS[b.role]);
-  const layout = applicationLayout(ordered.map(({ name }) => name), width, ordered.filter(({ role }) => role === "sentinel").length);
+  const layout = applicationLayout(ordered.map(({ name }) => name), width, ordered.filter(({ role }) => role === "sentinel").length, extraHeight);
   const links = linksOf(state, layout);
   /** @type {import("./network.js").Model["nodes"]} */
   const nodes = [
@@ -157,6 +159,20 @@ function sceneOf(state, width) {
   return { model, layout, ...flowsOf(state, links, layout) };
 }
 
+/**
+ * Leave out what a beginner doesn't know yet: the strategy's name and the server's port. An unused cache is only outlined.
+ *
+ * @type {(state: State, width: number) => ReturnType<typeof sceneOf>}
+ */
+function introductoryScene(state, width) {
+  const scene = sceneOf({ ...state, status: "" }, width, CHARTS_HEIGHT);
+  const hasCache = state.control_values?.strategy !== "no cache";
+  /** @type {Partial<import("./network-nodes.js").NetworkNode>} */
+  const unused = { state: "unknown", status: trc("cache node", "not in use"), tone: "muted" };
+  const nodes = scene.model.nodes.map((node) => (node.role === "client" ? node : { ...node, title: "Redis", ...(!hasCache && node.state === "running" && unused) }));
+  return { ...scene, model: { ...scene.model, nodes, links: hasCache ? scene.model.links : [] } };
+}
+
 export default {
   player: true,
   events: true,
@@ -168,7 +184,8 @@ export default {
     const [database, dots, scale] = [svg("g", {}), flowLayer(), html("span", {})];
     picture.addLayer(database);
     picture.addLayer(dots.element);
-    stage.querySelector(".rl-net-legend")?.append(...flowLegend(), scale);
+    const legend = flowLegend();
+    stage.querySelector(".rl-net-legend")?.append(...Object.values(legend), scale);
     const canvas = chartCanvas(stage);
     let recording = first;
     const size = drawingSize(picture);
@@ -186,9 +203,12 @@ export default {
       show({ time, state }, index) {
         const { width } = size;
         const { frames, meta } = recording;
-        if (canvas.isOutdated(state, frames.at(-1), width, context.player.playing && context.player.isSlowed)) {
-          const scene = sceneOf(state, width);
+        const isIntroduction = Boolean(context.opening?.isIntroduction);
+        if (canvas.isOutdated(state, frames.at(-1), width, isIntroduction, context.player.playing && context.player.isSlowed)) {
+          const scene = isIntroduction ? introductoryScene(state, width) : sceneOf(state, width, 0);
           ({ flows } = scene);
+          const { failed, refused } = frames[frames.length - 1].state.totals;
+          legend.failure.hidden = !(failed || refused);
           sparseness = scene.layout.isNarrow ? 2 : 1;
           picture.show(scene.model);
           database.replaceChildren(svg("path", { class: "rl-app-road", d: scene.roads }), ...databaseParts(state.database, scene.layout));
