@@ -440,11 +440,15 @@ export default {
       captionAt: ({ state }) => ({ caption: sentence(state, meta) || looked(state) }),
       heightAt: ({ state }, width) => arrange(state, width).height,
       show(frame, index) {
+        // Each node adds rows to the picture, which would push "Add a node" from under the pointer.
+        const pressed = frame === last ? null : stage.parentElement?.querySelector("button[data-control]:is(:hover, :focus)");
+        const top = pressed?.getBoundingClientRect().top;
         if (frame !== last) own.points = null;
         last = frame;
         reset.hidden = !own.points;
         tools.hidden = frame.state.nodes.reduce((sum, node) => sum + (meta.points[node.points]?.length ?? 0), 0) > NAMED_POINTS;
         drawing.show(frame, index);
+        if (pressed && top > 0 && top < innerHeight) scrollBy({ top: pressed.getBoundingClientRect().top - top, behavior: "instant" });
       },
       resize: drawing.resize,
       update(grown) { ({ meta } = grown); },
