@@ -369,16 +369,17 @@ class View(metaclass=HidesOldNames):
     def bundle(self) -> dict[str, Any]:
         """Return every representation of the view, keyed by MIME type.
 
-        If the widget packages are missing, there is no live widget, and the HTML says how to
-        install them.
+        If the widget packages are missing or fail, there is no live widget, and the HTML says why.
         """
         data: dict[str, Any] = {"text/plain": self.text(), "text/html": self.html}
         try:
-            live = self.widget._repr_mimebundle_()
-        except ImportError as missing:
-            data["text/html"] += _missing_widgets_html(missing.name or str(missing))
+            model_id = self.widget.model_id
+        except Exception as error:  # the host chooses the versions, and the replay needs none
+            data["text/html"] += _not_live_html(error)
             return data
-        return {**live, **data}
+        # Widgets have no method that returns this before ipywidgets 8.
+        live = {"version_major": 2, "version_minor": 0, "model_id": model_id}
+        return {WIDGET_MIME_TYPE: live, **data}
 
     def publish(self) -> None:
         """Update the displayed output if the recording has changed."""
@@ -399,7 +400,7 @@ class View(metaclass=HidesOldNames):
         """Split the bundle into the widget's output, if there is a widget, and the saved copy."""
         copy = self.bundle()
         widget = copy.pop(WIDGET_MIME_TYPE, None)
-        if self._replay is None:
+        if widget is None or self._replay is None:
             return None, copy
         copy["text/html"] = saved_copy_html(copy["text/html"], self._replay.comm_id)
         return {WIDGET_MIME_TYPE: widget, "text/plain": ""}, copy
@@ -441,11 +442,18 @@ class View(metaclass=HidesOldNames):
         self.publish()
 
 
-def _missing_widgets_html(package: str) -> str:
+def _not_live_html(error: Exception) -> str:
+    """Return the note under a replay whose widget could not be created."""
+    if not isinstance(error, ModuleNotFoundError):
+        reason = tr(
+            "This is a replay without buttons, because this notebook's widgets failed: {error}",
+            error=f"<code>{escape(f'{type(error).__name__}: {error}')}</code>",
+        )
+        return f"<p>{reason}</p>"
     advice = tr(
         "This is a replay without buttons: Python finds no {package}. To get the live view, run"
         " {command} in a cell and restart the kernel.",
-        package=f"<code>{escape(package)}</code>",
+        package=f"<code>{escape(error.name or str(error))}</code>",
         command="<code>%pip install anywidget ipywidgets</code>",
     )
     return f"<p>{advice}</p>"
