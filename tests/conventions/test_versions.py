@@ -15,7 +15,7 @@ from book.tools import node
 from tests.conventions.source_files import ROOT
 
 BOOK_EXTRAS = ("fast", "scripts", "book")
-USER_EXTRAS = ("fast", "scripts", "server", "tls")
+USER_EXTRAS = ("fast", "notebook", "scripts", "server", "tls")
 
 
 def pins(requirements):
