@@ -23,8 +23,8 @@ from book.tools.published import page_files
 from book.tools.solutions import read_notebook
 from redislab.i18n import join_list, join_sentences, tr
 
-EXTRAS = "book,fast,scripts"
-"""The extras of the package that the lessons need."""
+EXTRAS = "notebook,fast,scripts"
+"""The extras of the package that the lessons need. They leave the reader's kernel alone."""
 
 FILE_BYTES_MAX = 1_000_000
 """The size of the largest file that a download writes."""
@@ -60,7 +60,7 @@ def downloaded_notebook(lesson: Lesson, repository: str | None, website: str = "
     """Return a lesson without outputs, with its files and a note on what to install.
 
     `repository` is the address to clone. `website` is the edition's address, ending in "/", without
-    which links to other pages become plain text.
+    which links to other pages become plain text, and the note has no link to the lesson's page.
     """
     notebook = read_notebook(lesson.path)
     notebook.metadata.pop("widgets", None)
@@ -78,9 +78,20 @@ def downloaded_notebook(lesson: Lesson, repository: str | None, website: str = "
         targets = {x: _new_target(x, lesson, written, website) for x in _local_links(cell)}
         cell.source = replace_links(cell.source, targets)
     missing = [_relative(file, folder) for file in needed if file not in written]
-    note = new_markdown_cell(_what_to_install(repository, missing), id="what-to-install")  # type: ignore[no-untyped-call]
+    page = f"{website}{quote(lesson.name)}.html" if website else None
+    note = new_markdown_cell(_what_to_install(repository, page, missing), id="what-to-install")  # type: ignore[no-untyped-call]
     insert_after_title(notebook, note, *_cells_that_write(written, folder))
     return reader_copy(notebook)
+
+
+def colab_cell(repository: str | None) -> str:
+    """Return the code block that installs the package on Colab, after any step that it needs."""
+    # Not "redislab", because Python would find that folder when it imports the package.
+    install = f'%pip install --quiet "/content/book[{EXTRAS}]"'
+    if repository:
+        return f"```text\n! git clone {repository} /content/book\n{install}\n```"
+    upload = tr("First copy the book's source folder to `/content/book` on Colab.")
+    return f"{upload}\n\n```text\n{install}\n```"
 
 
 def _attach_images(cell: Any, lesson: Lesson, files: Collection[Path]) -> list[Path]:
@@ -156,17 +167,27 @@ def _cells_that_write(files: Sequence[Path], folder: Path) -> list[Any]:
     ]
 
 
-def _what_to_install(address: str | None, files: Sequence[str]) -> str:
+def _what_to_install(address: str | None, page: str | None, files: Sequence[str]) -> str:
     opening = tr(
         "**This notebook needs the package redislab.** Install it once, in the book's source "
         "folder:"
     )
     clone = f"git clone {address} redislab\ncd redislab\n" if address else ""
     command = f'{clone}pip install ".[{EXTRAS}]"'
-    after = [tr("Then open the notebook with `jupyter lab`.")]
+    after = [
+        tr(
+            "Use the Python of this notebook's kernel. If you have no Jupyter yet, also run "
+            "`pip install jupyterlab`, and open the notebook with `jupyter lab`."
+        )
+    ]
     if files:
         names = join_list(f"`{name}`" for name in files)
         after.append(
             tr("It also uses {files} from the lesson's folder in the book's source.", files=names)
         )
-    return "\n\n".join([opening, f"```bash\n{command}\n```", join_sentences(after), how_to_run()])
+    parts = [opening, f"```bash\n{command}\n```", join_sentences(after)]
+    if address:
+        parts += [tr("On Colab, run this in a new cell instead:"), colab_cell(address)]
+    if page:
+        parts.append(tr("[This lesson's page]({page}) needs no installation.", page=page))
+    return "\n\n".join([*parts, how_to_run()])

@@ -74,7 +74,7 @@ def test_download_has_the_lessons_cells_a_note_and_no_dead_link(name):
             assert LINK_MARKUP.sub("", cell.source) == LINK_MARKUP.sub("", original.source)
         else:
             assert cell == original
-    assert 'pip install ".[book,fast,scripts]"' in note.source
+    assert 'pip install ".[notebook,fast,scripts]"' in note.source
     assert "Shift+Enter" in note.source
     assert ("also uses" in note.source) == (name == "clients")
 
@@ -86,8 +86,16 @@ def test_download_of_a_saved_run_has_no_outputs_and_names_the_repository(write_l
     address = "https://example.org/a/b"
     _, note, _, cell = download(write_lesson(saved), address).cells
     assert f"git clone {address} redislab" in note.source
+    assert f"! git clone {address} /content/book\n%pip install" in note.source
     assert cell.outputs == []
     assert cell.metadata.jupyter.source_hidden
+
+
+def test_download_links_to_its_page_if_the_website_has_an_address():
+    lesson = LESSONS["meet-redis"]
+    link = "(https://x.org/zh/notebooks/01-measure/meet-redis.html)"
+    assert link in download(lesson, None, "https://x.org/zh/").cells[1].source
+    assert "](" not in download(lesson).cells[1].source
 
 
 @pytest.mark.parametrize(
