@@ -23,8 +23,8 @@ parse:
     - substitution
     - tasklist
 
-# The address that readers clone, and that the GitHub and Binder buttons lead to. If it is empty, the
-# build takes the clone's remote `origin`, provided that its host is public. `false` names none.
+# The address that readers clone, and that the GitHub, Binder and Colab buttons lead to. If it is empty,
+# the build takes the clone's remote `origin`, provided that its host is public. `false` names none.
 repository:
   url: ""
   branch: main
@@ -33,6 +33,7 @@ repository:
 launch_buttons:
   notebook_interface: jupyterlab
   binderhub_url: https://mybinder.org
+  colab_url: https://colab.research.google.com
   thebe: false
 
 html:
