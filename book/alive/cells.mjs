@@ -178,10 +178,11 @@ export async function change(cell, place, changed, runs) {
   labs.prepare(); // it loads while the reader types
   editor ??= import(new URL(about.editor, base).href);
   const { edit } = await editor;
+  const number = lesson.cells.filter((one) => !one.isHidden && one.number <= cell.number).length; // as the reader counts
   return edit(place, {
     text: cell.code,
     isStarter: cell.role === "answer" && cell.code === cell.original,
-    label: tr("{editor}. Escape and then Tab leaves it.", { editor: cell.label ?? tr("Code of cell {number}", { number: cell.number }) }),
+    label: tr("{editor}. Escape and then Tab leaves it.", { editor: cell.label ?? tr("Code of cell {number}", { number }) }),
     changed,
     run: runs,
     names: async (before) => ({ names: [], ...(await question({ do: "complete", before })) }),

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 
 from redislab.i18n import tr
 from redislab.i18n.typed_text import curly_quote_advice, half_width_advice
+from redislab.server.command_specs import COMMANDS, SENTINEL_COMMANDS
 from redislab.worlds.base import ProgramMissingError
 
 TITLE_LENGTH_MAX = 2000
@@ -15,6 +16,8 @@ TRACEBACK_FRAMES_MAX = 20
 
 # Python has no exception types for what a browser lacks, only these messages.
 _UNAVAILABLE = re.compile(r"can't start new thread|emscripten does not support processes")
+# A word and its arguments. After an operator or a bracket, as in `keys = [`, the word is a name.
+_COMMAND_LINE = re.compile(r"(?:redis-cli +)?(?P<line>(?P<name>\w+)(?: +(?!\*=)[\w\"'*{$].*)?)")
 
 
 class NeedsMachineError(Exception):
@@ -40,7 +43,10 @@ def format_error(failure: BaseException, file: str) -> dict[str, str]:
     """
     name = type(failure).__name__
     if isinstance(failure, SyntaxError):
-        text = "".join(traceback.format_exception_only(failure)[:-1])
+        parts = traceback.format_exception_only(failure)[:-1]
+        if failure.filename == file:  # whose number is nowhere on the page
+            parts[0] = tr("line {line}:", line=failure.lineno) + "\n"
+        text = "".join(parts) + _redis_command_advice(failure.text or "")
         if not str(failure.msg).isascii():  # it quotes the character that Python refused
             text += half_width_advice(failure.msg) or curly_quote_advice(failure.msg)
         return {
@@ -57,14 +63,29 @@ def format_error(failure: BaseException, file: str) -> dict[str, str]:
         ]
     if frames and frames[-1] not in cell_frames:
         lines.append(tr("raised by {function}()", function=frames[-1].name))
+    elif isinstance(failure, NameError) and frames and frames[-1].line == failure.name:
+        lines += _redis_command_advice(failure.name or "").splitlines()  # such as PING
     return {"title": f"{name}: {failure}".rstrip(": ")[:TITLE_LENGTH_MAX], "text": "\n".join(lines)}
 
 
 def _describe_frame(frame: traceback.FrameSummary, file: str) -> str:
     if frame.filename == file:
         return tr("line {line}:  {code}", line=frame.lineno, code=frame.line)
-    cell = frame.filename.removeprefix("<cell ").removesuffix(">")
-    return tr("line {line} of cell {cell}:  {code}", line=frame.lineno, cell=cell, code=frame.line)
+    return tr(
+        "line {line} of the cell that defines {function}():  {code}",
+        line=frame.lineno,
+        function=frame.name,
+        code=frame.line,
+    )
+
+
+def _redis_command_advice(line: str) -> str:
+    """Return how to send a line to Redis, or "" if it doesn't look like a command."""
+    found = _COMMAND_LINE.fullmatch(line.strip())
+    if not found or found["name"].lower().encode() not in {*COMMANDS, *SENTINEL_COMMANDS}:
+        return ""
+    advice = tr("This looks like a Redis command, but a cell runs Python. To send it, write:")
+    return f"{advice}\n%redis {found['line']}\n"
 
 
 def _exception_chain(failure: BaseException) -> Iterator[BaseException]:

@@ -69,6 +69,32 @@ def test_error_traceback_lists_the_lines_of_the_cell(page):
     assert "nobody" in page.messages[0]["title"]
 
 
+def test_an_error_names_no_cell_by_a_number_that_the_page_does_not_show(page):
+    assert page.run("x = 1\nx +", cell=4)[1][0][1].startswith("line 2:\n    x +\n")
+    page.run("def half(n):\n    return n / 0", cell=4)
+    assert page.run("half(1)", cell=5)[1][0][1].endswith(
+        "line 2 of the cell that defines half():  return n / 0"
+    )
+
+
+@pytest.mark.parametrize(
+    "line",
+    ["SET name Ada", "set name 'Ada L'", "hgetall user:1", "KEYS *", "PING", "redis-cli GET name"],
+)
+def test_a_redis_command_gets_a_hint_that_works(page, line):
+    *_, advice, suggested = page.run(f"x = 1\n{line}")[1][0][1].splitlines()
+    assert "looks like a Redis command" in advice
+    assert suggested == f"%redis {line.removeprefix('redis-cli ')}"
+    assert page.run(suggested)[0]
+
+
+@pytest.mark.parametrize("line", ["keys = [1,", "set(1 2)", "time *= ", "print x", "info.x", "nil"])
+def test_a_mistake_in_python_is_not_taken_for_a_redis_command(page, line):
+    ok, shown = page.run(line)
+    assert not ok
+    assert "Redis" not in shown[0][1]
+
+
 def test_parameters_cell_forces_the_sim_world(page):
     assert page.run('world = "live"', parameters=True)[1] == [("note", cells.SIM_WORLD_NOTE)]
     assert page.cells.names["world"] == "sim"
