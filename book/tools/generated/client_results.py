@@ -49,7 +49,9 @@ def overview() -> str:
     for case, title in _CASE_TITLES.items():
         rows.append([tr(title), *(_cell(_runs(client, "default", case)) for client in clients)])
     rows.append([tr("version"), *(report()["versions"][client] for client in clients)])
-    return "{.lab-matrix}\n" + "\n".join(f"| {' | '.join(row)} |" for row in rows)
+    table = "\n".join(f"| {' | '.join(row)} |" for row in rows)
+    legend = tr("✗ marks more than {seconds} seconds, or a repeated write.", seconds=_SLOW_SECONDS)
+    return f"{legend}\n\n{{.lab-matrix}}\n{table}"
 
 
 def timelines(client: str) -> str:
@@ -137,7 +139,7 @@ def _cell(runs: Sequence[Run]) -> str:
     text = f"{seconds:.1f}" if seconds < math.inf else f">{report()['limit']:g}"
     if any(run["applied_twice"] for run in runs):
         text = tr("twice")
-    return f"**{text}**" if _is_bad(runs) else text
+    return f"**✗\N{NO-BREAK SPACE}{text}**" if _is_bad(runs) else text
 
 
 def _row(label: str, runs: Sequence[Run]) -> str:
