@@ -13,3 +13,6 @@ declare const Search: {
   performTermsSearch(required: Set<string>, excluded: Set<string>): unknown[][];
   makeSearchSummary(html: string, stems: Set<string>, anchor: string): HTMLElement;
 };
+
+/** Sphinx's doctools.js. */
+declare const Documentation: { gettext(text: string): string };

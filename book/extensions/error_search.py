@@ -1,12 +1,14 @@
-"""Give the search page the messages of `book/errors.md`, for `book/static/search-errors.js`."""
+"""Give the search page's scripts the messages of `book/errors.md`, and the book's words."""
 
+import re
+from collections import Counter
 from typing import Any
 
 from docutils import nodes
 from sphinx.application import Sphinx
 
 ERRORS_PAGE = "book/errors"
-SEARCH_SCRIPTS = ("search-errors.js", "search-results.js")
+SEARCH_SCRIPTS = ("search-errors.js", "search-results.js", "search-typos.js")
 """The scripts that no other page needs."""
 
 
@@ -27,3 +29,16 @@ def add_errors(app: Sphinx, page: str, _template: str, context: dict[str, Any], 
             for block in app.env.get_doctree(ERRORS_PAGE).findall(nodes.literal_block)
             if isinstance(block.parent, nodes.section)
         ]
+
+
+def add_words(app: Sphinx, page: str, _template: str, context: dict[str, Any], _tree: Any) -> None:
+    """List the words that a typo may stand for, the most frequent first. The index has stems."""
+    if page == "search":
+        counts = Counter(
+            word
+            for name in sorted(app.env.found_docs)
+            for text in app.env.get_doctree(name).findall(nodes.Text)
+            if not isinstance(text.parent, nodes.raw | nodes.comment)
+            for word in re.findall(r"\b[a-z]{4,}\b", text.lower(), re.ASCII)
+        )
+        context["words"] = " ".join(word for word, _ in counts.most_common())

@@ -10,7 +10,7 @@ from docutils import nodes
 from docutils.utils.math.latex2mathml import tex2mathml
 from dropped_links import set_up_dropped_links
 from edition_pages import set_up_edition
-from error_search import add_errors
+from error_search import add_errors, add_words
 from icon_subset import embed_icons
 from image_names import ImageNames
 from lesson_layout import arrange
@@ -25,7 +25,7 @@ def setup(app: Sphinx) -> dict[str, bool]:
     set_up_dropped_links(app)
     app.add_transform(ImageNames)
     app.connect("doctree-read", arrange)
-    for handler in (add_titles, add_preview, add_errors):
+    for handler in (add_titles, add_preview, add_errors, add_words):
         app.connect("html-page-context", handler)
     app.connect("html-page-context", add_view_preloads)
     app.connect("html-page-context", drop_unused_design_files, priority=900)  # after additions

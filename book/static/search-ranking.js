@@ -21,6 +21,7 @@
     "05-sharding/consistent-hashing": ["consistent hashing", "ketama"],
     "05-sharding/ring-proxy": ["twemproxy"],
     "05-sharding/failing-shards": ["auto_eject_hosts"],
+    "06-choosing/which-mode": ["sentinel vs cluster", "cluster vs sentinel", "sentinel or cluster", "cluster or sentinel"],
     "07-caching/cache-aside": ["cache-aside", "invalidation", "double delete", "stale set", "asyncio", "lua"],
     "07-caching/stampede": ["stampede", "thundering herd", "penetration", "avalanche", "single flight", "bloom filter"],
     "07-caching/hot-keys": ["hot key", "big key", "slowlog", "bigkeys", "hotkeys", "unlink", "client tracking"],

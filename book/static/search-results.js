@@ -1,5 +1,6 @@
-// Extend Sphinx's search page: list the errors that a query quotes, and lead each result to the passage with its words.
-/* global Search */
+// Extend Sphinx's search page: list the errors that a query quotes, forgive typos, and lead each result to the passage
+// with its words.
+/* global Documentation, Search */
 
 {
   /** @typedef {{page: string, pageTitle: string, id: string, title: string, words: string}} FoundError */
@@ -9,6 +10,7 @@
   const HEADINGS = "h1, h2, h3, h4";
   const HIGHLIGHT_KEY = "sphinx_highlight_terms";
   const site = /** @type {any} */ (window);
+  const { tr } = window.redislabI18n;
   /** @type {{phrase: string, errors: FoundError[]}} What is being searched for; search-ranking.js reads it too. */
   const current = { phrase: "", errors: [] };
   site.redislabSearch = current;
@@ -98,10 +100,21 @@
   document.addEventListener("DOMContentLoaded", () => {
     const { query, performTermsSearch } = Search;
     let words = "";
+    const correction = Object.assign(document.createElement("p"), { className: "search-correction" });
+    const isFound = (/** @type {string} */ word) => performTermsSearch(new Set([new site.Stemmer().stemWord(word)]), new Set()).length > 0;
+    // Sphinx would advise selecting categories, which no search page has.
+    const { gettext } = Documentation;
+    Documentation.gettext = (text) => (text.includes("enough categories")
+      ? tr("No page has all of these words. Check their spelling, or try fewer.")
+      : gettext(text));
     Search.makeSearchSummary = summarize;
     Search.query = (text) => {
       current.errors = site.redislabFindErrors(site.redislabErrors, text);
-      current.phrase = current.errors[0]?.words || text.trim();
+      const corrected = current.errors.length ? text : site.redislabCorrectTypos(text, site.redislabWords.split(" "), isFound);
+      current.phrase = current.errors[0]?.words || corrected.trim();
+      correction.textContent = tr("Showing results for “{query}”.", { query: current.phrase });
+      if (corrected === text) correction.remove();
+      else document.querySelector(".search-summary")?.before(correction);
       query(current.phrase);
       // Sphinx highlights these words on whichever page opens next, so store them only for a result.
       words = localStorage.getItem(HIGHLIGHT_KEY) ?? "";

@@ -83,6 +83,24 @@ def test_ordinary_words_are_not_taken_for_errors(reader):
     assert [query for query in queries if not found[query].startswith("notebooks/")] == []
 
 
+def test_a_typo_is_corrected_and_a_comparison_finds_its_lesson(reader):
+    expected = {
+        "redlok": "locks",
+        "Twemproxxy": "ring-proxy",
+        "qourum": "how-sentinels-agree",
+        "consistent hasjing": "consistent-hashing",
+        "Sentinel vs. Cluster": "which-mode",
+        "sentinel vs clustr": "which-mode",
+    }
+    found = first_results(reader, "", expected)
+    assert {word: page for word, page in found.items() if f"/{expected[word]}." not in page} == {}
+    shown = "return document.querySelector('#search-results').innerText"
+    assert "Showing results for “sentinel vs cluster”." in reader.run(shown)
+    reader.run("Search.query('zzzz')")
+    assert "No page has all of these words." in reader.run(shown)
+    assert "Showing results" not in reader.run(shown)
+
+
 @pytest.mark.translated
 def test_the_words_of_the_course_find_their_lessons(reader):
     expected = {word: page for page, words in COURSE_WORDS.items() for word in words.split()}
