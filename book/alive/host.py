@@ -21,6 +21,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Awaitable, Callable
+from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from book.alive.deferred import PartialArchive
@@ -132,8 +133,19 @@ def enable_lua(address: str) -> None:
 
 # -- views ---------------------------------------------------------------------------------------
 
-# The channel of each open view, by the view's name.
+# Each open view and its channel, by the view's name.
+_views: dict[str, View] = {}
 _channels: dict[str, Channel] = {}
+
+
+@request("warm up")
+def warm_up(message: Message) -> None:
+    """Import the live view of a kind of recording, and reply with "warm": {"view", "kind"}."""
+    from redislab.views.resume import SCRIPTED_VIEWS, VIEWS
+
+    module, _ = (VIEWS | SCRIPTED_VIEWS)[message["kind"]]
+    import_module(f"redislab.views.{module}")
+    send(type="warm", view=message["view"])
 
 
 @request("open")
@@ -195,6 +207,7 @@ def register_view(name: str, view: View) -> Message:
     """Register a view under a name that the page can address, and return its opening message."""
     from redislab.views.core.channel import Channel
 
+    _views[name] = view
     _channels[name] = Channel(view, lambda message: send(type="view", view=name, message=message))
     return _channels[name].opening()
 
@@ -205,9 +218,21 @@ def send_to_view(message: Message) -> None:
     _channels[message["view"]].take(message["message"])
 
 
+@request("link")
+def link_to_view(message: Message) -> None:
+    """Reply with a link to the present of the view "of", which shows nothing of it: {"view", "of"}.
+
+    The reply has "fragment" or "problem".
+    """
+    from redislab.views.core.links import link_offer
+
+    send(type="link", view=message["view"], **link_offer(_views[message["of"]].recording))
+
+
 @request("close")
 def close_view(message: Message) -> None:
     """Close the channel of a view that the page no longer shows: {"view"}."""
+    _views.pop(message["view"], None)
     channel = _channels.pop(message["view"], None)
     if channel is not None:
         channel.close()

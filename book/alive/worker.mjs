@@ -9,7 +9,7 @@
 
 // Python starts with the part of each archive that labs need. Any other request waits for the rest.
 const ARCHIVES = { library: "/lib/python314.zip", redislab: "/redislab.zip" };
-const LAB_REQUESTS = ["open", "open run", "tell", "close"];
+const LAB_REQUESTS = ["warm up", "open", "open run", "tell", "link", "close"];
 
 const at = (name) => new URL(name, import.meta.url).href;
 let files;
