@@ -18,7 +18,7 @@ from benchmarks.eviction import eviction_rows
 from benchmarks.fixtures import fixture_rows
 from benchmarks.grading import grading_rows
 from benchmarks.lessons import lesson_rows
-from benchmarks.page import page_rows
+from benchmarks.page import page_rows, returning_rows
 from benchmarks.persistence import persistence_rows
 from benchmarks.proxy import proxy_rows
 from benchmarks.rdb import rdb_rows
@@ -47,6 +47,7 @@ BENCHMARKS = {
     "application": application_rows,
     "fixtures": fixture_rows,
     "page": page_rows,
+    "returning": returning_rows,
     "lessons": lesson_rows,
     "grading": grading_rows,
     "build": build_rows,

@@ -34,7 +34,7 @@ BLOCK_GROUPS = {
     "simulation": ("sim", "start", "sentinel-sim", "cluster-sim"),
     "application": ("application",),
     "fixtures": ("fixtures",),
-    "browser": ("page",),
+    "browser": ("page", "returning"),
     "build": ("build",),
 }
 # The rows that a user waits for, each with its description in the English and the Chinese README.

@@ -92,6 +92,30 @@ def page_rows(plan: Plan) -> Iterator[Row]:
     yield Row("page, overhead without starting a lab", more, 30, "at most", "kB")
 
 
+def returning_rows(plan: Plan) -> Iterator[Row]:
+    """Measure a returning reader's click after Python has started, against a click before that."""
+    built_labs()
+    cold, warm = [], []
+    with served_site() as origin, browser_session() as browser:
+
+        def click_when(condition: str) -> float:
+            browser.get(origin + WELCOME_PAGE)
+            wait_for(browser, f"return document.querySelector('{condition} .lab-alive button')")
+            seconds = _time_click(browser, ".lab-alive button", LIVE_FRAME_JS) / 1000
+            wait_for(browser, "return window.redislabKept")
+            return seconds
+
+        click_when("[data-warm=no]")  # fills the cache
+        for _ in range(plan.rounds):
+            warm.append(click_when("[data-warm=yes]"))
+            browser.execute_script("localStorage.clear()")  # the page forgets the reader
+            cold.append(click_when("[data-warm=no]"))
+    detail = f"if the click starts Python: {median(cold):.2f} s"
+    yield Row("page, after reading: click to live frame", median(warm), 1, "at most", "s", detail)
+    ratio = median(warm) / median(cold)
+    yield Row("page, after reading / starting at the click", ratio, 0.33, "at most", "x")
+
+
 def download_rows(plan: Plan) -> Iterator[Row]:
     """Measure the bytes and the waits of first visits over a limited connection."""
     links = json.loads(STORED_LINKS.read_text(encoding="utf-8"))

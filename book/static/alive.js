@@ -1,7 +1,8 @@
 // Recordings come alive: under each one that can, a button that starts its lab in the reader's browser, at
 // the moment that the recording shows. What runs the lab is loaded when a reader asks for it, or
 // is about to. Nothing else is: a page with such a recording
-// loads only `alive.json`, which says what there is.
+// loads only `alive.json`, which says what there is. For a reader who has used a lab before, Python starts while they
+// read, but only from the cache.
 //
 // While the lab loads, the recording takes the reader's commands, and the lab performs them in order. A recording
 // can also contain the reader's likely first action (`meta.first_action`), which it then plays at once.
@@ -12,6 +13,7 @@
   const EDITION = new URL("../", document.currentScript.src);
   const ROOT = new URL(window.redislabEdition.root, EDITION); // all editions share the labs
   const ALIVE = new URL("alive/", ROOT);
+  const USED_KEY = `redislab-lab-used ${ROOT.href}`;
 
   const REST_MS = 150; // a pointer that stays so long on a button is about to press it
   const RETRY_MS = 500;
@@ -57,18 +59,44 @@
 
   const partsOf = ({ files, catalog }) =>
     ["loader", "script", "wasm", "library", "redislab"].map((name) => files[name]).concat(catalog?.file ?? []);
+  const addressesOf = (found) => [found.page, found.worker, ...partsOf(found)].map((name) => new URL(name, ALIVE).href);
   const sizeOf = (found) => partsOf(found).reduce((sum, name) => sum + found.sizes[name], 0);
 
   window.redislabLabs = { address: ALIVE, whatThereIs, load }; // for cells.js
 
   // A lab that has run once also runs offline, even if its page was loaded before the service worker existed.
   async function storeForOffline(found) {
-    const ofLab = [found.page, found.worker, ...partsOf(found)].map((name) => new URL(name, ALIVE).href);
     const ofPage = performance.getEntriesByType("resource")
       .filter(({ name, responseStatus = 200 }) => name.startsWith(ROOT.href) && responseStatus < 400)
       .map(({ name }) => name)
       .filter((name) => !name.includes("/building.")); // served only while `make book` runs
-    window.redislabKept = await window.redislabOffline.store([...new Set([location.href, EDITION.href, ...ofPage, ...ofLab])]);
+    window.redislabKept = await window.redislabOffline.store([...new Set([location.href, EDITION.href, ...ofPage, ...addressesOf(found)])]);
+    localStorage.setItem(USED_KEY, "yes");
+  }
+
+  // An update renames the files, a browser may evict them, and a forced reload bypasses the service worker.
+  async function mayStartUnasked(found) {
+    if (!localStorage.getItem(USED_KEY) || navigator.connection?.saveData || !navigator.serviceWorker?.controller) return false;
+    const stored = await Promise.all(addressesOf(found).map((address) => caches.match(address, { ignoreVary: true })));
+    return stored.every(Boolean);
+  }
+
+  let warmUps = 0;
+  /** Get ready for a lab once it is in sight, so that a tab in the background costs nothing. */
+  function warmUpInSight(element, found, kind) {
+    async function warmUp() {
+      element.dataset.warm = await mayStartUnasked(found) ? "starting" : "no";
+      if (element.dataset.warm === "no") return;
+      (await load(found)).ask({ do: "warm up", view: `warm-${warmUps += 1}`, kind }, ({ type }) => {
+        element.dataset.warm = type === "warm" ? "yes" : "no";
+      });
+    }
+    const watcher = new IntersectionObserver((entries) => {
+      if (!entries.at(-1).isIntersecting) return;
+      watcher.disconnect();
+      warmUp().catch(() => {}); // storage is refused; any other failure shows at the click
+    });
+    watcher.observe(element);
   }
 
   // ---- recordings ------------------------------------------------------------------------------
@@ -109,6 +137,7 @@
     element.dataset.alive = "";
     shell.offer({ takeOver, note, button: plain, first: first && { element: primary, control } });
     note.after(pending, retry);
+    warmUpInSight(element, found, recording.kind);
 
     const isStarting = () => element.dataset.alive === "starting";
     const isMidGesture = watchGestures(element);

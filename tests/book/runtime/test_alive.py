@@ -250,11 +250,36 @@ def test_lab_starts_from_a_nodes_menu_and_then_works_offline(chromium, site, lab
         thread.start()
         reader = Reader(chromium, f"http://127.0.0.1:{server.server_port}")
         reader.open(WELCOME_PAGE)
+        assert warm_state(reader) == "no"
         check_take_over_through_a_nodes_menu_keeps_the_focus_on_that_node(reader)
         reader.wait("return window.redislabKept", LAB_START_TIMEOUT_SECONDS)
+        check_python_does_not_start_unasked_with_save_data_or_without_a_file(reader, labs)
         server.shutdown()
         thread.join()
     chromium.refresh()
     assert reader.run("return document.querySelector('.lab-living')") is None
+    assert warm_state(reader) == "yes"
     take_over(reader)
     wait_for_drawing_text(reader, "redis-1: killed")
+
+
+def warm_state(reader):
+    """Return whether the page has started Python by itself, once that is settled."""
+    script = "return document.querySelector('[data-warm=yes], [data-warm=no]')?.dataset.warm"
+    return reader.wait(script, LAB_START_TIMEOUT_SECONDS)
+
+
+def check_python_does_not_start_unasked_with_save_data_or_without_a_file(reader, labs):
+    source = "Object.defineProperty(NetworkInformation.prototype, 'saveData', {get: () => true})"
+    command = reader.browser.execute_cdp_cmd
+    added = command("Page.addScriptToEvaluateOnNewDocument", {"source": source})
+    reader.browser.refresh()
+    assert warm_state(reader) == "no"
+    command("Page.removeScriptToEvaluateOnNewDocument", added)
+
+    file = f"{reader.address}/alive/{labs['files']['wasm']}"
+    cache = "caches.open(`redislab-visited ${location.origin}/`)"
+    assert reader.run(f"return {cache}.then((cache) => cache.delete(arguments[0]))", file)
+    reader.browser.refresh()
+    assert warm_state(reader) == "no"
+    assert reader.run("return redislabOffline.store([arguments[0]])", file)
