@@ -1,4 +1,4 @@
-// The page of incidents: starts the one that the address names, and remembers which ones the reader has won.
+// The page of incidents: starts the one that the address names, saves the game, and remembers the reader's wins.
 // book/tools/generated/incidents.py writes its list.
 
 import { carryOnSwitch, forgetStoredRun, storedRun, storeRun } from "./carry.mjs";
@@ -30,6 +30,29 @@ function saveWin(name, outcome) {
   try {
     localStorage.setItem(WINS_KEY, JSON.stringify(wins));
   } catch { /* storage is refused */ }
+}
+
+// A game belongs to its tab, so that two tabs can't overwrite each other's.
+const gameKey = (/** @type {string} */ name) => `redislab-incident ${name}`;
+
+/** @type {(name: string) => string | null} The link to this tab's last game of an incident. */
+function savedGame(name) {
+  try {
+    return sessionStorage.getItem(gameKey(name));
+  } catch {
+    return null; // storage is refused
+  }
+}
+
+/** @type {(name: string, link: string | null) => boolean} Store or remove a game, and return whether that worked. */
+function saveGame(name, link) {
+  try {
+    if (link) sessionStorage.setItem(gameKey(name), link);
+    else sessionStorage.removeItem(gameKey(name));
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** @type {(name: string) => import("./run.mjs").Run} */
@@ -69,6 +92,7 @@ export function start(page) {
   let close = () => {};
   let isOn = false; // whether the current game has not ended
   let isUsed = false; // whether the reader has touched it
+  let isSaved = false;
   let requests = 0;
   let queue = Promise.resolve();
 
@@ -82,33 +106,61 @@ export function start(page) {
   function closeGame() {
     close();
     close = () => {};
-    isOn = isUsed = false;
+    isOn = isUsed = isSaved = false;
+  }
+
+  const offer = Object.assign(document.createElement("div"), { className: "incident-offer" });
+  placeholder.append(offer);
+
+  /** Leave the current game for an incident, and ask first if that has a saved game. @param {string} name */
+  function choose(name) {
+    if (page.dataset.state === "running") saveGame(chosen, null);
+    const [carried, link] = [storedRun(), savedGame(name)];
+    if (carried || !link) return play(name, carried);
+    select(name, "offer");
+    say(tr("Your last game of this incident is saved."));
+    /** @type {(textContent: string, className: string, onclick: () => void) => HTMLElement} */
+    const button = (textContent, className, onclick) => Object.assign(document.createElement("button"), { type: "button", textContent, className, onclick });
+    offer.replaceChildren(
+      button(tr("Resume the game"), "lab-button lab-button-primary", () => play(name, { link })),
+      button(tr("Start a new game"), "lab-button", () => play(name, null)),
+    );
+    placeholder.scrollIntoView({ block: "nearest", behavior: "instant" });
+  }
+
+  /** @type {(name: string, state: "offer" | "loading") => void} */
+  function select(name, state) {
+    chosen = name;
+    requests += 1;
+    closeGame();
+    showList();
+    offer.replaceChildren();
+    page.dataset.state = state;
   }
 
   /**
    * Python takes one request at a time, and only the last one counts.
    * @param {string} name
+   * @param {{link: string} | null} earlier A game to continue.
    */
-  function play(name) {
-    chosen = name;
-    requests += 1;
+  function play(name, earlier) {
+    select(name, "loading");
     const request = requests;
-    closeGame();
-    showList();
-    page.dataset.state = "loading";
+    const save = (/** @type {string | undefined} */ link) => { isSaved = link !== undefined && saveGame(name, link); };
+    /** @type {typeof say} */
+    const report = (text, share) => { if (request === requests) say(text, share); };
     queue = queue.then(async () => {
       if (request !== requests) return;
-      const carried = storedRun();
       try {
-        close = await openRun(placeholder, carried ?? newGame(name), { say, replaying: tr("Setting up the incident …") });
+        close = await openRun(placeholder, earlier ?? newGame(name), { say: report, save, replaying: tr("Setting up the incident …") });
       } catch (failure) {
-        say(/** @type {Error} */ (failure).message);
+        report(/** @type {Error} */ (failure).message);
         if (request === requests) page.dataset.state = "idle";
         return;
       }
       if (request !== requests) return closeGame();
       isOn = !game.querySelector(".rl-incident-debrief:not([hidden]) *");
-      isUsed = Boolean(carried);
+      isUsed = Boolean(earlier);
       forgetStoredRun();
       page.dataset.state = "running";
       game.scrollIntoView({ block: "start", behavior: "instant" });
@@ -120,7 +172,7 @@ export function start(page) {
   function followAddress() {
     const name = location.hash.slice(1);
     if (!links.has(name) || name === chosen) return; // a fragment can also name a heading
-    if (mayDiscard()) play(name);
+    if (mayDiscard()) choose(name);
     else history.replaceState(null, "", `#${chosen}`);
   }
 
@@ -131,20 +183,20 @@ export function start(page) {
       if (!mayDiscard()) return;
       forgetStoredRun();
       history.replaceState(null, "", `#${name}`);
-      play(name);
+      choose(name);
     });
   }
   carryOnSwitch(game, storeRun, () => { isUsed = false; });
   addEventListener("click", (event) => {
     if (!leavesPage(event)) return;
-    if (mayDiscard()) {
+    if (isSaved || mayDiscard()) {
       isUsed = false; // or the browser would ask again
       return;
     }
     event.preventDefault();
     event.stopPropagation();
   }, { capture: true });
-  // For Reload, Back and closing the tab. The browser's own question can't mention Copy link.
+  // Closing the tab ends even a saved game, and a page can't tell that from Reload or Back.
   addEventListener("beforeunload", (event) => {
     if (isOn && isUsed) event.preventDefault();
   });

@@ -12,6 +12,7 @@ export const STALL_SECONDS_MAX = 90;
 
 const { tr, joinSentences } = window.redislabI18n;
 const STOPPED = tr("You stopped it. Reload the page to try again.");
+const SAVE_MS = 1000;
 
 let opened = 0;
 
@@ -27,6 +28,7 @@ let opened = 0;
  * @property {string} [replaying] What to show during the replay, instead of how far it is.
  * @property {number} [secondsMax] After this time without progress, Python is ended, with all labs of the page.
  * @property {AbortSignal} [signal] Ends Python in the same way, while the run is not open yet.
+ * @property {(fragment?: string) => void} [save] Is called every second with a link to the run, if it can have one.
  */
 
 /**
@@ -37,7 +39,7 @@ let opened = 0;
  * @param {Options} [options]
  * @returns {Promise<() => void>} The function that closes the lab. An error's message is a sentence for the reader.
  */
-export async function openRun(element, run, { say = () => {}, replaying, secondsMax = STALL_SECONDS_MAX, signal } = {}) {
+export async function openRun(element, run, { say = () => {}, replaying, secondsMax = STALL_SECONDS_MAX, signal, save } = {}) {
   const { whatThereIs, load } = /** @type {any} */ (window).redislabLabs;
   const labs = await load(await whatThereIs());
   if (signal?.aborted) throw new Error(STOPPED);
@@ -79,12 +81,38 @@ export async function openRun(element, run, { say = () => {}, replaying, seconds
         }
       });
     });
-    return await shown;
+    const close = await shown;
+    if (!save) return close;
+    const stopSaving = keepSaving(labs, view, save);
+    return () => {
+      stopSaving();
+      close();
+    };
   } finally {
     clearTimeout(timer);
     signal?.removeEventListener("abort", onAbort);
     worker.removeEventListener("message", onDownload);
   }
+}
+
+/**
+ * Ask Python for a view's link again and again, because it can't answer once the page is unloading.
+ * @type {(labs: any, view: string, save: (fragment?: string) => void) => () => void}
+ */
+function keepSaving(labs, view, save) {
+  let timer = 0;
+  let isStopped = false;
+  const ask = () => labs.ask({ do: "link", view: `link-${view}`, of: view }, (/** @type {any} */ { type, fragment }) => {
+    if (isStopped) return;
+    clearTimeout(timer);
+    save(fragment);
+    if (type === "link") timer = setTimeout(ask, SAVE_MS);
+  });
+  ask();
+  return () => {
+    isStopped = true;
+    clearTimeout(timer);
+  };
 }
 
 /** The link in the address, or "" if there is none, as when the fragment names a heading. */

@@ -71,16 +71,31 @@ def check_game_in_progress_is_not_discarded_without_asking(reader):
     assert reader.run(may_unload)
     enter(reader, "status")
     assert not reader.run(may_unload)
-    for link in ('[data-incident="readonly"]', "a.right-next"):
-        click(reader, link)
-        assert "ends your current game" in reader.browser.switch_to.alert.text
-        reader.browser.switch_to.alert.dismiss()
-        wait_for_text(reader, ".rl-transcript", "status")
+    check_game_can_be_resumed_after_leaving_the_page(reader)
+    click(reader, '[data-incident="readonly"]')
+    assert "ends your current game" in reader.browser.switch_to.alert.text
+    reader.browser.switch_to.alert.dismiss()
+    wait_for_text(reader, ".rl-transcript", "status")
     click(reader, '[data-incident="readonly"]')
     reader.browser.switch_to.alert.accept()
     wait_for_game(reader, "readonly")
     assert reader.run("return document.querySelector('.rl-transcript').textContent") == ""
     assert reader.run(may_unload)
+
+
+def check_game_can_be_resumed_after_leaving_the_page(reader):
+    briefing = "return document.querySelector('.rl-incident-briefing').textContent"
+    with_seed = reader.run(briefing)
+    reader.run("sessionStorage.clear()")
+    reader.wait("return sessionStorage.getItem('redislab-incident readonly')")
+    click(reader, "a.right-next")
+    reader.wait("return !document.querySelector('#incident-page')")
+    reader.browser.back()
+    wait_for_text(reader, ".incident-offer", "Resume the game")
+    click(reader, ".incident-offer button")
+    wait_for_game(reader, "readonly")
+    wait_for_text(reader, ".rl-transcript", "status")
+    assert reader.run(briefing) == with_seed
 
 
 @pytest.mark.exhaustive(repeats="test_play_an_incident_to_its_debrief")
