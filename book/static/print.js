@@ -3,11 +3,13 @@
 
 {
   const CLOSED_FOLDS = ".bd-article details:not([open], .lab-output-fold, .lab-orphans, .redislab-view details, .lab-timeline details)";
+  // Until the answer to a prediction is drawn, it is in a fold of the view's text version.
+  const UNDRAWN_ANSWERS = ".redislab-view:not(:has(.rl-stage)) > .rl-title + details:not([open])";
   /** @type {(() => void)[]} */
   const undo = [];
 
   window.addEventListener("beforeprint", () => {
-    for (const fold of document.querySelectorAll(CLOSED_FOLDS)) {
+    for (const fold of document.querySelectorAll(`${CLOSED_FOLDS}, ${UNDRAWN_ANSWERS}`)) {
       fold.setAttribute("open", "");
       undo.push(() => fold.removeAttribute("open"));
     }

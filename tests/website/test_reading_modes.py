@@ -184,6 +184,22 @@ def check_paper(reader):
     assert "The answer:" not in reader.run("return document.querySelector('article').innerText")
 
 
+def test_a_lesson_that_is_printed_before_its_views_are_drawn_has_its_answers(reader):
+    browser = reader.browser
+    browser.execute_cdp_cmd("Network.enable", {})
+    browser.execute_cdp_cmd("Network.setBlockedURLs", {"urls": ["*/redislab-view.js"]})
+    browser.get(f"{reader.address}/{CLUSTER_LESSON}")
+    reader.run(HELPERS_SCRIPT + "dispatchEvent(new Event('beforeprint'))")
+    browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"media": "print"})
+    answers = reader.run(
+        """return [...document.querySelectorAll('.redislab-view > script')]
+          .map((data) => [JSON.parse(data.textContent), data.parentElement.innerText])
+          .filter(([{kind}]) => kind === 'check').map(([{meta}, text]) => [meta.shown, text])"""
+    )
+    assert len(answers) >= 3
+    assert [answer for answer, printed in answers if answer not in printed] == []
+
+
 def test_slides_keep_labs_and_predictions_working_and_return_to_the_page(reader, labs):
     open_lesson(reader, CLUSTER_LESSON)
     reader.run("scrollTo({top: 20, behavior: 'instant'})")
