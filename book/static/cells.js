@@ -84,6 +84,7 @@
   }
 
   const store = (place, code) => document.dispatchEvent(new CustomEvent("redislab:code", { detail: { place, code } }));
+  const storeSolution = (place, code) => document.dispatchEvent(new CustomEvent("redislab:solved", { detail: { place, code } }));
 
   // A remark between code and output, for when the one has not produced the other.
   // outputs.mjs puts errors before it, so a cell with hidden code has one too.
@@ -131,6 +132,7 @@
       let result = "";
       try {
         const failed = await (await begin(cells)).run(cell, say);
+        if (isAnswer && element.querySelector('.cell_output .lab-feedback[data-outcome="right"]')) storeSolution(place, cell.output.code);
         if (failed && failed !== cell) {
           if (failed.number < cell.number) result = tr("An earlier step failed, so this cell did not run.");
           failed.element.closest("details")?.setAttribute("open", "");
@@ -200,6 +202,7 @@
       if (running === cell) (await begin(cells)).stop();
       const failedSteps = cells.filter((one) => one.isHidden && one.element.querySelector(".lab-error"));
       for (const one of [cell, ...cell.followers, ...failedSteps]) one.output?.reset();
+      if (isAnswer) storeSolution(place, null);
       changed(original);
       display(null);
       say("");
@@ -207,6 +210,10 @@
     });
     const take = press(tr("Download as notebook"), () => download(cells));
     const note = addStaleNote(cell);
+    // The checker's own reply isn't stored, because it is in the language of one edition.
+    const solved = make("p", { className: "lab-note lab-solved" },
+      make("b", {}, tr("Solved.")), " ", tr("This answer passed its check on an earlier visit."));
+    if (isAnswer) note.after(solved);
 
     cell.say = say;
     cell.refresh = () => {
@@ -218,6 +225,7 @@
       note.textContent = staleText(cell, source);
       unchecked.hidden = cell.code.includes(checkerOf(original));
       element.classList.toggle("lab-has-stale-output", isStale);
+      solved.hidden = source !== original || window.redislabSolved?.[place] !== cell.code;
       take.hidden = !isEdited;
       reset.hidden = !isEdited && !draft && !cell.output?.isChanged;
     };

@@ -1,4 +1,4 @@
-// What a reader has done is kept in the reader's browser: predictions, what was uncovered, and which
+// What a reader has done is kept in the reader's browser: predictions, what was uncovered, solved exercises, and which
 // lessons were read to their end. Nothing is sent anywhere. The navigation shows it, and "start over"
 // removes it. A browser that keeps nothing for pages does so for this one: all of it then lasts
 // until the page is left.
@@ -11,7 +11,7 @@
   const root = new URL(document.documentElement.dataset.content_root ?? "./", location.href);
   const PREFIX = `redislab:${new URL(window.redislabEdition.root, root).pathname}:`;
   const here = nameOf(location.href);
-  const empty = () => ({ answers: {}, shown: [], uncovered: [], code: {}, read: false, at: 0 });
+  const empty = () => ({ answers: {}, shown: [], uncovered: [], code: {}, solved: {}, read: false, at: 0 });
 
   // A page's way from its edition's root, without ending; "" for other sites.
   function nameOf(address) {
@@ -70,22 +70,21 @@
   // A lesson's question is stored under the name of its variable, and a choice as its position. The page introduces
   // each one (book/tools/notebooks/questions.py). A question that the reader has written is stored under its text.
   const introduced = new Map();
+  const keysOf = ({ name, released }) => [name, ...released.map((wording) => wording.question)];
   window.redislabQuestion = (about) => {
-    const { name, question, released } = about;
+    const { question } = about;
     introduced.set(question, about);
     const answer = storedAnswer(question);
     if (answer !== undefined) window.redislabAnswers.set(question, answer);
-    const keys = [name, ...released.map((wording) => wording.question)];
     for (const questions of [window.redislabShown, window.redislabUncovered]) {
-      if (keys.some((key) => questions.has(key))) questions.add(question);
+      if (keysOf(about).some((key) => questions.has(key))) questions.add(question);
     }
   };
 
   // The stored answer to a question, in the words of this page.
-  function storedAnswer(question) {
-    const { answers } = page;
-    if (!introduced.has(question)) return answers[question];
-    const { name, choices, released } = introduced.get(question);
+  const storedAnswer = (question) => (introduced.has(question) ? answerIn(page, introduced.get(question)) : page.answers[question]);
+
+  function answerIn({ answers }, { name, question, choices, released }) {
     if (Object.hasOwn(answers, name)) return choices.length ? choices[answers[name]] : answers[name];
     for (const wording of released) { // earlier releases stored the English texts
       const answer = answers[wording.question];
@@ -114,6 +113,22 @@
     if (code === null) delete entry.code[place];
     else entry.code[place] = code;
   }));
+
+  // Solved exercises: the code that passed, by the same places.
+  window.redislabSolved = page.solved;
+  document.addEventListener("redislab:solved", ({ detail: { place, code } }) => save((entry) => {
+    if (code === null) delete entry.solved[place];
+    else entry.solved[place] = code;
+  }));
+
+  // What a chapter's review asks about its lessons (review.js).
+  window.redislabProgress = {
+    solved: (lesson) => load(lesson).solved,
+    prediction(lesson, about) {
+      const entry = load(lesson);
+      return { guess: answerIn(entry, about), wasShown: keysOf(about).some((key) => entry.shown.includes(key)) };
+    },
+  };
 
   // ---- what has been read --------------------------------------------------------------------
 

@@ -179,6 +179,22 @@ def test_cells_and_answers_run_with_what_an_earlier_edition_has_stored(page, rea
     check_cell_that_runs_again_leaves_no_view_behind(page)
     assert reader.browser_errors() == []
     check_code_that_needs_a_real_machine_shows_only_a_notice_and_input_is_refused(page)
+    check_solved_exercise_survives_a_reload_until_it_is_reset(page)
+
+
+def check_solved_exercise_survives_a_reload_until_it_is_reset(page):
+    cell = page.first_answer_index()
+    visible = "return cells[arguments[0]].innerText"
+    page.edit(cell, 'check_replica_read(["READONLY", "GET city"])')
+    assert page.run_cell(cell)["outcome"] == "right"
+    assert "Solved." not in page.run(visible, cell)
+    page = page.reload()
+    assert "Solved." in page.run(visible, cell)
+    assert "Your turn." not in page.run(visible, cell)
+    page.press(cell, "Reset")
+    assert "Solved." not in page.run(visible, cell)
+    assert "Your turn." in page.run(visible, cell)
+    assert page.run("return JSON.parse(localStorage[arguments[0]]).solved", STORAGE_KEY) == {}
 
 
 def check_cells_print_the_same_in_any_order_and_an_edit_of_hidden_code_is_not_run(page):
