@@ -7,17 +7,20 @@ parts:
       - file: notebooks/01-measure/meet-redis
       - file: notebooks/01-measure/first-server
       - file: notebooks/01-measure/benchmark
+      - file: book/review-measure
   - caption: 2 · Replicate
     chapters:
       - file: notebooks/02-replication/read-write-split
       - file: notebooks/02-replication/how-replicas-sync
       - file: notebooks/02-replication/persistence
+      - file: book/review-replicate
   - caption: 3 · Sentinel
     chapters:
       - file: notebooks/03-sentinel/manual-failover
       - file: notebooks/03-sentinel/automatic-failover
       - file: notebooks/03-sentinel/how-sentinels-agree
       - file: notebooks/03-sentinel/clients-and-passwords
+      - file: book/review-sentinel
   - caption: 4 · Cluster
     chapters:
       - file: notebooks/04-cluster/build-a-cluster
@@ -25,16 +28,19 @@ parts:
       - file: notebooks/04-cluster/failure-and-consistency
       - file: notebooks/04-cluster/maintenance
       - file: notebooks/04-cluster/clients
+      - file: book/review-cluster
   - caption: 5 · Shard
     chapters:
       - file: notebooks/05-sharding/limits-of-gossip
       - file: notebooks/05-sharding/consistent-hashing
       - file: notebooks/05-sharding/ring-proxy
       - file: notebooks/05-sharding/failing-shards
+      - file: book/review-shard
   - caption: 6 · Choose
     chapters:
       - file: notebooks/06-choosing/which-mode
       - file: notebooks/06-choosing/capstone
+      - file: book/review-choose
   - caption: 7 · Cache
     chapters:
       - file: notebooks/07-caching/cache-aside
@@ -46,11 +52,13 @@ parts:
       - file: notebooks/07-caching/hot-keys
       - file: notebooks/07-caching/test-your-code
       - file: notebooks/07-caching/on-call
+      - file: book/review-cache
   - caption: 8 · On call
     chapters:
       - file: book/incidents
       - file: notebooks/08-on-call/what-to-watch
       - file: notebooks/08-on-call/changing-a-running-system
+      - file: book/review-on-call
   - caption: Run it yourself
     chapters:
       - file: book/playground

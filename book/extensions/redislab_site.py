@@ -18,6 +18,12 @@ from link_previews import add_preview
 from sphinx.application import Sphinx
 from view_preloads import add_view_preloads
 
+OPTIONAL_FILES = {
+    "sd-": ("sphinx-design.", "design-tabs."),
+    "lab-review-": ("/review.css", "/review.js"),
+}
+"""The stylesheet and the script that a page needs only if it has a class with this prefix."""
+
 
 def setup(app: Sphinx) -> dict[str, bool]:
     """Register the book's transforms, its event handlers and the MathML renderer."""
@@ -28,7 +34,7 @@ def setup(app: Sphinx) -> dict[str, bool]:
     for handler in (add_titles, add_preview, add_errors, add_words):
         app.connect("html-page-context", handler)
     app.connect("html-page-context", add_view_preloads)
-    app.connect("html-page-context", drop_unused_design_files, priority=900)  # after additions
+    app.connect("html-page-context", drop_unused_files, priority=900)  # after additions
     app.connect("build-finished", embed_icons)
     # Paths in _config.yml would be relative to a conf.py, which this project does not have.
     app.config.templates_path = [str(Path(__file__).with_name("templates"))]
@@ -45,13 +51,14 @@ def add_titles(app: Sphinx, _page: str, _name: str, context: dict[str, Any], _tr
     context["page_titles"] = app.env.titles
 
 
-def drop_unused_design_files(
+def drop_unused_files(
     _app: Sphinx, _page: str, _template: str, context: dict[str, Any], _doctree: object
 ) -> None:
-    """Leave sphinx-design's stylesheet and script out of a page without any of its classes."""
-    if "sd-" not in context.get("body", ""):
-        for kind, name in (("css_files", "sphinx-design."), ("script_files", "design-tabs.")):
-            context[kind] = [file for file in context[kind] if name not in str(file.filename)]
+    """Leave the stylesheets and scripts of `OPTIONAL_FILES` out of a page that doesn't use them."""
+    for prefix, (style, script) in OPTIONAL_FILES.items():
+        if prefix not in context.get("body", ""):
+            for kind, name in (("css_files", style), ("script_files", script)):
+                context[kind] = [file for file in context[kind] if name not in str(file.filename)]
 
 
 def visit_math(translator: Any, node: nodes.math) -> None:

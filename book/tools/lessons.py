@@ -42,6 +42,18 @@ BRIEF_FACTOR = 0.3
 SEED_COUNT = 10
 """The number of different seeds that brief runs choose from."""
 
+REVIEWS = {
+    "book/review-measure": "notebooks/01-measure",
+    "book/review-replicate": "notebooks/02-replication",
+    "book/review-sentinel": "notebooks/03-sentinel",
+    "book/review-cluster": "notebooks/04-cluster",
+    "book/review-shard": "notebooks/05-sharding",
+    "book/review-choose": "notebooks/06-choosing",
+    "book/review-cache": "notebooks/07-caching",
+    "book/review-on-call": "notebooks/08-on-call",
+}
+"""Each review page, with the folder of its chapter. A book without those lessons drops the page."""
+
 
 class LessonError(Exception):
     """A notebook or the table of contents is invalid; the message gives the reason."""
@@ -219,9 +231,25 @@ def _listed_pages(text: str) -> tuple[str, ...]:
 
 def _parse_contents(text: str) -> dict[str, Any]:
     try:
-        return dict(yaml.safe_load(text))
+        contents = dict(yaml.safe_load(text))
     except (yaml.YAMLError, TypeError, ValueError) as problem:
         raise LessonError(f"_toc.yml is not a valid table of contents: {problem}") from None
+    folders = {posixpath.dirname(page) for page in _toc_pages(contents)}
+    _drop_pages(contents, {page for page, folder in REVIEWS.items() if folder not in folders})
+    return contents
+
+
+def _drop_pages(node: Any, names: set[str]) -> None:
+    """Remove these pages from a table of contents, in place."""
+    for key in ("parts", "chapters", "sections"):
+        if isinstance(node, dict) and isinstance(entries := node.get(key), list):
+            for entry in entries:
+                _drop_pages(entry, names)
+            entries[:] = [
+                entry
+                for entry in entries
+                if not (isinstance(entry, dict) and page_name(str(entry.get("file"))) in names)
+            ]
 
 
 def _toc_pages(node: Any) -> Iterator[str]:

@@ -20,6 +20,7 @@ from book.tools.notebooks.outputs import cell_recordings
 RELEASED_QUESTIONS = Path("book") / "released-questions.json"
 
 _PREDICTION_NAME = re.compile(r"(?m)^(\w+) = predict\(")
+_INTRODUCTION = re.compile(r"<script>window\.redislabQuestion\?\.\((.*?)\)</script>")
 
 
 def add_rewordings(root: Path, name: str, notebook: Any) -> None:
@@ -38,6 +39,12 @@ def add_rewordings(root: Path, name: str, notebook: Any) -> None:
             # An output of its own would be an empty box with a margin.
             data = next(each.data for each in cell.outputs if "text/html" in each.get("data", {}))
             data["text/html"] += f"<script>window.redislabQuestion?.({text})</script>"
+
+
+def introductions(cell: Any) -> list[dict[str, Any]]:
+    """Return what `add_rewordings` has added to a code cell, for each of its predictions."""
+    html = "".join("".join(each.get("data", {}).get("text/html", "")) for each in cell.outputs)
+    return [json.loads(found) for found in _INTRODUCTION.findall(html)]
 
 
 def _wording(question: Mapping[str, Any]) -> dict[str, Any]:

@@ -36,8 +36,9 @@ from book.tools.generated.credits import CREDITS_PAGE as CREDITS
 from book.tools.generated.credits import CREDITS_TITLE, credits_page, license_files
 from book.tools.generated.credits import FOLDER as LICENSES
 from book.tools.generated.inserts import expand_inserts
+from book.tools.generated.reviews import add_review_link, expand_review
 from book.tools.generated.status import STATUS_TITLE, status_page
-from book.tools.lessons import Lesson, pages
+from book.tools.lessons import REVIEWS, Lesson, pages
 from book.tools.notebooks.downloads import downloaded_notebook
 from book.tools.notebooks.notices import add_not_run_notice, error_output, placeholder_page
 from book.tools.notebooks.outputs import OutputError, embed_attachments, make_static, with_outputs
@@ -268,6 +269,13 @@ class Site:
                 problems += lesson_problems
             elif page != STATUS_PAGE:
                 files[f"{page}.md"] = self._markdown_page(page).encode()
+        for page in REVIEWS.keys() & pages(root):
+            chapter = [
+                (lesson, nbformat.v4.reads(files[f"{name}.ipynb"].decode()))  # type: ignore[no-untyped-call]
+                for name, lesson in lessons.items()
+                if posixpath.dirname(name) == REVIEWS[page]
+            ]
+            files[f"{page}.md"] = expand_review(self._markdown_page(page), page, chapter).encode()
         status = status_page(self.lessons, list(runs.values()))
         files[f"{STATUS_PAGE}.md"] = status.encode()
         _sync_folder(self._source, files)
@@ -412,6 +420,7 @@ def _lesson_page(root: Path, lesson: Lesson, run: Run | None) -> tuple[str, list
                 problem.cell.outputs = [error_output("OutputError", str(problem))]
         add_rewordings(root, lesson.name, notebook)
     embed_attachments(notebook)
+    add_review_link(root, lesson.name, notebook)
     return nbformat.writes(notebook), problems  # type: ignore[no-untyped-call]
 
 

@@ -1,0 +1,99 @@
+// The reader's own part of a chapter's review: the predictions that they missed, and the exercises that are left.
+// book/tools/generated/reviews.py puts all of both into the page, and progress.js knows what the reader has done.
+// A second try is stored with the review, so the lesson keeps the first answer.
+
+{
+  const { tr } = window.redislabI18n;
+  const VIEWS_MODULE = new URL("redislab/redislab-view.js", /** @type {HTMLScriptElement} */ (document.currentScript).src);
+  const shared = /** @type {any} */ (window); // what progress.js shares with the views
+
+  /**
+   * @typedef {object} Prediction
+   * @property {string} lesson
+   * @property {string} place The titles of its lesson and section.
+   * @property {string} href
+   * @property {{name: string, question: string}} about What the lesson's page passes to `redislabQuestion`.
+   * @property {object} predict The recording that asks.
+   * @property {{meta: {choices: string[], answer: any, tolerance: number}}} check The recording that answers.
+   */
+
+  /**
+   * @param {string} tag
+   * @param {object} properties
+   * @param {(Node | string)[]} children
+   */
+  function make(tag, properties, ...children) {
+    const element = Object.assign(document.createElement(tag), properties);
+    element.append(...children);
+    return element;
+  }
+
+  /**
+   * Judge a guess as kind-check.js does.
+   * @param {Prediction} prediction
+   * @param {any} guess
+   */
+  const isRight = ({ check: { meta } }, guess) => (meta.choices.length
+    ? guess === meta.answer
+    : Math.abs(guess - meta.answer) <= Math.abs(meta.answer) * meta.tolerance);
+
+  /**
+   * Whether the reader's guess was wrong, or they asked for the answer instead, and no later try was right.
+   * @param {Prediction} prediction
+   */
+  function isMissed(prediction) {
+    const { lesson, about } = prediction;
+    const { guess, wasShown } = shared.redislabProgress.prediction(lesson, about);
+    if (guess === undefined ? !wasShown : isRight(prediction, guess)) return false;
+    shared.redislabQuestion({ ...about, name: `${lesson} ${about.name}`, released: [] });
+    return !isRight(prediction, shared.redislabAnswers.get(about.question));
+  }
+
+  /** @param {Element} box */
+  async function askAgain(box) {
+    const missed = /** @type {Prediction[]} */ (JSON.parse(box.querySelector("script")?.textContent ?? "[]")).filter(isMissed);
+    box.append(make("p", {}, missed.length
+      ? tr("You missed or skipped these predictions. Get one right, and it's gone on your next visit.")
+      : tr("Nothing to try again. Predictions that you miss in this chapter's lessons will appear here.")));
+    if (!missed.length) return;
+    const { mount } = await import(VIEWS_MODULE.href);
+    for (const { place, href, about, predict, check } of missed) {
+      shared.redislabAnswers.delete(about.question);
+      shared.redislabShown.delete(about.question);
+      const [form, verdict] = [make("div", {}), make("div", {})];
+      box.append(make("div", { className: "lab-review-retry" }, make("p", {}, make("a", { href }, place)), form, verdict));
+      await mount(form, predict);
+      await mount(verdict, check);
+    }
+  }
+
+  /** @param {Element} list */
+  function removeSolved(list) {
+    const exercises = /** @type {HTMLElement[]} */ ([...list.querySelectorAll("[data-anchors]")]);
+    for (const exercise of exercises) {
+      const lesson = /** @type {HTMLElement} */ (exercise.closest("[data-lesson]"));
+      const solved = shared.redislabProgress.solved(lesson.dataset.lesson);
+      if (exercise.dataset.anchors?.split(" ").some((anchor) => `answer ${anchor}` in solved)) exercise.remove();
+      if (!lesson.querySelector("li")) lesson.remove();
+    }
+    const total = exercises.length;
+    const solved = total - list.querySelectorAll("[data-anchors]").length;
+    list.before(make("p", { className: "lab-review-count" }, tr("You've solved {solved} of this chapter's {total} exercises.", { solved, total })));
+  }
+
+  // The browser's own Print command prints the questions too (review.css).
+  function printCheatSheet() {
+    const { classList } = document.documentElement;
+    classList.add("lab-cheat-sheet-only");
+    window.addEventListener("afterprint", () => classList.remove("lab-cheat-sheet-only"), { once: true });
+    window.print();
+  }
+
+  document.addEventListener("DOMContentLoaded", () => {
+    document.querySelector("#cheat-sheet > h2")?.after(
+      make("button", { type: "button", className: "lab-review-print", onclick: printCheatSheet }, tr("Print the cheat sheet")),
+    );
+    document.querySelectorAll(".lab-review-exercises").forEach(removeSolved);
+    document.querySelectorAll(".lab-review-predictions").forEach(askAgain);
+  });
+}
