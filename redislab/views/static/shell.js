@@ -210,7 +210,11 @@ export class Shell {
     else this.drawControls();
     this.showRecordedValues();
     this.connectPlayer();
-    if (panel.cli && !this.prompt.element.parentNode) this.element.append(this.prompt.element);
+    if (panel.cli && !this.prompt.element.parentNode) {
+      // Tools that are open from the start must not come between the picture and the prompt.
+      if (this.more.hidden) this.element.append(this.prompt.element);
+      else this.more.before(this.prompt.element);
+    }
     this.prompt.update(panel.cli);
     this.prompt.element.classList.toggle("rl-extra", !this.isPromptNeeded);
     this.tools?.allowForks(Boolean(panel.forks));
