@@ -35,7 +35,11 @@ HAS_SAVED_COPY = "redislab_has_saved_copy"
 
 _PACKED_ASSETS_TAG = '<script type="text/plain" data-redislab-modules>'
 _SAVED_COPY = re.compile(
-    r'<div class="rl-saved" [^>]*><p class="rl-notice">.*?</p>(.*)</div>', re.DOTALL
+    r'<div class="rl-saved" [^>]*>.*?<p class="rl-notice">.*?</p>(.*)</div>', re.DOTALL
+)
+# A page of nbconvert has no cells to run. These are its templates "lab" and "classic".
+_HIDE_NOTICE_IN_EXPORTS = (
+    "<style>:is(body.jp-Notebook, body > main > #notebook) .rl-notice { display: none; }</style>"
 )
 
 # Use the site's modules if there is a site, or else those that follow each fragment. A fragment is
@@ -94,7 +98,8 @@ def page_html(recording: Recording) -> str:
 def saved_copy_html(fragment: str, widget_id: str) -> str:
     """Return a fragment as a notebook's stand-in for a widget, which hides it while it is there."""
     notice = f'<p class="rl-notice">{html.escape(no_kernel_notice())}</p>'
-    return f'<div class="rl-saved" data-widget="{widget_id}">{notice}{fragment}</div>'
+    content = _HIDE_NOTICE_IN_EXPORTS + notice + fragment
+    return f'<div class="rl-saved" data-widget="{widget_id}">{content}</div>'
 
 
 def no_kernel_notice() -> str:

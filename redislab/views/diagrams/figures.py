@@ -1,14 +1,15 @@
 """Plotly charts of benchmark and experiment results, in the book's style.
 
-Every figure has a title, and alternative text in `layout.meta["alt"]`. Nothing is loaded from other
-sites: a notebook gets the figure as data for JupyterLab's own plotly, and the website draws the
-same data with its single copy of plotly.js, in the colors of the reader's theme. Colors and
-backgrounds are legible in both light and dark themes.
+Every figure has a title, and alternative text in `layout.meta["alt"]`. A notebook gets the figure
+as data for JupyterLab's own plotly, and the website draws the same data with its single copy of
+plotly.js, in the colors of the reader's theme, so neither loads anything from other sites. Colors
+and backgrounds are legible in both light and dark themes.
 """
 
 from __future__ import annotations
 
 import math
+import os
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -32,8 +33,9 @@ FONT_FAMILY = (
 GRID_COLOR = "rgba(123, 135, 148, 0.25)"
 PERCENTILE_TICKS = (0.0, 50.0, 90.0, 99.0, 99.9, 99.99, 99.999)
 
-# Only data goes into a notebook, not 4 MB of plotly.js with the first figure.
-plotly.io.renderers.default = "plotly_mimetype"
+# Only data goes into a notebook, not 4 MB of plotly.js with the first figure. "colab" adds HTML for
+# front ends that can't draw the data, such as nbconvert's pages. It loads plotly.js from its CDN.
+plotly.io.renderers.default = os.environ.get("PLOTLY_RENDERER") or "plotly_mimetype+colab"
 
 
 def styled_figure(title: str, *, alt: str, x: str, y: str, height: int = 380) -> go.Figure:
