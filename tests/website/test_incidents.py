@@ -47,6 +47,7 @@ def test_play_an_incident_to_its_debrief(reader):
     click(reader, '[data-control="check"]')
 
     wait_for_text(reader, ".rl-call-headline", "Resolved. Your repair passed the drills.")
+    assert not reader.run("return document.querySelector('[data-control=check]').checkVisibility()")
     wait_for_text(reader, ".rl-incident-evidence", "You looked here at 0:00.")
     wait_for_text(reader, ".rl-clock", "paused")
     wait_for_text(reader, '[data-incident="readonly"]', "✓ resolved")
