@@ -84,7 +84,10 @@ def _redis_command_advice(line: str) -> str:
     found = _COMMAND_LINE.fullmatch(line.strip())
     if not found or found["name"].lower().encode() not in {*COMMANDS, *SENTINEL_COMMANDS}:
         return ""
-    advice = tr("This looks like a Redis command, but a cell runs Python. To send it, write:")
+    advice = tr(
+        "This looks like a Redis command, but a cell runs Python. If an exercise asks for it, put"
+        " it between quotes. To send it, write:"
+    )
     return f"{advice}\n%redis {found['line']}\n"
 
 

@@ -34,6 +34,7 @@ def test_review_has_a_picture_and_every_prediction_and_exercise_of_its_chapter(s
     chapter = [lesson for lesson in lessons(ROOT) if lesson.name.startswith(REVIEWS[page])]
     assert found == {key for each in chapter for key in stored_keys(each) if " edit " not in key}
     for each in predictions:
+        assert re.fullmatch(r"[^`]{20,}", each["setup"]), each["href"]
         file, _, anchor = each["href"].partition("#")
         assert f' id="{anchor}"' in (site / "book" / file).read_text("utf-8"), each["href"]
     last = (site / f"{chapter[-1].name}.html").read_text("utf-8")

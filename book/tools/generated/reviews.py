@@ -16,6 +16,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from html import escape
+from itertools import pairwise
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote
@@ -37,6 +38,9 @@ Chapter = Sequence[tuple[Lesson, Any]]
 
 _DIRECTIVE = re.compile(r"(?m)^<!-- review: (.+) -->$")
 _ENGLISH_TITLE = re.compile(r"<!-- (.*) -->")
+_ROLE = re.compile(r"\{[\w:]+\}`([^`<]+?)(?: *<[^`]*>)?`")
+_MATH = re.compile(r"(?<!`)\$([^$`\n]+)\$")
+_PLAIN_MATH = str.maketrans("{}", "()", "\\")
 _RELATIVE_LINK = re.compile(r"(?<=\]\()(?![a-z]+:|/)([^)#]*)")
 
 
@@ -139,6 +143,7 @@ def _predictions(chapter: Chapter) -> str:
                             "lesson": lesson.name,
                             "place": f"{lesson.title} · {section.title.replace('`', '')}",
                             "href": _address(lesson, section),
+                            "setup": _paragraph_above(cell, notebook),
                             "about": about,
                             "predict": recordings["predict", question],
                             "check": recordings["check", question],
@@ -147,6 +152,22 @@ def _predictions(chapter: Chapter) -> str:
     data = json.dumps(found, ensure_ascii=False).replace("<", "\\u003c")
     script = f'<script type="application/json">{data}</script>'
     return _raw(f'<div class="lab-review-predictions">{script}</div>')
+
+
+def _paragraph_above(cell: Any, notebook: Any) -> str:
+    """Return the last paragraph above a cell as plain text. It sets a prediction up."""
+    above = notebook.cells[: [each is cell for each in notebook.cells].index(True)]
+    prose = [each.source for each in above if each.cell_type == "markdown"]
+    source = _ROLE.sub(r"\1", prose[-1]) if prose else ""
+    source = _MATH.sub(lambda found: found[1].translate(_PLAIN_MATH), source)
+    tokens = MarkdownIt().enable("table").parse(source)
+    paragraphs = [text for opening, text in pairwise(tokens) if opening.type == "paragraph_open"]
+    parts = (paragraphs[-1].children or []) if paragraphs else []
+    return "".join(
+        " " if each.type == "softbreak" else each.content
+        for each in parts
+        if each.type != "html_inline"
+    )
 
 
 def _exercises(chapter: Chapter) -> str:

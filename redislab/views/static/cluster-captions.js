@@ -142,7 +142,7 @@ function failureCaption(state, past) {
   const suspect = voters.filter(({ suspected_by }) => suspected_by.length).sort((a, b) => b.suspected_by.length - a.suspected_by.length)[0];
   if (suspect) {
     const values = { master: suspect.name, nodes: trn("{count} node", "{count} nodes", suspect.suspected_by.length), ...majority };
-    return { about: DETECTION, caption: tr("{master} is suspected (PFAIL) by {nodes}. Gossip spreads that, but FAIL takes {needed} of the {masters}.", values) };
+    return { about: DETECTION, caption: tr("{master} is suspected (PFAIL) by {nodes}. FAIL follows once a node hears that {needed} of the {masters} agree.", values) };
   }
   const silent = voters.find(isOut);
   if (silent) return { about: DETECTION, caption: tr("{master} doesn't answer. The others wait for cluster-node-timeout, because it may only be slow.", { master: silent.name }) };
