@@ -66,7 +66,9 @@ def lab_cases():
         children = [
             each for each in kind.__subclasses__() if each.__module__.startswith("redislab.")
         ]
-        is_base = any(not issubclass(each, Backend) for each in children)
+        is_base = inspect.isabstract(kind) or any(
+            not issubclass(each, Backend) for each in children
+        )
         if is_base or issubclass(kind, Backend) or not kind.__module__.startswith("redislab."):
             continue  # a backend runs inside an attached lab
         if issubclass(kind, AttachedLab):

@@ -23,7 +23,7 @@ const STAGES = [
   [{}, /^A cluster of 3 masters and 3 replicas serves/],
   [{ nodes: { a2: KILLED } }, /3 masters and 2 replicas/],
   [{ nodes: { a: KILLED } }, /^a doesn't answer\. The others wait/],
-  [{ nodes: { a: { ...KILLED, suspected_by: ["b"] }, b: { suspected_by: ["a2", "c"] } } }, /^b is suspected .* by 2 nodes\. .* takes 2 of the 3 masters/],
+  [{ nodes: { a: { ...KILLED, suspected_by: ["b"] }, b: { suspected_by: ["a2", "c"] } } }, /^b is suspected .* by 2 nodes\. .* hears that 2 of the 3 masters agree/],
   [{ nodes: { a: { ...KILLED, failed_by: ["b"] } } }, /marked a as FAIL\. Its replica prepares/],
   [{ nodes: { a: { failed_by: ["b"] } } }, /^a answers, but is still marked/],
   [{ nodes: { a: KILLED }, events: [event(0.9, "a2", "election")] }, /^a2 runs for election\. With the votes of 2 of the 3 masters/],
