@@ -1,7 +1,9 @@
 """Give the search page's scripts the messages of `book/errors.md`, and the book's words."""
 
+import pickle
 import re
 from collections import Counter
+from pathlib import Path
 from typing import Any
 
 from docutils import nodes
@@ -37,8 +39,13 @@ def add_words(app: Sphinx, page: str, _template: str, context: dict[str, Any], _
         counts = Counter(
             word
             for name in sorted(app.env.found_docs)
-            for text in app.env.get_doctree(name).findall(nodes.Text)
+            for text in _doctree(app, name).findall(nodes.Text)
             if not isinstance(text.parent, nodes.raw | nodes.comment)
             for word in re.findall(r"\b[a-z]{4,}\b", text.lower(), re.ASCII)
         )
         context["words"] = " ".join(word for word, _ in counts.most_common())
+
+
+def _doctree(app: Sphinx, name: str) -> Any:
+    # `env.get_doctree` has a cache, which would outlive a change to the page in the next build.
+    return pickle.loads(Path(app.doctreedir, f"{name}.doctree").read_bytes())  # noqa: S301 - our own
