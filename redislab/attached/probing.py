@@ -188,6 +188,7 @@ def _explain(failure: Exception, access: Access) -> str:
         return f"has a certificate that is not trusted here ({text}): give ssl_ca_certs='ca.crt'"
     if access.tls is not None and "WRONG_VERSION" in text:
         return "does not use TLS on this port: use a redis:// address"
-    if access.tls is None and ("closed" in text or "reset" in text):
+    # The words depend on whether the server's close or reset meets a read or a write.
+    if access.tls is None and any(word in text for word in ("closed", "reset", "lost", "pipe")):
         return "closed the plaintext connection: if it requires TLS, use rediss://"
     return f"does not answer: {text or type(failure).__name__}"

@@ -14,7 +14,9 @@ import pytest
 import redis
 
 from redislab import ClusterLab, ReplicationLab, SentinelLab, SingleLab, attach
+from redislab.attached.addresses import Access
 from redislab.attached.labs import DrillsOffError
+from redislab.attached.probing import _explain
 from redislab.attached.views import sample_interval
 from redislab.choosing import choose
 from redislab.worlds.base import WorldError
@@ -303,3 +305,16 @@ def test_view_samples_rarely_while_idle():
     # Sampling 100 nodes takes a good part of a second, so it happens at most twice a minute.
     assert 0.2 / sample_interval(0.2, quiet_s=60) < 0.005
     assert sample_interval(0.2, quiet_s=1) == pytest.approx(2)
+
+
+@pytest.mark.parametrize(
+    "message",
+    [
+        "Connection closed by server.",
+        "Error while reading from 127.0.0.1:6379 : (104, 'Connection reset by peer')",
+        "Error UNKNOWN while writing to socket. Connection lost.",
+        "Error 32 while writing to socket. Broken pipe.",
+    ],
+)
+def test_any_early_end_of_a_plaintext_connection_suggests_tls(message):
+    assert "if it requires TLS" in _explain(redis.ConnectionError(message), Access())
