@@ -140,11 +140,14 @@ _channels: dict[str, Channel] = {}
 
 @request("warm up")
 def warm_up(message: Message) -> None:
-    """Import the live view of a kind of recording, and reply with "warm": {"view", "kind"}."""
+    """Import what a kind of recording needs to go live, and reply with "warm": {"view", "kind"}."""
+    from redislab.labs.single import SingleLab
     from redislab.views.resume import SCRIPTED_VIEWS, VIEWS
 
     module, _ = (VIEWS | SCRIPTED_VIEWS)[message["kind"]]
-    import_module(f"redislab.views.{module}")
+    for name in (f"views.{module}", "sentinel.node", "sentinel.commands", "cluster.node"):
+        import_module(f"redislab.{name}")
+    SingleLab("sim").close()  # a server imports its commands when it starts
     send(type="warm", view=message["view"])
 
 

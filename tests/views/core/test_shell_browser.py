@@ -130,7 +130,7 @@ def test_the_player_runs_and_pauses_the_simulation(open_view):
 
 @pytest.mark.parametrize("live", [False, True])
 def test_the_slider_of_a_ring_follows_playback(browser, open_view, live):
-    open_view()
+    open_view(width=420)  # where each node adds a row below the ring
     ring = RingView(sample=100)
     ring.set_points(8)
     ring.set_points(40)
@@ -144,6 +144,18 @@ def test_the_slider_of_a_ring_follows_playback(browser, open_view, live):
         page.wait("view.player.index === 3")
         assert page.texts("[data-control=points] output") == ["16"]
         assert ring.ring.points_per_weight == 16
+        check_add_a_node_stays_under_the_pointer(page)
+
+
+def check_add_a_node_stays_under_the_pointer(page):
+    button = "document.querySelector('button[data-control=add]')"
+    page.run("document.body.style.paddingBottom = '100vh'")
+    page.run(f"{button}.scrollIntoView({{block: 'center'}}); {button}.focus()")
+    top = page.run(f"return {button}.getBoundingClientRect().top")
+    place = page.run(f"return {button}.getBoundingClientRect().top + scrollY")
+    page.type(ENTER)
+    page.wait(f"{button}.getBoundingClientRect().top + scrollY > {place} + 1")
+    assert page.run(f"return {button}.getBoundingClientRect().top") == pytest.approx(top, abs=1)
 
 
 def test_a_slider_among_the_controls_keeps_its_keys(open_view):
