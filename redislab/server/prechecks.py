@@ -149,6 +149,7 @@ def allows_fast_path(node: Node) -> bool:
         or node.asleep
         or not node.persistence.allows_all_commands
         or node.extra_checks
+        or node.config.client_output_buffer_limit[0].hard_bytes  # checked after each command
         or node.replication.is_stale
         or node.replication.replicaside.loading
     )

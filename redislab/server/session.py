@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, cast
 
 from redislab.engine.errors import CommandError
 from redislab.server.clients.client import Client
+from redislab.server.clients.limits import REPLY_BUFFER_BYTES
 from redislab.server.dispatch import dispatch
 from redislab.server.eviction import (
     SMALL_REPLY_BYTES,
@@ -45,7 +46,7 @@ class Session(asyncio.Protocol):
         self.parser = RequestParser(node.config.proto_max_bulk_len)
         # Replies of the commands being run; None between chunks.
         self.out: list[bytes] | None = None
-        # The size and number of those replies counted so far; only tracked under `maxmemory`.
+        # The size and number of those replies counted so far; only tracked under a limit.
         self.reply_bytes = self._replies_counted = 0
         # Commands received while the client was blocked or paused, and their approximate size.
         self.pending: list[list[bytes]] = []
@@ -53,6 +54,8 @@ class Session(asyncio.Protocol):
         self.waiting = False
         self.protocol_error: str | None = None
         self.slow_reader = False
+        # Whether a reply has exceeded the output buffer limit, and the connection is about to end.
+        self.drops_output = False
         self.eof_pending = False
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -183,7 +186,7 @@ class Session(asyncio.Protocol):
             canonical: The raw bytes of a single request, if they can go to replicas unchanged.
         """
         client, node = self.client, self.node
-        if client is None:
+        if client is None or self.drops_output:
             return
         engine, clock, ready = node.engine, node.clock, node.engine.ready
         slow_seconds = node.slow_seconds
@@ -252,7 +255,10 @@ class Session(asyncio.Protocol):
                 node.blocking.block(client, reply, args)
             if ready:
                 node.blocking.serve_ready()
-            if self.waiting or client.close_after_reply:
+            if node.config.client_output_buffer_limit[0].hard_bytes:
+                self._count_replies(client, out)
+                node.limits.check_new_output(self, self.reply_bytes)
+            if self.waiting or client.close_after_reply or self.drops_output:
                 self.pending += rest
                 break
             # The command may have changed any state, so recompute it.
@@ -273,7 +279,7 @@ class Session(asyncio.Protocol):
         self.flush()
 
     def _count_replies(self, client: Client, out: list[bytes]) -> None:
-        """Count the pipeline's replies so far toward `maxmemory`."""
+        """Count the pipeline's replies so far toward `maxmemory` and the output buffer limit."""
         self.reply_bytes += sum(map(len, out[self._replies_counted :]))
         self._replies_counted = len(out)
         self.node.client_memory.changed[client] = None
@@ -299,6 +305,10 @@ class Session(asyncio.Protocol):
     def write(self, payload: bytes) -> None:
         """Write to the transport or the outbox, and enforce the output buffer limit."""
         node = self.node
+        if len(payload) > REPLY_BUFFER_BYTES:
+            node.limits.check_new_output(self, len(payload))
+        if self.drops_output:
+            return
         node.bytes_out += len(payload)
         node.writes += 1
         if node.outbox.holding:

@@ -102,6 +102,50 @@ def test_slow_subscribers_are_disconnected_and_others_keep_receiving(
             listener.close()
 
 
+def set_output_limit(wire: Wire, limit: bytes) -> None:
+    assert wire.call(b"CONFIG", b"SET", b"client-output-buffer-limit", limit).text == b"OK"
+
+
+def test_one_message_over_the_hard_limit_disconnects_a_subscriber(server: Address) -> None:
+    with Wire(server) as wire, Wire(server) as subscriber:
+        subscriber.call(b"SUBSCRIBE", b"news")
+        for limit, size in ((b"100", 500), (b"100kb", 90_000)):  # the fixed buffer doesn't count
+            set_output_limit(wire, b"pubsub %b 0 0" % limit)
+            wire.call(b"PUBLISH", b"news", b"x" * size)
+            assert subscriber.read().items is not None
+        wire.call(b"MULTI")
+        wire.call(b"PUBLISH", b"news", b"x" * 130_000)
+        wire.call(b"PUBLISH", b"news", b"next")
+        wire.call(b"EXEC")
+        with pytest.raises(ConnectionError):
+            subscriber.read()
+
+
+@pytest.mark.parametrize("reads", [b"GET large\r\n", b"GET small\r\n" * 3], ids=["one", "pipeline"])
+def test_replies_over_the_hard_limit_are_dropped_with_later_commands(
+    server: Address, reads: bytes
+) -> None:
+    with Wire(server) as wire, Wire(server) as reader:
+        wire.call(b"MSET", b"small", b"x" * 60_000, b"large", b"x" * 130_000)
+        set_output_limit(wire, b"normal 100kb 0 0")
+        assert reader.call(b"GET", b"small").text == b"x" * 60_000
+        reader.send_raw(b"INCR before\r\n" + reads + b"INCR after\r\n")
+        with pytest.raises(ConnectionError):
+            reader.read()
+        assert [wire.call(b"EXISTS", key).text for key in (b"before", b"after")] == [b"1", b"0"]
+
+
+def test_one_reply_over_the_soft_limit_must_be_read_in_time(server: Address) -> None:
+    with Wire(server) as wire, Wire(server) as reader:
+        wire.call(b"SETRANGE", b"large", b"20000000", b"x")  # more than the kernel takes
+        set_output_limit(wire, b"normal 0 100kb 600")
+        reader.call(b"CLIENT", b"SETNAME", b"reader")
+        assert not reader.call(b"GET", b"large").is_error
+        set_output_limit(wire, b"normal 0 100kb 0")
+        reader.send(b"GET", b"large")
+        wait_until_gone(wire, b"reader")
+
+
 def test_config_set_port_rebinds_or_rolls_back(server: Address) -> None:
     new_port = free_port()
     with Wire(server) as wire, socket.create_server((HOST, 0)) as taken:

@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from redislab.server.node import Node
     from redislab.server.session import Session
 
+REPLY_BUFFER_BYTES = 16 * 1024
+"""A client's fixed reply buffer, which no limit counts. More output takes blocks of this size."""
 _UNAUTHENTICATED_OUTPUT_MAX = 1024  # bytes
 # Each client type's position in the `client-output-buffer-limit` setting.
 _BUFFER_LIMIT_INDEX = {"normal": 0, "master": 0, "replica": 1, "pubsub": 2}
@@ -82,6 +84,20 @@ class Limits:
         )
         self.node.stats.limit_disconnections += 1
         self.node.close(client)
+
+    def check_new_output(self, session: Session, size: int) -> None:
+        """Disconnect a client if output that is about to be written would reach the hard limit.
+
+        Redis checks as it builds a reply, so it doesn't matter how fast the client reads.
+        """
+        client = session.client
+        if client is None or client.is_replica or client in self._closing:
+            return
+        limit = self.node.config.client_output_buffer_limit[_BUFFER_LIMIT_INDEX[client.kind]]
+        excess = session.transport.get_write_buffer_size() + size - REPLY_BUFFER_BYTES
+        if excess > 0 and 0 < limit.hard_bytes <= max(excess, REPLY_BUFFER_BYTES):
+            session.drops_output = True
+            self._close_slow_reader(client)
 
     def check_output(self, session: Session) -> None:
         """Disconnect a client over the hard output limit, or over the soft limit for too long."""

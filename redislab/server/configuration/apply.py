@@ -84,6 +84,10 @@ def _apply_compression(node: Node) -> None:
     node.engine.compress = node.environment.compress if node.config.rdbcompression else None
 
 
+def _apply_output_limits(node: Node) -> None:
+    node.refresh()
+
+
 def _apply_maxmemory(node: Node) -> None:
     node.eviction.configure()
     node.refresh()
@@ -148,6 +152,7 @@ _DIRECTIVES_BY_CALLBACK = {
     _apply_engine_settings: _ENGINE_DIRECTIVES,
     _apply_compression: ("rdbcompression",),
     _apply_maxmemory: ("maxmemory",),
+    _apply_output_limits: ("client-output-buffer-limit",),
     _apply_eviction_policy: ("maxmemory-policy", "lfu-log-factor", "lfu-decay-time"),
     _apply_maxmemory_clients: ("maxmemory-clients",),
     _apply_latency_tracking: ("latency-tracking",),
