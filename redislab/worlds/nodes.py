@@ -77,9 +77,16 @@ def redis_node(file: str, environment: Environment) -> Runnable:
     """Create a redislab server; raise ConfigError for a file that Redis would reject."""
     from redislab.cluster.main import make_node
     from redislab.server.configuration.config import Config
+    from redislab.server.configuration.file import ConfigError
+    from redislab.server.later_commands import explain_later_settings
 
     text = environment.disk.read(file)
-    config = Config.from_text(text, file=file, directory=environment.directory)
+    try:
+        config = Config.from_text(text, file=file, directory=environment.directory)
+    except ConfigError as error:
+        if note := explain_later_settings(text):
+            error.add_note(note)
+        raise
     return make_node(config, environment)
 
 
