@@ -234,9 +234,16 @@ def close_threadsafe(client: redis.asyncio.Redis | redis.asyncio.RedisCluster) -
         if writer is not None and not writer._loop.is_closed():
             # Its loop may have been closed since the check.
             with contextlib.suppress(RuntimeError):
-                writer._loop.call_soon_threadsafe(connection._close)
+                writer._loop.call_soon_threadsafe(_close_stream, connection)
     if isinstance(client, redis.asyncio.Redis):
         client.connection = None  # a single-connection client warns too, unless it has none
+
+
+def _close_stream(connection: Any) -> None:
+    """Close an asyncio connection without waiting, for which redis-py 5.0.1 has no method."""
+    if connection._writer is not None:
+        connection._writer.close()
+        connection._writer = connection._reader = None
 
 
 # -- retries -------------------------------------------------------------------------------------

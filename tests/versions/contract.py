@@ -102,10 +102,7 @@ PRIVATE_NAMES = {
     ),
     "_writer": lambda: redis.asyncio.Connection()._writer is None,
     "_loop": has_stream_loop,  # asyncio's, on the connection's writer
-    "_close": lambda: (
-        redis.asyncio.Connection()._close() is None
-        and uses(redis.asyncio.Connection._close, "_writer")
-    ),
+    "_reader": lambda: redis.asyncio.Connection()._reader is None,
     "_available_connections": lambda: not redis.asyncio.ConnectionPool()._available_connections,
     "_in_use_connections": lambda: not redis.asyncio.ConnectionPool()._in_use_connections,
     "_connections": lambda: redis.asyncio.cluster.ClusterNode("127.0.0.1", 1)._connections == [],

@@ -140,5 +140,5 @@ def test_the_installed_redis_py_keeps_the_contract():
 
 
 def test_a_missing_private_name_breaks_the_contract(monkeypatch):
-    monkeypatch.delattr(redis.asyncio.connection.AbstractConnection, "_close")
-    assert [line.partition(":")[0] for line in contract.violations()] == ["_close"]
+    monkeypatch.delattr(redis.asyncio.Connection, "_connection_arguments")
+    assert [line.partition(":")[0] for line in contract.violations()] == ["_connection_arguments"]
