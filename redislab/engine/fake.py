@@ -5,7 +5,8 @@ pyproject.toml limits fakeredis to a range of versions. Only the stream's entry 
 entries, and how Redis would pack them into nodes, which determines approximate trimming. The
 commands are in `streams.py` and its sibling modules; consumer groups are our own (`groups.py`).
 
-fakeredis is imported for a process's first stream, which stalls that one command.
+fakeredis is imported for a process's first stream, which stalls that one command, unless
+`load_storage` was called before.
 """
 
 from __future__ import annotations
@@ -49,6 +50,11 @@ class Stream:
 
 
 type_names[Stream] = b"stream"
+
+
+def load_storage() -> None:
+    """Import fakeredis now, so that no command has to wait for it."""
+    _model()
 
 
 def ids(stream: Stream) -> Sequence[StreamId]:

@@ -11,6 +11,7 @@ from redislab.worlds.nodes import NodeFactory, node_factory
 from redislab.worlds.programs import Server, real_proxy, real_server
 from redislab.worlds.real.in_process_node import InProcessNode
 from redislab.worlds.real.node import RealNode
+from redislab.worlds.real.preload import preload
 from redislab.worlds.real.process_node import ProcessNode
 
 if TYPE_CHECKING:
@@ -51,6 +52,7 @@ def create_node(
     if default == "process":
         command = [sys.executable, "-m", "redislab", _COMMANDS[spec.program]]
         return ProcessNode(world, spec, handle, site, command)
+    preload(spec)
     return InProcessNode(world, spec, handle, site, make_node or node_factory(spec, handle.port))
 
 
