@@ -27,6 +27,7 @@ from tests.programs import node_problem
 from tests.sheets.nbgrader_course import NBGRADER
 from tests.versions import packages as servers
 from tests.versions import redis_py
+from tests.versions.green_threads import GREEN_THREADS
 from tests.versions.old_kernel import OLD_KERNEL
 
 
@@ -60,6 +61,7 @@ def steps() -> Iterator[Step]:
     for release in redis_py.RELEASES:
         yield step("tests/versions", redis_py.installation(release))
     yield step("tests/versions", OLD_KERNEL)
+    yield step("tests/testing", GREEN_THREADS)
     yield step("tests/sheets", NBGRADER)
     yield step("tests/browser", RUNTIME)
     yield step("tests/browser", WHEELS)

@@ -6,8 +6,9 @@ top-level `conftest.py`. There is no entry point, so installing redislab changes
 Begin with `fixtures.py`, whose faults are those of `redislab.deployment`. `session.py` gives each
 test its lab, and keeps the URL for the whole run. `options.py` adds the command-line options and
 reports the seed of a failure, with the command from `reproduce.py`. `report.py` warns of faults
-that never reached the application. `notebook.py` runs pytest on functions that were defined in
-cells, and `mistakes.py` helps exercises name a wrong line.
+that never reached the application, and `environment.py` of a process in which no lab can run.
+`notebook.py` runs pytest on functions that were defined in cells, and `mistakes.py` helps exercises
+name a wrong line.
 
 PYTEST_DONT_REWRITE keeps pytest from warning if the package was imported before it started.
 """
@@ -18,6 +19,7 @@ __all__ = ["NoEvidenceWarning", "fixtures", "mistakes", "notebook"]
 
 pytest_plugins = [
     "redislab.testing.options",
+    "redislab.testing.environment",
     "redislab.testing.report",
     "redislab.testing.session",
     "redislab.testing.fixtures",

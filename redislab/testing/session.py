@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from redislab.deployment.options import ACCESS_ARGUMENTS, deployment_arguments
-from redislab.testing import options, report
+from redislab.testing import environment, options, report
 
 if TYPE_CHECKING:
     from redislab.deployment import Deployment, Faults
@@ -55,6 +55,8 @@ def deployment_of(config: pytest.Config, settings: Any = None) -> Deployment:
     if config.stash.get(_OWN_LAB, False):
         raise RuntimeError(_SIMULATED_MESSAGE)
     if _SHARED not in config.stash:
+        if problem := environment.patching_problem():
+            raise pytest.UsageError(problem)
         from redislab.deployment import Deployment
 
         settings = settings or config.option
@@ -63,7 +65,7 @@ def deployment_of(config: pytest.Config, settings: Any = None) -> Deployment:
         arguments = _lab_arguments(settings, {"seed": settings.redislab_seed})
         world: Any = "redis" if options.chosen_world(settings) == "redis" else "live"
         deployment = Deployment(world=world, **access, **arguments)
-        config.add_cleanup(deployment.close)
+        config.add_cleanup(lambda: environment.close_or_exit(config, deployment.close))
         config.stash[_SHARED] = _Shared(deployment, arguments, deployment.faults.traffic)
     return config.stash[_SHARED].deployment
 
@@ -121,6 +123,8 @@ def faults_for(item: pytest.Item, lab: Lab) -> Faults:
     faults = lab.faults
     if options.needs_sockets(item):
         item.stash[_FAULTS] = faults
+        if environment.refuse_if_patched not in faults.guards:
+            faults.guards.append(environment.refuse_if_patched)
     return faults
 
 
@@ -129,12 +133,14 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> Generator[None
     """Set the variables of `--redislab-env` before any conftest.py or Django's settings load."""
     settings = early_config.known_args_namespace
     if settings.redislab_env:
+        from redislab.server.configuration.file import ConfigError
         from redislab.worlds.base import WorldError
 
         try:
             fields = deployment_of(early_config, settings).addresses.as_text()
-        except (WorldError, ValueError, OSError) as failure:
-            raise pytest.UsageError(str(failure)) from None
+        except (WorldError, ValueError, OSError, ConfigError) as failure:
+            lines = [str(failure), *getattr(failure, "__notes__", ())]
+            raise pytest.UsageError("\n".join(lines)) from None
         patch = pytest.MonkeyPatch()
         early_config.add_cleanup(patch.undo)
         for name, field in settings.redislab_env:
@@ -160,7 +166,7 @@ def pytest_report_header(config: pytest.Config) -> list[str]:
 def pytest_runtest_teardown(item: pytest.Item) -> Generator[None]:
     """End a test's faults before its fixtures clean up, which might otherwise hang."""
     try:
-        if _FAULTS in item.stash:
+        if _FAULTS in item.stash and not environment.patching_problem():
             item.stash[_FAULTS].end_all()
     finally:
         item.config.stash[_OWN_LAB] = False
