@@ -23,14 +23,15 @@ from typing import TYPE_CHECKING
 from redislab.lazy import lazy_exports
 
 if TYPE_CHECKING:
-    from redislab.deployment.deployment import Addresses, Deployment, Fault, Faults
+    from redislab.deployment.deployment import Addresses, Deployment, Fault, FaultCounts, Faults
 
-__all__ = ["Addresses", "Deployment", "Fault", "Faults"]
+__all__ = ["Addresses", "Deployment", "Fault", "FaultCounts", "Faults"]
 
 _MODULE_BY_EXPORT = {
     "Addresses": "deployment",
     "Deployment": "deployment",
     "Fault": "deployment",
+    "FaultCounts": "deployment",
     "Faults": "deployment",
 }
 

@@ -160,11 +160,13 @@ class Baseline:
     def _sentinel_states(self) -> list[object]:
         states: list[object] = []
         for name in self._roles.named("sentinel"):
-            masters, users = self._send(name, ("SENTINEL", "MASTERS"), ("ACL", "LIST"))
+            masters, users, info = self._send(
+                name, ("SENTINEL", "MASTERS"), ("ACL", "LIST"), ("INFO", "sentinel")
+            )
             for fields in map(_as_dict, masters):
                 states += [fields[each] for each in (*_SENTINEL_FIELDS, *_SENTINEL_FIELDS_MS)]
-                states.append("failover" in str(fields["flags"]))
-            states.append(users)
+                states += [flag in str(fields["flags"]) for flag in ("failover", "down")]
+            states += [users, info["sentinel_tilt"]]
         return states
 
     def _slot_layout(self) -> object:

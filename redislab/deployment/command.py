@@ -57,7 +57,7 @@ gets the addresses in these environment variables:
 
 {variables}
 
-If no client meets a fault, COMMAND probably uses another server,
+If no client uses the lab after a fault, COMMAND may use another server,
 so you get a warning, which --strict turns into a failure.
 """
 _EPILOG = """\
@@ -130,6 +130,8 @@ class _Report:
             cause = likely_cause(names, "--env NAME", has_tls=bool(options.tls))
             lines.append(f"warning: {problem} {cause}")
             self.has_warned = True
+        else:
+            lines += [f"note: {each}" for each in evidence.unmet_faults()]
         sys.stderr.write("".join(f"redislab up: {line}\n" for line in lines))
 
 

@@ -43,7 +43,7 @@ _INFO = b"# Server\r\nredis_version:%b\r\nredis_mode:standalone\r\nredislab_vers
 _INFO += b"\r\n# Persistence\r\nloading:0\r\n\r\n# Replication\r\nrole:master\r\n"
 # A browser lets any web page send an HTTP request here, whose body would be read as commands.
 _HTTP_WORDS = frozenset({"POST", "HOST:"})
-_READ_ONLY = frozenset({"STATUS", "FAULTS", "HELP"})
+_READ_ONLY = frozenset({"STATUS", "FAULTS", "COUNTS", "HELP"})
 _NO_PASSWORD = "the control port has no password"  # noqa: S105
 _SHUTDOWN_POLL_SECONDS = 0.05
 
@@ -110,6 +110,11 @@ class Controller:
         active = self._deployment.faults.active
         lines = [" ".join([name.removeprefix("faults."), *hosts]) for name, hosts in active]
         return lines + self.evidence.lost_replies()
+
+    def _counts(self) -> list[str]:
+        for each in self.evidence.faults:
+            each.is_checked = True
+        return self.evidence.all_counts()
 
     def _status(self) -> list[str]:
         lab, masters = self._deployment.lab, self._deployment.faults.masters()
@@ -182,6 +187,7 @@ COMMANDS = {
         ControlCommand("RESET", "start over, empty, at the same addresses", Controller._start_over),
         ControlCommand("STATUS", "list the nodes, and mark the masters", Controller._status),
         ControlCommand("FAULTS", "list the active faults and the lost replies", Controller._faults),
+        ControlCommand("COUNTS", "list what each fault did to the clients", Controller._counts),
         ControlCommand("HELP", "list these commands", Controller._help),
     )
 }

@@ -17,6 +17,7 @@ from redislab.deployment.access import Access
 from redislab.deployment.baseline import Baseline
 from redislab.deployment.topologies import TOPOLOGIES, with_defaults
 from redislab.labs.core.arguments import WorldName
+from redislab.labs.core.faults.counts import FaultCounts as FaultCounts  # noqa: PLC0414
 from redislab.labs.core.faults.faults import Fault as Fault  # noqa: PLC0414 - the package exports it
 from redislab.labs.core.faults.faults import Faults as Faults  # noqa: PLC0414
 from redislab.labs.lab import Lab

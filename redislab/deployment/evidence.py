@@ -1,27 +1,35 @@
-"""Find out whether a test's faults reached the application, and what else it should be told."""
+"""Find out whether each of a test's faults reached the application, and what else to report.
+
+Nobody can know what a test intends. So evidence is only missing if no client can have met a fault.
+If clients were there and merely didn't meet it, as when they only read while memory is full, the
+test's author gets the counts.
+"""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING
 
 from redislab.deployment.newer_servers import server_advice
 from redislab.labs.core.faults.table import FAULT_TYPES, LOST_REPLY_EVENT
+from redislab.labs.internals import Internals
 
 if TYPE_CHECKING:
+    from redislab.labs.core.faults.ledger import Injection
     from redislab.labs.lab import Lab
 
 # A dead node refuses connections, which nobody can count.
-_KILLS = frozenset({"kill", "faults.crash", "faults.failover"})
+_KILLS = frozenset({"kill", "faults.crash", "faults.failover", "faults.restart_node"})
 
 
 class Evidence:
     """Watches a lab from now on."""
 
     def __init__(self, lab: Lab) -> None:
-        self._lab = lab
-        self._traffic, self._faults = lab.faults.traffic, len(lab.faults.history)
+        self._lab, self._injector = lab, Internals(lab).injector
+        lab.backend.relay_all_clients()
+        self._traffic, self._first = lab.faults.traffic, len(lab.faults.history)
         self._events = len(lab.journal.events)
         self._later_commands = lab.backend.later_commands
         self._later_commands.clear()
@@ -31,30 +39,44 @@ class Evidence:
         """Whether any client has used the lab."""
         return self._lab.closed or self._lab.faults.traffic != self._traffic
 
+    @property
+    def faults(self) -> tuple[Injection, ...]:
+        """The faults so far."""
+        return self._lab.faults.history[self._first :]
+
     def unnoticed_faults(self, *, uses_nodes: bool = False) -> str:
-        """Return a sentence if there were faults that no client has met; otherwise "".
+        """Return a sentence for each fault that no client can have met; otherwise "".
 
         Args:
             uses_nodes: Whether clients may connect to the nodes' own addresses.
         """
-        if self._lab.closed or not (faults := self._lab.faults.history[self._faults :]):
+        if self._lab.closed or not self.faults:
             return ""
-        names = ", ".join(dict.fromkeys(FAULT_TYPES[each.name].method for each in faults))
-        may_be_refused = uses_nodes and any(each.name in _KILLS for each in faults)
-        if self._lab.faults.traffic != (self._traffic if may_be_refused else faults[0].traffic):
-            if all(each.has_left_no_trace for each in faults):
-                return (
-                    f"No client used the lab during {names}, so that never reached the application."
-                )
-            if ("faults.lose_reply", ()) in self._lab.faults.active:
-                return (
-                    "No reply was lost, because the write that lose_reply waits for never came."
-                    " It has to come through the URL, which Sentinel clients don't use."
-                )
-            return ""
-        if self.has_traffic:
-            return f"No client used the lab after {names}, so that never reached the application."
-        return f"No client used the lab at all, so {names} never reached the application."
+        self._injector.settle()
+        if not self.has_traffic:
+            names = ", ".join(dict.fromkeys(FAULT_TYPES[each.name].method for each in self.faults))
+            return f"No client used the lab at all, so {names} never reached the application."
+        problems = (self._problem(each, uses_nodes=uses_nodes) for each in self.faults)
+        return " ".join(dict.fromkeys(filter(None, problems)))
+
+    def unmet_faults(self) -> list[str]:
+        """Return the line of each fault that no client has met, unless the test has checked it."""
+        unmet = (x for x in self._counted() if not (x.is_checked or self._injector.was_met(x)))
+        return self._lines(unmet)
+
+    def counts(self) -> list[str]:
+        """Return a line for each fault, with what it did to the clients."""
+        return self._lines(self._counted())
+
+    def all_counts(self) -> list[str]:
+        """Return the same for programs: every count, as in "freeze node=redis-1 met=1 ..."."""
+        lines = []
+        for each in self._counted():
+            fields = {"node": each.node, "met": int(self._injector.was_met(each))}
+            fields |= self._injector.counts(each).as_numbers()
+            pairs = (f"{name}={value}" for name, value in fields.items())
+            lines.append(" ".join([FAULT_TYPES[each.name].method, *pairs]))
+        return lines
 
     def lost_replies(self) -> list[str]:
         """Return a sentence for each reply that `lose_reply` has lost."""
@@ -69,6 +91,35 @@ class Evidence:
             option: Its option that selects the server program.
         """
         return server_advice(self._later_commands, program, option)
+
+    def _counted(self) -> list[Injection]:
+        self._injector.settle()
+        return [each for each in self.faults if each.scope is not None]
+
+    def _lines(self, faults: Iterable[Injection]) -> list[str]:
+        lines = []
+        for each in faults:
+            verdict = "met" if self._injector.was_met(each) else "not met"
+            call = f"{FAULT_TYPES[each.name].method}({each.node})"
+            lines.append(f"{call}: {verdict}, {self._injector.counts(each)}")
+        return lines
+
+    def _problem(self, fault: Injection, *, uses_nodes: bool) -> str:
+        row = FAULT_TYPES[fault.name]
+        if uses_nodes and fault.name in _KILLS:
+            return ""
+        if row.needs_url and not (fault.lost_replies or fault.is_checked):
+            return (
+                "No reply was lost, because the write that lose_reply waits for never came."
+                " It has to come through the URL, which Sentinel clients don't use."
+            )
+        if fault.has_left_no_trace:
+            when = "during"
+        elif self._lab.faults.traffic == fault.traffic and not fault.lost_replies:
+            when = "after"
+        else:
+            return ""
+        return f"No client used the lab {when} {row.method}, so that never reached the application."
 
 
 def likely_cause(variables: Collection[str], option: str, *, has_tls: bool) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any, TypeVar, cast
 
+from redislab.labs.core.faults.injector import FaultInjector
 from redislab.labs.core.observer import Observer
 from redislab.labs.lab import Lab
 from redislab.labs.scenarios.scenario import Scenario
@@ -66,6 +67,11 @@ class Internals:
     def observer(self) -> Observer:
         """The lab's own connections to its nodes, which no fault affects."""
         return self._lab._observer
+
+    @property
+    def injector(self) -> FaultInjector:
+        """What applies the lab's faults, and knows what each has done to the clients."""
+        return self._lab._injector
 
     @property
     def record(self) -> WorldRecord:

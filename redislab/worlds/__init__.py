@@ -12,6 +12,7 @@ scripts that Sentinel runs, and `floating_ip.py` models a floating IP address.
 clients. `clock.py` makes a user's `time` and `datetime` follow a lab's clock, and `progress.py`
 reports the progress of long runs. `forks.py` keeps forked children away from a lab, and `tasks.py`
 cancels asyncio tasks. `any_thread.py` marks the calls that any thread may make on a simulation.
+`meter.py` counts the clients' traffic, from which each fault takes its share.
 `time_travel.py` keeps the servers out of a test's time-machine or freezegun.
 """
 

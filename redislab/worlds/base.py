@@ -19,6 +19,7 @@ import redis
 import redis.asyncio
 
 if TYPE_CHECKING:
+    from redislab.worlds.meter import Meter
     from redislab.worlds.programs import Server
     from redislab.worlds.sim.disk import SimDisk
 
@@ -160,11 +161,13 @@ class WorldRecord(Protocol):
         name: "sim", "live" or "redis".
         began_at: The world's start time in seconds since the epoch, on the nodes' clocks.
         later_commands: The commands of later Redis versions that redislab's servers have refused.
+        meter: Counts the clients' commands, errors and connections.
     """
 
     name: str
     began_at: float
     later_commands: list[str]
+    meter: Meter
 
     @property
     def now(self) -> float:
@@ -333,6 +336,14 @@ class World(WorldRecord, Protocol):
 
     def client_traffic(self) -> int:
         """Return a number that grows whenever a client connects to a node or sends it something."""
+        ...
+
+    def relay_all_clients(self) -> None:
+        """Let the meter see the new connections of the lab's own clients, too."""
+        ...
+
+    def settle_clients(self) -> None:
+        """Wait until the meter has seen what the clients have sent so far."""
         ...
 
     def client(self, node: str, at: str = CLIENT, **options: Any) -> redis.Redis:

@@ -31,6 +31,7 @@ from redislab.worlds.base import (
 )
 from redislab.worlds.client_cleanup import pool_of
 from redislab.worlds.floating_ip import FloatingAddress
+from redislab.worlds.meter import Meter, Sender
 from redislab.worlds.programs import Server, own_server
 from redislab.worlds.proxies import is_proxy, with_config
 
@@ -90,6 +91,7 @@ class CommonWorld(ABC, Generic[NodeT]):
         # simulation would depend on when it runs.
         self._clients: list[AnyClient] = []
         self.later_commands: list[str] = []
+        self.meter = Meter(self._sender_of)
 
     @property
     def nodes(self) -> dict[str, NodeHandle]:
@@ -109,6 +111,17 @@ class CommonWorld(ABC, Generic[NodeT]):
     def hosts(self) -> tuple[str, ...]:
         """The names of all hosts except the observer."""
         return tuple(name for name in self._hosts() if name != OBSERVER)
+
+    def relay_all_clients(self) -> None:
+        """Let the meter see the new connections of the lab's own clients. In "sim", it does."""
+
+    def settle_clients(self) -> None:
+        """Wait until the meter has seen what the clients have sent so far. In "sim", it has."""
+
+    def _sender_of(self, host: str) -> Sender | None:
+        if host in self._nodes:
+            return "proxy" if is_proxy(self._nodes[host].spec) else None
+        return None if host == OBSERVER else "client"
 
     def note_later_command(self, name: str) -> None:
         """Remember that a server has refused a command of a later Redis version."""

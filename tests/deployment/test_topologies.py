@@ -28,6 +28,7 @@ WORLDS = ("live", "redis")
 KEYS = [f"{number}:key:{number}" for number in range(24)]
 PASSWORD = "p@ss/word"
 UNREPLICATED = {"single", "ring", "caches"}
+WITHOUT_SENTINELS = set(TOPOLOGIES) - {"sentinel", "stack"}
 REFUSALS = {
     "FAILOVER": (UNREPLICATED, "has no replica to promote"),
     "SWITCHOVER": (UNREPLICATED | {"stack"}, "no replica to switch to|no planned switchover"),
@@ -35,6 +36,8 @@ REFUSALS = {
     "PARTITION master": ({"single", "caches"}, "has no replica"),
     "RESHARD": (set(TOPOLOGIES) - {"cluster"}, "only a cluster"),
     "LOSE-REPLY": ({"cluster"}, "only be lost at the URL"),
+    "FORCE-FAILOVER": (WITHOUT_SENTINELS, "has no Sentinels"),
+    "PARTITION-SENTINELS": (WITHOUT_SENTINELS, "has no Sentinels"),
 }
 REAL = [pytest.mark.redis, pytest.mark.nutcracker]
 UNAVAILABLE = (redis.RedisError, redis.exceptions.RedisClusterException)
@@ -201,6 +204,35 @@ def check_cold_cache(app):
     assert app.read() == {None}
 
 
+def check_forced_failover(app):
+    old = app.masters()[0]
+    with app.on(old) as stale:
+        key = stale.randomkey()
+        app.control("FORCE-FAILOVER")
+        assert old not in app.masters()
+        assert stale.set(key, "lost")
+    app.control("HEAL")
+    assert app.read() == {b"1"}
+
+
+def check_restart(app):
+    node = app.deployment.lab.roles.servers()[-1]
+    with app.on(node) as client:
+        first = client.info()["run_id"]
+    app.control(f"RESTART-NODE {node}")
+    with app.on(node) as client:
+        assert client.info()["run_id"] != first
+
+
+def check_sentinel_partition(app):
+    app.control("PARTITION-SENTINELS")
+    app.write()
+    for address in app.deployment.addresses.sentinels:
+        client = redis.Redis(*address, socket_timeout=0.2, retry=Retry(NoBackoff(), 0))
+        with client, pytest.raises(redis.TimeoutError):
+            client.ping()
+
+
 def check_injected_or_refused(app, command, row):
     """Check a fault that has no check of its own. Only other topologies than its own may refuse."""
     before = len(app.deployment.faults.history)
@@ -228,6 +260,9 @@ CHECKS = {
     "SLOW-RESTART": check_slow_restart,
     "RESHARD": check_reshard,
     "COLD-CACHE": check_cold_cache,
+    "FORCE-FAILOVER": check_forced_failover,
+    "RESTART-NODE": check_restart,
+    "PARTITION-SENTINELS": check_sentinel_partition,
 }
 for row in COMMAND_FAULTS:
     command = row.method.upper().replace("_", "-")

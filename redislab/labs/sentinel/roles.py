@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
 import redis
@@ -17,10 +19,8 @@ if TYPE_CHECKING:
 
 LabT_co = TypeVar("LabT_co", bound="Lab", covariant=True)
 
-NO_SUCCESSOR = (
-    "the Sentinels did not replace {master}. A majority of them must be running, and able to reach"
-    " a replica"
-)
+NO_SUCCESSOR = "the Sentinels did not replace {master}"
+_TILT_PERIOD_MS = 30_000
 _HURRY_SECONDS = 1.0  # less than Sentinel's timeout, after which it acts by itself
 # A pause also holds up the Sentinels' pings, so it has to be shorter than their timeout.
 _PAUSED_CATCH_UP_SECONDS = 0.5
@@ -34,13 +34,82 @@ class MonitoredRoles(Roles[LabT_co]):
     is_replicated = True
 
     def check_failover(self) -> None:
-        """Raise RuntimeError unless a majority of the Sentinels is running."""
+        """Raise RuntimeError unless a majority of the Sentinels is running, and end any TILT."""
         running, total = len(self._running_sentinels()), len(self.named("sentinel"))
         if running <= total // 2:
             raise RuntimeError(
                 f"a failover needs a majority of the Sentinels, but {running} of {total}"
                 " are running. To kill the master anyway, use a crash"
             )
+        self.end_tilt()
+
+    def force_failover(self, master: str) -> None:
+        """Send `SENTINEL FAILOVER`, again while the Sentinel knows too little of the replicas."""
+        replicas = filter(self.is_running, self.replicas_of(master))
+        leader = self._sentinel_that_reaches(*replicas, purpose="a forced failover")
+        service = self._service_of(master)
+        self.wait(
+            lambda: not self._force_failover(leader, service),
+            f"{leader} refused the failover",
+            self.obstacle,
+        )
+
+    def end_tilt(self, *, only_accidental: bool = False) -> None:
+        """Cut TILT short, which otherwise lasts 30 s. Redis 6.2 can't, so there this waits."""
+        if self.lab.world == "sim":
+            return
+        for name in self._in_tilt():
+            events = self.lab.journal.events
+            if only_accidental and any((x.node, x.kind) == (name, "pause") for x in events):
+                continue
+            self._set_tilt_period(name, 1)
+            try:
+                self.wait(partial(self._can_act, name), f"{name} still can't act", self.obstacle)
+            finally:
+                self._set_tilt_period(name, _TILT_PERIOD_MS)
+
+    def obstacle(self) -> str:
+        """Return why the Sentinels don't act, as far as their state or their logs tell."""
+        running, total = self._running_sentinels(), len(self.named("sentinel"))
+        if tilted := self._in_tilt():
+            return (
+                f"{tilted[0]} is in TILT, in which it doesn't act for 30 s, because it was"
+                " suspended or its clock has jumped"
+            )
+        if len(running) <= total // 2:
+            return f"That takes a majority of the Sentinels, and {len(running)} of {total} run"
+        for name in running:
+            since_switch = self.lab.backend.log(name).rpartition("+switch-master")[2]
+            if aborts := re.findall(r"-failover-abort-[\w-]+", since_switch):
+                return f"The last attempt of {name} ended with {aborts[-1]}"
+        return "A majority of the Sentinels must reach each other, and a replica that has synced"
+
+    def _in_tilt(self) -> list[str]:
+        return [name for name in self._running_sentinels() if not self._can_act(name)]
+
+    def _can_act(self, sentinel: str) -> bool:
+        return not int(self.info(sentinel).get("sentinel_tilt", 0))
+
+    def _set_tilt_period(self, sentinel: str, milliseconds: int) -> None:
+        with suppress(redis.RedisError):
+            self.send(sentinel, "SENTINEL", "DEBUG", "TILT-PERIOD", milliseconds)
+
+    def _service_of(self, server: str) -> str:
+        raise NotImplementedError
+
+    def _sentinel_that_reaches(self, *servers: str, purpose: str = "a switchover") -> str:
+        for name in self._running_sentinels():
+            if not any(self.is_cut(name, server) for server in servers):
+                return name
+        raise RuntimeError(f"{purpose} needs a Sentinel that is running and reaches the servers")
+
+    def _force_failover(self, sentinel: str, service: str) -> str:
+        """Return the Sentinel's refusal, or "". A new Sentinel has yet to query the replicas."""
+        try:
+            self.send(sentinel, "SENTINEL", "FAILOVER", service)
+        except redis.ResponseError as refusal:
+            return str(refusal)
+        return ""
 
     def _running_sentinels(self) -> list[str]:
         return list(filter(self.is_running, self.named("sentinel")))
@@ -57,7 +126,7 @@ class MonitoredRoles(Roles[LabT_co]):
             flags = {flag for view in views for _, flag in view.values()}
             return flags <= {"master"} and all(view == views[0] for view in views)
 
-        self.wait(are_calm, "the Sentinels did not agree on a running master")
+        self.wait(are_calm, "the Sentinels did not agree on a running master", self.obstacle)
 
     def _restore_roles(self, server: str, master: str, service: str) -> None:
         """Do what the Sentinels would, ten seconds later. They leave a replica's replicas alone."""
@@ -102,20 +171,23 @@ class SentinelRoles(MonitoredRoles["SentinelLab"]):
         return [self.lab.find(name) for name in replicas] or [self.entry()]
 
     def replace(self, master: str, *, wait: bool) -> None:
+        """Wait for the successor. Behind a URL, a single Sentinel needn't wait for its timeout."""
+        if not wait:
+            return
+        first, *others = self.named("sentinel")
+        if not others and self.lab._injector.endpoint is not None:  # others could start a second
+            force = partial(self._force_failover, first, self.lab.service)
+            self.poll(lambda: "NOGOODSLAVE" not in force(), _HURRY_SECONDS)
+        self.wait_for_successor(master)
+
+    def wait_for_successor(self, master: str) -> None:
         """Wait until all Sentinels report another master."""
 
         def is_replaced() -> bool:
             reported = {each.master for each in self.lab.topology().sentinels if each.up}
             return len(reported) == 1 and master not in reported
 
-        if not wait:
-            return
-        sentinels = self.named("sentinel")
-        if (
-            len(sentinels) == 1 and self.lab._injector.endpoint is not None
-        ):  # others could start a second
-            self.poll(lambda: "NOGOODSLAVE" not in self._force_failover(*sentinels), _HURRY_SECONDS)
-        self.wait(is_replaced, NO_SUCCESSOR.format(master=master))
+        self.wait(is_replaced, NO_SUCCESSOR.format(master=master), self.obstacle)
 
     def switch(self, master: str, replica: str) -> None:
         """Use `SENTINEL FAILOVER` while writes are paused, so that clients get Sentinel's events.
@@ -129,6 +201,7 @@ class SentinelRoles(MonitoredRoles["SentinelLab"]):
         self.wait(
             lambda: self._hand_over(master, replicas, leader),
             f"no replica caught up with {master} and was promoted, so it keeps its role",
+            self.obstacle,
         )
         [successor] = self.masters()
 
@@ -161,19 +234,8 @@ class SentinelRoles(MonitoredRoles["SentinelLab"]):
         names = {each.port: each.name for each in self.lab.servers}
         return int(state["config-epoch"]), names[int(port)]
 
-    def _sentinel_that_reaches(self, *servers: str) -> str:
-        for name in self._running_sentinels():
-            if not any(self.is_cut(name, server) for server in servers):
-                return name
-        raise RuntimeError("a switchover needs a Sentinel that is running and reaches the servers")
-
-    def _force_failover(self, sentinel: str) -> str:
-        """Return the Sentinel's refusal, or "". A new Sentinel has yet to query the replicas."""
-        try:
-            self.send(sentinel, "SENTINEL", "FAILOVER", self.lab.service)
-        except redis.ResponseError as refusal:
-            return str(refusal)
-        return ""
+    def _service_of(self, server: str) -> str:
+        return self.lab.service
 
     def _hand_over(self, master: str, replicas: list[str], leader: str) -> bool:
         """Make one attempt to promote a replica that has every write, and to demote the master."""
@@ -184,9 +246,11 @@ class SentinelRoles(MonitoredRoles["SentinelLab"]):
         self.send(master, "CLIENT", "PAUSE", _PAUSE_MS_MAX, "WRITE")
         try:
             has_caught_up = self.let_replicas_catch_up(master, _PAUSED_CATCH_UP_SECONDS)
-            if not has_caught_up or self._force_failover(leader):
+            if not has_caught_up or self._force_failover(leader, self.lab.service):
                 return False
-            self.wait(lambda: bool(promoted()), f"{leader} did not promote a replica")
+            self.wait(
+                lambda: bool(promoted()), f"{leader} did not promote a replica", self.obstacle
+            )
             successor = self.lab.find(promoted()[0])
             self.send(master, "REPLICAOF", successor.host, successor.port)
         finally:

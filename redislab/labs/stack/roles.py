@@ -26,19 +26,27 @@ class StackRoles(MonitoredRoles["StackLab"], ProxyRoles["StackLab"]):
 
     def replicas_of(self, master: str) -> list[str]:
         """Return the other servers of the master's shard."""
-        members = self.lab.members(self._shard_of(master))
+        members = self.lab.members(self._service_of(master))
         return [each.name for each in members if each.name != master]
 
     def replace(self, master: str, *, wait: bool) -> None:
         """Wait until the proxies send the shard's keys elsewhere."""
         if wait:
-            shard = self._shard_of(master)
-            self.wait(lambda: self._master_of(shard) != master, NO_SUCCESSOR.format(master=master))
-            self._wait_for_proxies(shard, self._master_of(shard))
+            self.wait_for_successor(master)
+
+    def wait_for_successor(self, master: str) -> None:
+        """Wait until the Sentinels have another master, and the proxies use it."""
+        shard = self._service_of(master)
+        self.wait(
+            lambda: self._master_of(shard) != master,
+            NO_SUCCESSOR.format(master=master),
+            self.obstacle,
+        )
+        self._wait_for_proxies(shard, self._master_of(shard))
 
     def rejoin(self, server: str) -> None:
         """Demote the server if it needs that, and wait for the Sentinels and the proxies."""
-        shard = self._shard_of(server)
+        shard = self._service_of(server)
         self._wait_for_sentinels()
         master = self._master_of(shard)
         self._restore_roles(server, master, shard)
@@ -50,5 +58,5 @@ class StackRoles(MonitoredRoles["StackLab"], ProxyRoles["StackLab"]):
         port = self.lab.pool.servers[shard].port
         return next(name for name, each in self.lab.nodes.items() if each.port == port)
 
-    def _shard_of(self, server: str) -> str:
+    def _service_of(self, server: str) -> str:
         return self.lab._service_of(self.lab.find(server))

@@ -14,6 +14,7 @@ network faults are to be injected. `connections.py` makes redis-py follow those 
 `workspace.py` is the world's temporary directory, which `watchdog.py` removes if this process dies.
 `datafiles.py` and `logs.py` read what nodes write there, and `journal.py` records the events.
 `disk_limit.py` lets a node's disk fill up, and `descriptors.py` reports a lack of file descriptors.
+`running_clock.py` hides a stall of this process from the Sentinels in it.
 """
 
 import encodings.idna  # noqa: F401 - or the servers' thread would import it for its first address

@@ -106,6 +106,7 @@ class Endpoint:
         thread: The thread whose event loop runs the interceptors.
         interceptors: The active interceptors; use `intercepting` to add one.
         traffic: The number of connections and chunks of data that have come from clients.
+        on_refused: Called with a server's address when that refuses a connection.
 
     Raises:
         OSError: The port is in use.
@@ -122,6 +123,7 @@ class Endpoint:
         self.interceptors: tuple[Interceptor, ...] = ()
         self._changing = Lock()  # an interceptor may end in the loop while a test adds another
         self.traffic = 0
+        self.on_refused: Callable[[Address], None] = lambda _address: None
         self._host, self._tls = host, tls
         self._servers: list[asyncio.Server] = []
         self._connections: dict[Connection, None] = {}
@@ -140,14 +142,14 @@ class Endpoint:
         self._servers.append(self.thread.call(serving))
         return address
 
-    @property
-    def has_waiting_client(self) -> bool:
-        """Whether a client is subscribed, or waits for a reply."""
-        return any(each.is_waiting for each in list(self._connections))
-
     def sources(self) -> set[Address]:
         """Return the local addresses of its connections to the servers."""
         return {each.source for each in list(self._connections) if each.source}
+
+    def drain(self) -> None:
+        """Wait until it has read what its clients have sent so far."""
+        if not self.thread.loop.is_closed():
+            self.thread.run_or_schedule(drain_sockets(lambda: self.traffic))
 
     def settle(self) -> None:
         """Wait until it has passed on what its clients have done so far."""
@@ -245,11 +247,6 @@ class Connection:
         self._ending = asyncio.Event()
 
     @property
-    def is_waiting(self) -> bool:
-        """Whether the client is subscribed, or waits for a reply."""
-        return self._is_streaming or bool(self._undelivered)
-
-    @property
     def is_forwarding(self) -> bool:
         """Whether it has yet to connect to the server, or to send it what the client has sent."""
         server = self._server
@@ -298,7 +295,11 @@ class Connection:
             if (address := await asyncio.to_thread(resolve)) is None:
                 self.close(reset=True)
                 return
-            reader, self._server = await asyncio.open_connection(*address)
+            try:
+                reader, self._server = await asyncio.open_connection(*address)
+            except ConnectionRefusedError:
+                self._endpoint.on_refused(address)
+                raise
             self.source = self._server.get_extra_info("sockname")[:2]
             async with asyncio.TaskGroup() as group:
                 sending = group.create_task(self._send_commands(self._server))

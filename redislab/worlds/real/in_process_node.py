@@ -11,6 +11,7 @@ import asyncio
 import os
 import time
 from collections.abc import Sequence
+from functools import partial
 from random import Random
 from typing import TYPE_CHECKING, cast
 
@@ -27,6 +28,7 @@ from redislab.worlds.nodes import (
 )
 from redislab.worlds.real.loop_thread import Owner
 from redislab.worlds.real.node import RealNode
+from redislab.worlds.real.running_clock import RunningClock
 from redislab.worlds.real.world import RealWorld
 from redislab.worlds.time_travel import true_time
 
@@ -55,10 +57,11 @@ class InProcessNode(RealNode):
         self._instance: Runnable | None = None
         self._files: FileSystem | None = None
         self._log = LogLines()
+        self._clock = RunningClock()
 
     def launch(self, *, until_loaded: bool = True) -> None:
         """Start the node on the loop, with a new `Owner`."""
-        self.owner = Owner(self.handle.name)
+        self.owner, self._clock = Owner(self.handle.name), RunningClock()
         background = self.world.background()
         try:
             background.call(self._start_instance(self.owner, until_loaded), self.owner)
@@ -72,11 +75,11 @@ class InProcessNode(RealNode):
 
     def pause(self) -> None:
         """Stop the node's timers and reads."""
-        self.world.background().run_callback(self.owner.pause)
+        self.world.background().run_callback(partial(self._set_paused, is_paused=True))
 
     def resume(self) -> None:
         """Resume the node's timers and reads."""
-        self.world.background().run_callback(self.owner.resume)
+        self.world.background().run_callback(partial(self._set_paused, is_paused=False))
 
     def reload(self) -> bool:
         """Reload the proxy's configuration immediately, or on resume if it is paused."""
@@ -109,6 +112,10 @@ class InProcessNode(RealNode):
         config = super().directives()
         config.pop("bind-source-addr", None)
         return config
+
+    def _set_paused(self, *, is_paused: bool) -> None:
+        self._clock.set_paused(is_paused=is_paused)
+        (self.owner.pause if is_paused else self.owner.resume)()
 
     async def _start_instance(self, owner: Owner, until_loaded: bool) -> None:
         running = self._make_node(str(self.configure()), self._environment(owner))
@@ -160,7 +167,7 @@ class InProcessNode(RealNode):
         return Environment(
             name=name,
             random=Random(f"{name}/{self.runs}/{world.seed}"),
-            unix_time=true_time,
+            unix_time=self._clock if self.spec.program == "sentinel" else true_time,
             clock=time.perf_counter,
             log=log,
             process_id=os.getpid(),

@@ -35,6 +35,8 @@ from redislab.worlds.real.tls_session import TlsSession, is_client_hello
 if TYPE_CHECKING:
     from ssl import SSLContext
 
+    from redislab.worlds.meter import Tap
+
 Address = tuple[str, int]
 
 # The most bytes queued per direction; beyond this, the relay stops reading from the sender.
@@ -129,12 +131,14 @@ class RelayPath(NamedTuple):
         target: The node's address; None uses the relay's default target.
         disposition: Returns what happens to data sent at this moment; None if it always passes.
             Data for a floating address that has moved may get no response, or a reset.
+        tap: What counts a client's traffic.
     """
 
     forward: Link
     back: Link
     target: Address | None = None
     disposition: Callable[[], Literal["passes", "silent", "reset"]] | None = None
+    tap: Tap | None = None
 
 
 class _Pipe:
@@ -250,6 +254,8 @@ class _Endpoint(asyncio.Protocol):
                 self._tls = TlsSession(context, self.transport)
         if self._tls is not None and not (data := self._tls.decrypt(data)):
             return
+        if tap := self.connection.tap:
+            tap.feed(bytes(data), is_request=self is self.connection.client_end)
         if (
             self.connection.disposition is None
             or self is self.connection.node_end
@@ -258,6 +264,7 @@ class _Endpoint(asyncio.Protocol):
             self.out.feed(bytes(data))
 
     def eof_received(self) -> bool:
+        self._count_end()
         if self.connection.is_stalled:
             self.connection.close()
         else:
@@ -266,7 +273,12 @@ class _Endpoint(asyncio.Protocol):
 
     def connection_lost(self, exc: Exception | None) -> None:
         self.is_lost = True
+        self._count_end()
         self.connection.on_lost(self)
+
+    def _count_end(self) -> None:
+        if tap := self.connection.tap:
+            tap.end(by_sender=self is self.connection.client_end)
 
     def pause_writing(self) -> None:
         self.inward.source.pause_reading(self)
@@ -330,6 +342,7 @@ class _Connection:
         self.target = relay.target
         self.peer: Address | None = None
         self.disposition: Callable[[], str] | None = None
+        self.tap: Tap | None = None
         self._is_unanswered = False
         self._dialing: asyncio.Task[None] | None = None
 
@@ -345,7 +358,10 @@ class _Connection:
             return
         self.relay.connections[self] = None
         self.peer = peer[0], peer[1]
-        forward, back, target, self.disposition = RelayPath(*self.relay.find_path(self.peer))
+        path = RelayPath(*self.relay.find_path(self.peer))
+        forward, back, target, self.disposition, self.tap = path
+        if self.tap is not None:
+            self.tap.add("connection")
         self.target = target or self.target
         self.client_end.out = self.node_end.inward = _Pipe(forward, self.client_end)
         self.node_end.out = self.client_end.inward = _Pipe(back, self.node_end)
@@ -417,6 +433,9 @@ class _Connection:
             await asyncio.get_running_loop().create_connection(lambda: self.node_end, *self.target)
         except OSError as failure:
             self._dialing = None
+            if (tap := self.tap) is not None:
+                self.tap = None  # the client didn't close it
+                tap.add("refused connection")
             self.client_end.reset()
             self.close()
             if failure.errno == errno.EMFILE:

@@ -55,6 +55,7 @@ from redislab.worlds.base import (
     WorldError,
 )
 from redislab.worlds.floating_ip import FloatingAddress
+from redislab.worlds.meter import Meter
 from redislab.worlds.real import descriptors
 from redislab.worlds.real.ports import LOCALHOST, free_port, source_port
 from redislab.worlds.real.relay import Link, Relay, RelayPath, drain_sockets
@@ -112,6 +113,7 @@ class Routes:
         background: Returns the thread that relays run in; not called until one is needed.
         relayed: Whether every node is behind a relay from the start.
         own_addresses: Whether each host has its own address; None enables that if supported.
+        meter: What counts the clients' traffic.
 
     Attributes:
         tls: If set, the nodes' relays also accept TLS, with this context.
@@ -124,7 +126,9 @@ class Routes:
         *,
         relayed: Relayed = False,
         own_addresses: bool | None = None,
+        meter: Meter | None = None,
     ) -> None:
+        self._meter = meter or Meter()
         self.relayed = relayed
         self.tls: SSLContext | None = None
         self._unseen_traffic = 0  # that no relay counts
@@ -245,7 +249,8 @@ class Routes:
             if not holder:
                 return RelayPath(self._blackhole, self._blackhole, None, disposition)
             forward, back = self._link(source, holder), self._link(holder, source)
-            return RelayPath(forward, back, self._sites[holder].private_address, disposition)
+            address, tap = self._sites[holder].private_address, self._meter.tap(source, holder)
+            return RelayPath(forward, back, address, disposition, tap)
 
         relay = Relay((LOCALHOST, 0), find_path)
         self._background().call(relay.listen())
@@ -345,6 +350,9 @@ class Routes:
         if source in {OBSERVER, name}:
             return Route((site.private_address[0], site.private_address[1] + offset), None, _ignore)
         self._unseen_traffic += source not in self._sites  # a dead node's relay doesn't listen
+        if not (site.is_up or self._has_cut(name)):
+            self._meter.add(source, name, "connection")
+            self._meter.add(source, name, "refused connection")
         if site.is_direct:
             return Route(
                 (site.private_address[0], site.private_address[1] + offset),
@@ -356,10 +364,23 @@ class Routes:
 
     def client_traffic(self) -> int:
         """Return a number that grows with the clients' traffic, and always if some bypass us."""
-        sites, links = list(self._sites.values()), list(self._links.items())
+        sites = list(self._sites.values())
         self._unseen_traffic += any(any(x.direct_connections.values()) for x in sites)
-        relayed = (x.packets for (host, _), x in links if host not in {OBSERVER, *self._sites})
-        return self._unseen_traffic + sum(relayed)
+        return self._unseen_traffic + self._relayed_packets()
+
+    def relay_all_clients(self) -> None:
+        """Send the new connections of the lab's own clients through the relays that exist."""
+        for site in self._sites.values():
+            site.is_direct &= not site.relays
+
+    def settle(self) -> None:
+        """Wait until the relays have read what the clients have sent so far."""
+        if any(site.relays for site in self._sites.values()):
+            self._background().run_or_schedule(drain_sockets(self._relayed_packets))
+
+    def _relayed_packets(self) -> int:
+        links, others = list(self._links.items()), {OBSERVER, *self._sites}
+        return sum(link.packets for (host, _), link in links if host not in others)
 
     @property
     def has_own_addresses(self) -> bool:
@@ -388,9 +409,10 @@ class Routes:
         return link
 
     def _make_relay(self, name: str, target: Address, address: Address) -> Relay:
-        def find_path(peer: Address) -> tuple[Link, Link]:
+        def find_path(peer: Address) -> RelayPath:
             source = self._identify_host(peer, relay.address)
-            return self._link(source, name), self._link(name, source)
+            tap = self._meter.tap(source, name)
+            return RelayPath(self._link(source, name), self._link(name, source), tap=tap)
 
         def on_refused() -> None:
             # The node has exited on its own, so let the kernel refuse further connections.

@@ -119,6 +119,7 @@ class RealWorld(CommonWorld[RealNode]):
             self.background,
             relayed=relayed,
             own_addresses=own_addresses,
+            meter=self.meter,
         )
         self._find_owner = make_owner_finder(self._processes) if relayed else None
         if self._find_owner is not None:
@@ -264,6 +265,14 @@ class RealWorld(CommonWorld[RealNode]):
     def client_traffic(self) -> int:
         """Return a number that grows whenever a client connects to a node or sends it something."""
         return self._routes.client_traffic()
+
+    def relay_all_clients(self) -> None:
+        """Let the meter see the new connections of the lab's own clients, too."""
+        self._routes.relay_all_clients()
+
+    def settle_clients(self) -> None:
+        """Wait until the meter has seen what the clients have sent so far."""
+        self._routes.settle()
 
     def addresses_seen_by(self, name: str, clients: Collection[Address]) -> list[Address]:
         """Return the source addresses that a node sees for these connections to its relay."""

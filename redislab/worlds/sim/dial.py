@@ -44,6 +44,7 @@ class ConnectAttempt:
         """Send the first SYN; each SYN schedules the next."""
         self.forward.packets += 1
         self._send_syn(0)
+        self.network.meter.add(self.process.host.name, self.target.name, "connection")
 
     def cancel(self) -> None:
         """Abandon the attempt, and abort the connection if it is already established."""
@@ -101,6 +102,7 @@ class ConnectAttempt:
 
     def _on_refused(self, cuts: int) -> None:
         if self._reply_is_delivered(cuts):
+            self.network.meter.add(self.process.host.name, self.target.name, "refused connection")
             self._fail(ConnectionRefusedError, errno.ECONNREFUSED)
 
     def _syn_ack_arrives(self, cuts: int) -> None:

@@ -28,6 +28,7 @@ from redislab.worlds.sim.journal import Segment, SegmentKind
 
 if TYPE_CHECKING:
     from redislab.worlds.floating_ip import FloatingAddress
+    from redislab.worlds.meter import Tap
     from redislab.worlds.sim.transport import SimTransport
 
 # The most bytes per direction that can be sent but not yet read.
@@ -42,6 +43,7 @@ class Flow:
     __slots__ = (
         "attempts",
         "floating",
+        "is_request",
         "last_arrival",
         "link",
         "lost",
@@ -52,6 +54,7 @@ class Flow:
         "sender",
         "sent",
         "silent_since",
+        "tap",
         "unacknowledged",
         "unread",
     )
@@ -62,6 +65,9 @@ class Flow:
         self.sender = sender
         self.receiver = receiver
         self.link = self.network.link(sender.host, receiver.host)
+        # What counts a client's connection, and whether this is its direction to the node.
+        self.tap: Tap | None = None
+        self.is_request = False
         # The floating address that it is addressed to, if any.
         self.floating: FloatingAddress | None = None
         # Bytes sent that the receiving program has not read, as far as the sender knows.
@@ -84,6 +90,11 @@ class Flow:
         segment.number = self.sent
         self.sent += 1
         link.packets += kind == "data"
+        if self.tap is not None:
+            if kind == "data":
+                self.tap.feed(data, is_request=self.is_request)
+            elif kind == "fin":
+                self.tap.end(by_sender=self.is_request)
         self.unread += len(data)
         self.network.journal.record_segment(segment)
         if self.lost:
@@ -95,6 +106,8 @@ class Flow:
         """Send RST, which is never retransmitted, and discard the retransmission queue."""
         link, loop = self.link, self.network.loop
         self.lost.clear()
+        if self.tap is not None:
+            self.tap.end(by_sender=self.is_request)
         segment = Segment(link.source.name, link.target.name, self.number, "rst", b"")
         segment.sent = loop._now
         self.network.journal.record_segment(segment)

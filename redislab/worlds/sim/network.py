@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING
 
 from redislab.worlds.base import OBSERVER
 from redislab.worlds.floating_ip import FloatingAddress
+from redislab.worlds.meter import Meter
 from redislab.worlds.sim.dial import ConnectAttempt
 from redislab.worlds.sim.faults import Faults
 from redislab.worlds.sim.hosts import CURRENT_PROCESS, Host, Process
@@ -55,6 +56,7 @@ class Network:
         self.random = Random(f"network/{seed}")
         self.hosts: dict[str, Host] = {}
         self.connections = 0
+        self.meter = Meter()
         self._links: dict[tuple[str, str], Link] = {}
         self._listeners: dict[Address, Listener] = {}
         # The host that owns each address, even while nothing listens there; cuts depend on it.

@@ -53,6 +53,8 @@ def connect_pair(
     server._extra["observer"] = process.host.name == OBSERVER
     client.flow, server.flow = Flow(number, client, server), Flow(number, server, client)
     client.peer, server.peer = server, client
+    client.flow.tap = server.flow.tap = network.meter.tap(process.host.name, target.name)
+    client.flow.is_request = True
     client.flow.send("open", b"")
     return client
 

@@ -137,6 +137,7 @@ class SimWorld(CommonWorld[_SimNode]):
         self._work = work
         self.loop = SimLoop(seed, faults, self._journal, max_wait_s)
         self.network = self.loop.network
+        self.network.meter = self.meter
         self.log_watchers: list[Callable[[str, LogLine], object]] = []
         self._provided = ScriptRegistry(self.schedule)
         self._client_random = Random(f"clients/{seed}")

@@ -35,7 +35,7 @@ def test_every_fault_is_in_a_fork_and_in_the_scenarios_code(row):
         lab.cli("-c SET key value", first)
         getattr(lab.faults, row.method)(**row.example)
         scenario, program = Scenario.from_json(lab.scenario().to_json()), {}
-        assert '"version": 4' in scenario.to_json()
+        assert f'"version": {row.scenario_format}' in scenario.to_json()
         exec(scenario.code().replace("print(", "("), program)
         with scenario.play() as fork, program["lab"] as rerun:
             for other in (fork, rerun):

@@ -88,7 +88,8 @@ class Machine:
         arguments = ARGUMENTS.get(name, lambda _: row.example)(self.random)
         self.steps.append((name, arguments))
         master = self.faults.masters()[0]
-        if name in {"failover", "switchover", "slow_restart"} and self.outages + len(self.cuts):
+        waits = {"failover", "force_failover", "switchover", "slow_restart"}
+        if name in waits and self.outages + len(self.cuts):
             return  # the outcome depends on timing, and the wait may be long
         try:
             fault = getattr(self.faults, name)(**arguments)
@@ -99,11 +100,13 @@ class Machine:
         self.value = None if row.loses_data else self.value
         if name == "freeze":
             self.pauses.add((fault, master))
+        elif name == "restart_node":
+            self.pauses = {each for each in self.pauses if each[1] != master}
         elif name == "latency":
             self.delays |= {(fault, node): arguments["seconds"] / 2 for node in self.lab.nodes}
         elif name == "partition":
             self.cuts |= {(fault, link) for link in self.links_of(arguments["side"], master)}
-        else:  # the model predicts those three, and only checks that the others' effects end
+        else:  # the model predicts those four, and only checks that the others' effects end
             for each in self.lab._injector.ledger.effects:
                 if each.holder == fault.number > 0:
                     self.hold(fault, each)

@@ -150,7 +150,7 @@ def scenario_json(*actions, **more):
         ("[" * 100_000, "cannot parse JSON"),
         ("[]", "an object with version"),
         ('{"seed": 1, "seconds": 9.0}', "an object with version"),
-        ('{"version": 5}', "unsupported scenario version 5"),
+        ('{"version": 6}', "unsupported scenario version 6"),
         ('{"version": 1, "lab": "cluster"}', "is for lab 'cluster'"),
         ('{"version": 1, "seed": "x"}', "seed must be an integer"),
         ('{"version": 1, "seconds": NaN}', "seconds must be a number, 0 or more"),

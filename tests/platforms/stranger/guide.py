@@ -15,7 +15,7 @@ from redislab.labs.core.faults.table import FAULT_TYPES
 
 GUIDE = Path("test-your-application.md").read_text(encoding="utf-8")
 TABLE = GUIDE.partition("## The faults")[2].partition("\n\nSentinel")[0]
-FAULTS = dict.fromkeys(re.findall(r'`(?:with )?(?:redis_faults\.)?(\w+\("?[\w.]*"?\))', TABLE))
+FAULTS = dict.fromkeys(re.findall(r'`(?:with )?(?:redis_faults\.)?(\w+\("?[\w.-]*"?\))', TABLE))
 assert len(FAULTS) >= TABLE.count("\n| `") > 0
 
 # Each example defines tests, which pytest collects from here.
@@ -102,6 +102,13 @@ def test_the_fault_takes_effect(call, redis_url, redis_lab, redis_faults):
             with begin(), pytest.raises(redis.ConnectionError):
                 client.get("a")
             assert server_id() != first
+        case 'restart_node("redis-1")':
+            begin()
+            assert server_id() != first
+        case "force_failover()":
+            begin()
+            assert client.incr("a") == 2
+            assert connect(redis_url).get("a") == b"1"
         case "heal()":
             redis_faults.failover()
             begin()

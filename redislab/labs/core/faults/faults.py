@@ -12,11 +12,13 @@ from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, Self, TypeVar, ca
 import redis
 
 from redislab.labs.core.faults import servers
+from redislab.labs.core.faults.counts import FaultCounts, Scope, has_client_given_up
 from redislab.labs.core.faults.ledger import Entry, Injection, Undo
 from redislab.labs.core.faults.table import FAULT_TYPES, LOST_REPLY_EVENT, REPAIR_EVENT
 from redislab.worlds.base import CLIENT
 
 if TYPE_CHECKING:
+    from redislab.labs.core.faults.injector import FaultInjector
     from redislab.labs.lab import Lab, NodeRef
     from redislab.worlds.real.endpoint import Endpoint
 
@@ -42,6 +44,25 @@ class Fault(ExitStack):
     number = 0
     hit = ""
     _choices: Mapping[str, object] = {}  # the arguments that it chose, which a replay must get
+    _record: tuple[FaultInjector, Injection] | None = None
+
+    @property
+    def counts(self) -> FaultCounts:
+        """What it has done to the clients so far, such as `counts.waited` or `counts.refused`."""
+        record = self._check()
+        return record[0].counts(record[1]) if record else FaultCounts()
+
+    @property
+    def was_met(self) -> bool:
+        """Whether a client has met it. For example, reads don't meet `full_memory`."""
+        record = self._check()
+        return record is not None and record[0].was_met(record[1])
+
+    def _check(self) -> tuple[FaultInjector, Injection] | None:
+        if self._record is not None:
+            self._record[0].settle()
+            self._record[1].is_checked = True
+        return self._record
 
     def __await__(self) -> Generator[None, None, Self]:
         yield from ()
@@ -96,7 +117,7 @@ class Faults:
         self._lab, self._roles = lab, lab.roles
         self._injector, self._ledger = lab._injector, lab._injector.ledger
         if endpoint is not None:
-            self._injector.endpoint = endpoint
+            self._injector.serve_at(endpoint)
 
     @property
     def active(self) -> list[tuple[str, tuple[str, ...]]]:
@@ -142,10 +163,10 @@ class Faults:
             if wait:
                 self._roles.check_failover()
             self._roles.let_replicas_catch_up(master)
-        with self._happening("faults.failover", master):
+        with self._happening("faults.failover", master) as fault:
             self._lab.kill(master)
         self._roles.replace(master, wait=wait)
-        return Fault()
+        return fault
 
     @_through_the_lab
     def switchover(self, node: NodeRef | None = None) -> Fault:
@@ -165,10 +186,38 @@ class Faults:
         if not (replicas := self._roles.connected_replicas(master)):
             raise RuntimeError(f"{master} is cut off from its replicas, so it can't hand over")
         self._roles.require_working(master, "can't hand over")
+        self._roles.end_tilt()
         self._roles.let_replicas_catch_up(master)
-        with self._happening("faults.switchover", master):
+        with self._happening("faults.switchover", master) as fault:
             self._roles.switch(master, replicas[0])
-        return Fault()
+        return fault
+
+    @_through_the_lab
+    def force_failover(self, node: NodeRef | None = None, *, wait: bool = True) -> Fault:
+        """Send a plain `SENTINEL FAILOVER`, which promotes a replica while the master still runs.
+
+        The old master acknowledges writes until Sentinel demotes it, about ten seconds later, and
+        those writes are lost. Earlier ones first reach the replicas.
+
+        Args:
+            node: The master.
+            wait: False returns at once, instead of when the Sentinels report the new master.
+
+        Raises:
+            RuntimeError: No replica is running, or no Sentinel is.
+            TimeoutError: Sentinel refused, or promoted no replica.
+            ValueError: The lab has no Sentinels.
+        """
+        self._sentinels()
+        master = self._master(node)
+        self._require_replica(master, "promote")
+        self._roles.end_tilt()
+        self._roles.let_replicas_catch_up(master)
+        with self._happening("faults.force_failover", master) as fault:
+            self._roles.force_failover(master)
+        if wait:
+            self._roles.wait_for_successor(master)
+        return fault
 
     @_through_the_lab
     def crash(self, node: NodeRef | None = None) -> Fault:
@@ -179,6 +228,20 @@ class Faults:
         """
         name = self._node(node)
         return self._begin("faults.crash", name, partial(self._lab.kill, name))
+
+    @_through_the_lab
+    def restart_node(self, node: NodeRef | None = None) -> Fault:
+        """Kill a node, and start it again from its files, before anyone replaces it.
+
+        Without persistence, a master returns empty and wipes its replicas. A dead node just starts.
+        """
+        name = self._node(node)
+        if self._roles.is_dead(name):
+            self._lab.restart(name)
+            return Fault()
+        with self._happening("faults.restart_node", name) as fault:
+            self._lab.restart(name)
+        return fault
 
     @_through_the_lab
     def freeze(self, node: NodeRef | None = None) -> Fault:
@@ -192,7 +255,8 @@ class Faults:
         name = self._node(node)
         if self._roles.is_dead(name):
             raise RuntimeError(f"{name} is dead, so freezing it would have no effect")
-        return self._begin("faults.freeze", name, partial(self._lab.pause, name))
+        scope = Scope([name], holds=True)
+        return self._begin("faults.freeze", name, partial(self._lab.pause, name), scope)
 
     @_through_the_lab
     def partition(self, side: str = "client", node: NodeRef | None = None) -> Fault:
@@ -210,10 +274,12 @@ class Faults:
             raise ValueError(f"side must be one of {', '.join(map(repr, SIDES))}, not {side!r}")
         if side == "client":
             masters, host, others = self._roles.masters(), CLIENT, list(self._lab.nodes)
+            scope = Scope(others, holds=True, is_at_clients=True)
         else:
             host = self._master(node)
             find = self._roles.peers_of if side == "master" else self._roles.replicas_of
             masters, others = [host], find(host)
+            scope = Scope([host, *self._roles.replicas_of(host)])
             if not others:
                 raise ValueError(f"{host} has no replica that it could be cut off from")
         for master in masters:
@@ -223,7 +289,23 @@ class Faults:
             for other in others:
                 self._lab.cut(host, other)
 
-        return self._begin("faults.partition", host, cut)
+        return self._begin("faults.partition", host, cut, scope)
+
+    @_through_the_lab
+    def partition_sentinels(self) -> Fault:
+        """Cut your code off from the Sentinels only. It misses their events, and can't ask them.
+
+        Raises:
+            ValueError: The lab has no Sentinels.
+        """
+        sentinels = self._sentinels()
+
+        def cut() -> None:
+            for name in sentinels:
+                self._lab.cut(CLIENT, name)
+
+        scope = Scope(sentinels, holds=True, is_at_clients=True)
+        return self._begin("faults.partition_sentinels", "", cut, scope)
 
     @_through_the_lab
     def latency(self, seconds: float) -> Fault:
@@ -240,7 +322,8 @@ class Faults:
             for name in self._lab.nodes:
                 self._lab.delay(CLIENT, name, seconds / 2)
 
-        return self._begin("faults.latency", "", delay)
+        scope = Scope(list(self._lab.nodes), holds=True, is_at_clients=True)
+        return self._begin("faults.latency", "", delay, scope)
 
     @_through_the_lab
     def lose_reply(self, command: str | None = None, *, key: str | bytes | None = None) -> Fault:
@@ -266,13 +349,14 @@ class Faults:
             raise RuntimeError("a reply can only be lost at the URL, which these clients don't use")
 
         def on_hit(text: str) -> None:
-            fault.hit = text
+            fault.hit, injection.lost_replies = text, 1
             journal.event(CLIENT, LOST_REPLY_EVENT, text)
             self._end(fault.number)
 
         def require_loss(kind: type[BaseException] | None, *_: object) -> None:
             __tracebackhide__ = True  # pytest then shows the caller's line
             if kind is None and not loss.has_happened and fault.number in self._ledger.entries:
+                injection.is_checked = True
                 wanted = f"{command or 'write'}{'' if key is None else f' on {key!r}'}"
                 raise AssertionError(
                     f"no reply was lost, because no {wanted}"
@@ -282,6 +366,7 @@ class Faults:
 
         loss, stack = LostReply(self._roles, command, key, on_hit), ExitStack()
         fault = self._begin("faults.lose_reply", "", lambda: Undo(stack.close), is_shared=False)
+        injection = self._ledger.history[-1]
         stack.enter_context(endpoint.intercepting(loss))
         fault.push(require_loss)
         return fault
@@ -367,10 +452,10 @@ class Faults:
         masters = self._roles.masters()
         for name in masters:
             self._roles.require_working(name, "can't delete its keys")
-        with self._happening("faults.cold_cache", ""):
+        with self._happening("faults.cold_cache", "") as fault:
             for name in masters:
                 self._roles.send(name, "FLUSHALL")
-        return Fault()
+        return fault
 
     @_through_the_lab
     def end(self, number: int) -> None:
@@ -405,6 +490,7 @@ class Faults:
             lab.resume(name)
         for name in filter(roles.is_dead, roles.named("sentinel", "proxy")):
             lab.restart(name)  # first, because the Sentinels know who the masters are
+        roles.end_tilt()
         for name in filter(roles.is_dead, roles.masters()):
             with self._keeping_data(name, cuts):
                 lab.restart(name)
@@ -426,13 +512,19 @@ class Faults:
                 self._close(entry)
 
     def _begin(
-        self, name: str, node: str, start: Callable[[], Undo | None], *, is_shared: bool = True
+        self,
+        name: str,
+        node: str,
+        start: Callable[[], Undo | None],
+        scope: Scope | None = None,
+        *,
+        is_shared: bool = True,
     ) -> Fault:
         """Start a fault that lasts. If it's already active, the two share their undo."""
-        with self._entering(name, node) as entry:
+        fault = Fault()
+        with self._entering(name, node, fault, scope) as entry:
             twin = self._ledger.twin_of(entry) if is_shared else None
             entry.undo = twin.undo if twin and twin.undo else start()
-        fault = Fault()
         fault.number = entry.number
         fault.callback(self._close, entry)
         return fault
@@ -442,21 +534,34 @@ class Faults:
             self.end(entry.number)
 
     @contextmanager
-    def _happening(self, name: str, node: str) -> Iterator[None]:
+    def _happening(self, name: str, node: str) -> Iterator[Fault]:
         """Run the steps of a fault that has no end of its own. Its effects last until `heal`."""
-        with self._entering(name, node) as entry:
-            yield
+        fault = Fault()
+        with self._entering(name, node, fault) as entry:
+            yield fault
         del self._ledger.entries[entry.number]
 
     @contextmanager
-    def _entering(self, name: str, node: str) -> Iterator[Entry]:
-        injection = self._injector.injection(name)
+    def _entering(
+        self, name: str, node: str, fault: Fault, scope: Scope | None = None
+    ) -> Iterator[Entry]:
+        """Add a fault to the ledger. By default it counts at its node, or else at all servers."""
+        self._roles.end_tilt(only_accidental=True)
+        self._injector.settle()
+        scope = scope or Scope([node] if node else self._roles.servers())
+        injection = self._injector.injection(name, node, scope)
+        fault._record = self._injector, injection
         with self._ledger.beginning(name, node) as entry:
             try:
                 yield entry
             except BaseException:
                 self._end(entry.number)
                 raise
+        lasting = [each.injection for each in self._ledger.entries.values()]
+        for earlier in self._ledger.history:
+            is_replaced = earlier.node == node and (node or earlier.name == name)
+            if is_replaced and earlier.ended is None and not any(earlier is x for x in lasting):
+                earlier.ended = injection.began
         entry.injection = injection
         self._ledger.history.append(injection)
         if event := FAULT_TYPES[name].event:
@@ -466,9 +571,8 @@ class Faults:
         entries = self._ledger.entries
         if (entry := entries.pop(number, None)) is None or self._lab.closed:
             return
-        if (began := entry.injection) and FAULT_TYPES[entry.name].is_transient:
-            is_brief = self._lab.now - began.time < _BRIEF_SECONDS
-            began.has_left_no_trace = is_brief and self.traffic == began.traffic
+        if entry.injection is not None:
+            self._stop_counting(entry.injection)
         self._injector.release(number)
         if entry.undo is None or any(each.undo is entry.undo for each in entries.values()):
             return
@@ -476,6 +580,14 @@ class Faults:
             entries[number] = entry
         elif event := FAULT_TYPES[entry.name].event:
             self._lab.journal.event(entry.node, REPAIR_EVENT, event)
+
+    def _stop_counting(self, fault: Injection) -> None:
+        self._injector.finish(fault)
+        # A long fault can cause a failover, and any fault can change what a later one does.
+        is_brief = self._lab.now - fault.time < _BRIEF_SECONDS and self._ledger.history[-1] is fault
+        if is_brief and FAULT_TYPES[fault.name].is_transient and self.traffic == fault.traffic:
+            seen, scope = self._injector.seen_during(fault), fault.scope or Scope(())
+            fault.has_left_no_trace = not has_client_given_up(seen, scope)
 
     def _keeping_data(
         self, master: str, cuts: set[tuple[str, str]]
@@ -507,6 +619,11 @@ class Faults:
         if name not in masters:
             raise ValueError(f"{name} is not a master; available: {', '.join(masters)}")
         return name
+
+    def _sentinels(self) -> list[str]:
+        if not (names := self._roles.named("sentinel")):
+            raise ValueError(f"a {type(self._lab).__name__} has no Sentinels")
+        return names
 
     def _require_replica(self, master: str, purpose: str) -> None:
         if any(map(self._roles.is_running, self._roles.replicas_of(master))):

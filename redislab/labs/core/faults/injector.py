@@ -2,18 +2,23 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
+from functools import cached_property
 from itertools import permutations, product
 from typing import TYPE_CHECKING, Any, cast
 from weakref import proxy
 
+from redislab.labs.core.faults.counts import FaultCounts, Scope, count, has_active_client
 from redislab.labs.core.faults.ledger import Injection, Ledger
 from redislab.labs.core.faults.table import FAULT_TYPES
 from redislab.labs.core.network import Side, host_names, partition_sides
-from redislab.worlds.base import WorldError, check_seconds, directions
+from redislab.worlds.base import CLIENT, Address, WorldError, check_seconds, directions
 
 if TYPE_CHECKING:
     from redislab.labs.lab import Lab
+    from redislab.worlds.meter import Item, Meter
     from redislab.worlds.real.endpoint import Endpoint
     from redislab.worlds.real.world import RealWorld
 
@@ -44,7 +49,13 @@ class FaultInjector:
             method = getattr(self._lab.backend, fault)
             method(*hosts, **self._total(hosts, arguments) if is_shared else arguments)
             self._track(fault, hosts, arguments)
-        if not (row.is_repair or ledger.is_inside_fault):
+        if ledger.is_inside_fault:
+            return
+        if row.is_repair or arguments.get("rate") == 1:
+            for entry in ledger.spent():
+                if entry.injection is not None:
+                    self.finish(entry.injection)
+        else:
             ledger.history.append(injection)
 
     def partition(self, sides: Iterable[Side], between: Side) -> None:
@@ -90,10 +101,58 @@ class FaultInjector:
         """A number that grows whenever a client connects to the lab or sends it something."""
         return self._lab.backend.client_traffic() + (self.endpoint.traffic if self.endpoint else 0)
 
-    def injection(self, fault: str) -> Injection:
-        """Describe a fault that is about to begin. A waiting client gets it without a packet."""
-        is_awaited = self.endpoint is not None and self.endpoint.has_waiting_client
-        return Injection(fault, self.traffic - is_awaited, self._lab.now)
+    def injection(self, fault: str, node: str = "", scope: Scope | None = None) -> Injection:
+        """Describe a fault that is about to begin, and with a scope, begin to count for it."""
+        began = Injection(fault, self.traffic, self._lab.now, node=node, scope=scope)
+        if scope is not None:
+            self._meter.is_on = True
+            began.began = self._meter.read()
+        return began
+
+    def finish(self, fault: Injection) -> None:
+        """Stop counting for a fault."""
+        if fault.ended is None:
+            self.settle()
+            fault.ended = self._meter.read()
+
+    def settle(self) -> None:
+        """Wait until `traffic` and the counts include what the clients have sent so far."""
+        with suppress(ReferenceError):  # a fault's counts outlive its lab
+            if not self._lab.closed:
+                if self.endpoint is not None:
+                    self.endpoint.drain()
+                self._lab.backend.settle_clients()
+
+    def seen_during(self, fault: Injection) -> Counter[Item]:
+        """Return what the clients did at any node while a fault lasted."""
+        return (self._meter.read() if fault.ended is None else fault.ended) - fault.began
+
+    def counts(self, fault: Injection) -> FaultCounts:
+        """Return what a fault of `lab.faults` has done to the clients."""
+        errors, scope = FAULT_TYPES[fault.name].errors, fault.scope or Scope(())
+        return count(self.seen_during(fault), scope, errors, fault.lost_replies)
+
+    def was_met(self, fault: Injection) -> bool:
+        """Return whether a client has met a fault. To lose an idle connection isn't enough."""
+        counts = self.counts(fault)
+        has_evidence = any(getattr(counts, name) for name in FAULT_TYPES[fault.name].evidence)
+        is_active = bool(fault.lost_replies) or has_active_client(self.seen_during(fault))
+        return has_evidence and is_active
+
+    def serve_at(self, endpoint: Endpoint) -> None:
+        """Take note of the URL in front of the lab."""
+        self.endpoint, meter = endpoint, self._meter
+        nodes = {each.port: name for name, each in self._lab.nodes.items()}
+
+        def count_refusal(address: Address) -> None:
+            meter.add(CLIENT, nodes.get(address[1], ""), "connection")
+            meter.add(CLIENT, nodes.get(address[1], ""), "refused connection")
+
+        endpoint.on_refused = count_refusal
+
+    @cached_property
+    def _meter(self) -> Meter:
+        return self._lab.backend.meter
 
     def url_connections(self, node: str) -> set[str]:
         """Return the connections that came through the URL, as `CLIENT LIST` on a node has them."""

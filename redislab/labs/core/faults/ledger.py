@@ -7,11 +7,16 @@ effect. The lab's own repairs, such as `lab.heal()`, end an effect whoever holds
 from __future__ import annotations
 
 import math
+from collections import Counter
 from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from dataclasses import dataclass
-from typing import Literal
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Literal
+
+if TYPE_CHECKING:
+    from redislab.labs.core.faults.counts import Scope
+    from redislab.worlds.meter import Item
 
 EffectKind = Literal["cut", "delay", "pause", "down", "drift"]
 
@@ -78,12 +83,23 @@ class Injection:
         traffic: The lab's count of client traffic when it was injected.
         time: The lab time of that.
         has_left_no_trace: Whether it has ended before any client or node could notice it.
+        node: The node that it hit, or "".
+        scope: Where it acts; None for the lab's own methods, which have no counts.
+        began, ended: The world's meter at its start, and at its end once it is over.
+        lost_replies: The replies that it has lost.
+        is_checked: Whether the test has looked at its counts, or was told that nobody met it.
     """
 
     name: str
     traffic: int
     time: float
     has_left_no_trace: bool = False
+    node: str = ""
+    scope: Scope | None = None
+    began: Counter[Item] = field(default_factory=Counter, repr=False)
+    ended: Counter[Item] | None = field(default=None, repr=False)
+    lost_replies: int = 0
+    is_checked: bool = False
 
 
 class Ledger:
@@ -170,10 +186,15 @@ class Ledger:
         others = (each for each in self.entries.values() if each is not entry)
         return next((x for x in others if (x.name, x.node) == (entry.name, entry.node)), None)
 
+    def spent(self) -> list[Entry]:
+        """Return the faults that nobody has ended, but whose effects the lab's repairs have."""
+        holders = {each.holder for each in self.effects}
+        return [x for x in self.entries.values() if not (x.undo or x.number in holders)]
+
     def active(self) -> list[tuple[str, tuple[str, ...]]]:
         """Return the name and the hosts of each fault that still has an effect."""
-        holders = {each.holder for each in self.effects}
-        faults = [x for x in self.entries.values() if x.undo or x.number in holders]
+        spent = {each.number for each in self.spent()}
+        faults = [each for each in self.entries.values() if each.number not in spent]
         loose = [each for each in self.effects if each.holder not in self.entries]
         return [
             *((each.name, (each.node,) if each.node else ()) for each in faults),

@@ -108,6 +108,17 @@ class Roles(Generic[LabT_co]):
     def replace(self, master: str, *, wait: bool) -> None:
         """Have a replica take over from a dead master, and optionally wait until it has."""
 
+    def force_failover(self, master: str) -> None:
+        """Have a Sentinel begin a failover, although the master may be running."""
+        raise NotImplementedError
+
+    def wait_for_successor(self, master: str) -> None:
+        """Wait until the Sentinels send clients to another master."""
+        raise NotImplementedError
+
+    def end_tilt(self, *, only_accidental: bool = False) -> None:
+        """Get the Sentinels out of TILT in real time, or only those that no fault has frozen."""
+
     def switch(self, master: str, replica: str) -> None:
         """Swap the roles of a master and a replica, without losing a write."""
         raise ValueError(f"a {self.lab.__class__.__name__} has no planned switchover")
@@ -209,11 +220,12 @@ class Roles(Generic[LabT_co]):
             if is_frozen:
                 self.lab.backend.pause(node)
 
-    def wait(self, condition: Condition, problem: str) -> None:
-        """Run the lab until a condition holds; raise TimeoutError with `problem` if it doesn't."""
+    def wait(self, condition: Condition, problem: str, why: Callable[[], str] = str) -> None:
+        """Run the lab until a condition holds, or raise TimeoutError with `problem` and `why`."""
         world = self.lab.world
         if not self.poll(condition, _TIMEOUT_SECONDS[world], _POLL_SECONDS[world]):
-            raise TimeoutError(f"after {_TIMEOUT_SECONDS[world]:g} s, {problem}")
+            sentences = f"after {_TIMEOUT_SECONDS[world]:g} s, {problem}", why()
+            raise TimeoutError(". ".join(filter(None, sentences)))
 
     def poll(self, condition: Condition, timeout: float, every: float = FAST_POLL_SECONDS) -> bool:
         """Run the lab until a condition holds, and return whether it did in time."""

@@ -12,6 +12,9 @@ from typing import Literal
 from redislab.i18n import tr_noop
 
 _PREFIX = "faults."
+_DOWN = ("broken_connections", "refused_connections")
+# In a simulation, a connection across a cut never gets as far as a command.
+_HELD = ("waited", "connections")
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +48,8 @@ class FaultType:
         arguments: Its arguments on the control port, with the optional ones in brackets.
         summary: What it does. With one, it's a command of the control port and a pytest fixture.
         symptom: The redis-py exception that a client's next write gets, by name; "" for none.
+        evidence: The fields of `FaultCounts` that show that a client has met it. One is enough.
+        errors: The codes of the errors with which it refuses commands.
         topology: The deployment in which the tests try it, and expect that symptom.
         example: Arguments for that, if it has required ones.
         loses_data: Whether a correct system may lose keys that were written before it.
@@ -53,6 +58,7 @@ class FaultType:
             then needs an `event` for the timeline.
         end_menu: The item that ends it, which replaces `menu` while it is active.
         caption: What a view says about `{node}` while it is active.
+        scenario_format: For a method of `lab.faults`, the oldest format that has it.
     """
 
     name: str
@@ -65,6 +71,8 @@ class FaultType:
     arguments: str = ""
     summary: str = ""
     symptom: str = ""
+    evidence: tuple[str, ...] = ()
+    errors: tuple[str, ...] = ()
     topology: str = "replication"
     example: Mapping[str, object] = field(default_factory=dict)
     loses_data: bool = False
@@ -72,6 +80,7 @@ class FaultType:
     menu: MenuItem | None = None
     end_menu: MenuItem | None = None
     caption: str = ""
+    scenario_format: int = 4
 
     @property
     def method(self) -> str:
@@ -148,6 +157,7 @@ FAULT_TYPES = {
             "node",
             arguments="[node] [NOWAIT]",
             summary="kill a master; wait for its successor",
+            evidence=_DOWN,
             symptom="ConnectionError",
         ),
         FaultType(
@@ -155,6 +165,8 @@ FAULT_TYPES = {
             "node",
             arguments="[node]",
             summary="swap a master and its replica, as planned",
+            evidence=("refused", "broken_connections"),
+            errors=("READONLY", "MOVED", "UNBLOCKED"),
             symptom="ReadOnlyError",
             event=tr_noop("switchover"),
         ),
@@ -163,6 +175,7 @@ FAULT_TYPES = {
             "node",
             arguments="[node]",
             summary="kill a node",
+            evidence=_DOWN,
             symptom="ConnectionError",
             loses_data=True,
         ),
@@ -172,6 +185,7 @@ FAULT_TYPES = {
             is_transient=True,
             arguments="[node]",
             summary="suspend a node; its connections stay open",
+            evidence=_HELD,
             symptom="TimeoutError",
         ),
         FaultType(
@@ -180,6 +194,7 @@ FAULT_TYPES = {
             is_transient=True,
             arguments="[side] [node]",
             summary="cut off a side: client, replicas, master",
+            evidence=("commands", *_HELD),
             symptom="TimeoutError",
         ),
         FaultType(
@@ -188,6 +203,7 @@ FAULT_TYPES = {
             is_transient=True,
             arguments="milliseconds",
             summary="slow every round trip down",
+            evidence=_HELD,
             symptom="TimeoutError",
             example={"seconds": 60},
         ),
@@ -197,6 +213,7 @@ FAULT_TYPES = {
             needs_url=True,
             arguments="[command] [key]",
             summary="apply the next write; lose its reply",
+            evidence=("lost_replies",),
             symptom="ConnectionError",
         ),
         FaultType(
@@ -204,6 +221,8 @@ FAULT_TYPES = {
             "lab",
             is_transient=True,
             summary="refuse writes with OOM",
+            evidence=("refused",),
+            errors=("OOM",),
             symptom="OutOfMemoryError",
             event=tr_noop("full memory"),
         ),
@@ -213,6 +232,8 @@ FAULT_TYPES = {
             is_transient=True,
             arguments="[node]",
             summary="fill a server's disk; writes get MISCONF",
+            evidence=("refused",),
+            errors=("MISCONF",),
             symptom="ResponseError",
             event=tr_noop("full disk"),
             menu=MenuItem(
@@ -232,6 +253,8 @@ FAULT_TYPES = {
             "node",
             arguments="[node]",
             summary="restart a server, which answers LOADING",
+            evidence=("refused", *_DOWN),
+            errors=("LOADING",),
             symptom="BusyLoadingError",
             event=tr_noop("loading"),
         ),
@@ -240,6 +263,8 @@ FAULT_TYPES = {
             "lab",
             arguments="[key]",
             summary="leave slots half migrated, with ASK redirects",
+            evidence=("refused",),
+            errors=("ASK", "TRYAGAIN"),
             topology="cluster",
             event=tr_noop("resharding"),
         ),
@@ -247,8 +272,39 @@ FAULT_TYPES = {
             "faults.cold_cache",
             "lab",
             summary="delete every key",
+            evidence=("commands",),
             loses_data=True,
             event=tr_noop("cold cache"),
+        ),
+        FaultType(
+            "faults.force_failover",
+            "node",
+            arguments="[node] [NOWAIT]",
+            summary="send SENTINEL FAILOVER, which loses writes",
+            evidence=("commands", "broken_connections"),
+            errors=("READONLY", "UNBLOCKED"),
+            topology="sentinel",
+            event=tr_noop("forced failover"),
+            scenario_format=5,
+        ),
+        FaultType(
+            "faults.restart_node",
+            "node",
+            arguments="[node]",
+            summary="kill a node, and start it again at once",
+            symptom="ConnectionError",
+            evidence=_DOWN,
+            loses_data=True,
+            scenario_format=5,
+        ),
+        FaultType(
+            "faults.partition_sentinels",
+            "lab",
+            is_transient=True,
+            summary="cut the client off from the Sentinels only",
+            evidence=_HELD,
+            topology="sentinel",
+            scenario_format=5,
         ),
         FaultType("faults.end", "lab", is_repair=True),
         FaultType("faults.end_all", "lab", is_repair=True),

@@ -1,0 +1,100 @@
+"""What a fault has done to the clients, as plain functions over a world's meter."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection
+from dataclasses import dataclass
+
+from redislab.worlds.meter import Item, Kind
+
+_NAMES_SHOWN = 5
+
+
+@dataclass(frozen=True, slots=True)
+class FaultCounts:
+    """What clients did at the nodes that a fault hit, while it lasted, and what happened to them.
+
+    Every client counts, including the test's own, and so do the commands of a handshake. A fault
+    that has no end, such as a failover, counts until the next fault hits the same node.
+
+    Attributes:
+        commands: The commands that clients sent there.
+        waited: Those that the fault held up.
+        refused: Those that got the fault's error, such as `OOM`, `READONLY` or `ASK`.
+        connections: The connections that clients tried to open there.
+        refused_connections: Those that found the node dead. In real time, the operating system
+            refuses other programs at a node's own address, where nobody can count them.
+        broken_connections: The connections that the nodes closed, even idle ones.
+        lost_replies: The replies that `lose_reply` lost.
+        names: The names of the commands, the most frequent first.
+    """
+
+    commands: int = 0
+    waited: int = 0
+    refused: int = 0
+    connections: int = 0
+    refused_connections: int = 0
+    broken_connections: int = 0
+    lost_replies: int = 0
+    names: tuple[str, ...] = ()
+
+    def as_numbers(self) -> dict[str, int]:
+        """Return each count by its name."""
+        return {name: getattr(self, name) for name in self.__slots__ if name != "names"}
+
+    def __str__(self) -> str:
+        text = " ".join(f"{name}={count}" for name, count in self.as_numbers().items() if count)
+        shown = ", ".join([*self.names[:_NAMES_SHOWN], *["..."] * (len(self.names) > _NAMES_SHOWN)])
+        return f"{text} ({shown})" if shown else text or "no traffic"
+
+
+@dataclass(frozen=True, slots=True)
+class Scope:
+    """Where a fault acts.
+
+    Attributes:
+        nodes: The nodes that it hits.
+        holds: Whether every command to them has to wait.
+        is_at_clients: Whether it acts on the clients' links, and so not between proxy and server.
+    """
+
+    nodes: Collection[str]
+    holds: bool = False
+    is_at_clients: bool = False
+
+
+def count(seen: Counter[Item], scope: Scope, errors: Collection[str], lost: int) -> FaultCounts:
+    """Return a fault's counts, from all that the meter has seen while it lasted."""
+
+    def of(kind: Kind) -> Counter[str]:
+        found = Counter[str]()
+        for item, number in seen.items():
+            is_hit = item.node in scope.nodes and (
+                item.sender == "client" or not scope.is_at_clients
+            )
+            if is_hit and item.kind == kind:
+                found[item.detail] += number
+        return found
+
+    commands = of("command")
+    return FaultCounts(
+        commands=commands.total(),
+        waited=commands.total() if scope.holds else 0,
+        refused=sum(of("error")[code] for code in errors),
+        connections=of("connection").total(),
+        refused_connections=of("refused connection").total(),
+        broken_connections=of("broken").total(),
+        lost_replies=lost,
+        names=tuple(name for name, _ in commands.most_common()),
+    )
+
+
+def has_active_client(seen: Counter[Item]) -> bool:
+    """Return whether a client has done anything at any node. A proxy may act by itself."""
+    return any(x.sender == "client" and x.kind in {"command", "connection"} for x in seen)
+
+
+def has_client_given_up(seen: Counter[Item], scope: Scope) -> bool:
+    """Return whether a client has closed a connection, as when an earlier command times out."""
+    return any(x.kind == "closed" and x.node in scope.nodes for x in seen)

@@ -1,0 +1,106 @@
+"""Count what clients send to each node and what they get back, in any world.
+
+The counts only grow, so a fault's share is the difference between two copies. Parsing takes time,
+so nothing is counted until someone turns the meter on.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable
+from typing import Literal, NamedTuple
+
+from redislab.wire.replies import ReplyParser
+from redislab.wire.requests import ProtocolError, RequestParser
+
+Sender = Literal["client", "proxy"]
+Kind = Literal["command", "error", "connection", "refused connection", "broken", "closed"]
+
+_DETAIL_BYTES_MAX = 32
+
+
+class Item(NamedTuple):
+    """One thing that is counted.
+
+    Attributes:
+        sender: Who has opened the connection. A proxy's connections carry its clients' commands.
+        node: Where it leads.
+        kind: What has happened. A connection is "broken" by the node, and "closed" by the sender.
+        detail: The name of a command, or the code of an error.
+    """
+
+    sender: Sender
+    node: str
+    kind: Kind
+    detail: str = ""
+
+
+class Meter:
+    """A world's counts.
+
+    Args:
+        sender_of: Returns what a host is, or None if its traffic isn't the clients'.
+
+    Attributes:
+        is_on: Whether it counts.
+        counts: The counts so far. Another thread may be adding to them, so use `read`.
+    """
+
+    def __init__(self, sender_of: Callable[[str], Sender | None] = lambda _host: None) -> None:
+        self.is_on = False
+        self.counts: dict[Item, int] = {}
+        self._sender_of = sender_of
+
+    def read(self) -> Counter[Item]:
+        """Return a copy of the counts."""
+        return Counter(self.counts.copy())
+
+    def tap(self, host: str, node: str) -> Tap | None:
+        """Return the tap for a connection from a host to a node, or None if it doesn't count."""
+        sender = self._sender_of(host)
+        return Tap(self, sender, node) if sender and host != node else None
+
+    def add(self, host: str, node: str, kind: Kind) -> None:
+        """Count something that has happened without an open connection."""
+        if self.is_on and (tap := self.tap(host, node)):
+            tap.add(kind)
+
+
+class Tap:
+    """Reads one connection. The meter may be turned on in the middle of a message."""
+
+    def __init__(self, meter: Meter, sender: Sender, node: str) -> None:
+        self._meter, self._sender, self._node = meter, sender, node
+        self._requests: RequestParser | None = None
+        self._replies: ReplyParser | None = None
+        self._has_ended = False
+
+    def add(self, kind: Kind, detail: bytes = b"") -> None:
+        """Count one thing."""
+        if self._meter.is_on:
+            text = detail[:_DETAIL_BYTES_MAX].decode(errors="replace").upper()
+            item, counts = Item(self._sender, self._node, kind, text), self._meter.counts
+            counts[item] = counts.get(item, 0) + 1
+
+    def feed(self, data: bytes, *, is_request: bool) -> None:
+        """Count the commands in the sender's data, or the errors in the node's."""
+        if not self._meter.is_on:
+            return
+        try:
+            if is_request:
+                self._requests = self._requests or RequestParser()
+                for words in self._requests.feed(data):
+                    self.add("command", words[0])
+            else:
+                self._replies = self._replies or ReplyParser()
+                for reply in self._replies.feed(data):
+                    if reply.is_error:
+                        self.add("error", (reply.text or b"").partition(b" ")[0])
+        except (ProtocolError, ValueError, RecursionError):
+            self._requests = self._replies = None
+
+    def end(self, *, by_sender: bool) -> None:
+        """Count the end of the connection, for the side that was first."""
+        if not self._has_ended:
+            self._has_ended = True
+            self.add("closed" if by_sender else "broken")
