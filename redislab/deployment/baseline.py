@@ -80,11 +80,21 @@ class Baseline:
         """Whether the lab has had a fault since it was last as new."""
         return len(self._lab.faults.history) > self._faults_seen
 
+    @property
+    def is_calm(self) -> bool:
+        """Whether no node suspects another. A stall of the relays makes real servers do that."""
+        try:
+            return self._sentinel_states() == self._sentinels and not self._has_suspects()
+        except (redis.RedisError, RuntimeError):
+            return False
+
     def restore(self) -> bool:
         """Remove all keys and other changes. Return False if only a new lab can do that."""
         try:
             if not self._is_as_started() or self._sentinel_states() != self._sentinels:
                 return False
+            if self._has_suspects():
+                self._lab.wait_until_ready()
             reports = {name: self._report(name) for name in self._servers}
             used = {name: _commands_in(report) for name, report in reports.items()}
             everywhere = set().union(*used.values())
@@ -102,7 +112,7 @@ class Baseline:
                 if used[name] & _SAVE or report["saved_at"] != self._saved_at[name]:
                     # Or a crash would bring the keys back.
                     _, self._saved_at[name] = self._send(name, ("SAVE",), ("LASTSAVE",))
-        except (redis.RedisError, RuntimeError):
+        except (redis.RedisError, RuntimeError, TimeoutError):
             return False
         self._world.close_clients(keep=[self._roles.client(name) for name in self._nodes])
         self._faults_seen = len(self._lab.faults.history)
@@ -168,6 +178,13 @@ class Baseline:
                 states += [flag in str(fields["flags"]) for flag in ("failover", "down")]
             states += [users, info["sentinel_tilt"]]
         return states
+
+    def _has_suspects(self) -> bool:
+        """Return whether a cluster is down, or one of its nodes suspects a master."""
+        if not isinstance(self._lab, ClusterLab):
+            return False
+        infos = (self._roles.send(name, "CLUSTER", "INFO").split() for name in self._servers)
+        return not all({"cluster_state:ok", "cluster_slots_pfail:0"} <= set(x) for x in infos)
 
     def _slot_layout(self) -> object:
         """Return a cluster's slot ranges and open slots. A failover changes neither."""

@@ -112,8 +112,6 @@ class Controller:
         return lines + self.evidence.lost_replies()
 
     def _counts(self) -> list[str]:
-        for each in self.evidence.faults:
-            each.is_checked = True
         return self.evidence.all_counts()
 
     def _status(self) -> list[str]:

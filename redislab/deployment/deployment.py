@@ -175,6 +175,11 @@ class Deployment:
             self._settings.get("sentinel_password") or "",
         )
 
+    @property
+    def is_calm(self) -> bool:
+        """Whether the nodes see each other as in a new lab, even if this process has stalled."""
+        return self._baseline.is_calm
+
     def reset(self, topology: str | None = None, **arguments: Any) -> None:
         """Continue with an empty, healthy lab at the same addresses.
 

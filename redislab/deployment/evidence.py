@@ -50,9 +50,9 @@ class Evidence:
         Args:
             uses_nodes: Whether clients may connect to the nodes' own addresses.
         """
-        if self._lab.closed or not self.faults:
-            return ""
         self._injector.settle()
+        if self._lab.closed or all(map(self._is_settled, self.faults)):
+            return ""
         if not self.has_traffic:
             names = ", ".join(dict.fromkeys(FAULT_TYPES[each.name].method for each in self.faults))
             return f"No client used the lab at all, so {names} never reached the application."
@@ -61,7 +61,7 @@ class Evidence:
 
     def unmet_faults(self) -> list[str]:
         """Return the line of each fault that no client has met, unless the test has checked it."""
-        unmet = (x for x in self._counted() if not (x.is_checked or self._injector.was_met(x)))
+        unmet = (each for each in self._counted() if not self._is_settled(each))
         return self._lines(unmet)
 
     def counts(self) -> list[str]:
@@ -92,6 +92,10 @@ class Evidence:
         """
         return server_advice(self._later_commands, program, option)
 
+    def _is_settled(self, fault: Injection) -> bool:
+        """Return whether a client has met a fault, or the test has judged that for itself."""
+        return fault.is_checked or (fault.scope is not None and self._injector.was_met(fault))
+
     def _counted(self) -> list[Injection]:
         self._injector.settle()
         return [each for each in self.faults if each.scope is not None]
@@ -106,16 +110,16 @@ class Evidence:
 
     def _problem(self, fault: Injection, *, uses_nodes: bool) -> str:
         row = FAULT_TYPES[fault.name]
-        if uses_nodes and fault.name in _KILLS:
+        if (uses_nodes and fault.name in _KILLS) or self._is_settled(fault):
             return ""
-        if row.needs_url and not (fault.lost_replies or fault.is_checked):
+        if row.needs_url:
             return (
                 "No reply was lost, because the write that lose_reply waits for never came."
                 " It has to come through the URL, which Sentinel clients don't use."
             )
         if fault.has_left_no_trace:
             when = "during"
-        elif self._lab.faults.traffic == fault.traffic and not fault.lost_replies:
+        elif self._lab.faults.traffic == fault.traffic:
             when = "after"
         else:
             return ""

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from redislab.testing import NoEvidenceWarning, options
+from redislab.testing.environment import patching_problem
 
 if TYPE_CHECKING:
     from redislab.deployment import Addresses
@@ -63,6 +64,8 @@ def watch(item: pytest.Item, lab: Lab, addresses: Addresses | None) -> None:
 def pytest_runtest_call(item: pytest.Item) -> Generator[None]:
     """After a test has passed, warn if the lab had no part in that."""
     result = yield
+    if patching_problem():
+        return result
     if _WATCH in item.stash and (message := _problem(item, item.stash[_WATCH])):
         line = (item.location[1] or 0) + 1
         warnings.warn_explicit(message, NoEvidenceWarning, str(item.path), line)
@@ -75,6 +78,8 @@ def pytest_runtest_makereport(
 ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     """Add each fault's counts to a test's report, and the commands that the servers lack."""
     report = yield
+    if patching_problem():  # then waiting for the lab's thread would hang
+        return report
     if _WATCH in item.stash and (report.when == "call" or report.failed):
         evidence = item.stash[_WATCH].evidence
         advice = evidence.later_commands(options.program(), "--redislab-server")

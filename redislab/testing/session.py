@@ -90,7 +90,7 @@ def prepare(item: pytest.Item) -> None:
     deployment = deployment_of(item.config)
     shared = item.config.stash[_SHARED]
     is_as_new = not shared.is_used and arguments == shared.arguments and not deployment.lab.closed
-    if not (is_as_new and deployment.faults.traffic == shared.traffic):
+    if not (is_as_new and deployment.faults.traffic == shared.traffic and deployment.is_calm):
         shared.is_used = True  # in case the reset fails
         deployment.reset(**arguments)
     shared.is_used, shared.arguments = False, arguments

@@ -16,6 +16,8 @@ from redislab.wire.requests import ProtocolError, RequestParser
 Sender = Literal["client", "proxy"]
 Kind = Literal["command", "error", "connection", "refused connection", "broken", "closed"]
 
+WAITING, SUBSCRIBED = "WAITING", "SUBSCRIBED"
+
 _DETAIL_BYTES_MAX = 32
 
 
@@ -26,7 +28,8 @@ class Item(NamedTuple):
         sender: Who has opened the connection. A proxy's connections carry its clients' commands.
         node: Where it leads.
         kind: What has happened. A connection is "broken" by the node, and "closed" by the sender.
-        detail: The name of a command, or the code of an error.
+        detail: The name of a command, or the code of an error. A broken connection has `WAITING`
+            or `SUBSCRIBED` if it was.
     """
 
     sender: Sender
@@ -73,7 +76,8 @@ class Tap:
         self._meter, self._sender, self._node = meter, sender, node
         self._requests: RequestParser | None = None
         self._replies: ReplyParser | None = None
-        self._has_ended = False
+        self._has_ended = self._is_waiting = False
+        self._last_request = b""
 
     def add(self, kind: Kind, detail: bytes = b"") -> None:
         """Count one thing."""
@@ -84,6 +88,9 @@ class Tap:
 
     def feed(self, data: bytes, *, is_request: bool) -> None:
         """Count the commands in the sender's data, or the errors in the node's."""
+        self._is_waiting = is_request
+        if is_request:
+            self._last_request = data[:_DETAIL_BYTES_MAX]
         if not self._meter.is_on:
             return
         try:
@@ -101,6 +108,12 @@ class Tap:
 
     def end(self, *, by_sender: bool) -> None:
         """Count the end of the connection, for the side that was first."""
-        if not self._has_ended:
-            self._has_ended = True
-            self.add("closed" if by_sender else "broken")
+        if self._has_ended:
+            return
+        self._has_ended = True
+        if by_sender:
+            self.add("closed")
+        elif b"SUBSCRIBE\r\n" in self._last_request.upper():
+            self.add("broken", SUBSCRIBED.encode())
+        else:
+            self.add("broken", WAITING.encode() * self._is_waiting)

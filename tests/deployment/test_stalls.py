@@ -71,6 +71,20 @@ def test_a_real_sentinel_that_has_stalled_acts_in_the_same_test_and_in_the_next(
             assert client.set("k", 1)
 
 
+@pytest.mark.integration
+@pytest.mark.redis
+def test_a_real_cluster_works_after_a_stall_of_the_relays_and_a_reset():
+    with Deployment("cluster", "redis", replicas=0) as deployment:
+        until(lambda: deployment.is_calm)
+        deployment.lab.backend.background().run_callback(lambda: time.sleep(STALL_SECONDS))
+        deployment.reset()
+        with redis.RedisCluster.from_url(deployment.url) as client:
+            assert (
+                client.cluster_info(target_nodes="primaries").popitem()[1]["cluster_state"] == "ok"
+            )
+        assert deployment.is_calm
+
+
 @pytest.mark.end_to_end
 @pytest.mark.parametrize("cause", ["TILT", "0 of 1 run", "-failover-abort-no-good-slave"])
 def test_a_failover_that_times_out_names_the_cause(cause):

@@ -46,6 +46,12 @@ def test_a_simulated_test_warns_of_a_shadowed_url_and_of_a_fault_without_traffic
                 pass
             assert lab_client.dbsize() == 0
 
+        def test_only_afterward_on_purpose(lab_client, freeze):
+            with freeze() as fault:
+                pass
+            assert lab_client.dbsize() == 0
+            assert not fault.was_met
+
         def test_after_a_freeze_that_caused_a_failover(lab_client, freeze):
             with freeze():
                 time.sleep(5)
@@ -59,7 +65,7 @@ def test_a_simulated_test_warns_of_a_shadowed_url_and_of_a_fault_without_traffic
             assert lab_client.get("a") is None
     """)
     result = project.runpytest(*PLUGIN, "-W", "error::redislab.testing.NoEvidenceWarning")
-    result.assert_outcomes(passed=3, failed=4)
+    result.assert_outcomes(passed=4, failed=4)
     result.stdout.fnmatch_lines(
         [
             "E*freeze never reached*Your own fixture redis_url hides*redislab_url*",

@@ -17,7 +17,7 @@ from redislab.labs.core.faults.roles import Roles
 from redislab.worlds.base import NodeHandle
 
 if TYPE_CHECKING:
-    from redislab.labs.cluster.lab import ClusterLab  # noqa: F401 - the base class names it
+    from redislab.labs.cluster.lab import ClusterLab
 
 _OPEN_SLOTS_MAX = 100
 _KEYS_MAX = 10_000  # that are looked at, or moved before the end
@@ -27,6 +27,10 @@ class ClusterRoles(Roles["ClusterLab"]):
     """Masters that own slots, and their replicas."""
 
     is_replicated = redirects_clients = True
+
+    def __init__(self, lab: ClusterLab) -> None:
+        super().__init__(lab)
+        self._replicas: dict[str, list[str]] = {}
 
     def entry(self) -> NodeHandle:
         """Return a running node, from which a cluster client learns of the others."""
@@ -38,7 +42,14 @@ class ClusterRoles(Roles["ClusterLab"]):
 
     def replicas_of(self, master: str) -> list[str]:
         """Return the nodes that say that they replicate a master."""
-        return [each.name for each in self.lab.replicas_of(master)]
+        self._replicas[master] = [each.name for each in self.lab.replicas_of(master)]
+        return self._replicas[master]
+
+    def heirs_of(self, server: str) -> list[str]:
+        """Return a master's replicas; in "sim", as they were when a fault last asked."""
+        if self.lab.world != "sim":
+            return self.replicas_of(server)
+        return self._replicas.get(server, [])
 
     def replace(self, master: str, *, wait: bool) -> None:
         """Wait until every running node has other owners for all slots."""

@@ -99,6 +99,29 @@ def test_a_key_of_another_shard_does_not_meet_a_frozen_one(kind):
             assert fault.was_met
 
 
+@pytest.mark.end_to_end
+def test_a_failover_of_another_shard_is_not_met_through_its_idle_connection():
+    with ClusterLab() as lab:
+        client = lab.client()
+        assert client.get(KEY) is client.get("a") is None
+        fault = lab.faults.failover(lab.owner("a"))
+        client.get(KEY)
+        assert (fault.was_met, fault.counts.broken_connections) == (False, 1)
+        client.get("a")
+        assert fault.was_met
+
+
+@pytest.mark.parametrize(("command", "is_met"), [("SUBSCRIBE news", False), ("BLPOP jobs 0", True)])
+def test_a_restart_interrupts_a_blocked_client_but_not_an_idle_subscriber(command, is_met):
+    with SingleLab() as lab:
+        waiting = lab.client(single_connection_client=True)
+        waiting.connection.send_command(*command.split())
+        lab.run_for(1)
+        fault = lab.faults.restart_node()
+        lab.client().ping()
+        assert (fault.was_met, fault.counts.broken_connections) == (is_met, 1)
+
+
 def test_a_fault_stops_counting_when_the_lab_repairs_it_or_another_replaces_it():
     with SingleLab() as lab:
         client = lab.client()
@@ -106,6 +129,8 @@ def test_a_fault_stops_counting_when_the_lab_repairs_it_or_another_replaces_it()
         lab.resume()
         first = lab.faults.cold_cache()
         second = lab.faults.cold_cache()
+        client.ping()
+        assert not second.was_met
         client.get(KEY)
         assert (frozen.was_met, first.was_met, second.was_met) == (False, False, True)
 

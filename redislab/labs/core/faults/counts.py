@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 
-from redislab.worlds.meter import Item, Kind
+from redislab.worlds.meter import SUBSCRIBED, WAITING, Item, Kind
 
 _NAMES_SHOWN = 5
+_WITHOUT_DATA = frozenset(
+    {"AUTH", "CLIENT", "CLUSTER", "COMMAND", "HELLO", "INFO", "PING", "SELECT"}
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,11 +60,13 @@ class Scope:
         nodes: The nodes that it hits.
         holds: Whether every command to them has to wait.
         is_at_clients: Whether it acts on the clients' links, and so not between proxy and server.
+        replicas: The nodes that may take over from them.
     """
 
     nodes: Collection[str]
     holds: bool = False
     is_at_clients: bool = False
+    replicas: Collection[str] = ()
 
 
 def count(seen: Counter[Item], scope: Scope, errors: Collection[str], lost: int) -> FaultCounts:
@@ -90,9 +95,25 @@ def count(seen: Counter[Item], scope: Scope, errors: Collection[str], lost: int)
     )
 
 
-def has_active_client(seen: Counter[Item]) -> bool:
-    """Return whether a client has done anything at any node. A proxy may act by itself."""
-    return any(x.sender == "client" and x.kind in {"command", "connection"} for x in seen)
+def is_met(seen: Counter[Item], scope: Scope, counts: FaultCounts, evidence: Iterable[str]) -> bool:
+    """Return whether any of these counts shows that a client has met a fault.
+
+    An idle connection that breaks shows nothing, unless a client then comes back to its shard.
+    """
+    shard = {*scope.nodes, *scope.replicas}
+    later = {x.detail for x in seen if x.kind == "command" and x.node in shard}
+    is_back = any(x.kind == "connection" and x.node in shard for x in seen) or bool(later)
+    is_noticed = {
+        WAITING: True,
+        SUBSCRIBED: any(name.endswith("SUBSCRIBE") for name in later),
+        "": is_back,
+    }
+    broken = (x.detail for x in seen if x.kind == "broken" and x.node in scope.nodes)
+    shown = counts.as_numbers() | {
+        "broken_connections": any(is_noticed[each] for each in broken),
+        "commands": not _WITHOUT_DATA.issuperset(counts.names),
+    }
+    return any(shown[name] for name in evidence)
 
 
 def has_client_given_up(seen: Counter[Item], scope: Scope) -> bool:

@@ -58,6 +58,12 @@ class Fault(ExitStack):
         record = self._check()
         return record is not None and record[0].was_met(record[1])
 
+    def __repr__(self) -> str:
+        if self._record is None:
+            return "<Fault>"
+        injector, fault = self._record
+        return f"<Fault {FAULT_TYPES[fault.name].method}: {injector.counts(fault)}>"
+
     def _check(self) -> tuple[FaultInjector, Injection] | None:
         if self._record is not None:
             self._record[0].settle()
@@ -548,7 +554,9 @@ class Faults:
         """Add a fault to the ledger. By default it counts at its node, or else at all servers."""
         self._roles.end_tilt(only_accidental=True)
         self._injector.settle()
-        scope = scope or Scope([node] if node else self._roles.servers())
+        scope = scope or Scope(
+            [node] if node else self._roles.servers(), replicas=self._heirs(node)
+        )
         injection = self._injector.injection(name, node, scope)
         fault._record = self._injector, injection
         with self._ledger.beginning(name, node) as entry:
@@ -580,6 +588,10 @@ class Faults:
             entries[number] = entry
         elif event := FAULT_TYPES[entry.name].event:
             self._lab.journal.event(entry.node, REPAIR_EVENT, event)
+
+    def _heirs(self, node: str) -> list[str]:
+        """Return where a node's clients may go next. In a proxy's lab, the proxy goes there."""
+        return self._roles.heirs_of(node) if node in self._roles.servers() else []
 
     def _stop_counting(self, fault: Injection) -> None:
         self._injector.finish(fault)

@@ -10,7 +10,7 @@ from itertools import permutations, product
 from typing import TYPE_CHECKING, Any, cast
 from weakref import proxy
 
-from redislab.labs.core.faults.counts import FaultCounts, Scope, count, has_active_client
+from redislab.labs.core.faults.counts import FaultCounts, Scope, count, is_met
 from redislab.labs.core.faults.ledger import Injection, Ledger
 from redislab.labs.core.faults.table import FAULT_TYPES
 from redislab.labs.core.network import Side, host_names, partition_sides
@@ -134,10 +134,8 @@ class FaultInjector:
 
     def was_met(self, fault: Injection) -> bool:
         """Return whether a client has met a fault. To lose an idle connection isn't enough."""
-        counts = self.counts(fault)
-        has_evidence = any(getattr(counts, name) for name in FAULT_TYPES[fault.name].evidence)
-        is_active = bool(fault.lost_replies) or has_active_client(self.seen_during(fault))
-        return has_evidence and is_active
+        seen, scope = self.seen_during(fault), fault.scope or Scope(())
+        return is_met(seen, scope, self.counts(fault), FAULT_TYPES[fault.name].evidence)
 
     def serve_at(self, endpoint: Endpoint) -> None:
         """Take note of the URL in front of the lab."""

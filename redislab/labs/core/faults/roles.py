@@ -55,6 +55,10 @@ class Roles(Generic[LabT_co]):
         """Return the servers that could replace a master."""
         return []
 
+    def heirs_of(self, server: str) -> list[str]:
+        """Return the servers that may take over, without a query, which would change a replay."""
+        return self.servers() if self.is_replicated else []
+
     def peers_of(self, master: str) -> list[str]:
         """Return the nodes that a master could be cut off from. Caches never talk to each other."""
         return [name for name in self.named("redis", "sentinel", "proxy") if name != master]
