@@ -19,7 +19,7 @@ NODE_PACKAGES = ("cluster", "engine", "ring/proxy", "sentinel", "server")
 USAGE = re.compile(r"[A-Z ]+ [<[(]")
 """A line of a command's help."""
 NOT_CODES = {
-    "AOF", "ARCOUNT", "BGSAVE", "CONFIG", "CONTINUE", "DEBUG", "FAIL", "FAILOVER", "FULLRESYNC",
+    "AOF", "BGSAVE", "CONFIG", "CONTINUE", "DEBUG", "FAIL", "FAILOVER", "FULLRESYNC",
     "FUNCTION", "INFO", "JSON", "MASTER", "NODE", "PONG", "POSIX", "PSYNC", "RDB", "REPLCONF",
     "REPLICAOF", "SCRIPT", "STORE", "SYNC",
 }  # fmt: skip
@@ -102,6 +102,7 @@ def test_every_code_of_our_servers_has_a_section():
         found[0]
         for package in NODE_PACKAGES
         for path in (ROOT / "redislab" / package).rglob("*.py")
+        if path.name != "later_commands.py"  # its texts are the names of commands and options
         for text in texts_of(path)
         if (found := CODE.match(text.removeprefix("-"))) and not USAGE.match(text)
     }
