@@ -1,5 +1,6 @@
 """Measure what seven client libraries do in a failover, for `book/your-client.md`.
 
-`programs.py` builds the programs of `examples/clients`, `trial.py` takes them through one fault
-under `redislab up`, and `__main__.py` runs every case and stores the results.
+`schedules.py` has the faults, and `programs.py` builds the programs of `examples/clients`.
+`trial.py` takes them through the faults under `redislab up`, while `load.py` keeps them busy, and
+`outcome.py` judges what they did. `__main__.py` runs every case and stores the results.
 """

@@ -1,61 +1,122 @@
-"""Take client libraries through failovers of real Redis, and print what each one does."""
+"""Take client libraries through faults of real Redis, and print what each one does."""
 
 from __future__ import annotations
 
 import argparse
 import sys
+from collections import defaultdict
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
 from benchmarks.clients import programs, trial
+from benchmarks.clients.outcome import problems
+from benchmarks.clients.schedules import (
+    CASES,
+    DEPLOYMENTS,
+    Schedule,
+    published_schedules,
+    random_schedule,
+)
 from benchmarks.report import describe_run, write_report
 from benchmarks.servers import MissingError
+
+# The labels of schedules that run one after another, and the programs that go through them.
+Trial = tuple[list[str], list[str]]
 
 
 def main() -> int:
     options = _parser().parse_args()
-    clients, cases = options.client or [*programs.CLIENTS], options.case or [*trial.CASES]
-    names = [f"{x}/{y}" for x in clients for y in options.settings or trial.SETTINGS]
+    clients = options.client or ([] if options.command else [*programs.CLIENTS])
     server = f"--server={options.server}" if options.server else f"--world={options.world}"
-    report = describe_run("benchmarks.clients")
-    results: dict[str, dict[str, list[Any]]] = {name: {x: [] for x in cases} for name in names}
+    report, trials = describe_run("benchmarks.clients"), plan(options, clients)
+    results: dict[str, dict[str, list[Any]]] = defaultdict(lambda: defaultdict(list))
+    failures = []
 
-    def measure(case: str) -> None:
-        for name, result in trial.run(case, names, server).items():
-            results[name][case].append(result)
-            print(f"{case:<20} {name:<23} {_describe(result)}", flush=True)
+    def measure(labels: list[str], names: list[str]) -> None:
+        try:
+            found = trial.run(list(map(Schedule.parse, labels)), names, server)
+        except RuntimeError as error:  # the other trials are still worth their time
+            print(error, file=sys.stderr)
+            failures.append(error)
+            return
+        for label, by_name in zip(labels, found, strict=True):
+            lines = [f"  {name:<23} {_describe(result)}" for name, result in by_name.items()]
+            print("\n".join([label, *lines]), flush=True)
+            for name, result in by_name.items():
+                results[name][label].append(result)
 
     try:
         print("Building the programs", flush=True)
         programs.build(clients)
-        print(f"Running {len(cases) * options.runs} trials of up to two minutes", flush=True)
-        with ThreadPoolExecutor(options.jobs) as threads:
-            list(threads.map(measure, cases * options.runs))
-    except (MissingError, RuntimeError) as error:
+    except MissingError as error:
         print(error, file=sys.stderr)
         return 1
+    print(f"Running {len(trials)} trials of one or two minutes", flush=True)
+    with ThreadPoolExecutor(options.jobs) as threads:
+        list(threads.map(lambda each: measure(*each), trials))
     if options.json:
         report["versions"] = {"redis-server": report["versions"].get("redis-server")}
         report["versions"] |= programs.versions()
         write_report(options.json, report | {"limit": trial.LIMIT_SECONDS, "clients": results})
-    return 0
+    return int(bool(failures))
+
+
+def plan(options: argparse.Namespace, clients: Sequence[str]) -> list[Trial]:
+    """Return the trials. A client with its defaults can stay stuck, so those never share a lab."""
+    cases, texts = options.case, [*options.schedule, *map(str, map(random_schedule, options.seed))]
+    if not (cases or texts):
+        cases, texts = [*CASES], published_schedules()
+    settings = options.settings or trial.SETTINGS
+    default, tuned = ([f"{x}/{y}" for x in clients if y in settings] for y in trial.SETTINGS)
+    tuned += options.command
+    trials = [([x for x in texts if x.startswith(kind)], tuned) for kind in DEPLOYMENTS]
+    trials += [([case] * options.runs, tuned) for case in cases]
+    trials += [([case], default) for case in cases * options.default_runs]
+    trials += [([text], default) for text in texts if options.settings]
+    return [(labels, names) for labels, names in trials if labels and names]
 
 
 def _describe(result: dict[str, Any]) -> str:
-    seconds = result["recovery"]
-    parts = [f"not within {trial.LIMIT_SECONDS:g} s" if seconds is None else f"{seconds:.1f} s"]
-    parts += ["applied twice"] * result["applied_twice"]
+    def seconds(name: str) -> str:
+        return f">{trial.LIMIT_SECONDS:g} s" if result[name] is None else f"{result[name]:.1f} s"
+
+    parts = [f"BAD: {', '.join(found)}" if (found := problems(result)) else "ok"]
+    parts += [f"writes {seconds('recovery')}", f"subscriber {seconds('subscriber')}"]
+    parts += [
+        f"{name} {result[name][0]} to {result[name][1]}" for name in ("threads", "connections")
+    ]
+    parts += [f"{result['lost']} lost"] * bool(result["lost"])
     return "; ".join(parts + [f"{count} of {error}" for error, count in result["errors"].items()])
+
+
+def _schedule(text: str) -> str:
+    try:
+        return str(Schedule.parse(text))
+    except ValueError as error:
+        raise argparse.ArgumentTypeError(str(error)) from None
 
 
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="python -m benchmarks.clients", description=__doc__)
     add = parser.add_argument
-    choices = {"client": programs.CLIENTS, "case": trial.CASES, "settings": trial.SETTINGS}
+    repeatable: dict[str, Any] = {"action": "append", "default": []}
+    choices = {"client": programs.CLIENTS, "case": CASES, "settings": trial.SETTINGS}
     for name, known in choices.items():
-        add(f"--{name}", action="append", choices=known, help="only these (repeatable)")
+        add(f"--{name}", choices=known, help="only these (repeatable)", **repeatable)
+    add("--seed", type=int, help="the random schedule of this seed (repeatable)", **repeatable)
+    add(
+        "--schedule",
+        type=_schedule,
+        help="your own, such as 'cluster: NO-FAILOVER; FREEZE; 1.6; HEAL' (repeatable)",
+        **repeatable,
+    )
+    add(
+        "--command", help="your own program, which gets the deployment as an argument", **repeatable
+    )
     add("--runs", type=int, default=3, help="runs of each case (default: %(default)s)")
+    add("--default-runs", type=int, default=1, help="the same, for clients with their defaults")
     add("--jobs", type=int, default=1, help="trials at a time (default: %(default)s)")
     add("--world", choices=("redis", "live"), default="redis", help="live is redislab's servers")
     add("--server", metavar="PROGRAM", help="another real server, such as valkey")

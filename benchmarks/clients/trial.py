@@ -1,190 +1,277 @@
-"""Take several programs through one fault at the same time. It runs under `redislab up`.
+"""Take several programs through schedules of faults together. It runs under `redislab up`.
 
-Each program gets a new key ten times a second, or as soon as it has answered, and increments it.
-So the harness times every call on its own clock, and a key with a count of 2 was applied twice.
+The schedules follow each other without a restart, so each finds what the earlier ones left behind.
 """
 
 from __future__ import annotations
 
 import json
 import os
-import select
+import shlex
 import subprocess
 import sys
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
-from dataclasses import dataclass, field
+from itertools import count
+from pathlib import Path
 from typing import Any
 
 import redis
 from redis.backoff import NoBackoff
+from redis.crc import key_slot
 from redis.retry import Retry
 
-from benchmarks.clients.outcome import Call, summarize
+from benchmarks.clients.load import CHANNEL, PERIOD_SECONDS, Program
+from benchmarks.clients.outcome import has_leaked, is_healthy, summarize
 from benchmarks.clients.programs import BUILT, CLIENTS
+from benchmarks.clients.schedules import NO_FAILOVER, Schedule
 from benchmarks.report import ROOT
 
-# Each case's deployment, as the programs call it, and its commands for the control port.
-CASES = {
-    "sentinel-kill": ("sentinel", "CRASH"),
-    "sentinel-hang": ("sentinel", "FREEZE"),
-    "sentinel-hang-both": ("sentinel", "FREEZE sentinel-1; FREEZE"),
-    "sentinel-switchover": ("sentinel", "SWITCHOVER"),
-    "cluster-kill": ("cluster", "CRASH"),
-    "cluster-hang": ("cluster", "FREEZE"),
-    "cluster-switchover": ("cluster", "SWITCHOVER"),
-    "url-switchover": ("url", "SWITCHOVER"),
-    "url-lost-reply": ("url", "LOSE-REPLY"),
-}
 SETTINGS = ("default", "recommended")
-LIMIT_SECONDS = 90.0
+LIMIT_SECONDS = 30.0
+
+Result = dict[str, Any]
 
 _UP_ARGUMENTS = {
     "sentinel": ["sentinel", "--sentinels=3"],
     "cluster": ["cluster"],
     "url": ["sentinel"],
 }
-_TAG = "{b}"  # its slot belongs to a cluster's first master, which the faults hit
-_PAUSE_SECONDS = 0.1
-_POLL_SECONDS = 0.01
+_FIRST_MASTERS_SLOTS = range(1, 5461)  # the faults hit that master
+_POLL_SECONDS = 0.02
+_TICK_SECONDS = 0.2
 _STARTUP_SECONDS = 120.0
-# Successes in a row that count as healthy. A pool can still have stale connections after the first.
-_STREAK = 30
+_LONG_TIMEOUT_MS = 60_000
+_BURST_MS = 300
 
 
-def run(case: str, programs: Sequence[str], *options: str) -> dict[str, Any]:
-    """Start `redislab up` with these options, and return the result of each "client/settings"."""
-    up = [sys.executable, "-m", "redislab", "up", *_UP_ARGUMENTS[CASES[case][0]], *options]
-    command = [*up, "--", sys.executable, "-m", "benchmarks.clients.trial", case, *programs]
+def run(
+    schedules: Sequence[Schedule], programs: Sequence[str], *options: str
+) -> list[dict[str, Result]]:
+    """Start `redislab up` with these options, and return each schedule's result for each program.
+
+    Args:
+        schedules: Schedules for one kind of deployment.
+        programs: Each is "client/settings", or a command, which gets the deployment as an argument.
+        options: Options for `redislab up`.
+    """
+    up = [sys.executable, "-m", "redislab", "up", *_UP_ARGUMENTS[schedules[0].deployment], *options]
+    plan = json.dumps([list(map(str, schedules)), programs, str(Path.cwd())])
+    command = [*up, "--", sys.executable, "-m", "benchmarks.clients.trial", plan]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     if done.returncode:
-        raise RuntimeError(f"the trial {case} failed:\n{done.stderr[-4000:]}")
-    return dict(json.loads(done.stdout))
+        raise RuntimeError(f"the trial of '{schedules[0]}' failed:\n{done.stderr[-4000:]}")
+    return list(json.loads(done.stdout))
 
 
-@dataclass
-class _Program:
-    name: str
-    process: subprocess.Popen[bytes]
-    calls: list[Call] = field(default_factory=list)
-    deadline: float = float("inf")
-    since: float = float("inf")  # it stops after a streak of successes that began later than this
+class _Lab:
+    """The deployment, as the harness reaches it: through the control port, and node by node."""
 
-    @property
-    def next_key(self) -> str:
-        return f"{_TAG}{self.name}:{len(self.calls)}"
+    def __init__(self) -> None:
+        self.control: Any = redis.Redis.from_url(
+            os.environ["REDISLAB_CONTROL_URL"], socket_timeout=None
+        )
+        self.nodes, self.sentinels = _clients("REDIS_NODES"), _clients("REDIS_SENTINELS")
+        self._tags = (f"{{{n}}}" for n in count() if key_slot(b"%d" % n) in _FIRST_MASTERS_SLOTS)
+        self.tag = next(self._tags)
 
-    def call(self) -> None:
-        assert self.process.stdin
-        assert self.process.stdout
-        key, start, output = self.next_key, time.monotonic(), None
-        self.process.stdin.write(f"{key}\n".encode())
-        while output is None and time.monotonic() < self.deadline:
-            if select.select([self.process.stdout], [], [], _PAUSE_SECONDS)[0]:
-                if not (line := self.process.stdout.readline()):
-                    raise RuntimeError(f"{self.name} has exited")
-                output = line.decode().strip()
-        self.calls.append(Call(key, start, time.monotonic(), output))
+    def use_another_slot(self) -> None:
+        self.tag = next(self._tags)
 
-    def call_until_healthy(self) -> None:
-        while time.monotonic() < self.deadline and not self.is_healthy:
-            self.call()
-            time.sleep(_PAUSE_SECONDS)
+    def send(self, command: str) -> None:
+        words = [*command.split(), *[self.tag] * (command == "RESHARD")]
+        self.control.execute_command(*words)
 
-    @property
-    def is_healthy(self) -> bool:
-        latest = self.calls[-_STREAK:]
-        return sum(call.is_ok and call.end > self.since for call in latest) == _STREAK
+    def master(self, but: object = None) -> Any:
+        """Return the first node that accepts a write to the programs' slot."""
+        deadline = time.monotonic() + _STARTUP_SECONDS
+        while time.monotonic() < deadline:
+            for node in (each for each in self.nodes if each is not but):
+                with suppress(redis.RedisError):
+                    node.set(f"{self.tag}ready", 1)
+                    return node
+            time.sleep(_POLL_SECONDS)
+        raise TimeoutError("no node accepts writes")
 
-    def stop_after(self, moment: float, seconds: float) -> None:
-        self.since, self.deadline = moment, moment + seconds
-
-
-def _trial(case: str, names: Sequence[str]) -> dict[str, Any]:
-    deployment, fault = CASES[case]
-    control = redis.Redis.from_url(os.environ["REDISLAB_CONTROL_URL"], socket_timeout=None)
-    nodes = [_client(address) for address in os.environ["REDIS_NODES"].split(",")]
-    with ExitStack() as running:
-        threads = running.enter_context(ThreadPoolExecutor(len(names) + 1))
-        programs = [running.enter_context(_started(name, deployment)) for name in names]
-        list(threads.map(_warm_up, programs))
-        master = _find_master(nodes)
-        if fault == "LOSE-REPLY":
-            began = list(threads.map(lambda each: _lose_reply(each, control), programs))
-            control.execute_command("HEAL")  # which fails if one of them never happened
+    @contextmanager
+    def without_failover(self) -> Iterator[None]:
+        name, service = "down-after-milliseconds", os.environ["REDIS_SERVICE"]
+        if self.sentinels:
+            usual = self.sentinels[0].sentinel_master(service)[name]
+            targets, command = self.sentinels, ["SENTINEL", "SET", service, name]
         else:
-            callers = [threads.submit(each.call_until_healthy) for each in programs]
-            began = [time.monotonic()] * len(programs)
-            injection = threads.submit(_inject, control, fault)
-            master = _find_master([node for node in nodes if node is not master])
-            ready = time.monotonic()
-            for each in programs:
-                each.stop_after(ready, LIMIT_SECONDS)
-            for future in (injection, *callers):
-                future.result()
-    results = {}
-    for each, fault_time in zip(programs, began, strict=True):
-        calls = [call for call in each.calls if call.end > fault_time]
-        counts = [int(count or 0) for count in master.mget([call.key for call in calls])]
-        results[each.name] = summarize(calls, counts, fault_time, each.since)
+            [(name, usual)] = self.nodes[0].config_get("cluster-node-timeout").items()
+            targets, command = self.nodes, ["CONFIG", "SET", name]
+        for each in targets:
+            each.execute_command(*command, _LONG_TIMEOUT_MS)
+        yield
+        for each in targets:
+            each.connection_pool.disconnect()  # a restart may have broken them
+            each.execute_command(*command, usual)
+
+
+def _trial(schedules: Sequence[Schedule], names: Sequence[str], folder: Path) -> list[Any]:
+    lab, results = _Lab(), []
+    with ExitStack() as running:
+        programs = [
+            running.enter_context(_started(name, schedules[0].deployment, folder, lab.tag))
+            for name in names
+        ]
+        for each in programs:
+            each.add_callers()
+        _fill_pools(lab, programs)
+        usual = {each.name: each.resources() for each in programs}
+        for number, schedule in enumerate(schedules):
+            if number:
+                lab.send("HEAL")
+                lab.use_another_slot()
+                for each in programs:
+                    each.tag = lab.tag
+                _watch(lab.master(), programs, time.monotonic(), LIMIT_SECONDS)
+            with lab.without_failover() if NO_FAILOVER in schedule.steps else ExitStack():
+                results.append(_measure(lab, programs, schedule, usual))
     return results
 
 
 @contextmanager
-def _started(name: str, deployment: str) -> Iterator[_Program]:
-    """Start a program, and wait until it has connected, so that only one computes at a time."""
-    client, settings = name.split("/")
-    folder, command = CLIENTS[client]
-    arguments, pipe = [*command, deployment, settings], subprocess.PIPE
-    with subprocess.Popen(arguments, 0, cwd=BUILT / folder, stdin=pipe, stdout=pipe) as process:
-        try:
-            program = _Program(name, process, deadline=time.monotonic() + _STARTUP_SECONDS)
-            program.call()
-            yield program
-        finally:
-            process.kill()
+def _started(name: str, deployment: str, folder: Path, tag: str) -> Iterator[Program]:
+    """Start a program, and wait until it answers, so that only one computes at a time."""
+    client, _, settings = name.partition("/")
+    if client in CLIENTS and settings in SETTINGS:
+        folder, command = BUILT / CLIENTS[client][0], [*CLIENTS[client][1], deployment, settings]
+    else:
+        command = [*shlex.split(name), deployment]
+    with Program(name, command, folder, tag) as program:
+        deadline = time.monotonic() + _STARTUP_SECONDS
+        while not program.calls:
+            if program.has_exited or time.monotonic() > deadline:
+                raise RuntimeError(f"{name} has exited, or doesn't answer")
+            time.sleep(_POLL_SECONDS)
+        yield program
 
 
-def _warm_up(program: _Program) -> None:
-    program.stop_after(time.monotonic(), _STARTUP_SECONDS)
-    program.call_until_healthy()
-    if not program.is_healthy:
-        raise RuntimeError(f"{program.name} fails without a fault: {program.calls[-1].output}")
-    program.stop_after(float("inf"), 0)
+def _fill_pools(lab: _Lab, programs: Sequence[Program]) -> None:
+    """Let all callers overlap once, so that the pools have their usual size."""
+    master = lab.master()
+    for each in programs:
+        master.client_pause(_BURST_MS, all=False)
+        each.spread(0)
+        time.sleep(2 * _BURST_MS / 1000)
+    if broken := _watch(master, programs, time.monotonic(), _STARTUP_SECONDS):
+        last = broken[0].calls[-1].output
+        raise RuntimeError(f"{broken[0].name} fails or gets no messages without a fault: {last}")
 
 
-def _inject(control: Any, commands: str) -> None:
-    for command in commands.split(";"):
-        control.execute_command(*command.split())
+def _measure(
+    lab: _Lab, programs: Sequence[Program], schedule: Schedule, usual: dict[str, dict[str, int]]
+) -> dict[str, Result]:
+    for each in programs:
+        each.spread(PERIOD_SECONDS)
+    old, began = lab.master(), time.monotonic()
+    if schedule.steps == ("LOSE-REPLY",):
+        master, ready = old, _lose_replies(lab, programs)
+    elif schedule.heals:
+        _inject(lab, schedule)
+        master = lab.master()
+        ready = dict.fromkeys(programs, time.monotonic())
+    else:
+        with ThreadPoolExecutor(1) as thread:
+            injection = thread.submit(_inject, lab, schedule)
+            master = lab.master(but=old)
+            ready = dict.fromkeys(programs, time.monotonic())
+            master.publish(CHANNEL, time.monotonic())
+            _watch(master, programs, 0, _STARTUP_SECONDS, until=injection.done)
+            injection.result()
+    latest = max(ready.values())
+    if "FORCE-FAILOVER" in schedule.steps and not schedule.heals:
+        # Until then, a client on the old master looks healthy.
+        _watch(master, programs, 0, LIMIT_SECONDS, until=lambda: _is_replica(old))
+    left = latest + LIMIT_SECONDS - time.monotonic()
+    _watch(master, programs, time.monotonic(), left, usual=usual)
+    calls = {each: [x for x in each.all_calls() if x.end > began] for each in programs}
+    results = {}
+    for each in programs:
+        ours = [call for call in calls[each] if call.key.startswith(lab.tag)]
+        counts = [int(value or 0) for value in master.mget([call.key for call in ours] or ["x"])]
+        result = summarize(ours, counts[: len(ours)], each.messages, ready[each])
+        before, after = usual[each.name], each.resources()
+        pairs = {name: [before[name], after[name]] for name in before}
+        results[each.name] = result | pairs | {"leak": has_leaked(before, after)}
+    return results
 
 
-def _lose_reply(program: _Program, control: Any) -> float:
-    # Without a command's name, all programs' writes would take turns, which distorts their times.
-    command = "INCRBY" if program.name.startswith("redis-py") else "INCR"
-    control.execute_command("LOSE-REPLY", command, program.next_key)
-    program.stop_after(time.monotonic(), LIMIT_SECONDS)
-    program.call_until_healthy()
-    return program.since
+def _watch(
+    master: Any,
+    programs: Sequence[Program],
+    since: float,
+    seconds: float,
+    *,
+    usual: dict[str, dict[str, int]] | None = None,
+    until: Callable[[], bool] | None = None,
+) -> list[Program]:
+    """Publish messages until all programs are healthy, and return those that aren't in time."""
+
+    def is_well(program: Program) -> bool:
+        if program.has_exited:
+            raise RuntimeError(f"{program.name} has exited")
+        now, recent = time.monotonic(), program.all_calls()
+        has_news = bool(program.messages) and program.messages[-1][0] > since
+        if not (has_news and is_healthy(recent, since, now)):
+            return False
+        return usual is None or not has_leaked(usual[program.name], program.resources())
+
+    deadline = time.monotonic() + seconds
+    while not (until() if until else all(map(is_well, programs))):
+        if time.monotonic() > deadline:
+            return [each for each in programs if not is_well(each)]
+        with suppress(redis.ConnectionError, redis.TimeoutError):
+            master.publish(CHANNEL, time.monotonic())
+        time.sleep(_TICK_SECONDS)
+    return []
 
 
-def _client(address: str) -> Any:
-    host, port = address.split(":")
-    return redis.Redis(host, int(port), socket_timeout=1, retry=Retry(NoBackoff(), 0))
+def _inject(lab: _Lab, schedule: Schedule) -> None:
+    for step in schedule.steps:
+        if not isinstance(step, str):
+            time.sleep(step)
+        elif step != NO_FAILOVER:
+            lab.send(step)
 
 
-def _find_master(nodes: Sequence[Any]) -> Any:
-    """Return the first of these nodes that accepts a write to the programs' slot."""
-    deadline = time.monotonic() + LIMIT_SECONDS
-    while time.monotonic() < deadline:
-        for node in nodes:
-            with suppress(redis.RedisError):
-                node.set(f"{_TAG}ready", 1)
-                return node
-        time.sleep(_POLL_SECONDS)
-    raise TimeoutError("no node accepts writes")
+def _lose_replies(lab: _Lab, programs: Sequence[Program]) -> dict[Program, float]:
+    """Lose one reply of each program, and return when each of those calls began."""
+    keys, master = {}, lab.master()
+    for each in programs:
+        # Without a command's name, all programs' writes would take turns, and be late.
+        command = "INCRBY" if each.name.startswith("redis-py") else "INCR"
+        keys[each] = each.key_after(40)
+        lab.send(f"LOSE-REPLY {command} {keys[each]}")
+
+    def starts() -> dict[Program, float]:
+        return {x: call.start for x in programs for call in x.all_calls() if call.key == keys[x]}
+
+    def are_lost() -> bool:
+        return not any(x.startswith(b"lose_reply") for x in lab.control.execute_command("FAULTS"))
+
+    _watch(master, programs, 0, LIMIT_SECONDS, until=are_lost)
+    lab.send("HEAL")  # which fails if one of them never happened
+    return starts()
+
+
+def _is_replica(node: Any) -> bool:
+    with suppress(redis.ConnectionError):  # Sentinel disconnects its clients
+        return bool(node.info("replication")["role"] == "slave")
+    return False
+
+
+def _clients(variable: str) -> list[Any]:
+    addresses = (each.split(":") for each in os.environ[variable].split(",") if each)
+    options: dict[str, Any] = {"socket_timeout": 1, "retry": Retry(NoBackoff(), 0)}
+    return [redis.Redis(host, int(port), **options) for host, port in addresses]
 
 
 if __name__ == "__main__":
-    json.dump(_trial(sys.argv[1], sys.argv[2:]), sys.stdout)
+    texts, program_names, directory = json.loads(sys.argv[1])
+    json.dump(_trial(list(map(Schedule.parse, texts)), program_names, Path(directory)), sys.stdout)

@@ -1,4 +1,4 @@
-// Counter increments each key on standard input with go-redis, and prints the count or the error.
+// Counter increments each key on standard input with go-redis, and prints each message on "news".
 //
 //	go run . sentinel|cluster|url default|recommended
 package main
@@ -10,6 +10,7 @@ import (
 	"log"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -22,7 +23,6 @@ func recommended() *redis.UniversalOptions {
 		DialerRetries: 1,
 		ReadTimeout:   time.Second,
 		MaxRetries:    -1, // 0 would mean the default, 3
-		// With Cluster, a timeout can still apply a write twice, unless you add MaxRedirects: -1.
 	}
 }
 
@@ -45,20 +45,68 @@ func connect(deployment string, options *redis.UniversalOptions) redis.Universal
 	}
 }
 
+// A cluster client ignores MaxRetries. It follows redirects for this command, but never resends it.
+type once struct{ redis.Cmder }
+
+func (once) NoRetry() bool { return true }
+
+func incrementOnce(ctx context.Context, client redis.UniversalClient, key string) (int64, error) {
+	cmd := redis.NewIntCmd(ctx, "incr", key)
+	err := client.Process(ctx, once{cmd})
+	return cmd.Val(), err
+}
+
+// Unlike Channel(), this notices that a PING got no answer, and subscribes again.
+func listen(ctx context.Context, client redis.UniversalClient, channel string, handle func(string)) {
+	for ctx.Err() == nil {
+		pubsub := client.Subscribe(ctx, channel)
+		for failures := 0; failures < 2; {
+			reply, err := pubsub.ReceiveTimeout(ctx, time.Second)
+			if err != nil {
+				failures++
+				_ = pubsub.Ping(ctx)
+				continue
+			}
+			failures = 0
+			if message, ok := reply.(*redis.Message); ok {
+				handle(message.Payload)
+			}
+		}
+		_ = pubsub.Close()
+		time.Sleep(200 * time.Millisecond)
+	}
+}
+
+func listenPlainly(ctx context.Context, client redis.UniversalClient, channel string, handle func(string)) {
+	for message := range client.Subscribe(ctx, channel).Channel() {
+		handle(message.Payload)
+	}
+}
+
+func incrementPlainly(ctx context.Context, client redis.UniversalClient, key string) (int64, error) {
+	return client.Incr(ctx, key).Result()
+}
+
 func main() {
 	if len(os.Args) != 3 {
 		log.Fatal("usage: counter sentinel|cluster|url default|recommended")
 	}
-	options := &redis.UniversalOptions{}
+	options, increment, subscribe := &redis.UniversalOptions{}, incrementPlainly, listenPlainly
 	if os.Args[2] == "recommended" {
-		options = recommended()
+		options, increment, subscribe = recommended(), incrementOnce, listen
 	}
-	client := connect(os.Args[1], options)
+	ctx, client := context.Background(), connect(os.Args[1], options)
+	go subscribe(ctx, client, "news", func(message string) { fmt.Println("news", message) })
+	var callers sync.WaitGroup
 	for keys := bufio.NewScanner(os.Stdin); keys.Scan(); {
-		if count, err := client.Incr(context.Background(), keys.Text()).Result(); err != nil {
-			fmt.Println(err)
-		} else {
-			fmt.Println(count)
-		}
+		key := keys.Text()
+		callers.Go(func() {
+			if count, err := increment(ctx, client, key); err != nil {
+				fmt.Println(key, err)
+			} else {
+				fmt.Println(key, count)
+			}
+		})
 	}
+	callers.Wait()
 }

@@ -1,15 +1,21 @@
-"""Increment each key on standard input with redis-py, and print the count or the error.
+"""Increment each key on standard input with redis-py, and print each message on `news`.
 
 python counter.py sentinel|cluster|url default|recommended
 """
 
 import os
 import sys
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from threading import Thread
 from typing import Any
 
 from redis import ReadOnlyError, Redis, RedisCluster
 from redis.backoff import NoBackoff
 from redis.cluster import ClusterNode
+from redis.exceptions import RedisClusterException, RedisError
 from redis.retry import Retry
 from redis.sentinel import Sentinel
 
@@ -36,12 +42,50 @@ def connect(deployment: str, options: dict[str, Any]) -> Any:
     return Redis.from_url(os.environ["REDIS_URL"], **options)
 
 
+def listen(client: Any, channel: str) -> Iterator[bytes]:
+    while True:
+        with suppress(RedisError, RedisClusterException), client.pubsub() as pubsub:
+            pubsub.subscribe(channel)
+            while message := pubsub.get_message(timeout=1) or ping(pubsub):
+                if message["type"] == "message":
+                    yield message["data"]
+        time.sleep(0.2)  # an error, or no answer: subscribe again
+
+
+def ping(pubsub: Any) -> Any:
+    pubsub.ping()
+    return pubsub.get_message(timeout=1)
+
+
+def listen_plainly(client: Any, channel: str) -> Iterator[bytes]:
+    while True:
+        with suppress(RedisError, RedisClusterException), client.pubsub() as pubsub:
+            pubsub.subscribe(channel)
+            yield from (each["data"] for each in pubsub.listen() if each["type"] == "message")
+        time.sleep(0.2)
+
+
+def report(name: str, result: object) -> None:
+    os.write(1, f"{name} {result}\n".encode())  # one write, so that threads don't mix their lines
+
+
+def increment(client: Any, key: str) -> None:
+    try:
+        report(key, client.incr(key))
+    except Exception as error:
+        report(key, f"{type(error).__name__}: {error}")
+
+
+def report_all(messages: Iterator[bytes]) -> None:
+    for message in messages:
+        report("news", message.decode())
+
+
 if __name__ == "__main__":
-    client = connect(sys.argv[1], RECOMMENDED if sys.argv[2] == "recommended" else {})
-    for line in sys.stdin:
-        try:
-            result = client.incr(line.strip())
-        except Exception as error:
-            result = f"{type(error).__name__}: {error}"
-        sys.stdout.write(f"{result}\n")
-        sys.stdout.flush()
+    is_recommended = sys.argv[2] == "recommended"
+    shared = connect(sys.argv[1], RECOMMENDED if is_recommended else {})
+    news = (listen if is_recommended else listen_plainly)(shared, "news")
+    Thread(target=report_all, args=[news], daemon=True).start()
+    with ThreadPoolExecutor(20) as callers:
+        for line in sys.stdin:
+            callers.submit(increment, shared, line.strip())
