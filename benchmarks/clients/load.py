@@ -10,6 +10,7 @@ from __future__ import annotations
 import math
 import subprocess
 import time
+from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -91,10 +92,10 @@ class Program:
             return sorted([*self.calls, *waiting], key=lambda call: call.start)
 
     def resources(self) -> dict[str, int]:
-        """Return how many threads and connections it has."""
+        """Return its threads, and its connections to the node that it has the most to."""
         process = psutil.Process(self._process.pid)
-        connections = [x for x in process.net_connections("tcp") if x.raddr]
-        return {"threads": process.num_threads(), "connections": len(connections)}
+        ports = Counter(x.raddr.port for x in process.net_connections("tcp") if x.raddr)
+        return {"threads": process.num_threads(), "connections": max(ports.values(), default=0)}
 
     def _send(self) -> None:
         assert self._process.stdin

@@ -15,8 +15,8 @@ from typing import Any
 SLOW_SECONDS = 0.25
 # After the faults, writes succeed and the subscriber receives again within this time.
 AIM_SECONDS = 15.0
-# Pools start threads on demand, and may keep an idle connection for each caller to a former master.
-EXTRA_MAX = {"threads": 10, "connections": 25}
+# Pools start threads and connections on demand. They are per node, so connections count per node.
+EXTRA_MAX = {"threads": 10, "connections": 10}
 _STUCK_SECONDS = 1.0
 _HEALTHY_SECONDS = 3.0
 _STEP_SECONDS = 0.25
