@@ -6,8 +6,16 @@ import runpy
 import pytest
 
 from benchmarks.clients import programs, trial
-from benchmarks.clients.outcome import Call, brief, summarize
+from benchmarks.clients.outcome import Call, brief, has_leaked, is_healthy, problems, summarize
+from benchmarks.clients.schedules import (
+    CASES,
+    DEPLOYMENTS,
+    Schedule,
+    published_schedules,
+    random_schedule,
+)
 from book.tools.generated import client_results
+from redislab.deployment.control import COMMANDS
 from tests.conventions.source_files import ROOT
 from tests.conventions.test_quotes import BLOCKS
 
@@ -17,7 +25,7 @@ PAGE = (ROOT / "book" / "your-client.md").read_text(encoding="utf-8")
 def runs(settings, case=None):
     """Return each client's stored runs of one case, or of all."""
     stored = client_results.report()["clients"]
-    cases = [case] if case else trial.CASES
+    cases = [case] if case else CASES
     return {
         client: [run for each in cases for run in stored[f"{client}/{settings}"][each]]
         for client in programs.CLIENTS
@@ -32,27 +40,62 @@ def is_stuck(run):
     return run["recovery"] is None
 
 
-def test_recovery_is_the_first_write_that_the_new_master_has():
+def test_recovery_is_the_first_kept_write_after_the_last_bad_call():
     calls = [
         Call("lost", 9.9, 10.1, "1"),
-        Call("refused", 10.2, 10.2, "Refused: 127.0.0.1:6379"),
-        Call("refused again", 10.3, 10.3, "Refused: 127.0.0.1:6380"),
-        Call("slow", 10.4, 12.0, "2"),
-        Call("quick", 12.1, 12.1, "1"),
+        Call("lucky", 10.15, 10.15, "1"),
+        Call("refused", 10.3, 10.3, "Refused: 127.0.0.1:6379"),
+        Call("refused again", 10.4, 10.4, "Refused: 127.0.0.1:6380"),
+        Call("slow", 10.6, 12.1, "2"),
+        Call("quick", 12.2, 12.2, "1"),
     ]
-    assert summarize(calls, [0, 0, 0, 2, 1], fault=8, ready=10) == {
-        "fault": -2,
-        "recovery": 2,
+    assert summarize(calls, [0, 1, 0, 0, 2, 1], [(9, 11), (11, 13)], ready=10) == {
+        "recovery": 2.1,
+        "subscriber": 3,
         "applied_twice": True,
+        "lost": 1,
         "errors": {"Refused: HOST": 2},
-        "timeline": [[0.1, "ok"], [0.2, "error"], [0.4, "waiting"], [2, "ok"]],
+        "timeline": [[0.25, "error"], [0.5, "waiting"], [2.25, "ok"]],
     }
 
 
-def test_a_call_that_never_returns_is_no_recovery_and_no_error():
-    result = summarize([Call("k", 0, 92, None)], [0], fault=0, ready=2)
+def test_a_call_that_never_returns_is_no_recovery_although_others_succeed():
+    calls = [Call("k", 0, 32, None), Call("other", 32, 32, "1")]
+    result = summarize(calls, [0, 1], [], ready=2)
     assert (result["recovery"], result["errors"]) == (None, {})
     assert result["timeline"] == [[-2, "waiting"]]
+    assert problems(result | {"leak": False}) == ["recovery", "subscriber"]
+    assert not is_healthy(calls, since=2, now=32)
+    assert is_healthy(calls[1:], since=2, now=32)
+
+
+def test_a_repeated_write_counts_although_the_master_has_lost_it():
+    assert summarize([Call("k", 0, 1, "2")], [0], [], ready=0)["applied_twice"]
+
+
+def test_a_leak_is_more_than_a_pool_that_has_grown():
+    before = {"threads": 30, "connections": 21}
+    assert not has_leaked(before, {"threads": 34, "connections": 24})
+    assert has_leaked(before, {"threads": 1051, "connections": 21})
+    assert has_leaked(before, {"threads": 30, "connections": 42})
+
+
+def test_every_random_schedule_has_two_or_three_faults_that_end():
+    schedules = [random_schedule(seed) for seed in range(300)]
+    for each in schedules:
+        faults = [x for x in each.steps if isinstance(x, str) and x not in {"HEAL", "NO-FAILOVER"}]
+        assert len(faults) in {2, 3}
+        assert {x.split()[0] for x in faults} <= COMMANDS.keys()
+        assert each.heals
+        assert Schedule.parse(str(each)) == each
+    assert {each.deployment for each in schedules[:3]} == set(DEPLOYMENTS)
+
+
+def test_a_schedule_may_be_typed_loosely_and_a_wrong_one_is_explained():
+    assert str(Schedule.parse(" Cluster : freeze;1.6 ; heal;")) == "cluster: FREEZE; 1.6; HEAL"
+    for text in ("FREEZE; HEAL", "cluster:", "ring: FREEZE"):
+        with pytest.raises(ValueError, match="expected a schedule such as"):
+            Schedule.parse(text)
 
 
 def test_an_error_is_cut_after_its_first_sentence():
@@ -65,13 +108,16 @@ def test_an_error_is_cut_after_its_first_sentence():
     [
         ([(1.04, False), (0.96, False)], "1.0 s"),
         ([(0.2, True), (3, True)], "0.2\N{EN DASH}3.0 s, applied twice"),
-        ([(None, False), (None, False)], "not within 90 s"),
-        ([(None, False), (5, True)], "5.0 s, not within 90 s (1/2), applied twice (1/2)"),
+        ([(None, False), (None, False)], "not within 30 s"),
+        ([(None, False), (5, True)], "5.0 s, not within 30 s (1/2), applied twice (1/2)"),
     ],
 )
 def test_a_verdict_hides_no_run(results, expected):
-    given = [{"recovery": seconds, "applied_twice": twice} for seconds, twice in results]
+    quiet = {"subscriber": 0, "lost": 0}
+    given = [quiet | {"recovery": seconds, "applied_twice": twice} for seconds, twice in results]
     assert client_results.verdict(given) == expected
+    given[0] |= {"subscriber": None, "lost": 7}
+    assert client_results.verdict(given) == f"{expected}, subscriber silent (1/2), up to 7 lost"
 
 
 def test_the_results_are_complete_and_from_the_pinned_versions():
@@ -79,14 +125,20 @@ def test_the_results_are_complete_and_from_the_pinned_versions():
     pinned = programs.versions()
     del pinned["redis-py"]  # the tests also run with other versions of it
     assert pinned.items() <= stored["versions"].items()
-    for settings in trial.SETTINGS:
-        assert {len(each) for each in runs(settings).values()} == {3 * len(trial.CASES)}
+    for settings, count in zip(trial.SETTINGS, (1, 3), strict=True):
+        assert {len(each) for each in runs(settings).values()} == {count * len(CASES)}
+    for client in programs.CLIENTS:
+        assert stored["clients"][f"{client}/recommended"].keys() == {*CASES, *published_schedules()}
 
 
 @pytest.mark.parametrize("client", programs.CLIENTS)
 def test_the_page_has_every_run_of_every_client(client):
-    assert f"{{tab-item}} {client}\n\n<!-- insert: client-{client} -->" in PAGE
-    assert client_results.timelines(client).count("<div>") == 3 * 2 * len(trial.CASES)
+    tab = PAGE.partition(f"{{tab-item}} {client}\n")[2].partition("\n:::\n")[0]
+    assert tab.endswith(f"<!-- insert: client-{client} -->\n")
+    assert "<!-- quote:" in tab
+    costs = tab.partition("**What it costs.**")[2].lower()
+    assert all(word in costs for word in ("block", "connection", "replica"))
+    assert client_results.timelines(client).count("<div>") == (3 + 1) * len(CASES)
 
 
 def test_the_pages_findings_hold():

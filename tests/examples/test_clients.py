@@ -5,6 +5,8 @@ import subprocess
 import pytest
 
 from benchmarks.clients import programs, trial
+from benchmarks.clients.outcome import problems
+from benchmarks.clients.schedules import CASES, Schedule, published_schedules
 from tests.conventions.source_files import ROOT
 from tests.examples.packages import JAVA_LINT_GOALS, JAVA_LINTERS
 from tests.installs import not_installed
@@ -23,16 +25,15 @@ def require(clients):
 
 @pytest.mark.node
 @pytest.mark.parametrize("world", sweep(["live", "redis"]))
-@pytest.mark.parametrize("case", sweep(trial.CASES, always=["sentinel-hang"]))
+@pytest.mark.parametrize("case", sweep([*CASES, *published_schedules()], always=["sentinel-hang"]))
 def test_recommended_settings_recover(case, world):
     clients = ONE_PER_LANGUAGE if (case, world) == ("sentinel-hang", "live") else programs.CLIENTS
     if problem := programs.go_problem():
         clients = [client for client in clients if client != "go-redis"]
     require(clients)
     names = [f"{client}/recommended" for client in clients]
-    results = trial.run(case, names, f"--world={world}", "--strict")
-    assert [name for name in names if results[name]["recovery"] is not None] == names, results
-    assert not any(result["applied_twice"] for result in results.values()), results
+    [results] = trial.run([Schedule.parse(case)], names, f"--world={world}", "--strict")
+    assert {name: problems(results[name]) for name in names} == {x: [] for x in names}, results
     if problem:
         pytest.skip(f"only the other clients ran: {problem}")
 
@@ -40,11 +41,10 @@ def test_recommended_settings_recover(case, world):
 @pytest.mark.node
 def test_a_resent_increment_is_detected():
     require(["ioredis"])
-    results = trial.run(
-        "url-lost-reply", ["ioredis/default", "ioredis/recommended"], "--world=live"
-    )
+    names = ["ioredis/default", "ioredis/recommended"]
+    [results] = trial.run([Schedule.parse("url-lost-reply")], names, "--world=live")
     assert [result["applied_twice"] for result in results.values()] == [True, False]
-    assert [len(result["errors"]) for result in results.values()] == [0, 1]
+    assert [bool(result["errors"]) for result in results.values()] == [False, True]
 
 
 def test_java_passes_google_java_format_and_checkstyle():

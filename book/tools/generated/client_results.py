@@ -3,7 +3,7 @@
 import json
 import math
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import cache
 from html import escape
 from pathlib import Path
@@ -18,10 +18,14 @@ _CASE_TITLES = {
     "sentinel-kill": tr_noop("Sentinel: killed master"),
     "sentinel-hang": tr_noop("Sentinel: hung master"),
     "sentinel-hang-both": tr_noop("Sentinel: hung master and first Sentinel"),
+    "sentinel-stall": tr_noop("Sentinel: brief stalls"),
     "sentinel-switchover": tr_noop("Sentinel: switchover"),
+    "sentinel-forced": tr_noop("Sentinel: forced failover"),
     "cluster-kill": tr_noop("Cluster: killed master"),
     "cluster-hang": tr_noop("Cluster: hung master"),
+    "cluster-stall": tr_noop("Cluster: brief stalls"),
     "cluster-switchover": tr_noop("Cluster: switchover"),
+    "url-stall": tr_noop("One URL: brief stalls"),
     "url-switchover": tr_noop("One URL: switchover"),
     "url-lost-reply": tr_noop("One URL: lost reply"),
 }
@@ -31,8 +35,9 @@ _STATE_LABELS = {
     "waiting": tr_noop("a call waits"),
     "error": tr_noop("calls fail"),
 }
-_FIRST_SECOND = -5
-_TICKS = (-3, 0, 1, 3, 10, 30, 90)
+_FORCED = "sentinel-forced"
+_FIRST_SECOND = -12
+_TICKS = (-10, -3, 0, 1, 3, 10, 30)
 _SLOW_SECONDS = 10
 
 
@@ -46,12 +51,23 @@ def overview() -> str:
     """Return a Markdown table of every client's slowest recovery with its defaults."""
     clients = dict.fromkeys(name.partition("/")[0] for name in report()["clients"])
     rows = [[tr("fault"), *clients], ["---", *["--:"] * len(clients)]]
+
+    def add(title: str, case: str, cell: Callable[[Sequence[Run]], str]) -> None:
+        rows.append([title, *(cell(_runs(client, "default", case)) for client in clients)])
+
     for case, title in _CASE_TITLES.items():
-        rows.append([tr(title), *(_cell(_runs(client, "default", case)) for client in clients)])
+        if case == _FORCED:
+            add(tr("Sentinel: writes lost in a forced failover"), case, _lost_cell)
+        else:
+            add(tr(title), case, _cell)
+        if case == "sentinel-hang":
+            add(tr("Sentinel: subscriber of a hung master"), case, _subscriber_cell)
     rows.append([tr("version"), *(report()["versions"][client] for client in clients)])
     table = "\n".join(f"| {' | '.join(row)} |" for row in rows)
-    legend = tr("✗ marks more than {seconds} seconds, or a repeated write.", seconds=_SLOW_SECONDS)
-    return f"{legend}\n\n{{.lab-matrix}}\n{table}"
+    legend = tr(
+        "✗ marks more than {seconds} seconds, or a repeated or lost write.", seconds=_SLOW_SECONDS
+    )
+    return f"{{.lab-matrix}}\n{table}\n\n{legend}"
 
 
 def timelines(client: str) -> str:
@@ -63,7 +79,7 @@ def timelines(client: str) -> str:
     ticks = "".join(f'<span style="left:{position(x):.1f}%">{x}</span>' for x in _TICKS)
     axis = f'<div class="axis" aria-hidden="true">{ticks}</div>'
     caption = tr(
-        "{client} {version}. Each line is one run, in seconds since the new master was ready, on a"
+        "{client} {version}. Each line is one run, in seconds since the master was ready, on a"
         " logarithmic axis.",
         client=client,
         version=report()["versions"][client],
@@ -77,9 +93,31 @@ def timelines(client: str) -> str:
         for case, title in _CASE_TITLES.items()
     )
     return (
+        f"{schedule_summary(client)}\n\n"
         f'```{{raw}} html\n<figure class="client-runs" style="--zero:{position(0):.1f}%">\n'
         f'<figcaption>{escape(caption)}<span class="legend">{legend}</span></figcaption>\n'
         f"{cases}\n</figure>\n```"
+    )
+
+
+def schedule_runs(client: str) -> list[Run]:
+    """Return a client's runs in the schedules of overlapping faults."""
+    stored = report()["clients"][f"{client}/recommended"]
+    return [run for label, runs in stored.items() if label not in _CASE_TITLES for run in runs]
+
+
+def schedule_summary(client: str) -> str:
+    """Return a sentence on what a client's recommended settings did in those schedules."""
+    runs = schedule_runs(client)
+    return tr(
+        "**Measured.** In {total} schedules of overlapping faults, writes were back after at most"
+        " {writes} s, and the subscriber after {subscriber} s. A write was applied twice in {twice}"
+        " of them, and threads or connections stayed high in {leaks}.",
+        total=len(runs),
+        writes=_seconds(_slowest(runs)),
+        subscriber=_seconds(_slowest(runs, "subscriber")),
+        twice=sum(run["applied_twice"] for run in runs),
+        leaks=sum(run["leak"] for run in runs),
     )
 
 
@@ -115,10 +153,13 @@ def verdict(runs: Sequence[Run]) -> str:
     problems = {
         tr("not within {limit} s", limit=round(report()["limit"])): len(runs) - len(times),
         tr("applied twice"): sum(run["applied_twice"] for run in runs),
+        tr("subscriber silent"): sum(run["subscriber"] is None for run in runs),
     }
     for text, count in problems.items():
         if count:
             parts.append(text if count == len(runs) else f"{text} ({count}/{len(runs)})")
+    if lost := max(run["lost"] for run in runs):
+        parts.append(tr("up to {count} lost", count=lost))
     return ", ".join(parts)
 
 
@@ -126,20 +167,37 @@ def _runs(client: str, settings: str, case: str) -> list[Run]:
     return list(report()["clients"][f"{client}/{settings}"][case])
 
 
-def _slowest(runs: Sequence[Run]) -> float:
-    return float(max(math.inf if run["recovery"] is None else run["recovery"] for run in runs))
+def _slowest(runs: Sequence[Run], field: str = "recovery") -> float:
+    return float(max(math.inf if run[field] is None else run[field] for run in runs))
+
+
+def _seconds(seconds: float) -> str:
+    return f"{seconds:.1f}" if seconds < math.inf else f">{report()['limit']:g}"
 
 
 def _is_bad(runs: Sequence[Run]) -> bool:
-    return _slowest(runs) > _SLOW_SECONDS or any(run["applied_twice"] for run in runs)
+    slowest = max(_slowest(runs), _slowest(runs, "subscriber"))
+    return slowest > _SLOW_SECONDS or any(run["applied_twice"] for run in runs)
+
+
+def _marked(text: str, *, is_bad: bool) -> str:
+    return f"**✗\N{NO-BREAK SPACE}{text}**" if is_bad else text
 
 
 def _cell(runs: Sequence[Run]) -> str:
-    seconds = _slowest(runs)
-    text = f"{seconds:.1f}" if seconds < math.inf else f">{report()['limit']:g}"
     if any(run["applied_twice"] for run in runs):
-        text = tr("twice")
-    return f"**✗\N{NO-BREAK SPACE}{text}**" if _is_bad(runs) else text
+        return _marked(tr("twice"), is_bad=True)
+    return _marked(_seconds(_slowest(runs)), is_bad=_slowest(runs) > _SLOW_SECONDS)
+
+
+def _subscriber_cell(runs: Sequence[Run]) -> str:
+    seconds = _slowest(runs, "subscriber")
+    return _marked(_seconds(seconds), is_bad=seconds > _SLOW_SECONDS)
+
+
+def _lost_cell(runs: Sequence[Run]) -> str:
+    lost = max(run["lost"] for run in runs)
+    return _marked(str(lost), is_bad=lost > 0)
 
 
 def _row(label: str, runs: Sequence[Run]) -> str:
@@ -156,9 +214,10 @@ def _row(label: str, runs: Sequence[Run]) -> str:
 
 def _bar(run: Run) -> str:
     starts = [position(start) for start, _ in run["timeline"]]
+    ends = [*starts[1:], 100][: len(starts)]
     parts = (
         f'<i class="{state}" style="left:{left:.1f}%;width:{right - left:.1f}%"></i>'
-        for (_, state), left, right in zip(run["timeline"], starts, [*starts[1:], 100], strict=True)
+        for (_, state), left, right in zip(run["timeline"], starts, ends, strict=True)
         if state != "ok"
     )
     return f"<div>{''.join(parts)}</div>"
