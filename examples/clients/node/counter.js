@@ -10,19 +10,30 @@ export const sentinels = addresses(env.REDIS_SENTINELS);
 export const nodes = addresses(env.REDIS_NODES);
 
 /**
- * Increment each key on standard input, and print the count or the error.
+ * Increment each key on standard input concurrently, and print it with the count or the error.
  * @param {(key: string) => Promise<number>} increment
  */
 export async function count(increment) {
+  const calls = new Set();
   for await (const key of createInterface({ input: stdin })) {
-    try {
-      console.log(await increment(key));
-    } catch (error) {
-      const { name, constructor, message } = /** @type {Error} */ (error);
-      console.log(`${name === "Error" ? constructor.name : name}: ${message}`);
-    }
+    const call = increment(key)
+      .catch(describe)
+      .then((result) => console.log(`${key} ${result}`))
+      .finally(() => calls.delete(call));
+    calls.add(call);
   }
+  await Promise.all(calls);
   exit();
+}
+
+/** @param {string} message */
+export function report(message) {
+  console.log(`news ${message}`);
+}
+
+/** @param {Error} error */
+function describe({ name, constructor, message }) {
+  return `${name === "Error" ? constructor.name : name}: ${message}`;
 }
 
 function addresses(list = "") {

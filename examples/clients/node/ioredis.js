@@ -1,7 +1,7 @@
 // node ioredis.js sentinel|cluster|url default|recommended
 // environment: node
 import { Cluster, Redis } from "ioredis";
-import { count, deployment, name, nodes, recommended, sentinels, url } from "./counter.js";
+import { count, deployment, name, nodes, recommended, report, sentinels, url } from "./counter.js";
 
 function recommendedOptions() {
   return {
@@ -25,4 +25,7 @@ function connect() {
 }
 
 const client = connect().on("error", console.error);
+const subscriber = connect().on("error", console.error);
+subscriber.on("message", (_channel, message) => report(message));
+await subscriber.subscribe("news");
 await count((key) => client.incr(key));

@@ -1,7 +1,7 @@
 // node node-redis.js sentinel|cluster|url default|recommended
 // environment: node
 import { createClient, createCluster, createSentinel } from "redis";
-import { count, deployment, name, nodes, recommended, sentinels, url } from "./counter.js";
+import { count, deployment, name, nodes, recommended, report, sentinels, url } from "./counter.js";
 
 function recommendedOptions() {
   const commandOptions = { timeout: 1000, rejectInFlight: true };
@@ -34,6 +34,8 @@ function create() {
 
 // Without a listener for errors, a lost connection would end the process.
 const client = await create().on("error", console.error).connect();
+const subscriber = await create().on("error", console.error).connect();
+await subscriber.subscribe("news", report);
 
 /** @param {string} key */
 async function incrementOrReconnect(key) {
