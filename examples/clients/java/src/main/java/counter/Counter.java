@@ -2,6 +2,8 @@ package counter;
 
 import java.util.List;
 import java.util.Scanner;
+import java.util.concurrent.Executors;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.ToLongFunction;
 
 /** What the three programs share: their addresses and their loop. */
@@ -13,16 +15,30 @@ final class Counter {
 
   private Counter() {}
 
-  /** Increments each key on standard input, and prints the count or the error. */
+  /** Increments each key on standard input, and prints it with its count or its error. */
   static void count(ToLongFunction<String> increment) {
+    var callers = Executors.newFixedThreadPool(20);
     for (var keys = new Scanner(System.in); keys.hasNextLine(); ) {
-      try {
-        System.out.println(increment.applyAsLong(keys.nextLine()));
-      } catch (RuntimeException error) {
-        String message = String.valueOf(error.getMessage()).replace('\n', ' ');
-        System.out.println(error.getClass().getSimpleName() + ": " + message);
-      }
+      String key = keys.nextLine();
+      callers.execute(() -> System.out.println(key + " " + result(increment, key)));
     }
-    System.exit(0);
+    callers.shutdown();
+    while (!callers.isTerminated()) {
+      LockSupport.parkNanos(10_000_000);
+    }
+    System.exit(0); // the clients' threads would keep running
+  }
+
+  static void report(String message) {
+    System.out.println("news " + message);
+  }
+
+  private static String result(ToLongFunction<String> increment, String key) {
+    try {
+      return String.valueOf(increment.applyAsLong(key));
+    } catch (RuntimeException error) {
+      String message = String.valueOf(error.getMessage()).replace('\n', ' ');
+      return error.getClass().getSimpleName() + ": " + message;
+    }
   }
 }

@@ -12,6 +12,8 @@ import io.lettuce.core.cluster.ClusterTopologyRefreshOptions;
 import io.lettuce.core.cluster.RedisClusterClient;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.masterreplica.MasterReplica;
+import io.lettuce.core.pubsub.RedisPubSubAdapter;
+import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import java.time.Duration;
 
 /** Takes sentinel, cluster or url, and then default or recommended. */
@@ -38,6 +40,17 @@ final class LettuceCounter {
     }
   }
 
+  private static void subscribe(StatefulRedisPubSubConnection<String, String> connection) {
+    connection.addListener(
+        new RedisPubSubAdapter<>() {
+          @Override
+          public void message(String channel, String message) {
+            Counter.report(message);
+          }
+        });
+    connection.sync().subscribe("news");
+  }
+
   private static void sentinel(boolean recommended) {
     var client = RedisClient.create();
     var sentinels = String.join(",", Counter.SENTINELS);
@@ -49,8 +62,10 @@ final class LettuceCounter {
       // Unlike client.connect(uri), this subscribes to the Sentinels.
       // If it misses a failover, it stays on the old master until you connect again.
       var connection = MasterReplica.connect(client, StringCodec.UTF8, uri);
+      subscribe(client.connectPubSub(uri));
       Counter.count(connection.sync()::incr);
     } else {
+      subscribe(client.connectPubSub(uri));
       Counter.count(client.connect(uri).sync()::incr);
     }
   }
@@ -66,6 +81,7 @@ final class LettuceCounter {
       var options = ClusterClientOptions.builder(timeouts().build());
       client.setOptions(options.topologyRefreshOptions(refresh.build()).build());
     }
+    subscribe(client.connectPubSub());
     Counter.count(client.connect().sync()::incr);
   }
 
@@ -74,6 +90,7 @@ final class LettuceCounter {
     if (recommended) {
       client.setOptions(resendNothing());
     }
+    subscribe(client.connectPubSub());
     var redis = client.connect().sync();
     Counter.count(
         key -> {

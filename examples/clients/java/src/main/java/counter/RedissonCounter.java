@@ -5,6 +5,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.redisson.Redisson;
 import org.redisson.api.RedissonClient;
 import org.redisson.client.RedisReadonlyException;
+import org.redisson.client.codec.StringCodec;
 import org.redisson.config.BaseConfig;
 import org.redisson.config.ClusterServersConfig;
 import org.redisson.config.Config;
@@ -22,7 +23,7 @@ final class RedissonCounter {
       }
     }
     boolean replacesClient = args[0].equals("url") && args[1].equals("recommended");
-    var client = new AtomicReference<>(Redisson.create(config));
+    var client = new AtomicReference<>(subscribed(config));
     Counter.count(
         key -> {
           RedissonClient used = client.get();
@@ -41,9 +42,16 @@ final class RedissonCounter {
   static synchronized void replace(
       AtomicReference<RedissonClient> client, RedissonClient failed, Config config) {
     if (client.get() == failed) {
-      client.set(Redisson.create(config));
+      client.set(subscribed(config));
       failed.shutdownAsync();
     }
+  }
+
+  private static RedissonClient subscribed(Config config) {
+    var client = Redisson.create(config);
+    var topic = client.getTopic("news", StringCodec.INSTANCE);
+    topic.addListener(String.class, (channel, message) -> Counter.report(message));
+    return client;
   }
 
   private static BaseConfig<?> useServers(Config config, String deployment) {
