@@ -12,9 +12,12 @@ import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.ArrayOutput;
 import io.lettuce.core.protocol.CommandArgs;
 import io.lettuce.core.protocol.CommandType;
-import java.net.http.HttpTimeoutException;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -22,6 +25,7 @@ import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 import org.springframework.boot.SpringBootVersion;
+import org.springframework.cache.CacheManager;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.data.redis.core.StringRedisTemplate;
 
@@ -30,6 +34,7 @@ class LettuceClaimsTest {
   private static final int BOOT = Integer.parseInt(SpringBootVersion.getVersion().split("\\.")[0]);
   private static final String URL = "--spring.data.redis.url=${REDIS_URL}";
   private static final String TIMEOUT = "--spring.data.redis.timeout=1s";
+  private static final String READ_FROM = "--spring.data.redis.lettuce.read-from=upstream";
 
   private final RedisClient admin = RedisClient.create();
 
@@ -55,18 +60,20 @@ class LettuceClaimsTest {
         assertThat(options.getSocketOptions().getConnectTimeout()).hasSeconds(10);
 
         shop.await("PUT", "/apple?price=4", "");
+        var prices = shop.context().getBean(CacheManager.class).getCache("prices");
         Lab.send("PARTITION client");
+        var eviction = CompletableFuture.runAsync(() -> prices.evict("apple"));
         if (BOOT >= 4) {
-          assertThat(shop.send("PUT", "/apple?price=5")).isEmpty();
+          eviction.get(5, TimeUnit.SECONDS);
         } else {
-          assertThatThrownBy(() -> shop.send("PUT", "/apple?price=5"))
-              .isInstanceOf(HttpTimeoutException.class);
+          assertThatThrownBy(() -> eviction.get(5, TimeUnit.SECONDS))
+              .isInstanceOf(TimeoutException.class);
         }
       }
     }
 
     @Test
-    void immediateWritesMakeEvictWaitForRedis() {
+    void immediateWritesMakeBothEvictionsWaitForRedis() {
       try (var shop = Shop.start("default")) {
         var products = shop.context().getBean(Products.class);
         shop.await("PUT", "/apple?price=4", "");
@@ -74,7 +81,7 @@ class LettuceClaimsTest {
         long start = System.nanoTime();
         products.setPrice("apple", 5);
         assertThat(Duration.ofNanos(System.nanoTime() - start))
-            .isGreaterThan(Duration.ofMillis(250));
+            .isGreaterThan(Duration.ofMillis(550));
       }
     }
 
@@ -107,7 +114,7 @@ class LettuceClaimsTest {
       var sentinel = sentinel();
       send(sentinel, CommandType.ACL, "SETUSER finder on >f1nd +sentinel|get-master-addr-by-name");
       try (var plain = Shop.startWithDefaults(with(SentinelTest.ADDRESSES, user, password));
-          var subscriber = Shop.start("sentinel", user, password)) {
+          var subscriber = Shop.start("sentinel", user, password, READ_FROM)) {
         plain.awaitWrite();
         assertThat(subscriber.send("POST", Shop.VIEWS)).isEqualTo("HTTP 500");
       }
@@ -119,7 +126,7 @@ class LettuceClaimsTest {
       sentinel.set("mymaster", "auth-pass", "wrong");
       patiently().until(() -> sentinel.master("mymaster").get("flags").contains("s_down"));
       try (var plain = Shop.startWithDefaults(SentinelTest.ADDRESSES);
-          var subscriber = Shop.start("sentinel")) {
+          var subscriber = Shop.start("sentinel", READ_FROM)) {
         plain.awaitWrite();
         subscriber.awaitWrite();
       }
@@ -170,6 +177,32 @@ class LettuceClaimsTest {
         }
         shop.awaitWrite();
       }
+    }
+
+    @Test
+    void subscriberLeavesHungNode() throws Exception {
+      try (var shop = Shop.start("cluster")) {
+        var received = new CompletableFuture<Object>();
+        var news = shop.subscribe((message, pattern) -> received.complete(message));
+        try {
+          var nodes = Lab.send("STATUS").stream().map(line -> line.split(" "));
+          var byUse = nodes.collect(Collectors.partitioningBy(node -> subscribers(node[1]) > 0));
+          Lab.send("FREEZE " + byUse.get(true).get(0)[0]);
+          var publisher = connect(byUse.get(false).get(0)[1]).sync();
+          patiently().until(() -> publisher.publish("news", "") >= 0 && received.isDone());
+        } finally {
+          news.destroy();
+        }
+      }
+    }
+
+    private long subscribers(String address) {
+      return connect(address).sync().pubsubNumsub("news").get("news");
+    }
+
+    private StatefulRedisConnection<String, String> connect(String address) {
+      String login = System.getenv("REDIS_USERNAME") + ":" + System.getenv("REDIS_PASSWORD");
+      return admin.connect(RedisURI.create("redis://" + login + "@" + address));
     }
 
     @Test

@@ -1,6 +1,7 @@
 package com.example.shop;
 
 import io.lettuce.core.ReadFrom;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.autoconfigure.data.redis.LettuceClientConfigurationBuilderCustomizer;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
@@ -10,7 +11,7 @@ import org.springframework.context.annotation.Profile;
 @Configuration
 class RedisConfig {
   @Bean
-  @Profile("sentinel")
+  @ConditionalOnProperty(name = "spring.redis.lettuce.read-from", havingValue = "upstream")
   LettuceClientConfigurationBuilderCustomizer readFromMaster() {
     return client -> client.readFrom(ReadFrom.UPSTREAM);
   }

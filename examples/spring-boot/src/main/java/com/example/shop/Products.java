@@ -4,6 +4,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.springframework.cache.annotation.CacheEvict;
 import org.springframework.cache.annotation.Cacheable;
+import org.springframework.cache.annotation.Caching;
 import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.stereotype.Service;
 
@@ -22,7 +23,11 @@ class Products {
     return database.get(name);
   }
 
-  @CacheEvict(cacheNames = "prices", key = "#name")
+  @Caching(
+      evict = {
+        @CacheEvict(cacheNames = "prices", key = "#name", beforeInvocation = true),
+        @CacheEvict(cacheNames = "prices", key = "#name")
+      })
   public void setPrice(String name, int price) {
     database.put(name, price);
   }

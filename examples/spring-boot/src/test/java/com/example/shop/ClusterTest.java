@@ -27,6 +27,8 @@ class ClusterTest {
       stale.awaitWrite();
       fixed.awaitWrite();
       Lab.send("FREEZE");
+      assertThat(fixed.send("POST", Shop.VIEWS)).isEqualTo("HTTP 500"); // the key is on that master
+      assertThat(Lab.wasMet("freeze")).isTrue();
       fixed.awaitWrite();
       for (int attempt = 0; attempt < 3; attempt++) {
         assertThat(stale.send("POST", Shop.VIEWS)).isEqualTo("HTTP 500");

@@ -1,5 +1,6 @@
 package com.example.shop;
 
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import java.time.Duration;
@@ -25,9 +26,11 @@ class FailoverTest {
   @Test
   @DirtiesContext // or the next test inherits this client
   void leavesHungMaster() {
+    var name = "{b}apple"; // in a cluster, this hash tag is on the master that hangs
     var patiently = await().atMost(Duration.ofMinutes(1)).ignoreExceptions();
-    patiently.until(() -> products.countView("apple") > 0);
+    patiently.until(() -> products.countView(name) > 0);
     Lab.send("FREEZE");
-    patiently.until(() -> products.countView("apple") > 0);
+    assertThatThrownBy(() -> products.countView(name)); // or the fault has missed the key
+    patiently.until(() -> products.countView(name) > 0);
   }
 }

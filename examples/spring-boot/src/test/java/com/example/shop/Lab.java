@@ -48,6 +48,11 @@ final class Lab {
     await().atMost(Duration.ofMinutes(1)).until(() -> !masters().equals(before));
   }
 
+  /** Returns whether a client has run into a fault, such as "freeze". */
+  static boolean wasMet(String fault) {
+    return send("COUNTS").stream().anyMatch(line -> line.matches(fault + " .*\\bmet=1\\b.*"));
+  }
+
   private static List<String> masters() {
     var lines = send("STATUS").stream().filter(line -> line.endsWith(" master"));
     return lines.map(line -> line.split(" ")[0]).toList();

@@ -12,10 +12,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
-import org.redisson.Redisson;
 import org.redisson.api.RLock;
 import org.redisson.api.RedissonClient;
-import org.redisson.config.Config;
 
 /** Two workers with a Redisson client each. */
 @EnabledIfEnvironmentVariable(named = "REDISLAB_TOPOLOGY", matches = "sentinel")
@@ -73,21 +71,8 @@ class LockTest {
   }
 
   private RedissonClient worker(Duration ttl) {
-    var config = new Config().setLockWatchdogTimeout(ttl.toMillis());
-    config.setUsername(variable("REDIS_USERNAME")).setPassword(variable("REDIS_PASSWORD"));
-    var servers = config.useSentinelServers().setMasterName(variable("REDIS_SERVICE"));
-    servers.setSentinelPassword(variable("REDIS_SENTINEL_PASSWORD"));
-    servers.setCheckSentinelsList(false); // or it insists on two Sentinels
-    for (String sentinel : variable("REDIS_SENTINELS").split(",")) {
-      servers.addSentinelAddress("redis://" + sentinel);
-    }
-    RedissonClient client = Redisson.create(config);
+    RedissonClient client = Locks.connect(ttl);
     clients.add(client);
     return client;
-  }
-
-  private static String variable(String name) {
-    String value = System.getenv(name);
-    return value.isEmpty() ? null : value;
   }
 }

@@ -14,6 +14,10 @@ import org.awaitility.core.ConditionFactory;
 import org.springframework.beans.factory.support.BeanDefinitionRegistry;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.data.redis.connection.MessageListener;
+import org.springframework.data.redis.connection.RedisConnectionFactory;
+import org.springframework.data.redis.listener.ChannelTopic;
+import org.springframework.data.redis.listener.RedisMessageListenerContainer;
 
 /** The running service. A test starts its own, so that no connection outlives the test's faults. */
 record Shop(ConfigurableApplicationContext context) implements AutoCloseable {
@@ -34,12 +38,17 @@ record Shop(ConfigurableApplicationContext context) implements AutoCloseable {
     return run(new SpringApplicationBuilder().profiles(profile), beans -> {}, arguments);
   }
 
+  /** Starts it for one URL, and without one of its beans. */
+  static Shop startWithout(String bean) {
+    return run(new SpringApplicationBuilder(), beans -> beans.removeBeanDefinition(bean));
+  }
+
   /** Starts it as most tutorials would: with only these properties, and none of our fixes. */
   static Shop startWithDefaults(String... arguments) {
     var builder =
         new SpringApplicationBuilder()
             .properties("spring.config.name=none", "spring.cache.type=redis");
-    var fixes = List.of("cacheConfig", "immediateWrites", "resendNothing");
+    var fixes = List.of("cacheConfig", "immediateWrites", "resendNothing", "reconnector");
     return run(
         builder,
         beans ->
@@ -75,6 +84,16 @@ record Shop(ConfigurableApplicationContext context) implements AutoCloseable {
   /** Counts a view, as soon as that works. */
   long awaitWrite() {
     return Long.parseLong(await("POST", VIEWS, "\\d+"));
+  }
+
+  /** Subscribes to the channel "news". */
+  RedisMessageListenerContainer subscribe(MessageListener listener) {
+    var container = new RedisMessageListenerContainer();
+    container.setConnectionFactory(context.getBean(RedisConnectionFactory.class));
+    container.addMessageListener(listener, new ChannelTopic("news"));
+    container.afterPropertiesSet();
+    container.start();
+    return container;
   }
 
   /** Waits through the errors of a failover. */
