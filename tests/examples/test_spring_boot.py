@@ -58,6 +58,7 @@ OLDER_VERSIONS = {"3.5.16": TO_BOOT_3, "2.7.18": TO_BOOT_2}
 # The number of tests that run with each topology. The others are skipped.
 TEST_COUNTS = {"sentinel": 18, "cluster": 6, "replication": 3, "ring": 3}
 LOCK_TESTS = 4
+REAL_CLUSTER_TESTS = 1  # tagged "real", and too slow for CI
 
 
 def cases():
@@ -135,8 +136,10 @@ def test_the_bugs_show_and_the_fixes_hold(topology, world, version, folder):
     shutil.copy(EXTRA / "LettuceClaimsTest.java", folder / "src/test" / PACKAGE)
     if version:
         downgrade(folder, version)
-    output = run_tests(folder, topology, world)
+    options = ["-DexcludedGroups=real"] * (world == "live")
+    output = run_tests(folder, topology, world, *options)
     left_out = LOCK_TESTS if version and topology == "sentinel" else 0
+    left_out += REAL_CLUSTER_TESTS if (topology, world) == ("cluster", "live") else 0
     assert len(passed_tests(folder)) == TEST_COUNTS[topology] - left_out, passed_tests(folder)
     bugs = re.findall(rf"(?m)^\| `{topology}` \|.*\| (With the defaults.*) \|$", README)
     assert sorted(re.findall(r"(?m)^With the defaults.*", output)) == sorted(bugs)

@@ -22,6 +22,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 import org.springframework.boot.SpringBootVersion;
@@ -180,6 +181,7 @@ class LettuceClaimsTest {
     }
 
     @Test
+    @Tag("real")
     void subscriberLeavesHungNode() throws Exception {
       try (var shop = Shop.start("cluster")) {
         var received = new CompletableFuture<Object>();
@@ -189,7 +191,8 @@ class LettuceClaimsTest {
           var byUse = nodes.collect(Collectors.partitioningBy(node -> subscribers(node[1]) > 0));
           Lab.send("FREEZE " + byUse.get(true).get(0)[0]);
           var publisher = connect(byUse.get(false).get(0)[1]).sync();
-          patiently().until(() -> publisher.publish("news", "") >= 0 && received.isDone());
+          var soon = patiently().atMost(Duration.ofSeconds(15));
+          soon.until(() -> publisher.publish("news", "") >= 0 && received.isDone());
         } finally {
           news.destroy();
         }
