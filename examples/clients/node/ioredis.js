@@ -3,29 +3,37 @@
 import { Cluster, Redis } from "ioredis";
 import { count, deployment, name, nodes, recommended, report, sentinels, url } from "./counter.js";
 
-function recommendedOptions() {
-  return {
-    commandTimeout: 1000,
-    connectTimeout: 1000,
-    sentinelCommandTimeout: 1000,
-    socketTimeout: 1000, // closes a connection that doesn't answer
-    // A Cluster can still apply a write twice, unless it has retryDelayOnFailover: 0.
-    autoResendUnfulfilledCommands: false,
-    // A replica has refused the write, so it's safe to reconnect and resend.
-    reconnectOnError: (/** @type {Error} */ error) =>
-      error.message.startsWith("READONLY") ? 2 : false,
-  };
-}
+const redisOptions = {
+  commandTimeout: 1000,
+  connectTimeout: 1000,
+  socketTimeout: 1000, // closes a connection that doesn't answer
+  sentinelCommandTimeout: 1000,
+  failoverDetector: true, // leaves the old master when a Sentinel announces a new one
+  autoResendUnfulfilledCommands: false,
+  // A replica has refused the write, so it's safe to reconnect and resend.
+  reconnectOnError: (/** @type {Error} */ error) =>
+    error.message.startsWith("READONLY") ? 2 : false,
+};
+const clusterOptions = {
+  redisOptions,
+  retryDelayOnFailover: 0, // doesn't resend a command whose connection has closed
+  commandTimeoutIncludesOfflineQueue: true,
+};
 
 function connect() {
-  const options = recommended ? recommendedOptions() : {};
+  if (deployment === "cluster") return new Cluster(nodes, recommended ? clusterOptions : {});
+  const options = recommended ? redisOptions : {};
   if (deployment === "sentinel") return new Redis({ sentinels, name, ...options });
-  if (deployment === "cluster") return new Cluster(nodes, { redisOptions: options });
   return new Redis(url, options);
 }
 
 const client = connect().on("error", console.error);
 const subscriber = connect().on("error", console.error);
 subscriber.on("message", (_channel, message) => report(message));
-await subscriber.subscribe("news");
+const subscribe = () => subscriber.subscribe("news").catch(console.error);
+await subscribe();
+if (recommended) {
+  // socketTimeout needs a command to wait for, and this one also restores a lost subscription.
+  setInterval(subscribe, 1000);
+}
 await count((key) => client.incr(key));

@@ -1,53 +1,92 @@
 // node node-redis.js sentinel|cluster|url default|recommended
 // environment: node
-import { createClient, createCluster, createSentinel } from "redis";
+import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
+import { createClient, createCluster, createSentinel, ErrorReply } from "redis";
 import { count, deployment, name, nodes, recommended, report, sentinels, url } from "./counter.js";
 
-function recommendedOptions() {
-  const commandOptions = { timeout: 1000, rejectInFlight: true };
-  const connection = {
-    pingInterval: 500, // or socketTimeout would close idle connections
-    socket: { connectTimeout: 1000, socketTimeout: 1000, reconnectStrategy: 200 },
-  };
-  return {
-    url: { commandOptions, ...connection },
-    // No scanInterval: a short one blocks every command while a Sentinel hangs.
-    sentinel: { commandOptions, sentinelClientOptions: connection },
-    cluster: {
-      commandOptions,
-      defaults: connection,
-      topologyRefreshOnReconnectionAttemptStrategy: 1000,
-    },
-  };
+const commandOptions = { timeout: 1000, rejectInFlight: true };
+const connection = {
+  pingInterval: 500, // or socketTimeout would close idle connections
+  socket: {
+    connectTimeout: 1000,
+    socketTimeout: 1000,
+    // Only once, because a new client also finds a new master.
+    reconnectStrategy: (/** @type {number} */ retries) => retries === 0 && 100,
+  },
+};
+const options = {
+  url: { commandOptions, ...connection },
+  sentinel: {
+    commandOptions,
+    nodeClientOptions: connection,
+    sentinelClientOptions: connection,
+    maxCommandRediscovers: 0, // doesn't resend a command whose connection has closed
+  },
+  cluster: { commandOptions, defaults: connection, minimizeConnections: true },
+};
+
+function build() {
+  const chosen = recommended ? options : undefined;
+  if (deployment === "sentinel") {
+    return createSentinel({ name, sentinelRootNodes: sentinels, ...chosen?.sentinel });
+  }
+  if (deployment === "cluster") {
+    return createCluster({ rootNodes: nodes.map((socket) => ({ socket })), ...chosen?.cluster });
+  }
+  return createClient({ url, ...chosen?.url });
 }
 
 function create() {
-  const options = recommended ? recommendedOptions() : undefined;
-  if (deployment === "sentinel") {
-    return createSentinel({ name, sentinelRootNodes: sentinels, ...options?.sentinel });
-  }
-  if (deployment === "cluster") {
-    return createCluster({ rootNodes: nodes.map((socket) => ({ socket })), ...options?.cluster });
-  }
-  return createClient({ url, ...options?.url });
+  // Without a listener for errors, a lost connection would end the process.
+  return build().on("error", console.error);
 }
 
-// Without a listener for errors, a lost connection would end the process.
-const client = await create().on("error", console.error).connect();
-const subscriber = await create().on("error", console.error).connect();
-await subscriber.subscribe("news", report);
+let client = await create().connect();
+let isReplacing = false;
 
-/** @param {string} key */
-async function incrementOrReconnect(key) {
+/** @type {<T>(command: (redis: typeof client) => Promise<T>) => Promise<T>} */
+const run = async (command) => {
+  const used = client;
   try {
-    return await client.incr(key);
+    return await command(used);
   } catch (error) {
-    if (`${error}`.includes("READONLY")) {
-      client.destroy();
-      await client.connect();
-    }
+    const isStale = !(error instanceof ErrorReply) || /^(READONLY|CLUSTERDOWN)/.test(error.message);
+    if (isStale && used === client && !isReplacing) void replace();
     throw error;
   }
+};
+
+async function replace() {
+  isReplacing = true;
+  let spare = create();
+  await spare.connect().then(() => ([client, spare] = [spare, client]), console.error);
+  await sleep(1000); // lets the old client's calls finish, and limits the rate
+  await spare.destroy();
+  isReplacing = false;
 }
 
-await count(recommended && deployment === "url" ? incrementOrReconnect : (key) => client.incr(key));
+/** @type {(channel: string, listener: (message: string) => void) => Promise<never>} */
+const listen = async (channel, listener) => {
+  while (true) {
+    const subscriber = create();
+    try {
+      await subscriber.connect();
+      await subscriber.subscribe(channel, listener);
+      await once(subscriber, "node-error"); // a cluster's event; "error" makes this throw
+    } catch (error) {
+      console.error(error);
+    }
+    await subscriber.destroy();
+    await sleep(200);
+  }
+};
+
+if (recommended) {
+  void listen("news", report);
+  await count((key) => run((redis) => redis.incr(key)));
+} else {
+  const subscriber = await create().connect();
+  await subscriber.subscribe("news", report);
+  await count((key) => client.incr(key));
+}
