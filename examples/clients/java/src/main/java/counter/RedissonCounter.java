@@ -1,57 +1,70 @@
 package counter;
 
+import io.netty.channel.Channel;
+import io.netty.channel.group.ChannelGroup;
+import io.netty.channel.group.DefaultChannelGroup;
+import io.netty.util.concurrent.GlobalEventExecutor;
+import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicReference;
 import org.redisson.Redisson;
-import org.redisson.api.RedissonClient;
+import org.redisson.client.DefaultNettyHook;
 import org.redisson.client.RedisReadonlyException;
 import org.redisson.client.codec.StringCodec;
 import org.redisson.config.BaseConfig;
 import org.redisson.config.ClusterServersConfig;
 import org.redisson.config.Config;
+import org.redisson.config.EqualJitterDelay;
+import org.redisson.config.SingleServerConfig;
 
 /** Takes sentinel, cluster or url, and then default or recommended. */
 final class RedissonCounter {
+  static void configure(BaseConfig<?> servers) {
+    servers.setTimeout(1000);
+    servers.setConnectTimeout(1000);
+    servers.setRetryAttempts(0); // or it resends a script that has timed out
+    var delay = new EqualJitterDelay(Duration.ofMillis(100), Duration.ofSeconds(2));
+    servers.setReconnectionDelay(delay);
+    if (servers instanceof ClusterServersConfig cluster) {
+      cluster.setScanInterval(1000);
+    } else if (servers instanceof SingleServerConfig) {
+      servers.setPingConnectionInterval(2000); // closes connections to a hung master
+    }
+  }
+
+  static ChannelGroup trackConnections(Config config) {
+    var connections = new DefaultChannelGroup(GlobalEventExecutor.INSTANCE);
+    config.setNettyHook(
+        new DefaultNettyHook() {
+          @Override
+          public void afterChannelInitialization(Channel channel) {
+            connections.add(channel);
+          }
+        });
+    return connections;
+  }
+
   public static void main(String[] args) {
+    boolean recommended = args[1].equals("recommended");
     var config = new Config();
     BaseConfig<?> servers = useServers(config, args[0]);
-    if (args[1].equals("recommended")) {
-      servers.setTimeout(1000);
-      servers.setConnectTimeout(1000);
-      if (servers instanceof ClusterServersConfig cluster) {
-        cluster.setScanInterval(1000);
-      }
+    if (recommended) {
+      configure(servers);
     }
-    boolean replacesClient = args[0].equals("url") && args[1].equals("recommended");
-    var client = new AtomicReference<>(subscribed(config));
+    var connections = recommended && args[0].equals("url") ? trackConnections(config) : null;
+    var client = Redisson.create(config);
+    var topic = client.getTopic("news", StringCodec.INSTANCE);
+    topic.addListener(String.class, (channel, message) -> Counter.report(message));
     Counter.count(
         key -> {
-          RedissonClient used = client.get();
           try {
-            return used.getAtomicLong(key).incrementAndGet();
+            return client.getAtomicLong(key).incrementAndGet();
           } catch (RedisReadonlyException error) {
-            if (replacesClient) {
-              replace(client, used, config);
+            if (connections != null) {
+              connections.close(); // Redisson opens them again
             }
             throw error;
           }
         });
-  }
-
-  // Many calls fail at once, and only the first may create a client.
-  static synchronized void replace(
-      AtomicReference<RedissonClient> client, RedissonClient failed, Config config) {
-    if (client.get() == failed) {
-      client.set(subscribed(config));
-      failed.shutdownAsync();
-    }
-  }
-
-  private static RedissonClient subscribed(Config config) {
-    var client = Redisson.create(config);
-    var topic = client.getTopic("news", StringCodec.INSTANCE);
-    topic.addListener(String.class, (channel, message) -> Counter.report(message));
-    return client;
   }
 
   private static BaseConfig<?> useServers(Config config, String deployment) {
