@@ -9,12 +9,13 @@ import uuid
 from collections.abc import Coroutine
 from contextlib import suppress
 from dataclasses import KW_ONLY, dataclass
-from typing import Any, Protocol
+from typing import Any, Protocol, TypeVar
 from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from redis.asyncio import Redis, RedisCluster
 from redis.exceptions import MaxConnectionsError
 
+_T = TypeVar("_T")
 log = logging.getLogger(__name__)
 # By connection pool, because a new Cache or a new client can't use the old connections either.
 _loops: WeakKeyDictionary[object, asyncio.AbstractEventLoop] = WeakKeyDictionary()
@@ -70,10 +71,13 @@ class Cache:
             raise ValueError(f"the prefix {self.prefix!r} must end with its only colon")
         if not self.redis.get_encoder().decode_responses:
             raise ValueError("the client needs decode_responses=True")
+        self.counts = {"hits": 0, "misses": 0, "bypasses": 0, "failed_invalidations": 0}
         self._quick_reply_at = -math.inf
         self._lease_ttl = self.queue_wait + self.query_timeout + self.redis_wait
         self._commands = asyncio.Semaphore(self.max_commands)
         self._queries = asyncio.Semaphore(self.max_queries)
+        self._decoding = asyncio.Lock()
+        self._decoded = 0  # characters since the last pause
         self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
         self._next_lookups: dict[str, asyncio.Task[str]] = {}
         self._pending_deletes: dict[str, asyncio.Task[None]] = {}
@@ -85,12 +89,17 @@ class Cache:
         self._check_loop()
         if key not in self._next_lookups:
             self._next_lookups[key] = self._spawn(self._look_up_in_turn(key))
-        return json.loads(await asyncio.shield(self._next_lookups[key]))
+        return await self._decode(await asyncio.shield(self._next_lookups[key]))
 
     async def update(self, key: str, value: Any) -> None:
         """Write a row and delete its cached copy, even if the caller is canceled."""
         self._check_loop()
         await asyncio.shield(self._spawn(self._write(key, value)))
+
+    async def invalidate(self, key: str) -> bool:
+        """Delete a row's cached copy after a commit. If that fails, log, retry and return False."""
+        self._check_loop()
+        return await asyncio.shield(self._spawn(self._delete(f"{self.prefix}{key}")))
 
     async def aclose(self) -> None:
         """Give background work `query_timeout` to finish, and cancel the rest."""
@@ -116,6 +125,17 @@ class Cache:
                 " asyncio.run() has a new loop, as does each async view under WSGI (Flask, Django)."
             )
 
+    async def _decode(self, text: str) -> Any:
+        """Give each reader its own copy, and let other tasks run between large ones."""
+        if len(text) < 10_000:
+            return json.loads(text)
+        async with self._decoding:
+            if self._decoded > 500_000:
+                await asyncio.sleep(0.005)  # with 0, others would get only one step each
+                self._decoded = 0
+            self._decoded += len(text)
+            return json.loads(text)
+
     async def _look_up_in_turn(self, key: str) -> str:
         async with self._locks.setdefault(key, asyncio.Lock()):
             del self._next_lookups[key]  # it could be stale for a later reader
@@ -127,7 +147,9 @@ class Cache:
             with suppress(_CommandError):
                 entry = await self._value_or_lease(name)
         if entry and not entry.startswith(LEASE):
+            self.counts["hits"] += 1
             return entry
+        self.counts["misses" if entry else "bypasses"] += 1
         value = await self._query(key)
         text = json.dumps(value)
         if entry:
@@ -168,13 +190,20 @@ class Cache:
         finally:  # a write that raised may still have committed
             await self._delete(f"{self.prefix}{key}")
 
-    async def _delete(self, name: str) -> None:
+    async def _delete(self, name: str) -> bool:
+        is_deleted = False
         try:
             await self._send("DEL", name)
+            is_deleted = True
         except _CommandError:
             if earlier := self._pending_deletes.get(name):
                 earlier.cancel()  # its DEL may have run before our write
             self._pending_deletes[name] = self._spawn(self._keep_deleting(name))
+        finally:  # also if a shutdown cancels us
+            if not is_deleted:
+                self.counts["failed_invalidations"] += 1
+                log.warning("could not invalidate %r: others may read its old value", name)
+        return is_deleted
 
     async def _keep_deleting(self, name: str) -> None:
         expired = _now() + self._lease_ttl + max(self.ttl, self.missing_ttl)
@@ -227,7 +256,7 @@ class Cache:
         finally:
             self._commands.release()
 
-    def _spawn(self, work: Coroutine[Any, Any, Any]) -> asyncio.Task[Any]:
+    def _spawn(self, work: Coroutine[Any, Any, _T]) -> asyncio.Task[_T]:
         task = asyncio.create_task(work)
         self._tasks.add(task)  # asyncio keeps only a weak reference
         task.add_done_callback(self._tasks.discard)

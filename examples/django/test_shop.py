@@ -1,5 +1,7 @@
 import pytest
+from django.db import transaction
 from django.test import Client
+from shop.leased import ratings
 from shop.models import Product
 
 # Each request runs in its own thread, which only sees what has been committed.
@@ -12,7 +14,7 @@ def create_product():
     Product.objects.create(pk=1).reviews.create(stars=5)
 
 
-@pytest.mark.parametrize("version", [BUGGY, "fixed"])
+@pytest.mark.parametrize("version", [BUGGY, "fixed", "leased"])
 def test_a_review_changes_the_rating_in_every_order(version, find_race):
     url = f"/{version}/1/rating"
 
@@ -25,7 +27,7 @@ def test_a_review_changes_the_rating_in_every_order(version, find_race):
     def check():
         assert Client().get(url).text == "3.0", "the rating is stale"
 
-    # With the fix, a review only changes the database.
+    # With a version in the key, a review only changes the database.
     find_race(reader, reviewer, setup=create_product, check=check, all_use_redis=False)
 
 
@@ -36,3 +38,32 @@ def test_the_fix_holds_when_a_failover_loses_writes(client, partition, failover)
         client.post("/fixed/1/rating", {"stars": 1})
         failover()
     assert client.get("/fixed/1/rating").text == "3.0"
+
+
+def test_the_rating_is_invalidated_only_after_the_commit(client):
+    create_product()
+    assert client.get("/leased/1/rating").text == "5.0"
+    with transaction.atomic():
+        client.post("/leased/1/rating", {"stars": 1})
+        assert ratings.redis.exists("ratings:1")
+    assert client.get("/leased/1/rating").text == "3.0"
+
+
+def test_a_rollback_keeps_the_cached_rating(client, django_assert_num_queries):
+    create_product()
+    assert client.get("/leased/1/rating").text == "5.0"
+    with transaction.atomic():
+        assert client.post("/leased/1/rating", {"stars": 1}).status_code == 201
+        transaction.set_rollback(True)
+    with django_assert_num_queries(0):
+        assert client.get("/leased/1/rating").text == "5.0"
+
+
+def test_an_uncommitted_review_is_never_cached(client):
+    create_product()
+    with transaction.atomic():
+        client.post("/leased/1/rating", {"stars": 1})
+        with pytest.raises(RuntimeError, match="durable"):
+            ratings.get("1")
+        transaction.set_rollback(True)
+    assert client.get("/leased/1/rating").text == "5.0"

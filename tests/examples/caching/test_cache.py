@@ -6,11 +6,12 @@ from itertools import combinations
 
 import pytest
 
-from examples.cache import clients
-from examples.cache.cache import CLAIM, Cache, OverloadedError
+from examples.cache import clients, thread_cache
+from examples.cache.cache import CLAIM, FILL, LEASE, Cache, OverloadedError
 from redislab import ClusterLab, RingLab, SentinelLab, SingleLab, caching
 from redislab.caching import Application, StaleAtMost, Workload, find_stale_read
 from redislab.worlds.base import CLIENT
+from tests.conventions.source_files import ROOT
 from tests.examples.caching.database import Database
 from tests.tiers import sweep
 
@@ -263,3 +264,46 @@ def test_hot_row_with_updates_neither_times_out_nor_goes_stale(seed):
 )
 def test_search_finds_no_broken_promise_with_a_process_for_each_request(options):
     find_stale_read(*handlers(Cache), **options).raise_if_failed()
+
+
+def test_invalidation_takes_effect_after_its_caller_has_left(lab, db):
+    cache = new_cache(lab, db)
+    lab.client().set("tea", 10)
+    lab.delay(CLIENT, lab.node, 0.05)
+    with pytest.raises(TimeoutError):
+        lab.run(asyncio.wait_for(cache.invalidate("tea"), 0.01))
+    lab.run_for(2)
+    assert not lab.client().exists("tea")
+
+
+def test_invalidation_that_closing_cancels_is_logged(lab, db, caplog):
+    cache = new_cache(lab, db)
+    cache.query_timeout = 0.1
+    lab.pause(lab.node)
+    run(lab, [cache.invalidate("tea"), cache.aclose()], every=0.01)
+    assert "could not invalidate 'tea'" in caplog.text
+
+
+def test_other_reads_finish_during_a_burst_on_a_large_value(lab, db):
+    async def read():
+        burst = [asyncio.create_task(cache.get("large")) for _ in range(10)]
+        await asyncio.wait(burst, return_when=asyncio.FIRST_COMPLETED)
+        assert await cache.get("tea") == 10
+        assert not all(each.done() for each in burst)
+        return await asyncio.gather(*burst)
+
+    cache, db.latency, db.rows["large"] = new_cache(lab, db), 0, ["x" * 600_000]
+    lab.client().set("tea", 10)
+    values = lab.run(read())
+    assert values == [db.rows["large"]] * 10
+    assert len(set(map(id, values))) == 10
+
+
+@pytest.mark.parametrize("example", ["django", "flask"])
+def test_example_has_an_exact_copy_of_the_thread_cache(example):
+    copy, original = (ROOT / "examples" / each / "thread_cache.py" for each in (example, "cache"))
+    assert copy.read_bytes() == original.read_bytes(), f"copy {original} to {copy}"
+
+
+def test_both_modules_have_the_same_scripts():
+    assert (thread_cache.LEASE, thread_cache.CLAIM, thread_cache.FILL) == (LEASE, CLAIM, FILL)
