@@ -10,7 +10,7 @@ from contextlib import aclosing, asynccontextmanager
 from typing import Any
 
 from redis import exceptions
-from redis.asyncio import Redis, RedisCluster, Sentinel
+from redis.asyncio import Redis, RedisCluster, Sentinel, SSLConnection
 from redis.asyncio.cluster import ClusterNode, ClusterPipeline
 from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
@@ -30,12 +30,20 @@ def settings(**options: Any) -> dict[str, Any]:
 
 
 def single(host: str, port: int, **options: Any) -> aclosing[Redis]:
-    return aclosing(Redis(host=host, port=port, **settings(**options)))
+    client = Redis(host=host, port=port, **settings(**options))
+    pool = client.connection_pool
+    pool.connection_class = _sharing_tls(pool.connection_class)
+    return aclosing(client)
 
 
 def cluster(nodes: list[Address], **options: Any) -> aclosing[RedisCluster]:
     seeds = [ClusterNode(*node) for node in nodes]
-    return aclosing(_RefreshingCluster(startup_nodes=seeds, **settings(**options)))
+    client = _RefreshingCluster(startup_nodes=seeds, **settings(**options))
+    for_new_nodes: dict[str, Any] = client.get_connection_kwargs()
+    for_new_nodes["connection_class"] = _sharing_tls(for_new_nodes["connection_class"])
+    for seed in client.startup_nodes:
+        seed.connection_class = for_new_nodes["connection_class"]
+    return aclosing(client)
 
 
 @asynccontextmanager
@@ -48,10 +56,31 @@ async def sentinel(
     manager = _SerialSentinel(sentinels, settings(**(sentinel_options or {})))
     try:
         async with manager.master_for(service, **settings(**options)) as master:
+            pool = master.connection_pool
+            pool.connection_class = _sharing_tls(pool.connection_class)
             yield master
     finally:
         for each in manager.sentinels:
             await each.aclose()
+
+
+def _sharing_tls(connection_class: Any) -> Any:
+    """Return a subclass whose connections share one SSL context.
+
+    redis-py builds one for each connection, which blocks the loop while it loads the system's CAs.
+    """
+    if not issubclass(connection_class, SSLConnection):
+        return connection_class
+
+    class SharingConnection(connection_class):  # type: ignore[misc]
+        ssl_context: Any
+        shared: Any = None
+
+        def __init__(self, **options: Any) -> None:
+            super().__init__(**options)
+            self.ssl_context = SharingConnection.shared = self.shared or self.ssl_context
+
+    return SharingConnection
 
 
 class _SerialSentinel(Sentinel):
