@@ -51,7 +51,7 @@ class ThreadSafeSentinel(Sentinel):
     def discover_master(self, service_name: str) -> Any:
         search = copy.copy(self)
         search.sentinels = list(search.sentinels)
-        address = Sentinel.discover_master(search, service_name)  # type: ignore[no-untyped-call]
+        address = Sentinel.discover_master(search, service_name)
         self.sentinels = search.sentinels
         return address
 

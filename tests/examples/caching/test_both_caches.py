@@ -9,11 +9,12 @@ from types import SimpleNamespace
 
 import pytest
 import redis
+from redis.crc import key_slot
 
 from examples.cache import cache as async_cache
 from examples.cache import clients, thread_cache
 from redislab import SentinelLab, SingleLab
-from tests.examples.caching.trials import CLUSTER, LONG, SENTINEL, SHORT, Deployment
+from tests.examples.caching.trials import CLUSTER, LONG, SENTINEL, SHORT, SLOTS, Deployment
 from tests.tiers import sweep
 from tests.waiting import until
 
@@ -311,9 +312,7 @@ def test_threads_get_past_one_hung_sentinel_after_another(new_cache, db, threads
 @pytest.mark.parametrize("topology", sweep([CLUSTER, SENTINEL], always=[CLUSTER]))
 def test_both_follow_a_failover_and_repeat_their_invalidations(new_cache, db, threads, topology):
     with closing(Deployment(topology)) as deployment:
-        tag = next(
-            f"{{{n}}}:" for n in count() if redis.crc.key_slot(b"%d" % n) in range(6000, 10_000)
-        )
+        tag = next(f"{{{n}}}:" for n in count() if key_slot(b"%d" % n) in SLOTS)
         caches = [
             new_cache(kind, SHORT, deployment.lab, tag, ttl=3600, queue_wait=LONG) for kind in KINDS
         ]

@@ -25,10 +25,21 @@ def connect(topology, at, **options):
     return clients.single(at.host, at.port, **options)
 
 
-async def burst(client):
-    async with client as redis:
-        await redis.initialize()
-        return await asyncio.gather(*(redis.get(str(n)) for n in range(20)))
+async def check(deployment, topology, contexts):
+    at = deployment.addresses
+    async with (
+        connect(topology, at, ssl_ca_certs=at.ca_file) as redis,
+        connect(topology, at) as distrustful,
+    ):
+        try:
+            await redis.initialize()
+            assert await asyncio.gather(*(redis.get(str(n)) for n in range(20))) == [None] * 20
+            assert len(contexts) == 1
+            with pytest.raises((RedisConnectionError, RedisClusterException), match="certificate"):
+                await distrustful.get("tea")
+        finally:  # the nodes don't answer a TLS shutdown, which closing a client would wait for
+            for node in deployment.lab.nodes:
+                await asyncio.to_thread(deployment.lab.kill, node)
 
 
 @pytest.mark.parametrize("topology", ["single", "sentinel", "cluster"])
@@ -39,9 +50,5 @@ def test_burst_builds_one_context_which_no_other_client_gets(topology, monkeypat
 
     contexts, create_default_context = [], ssl.create_default_context
     with closing(Deployment(topology, tls=True)) as deployment:
-        at = deployment.addresses
         monkeypatch.setattr(ssl, "create_default_context", create_context)
-        assert asyncio.run(burst(connect(topology, at, ssl_ca_certs=at.ca_file))) == [None] * 20
-        assert len(contexts) == 1
-        with pytest.raises((RedisConnectionError, RedisClusterException), match="certificate"):
-            asyncio.run(burst(connect(topology, at)))
+        asyncio.run(check(deployment, topology, contexts))
