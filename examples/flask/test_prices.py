@@ -1,3 +1,5 @@
+import time
+
 import pytest
 from prices import app, prices
 
@@ -36,4 +38,8 @@ def test_a_change_while_redis_hangs_is_logged_and_read_back(client, freeze, capl
         assert client.put("/prices/rice", data={"cents": 12}).status_code == 204
         assert client.get("/prices/rice").text == "12"
     assert "could not invalidate 'prices:rice'" in caplog.text
-    assert client.get("/prices/rice").text == "12"
+    hits, give_up = prices.counts["hits"], time.monotonic() + 30
+    while prices.counts["hits"] == hits:  # until a retry has deleted the old price
+        assert client.get("/prices/rice").text == "12"
+        assert time.monotonic() < give_up, "the price is never cached again"
+        time.sleep(0.05)
