@@ -29,7 +29,9 @@ function connect() {
 
 const client = connect().on("error", console.error);
 const subscriber = connect().on("error", console.error);
-subscriber.on("message", (_channel, message) => report(message));
+subscriber.on("message", (/** @type {string} */ _channel, /** @type {string} */ message) =>
+  report(message),
+);
 const subscribe = () => subscriber.subscribe("news").catch(console.error);
 await subscribe();
 if (recommended) {

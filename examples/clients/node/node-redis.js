@@ -29,6 +29,10 @@ const options = {
 function build() {
   const chosen = recommended ? options : undefined;
   if (deployment === "sentinel") {
+    if (recommended) {
+      // A client asks only the first Sentinel that answers, which may be stuck in a failover.
+      sentinels.push(...sentinels.splice(0, 1));
+    }
     return createSentinel({ name, sentinelRootNodes: sentinels, ...chosen?.sentinel });
   }
   if (deployment === "cluster") {
@@ -42,7 +46,8 @@ function create() {
   return build().on("error", console.error);
 }
 
-let client = await create().connect();
+let client = create();
+await client.connect().catch(console.error); // if this fails, the first call replaces the client
 let isReplacing = false;
 
 /** @type {<T>(command: (redis: typeof client) => Promise<T>) => Promise<T>} */
@@ -51,7 +56,7 @@ const run = async (command) => {
   try {
     return await command(used);
   } catch (error) {
-    const isStale = !(error instanceof ErrorReply) || /^(READONLY|CLUSTERDOWN)/.test(error.message);
+    const isStale = !(error instanceof ErrorReply) || /READONLY|CLUSTERDOWN/.test(`${error}`);
     if (isStale && used === client && !isReplacing) void replace();
     throw error;
   }
@@ -78,7 +83,7 @@ const listen = async (channel, listener) => {
       console.error(error);
     }
     await subscriber.destroy();
-    await sleep(200);
+    await sleep(1000);
   }
 };
 
