@@ -9,9 +9,11 @@ import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.SocketOptions;
 import io.lettuce.core.TimeoutOptions;
+import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.cluster.ClusterClientOptions;
 import io.lettuce.core.cluster.ClusterTopologyRefreshOptions;
 import io.lettuce.core.cluster.RedisClusterClient;
+import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.protocol.CommandHandler;
 import io.lettuce.core.pubsub.RedisPubSubAdapter;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
@@ -53,6 +55,27 @@ final class LettuceCounter {
     return client;
   }
 
+  static void followSentinels(
+      RedisClient client, RedisURI uri, StatefulRedisConnection<?, ?> connection) {
+    var listener =
+        new RedisPubSubAdapter<String, String>() {
+          @Override
+          public void message(String channel, String message) {
+            if (message.startsWith(uri.getSentinelMasterId() + " ")) {
+              connection.async().quit(); // the server hangs up, and Lettuce reconnects
+            }
+          }
+        };
+    for (var sentinel : uri.getSentinels()) {
+      var connecting = client.connectPubSubAsync(StringCodec.UTF8, sentinel);
+      connecting.thenAccept(
+          events -> {
+            events.addListener(listener);
+            events.async().subscribe("+switch-master");
+          });
+    }
+  }
+
   static RedisClusterClient clusterClient(List<RedisURI> seeds) {
     var client = RedisClusterClient.create(resources(), seeds);
     var refresh = ClusterTopologyRefreshOptions.builder();
@@ -72,9 +95,14 @@ final class LettuceCounter {
     } else {
       var sentinels = "redis-sentinel://" + String.join(",", Counter.SENTINELS);
       var url = args[0].equals("url") ? Counter.URL : sentinels + "#" + Counter.SERVICE;
-      var client = recommended ? client(RedisURI.create(url)) : RedisClient.create(url);
+      var uri = RedisURI.create(url);
+      var client = recommended ? client(uri) : RedisClient.create(uri);
       subscribe(client.connectPubSub(), recommended);
-      Counter.count(client.connect().sync()::incr);
+      var connection = client.connect();
+      if (recommended) {
+        followSentinels(client, uri, connection);
+      }
+      Counter.count(connection.sync()::incr);
     }
   }
 
