@@ -32,10 +32,12 @@ const subscriber = connect().on("error", console.error);
 subscriber.on("message", (/** @type {string} */ _channel, /** @type {string} */ message) =>
   report(message),
 );
-const subscribe = () => subscriber.subscribe("news").catch(console.error);
-await subscribe();
 if (recommended) {
+  const subscribe = () => subscriber.subscribe("news").catch(console.error);
   // socketTimeout needs a command to wait for, and this one also restores a lost subscription.
   setInterval(subscribe, 1000);
+  await subscribe();
+} else {
+  await subscriber.subscribe("news");
 }
 await count((key) => client.incr(key));

@@ -46,9 +46,10 @@ function create() {
   return build().on("error", console.error);
 }
 
+let isReplacing = false;
 let client = create();
 await client.connect().catch(console.error); // if this fails, the first call replaces the client
-let isReplacing = false;
+client.on("error", replace.bind(null, client));
 
 /** @type {<T>(command: (redis: typeof client) => Promise<T>) => Promise<T>} */
 const run = async (command) => {
@@ -57,17 +58,22 @@ const run = async (command) => {
     return await command(used);
   } catch (error) {
     const isStale = !(error instanceof ErrorReply) || /READONLY|CLUSTERDOWN/.test(`${error}`);
-    if (isStale && used === client && !isReplacing) void replace();
+    if (isStale) void replace(used);
     throw error;
   }
 };
 
-async function replace() {
+/** @param {typeof client} stale */
+async function replace(stale) {
+  if (isReplacing) return;
   isReplacing = true;
-  let spare = create();
-  await spare.connect().then(() => ([client, spare] = [spare, client]), console.error);
-  await sleep(1000); // lets the old client's calls finish, and limits the rate
-  await spare.destroy();
+  while (client === stale) {
+    const fresh = create();
+    fresh.on("error", () => replace(fresh));
+    await fresh.connect().then(() => (client = fresh), console.error);
+    await sleep(1000); // lets the old client's calls finish, and limits the rate
+    await (client === fresh ? stale : fresh).destroy();
+  }
   isReplacing = false;
 }
 
