@@ -34,12 +34,14 @@ def main() -> int:
     results: dict[str, dict[str, list[Any]]] = defaultdict(lambda: defaultdict(list))
     failures = []
 
-    def measure(labels: list[str], names: list[str]) -> None:
+    def measure(labels: list[str], names: list[str], tries: int = 2) -> None:
         try:
             found = trial.run(list(map(Schedule.parse, labels)), names, server)
         except RuntimeError as error:  # the other trials are still worth their time
             print(error, file=sys.stderr)
             failures.append(error)
+            if tries > 1:
+                measure(labels, names, tries - 1)
             return
         for label, by_name in zip(labels, found, strict=True):
             lines = [f"  {name:<23} {_describe(result)}" for name, result in by_name.items()]

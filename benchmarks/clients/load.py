@@ -82,7 +82,7 @@ class Program:
 
     def key_after(self, calls: int) -> str:
         """Return the key that comes after so many more calls."""
-        return f"{self.tag}{self.name}:{self._count + calls}".replace(" ", "_")
+        return f"{self.tag}{self._process.pid}:{self._count + calls}"
 
     def all_calls(self) -> list[Call]:
         """Return every call so far, also those that are still waiting, in the order they began."""

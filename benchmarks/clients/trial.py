@@ -43,7 +43,8 @@ _FIRST_MASTERS_SLOTS = range(1, 5461)  # the faults hit that master
 _POLL_SECONDS = 0.02
 _TICK_SECONDS = 0.2
 _STARTUP_SECONDS = 120.0
-_LONG_TIMEOUT_MS = 60_000
+# Cluster's default. Masters vote to replace the same node only once in twice that time.
+_LONG_TIMEOUT_MS = 15_000
 _BURST_MS = 300
 
 

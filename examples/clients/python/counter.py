@@ -3,6 +3,7 @@
 python counter.py sentinel|cluster|url default|recommended
 """
 
+import copy
 import os
 import sys
 import time
@@ -27,6 +28,17 @@ RECOMMENDED = {
 }
 
 
+class ThreadSafeSentinel(Sentinel):
+    """Gives each search its own list, because two that reorder one list can lose a Sentinel."""
+
+    def discover_master(self, service_name: str) -> Any:
+        search = copy.copy(self)
+        search.sentinels = list(search.sentinels)
+        address = Sentinel.discover_master(search, service_name)
+        self.sentinels = search.sentinels
+        return address
+
+
 def addresses(variable: str) -> list[tuple[str, int]]:
     pairs = (each.split(":") for each in os.environ[variable].split(","))
     return [(host, int(port)) for host, port in pairs]
@@ -34,7 +46,8 @@ def addresses(variable: str) -> list[tuple[str, int]]:
 
 def connect(deployment: str, options: dict[str, Any]) -> Any:
     if deployment == "sentinel":
-        sentinel = Sentinel(addresses("REDIS_SENTINELS"), sentinel_kwargs=options, **options)
+        kind = ThreadSafeSentinel if options else Sentinel
+        sentinel = kind(addresses("REDIS_SENTINELS"), sentinel_kwargs=options, **options)
         return sentinel.master_for(os.environ["REDIS_SERVICE"])
     if deployment == "cluster":
         nodes = [ClusterNode(*each) for each in addresses("REDIS_NODES")]
