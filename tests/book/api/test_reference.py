@@ -234,7 +234,7 @@ def test_the_example_of_the_first_page_runs(capsys):
 def test_mypy_accepts_every_example(tmp_path):
     examples = {name: lab_examples(name) for name in LABS}
     # The cache module is quoted method by method, so check its whole files.
-    excerpt = r"(?s)<!-- quote: examples/cache/\S+ -->\n```python\n.*?```"
+    excerpt = r"(?s)<!-- quote: examples/(?:cache|flask|django)/\S+ -->\n```python\n.*?```"
     shutil.copytree(ROOT / "examples/cache", tmp_path, dirs_exist_ok=True)
     for path in [ROOT / "README.md", *project_files(".md", under="book")]:
         blocks = python_blocks(re.sub(excerpt, "", path.read_text(encoding="utf-8")))
