@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import json
 import sys
 from collections import defaultdict
 from collections.abc import Sequence
@@ -28,6 +29,8 @@ Trial = tuple[list[str], list[str]]
 
 def main() -> int:
     options = _parser().parse_args()
+    if options.update and not (options.json and options.json.is_file()):
+        _parser().error("--update needs --json with a file of earlier results")
     clients = options.client or ([] if options.command else [*programs.CLIENTS])
     server = f"--server={options.server}" if options.server else f"--world={options.world}"
     report, trials = describe_run("benchmarks.clients"), plan(options, clients)
@@ -61,8 +64,19 @@ def main() -> int:
     if options.json:
         report["versions"] = {"redis-server": report["versions"].get("redis-server")}
         report["versions"] |= programs.versions()
-        write_report(options.json, report | {"limit": trial.LIMIT_SECONDS, "clients": results})
+        report |= {"limit": trial.LIMIT_SECONDS, "clients": results}
+        if options.update:
+            report = updated(json.loads(options.json.read_bytes()), report)
+        write_report(options.json, report)
     return int(bool(failures))
+
+
+def updated(stored: dict[str, Any], new: dict[str, Any]) -> dict[str, Any]:
+    """Return the stored results with the new runs in place of theirs, and with both commands."""
+    clients = {
+        name: cases | new["clients"].get(name, {}) for name, cases in stored["clients"].items()
+    }
+    return new | {"command": f"{stored['command']}; {new['command']}", "clients": clients}
 
 
 def plan(options: argparse.Namespace, clients: Sequence[str]) -> list[Trial]:
@@ -123,6 +137,7 @@ def _parser() -> argparse.ArgumentParser:
     add("--world", choices=("redis", "live"), default="redis", help="live is redislab's servers")
     add("--server", metavar="PROGRAM", help="another real server, such as valkey")
     add("--json", type=Path, metavar="FILE", help="also write the results as JSON")
+    add("--update", action="store_true", help="keep the other results in that file")
     return parser
 
 

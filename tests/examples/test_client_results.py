@@ -6,6 +6,7 @@ import runpy
 import pytest
 
 from benchmarks.clients import programs, trial
+from benchmarks.clients.__main__ import updated
 from benchmarks.clients.outcome import Call, brief, has_leaked, is_healthy, problems, summarize
 from benchmarks.clients.schedules import (
     CASES,
@@ -96,6 +97,14 @@ def test_a_schedule_may_be_typed_loosely_and_a_wrong_one_is_explained():
     for text in ("FREEZE; HEAL", "cluster:", "ring: FREEZE"):
         with pytest.raises(ValueError, match="expected a schedule such as"):
             Schedule.parse(text)
+
+
+def test_an_update_replaces_only_its_runs_and_keeps_both_commands():
+    stored = {"command": "all", "clients": {"a": {"x": [1], "y": [2]}, "b": {"x": [3]}}}
+    assert updated(stored, {"command": "one", "clients": {"a": {"x": [4]}}}) == {
+        "command": "all; one",
+        "clients": {"a": {"x": [4], "y": [2]}, "b": {"x": [3]}},
+    }
 
 
 def test_an_error_is_cut_after_its_first_sentence():
