@@ -153,21 +153,23 @@ def test_the_page_has_every_run_of_every_client(client):
 def test_the_pages_findings_hold():
     everyone = set(programs.CLIENTS)
     assert clients_where(is_stuck, "default", "sentinel-hang") == {"ioredis", "Lettuce"}
-    assert clients_where(is_stuck, "default", "cluster-hang") == {
-        "ioredis",
-        "node-redis",
-        "Lettuce",
-    }
-    both = clients_where(is_stuck, "default", "sentinel-hang-both")
-    assert both == {"ioredis", "node-redis", "Lettuce"}
-    assert all(
-        50 < run["recovery"] < 70 for run in runs("default", "sentinel-hang-both")["redis-py"]
-    )
+    silent = clients_where(lambda run: run["subscriber"] is None, "default", "sentinel-hang")
+    assert len(silent) > len(everyone) / 2
+    for case in ("cluster-stall", "url-lost-reply"):
+        assert clients_where(lambda run: run["applied_twice"], "default", case) - {"Lettuce"}
+    assert "Lettuce" in clients_where(lambda run: run["errors"], "default", "url-lost-reply")
     assert clients_where(is_stuck, "default", "url-switchover") == everyone - {"go-redis"}
-    twice = clients_where(lambda run: run["applied_twice"], "default", "url-lost-reply")
-    assert twice == {"ioredis", "go-redis"}
-    assert not clients_where(lambda run: is_stuck(run) or run["applied_twice"], "recommended")
-    assert not clients_where(lambda run: run["recovery"] > 10, "recommended")
+    lost = {client: run["lost"] for client, [run] in runs("default", "sentinel-forced").items()}
+    deaf = [lost.pop(client) for client in ("redis-py", "ioredis", "Lettuce")]
+    assert 0 < 3 * min(lost.values()) <= 3 * max(lost.values()) < min(deaf)
+
+
+@pytest.mark.parametrize("client", programs.CLIENTS)
+def test_every_client_keeps_the_pages_promise(client):
+    schedules = client_results.schedule_runs(client)
+    assert f"from {len(schedules)} schedules" in PAGE
+    found = {name for run in schedules + runs("recommended")[client] for name in problems(run)}
+    assert found <= ({"leak"} if client == "redis-py" else set())  # which its tab says
 
 
 def test_the_sentinel_lessons_snippet_has_the_recommended_settings():
