@@ -49,7 +49,10 @@ _BURST_MS = 300
 
 
 def run(
-    schedules: Sequence[Schedule], programs: Sequence[str], *options: str
+    schedules: Sequence[Schedule],
+    programs: Sequence[str],
+    *options: str,
+    limit: float = LIMIT_SECONDS,
 ) -> list[dict[str, Result]]:
     """Start `redislab up` with these options, and return each schedule's result for each program.
 
@@ -57,9 +60,10 @@ def run(
         schedules: Schedules for one kind of deployment.
         programs: Each is "client/settings", or a command, which gets the deployment as an argument.
         options: Options for `redislab up`.
+        limit: The seconds after which to give up on a program.
     """
     up = [sys.executable, "-m", "redislab", "up", *_UP_ARGUMENTS[schedules[0].deployment], *options]
-    plan = json.dumps([list(map(str, schedules)), programs, str(Path.cwd())])
+    plan = json.dumps([list(map(str, schedules)), programs, str(Path.cwd()), limit])
     command = [*up, "--", sys.executable, "-m", "benchmarks.clients.trial", plan]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     if done.returncode:
@@ -70,7 +74,8 @@ def run(
 class _Lab:
     """The deployment, as the harness reaches it: through the control port, and node by node."""
 
-    def __init__(self) -> None:
+    def __init__(self, limit: float) -> None:
+        self.limit = limit
         self.control: Any = redis.Redis.from_url(
             os.environ["REDISLAB_CONTROL_URL"], socket_timeout=None
         )
@@ -113,8 +118,10 @@ class _Lab:
             each.execute_command(*command, usual)
 
 
-def _trial(schedules: Sequence[Schedule], names: Sequence[str], folder: Path) -> list[Any]:
-    lab, results = _Lab(), []
+def _trial(
+    lab: _Lab, schedules: Sequence[Schedule], names: Sequence[str], folder: Path
+) -> list[Any]:
+    results = []
     with ExitStack() as running:
         programs = [
             running.enter_context(_started(name, schedules[0].deployment, folder, lab.tag))
@@ -130,7 +137,7 @@ def _trial(schedules: Sequence[Schedule], names: Sequence[str], folder: Path) ->
                 lab.use_another_slot()
                 for each in programs:
                     each.tag = lab.tag
-                _watch(lab.master(), programs, time.monotonic(), LIMIT_SECONDS)
+                _watch(lab.master(), programs, time.monotonic(), lab.limit)
             with lab.without_failover() if NO_FAILOVER in schedule.steps else ExitStack():
                 results.append(_measure(lab, programs, schedule, usual))
     return results
@@ -188,8 +195,8 @@ def _measure(
     latest = max(ready.values())
     if "FORCE-FAILOVER" in schedule.steps and not schedule.heals:
         # Until then, a client on the old master looks healthy.
-        _watch(master, programs, 0, LIMIT_SECONDS, until=lambda: _is_replica(old))
-    left = latest + LIMIT_SECONDS - time.monotonic()
+        _watch(master, programs, 0, lab.limit, until=lambda: _is_replica(old))
+    left = latest + lab.limit - time.monotonic()
     _watch(master, programs, time.monotonic(), left, usual=usual)
     calls = {each: [x for x in each.all_calls() if x.end > began] for each in programs}
     results = {}
@@ -256,7 +263,7 @@ def _lose_replies(lab: _Lab, programs: Sequence[Program]) -> dict[Program, float
     def are_lost() -> bool:
         return not any(x.startswith(b"lose_reply") for x in lab.control.execute_command("FAULTS"))
 
-    _watch(master, programs, 0, LIMIT_SECONDS, until=are_lost)
+    _watch(master, programs, 0, lab.limit, until=are_lost)
     lab.send("HEAL")  # which fails if one of them never happened
     return starts()
 
@@ -274,5 +281,6 @@ def _clients(variable: str) -> list[Any]:
 
 
 if __name__ == "__main__":
-    texts, program_names, directory = json.loads(sys.argv[1])
-    json.dump(_trial(list(map(Schedule.parse, texts)), program_names, Path(directory)), sys.stdout)
+    texts, program_names, directory, seconds_max = json.loads(sys.argv[1])
+    parsed = list(map(Schedule.parse, texts))
+    json.dump(_trial(_Lab(seconds_max), parsed, program_names, Path(directory)), sys.stdout)

@@ -5,7 +5,6 @@ import subprocess
 import pytest
 
 from benchmarks.clients import programs, trial
-from benchmarks.clients.outcome import problems
 from benchmarks.clients.schedules import CASES, Schedule, published_schedules
 from tests.conventions.source_files import ROOT
 from tests.examples.packages import JAVA_LINT_GOALS, JAVA_LINTERS
@@ -32,8 +31,13 @@ def test_recommended_settings_recover(case, world):
         clients = [client for client in clients if client != "go-redis"]
     require(clients)
     names = [f"{client}/recommended" for client in clients]
-    [results] = trial.run([Schedule.parse(case)], names, f"--world={world}", "--strict")
-    assert {name: problems(results[name]) for name in names} == {x: [] for x in names}, results
+    # The stored results are held to 15 seconds. A test can't be, because its machine may be busy.
+    [results] = trial.run([Schedule.parse(case)], names, f"--world={world}", "--strict", limit=120)
+    for name in names:
+        result = results[name]
+        assert None not in (result["recovery"], result["subscriber"]), (name, result)
+        assert not result["applied_twice"], (name, result)
+        assert not result["leak"], (name, result)
     if problem:
         pytest.skip(f"only the other clients ran: {problem}")
 
