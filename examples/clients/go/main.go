@@ -41,6 +41,9 @@ func connect(deployment string, options *redis.UniversalOptions) redis.Universal
 		return redis.NewClusterClient(cluster)
 	default:
 		options.Addrs = []string{os.Getenv("REDIS_HOST") + ":" + os.Getenv("REDIS_PORT")}
+		if os.Args[2] == "recommended" {
+			options.ConnMaxIdleTime = 10 * time.Second
+		}
 		return redis.NewClient(options.Simple())
 	}
 }

@@ -55,6 +55,14 @@ def connect(deployment: str, options: dict[str, Any]) -> Any:
     return Redis.from_url(os.environ["REDIS_URL"], **options)
 
 
+def increment_or_reconnect(client: Redis, key: str) -> Any:
+    try:
+        return client.incr(key)
+    except ReadOnlyError:
+        client.connection_pool.disconnect(inuse_connections=False)
+        raise
+
+
 def listen(client: Any, channel: str) -> Iterator[bytes]:
     while True:
         with suppress(RedisError, RedisClusterException), client.pubsub() as pubsub:
@@ -83,8 +91,9 @@ def report(name: str, result: object) -> None:
 
 
 def increment(client: Any, key: str) -> None:
+    clears_pool = sys.argv[1:] == ["url", "recommended"]
     try:
-        report(key, client.incr(key))
+        report(key, increment_or_reconnect(client, key) if clears_pool else client.incr(key))
     except Exception as error:
         report(key, f"{type(error).__name__}: {error}")
 
