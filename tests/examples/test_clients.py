@@ -1,11 +1,15 @@
 """The failover harness works in every language, and Java and Go pass their linters."""
 
+import runpy
 import subprocess
+from contextlib import ExitStack
 
 import pytest
+import redis
 
 from benchmarks.clients import programs, trial
 from benchmarks.clients.schedules import CASES, Schedule, published_schedules
+from redislab.deployment import Deployment
 from tests.conventions.source_files import ROOT
 from tests.examples.packages import JAVA_LINT_GOALS, JAVA_LINTERS
 from tests.installs import not_installed
@@ -49,6 +53,25 @@ def test_a_resent_increment_is_detected():
     [results] = trial.run([Schedule.parse("url-lost-reply")], names, "--world=live")
     assert [result["applied_twice"] for result in results.values()] == [True, False]
     assert [bool(result["errors"]) for result in results.values()] == [False, True]
+
+
+def test_redis_py_keeps_no_idle_connection_to_a_demoted_master():
+    program = runpy.run_path(str(programs.SOURCES / "python" / "counter.py"))
+    with (
+        Deployment("replication") as deployment,
+        redis.from_url(deployment.url, **program["RECOMMENDED"] | {"socket_timeout": 30}) as client,
+    ):
+
+        def roles_in_a_burst():
+            with ExitStack() as held:
+                callers = [held.enter_context(client.client()) for _ in range(5)]
+                return {each.info("replication")["role"] for each in callers}
+
+        assert roles_in_a_burst() == {"master"}
+        deployment.faults.switchover()
+        with pytest.raises(redis.ReadOnlyError):
+            program["increment_or_reconnect"](client, "n")
+        assert roles_in_a_burst() == {"master"}
 
 
 def test_java_passes_google_java_format_and_checkstyle():
