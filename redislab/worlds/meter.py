@@ -68,6 +68,11 @@ class Meter:
         if self.is_on and (tap := self.tap(host, node)):
             tap.add(kind)
 
+    def add_refusal(self, host: str, node: str) -> None:
+        """Count a connection to a dead node, which no tap has seen."""
+        self.add(host, node, "connection")
+        self.add(host, node, "refused connection")
+
 
 class Tap:
     """Reads one connection. The meter may be turned on in the middle of a message."""

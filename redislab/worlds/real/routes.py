@@ -351,8 +351,7 @@ class Routes:
             return Route((site.private_address[0], site.private_address[1] + offset), None, _ignore)
         self._unseen_traffic += source not in self._sites  # a dead node's relay doesn't listen
         if not (site.is_up or self._has_cut(name)):
-            self._meter.add(source, name, "connection")
-            self._meter.add(source, name, "refused connection")
+            self._meter.add_refusal(source, name)
         if site.is_direct:
             return Route(
                 (site.private_address[0], site.private_address[1] + offset),

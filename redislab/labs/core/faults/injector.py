@@ -14,7 +14,7 @@ from redislab.labs.core.faults.counts import FaultCounts, Scope, count, is_met
 from redislab.labs.core.faults.ledger import Injection, Ledger
 from redislab.labs.core.faults.table import FAULT_TYPES
 from redislab.labs.core.network import Side, host_names, partition_sides
-from redislab.worlds.base import CLIENT, Address, WorldError, check_seconds, directions
+from redislab.worlds.base import CLIENT, WorldError, check_seconds, directions
 
 if TYPE_CHECKING:
     from redislab.labs.lab import Lab
@@ -141,12 +141,7 @@ class FaultInjector:
         """Take note of the URL in front of the lab."""
         self.endpoint, meter = endpoint, self._meter
         nodes = {each.port: name for name, each in self._lab.nodes.items()}
-
-        def count_refusal(address: Address) -> None:
-            meter.add(CLIENT, nodes.get(address[1], ""), "connection")
-            meter.add(CLIENT, nodes.get(address[1], ""), "refused connection")
-
-        endpoint.on_refused = count_refusal
+        endpoint.on_refused = lambda address: meter.add_refusal(CLIENT, nodes.get(address[1], ""))
 
     @cached_property
     def _meter(self) -> Meter:

@@ -87,7 +87,7 @@ class Injection:
         scope: Where it acts; None for the lab's own methods, which have no counts.
         began, ended: The world's meter at its start, and at its end once it is over.
         lost_replies: The replies that it has lost.
-        is_checked: Whether the test has looked at its counts, or was told that nobody met it.
+        is_checked: Whether the test has read its counts, or got an error because nobody met it.
     """
 
     name: str
