@@ -40,6 +40,7 @@ from redislab.i18n.messages import language_code, languages, read_catalog
 from redislab.i18n.notebook import UNTRANSLATED_TAG, lookup, translate_notebook
 
 LINKED_FILES = (
+    "book/redis-functions.sh",
     "redislab/choosing/rules.toml",
     "examples/cache/cache.py",
     "examples/cache/clients.py",

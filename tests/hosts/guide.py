@@ -10,6 +10,7 @@ from tests.book.sections import section_blocks
 from tests.conventions.source_files import ROOT
 from tests.hosts import application
 from tests.hosts.host import Host
+from tests.procedures.functions import FUNCTIONS
 from tests.waiting import until
 
 PAGE = (ROOT / "book/deploy-on-three-hosts.md").read_text(encoding="utf-8")
@@ -38,13 +39,15 @@ class Deployment:
 
     def install(self, product: str) -> None:
         """Run the guide, with only the edits that it asks for."""
-        script = "".join(blocks("Passwords and certificates") + blocks("Two shell functions"))
+        (self.workstation.home / "redis-functions.sh").write_text(FUNCTIONS)
+        [script] = blocks("Passwords and certificates")
         self.workstation.run(script.replace("=redis-", f"={product}-"))
         [client] = blocks(self.heading, "python")
         (self.workstation.home / "client.py").write_text(client)
-        script = "".join(blocks("Prepare each host") + blocks(self.heading)[:1])
+        script = "".join(blocks("Prepare each host")[:1] + blocks(self.heading)[:1])
         for host in self.hosts:
-            for name in ("admin.sh", "ca.crt", f"{host.address}.crt", f"{host.address}.key"):
+            own = (f"{host.address}.crt", f"{host.address}.key")
+            for name in ("admin.sh", "redis-functions.sh", "ca.crt", *own):
                 shutil.copy(self.workstation.home / name, host.home)
             host.run(script.replace(f"ME={ADDRESSES[0]}", f"ME={host.address}"))
 

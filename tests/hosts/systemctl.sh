@@ -3,24 +3,49 @@
 set -eu
 shopt -s nullglob
 
-start() {
-  local unit=$1
-  setting() { sed -n "s/^$1//p" "$unit"; }
-  sh -c "$(setting ExecStartPre=+)"
-  setsid --fork setpriv --reuid "$(setting User=)" --regid "$(id -g "$(setting User=)")" \
-    --clear-groups sh -c "exec $(setting ExecStart=)" </dev/null &>>/var/log/services.log
+UNITS=/etc/systemd/system
+
+# The process ID of a running unit. A process that has ended may stay a zombie, without a program.
+main_pid() {
+  local pid
+  pid=$(cat "/run/$1.pid" 2>/dev/null) && grep -qs . "/proc/$pid/cmdline" && echo "$pid"
 }
 
-case "$*" in
-  "enable --now "*)
-    /bin/systemctl --root=/ enable "$3"
-    start "/etc/systemd/system/$3.service"
-    ;;
-  default)
-    for unit in /etc/systemd/system/multi-user.target.wants/*; do start "$unit"; done
-    ;;
-  *)
-    echo "The test host has no systemctl $*" >&2
-    exit 1
-    ;;
-esac
+start() {
+  local unit=$UNITS/$1.service
+  setting() { sed -n "s/^$1//p" "$unit"; }
+  [ -e "$unit" ] || { echo "Unit $1.service not found." >&2; return 5; }
+  if main_pid "$1" >/dev/null; then return; fi
+  sh -c "$(setting ExecStartPre=+)"
+  setsid setpriv --reuid "$(setting User=)" --regid "$(id -g "$(setting User=)")" \
+    --clear-groups sh -c "exec $(setting ExecStart=)" </dev/null &>>/var/log/services.log &
+  echo $! >"/run/$1.pid"
+}
+
+stop() {
+  local pid
+  if pid=$(main_pid "$1"); then kill "$pid"; fi
+  while main_pid "$1" >/dev/null; do sleep 0.1; done
+}
+
+action=$1
+shift
+if [ "${1-}" = --now ]; then
+  action+=" $1"
+  shift
+fi
+if [ "$action" = default ]; then
+  action=start
+  set -- "$UNITS"/multi-user.target.wants/*
+fi
+for name in "${@##*/}"; do
+  name=${name%.service}
+  case $action in
+    start | stop) "$action" "$name" ;;
+    restart) stop "$name"; start "$name" ;;
+    enable | disable) /bin/systemctl --root=/ "$action" "$name" ;;
+    "enable --now") /bin/systemctl --root=/ enable "$name"; start "$name" ;;
+    "disable --now") /bin/systemctl --root=/ disable "$name"; stop "$name" ;;
+    *) echo "The test host has no systemctl $action" >&2; exit 1 ;;
+  esac
+done

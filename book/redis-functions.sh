@@ -1,0 +1,128 @@
+# shellcheck shell=bash
+# The Bash functions of redislab's deployment guide and runbooks.
+# Install this file as /etc/redis-functions.sh, and load it with `source`. It changes nothing.
+
+# ---- Reach a node ----
+
+: "${SERVER:=redis-server}" "${CLI:=redis-cli}"
+
+# cli HOST:PORT COMMAND: run redis-cli, with the guide's password and TLS if this host has them.
+# CLI_LIMIT is the most seconds that it may take, because connecting to a dead host takes minutes.
+cli() (
+  [ -z "${ADMIN_PASSWORD-}" ] || export REDISCLI_AUTH=$ADMIN_PASSWORD
+  options=(-h "${1%:*}" -p "${1##*:}")
+  [ ! -e /etc/redis/ca.crt ] || options+=(--tls --cacert /etc/redis/ca.crt)
+  exec timeout --foreground "${CLI_LIMIT:-0}" "$CLI" "${options[@]}" "${@:2}"
+)
+
+# sentinel HOST:PORT COMMAND: the same for a Sentinel, which has a password of its own.
+sentinel() { ADMIN_PASSWORD=${SENTINEL_PASSWORD-} cli "$@"; }
+
+# info_field NODE NAME: print one field of INFO.
+info_field() { cli "${1:?}" INFO | tr -d '\r' | sed -n "s/^${2:?}://p" | grep .; }
+
+# ---- Wait, or stop ----
+
+# refuse REASON: say why a procedure can't go on, and fail.
+refuse() { echo "Stopped: $*" >&2; return 1; }
+
+# wait_until COMMAND: repeat a command until it succeeds, for at most WAIT_LIMIT seconds.
+# Giving up ends a script, and returns an interactive shell to its prompt, even from a loop.
+wait_until() {
+  local limit=${WAIT_LIMIT:-180} began=$SECONDS CLI_LIMIT=5 output is_announced='' stopped=''
+  until output=$("$@" 2>&1); do
+    if ((SECONDS - began >= limit)); then
+      [ -z "$output" ] || tail -n 10 <<< "$output" >&2
+      : "${stopped:?gave up after $limit s on \"$*\". To wait longer, set WAIT_LIMIT=$((limit * 2 + 60))}"
+    fi
+    [ "$is_announced" ] || echo "Waiting up to $limit s until: $*" >&2
+    is_announced=yes
+    sleep "${WAIT_INTERVAL:-1}"
+  done
+  [ -z "$output" ] || echo "$output"
+}
+
+# Conditions to wait for. One that doesn't hold prints what it found instead.
+
+# has_field NODE NAME VALUE: a field of INFO has this value.
+has_field() {
+  local value
+  value=$(info_field "$1" "$2")
+  [ "$value" = "$3" ] || { echo "$1 has $2:${value:-(no answer, or no such field)}"; return 1; }
+}
+is_loaded() { has_field "$1" loading 0; }
+is_master() { has_field "$1" role master; }
+is_replica() { has_field "$1" role slave; }
+# After a full sync, a replica refuses to stop until it has rewritten its AOF.
+has_no_rewrite() { has_field "$1" aof_rewrite_scheduled 0 && has_field "$1" aof_rewrite_in_progress 0; }
+is_synced() { has_field "$1" master_link_status up && has_no_rewrite "$1"; }
+accepts_writes() { cli "${1:?}" -e SET runbook:check 1 EX 60; }
+
+# ---- Set up a host ----
+
+# certificate NAME OPTION...: write NAME.key and NAME.crt in the current folder.
+certificate() {
+  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes \
+    -subj "/CN=$1" -keyout "$1.key" -out "$1.crt" "${@:2}"
+}
+
+# host_certificates ADDRESS...: sign a certificate for each host with ca.key, valid for a year.
+host_certificates() {
+  local host
+  for host; do
+    certificate "$host" -days 365 -CA ca.crt -CAkey ca.key \
+      -addext basicConstraints=CA:FALSE -addext "subjectAltName=IP:$host" || return
+  done
+}
+
+add_node() {   # PORT [--sentinel], with more settings on standard input
+  if [ -e "/etc/redis/$1.conf" ]; then echo "Node $1 already exists" >&2; return 1; fi
+  install -d -m 750 -o redis -g redis "/var/lib/redis/$1"
+  install -m 600 -o redis -g redis /dev/stdin "/etc/redis/$1.conf" <<EOF
+bind $ME
+port 0
+tls-port $1
+tls-cert-file /etc/redis/host.crt
+tls-key-file /etc/redis/host.key
+tls-ca-cert-file /etc/redis/ca.crt
+tls-auth-clients no
+tls-replication yes
+dir /var/lib/redis/$1
+logfile /var/log/redis/$1.log
+$(cat)
+EOF
+  cat > "/etc/systemd/system/redis-$1.service" <<EOF
+[Unit]
+Wants=network-online.target
+After=network-online.target nftables.service
+[Service]
+User=redis
+ExecStartPre=+$(command -v nft) -f /etc/redis-firewall.nft
+ExecStart=$(command -v "$SERVER") /etc/redis/$1.conf ${2-}
+UMask=077
+LimitNOFILE=65535
+TimeoutStopSec=300
+Restart=on-failure
+RestartSec=90
+[Install]
+WantedBy=multi-user.target
+EOF
+  systemctl enable --now "redis-$1"
+}
+
+add_server() {
+  add_node "$1" <<EOF
+user default on >$ADMIN_PASSWORD ~* &* +@all
+user app on >$APP_PASSWORD ~* resetchannels +@all -@dangerous +info +role
+user exporter on >$EXPORTER_PASSWORD -@all +info +cluster|info
+masterauth $ADMIN_PASSWORD
+replica-announce-ip $ME
+appendonly yes
+aof-timestamp-enabled yes
+maxmemory 2gb
+maxmemory-policy noeviction
+repl-backlog-size 256mb
+client-output-buffer-limit replica 512mb 0 0
+$(cat)
+EOF
+}
