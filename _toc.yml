@@ -79,6 +79,8 @@ parts:
       - file: book/runbooks-sentinel
       - file: book/runbooks-cluster
       - file: book/runbooks-stack
+      - file: book/runbooks-troubleshooting
+      - file: book/runbooks-certificates
       - file: book/your-own-servers
   - caption: Practice and teach
     chapters:

@@ -126,3 +126,50 @@ client-output-buffer-limit replica 512mb 0 0
 $(cat)
 EOF
 }
+
+# ---- Certificates ----
+
+# local_nodes: the addresses of this host's servers and Sentinels.
+local_nodes() {
+  local file
+  for file in /etc/redis/[0-9]*.conf; do [ ! -e "$file" ] || echo "${ME:?}:$(basename "$file" .conf)"; done
+}
+
+# served_certificate NODE [OPTION...]: print the certificate that a node presents, valid or not.
+served_certificate() {
+  timeout 5 openssl s_client -connect "${1:?}" < /dev/null 2> /dev/null | openssl x509 "${@:2}" 2> /dev/null
+}
+serves_installed_certificate() { [ "$(served_certificate "$1")" = "$(openssl x509 -in /etc/redis/host.crt)" ]; }
+
+# has_usable_ca: the current folder has a CA that outlives the certificates that it signs now.
+has_usable_ca() {
+  [ -r ca.key ] || refuse 'this folder has no ca.key. If it is lost, see "Replace the CA".' || return
+  openssl x509 -in ca.crt -checkend $((365 * 86400)) > /dev/null ||
+    refuse 'the CA expires within a year. See "Replace the CA".'
+}
+
+# check_certificate ADDRESS: the current folder has a valid certificate for this host, and its key.
+check_certificate() {
+  openssl verify -CAfile ca.crt -verify_ip "${1:?}" "$1.crt" ||
+    refuse "$1.crt is missing, expired, for another host, or not signed by ca.crt." || return
+  [ "$(openssl x509 -in "$1.crt" -noout -pubkey)" = "$(openssl pkey -in "$1.key" -pubout)" ] ||
+    refuse "$1.key is not the key of $1.crt."
+}
+
+# reload_certificate: have this host's servers load the installed files.
+reload_certificate() {
+  local node
+  for node in $(local_nodes); do
+    if grep -q '^sentinel ' "/etc/redis/${node##*:}.conf"; then
+      echo "$node is a Sentinel, and needs a restart"
+    elif ! served_certificate "$node" -noout; then
+      echo "$node doesn't answer. It loads the certificate when it starts."
+    else
+      # Its old certificate may have expired. Skipping the check is safe at our own address.
+      cli "$node" --insecure -e CONFIG SET tls-cert-file /etc/redis/host.crt > /dev/null &&
+        serves_installed_certificate "$node" ||
+        refuse "$node has not loaded the certificate. See its log." || return
+      echo "$node $(served_certificate "$node" -noout -enddate)"
+    fi
+  done
+}

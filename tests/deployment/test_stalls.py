@@ -78,10 +78,12 @@ def test_a_real_cluster_works_after_a_stall_of_the_relays_and_a_reset():
         until(lambda: deployment.is_calm)
         deployment.lab.backend.background().run_callback(lambda: time.sleep(STALL_SECONDS))
         deployment.reset()
-        with redis.RedisCluster.from_url(deployment.url) as client:
-            assert (
-                client.cluster_info(target_nodes="primaries").popitem()[1]["cluster_state"] == "ok"
-            )
+        client = redis.RedisCluster.from_url(deployment.url)
+        try:
+            states = client.cluster_info(target_nodes="primaries")
+        finally:
+            client.disconnect_connection_pools()  # `close` leaves those of `from_url` open
+        assert {each["cluster_state"] for each in states.values()} == {"ok"}
         assert deployment.is_calm
 
 

@@ -9,12 +9,14 @@ import time
 from tests.book.sections import section_blocks
 from tests.conventions.source_files import ROOT
 from tests.hosts import application
+from tests.hosts.application import TAGS, acknowledged
 from tests.hosts.host import Host
 from tests.procedures.functions import FUNCTIONS
 from tests.waiting import until
 
 PAGE = (ROOT / "book/deploy-on-three-hosts.md").read_text(encoding="utf-8")
 ADDRESSES = ("10.0.0.1", "10.0.0.2", "10.0.0.3")
+CLIENT = "10.0.0.200"
 WAIT_S = 150  # allows for failed elections
 
 
@@ -111,3 +113,16 @@ class Cluster(Deployment):
         assert not re.search(rf"{host.address}:\d+ master", self.check())
         _, repair = blocks("Check the placement")
         assert administer(host, repair) == "OK\n"
+
+
+def write_times(folder, since):
+    """Return when each shard acknowledged writes."""
+    writes = acknowledged(folder).items()
+    return [[at for key, at in writes if tag in key and at > since] for tag in TAGS]
+
+
+def wait_for_writes(folder):
+    """Wait until every shard has acknowledged ten more writes, and return the time."""
+    now = time.monotonic()
+    until(lambda: min(map(len, write_times(folder, now))) >= 10, "writes keep failing", WAIT_S)
+    return time.monotonic()

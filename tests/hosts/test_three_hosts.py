@@ -1,48 +1,31 @@
 """The deployments of book/deploy-on-three-hosts.md survive the loss and return of any host."""
 
 import time
-from contextlib import ExitStack
 
 import pytest
 
-from tests.hosts.application import KEYS_PER_MEGABYTE, TAGS, acknowledged
-from tests.hosts.guide import ADDRESSES, WAIT_S, Cluster, Sentinel, administer
-from tests.hosts.host import Host
-from tests.namespaces import Switch, missing_requirement
+from tests.hosts.application import KEYS_PER_MEGABYTE, acknowledged
+from tests.hosts.guide import (
+    ADDRESSES,
+    CLIENT,
+    Cluster,
+    Sentinel,
+    administer,
+    wait_for_writes,
+    write_times,
+)
 from tests.procedures.harness import Outcome, longest_gap
 from tests.tiers import sweep
 from tests.versions.advice import REDIS_7, VALKEY
-from tests.versions.packages import ADVICE_SERVERS, programs_folder
-from tests.waiting import TIMEOUT_SCALE, until
+from tests.versions.packages import ADVICE_SERVERS
+from tests.waiting import TIMEOUT_SCALE
 
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(900 * TIMEOUT_SCALE)]
 
-CLIENT, OUTSIDER = "10.0.0.200", "10.0.0.100"
+OUTSIDER = "10.0.0.100"
 IN_CI = [(Sentinel, REDIS_7, 1, 1), (Cluster, VALKEY, 1, 1)]
 EVERY_HOST = [(kind, server, 3, 1) for kind in (Sentinel, Cluster) for server in ADVICE_SERVERS]
 LARGE = [(Sentinel, VALKEY, 1, 300), (Cluster, VALKEY, 1, 300)]
-
-
-@pytest.fixture
-def new_host(advice_server, tmp_path):
-    """Return a function that boots a host at an address."""
-    if reason := missing_requirement(
-        nft="nftables", openssl="openssl", systemctl="systemd", sysctl="procps"
-    ):
-        pytest.skip(reason)
-    switch = Switch()
-
-    def boot(address):
-        host = Host(switch, address, tmp_path / address, programs_folder(advice_server))
-        cleanup.callback(host.discard)
-        cleanup.callback(lambda: print(host.logs()))  # noqa: T201 - shown after a failure
-        host.boot()
-        return host
-
-    with ExitStack() as cleanup:
-        cleanup.callback(switch.close)
-        switch.open()
-        yield boot
 
 
 @pytest.mark.parametrize(
@@ -96,19 +79,6 @@ def test_the_guide_survives_the_loss_of_a_host(
     assert open_ports(deployment.hosts[1], host, ports) == set(ports)
     assert open_ports(deployment.workstation, host, ports) == set(kind.client_ports)
     assert open_ports(new_host(OUTSIDER), host, ports) == set()
-
-
-def write_times(folder, since):
-    """Return when each shard acknowledged writes."""
-    writes = acknowledged(folder).items()
-    return [[at for key, at in writes if tag in key and at > since] for tag in TAGS]
-
-
-def wait_for_writes(folder):
-    """Wait until every shard has acknowledged ten more writes, and return the time."""
-    now = time.monotonic()
-    until(lambda: min(map(len, write_times(folder, now))) >= 10, "writes keep failing", WAIT_S)
-    return time.monotonic()
 
 
 def outage(folder, since):

@@ -106,11 +106,15 @@ class Prometheus(WebProgram):
 
     READY_PATH = "/-/ready"
 
-    def __init__(self, stack: ExitStack, jobs: Mapping[str, Sequence[dict]]) -> None:
+    def __init__(
+        self, stack: ExitStack, jobs: Mapping[str, Sequence[dict]], settings: dict | None = None
+    ) -> None:
         super().__init__(stack)
         config = yaml.safe_load(CONFIG.read_text(encoding="utf-8"))
         config["scrape_configs"] = [{"job_name": x, "static_configs": jobs[x]} for x in jobs]
-        (self.folder / CONFIG.name).write_text(json.dumps(config), encoding="utf-8")
+        (self.folder / CONFIG.name).write_text(
+            json.dumps(config | (settings or {})), encoding="utf-8"
+        )
         shutil.copy(RULES, self.folder)
         self.command = ["prometheus", f"--config.file={CONFIG.name}", "--storage.tsdb.path=data"]
         self.command.append(f"--web.listen-address={self.address}")

@@ -1,0 +1,138 @@
+"""The runbooks share one file of functions, and a wait that gives up stops its block."""
+
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from tests.conventions.source_files import ROOT
+from tests.procedures.functions import FUNCTIONS
+
+PAGES = {path.name: path.read_text(encoding="utf-8") for path in ROOT.glob("book/runbooks*.md")}
+DEFINITION = re.compile(r"(?m)^(\w+)\(\) ")
+
+pytestmark = pytest.mark.skipif(not shutil.which("bash"), reason="needs Bash")
+
+
+def bash(script, *options):
+    command = ["bash", "--norc", *options]
+    environment = {"PATH": "/usr/bin:/bin", "HISTFILE": ""}
+    return subprocess.run(
+        command,
+        input=script,
+        env=environment,
+        capture_output=True,
+        text=True,
+        check=False,
+        start_new_session=True,  # or an interactive shell would take the terminal
+    )
+
+
+def blocks(page):
+    return re.findall(r"(?ms)^```bash\n(.*?)^```", PAGES[page])
+
+
+def bodies():
+    """Return each function's source by name."""
+    _, *parts = DEFINITION.split(FUNCTIONS)
+    return dict(zip(parts[::2], parts[1::2], strict=True))
+
+
+def code_of(text):
+    """Remove comments and quoted text."""
+    return re.sub(r"""(?m)'[^']*'|"(?:\\.|[^"\\])*"|(?:^|\s)#.*""", "", text)
+
+
+def waiting_call():
+    """Return a pattern for a call of `wait_until`, or of any function that leads to one."""
+    pattern, wider = "", "wait_until"
+    while wider != pattern:
+        pattern = wider
+        calls = re.compile(rf"\b({pattern})\b")
+        callers = [name for name, body in bodies().items() if calls.search(code_of(body))]
+        wider = "|".join(sorted({"wait_until", *callers}))
+    return calls
+
+
+def commands(block):
+    """Split a block as an interactive shell does: a command ends with its first complete line."""
+    found, lines = [], ""
+    for line in block.splitlines(keepends=True):
+        lines += line
+        if not line.endswith("\\\n") and not bash(lines, "-n").stderr:
+            found.append(lines)
+            lines = ""
+    assert not lines, lines
+    return [each for each in found if code_of(each).strip()]
+
+
+def waits_in_a_subshell(code, calls):
+    for call in calls.finditer(code):
+        before, after = code[: call.start()], re.split(r"&&|\|\||[;\n]", code[call.end() :])[0]
+        if before.count("(") > before.count(")") or "|" in after or re.search(r"[^|]\| *$", before):
+            return True
+    return False
+
+
+@pytest.mark.parametrize("page", sorted(PAGES))
+def test_every_page_loads_the_file_and_has_no_function_or_endless_wait_of_its_own(page):
+    code = "".join(blocks(page))
+    assert "source /etc/redis-functions.sh" in code
+    assert DEFINITION.findall(code) == []
+    assert not re.search(r"\b(until|wait_for)\b", code_of(code))
+
+
+@pytest.mark.parametrize("page", sorted(PAGES))
+def test_every_block_ends_with_the_command_that_waits(page):
+    calls = waiting_call()
+    for block in filter(calls.search, blocks(page)):
+        *earlier, last = map(code_of, commands(block))
+        assert not calls.search("".join(earlier)), block
+        assert not waits_in_a_subshell(last, calls), block
+
+
+def test_no_function_is_defined_twice_or_waits_in_another_way():
+    assert len(bodies()) == len(DEFINITION.findall(FUNCTIONS))
+    for name, body in bodies().items():
+        assert name == "wait_until" or not re.search(r"\buntil\b", code_of(body)), name
+        assert not waits_in_a_subshell(code_of(body), waiting_call()), name
+
+
+GIVES_UP = """
+is_ready() { echo "$1 is loading"; false; }
+WAIT_LIMIT=0
+for node in a b; do wait_until is_ready $node; echo went on; done &&
+  echo went on
+echo at the prompt
+"""
+
+
+@pytest.mark.parametrize(("options", "output"), [([], ""), (["-i"], "at the prompt\n")])
+def test_giving_up_ends_a_script_and_returns_a_shell_to_its_prompt(options, output, tmp_path):
+    (tmp_path / "functions").write_text(FUNCTIONS, encoding="utf-8")
+    done = bash(f"source {tmp_path}/functions{GIVES_UP}", *options)
+    assert done.stdout == output
+    assert "a is loading" in done.stderr
+    assert 'gave up after 0 s on "is_ready a". To wait longer, set WAIT_LIMIT=' in done.stderr
+    assert bool(done.returncode) == (not options)
+
+
+def test_a_wait_says_once_what_it_is_waiting_for(tmp_path):
+    script = f"cd {tmp_path}; sleep() {{ echo >> slept; }}; touch slept\n"
+    script += 'has_slept() { [ "$(wc -l < slept)" = "$1" ]; }; wait_until has_slept 3 && echo done'
+    done = bash(FUNCTIONS + script, "-eu")
+    assert (done.stderr, done.stdout) == ("Waiting up to 180 s until: has_slept 3\n", "done\n")
+
+
+def test_the_functions_that_earlier_runbooks_defined_in_two_ways_are_left_alone():
+    mine = "wait_for() { echo mine; }; check() { echo mine too; }\n"
+    assert bash(f"{mine}{FUNCTIONS}wait_for; check", "-eu").stdout == "mine\nmine too\n"
+
+
+@pytest.mark.integration
+@pytest.mark.skipif(not shutil.which("shellcheck"), reason="needs apt install shellcheck")
+def test_shellcheck_accepts_the_functions():
+    command = ["shellcheck", "-"]
+    done = subprocess.run(command, input=FUNCTIONS, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout
