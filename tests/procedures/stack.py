@@ -7,21 +7,14 @@ is a lost quorum on the lab of lesson 6.2, which has one replica per shard.
 import re
 import time
 
-import pytest
-import redis
-
 from redislab import StackLab
 from tests.book.stack.deployment import (
     KEYS,
-    MASTER_HOSTS,
     PROXY_HOSTS,
     SENTINEL_HOSTS,
-    SERVER_HOSTS,
     STACK_FOLDER,
 )
 from tests.book.stack.runbooks import (
-    ACCOUNTS,
-    ADMIN_HOST,
     blocks,
     operated_stack,
     printed_variables,
@@ -67,9 +60,7 @@ def crash(_world, pause):
         crashed = operator.crash(MASTER)
         until(lambda: operator.master(SHARD) != MASTER, "no failover", seconds=90)
         assert time.monotonic() - crashed < restart_after, "systemd would have restarted it"
-        # One Sentinel knows the new master before the majority that the check asks for.
-        until(lambda: operator.run(look).output.count("is the master") == len(MASTER_HOSTS))
-        operator.wait()
+        operator.step(look, SHARD=SHARD)
         operator.step(start, MASTER)
         writes = operator.finish()
         assert all(crashed - 1 < at < crashed + 1 for at in operator.lost.values())
@@ -100,31 +91,17 @@ def lost_quorum(_world, pause):
 
 @procedure("stack-password-change", worlds=REAL)
 def password_change(_world, pause):
-    add, on_proxies, *uses, remove = blocks("Change a password")
-    changes = [
-        {"NODES": nodes, "ACCOUNT": user, "NEW": f"new-{nodes}-{user}"} for nodes, user in ACCOUNTS
-    ]
+    add = blocks("Change a password")[0]
     with operated_stack(pause) as operator:
         stack = operator.stack
-        # A server that is down fails the step, which works when it is repeated.
+        # A server that is down stops the first step, before it has changed another server.
         operator.crash(29)
-        assert "repeat this step" in operator.run(add, **changes[0]).output
+        users = stack.ask(MASTER, "ACL", "LIST")
+        refused = operator.run(add, NODES="servers", ACCOUNT="default", NEW="too-early")
+        assert "repeat this step" in refused.output
+        assert stack.ask(MASTER, "ACL", "LIST") == users
         stack.start(29)
-        for change in changes:
-            assert operator.run(add, **change).ok
-        operator.wait()
-        for host in PROXY_HOSTS:
-            assert operator.run(on_proxies, host, **changes[0]).ok
-            stack.logins[host] = (None, "new-servers-default")
-        with_blocks = [change for change in changes if change["ACCOUNT"] != "exporter"]
-        for use, change in zip(uses, with_blocks, strict=True):
-            for host in PROXY_HOSTS if "each proxy" in use else [ADMIN_HOST]:
-                assert operator.run(use, host, **change).ok
-        stack.logins |= dict.fromkeys(SERVER_HOSTS, ("admin", "new-servers-admin"))
-        stack.logins |= dict.fromkeys(SENTINEL_HOSTS, (None, "new-sentinels-default"))
-        operator.wait()
-        for change in changes:
-            assert operator.run(remove, **change).ok
+        operator.change_passwords()
         operator.expect_writes()
         outage = operator.outage()
 
@@ -138,11 +115,7 @@ def password_change(_world, pause):
             # The full syncs have outlasted down-after-milliseconds, so a refused login would show.
             quorum = stack.ask(host, "SENTINEL", "CKQUORUM", SHARD)
             assert quorum.startswith("OK 3 usable"), quorum
-        for (nodes, user), old in ACCOUNTS.items():
-            for host in SERVER_HOSTS if nodes == "servers" else SENTINEL_HOSTS:
-                assert stack.ask(host, "AUTH", user, f"new-{nodes}-{user}")
-                with pytest.raises(redis.AuthenticationError):
-                    stack.ask(host, "AUTH", user, old)
+        operator.expect_only_new_passwords()
         return operator.finish()._replace(outage_s=outage)
 
 
@@ -153,7 +126,7 @@ def password_change(_world, pause):
     in_ci=[REDIS_8],
 )
 def restore(_world, pause):
-    back_up, stop, replace, start = blocks("Back up and restore")
+    back_up, plan, stop, replace, wait, start = blocks("Back up and restore")
     with operated_stack(pause) as operator:
         stack = operator.stack
         folder = stack.folder / "backup"
@@ -162,11 +135,12 @@ def restore(_world, pause):
         damaged = stack.ask(MASTER, "KEYS", "*")
         stack.ask(MASTER, "DEL", *damaged)
         stack.ask(MASTER, "SET", "mistake", 1)
-        operator.step(stop, *REPLICAS)
+        roles = printed_variables(operator.step(plan, SHARD=SHARD, FOLDER=folder).output)
+        operator.step(stop, *REPLICAS, **roles)
         until(lambda: not stack.good_replicas(MASTER), "the master still accepts writes")
         discarded = {*damaged, *stack.ask(MASTER, "KEYS", "*")}
-        operator.step(replace, MASTER, FILE=folder / f"{SHARD}.rdb")
-        until(lambda: f"is the master of {SHARD}" in operator.status().output)
+        operator.step(replace, MASTER, FILE=folder / f"{SHARD}.rdb", **roles)
+        operator.step(wait, **roles)
         operator.step(start, *REPLICAS)
         writes = operator.finish()
         assert [stack.ask(host, "EXISTS", "mistake") for host in (MASTER, *REPLICAS)] == [0] * 3

@@ -8,7 +8,8 @@ settings=${SETTINGS:-/etc/stack-admin/admin.env}
 . "$settings"
 fail() { echo "stack-admin.sh: $1" >&2; exit "${2:-1}"; }
 usage='usage: stack-admin.sh status | switchover <shard> | backup <new folder> |
-  force-failover <shard> [--any-replica] |
+  force-failover <shard> [--any-replica] | plan-restore <shard> <folder> |
+  add-password | switch-password servers|sentinels <user> (the password is on stdin) |
   servers | sentinels (these two read one command from stdin)'
 
 # server|sentinel|proxy <ip:port> <command>: prints the reply, or nothing. Commands
@@ -82,6 +83,18 @@ wait_for_writes() { # <master> <number of replicas>
   done
 }
 
+problem() { echo "PROBLEM: $1. See \"${2:-A crash}\"."; } # <what is wrong> <runbook>
+refuses_writes() { # <node>, with the reason in $reply
+  case $reply in
+    *OOM* | *MISCONF*) runbook='Rejected commands' ;;
+    *NOAUTH* | *NOPERM*) runbook='Change a password' ;;
+    *READONLY*) runbook='Lost quorum' ;;
+    *) runbook='A crash' ;;
+  esac
+  reply=${reply:-no reply}
+  problem "$1 refuses writes: ${reply%.}" "$runbook"
+}
+
 # Prints a line for each Sentinel, server and proxy, and fails unless all is well.
 status() {
   masters=$(for shard in $SHARDS; do echo "$shard $(master_of "$shard")"; done)
@@ -90,16 +103,16 @@ status() {
     for node in $SENTINELS; do
       view=$(for shard in $SHARDS; do echo "$shard $(named_by "$node" "$shard")"; done)
       case $view in
-        *:*) [ "$view" = "$masters" ] && mark=ok || mark=PROBLEM
-          echo "$mark Sentinel $node names $(echo "$view" | paste -sd' ')" ;;
-        *) echo "PROBLEM Sentinel $node is down, or refuses the password"; continue ;;
+        *:*) line="Sentinel $node names $(echo "$view" | paste -sd' ')"
+          if [ "$view" = "$masters" ]; then echo "ok $line"; else problem "$line" 'Lost quorum'; fi ;;
+        *) problem "Sentinel $node is down, or refuses the password"; continue ;;
       esac
       for shard in $SHARDS; do
         sees_down "$node" "$shard" &&
-          echo "PROBLEM Sentinel $node can't reach the master of $shard, or can't log in to it"
-        can_promote "$node" "$shard" || echo "PROBLEM Sentinel $node has no replica to promote in $shard"
+          problem "Sentinel $node can't reach the master of $shard, or can't log in to it"
+        can_promote "$node" "$shard" || problem "Sentinel $node has no replica to promote in $shard"
         quorum=$(sentinel "$node" "SENTINEL CKQUORUM $shard")
-        case $quorum in OK*) ;; *) echo "PROBLEM Sentinel $node, $shard: ${quorum:-no reply}" ;; esac
+        case $quorum in OK*) ;; *) problem "Sentinel $node, $shard: ${quorum:-no reply}" 'Lost quorum' ;; esac
       done
     done
     for node in $SERVERS; do
@@ -107,26 +120,26 @@ status() {
       set -- $(server "$node" ROLE) '' '' '' ''
       if [ "$1" = master ] && shard=$(shard_at "$node"); then
         echo "ok server $node is the master of $shard"
-        master_writes "$node" || echo "PROBLEM server $node refuses writes: ${reply:-no reply}"
-        is_full "$node" && echo "PROBLEM server $node has used over 95% of maxmemory"
+        master_writes "$node" || refuses_writes "server $node"
+        is_full "$node" && problem "server $node has used over 95% of maxmemory" 'Add a shard to a data store'
       elif [ "$1 $4" = 'slave connected' ] && shard=$(shard_at "$2:$3"); then
         echo "ok server $node is a replica of $shard"
       elif [ "$1" = master ]; then
-        echo "PROBLEM server $node is a master that no majority of Sentinels names"
+        problem "server $node is a master that no majority of Sentinels names"
       elif [ "$1" = slave ]; then
-        echo "PROBLEM server $node follows $2:$3 (link: $4)"
+        problem "server $node follows $2:$3 (link: $4)"
       else
-        echo "PROBLEM server $node is down, or refuses the password"
+        problem "server $node is down, or refuses the password"
         continue
       fi
       needs=$(setting "$node" min-replicas-to-write)
-      [ "$needs" = 1 ] || echo "PROBLEM server $node has min-replicas-to-write $needs"
+      [ "$needs" = 1 ] || problem "server $node has min-replicas-to-write $needs" 'Planned switchover'
     done
     for node in ${PROXIES:-}; do
       if proxy_writes "$node"; then
         echo "ok proxy $node accepts writes"
       else
-        echo "PROBLEM proxy $node refuses writes: ${reply:-no reply}"
+        refuses_writes "proxy $node"
       fi
     done
   } | awk '{ print } $1 != "ok" { bad = 1 } END { exit bad }'
@@ -142,6 +155,49 @@ change_all() { # server|sentinel <addresses> <command that saves>
     [ "$reply" = OK ] || { echo "$node: ${reply:-no reply}" >&2; result=1; }
   done
   [ "$result" = 0 ] || fail "not done on every $1; repair that, and repeat this step"
+}
+
+# Reads the new password into $new. Stops unless every node is up, because one
+# that is down would return with the old password.
+prepare_password() { # servers|sentinels <user>
+  case "$1 $2" in
+    'servers default' | 'servers replication' | 'servers sentinel' | 'servers admin' | 'servers exporter')
+      kind=server nodes=$SERVERS save='CONFIG REWRITE' ;;
+    'sentinels default' | 'sentinels proxy' | 'sentinels exporter')
+      kind=sentinel nodes=$SENTINELS save='SENTINEL FLUSHCONFIG' ;;
+    *) fail "the $1 have no user named '$2'" 2 ;;
+  esac
+  read -r new
+  case $new in '' | *[!A-Za-z0-9_-]*) fail "a password needs letters, digits, - or _, and nothing else" 2 ;; esac
+  down=$(for node in $SERVERS; do role "$node" | grep -qx -e master -e slave || echo "$node"; done
+    for node in $SENTINELS; do [ "$(sentinel "$node" PING)" = PONG ] || echo "$node"; done)
+  [ -z "$down" ] ||
+    fail "no answer from $(echo "$down" | paste -sd' '); nothing has changed. See \"A crash\", and repeat this step"
+}
+set_user() { echo "ACL SETUSER $*" | change_all "$kind" "$nodes" "$save" || exit 1; }
+on_sentinels() { echo "$1" | change_all sentinel "$SENTINELS" 'SENTINEL FLUSHCONFIG' || exit 1; }
+remember() { echo "/^$1=/s/=.*/='$new'/" | sed -i -f - "$settings" || exit 1; }
+
+# Moves the nodes and this script to the new password, and removes the old one.
+switch_password() {
+  for node in $nodes; do
+    [ "$("$kind" "$node" "AUTH $2 $new")" = OK ] || fail "$node lacks this password; add it first"
+  done
+  case "$1 $2" in
+    'servers default')
+      CLIENTS_PASSWORD=$new
+      for node in ${PROXIES:-}; do
+        [ "$(proxy "$node" PING)" = PONG ] || fail "proxy $node doesn't accept this password yet"
+      done
+      remember CLIENTS_PASSWORD ;;
+    'servers replication') echo "CONFIG SET masterauth $new" | change_all server "$nodes" "$save" || exit 1 ;;
+    'servers sentinel') for shard in $SHARDS; do on_sentinels "SENTINEL SET $shard auth-pass $new"; done ;;
+    'servers admin') remember SERVERS_PASSWORD; SERVERS_PASSWORD=$new ;;
+    'sentinels default')
+      on_sentinels "SENTINEL CONFIG SET sentinel-pass $new"
+      remember SENTINELS_PASSWORD; SENTINELS_PASSWORD=$new ;;
+  esac
+  set_user "$2" resetpass ">$new"
 }
 
 switchover() {
@@ -241,6 +297,23 @@ backup() {
   done
 }
 
+# Checks a snapshot, and prints the shard's servers in today's roles. Changes nothing.
+plan_restore() { # <shard> <folder>
+  log=$(redis-check-rdb "$2/$1.rdb" 2>&1) || fail "$2/$1.rdb is missing or damaged: $log"
+  master=$(master_of "$1") || fail 'no majority of Sentinels names a master. See "Lost quorum"'
+  # A Sentinel also lists the replicas that are down, and sometimes a backup's connection.
+  known=$(for node in $SENTINELS; do sentinel "$node" "SENTINEL REPLICAS $1"; done)
+  replicas=$(for node in $SERVERS; do
+    [ "$node" != "$master" ] && echo "$known" | grep -xF -m 1 "$node"
+  done | paste -sd' ')
+  if [ "$(role "$master")" != master ]; then
+    for node in $replicas; do
+      [ -z "$(role "$node")" ] || fail "$master is down, and $node may replace it. See \"A crash\""
+    done
+  fi
+  echo "SHARD=$1 MASTER=$master REPLICAS='$replicas'"
+}
+
 check_shard() {
   for each in $SHARDS; do [ "$each" = "$1" ] && return; done
   fail "no shard named '$1'; there are: $SHARDS" 2
@@ -254,6 +327,9 @@ case "$# ${1:-}" in
   '3 force-failover')
     [ "$3" = --any-replica ] || fail "$usage" 2
     check_shard "$2"; force_failover "$2" "$3" ;;
+  '3 add-password') prepare_password "$2" "$3"; set_user "$3" ">$new" ;;
+  '3 switch-password') prepare_password "$2" "$3"; switch_password "$2" "$3" ;;
+  '3 plan-restore') check_shard "$2"; plan_restore "$2" "$3" ;;
   '2 backup') backup "$2" ;;
   *) fail "$usage" 2 ;;
 esac

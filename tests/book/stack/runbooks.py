@@ -1,6 +1,7 @@
 """Run the command blocks of book/runbooks-stack.md on a `Deployment`, while a client writes."""
 
 import re
+import shlex
 import shutil
 import tempfile
 import threading
@@ -18,10 +19,12 @@ from tests.book.stack.deployment import (
     PROXY_HOSTS,
     SEARCH_PATH,
     SENTINEL_HOSTS,
+    SERVER_HOSTS,
     Deployment,
     Result,
 )
 from tests.conventions.source_files import ROOT
+from tests.procedures.functions import FUNCTIONS
 from tests.procedures.harness import (
     EXISTING_KEYS,
     Outcome,
@@ -30,7 +33,7 @@ from tests.procedures.harness import (
     slow_snapshots,
     store_existing_keys,
 )
-from tests.waiting import until
+from tests.waiting import TIMEOUT_SCALE, until
 
 RUNBOOKS = (ROOT / "book/runbooks-stack.md").read_text(encoding="utf-8")
 ADMIN_HOST = 33
@@ -56,8 +59,24 @@ def blocks(title):
 
 
 def printed_variables(output):
-    """Return the variables that `force-failover` prints for the next step."""
-    return dict(re.findall(r"\b(SHARD|IP|PORT)=(\S+)", output))
+    """Return the variables that `force-failover` or `plan-restore` prints for the next steps."""
+    [line] = re.findall(r"(?m)^SHARD=.*", output)
+    return dict(word.split("=") for word in shlex.split(line))
+
+
+def spawn_block(stack, host, block, ports=None, **variables):
+    """Start a block on a host, after the page's first block. `ports` replaces a proxy's ports."""
+    # The tests' servers don't run as the user redis.
+    functions = FUNCTIONS.replace(" -o redis -g redis", "")
+    for standard, port in (ports or {}).items():
+        functions = re.sub(rf"\b{standard}\b", str(port), functions)
+    file = stack.root(host) / "etc/redis-functions.sh"
+    if not file.exists():
+        file.write_text(stack.with_local_paths(host, functions), encoding="utf-8")
+    [load] = re.findall(r"(?m)^source .*\n", RUNBOOKS)
+    commands = stack.with_local_paths(host, load + block)
+    variables = {"WAIT_LIMIT": int(120 * TIMEOUT_SCALE)} | variables
+    return stack.spawn(host, Path(shutil.which("bash")), "-c", commands, **variables)
 
 
 def skip_without_nutcracker(world="redis"):
@@ -99,9 +118,7 @@ class Operator:
             thread.start()
 
     def spawn(self, block, host=ADMIN_HOST, **variables):
-        # The tests' servers don't run as the user redis.
-        commands = self.stack.with_local_paths(host, block).replace(" -o redis -g redis", "")
-        return self.stack.spawn(host, Path(shutil.which("bash")), "-c", commands, **variables)
+        return spawn_block(self.stack, host, block, **variables)
 
     def run(self, block, host=ADMIN_HOST, **variables):
         return Result(self.spawn(block, host, **variables), seconds=120)
@@ -123,6 +140,36 @@ class Operator:
             time.sleep(10)
         assert result.status == status, (block, result)
         return result
+
+    def change_passwords(self):
+        """Follow the runbook for every row of its table, with names such as new-servers-admin."""
+        add, for_clients, for_lookup, switch = blocks("Change a password")
+        changes = {
+            (nodes, user): {"NODES": nodes, "ACCOUNT": user, "NEW": f"new-{nodes}-{user}"}
+            for nodes, user in ACCOUNTS
+        }
+        clients = changes["servers", "default"]
+        assert "add it first" in self.run(switch, **clients).output
+        for change in changes.values():
+            assert (result := self.run(add, **change)).ok, result
+        self.wait()
+        assert "doesn't accept this password yet" in self.run(switch, **clients).output
+        for host in PROXY_HOSTS:
+            assert self.run(for_clients, host, **clients).ok
+            self.stack.logins[host] = (None, clients["NEW"])
+            assert self.run(for_lookup, host, **changes["sentinels", "proxy"]).ok
+        self.wait()
+        for change in changes.values():
+            assert (result := self.run(switch, **change)).ok, result
+        self.stack.logins |= dict.fromkeys(SERVER_HOSTS, ("admin", "new-servers-admin"))
+        self.stack.logins |= dict.fromkeys(SENTINEL_HOSTS, (None, "new-sentinels-default"))
+
+    def expect_only_new_passwords(self):
+        for (nodes, user), old in ACCOUNTS.items():
+            for host in SERVER_HOSTS if nodes == "servers" else SENTINEL_HOSTS:
+                assert self.stack.ask(host, "AUTH", user, f"new-{nodes}-{user}")
+                with pytest.raises(redis.AuthenticationError):
+                    self.stack.ask(host, "AUTH", user, old)
 
     def wait(self):
         time.sleep(self.pause)

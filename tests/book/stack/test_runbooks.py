@@ -26,7 +26,7 @@ SHARD, MASTER, REPLICAS = "shard-1", 21, (24, 27)
 SWITCHOVER, _, _, RESET = blocks("Planned switchover")
 FORCE_FAILOVER, MOVE, _, _ = blocks("Lost quorum")
 ANY_REPLICA = f"{FORCE_FAILOVER.rstrip()} --any-replica"
-BACK_UP, _, RESTORE, _ = blocks("Back up and restore")
+BACK_UP, PLAN_RESTORE, *_ = blocks("Back up and restore")
 
 
 @pytest.fixture
@@ -68,6 +68,9 @@ def test_the_script_refuses_bad_arguments_and_fails_on_a_stack_that_is_down(tmp_
             (1, "switchover shard-1"),
             (1, "force-failover shard-1"),
             (1, "backup new"),
+            (1, "plan-restore shard-1 new"),
+            (2, "add-password servers proxy"),
+            (2, "add-password servers admin"),  # with no password on stdin
         ]:
             result = stack.run(ADMIN_HOST, "stack-admin.sh", *arguments.split())
             assert (result.status, result.output[:15]) == (status, "stack-admin.sh:"), arguments
@@ -131,7 +134,7 @@ class TestSecondFault:
         operator.step(BACK_UP, FOLDER=folder / "backup")
         file = folder / "backup" / f"{SHARD}.rdb"
         file.write_bytes(file.read_bytes()[:-20])
-        assert not operator.run(RESTORE, MASTER, FILE=file).ok
+        assert "damaged" in operator.run(PLAN_RESTORE, SHARD=SHARD, FOLDER=file.parent).output
 
         stack.hang(24)
         assert "fewer than two replicas" in operator.run(SWITCHOVER, SHARD=SHARD).output

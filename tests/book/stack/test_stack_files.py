@@ -24,6 +24,7 @@ from tests.book.stack.deployment import (
     Deployment,
 )
 from tests.book.stack.runbooks import RUNBOOKS
+from tests.conventions.source_files import ROOT
 from tests.ring.vrrp.network_segment import Segment, skip_reason
 
 STACK_FILE_NAMES = sorted(file.name for file in STACK_FOLDER.iterdir())
@@ -85,6 +86,14 @@ def test_a_crashed_server_stays_down_for_longer_than_a_failover_with_one_failed_
     assert int(delay) > failover
     assert f"is {failover:g} seconds" in drop_in
     assert f"{delay} seconds after a process has crashed" in RUNBOOKS
+
+
+def test_every_runbook_that_the_script_names_exists():
+    script = stack_file_text("stack-admin.sh")
+    named = re.findall(r"""(?:runbook='|problem ".*" '|See \\?")([A-Z][a-z ]+)""", script)
+    pages = RUNBOOKS + (ROOT / "book/alerts.md").read_text(encoding="utf-8")
+    assert named
+    assert [title for title in named if f"## {title}\n" not in pages] == []
 
 
 @pytest.mark.integration
