@@ -64,14 +64,14 @@ def test_table_says_who_can_replicate_from_whom(master, replica, tmp_path):
     ("name", "header", "features"),
     [
         ("redis-7.0", b"REDIS0010", set()),
-        ("redis-8.8", b"REDIS0014", {"SET", "DELEX", "HEXPIRE", "HOTKEYS", "CONFIG"}),
+        ("redis-8.8", b"REDIS0014", {"SET", "DELEX", "HEXPIRE", "HOTKEYS", "CONFIG", "INCREX"}),
         ("valkey-9.1", b"VALKEY080", {"SET", "DELIFEQ", "HEXPIRE"}),
     ],
 )
 def test_rdb_format_and_caching_commands(name, header, features, tmp_path):
     commands = (
         *("SET lock b IFEQ a", "DELEX lock IFEQ a", "DELIFEQ lock a", "HEXPIRE h 9 FIELDS 1 f"),
-        *("HOTKEYS GET", "CONFIG SET maxmemory-policy allkeys-lrm"),
+        *("HOTKEYS GET", "CONFIG SET maxmemory-policy allkeys-lrm", "INCREX visits EX 60"),
     )
     with running(name, tmp_path / "server") as (client, _):
         client.save()
