@@ -110,12 +110,11 @@ pool_can_grow() {
 # pool_copy_keys NEW: copy the keys that the proxy's file now sends to the new shard, and check them.
 pool_copy_keys() {
   local result
-  : "${1:?}"
-  rm -f copied-keys
-  grep -qF "$1:" /etc/nutcracker/nutcracker.yml || refuse "add $1 to nutcracker.yml first." || return
+  grep -qF "${1:?}:" /etc/nutcracker/nutcracker.yml || refuse "add $1 to nutcracker.yml first." || return
   ! CLI_LIMIT=5 pool_proxy 22121 PING &> /dev/null || refuse "stop every proxy first." || return
-  # A private proxy with the new file tells which keys have moved.
   [ ! -e private.pid ] || refuse "a private proxy may still be running. End it, and delete private.pid." || return
+  rm -f copied-keys
+  # A private proxy with the new file tells which keys have moved.
   (umask 077; sed 's/listen: .*/listen: 127.0.0.1:22122/' /etc/nutcracker/nutcracker.yml > private.yml) &&
     nutcracker -d -c private.yml -p private.pid -o private.log -s 22223 -a 127.0.0.1 &&
     wait_until pool_proxy 22122 PING || return
