@@ -10,6 +10,8 @@ from docutils import nodes
 from sphinx.application import Sphinx
 
 ERRORS_PAGE = "book/errors"
+LOG_PART = "lines-in-the-log"
+"""The ID of the page's part that has log lines instead of replies."""
 SEARCH_SCRIPTS = ("search-errors.js", "search-results.js", "search-typos.js")
 """The scripts that no other page needs."""
 
@@ -27,6 +29,7 @@ def add_errors(app: Sphinx, page: str, _template: str, context: dict[str, Any], 
                 "id": block.parent["ids"][0],
                 "title": block.parent[0].astext().strip(),
                 "messages": block.astext().splitlines(),
+                "isLog": LOG_PART in block.parent.parent["ids"],
             }
             for block in app.env.get_doctree(ERRORS_PAGE).findall(nodes.literal_block)
             if isinstance(block.parent, nodes.section)

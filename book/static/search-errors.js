@@ -2,12 +2,13 @@
 // would find nothing. This compares runs of words with the messages of book/errors.md instead.
 
 {
-  /** @typedef {{title: string, messages: string[]}} Section */
+  /** @typedef {{title: string, messages: string[], isLog: boolean}} Section */
 
   const CODE = /^[A-Z]{3,}(?= )/;
   const PLACEHOLDER = /<[^<>]+>/;
   const RUN_MIN = 4; // words in a row that identify a message, even if the rest differs
   const CODE_SCORE = 100; // a server's code says more than the client's exception around it
+  const LOG_SCORE = 200; // a whole log line says more than the reply or the reason in it
   /** @type {Record<string, string>} redis-py's classes that aren't named after their codes. */
   const CLASS_CODES = { Response: "ERR", OutOfMemory: "OOM", BusyLoading: "LOADING", NoPermission: "NOPERM", ClusterCrossSlot: "CROSSSLOT" };
 
@@ -53,6 +54,9 @@
     return isQuoted || isPiece ? runs.flat() : [];
   }
 
+  /** @type {(message: string, text: string) => boolean} */
+  const isWhole = (message, text) => quoted(message, text).length === message.split(PLACEHOLDER).flatMap(wordsOf).length;
+
   /**
    * Return the sections that a query quotes or names, best first. `words` is what to look for on other pages, and is
    * empty unless the query is a pasted message.
@@ -66,14 +70,15 @@
     const capitals = new Set(query.match(/\b[A-Z]{3,}\b/g));
     const subject = text.replace(/ redis|error| /g, "");
     const found = sections.map((section) => {
-      const { title, messages } = section;
+      const { title, messages, isLog } = section;
       const [quote] = messages.map((message) => quoted(message, text)).sort((a, b) => b.length - a.length);
       const hasCode = title !== "ERR" && messages[0].startsWith(`${title} `);
       const isNamed = capitals.has(title) || subject === title.toLowerCase();
       const isPasted = quote.length > 0 || (hasCode && isNamed && /\d|error/i.test(pasted));
       const words = hasCode ? title : quote.filter((word) => word.length > 2).join(" ");
       const bonus = hasCode ? CODE_SCORE : 0.5;
-      return { ...section, score: quote.length + (isNamed ? bonus : 0), words: isPasted ? words : "" };
+      const isLogged = isLog && quote.length > 0 && messages.some((line) => isWhole(line, text));
+      return { ...section, score: quote.length + (isNamed ? bonus : 0) + (isLogged ? LOG_SCORE : 0), words: isPasted ? words : "" };
     });
     return found.filter(({ score }) => score).sort((a, b) => b.score - a.score);
   }

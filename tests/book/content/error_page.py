@@ -8,15 +8,17 @@ from tests.conventions.source_files import ROOT
 
 PLACEHOLDER = re.compile(r"<([^<>]+)>")
 CODE = re.compile(r"[A-Z]{3,}(?= )")
-SECTIONS = {
-    title: (block.splitlines(), text)
-    for title, block, text in re.findall(
-        r"### ([^\n]+)\n\n```text\n(.*?)```(.*?)(?=\n##|\Z)",
-        (ROOT / "book/errors.md").read_text(encoding="utf-8"),
-        re.DOTALL,
-    )
-}
+SECTIONS, LOG_SECTIONS = (
+    {
+        title: (block.splitlines(), text)
+        for title, block, text in re.findall(
+            r"### ([^\n]+)\n\n```text\n(.*?)```(.*?)(?=\n##|\Z)", part, re.DOTALL
+        )
+    }
+    for part in (ROOT / "book/errors.md").read_text("utf-8").split("\n## Lines in the log\n")
+)
 MESSAGES = {message: title for title, (messages, _) in SECTIONS.items() for message in messages}
+LOG_LINES = {line: title for title, (lines, _) in LOG_SECTIONS.items() for line in lines}
 
 _VALUES = (
     {"Redis": "Redis", "slot": "3999", "host": "127.0.0.1", "port": "6381", "": "10.0.0.7:6379"},
@@ -36,19 +38,44 @@ _SERVER_FORMS = (
     "集群报错{}怎么办",
 )
 _CLIENT_FORMS = ("{}", "Error: {}", "redis.exceptions.ConnectionError: {}", "哨兵报错{}怎么办")
+_LOG_FORMS = (
+    "{}",
+    "4711:M 03 Jan 2027 01:31:19.042 # {}",
+    "redis-1  | 1:S 28 Feb 2027 23:59:59.999 * {}",
+    "Jan 03 01:31:19 host1 redis-server[812]: 812:X 03 Jan 2027 01:31:19.042 # {}",
+)
 
 
 def section_of(reply):
     """Return the title of the section that has this exact message, or None."""
     for message, title in MESSAGES.items():
-        if re.fullmatch(".*".join(map(re.escape, PLACEHOLDER.split(message)[::2])), reply):
+        if re.fullmatch(pattern_of(message), reply):
             return title
     return None
 
 
-def pasted_messages():
-    """Return every message in every form, with the title of its section."""
+def log_section_of(logged):
+    """Return the title of the section that has most of this line of a real log, or None."""
+    found = [line for line in LOG_LINES if re.search(pattern_of(line), logged)]
+    return LOG_LINES[max(found, key=len)] if found else None
+
+
+def pattern_of(message):
+    return ".*".join(map(re.escape, PLACEHOLDER.split(message)[::2]))
+
+
+def pasted_log_lines():
+    """Return every log line in every form, with the title of its section."""
     return {
+        form.format(_filled(line, _VALUES[turn % len(_VALUES)])): title
+        for line, title in LOG_LINES.items()
+        for turn, form in enumerate(_LOG_FORMS)
+    }
+
+
+def pasted_messages():
+    """Return every message and log line in every form, with the title of its section."""
+    return pasted_log_lines() | {
         query: title
         for message, title in MESSAGES.items()
         for turn, values in enumerate(_VALUES)
