@@ -17,12 +17,14 @@ import redis
 
 from tests.book.sections import section_blocks
 from tests.conventions.source_files import ROOT
+from tests.procedures.functions import FUNCTIONS
 
 TIMEOUT = 400  # a slow operator's writer adds keys, and each key slows the snapshots down
 POLLS = {"INFO", "ROLE"}
-"""The commands that may fail without `-e`, because the blocks poll servers that are starting."""
+"""The commands that may fail without `-e` or a time limit, because the blocks poll with them."""
 
 SHELL = r"""
+source ./functions.sh
 call() {
   local reply IFS=$'\t'
   printf '%s\n' "$*" >&"$CHANNEL"
@@ -30,11 +32,10 @@ call() {
   printf %s "${reply:1}"
   return "${reply:0:1}"
 }
-cli() { call cli "$ADMIN_PASSWORD" "$@"; }
-sentinel() { call cli "$SENTINEL_PASSWORD" "$@"; }
+cli() { call cli "$ADMIN_PASSWORD" "${CLI_LIMIT-}" "$@"; }
 systemctl() { call systemctl "$@"; }
 sleep() { call sleep "$@"; }
-SERVER=redis-server CLI=redis-cli
+SERVER=redis-server CLI=redis-cli WAIT_LIMIT=86400  # `Shell.run` has a limit in the lab's time
 while IFS= read -rd '' -u "$CHANNEL" block; do
   eval "$block" > output 2>&1 <<< y
   printf 'done\t%s\n' $? >&"$CHANNEL"
@@ -62,11 +63,11 @@ def lab_shell(lab, pause):
     ours, theirs = socket.socketpair()
     ours.settimeout(TIMEOUT)
     with (
-        tempfile.TemporaryDirectory() as folder,
+        _folder_with_functions() as folder,
         subprocess.Popen(
             ["bash", "-c", SHELL],
             cwd=folder,
-            env=os.environ | {"CHANNEL": str(theirs.fileno())},
+            env=os.environ | {"CHANNEL": str(theirs.fileno()), "TMPDIR": folder},
             pass_fds=[theirs.fileno()],
         ) as process,
         ours,
@@ -79,12 +80,36 @@ def lab_shell(lab, pause):
             process.kill()
 
 
+@contextmanager
+def _folder_with_functions():
+    with tempfile.TemporaryDirectory() as folder:
+        # Labs don't run as the user redis, and must leave this machine's own files alone.
+        text = FUNCTIONS.replace(" -o redis -g redis", "").replace("/etc/", f"{folder}/etc/")
+        Path(folder, "functions.sh").write_text(text, encoding="utf-8")
+        yield folder
+
+
 class Shell:
     """An operator's shell, which keeps its variables and functions from block to block."""
 
     def __init__(self, lab, pause, channel, folder):
         self.lab, self.pause, self._channel, self._folder = lab, pause, channel, folder
         self._host = None
+        self._paths = {}
+
+    def locate(self, servers):
+        """Find each server's files, for DIR and CONF. A simulated one gets empty stand-ins."""
+        for node in servers:
+            if self.lab.world == "sim":
+                folder = self._folder / node.name
+                folder.mkdir()
+                config = folder / "redis.conf"
+                for path in (config, folder / "dump.rdb"):
+                    path.touch()
+            else:
+                client = self.lab.client(node, decode_responses=True)
+                folder, config = client.config_get("dir")["dir"], client.info()["config_file"]
+            self._paths[node.name] = f"DIR={folder} CONF={config} NODE={address(node)}"
 
     def set(self, **variables):
         """Set variables to a text, to a node's address, or to those of a list of nodes."""
@@ -103,8 +128,11 @@ class Shell:
     def run(self, block, on=None):
         """Run a block on the host of the server `on`. Return whether it succeeded, and its text."""
         self._host, deadline = on, self.lab.now + TIMEOUT
-        block = block.replace("$ME:6379", address(on)) if on else block
-        self._send(block.replace(" -o redis -g redis", ""))  # labs don't run as that user
+        if on:
+            block = f"{self._paths[on.name]}\n{block.replace('$ME:6379', address(on))}"
+        if self.lab.world == "sim":  # which needs no installed programs
+            block = block.replace("SERVER=redis-server CLI=redis-cli", "SERVER=true CLI=true")
+        self._send(block)
         handlers = {"cli": self._cli, "systemctl": self._systemctl, "sleep": self._sleep}
         while True:
             name, *arguments = self._channel.readline().removesuffix("\n").split("\t")
@@ -124,13 +152,13 @@ class Shell:
         self.lab.run_for(float(seconds))
         return True, ""
 
-    def _cli(self, password, target, *words):
+    def _cli(self, password, limit, target, *words):
         [node] = [each for each in self.lab.nodes.values() if address(each) == target]
         is_checked = words[0] == "-e"
         send = self._simulated_cli if self.lab.world == "sim" else self._real_cli
         ok, reply = send(node, password, words[is_checked:])
-        assert ok or is_checked or words[0] in POLLS or "CKQUORUM" in words, (node, words, reply)
-        if words[0] == "SHUTDOWN":
+        assert ok or is_checked or limit or words[0] in POLLS, (node, words, reply)
+        if ok and words[is_checked] == "SHUTDOWN":
             self._wait_for_exit(node)
         return ok, reply
 

@@ -88,14 +88,13 @@ def patient_writer(lab, node, **options):
 def operated(world, pause, replicas, config):
     """Yield a lab that has data, a shell that is set up for its master, and a writer."""
     with (
-        ReplicationLab(world, replicas=replicas, config=config | slow_snapshots(world)) as lab,
+        ReplicationLab(world, replicas=replicas, config=slow_snapshots(world) | config) as lab,
         lab_shell(lab, pause) as shell,
     ):
         master = lab.master
         fill(lab, list(lab.nodes.values()))
-        shell.run(section("Before you start")[1])
-        shell.set(NODE=master, MASTER=master, OLD=master, FILE="backup.rdb")
-        shell.set(DIR=data_folder(lab, master), CONF=lab.client(master).info()["config_file"])
+        shell.locate(lab.nodes.values())
+        shell.set(SERVERS=list(lab.nodes.values()), NODE=master, OLD=master, FILE="backup.rdb")
         yield lab, shell, patient_writer(lab, master)
 
 
@@ -115,7 +114,6 @@ def finish(lab, *writers):
 
 
 def restart_replica(shell, replica):
-    shell.set(NODE=replica)
     for block in section("Restart a replica"):
         shell.step(block, on=replica)
 
@@ -125,7 +123,7 @@ def switch_over(lab, shell, writer):
     _, other, new = lab.nodes.values()
     hand_over, repoint = section("Planned switchover")
     syncs = full_syncs(lab, lab.nodes)
-    shell.set(NEW=new, OTHER=other, MASTER=new)
+    shell.set(NEW=new, OTHER=other)
     shell.step(hand_over)
     writer.point_at(new)
     shell.step(repoint)
@@ -133,8 +131,10 @@ def switch_over(lab, shell, writer):
 
 
 def restore(lab, shell):
-    for block in section("Back up and restore")[1:]:
-        shell.step(block, on=next(iter(lab.nodes.values())))
+    _, replace, start, _ = section("Back up and restore")
+    master = next(iter(lab.nodes.values()))
+    shell.step(replace, on=master)
+    assert "OK: " in shell.step(start, on=master)
 
 
 @procedure("restart-a-replica")
@@ -195,7 +195,7 @@ def manual_failover(world, pause):
         lab.heal()
         shell.step(fence, on=old)
         shell.set(REPLICAS=replicas)
-        offsets = dict(re.findall(r"(\S+) slave_repl_offset:(\d+)", shell.step(compare)))
+        offsets = dict(re.findall(r"(\S+) (\d+)", shell.step(compare)))
         other, new = sorted(replicas, key=lambda node: int(offsets[address(node)]))
         unreplicated = len(writer.missing(replicas[-1])) + len(forgotten.missing(replicas[-1]))
         shell.set(NEW=new, OTHER=other)
@@ -237,6 +237,12 @@ def restore_a_snapshot(world, pause):
         shell.step(section("Back up and restore")[0])
         assert not writer.failed
         send(lab, lab.master, "DEL existing:1 existing:2")
+        compare = shell.run('compare_with_backup "$NODE" "$FILE"')
+        assert not compare[0]
+        assert "lacks 2 of the backup's keys" in compare[1]
+        replace = section("Back up and restore")[1]
+        assert "is a replica" in shell.run(replace, on=lab.replicas[0])[1]
+        assert "rejects missing" in shell.run(f"(FILE=missing; {replace})", on=lab.master)[1]
         restore(lab, shell)
         restored = lab.now - pause
         outcome = finish(lab, writer)
@@ -251,14 +257,16 @@ def restore_a_snapshot(world, pause):
     worlds=NEEDS_FILES,
 )
 def point_in_time_recovery(world, pause):
-    copy, find, truncate = section("Undo an accident")
+    copy, find, truncate, allow_rewrites = section("Undo an accident")
     with operated(world, pause, 0, AOF | {"appendfsync": "always"}) as (lab, shell, writer):
         lab.run_for(2)
         accident = lab.now
         lab.client().flushall()
-        shell.step(copy)
+        shell.step(copy, on=lab.master)
         shell.set(MOMENT=int(shell.step(find).removeprefix("#TS:")) - 1)
         shell.step(truncate)
+        shell.step(allow_rewrites)
+        assert list(lab.client().config_get("auto-aof-rewrite-percentage").values()) == ["100"]
         restore(lab, shell)
         restored = lab.now - pause
         wait_for_writes(lab, writer)

@@ -13,13 +13,12 @@ from tests.procedures.harness import (
     procedure,
     slow_snapshots,
 )
-from tests.procedures.lab_shell import TIMEOUT, address, blocks, lab_shell, wait
+from tests.procedures.lab_shell import blocks, lab_shell, wait
 from tests.procedures.replication import (
     GUARDED,
     NEEDS_FILES,
     RATE,
     crash_and_restart,
-    data_folder,
     fill,
     full_syncs,
     patient_writer,
@@ -50,7 +49,7 @@ def operated(world, pause, **options):
             ADMIN_PASSWORD=options.get("password", ""),
             SENTINEL_PASSWORD=options.get("sentinel_password", ""),
         )
-        shell.run(section("Check the deployment")[1])
+        shell.locate(lab.servers)
         check(lab, shell)
         yield lab, shell
 
@@ -62,23 +61,15 @@ def start_writer(lab):
 
 
 def check(lab, shell):
-    """Repeat the page's `check` until it prints what the page lists."""
-    deadline = lab.now + TIMEOUT
-    while True:
-        wait(lab, lambda state: state.settled)  # cheaper than polling with the shell
-        master = lab.master
-        ok, output = shell.run("check")
-        expected = {
-            f"status=ok,address={address(master)},slaves=2,sentinels=3": 3,
-            "OK 3 usable Sentinels": 3,
-            f"{address(master)} role:master": 1,
-            f"master_port:{master.port} master_link_status:up": 2,
-            "aof_rewrite_in_progress:1": 0,
-        }
-        if ok and all(output.count(text) == count for text, count in expected.items()):
-            return
-        assert lab.now < deadline, output
-        lab.run_for(2)
+    wait(lab, lambda state: state.settled)  # cheaper than polling with the shell
+    ok, output = shell.run("wait_until check_sentinel")
+    assert ok, output
+
+
+def assert_refused(shell, block, reason, on=None):
+    ok, output = shell.run(block, on)
+    assert not ok, output
+    assert re.search(f"Stopped: .*{reason}", output), output
 
 
 def finish(lab, shell, *writers):
@@ -130,6 +121,7 @@ def sentinel_switchover(world, pause):
         lab.heal()
         direct = patient_writer(lab, new, name="direct")
         shell.step(maintain, on=old)
+        shell.step(section("A crash")[1], on=old)
         assert lab.client(old).info()["role"] == "slave"
         outcome = finish(lab, shell, *writers, direct)
         assert not direct.failed
@@ -142,8 +134,7 @@ def sentinel_crash(world, pause):
     with operated(world, pause) as (lab, shell):
         old, writer = lab.master, start_writer(lab)
         *steps, discard_aof = section("A crash")
-        discard_aof = discard_aof.replace("/var/lib/redis/6379", data_folder(lab, old))
-        assert shell.run(discard_aof, on=old) == (False, "")  # it leaves the master alone
+        assert_refused(shell, discard_aof, "no server other than", on=old)
         may_be_lost = lose_hosts(lab, writer, 1)
         for block in steps:
             shell.step(block, on=old)
@@ -161,11 +152,11 @@ def sentinel_crash(world, pause):
     warning="Writes that had not reached the surviving server are lost.",
 )
 def sentinel_lost_quorum(world, pause):
-    promote, _, accept_writes, start, guard = section("Lost quorum")
+    promote, _, _, accept_writes, start, guard = section("Lost quorum")
     with operated(world, pause) as (lab, shell):
         *dead, survivor = lab.servers
         writer = start_writer(lab)
-        assert shell.run(promote) == (False, "")  # it leaves a working master alone
+        assert_refused(shell, promote, "doesn't report the master as down")
         may_be_lost = lose_hosts(lab, writer, 2)
         lab.run_for(pause)
         wait(lab, lambda _: shell.run(promote)[0])
@@ -173,8 +164,6 @@ def sentinel_lost_quorum(world, pause):
         shell.step(accept_writes)
         wait_for_writes(lab, writer)
         shell.step(start, on=dead[0])
-        wait(lab, lambda state: state.sentinel("sentinel-1").master == survivor.name)
-        wait(lab, lambda state: [each.link for each in state.followers] == ["up"])
         shell.step(start, on=dead[1])
         shell.step(guard)
         outcome = finish(lab, shell, writer)
@@ -192,12 +181,14 @@ def sentinel_replace_host(world, pause):
         old_id = lab.cli("SENTINEL MYID", sentinel)
         for node in host:
             lab.kill(node)
-        assert not shell.run(find_master)[0]  # too early: the new host would be an empty master
+        # Before the failover, the new host would be an empty master.
+        assert_refused(shell, find_master, "Wait for the failover", on=server)
+        assert_refused(shell, forget, "doesn't answer")
         shell.step(section("A crash")[0])
         wait(lab, lambda state: state.master_name != server.name)  # the leader switches last
         master = lab.master
         writer = patient_writer(lab, master)
-        shell.step(find_master)
+        shell.step(find_master, on=server)
         target = f"{shell.step('printf %s $HOST1')} {master.port}"
 
         def new_sentinel(text):
@@ -223,7 +214,7 @@ def sentinel_replace_host(world, pause):
     in_ci=[VALKEY],
 )
 def sentinel_restore(world, pause):
-    stop, replace, wait_for_master, start = section("Back up and restore")
+    verify, stop, replace, start, compare, _ = section("Back up and restore")
     with operated(world, pause) as (lab, shell):
         master, *replicas = lab.servers
         writer = start_writer(lab)
@@ -232,19 +223,41 @@ def sentinel_restore(world, pause):
         shell.set(NODE=replicas[0], FILE="backup.rdb")
         shell.step(blocks("replication", "Back up and restore")[0])
         send(lab, master, "DEL existing:1 existing:2")
+        assert_refused(shell, verify, "is not the Sentinels' working master", on=replicas[0])
+        assert_refused(shell, replace, "stop the replica", on=master)
+        shell.step(verify, on=master)
         for replica in replicas:
             shell.step(stop, on=replica)
-        replace = replace.replace("/var/lib/redis/6379", data_folder(lab, master))
-        assert shell.run(replace, on=replicas[0]) == (False, "")
         shell.step(replace, on=master)
         restored = lab.now
-        shell.step(wait_for_master)
         for replica in replicas:
             shell.step(start, on=replica)
+        assert "OK: " in shell.step(compare, on=master)
         outcome = finish(lab, shell, writer)
         assert lab.master == master
         assert all(saved.sent < write.sent < restored for write in writer.missing())
         return outcome
+
+
+@procedure("sentinel-upgrade")
+def sentinel_upgrade(world, pause):
+    """Take the steps with one version. `test_sentinel_history.py` changes it, and goes back."""
+    save, upgrade, switch_over, upgrade_last, *_ = section("Upgrade")
+    with operated(world, pause) as (lab, shell):
+        old, *replicas = lab.servers
+        writer = start_writer(lab)
+        run_ids = {lab.client(node).info()["run_id"] for node in lab.nodes}
+        assert_refused(shell, upgrade, "run step 1", on=replicas[0])
+        for node in lab.servers:
+            shell.step(save, on=node)
+        assert_refused(shell, upgrade, "must be a running replica", on=old)
+        for replica in replicas:
+            shell.step(upgrade, on=replica)
+        shell.set(NEW=replicas[0])
+        shell.step(switch_over)
+        shell.step(upgrade_last, on=old)
+        assert run_ids.isdisjoint(lab.client(node).info()["run_id"] for node in lab.nodes)
+        return finish(lab, shell, writer)
 
 
 @procedure("sentinel-password-rotation")

@@ -3,48 +3,59 @@
 import pytest
 
 from tests.procedures.harness import EXISTING_KEYS, count_existing_keys
-from tests.procedures.lab_shell import wait
+from tests.procedures.lab_shell import address, wait
 from tests.procedures.replication import crash_and_restart, full_syncs, wait_for_writes
-from tests.procedures.sentinel import finish, lose_hosts, operated, section, start_writer
+from tests.procedures.sentinel import (
+    assert_refused,
+    finish,
+    lose_hosts,
+    operated,
+    section,
+    start_writer,
+)
 from tests.versions.advice import on_every_server
 
 pytestmark = [pytest.mark.end_to_end, pytest.mark.timeout(600)]
 
 
 def lagging_successor(lab, shell, writer):
-    choose, hand_over, _, give_up, _ = section("Planned switchover")
+    choose, hand_over, give_up, _ = section("Planned switchover")
     old, _, new = lab.servers
     shell.set(NEW=new)
-    assert not shell.run(hand_over)[0]  # step 1 was skipped
+    assert_refused(shell, f"OLD=$(master); {hand_over}", "must prefer")
     shell.step(choose)
     lab.cut(old, new)
     wait_for_writes(lab, writer)
-    assert shell.run(hand_over) == (False, "OK\n")
-    shell.step(give_up)
+    assert_refused(shell, hand_over, "didn't catch up")
     lab.heal()
+    shell.step(give_up)
     assert finish(lab, shell, writer).lost == 0
     assert lab.master == old
 
 
 def interrupted_switchover(lab, shell, writer):
-    choose, hand_over, *_ = section("Planned switchover")
+    choose, _, restore_priority, _ = section("Planned switchover")
     new, syncs = lab.servers[-1], full_syncs(lab, lab.servers)
     shell.set(NEW=new)
     shell.step(choose)
-    shell.step(hand_over.rpartition("&&")[0])
+    shell.step('swap_roles "$OLD" "$NEW"')
+    wait(lab, lambda state: state.master_name == new.name and state.settled)
+    assert f"run: reset_priority {address(new)}" in shell.run("check_sentinel")[1]
+    shell.step(restore_priority)
     assert finish(lab, shell, writer).lost == 0
     assert lab.master == new
     assert full_syncs(lab, lab.servers) == syncs
 
 
 def restarted_last_sentinel(lab, shell, writer):
-    promote, promote_anyway, accept_writes, *_ = section("Lost quorum")
+    promote, promote_anyway, restore_timeout, accept_writes, *_ = section("Lost quorum")
     lose_hosts(lab, writer, 2)
     lab.run_for(55)  # more than ten times down-after-milliseconds
     crash_and_restart(lab, "sentinel-3")
     wait(lab, lambda state: state.sentinel("sentinel-3").s_down)
     assert "NOGOODSLAVE" in shell.run(promote)[1]
     shell.step(promote_anyway)
+    shell.step(restore_timeout)
     shell.step(accept_writes)
     wait_for_writes(lab, writer)
 

@@ -1,4 +1,4 @@
-"""The upgrade in book/runbooks-replication.md, from Redis 7.0 to the server under test."""
+"""The upgrade in book/runbooks-replication.md, from Redis 7.0 to the server under test and back."""
 
 import os
 import shlex
@@ -8,10 +8,13 @@ from pathlib import Path
 import pytest
 
 from redislab.worlds.programs import SERVER_ENV_VAR, real_server
-from tests.procedures.harness import procedure
-from tests.procedures.replication import GUARDED, finish, operated, restart_replica, switch_over
+from tests.procedures.harness import EXISTING_KEYS, count_existing_keys, procedure
+from tests.procedures.replication import GUARDED, finish, operated, section, switch_over
 from tests.versions.advice import REDIS_7, REDIS_8, VALKEY
 from tests.versions.packages import INSTALL_FOLDER, is_reference, server_path
+
+QUICK_SNAPSHOTS = {"rdb-key-save-delay": 0}
+"""The steps take a dozen snapshots, and no write waits for any of them."""
 
 
 def install(launcher, program):
@@ -44,14 +47,29 @@ def upgrade_replicas_first(world, pause):
         launcher = Path(folder, "redis-server")
         install(launcher, older)
         patch.setenv(SERVER_ENV_VAR, str(launcher))
-        with operated(world, pause, 2, GUARDED) as (lab, shell, writer):
+        with operated(world, pause, 2, GUARDED | QUICK_SNAPSHOTS) as (lab, shell, writer):
             old, other, new = lab.nodes.values()
+            save, upgrade, stop, roll_back, start = section("Upgrade")
+            for node in (old, other, new):
+                shell.step(save, on=node)
             install(launcher, newer)
             for replica in (other, new):
-                restart_replica(shell, replica)
+                shell.step(upgrade, on=replica)
             assert version(lab, old) != version(lab, new)
             assert not writer.failed
+            first_version = version(lab, old)
             switch_over(lab, shell, writer)
-            restart_replica(shell, old)
+            shell.step(upgrade, on=old)
             assert version(lab, old) == version(lab, other) == version(lab, new)
-            return finish(lab, writer)
+            outcome = finish(lab, writer)
+
+            install(launcher, older)
+            assert "stop the server" in shell.run(roll_back, on=old)[1]
+            for block in (stop, roll_back, start):
+                for node in (old, other, new):
+                    shell.step(block, on=node)
+            shell.step("wait_until check_replication")
+            for node in lab.nodes:
+                assert version(lab, node) == first_version
+                assert count_existing_keys(lab.client(node)) == len(EXISTING_KEYS)
+            return outcome
