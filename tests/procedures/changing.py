@@ -71,7 +71,13 @@ def package_upgrade(world):
     if world == "sim":
         yield lambda: None
         return
-    names = UPGRADES[real_server().release[0]]
+    with packages(*UPGRADES[real_server().release[0]]) as (upgrade, _):
+        yield upgrade
+
+
+@contextmanager
+def packages(*names):
+    """Install the first of two servers. Yield functions that install the second, and the first."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("PATH", ORIGINAL_PATH)  # the server under test hides the machine's Redis 7.0
         old, new = map(server_path, names)
@@ -81,22 +87,38 @@ def package_upgrade(world):
         launcher = Path(folder, "redis-server")
         install(launcher, old)
         patch.setenv(SERVER_ENV_VAR, str(launcher))
-        yield lambda: install(launcher, new)
+        yield lambda: install(launcher, new), lambda: install(launcher, old)
+
+
+def prepare_upgrade(operator):
+    """Follow step 1, with `etc` linked to the real servers' configuration files."""
+    lab = operator.lab
+    (operator.folder / "etc").mkdir()
+    for node in lab.nodes.values():
+        path = operator.folder / f"etc/{node.port}.conf"
+        if lab.world == "sim":
+            path.touch()
+        else:
+            path.symlink_to(info(lab, node)["config_file"])
+    operator.follow("Back up and restore", 1, FOLDER="backup")
+    operator.follow("Rolling upgrade", 1)
 
 
 @procedure("cluster-rolling-upgrade", in_ci=[REDIS_7])
 def rolling_upgrade(world, pause):
     with package_upgrade(world) as upgrade, operated(world, pause, replicas=1) as (lab, operator):
         old_build = info(lab, "redis-1").get("redis_build_id")
+        operator.check()
+        prepare_upgrade(operator)
         upgrade()
         for master, tag in zip(lab.masters, SHARD_TAGS, strict=True):
             for writer in operator.writers:
                 writer.stop()
             operator.start_writer(tag)
             [replica] = lab.replicas_of(master)
-            operator.follow("Rolling upgrade", 1, 2, MASTER=master, REPLICA=replica)
+            operator.follow("Rolling upgrade", 2, 3, MASTER=master, REPLICA=replica)
             operator.wait_for_writes()
-            operator.follow("Rolling upgrade", 3)
+            operator.follow("Rolling upgrade", 4)
             assert '"no"' in lab.cli("CONFIG GET cluster-replica-no-failover", master)
         assert world == "sim" or all(info(lab, x)["redis_build_id"] != old_build for x in lab.nodes)
         return operator.finish()
@@ -105,6 +127,37 @@ def rolling_upgrade(world, pause):
 def add_replica(operator, node, master):
     operator.start(node)
     operator.follow("Add a node", NEW=node, MASTER=master)
+
+
+def restore(operator, saved_by_master, old_nodes):
+    """Follow steps 1 to 4 of the restore, and return the output of the last two."""
+    title, output = "Back up and restore", ""
+    operator.follow(title, 2)
+    for node in old_nodes:
+        operator.follow(title, 3, OLD=node)
+    for master, saved in saved_by_master.items():
+        output += operator.follow(title, 4, MASTER=master, SAVED=saved, NODE=master)
+    return output + operator.follow(title, 5, MASTERS=" ".join(saved_by_master))
+
+
+def swap_addresses(operator, new_by_old):
+    """Stop all nodes, and give each one's files to another."""
+    for node in reversed(new_by_old):
+        operator.stop(node)
+        operator.data_folder(node).rename(operator.folder / node)
+    for old, new in new_by_old.items():
+        (operator.folder / old).rename(operator.data_folder(new))
+
+
+def meet_masters(operator):
+    """Follow steps 1 to 3 of "New addresses", and return the nodes that it calls masters."""
+    title = "New addresses"
+    operator.follow(title, 1, FOLDER="views", ME="all-hosts")
+    masters = [x for x in operator.lab.nodes if "is a master" in operator.follow(title, 2, OLD=x)]
+    for master in masters:
+        operator.start(master)
+    operator.follow(title, 3, MASTERS=" ".join(masters), NODE=masters[0])
+    return masters
 
 
 @procedure(
@@ -123,10 +176,10 @@ def backup_and_restore(world, pause):
         operator.wait_for_writes()
         assert not writer.failed
         for node in (replica, *masters):
-            operator.follow(title, 2, OLD=node)
+            operator.follow(title, 2, 3, OLD=node)
         emptied = lab.now
         for index, master in enumerate(masters):
-            operator.follow(title, 3, 4, MASTER=master, SAVED=masters[index - 1])
+            operator.follow(title, 4, MASTER=master, SAVED=masters[index - 1])
         operator.follow(title, 5, MASTERS=" ".join(masters))
         add_replica(operator, replica, "redis-1")
         outcome = operator.finish(has_outage=True)
@@ -144,11 +197,7 @@ def meet_at_new_addresses(world, pause, *, is_too_late=False):
     masters, replicas = ["redis-6", "redis-1", "redis-2"], ["redis-5", "redis-3", "redis-4"]
     with operated(world, pause, replicas=1) as (lab, operator):
         operator.start_writer()
-        for node in reversed(lab.nodes):
-            operator.stop(node)
-            operator.data_folder(node).rename(operator.folder / node)
-        for old, new in zip(lab.nodes, masters + replicas, strict=True):
-            (operator.folder / old).rename(operator.data_folder(new))
+        swap_addresses(operator, dict(zip(lab.nodes, masters + replicas, strict=True)))
         if is_too_late:
             operator.start(masters[1])
             operator.start(replicas[0])
@@ -157,11 +206,7 @@ def meet_at_new_addresses(world, pause, *, is_too_late=False):
             operator.stop(replicas[0])
             operator.stop(masters[1])
         earlier_log = {node: len(lab.log(node)) for node in lab.nodes}
-        for node in lab.nodes:
-            operator.follow("New addresses", 1, OLD=node)
-        for master in masters:
-            operator.start(master)
-        operator.follow("New addresses", 2, 3, MASTERS=" ".join(masters))
+        assert meet_masters(operator) == sorted(masters)
         replica_of = dict(zip(masters, replicas, strict=True))
         for master, replica in replica_of.items():
             add_replica(operator, replica, master)
@@ -191,9 +236,8 @@ def change_password(world, pause):
         operator.follow(title, 1, ACCOUNT="default", PASSWORD="new", ADMIN_PASSWORD="old")
         operator.follow(title, 2, 3, ADMIN_PASSWORD="new")
         operator.stop("redis-2")
-        operator.run("while all_up; do sleep 1; done", NODE="redis-1")
-        with pytest.raises(AssertionError, match="slave,fail"):
-            operator.follow(title, 1, PASSWORD="newer")
+        output = operator.refuses(title, 1, NODE="redis-1", PASSWORD="newer")  # before it's flagged
+        assert f"PROBLEM: {operator.address('redis-2')} is down" in output
         assert "PONG" not in lab.cli("PING", "redis-1", password="newer")
         operator.start("redis-2")
         assert not any("PONG" in lab.cli("PING", node, password="old") for node in lab.nodes)

@@ -5,10 +5,12 @@ import warnings
 from contextlib import contextmanager
 from pathlib import Path
 
+import pytest
+
 from redislab import ClusterLab
 from redislab.experiments.cluster_commands import send_commands
 from redislab.labs.cluster.writer import ClusterWriter
-from tests.procedures.cluster_shell import TIMEOUT, Shell, blocks
+from tests.procedures.cluster_shell import TIMEOUT, BlockError, Shell, blocks
 from tests.procedures.harness import (
     Outcome,
     count_existing_keys,
@@ -76,7 +78,16 @@ class Operator(Shell):
         return output
 
     def check(self):
-        self.run("until check; do sleep 1; done")
+        """Wait until `check_cluster` finds nothing but masters without a replica, as labs have."""
+        self.run("""
+            is_healthy() { ! check_cluster | grep PROBLEM | grep -v 'no connected replica'; }
+            wait_until is_healthy && wait_until nodes_agree && wait_until try_writes""")
+
+    def refuses(self, title, *numbers, **variables):
+        """Run blocks that must fail, and return the output of the one that did."""
+        with pytest.raises(BlockError) as failure:
+            self.follow(title, *numbers, **variables)
+        return failure.value.output
 
     def start_writer(self, tag=TAG):
         """Start a client that writes to one slot. The first call also stores the existing keys."""
@@ -186,9 +197,8 @@ def switchover(world, pause):
 
 
 def move_slot(operator, source, target):
-    output = operator.follow("Move one slot", 1, SLOT=SLOT, TARGET=target)
+    output = operator.follow("Move one slot", SLOT=SLOT, TARGET=target)
     assert f"from {operator.address(source)} to" in output
-    operator.follow("Move one slot", 2, 3, SOURCE=source)
     assert operator.lab.owner(SLOT).name == str(target)
 
 
@@ -210,7 +220,7 @@ def interrupt_migration(lab):
 
 
 def close_slot(operator, source, target):
-    assert f"[{SLOT}-" in operator.follow("Close an open slot")
+    assert f"[{SLOT}-" in operator.follow("Close an open slot", 1)
     move_slot(operator, source, target)
     assert operator.lab.client(target).exists(*SLOT_KEYS) == len(SLOT_KEYS)
 
@@ -236,7 +246,7 @@ def fix_after_failover(world, pause, *, dead="redis-1"):
         send(lab, dead, "CLIENT PAUSE 600000 WRITE")  # so that the crash itself loses nothing
         wait_for_replication(lab, dead)
         lab.kill(dead)
-        operator.run('wait_for_all "^$(id_of $NEW) .*master " CLUSTER NODES', NEW="redis-4")
+        operator.run("wait_until all_see_as master $NEW", NEW="redis-4")
         is_remembered = f"[{SLOT}-" in lab.cli("CLUSTER NODES", "redis-4")
         assert is_remembered == (lab.server.name == "Valkey")
         close_slot(operator, *("redis-4" if x == dead else x for x in ("redis-1", "redis-2")))
@@ -258,15 +268,16 @@ def add_master(world, pause):
 
 @procedure("cluster-rebalance", in_ci=[REDIS_7])
 def rebalance(world, pause):
-    """Give a new master a small share of the slots, and drain it again."""
+    """Give one of two empty masters a small share of the slots, and drain it again."""
     with operated(world, pause, masters=2) as (lab, operator):
-        new = lab.add_master()
+        new, other = lab.add_master(), lab.add_master()
         # The new master gets the first slots of redis-1, and this tag is in slot 0.
         operator.start_writer("{06S}")
         for weight in (0.002, 0):
             operator.check()
             operator.follow("Rebalance", MASTER=new, WEIGHT=weight)
             assert (lab.owner(0) == new) == bool(weight)
+            assert not operator.run("claimed_by $OTHER", OTHER=other)
         operator.check()
         operator.follow("Rebalance", MASTER="redis-1", WEIGHT=1)
         assert not operator.run("claimed_by $DRAINED", DRAINED=new)
@@ -277,6 +288,7 @@ def remove_node(operator, leaving):
     """Remove a node that has no slots, and then start it again at its address."""
     lab = operator.lab
     operator.wait_for_writes()
+    operator.run("wait_until all_up")
     operator.follow("Remove a node", OLD=leaving)
     operator.start(leaving)
     lab.run_for(2)
@@ -335,7 +347,7 @@ def meet(lab, node, member):
 def reuse_node(world, pause):
     with operated(world, pause, masters=4, ready=False) as (lab, operator):
         form_two_clusters(lab)
-        operator.run("wait_for_sync $OLD", NODE="redis-1", OLD="redis-2")
+        operator.run("wait_until is_ready_replica $OLD", NODE="redis-1", OLD="redis-2")
         operator.start_writer()
         remove_node(operator, "redis-2")
         operator.follow("Add a node", NODE="redis-3", NEW="redis-2", MASTER="redis-3")

@@ -1,7 +1,8 @@
 """Run the blocks of book/runbooks-cluster.md in Bash, against a `ClusterLab` in any world.
 
 The shell hands `sleep` and `systemctl` to the lab over a socket, and in "sim" also `cli`. A
-temporary folder stands in for /var/lib/redis, and has the files of the nodes that are stopped.
+temporary folder stands in for /var/lib/redis, and has the files of the nodes that are stopped. Its
+folder `etc` stands in for /etc/redis.
 """
 
 import os
@@ -13,10 +14,14 @@ import socket
 import subprocess
 from pathlib import Path
 
+from redislab.wire.rdb.reader import RdbReader
+from redislab.wire.rdb.report import checker_report
 from redislab.worlds.real.datafiles import read_files
 from tests.book.sections import section_blocks
 from tests.conventions.source_files import ROOT
+from tests.procedures.functions import FUNCTIONS
 from tests.waiting import TIMEOUT_SCALE
+from tests.wire.rdb.handmade import Recorder
 
 PAGE = (ROOT / "book/runbooks-cluster.md").read_text(encoding="utf-8")
 TIMEOUT = 180 * TIMEOUT_SCALE
@@ -30,17 +35,14 @@ lab() {
 sleep() { lab sleep "$@"; }
 systemctl() { lab systemctl "$@"; }
 """
-REAL_CLI = """
-cli() {
-  env ${ADMIN_PASSWORD:+REDISCLI_AUTH=$ADMIN_PASSWORD} redis-cli -h ${1%:*} -p ${1##*:} "${@:2}"
-}
-"""
 SIMULATED_CLI = """
 cli() {
   if [ "${2--c}" != -c ]; then lab cli "$@"; return; fi
   while read -r line; do lab line "$1" "--raw $2 $line"; done
 }
+redis-check-rdb() { lab check-rdb "$@"; }
 """
+ON_ITS_HOST = re.compile(r'(?:empty_node|empty_unless_master|restore_master) "\$(\w+)"')
 
 
 def blocks(title):
@@ -48,22 +50,28 @@ def blocks(title):
     return section_blocks(PAGE, title)
 
 
+class BlockError(AssertionError):
+    def __init__(self, commands, output):
+        super().__init__(f"{commands}\n{output}")
+        self.output = output
+
+
 class Shell:
     """The operator's shell. In the values of its variables, node names stand for addresses."""
 
     def __init__(self, lab, folder):
         self.lab, self.folder = lab, folder
-        self.variables = {"NODE": "redis-2", "ADMIN_PASSWORD": ""}
+        self.variables = {"NODE": "redis-2", "ADMIN_PASSWORD": "", "WAIT_LIMIT": int(TIMEOUT)}
         self._directories = {}
 
     def run(self, commands, **variables):
         """Run commands that must succeed, and return their output. The variables stay set."""
         self.variables |= variables
-        if host := re.search(r'empty_node "\$(\w+)"', commands):  # log in where the page says
+        if host := ON_ITS_HOST.search(commands):  # log in where the page says
             commands = f"ME=${{{host[1]}%:*}}\n{commands}"
-        cli = SIMULATED_CLI if self.lab.world == "sim" else REAL_CLI
-        script = BRIDGE + cli + blocks("Check the deployment")[1] + commands
-        script = script.replace("/var/lib/redis", ".").replace(" -o redis -g redis", "")
+        cli = SIMULATED_CLI if self.lab.world == "sim" else ""
+        script = (FUNCTIONS + BRIDGE + cli + commands).replace(" -o redis -g redis", "")
+        script = script.replace("/var/lib/redis", ".").replace("/etc/redis", "./etc")
         values = {
             name: re.sub(r"redis-\d+", lambda found: self.address(found[0]), str(value))
             for name, value in self.variables.items()
@@ -91,7 +99,8 @@ class Shell:
             finally:
                 bash.wait()
         text = path.read_text(encoding="utf-8")
-        assert bash.returncode == 0, commands + text
+        if bash.returncode:
+            raise BlockError(commands, text)
         return text
 
     def address(self, node):
@@ -105,15 +114,17 @@ class Shell:
         self.data_folder(node).mkdir(exist_ok=True)
         if not self._is_running(node):
             return
-        with lab.client(node) as client:
-            self._directories[str(node)] = Path(client.config_get("dir")["dir"])
+        self._find_directory(node)
         reply = self._send(node, "SHUTDOWN")
         assert "ERR" not in reply, reply
         lab.wait_until(lambda _: not self._is_running(node), TIMEOUT)
-        for name, content in lab.files(node).items():
-            path = self.data_folder(node) / name
-            path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_bytes(content)
+        self._copy_files(node)
+
+    def crash(self, node):
+        """Kill a node, and keep its files for the blocks that read them."""
+        self._find_directory(node)
+        self.lab.kill(node)
+        self._copy_files(node)
 
     def start(self, node):
         lab, folder = self.lab, self.data_folder(node)
@@ -130,6 +141,16 @@ class Shell:
             lab.put_files(files, node)
         lab.restart(node, wipe=folder.exists() and not files)
         shutil.rmtree(folder, ignore_errors=True)
+
+    def _find_directory(self, node):
+        with self.lab.client(node) as client:
+            self._directories[str(node)] = Path(client.config_get("dir")["dir"])
+
+    def _copy_files(self, node):
+        for name, content in self.lab.files(node).items():
+            path = self.data_folder(node) / name
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(content)
 
     def _serve(self, connection):
         """Answer the shell's requests until it exits."""
@@ -149,6 +170,11 @@ class Shell:
                     self.stop(self._node(unit))
                 if action in {"start", "restart"}:
                     self.start(self._node(unit))
+            case ["check-rdb", name]:
+                reader = RdbReader(Recorder())
+                reader.feed((self.folder / name).read_bytes())
+                reader.finish()
+                return False, "\n".join(checker_report(name, reader, None))
             case ["line", address, line]:
                 return False, self._send(self._node(address), line)
             case ["cli", address, *words]:
@@ -166,8 +192,10 @@ class Shell:
             return False, ""
         if words[0] == "-e":
             text = self._send(node, shlex.join(words[1:]))
-            return text != "OK", text
-        text = self._send(node, shlex.join(words if words[0][0] == "-" else ["--raw", *words]))
+            return text.startswith("(error)"), text
+        text = self._send(
+            node, shlex.join(words if words[0].startswith("--") else ["--raw", *words])
+        )
         return bool(re.search(r"\[ERR]|\[WARNING]|with error", text)), text
 
     def _send(self, node, line):

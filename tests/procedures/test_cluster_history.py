@@ -1,76 +1,256 @@
-"""The runbooks for Cluster, in a cluster where something has already gone wrong."""
+"""The runbooks for Cluster, in a cluster where something has already happened.
+
+After each of `EVENTS`, a procedure keeps every key, or stops before it changes anything.
+"""
+
+import re
+from contextlib import nullcontext
 
 import pytest
 
-from tests.procedures.changing import add_replica
-from tests.procedures.cluster import SLOT, SLOT_KEYS, operated, send, wait_for_role
-from tests.procedures.harness import EXISTING_KEYS, count_existing_keys, store_existing_keys
-from tests.versions.advice import REDIS_8, on_every_server
+from tests.procedures.changing import (
+    add_replica,
+    info,
+    meet_masters,
+    package_upgrade,
+    packages,
+    prepare_upgrade,
+    restore,
+    swap_addresses,
+)
+from tests.procedures.cluster import SLOT, TAG, wait
+from tests.procedures.cluster_events import (
+    EVENTS,
+    assert_intact,
+    atomic_migration_command,
+    filled,
+    start_atomic_migration,
+    strand_a_key,
+)
+from tests.procedures.cluster_shell import BlockError, blocks
+from tests.tiers import sweep
+from tests.versions.advice import REDIS_7, REDIS_8, VALKEY, use_server
+from tests.versions.packages import programs_folder
 
-pytestmark = [pytest.mark.redis, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.redis, pytest.mark.timeout(900)]
 
-QUICK = {"rdb-key-save-delay": 0}
+SERVERS = (REDIS_8, VALKEY)
+BACKUP = "Back up and restore"
+REFUSALS = {
+    "master-never-returned": ("is down", ["upgrade", "password", "rebalance"]),
+    "dead-replica": ("is down", ["password", "upgrade", "rebalance"]),
+    "dead-master": ("is down|have no master", ["password", "restore", "upgrade", "rebalance"]),
+    "open-slot": (f"slot {SLOT} is open", ["restore", "upgrade", "rebalance"]),
+    "atomic-migration": ("atomic migration is running", ["restore", "upgrade", "rebalance"]),
+}
+"""The procedures that must stop after an event, and why. All others must succeed."""
+CHANGING_BLOCKS = {
+    "restore": (BACKUP, [1]),
+    "upgrade": ("Rolling upgrade", [1, 2, 3]),
+    "password": ("Change a password", [1, 2, 3]),
+    "rebalance": ("Rebalance", [1]),
+}
 
 
-def strand_a_key(lab):
-    """Give up a migration from redis-1 to redis-2 after its first key."""
-    source, target = lab.client("redis-1"), lab.find("redis-2")
-    source.mset(dict.fromkeys(SLOT_KEYS, 1))
-    send(lab, "redis-2", f"CLUSTER SETSLOT {SLOT} IMPORTING <redis-1>")
-    source.migrate(target.host, target.port, SLOT_KEYS[0], 0, timeout=30_000)
-    send(lab, "redis-2", f"CLUSTER SETSLOT {SLOT} STABLE")
+def running(lab):
+    return [node for node in lab.nodes if lab.backend.state(node) == "running"]
 
 
-@on_every_server(in_ci=[REDIS_8])
-def test_a_stray_key_does_not_take_its_slot_in_a_restore():
-    title, masters = "Back up and restore", ["redis-1", "redis-2"]
-    with operated("redis", 0, masters=2, config=QUICK) as (lab, operator):
-        strand_a_key(lab)
-        operator.follow(title, 1, FOLDER="backup", MASTERS=" ".join(masters))
-        for master in masters:
-            operator.follow(title, 2, OLD=master)
-        for master in masters:
-            operator.follow(title, 3, MASTER=master, SAVED=master)
+def masters_of(operator):
+    addresses = operator.run("slots | grep ' [0-9]' | cut -d' ' -f1").split()
+    return [node for node in operator.lab.nodes if operator.address(node) in addresses]
 
-        with pytest.raises(AssertionError, match=f"claimed twice: {SLOT}\n"):
-            operator.follow(title, 5)
-        assert operator.run("cli $NODE CLUSTER NODES", NODE="redis-2").count("connected") == 1
 
-        output = "".join(operator.follow(title, 4, MASTER=each, SAVED=each) for each in masters)
-        assert output == f"stray keys in slot {SLOT}: 1\nOK\n"
-        operator.follow(title, 5)
-        operator.check()
-        assert lab.client("redis-1").exists(*SLOT_KEYS) == len(SLOT_KEYS) - 1
-        operator.stop("redis-2")  # which must not claim the slot again
+def back_up_and_restore(operator, _upgrade=None):
+    lab, masters = operator.lab, masters_of(operator)
+    assert operator.follow(BACKUP, 1, FOLDER="backup").endswith("backup complete\n")
+    output = restore(operator, dict(zip(masters, masters[::-1], strict=True)), reversed(lab.nodes))
+    assert_no_stray_key(lab, masters[0])
+    return output
+
+
+def assert_no_stray_key(lab, node):
+    assert lab.cluster_command(node, "COUNTKEYSINSLOT", SLOT) == 0
+
+
+def upgrade_shards(operator, upgrade):
+    lab = operator.lab
+    old_build = info(lab, "redis-1")["redis_build_id"]
+    prepare_upgrade(operator)
+    upgrade()
+    for master, [replica] in [(x, lab.replicas_of(x)) for x in masters_of(operator)]:
+        operator.follow("Rolling upgrade", 2, 3, 4, MASTER=master, REPLICA=replica)
+    assert all(info(lab, node)["redis_build_id"] != old_build for node in lab.nodes)
+
+
+def move_to_new_addresses(operator, _upgrade):
+    lab, names = operator.lab, list(operator.lab.nodes)
+    swap_addresses(operator, dict(zip(names, names[1:] + names[:1], strict=True)))
+    masters = meet_masters(operator)
+    assert len(masters) == 2
+    assert all(len(lab.cluster_command(x, "NODES").splitlines()) == 2 for x in masters)
+
+
+def change_password(operator, _upgrade):
+    operator.run("on_all ACL SETUSER app on '>old' +ping")
+    operator.follow("Change a password", 1, 3, ACCOUNT="app", PASSWORD="new")
+    for node in operator.lab.nodes:
+        assert operator.lab.cli("AUTH app new", node) == "OK"
+        assert "WRONGPASS" in operator.lab.cli("AUTH app old", node)
+
+
+def rebalance(operator, _upgrade):
+    new, other = operator.lab.start_node(), operator.lab.start_node()
+    for node in (new, other):
+        operator.follow("Add a node", 1, NEW=node)
+    operator.check()
+    operator.follow("Rebalance", MASTER=new, WEIGHT=0.002)
+    assert len(operator.run("claimed_by $MASTER").split()) >= 16
+    assert not operator.run("claimed_by $NEW")
+
+
+PROCEDURES = {
+    "restore": back_up_and_restore,
+    "upgrade": upgrade_shards,
+    "addresses": move_to_new_addresses,
+    "password": change_password,
+    "rebalance": rebalance,
+}
+SUCCESSES = [
+    (name, event, server)
+    for name in PROCEDURES
+    for event in EVENTS
+    for server in SERVERS
+    if name not in REFUSALS.get(event, ("", []))[1]
+]
+
+
+@pytest.mark.usefixtures("advice_server")
+@pytest.mark.parametrize(
+    ("name", "event", "advice_server"),
+    sweep(SUCCESSES, always=[("addresses", "master-never-returned", REDIS_8)]),
+    indirect=["advice_server"],
+)
+def test_procedure_keeps_every_key(name, event):
+    package = package_upgrade("redis") if name == "upgrade" else nullcontext()
+    with package as upgrade, filled() as (_, operator):
+        EVENTS[event](operator)
+        PROCEDURES[name](operator, upgrade)
+        assert_intact(operator)
+
+
+def state_of(operator):
+    """Return whatever a procedure could change, on the nodes and among the operator's files."""
+    lab, state = operator.lab, [sorted(set(operator.folder.rglob("*")))]
+    for node in running(lab):
+        [line] = [x for x in lab.cluster_command(node, "NODES").splitlines() if "myself" in x]
+        with lab.client(node) as client:
+            keys = {key for key in client.scan_iter() if not key.startswith(b"runbook:")}
+            state += [client.info()["run_id"], client.acl_list(), client.config_get("*"), keys]
+        state.append(line.split()[:4] + line.split()[6:])
+    return state
+
+
+@pytest.mark.exhaustive(
+    repeats="tests/procedures/test_cluster_slips.py::test_the_check_names_a_runbook_for_each_problem"
+)
+@pytest.mark.usefixtures("advice_server")
+@pytest.mark.parametrize("advice_server", SERVERS, indirect=True)
+@pytest.mark.parametrize("event", REFUSALS)
+def test_procedures_stop_before_they_change_anything(event):
+    reason, names = REFUSALS[event]
+    with filled() as (_, operator):
+        EVENTS[event](operator)
+        operator.variables |= {"FOLDER": "backup", "MASTER": "redis-2", "REPLICA": "redis-4"}
+        operator.variables |= {"WEIGHT": 2, "ACCOUNT": "default", "PASSWORD": "new"}
+        before = state_of(operator)
+        for title, numbers in map(CHANGING_BLOCKS.get, names):
+            for number in numbers:
+                assert re.search(f"PROBLEM: .*({reason})", operator.refuses(title, number))
+                assert state_of(operator) == before, title
+        assert re.search(f"PROBLEM: .*({reason})", operator.refuses("Check the deployment"))
+
+
+@pytest.mark.usefixtures("advice_server")
+@pytest.mark.parametrize(
+    ("advice_server", "rounds"),
+    sweep([(REDIS_8, 1), (REDIS_7, 4), (REDIS_8, 15), (VALKEY, 15)]),
+    indirect=["advice_server"],
+)
+def test_a_stray_key_neither_takes_its_slot_nor_survives_a_restore(rounds):
+    """Left to itself, either master may win the slot, so one restore proves little."""
+    masters = {"redis-1": "redis-1", "redis-2": "redis-2"}
+    with filled(replicas=0) as (lab, operator):
+        strand_a_key(operator)
+        lab.client("redis-1").set(f"{TAG} expiring", 1, px=3000)
+        operator.follow(BACKUP, 1, FOLDER="backup")
+        for _ in range(rounds):
+            assert f"stray keys in slot {SLOT}: 1\n" in restore(operator, masters, masters)
+            assert_intact(operator)
+            assert_no_stray_key(lab, "redis-2")
+        operator.stop("redis-2")
         operator.start("redis-2")
-        operator.run("wait_for_all cluster_state:ok CLUSTER INFO")
-        assert lab.client("redis-1").exists(*SLOT_KEYS) == len(SLOT_KEYS) - 1
+        operator.check()
+        assert_no_stray_key(lab, "redis-2")
+        assert_intact(operator)
 
 
-@on_every_server(in_ci=[REDIS_8])
-def test_new_addresses_work_after_a_master_was_replaced():
-    masters = ["redis-1", "redis-2", "redis-3"]
-    with operated("redis", 0, config=QUICK) as (lab, operator):
-        store_existing_keys(lab.client())
-        lab.add_replica("redis-1")
-        operator.check()
-        operator.stop("redis-1")
-        wait_for_role(lab, "redis-4", "master")
-        operator.run("wait_for_all cluster_state:ok CLUSTER INFO")
-        for node in ("redis-2", "redis-3", "redis-4"):
-            operator.stop(node)
-        output = operator.run("grep myself /var/lib/redis/*/nodes.conf")
-        lines = [line.split() for line in output.splitlines()]
-        [stale, _] = sorted((x for x in lines if x[8] == lines[0][8]), key=lambda x: int(x[6]))
-        assert stale[1].startswith(operator.address("redis-1"))
-        operator.run('empty_node "$OLD"', OLD="redis-1")
-        for node in lab.nodes:
-            operator.data_folder(node).rename(operator.folder / node)
-        for old, new in zip(lab.nodes, ["redis-4", *masters], strict=True):
-            (operator.folder / old).rename(operator.data_folder(new))
-        for master in masters:
-            operator.start(master)
-        operator.follow("New addresses", 2, 3, MASTERS=" ".join(masters))
-        add_replica(operator, "redis-4", "redis-3")
-        operator.check()
-        assert count_existing_keys(lab.client()) == len(EXISTING_KEYS)
+@pytest.mark.usefixtures("advice_server")
+@pytest.mark.parametrize("advice_server", sweep(SERVERS), indirect=True)
+def test_an_atomic_migration_can_be_watched_and_canceled_and_fails_a_backup():
+    title = "Atomic migrations"
+    with filled(replicas=0) as (lab, operator):
+        start_atomic_migration(operator)
+        assert f'See "{title}"' in operator.refuses("Check the deployment")
+        output = operator.run("migrations")
+        assert re.search(rf"(?m)^{operator.address('redis-1')} \w{{40}} \S+ {SLOT}-{SLOT}$", output)
+        with pytest.raises(BlockError, match="gave up"):
+            operator.run("WAIT_LIMIT=0\n" + blocks(title)[0])
+        operator.follow(title, 2)
+        assert lab.owner(SLOT).name == "redis-1"
+        assert_intact(operator)
+
+        # Between two snapshots, start and cancel another, which leaves the slot map as it was.
+        node, command = atomic_migration_command(lab)
+        interfere = f"""
+            eval "real_$(declare -f cli)"
+            cli() {{
+              real_cli "$@" || return
+              [ "$2" = --rdb ] && [ ! -e interfered ] || return 0
+              touch interfered
+              real_cli $SOURCE CONFIG SET rdb-key-save-delay 30000000
+              real_cli $STARTER {command} && cancel_migrations && wait_until no_migration_runs
+              real_cli $SOURCE CONFIG SET rdb-key-save-delay 0
+            }}
+        """
+        with pytest.raises(BlockError, match="began during the backup"):
+            operator.run(
+                interfere + blocks(BACKUP)[0], FOLDER="backup", SOURCE="redis-1", STARTER=node
+            )
+        assert "no complete slot map" in operator.refuses(BACKUP, 2)
+
+        assert "error" not in lab.cli(command, node)
+        operator.follow(title, 1)
+        wait(lab, lambda _: lab.owner(SLOT).name == "redis-2")
+        assert_intact(operator)
+
+
+@pytest.mark.parametrize("newer", sweep([VALKEY, REDIS_8]))
+def test_going_back_to_redis_7_restores_the_backup(newer, monkeypatch):
+    use_server(REDIS_7, monkeypatch)
+    if programs_folder(newer) is None:
+        pytest.skip(f"{newer} is not installed (`make servers` installs it, with micromamba)")
+    with packages(REDIS_7, newer) as (upgrade, downgrade), filled(masters=1) as (lab, operator):
+        upgrade_shards(operator, upgrade)
+        operator.follow("Change a password", 1, ACCOUNT="app", PASSWORD="new")  # CONFIG REWRITE
+        lab.client("redis-2").set("later", 1)
+        downgrade()
+        operator.run("cp -r backup newer && cli $NODE --rdb newer/$OLD.rdb", OLD="redis-1")
+        assert "can't read" in operator.refuses("Rolling upgrade", 5, FOLDER="newer")
+        operator.follow("Rolling upgrade", 5, FOLDER="backup")
+        restore(operator, {"redis-1": "redis-1"}, lab.nodes)
+        add_replica(operator, "redis-2", "redis-1")
+        assert operator.follow("Check the deployment") == "writes: OK\n"
+        assert all(info(lab, node)["redis_version"].startswith("7.0.") for node in lab.nodes)
+        assert lab.client("redis-1").get("later") is None
+        assert_intact(operator)

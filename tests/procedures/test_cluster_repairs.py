@@ -15,7 +15,7 @@ from tests.procedures.cluster import (
 )
 from tests.procedures.harness import EXISTING_KEYS
 from tests.tiers import sweep
-from tests.versions.advice import REDIS_8, on_every_server
+from tests.versions.advice import REDIS_8, VALKEY, on_every_server
 from tests.versions.packages import ADVICE_SERVERS
 
 pytestmark = [pytest.mark.redis, pytest.mark.timeout(1800)]
@@ -48,11 +48,24 @@ def test_a_slot_stays_open_until_a_key_that_both_nodes_have_is_resolved():
         interrupt_migration(lab)
         source, target = lab.client("redis-1"), lab.find("redis-2")
         source.migrate(target.host, target.port, SLOT_KEYS[-1], 0, timeout=30_000, copy=True)
-        output = operator.follow("Move one slot", 1, 2, SLOT=SLOT, SOURCE="redis-1", TARGET=target)
+        source.set(SLOT_KEYS[-1], "stale")
+        output = operator.refuses("Move one slot", SLOT=SLOT, TARGET=target)
         assert "BUSYKEY" in output
-        with pytest.raises(AssertionError, match="COUNTKEYSINSLOT"):
-            operator.follow("Move one slot", 3)
-        assert "slots are open" in operator.run("! check")
-        assert source.delete(SLOT_KEYS[-1]) == 1
-        operator.follow("Move one slot", 2, 3)
-        assert lab.client(target).exists(*SLOT_KEYS) == len(SLOT_KEYS)
+        assert f"PROBLEM: slot {SLOT} is open" in operator.run("! check_cluster")
+        [key] = [line for line in output.splitlines() if line.startswith('"')]
+        output = operator.follow("Close an open slot", 2, SOURCE="redis-1", KEY=key)
+        assert output == "source: stale\ntarget: 1\n"
+        operator.follow("Close an open slot", 3, STALE="redis-1")
+        assert lab.client(target).mget(SLOT_KEYS) == [b"1"] * len(SLOT_KEYS)
+
+
+@pytest.mark.exhaustive(
+    repeats="test_a_slot_stays_open_until_a_key_that_both_nodes_have_is_resolved"
+)
+@pytest.mark.usefixtures("advice_server")
+@pytest.mark.parametrize("advice_server", [VALKEY], indirect=True)
+def test_a_slot_stays_open_while_it_has_keys_in_another_database():
+    with operated("redis", 0, masters=2, config={"cluster-databases": 2}) as (lab, operator):
+        lab.client("redis-1", db=1).set(SLOT_KEYS[0], 1)
+        assert "in database 1" in operator.refuses("Move one slot", SLOT=SLOT, TARGET="redis-2")
+        assert lab.client("redis-1", db=1).get(SLOT_KEYS[0]) == b"1"

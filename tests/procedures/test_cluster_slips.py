@@ -1,20 +1,89 @@
-"""The runbooks for Cluster stop when an operator names the wrong node."""
+"""The runbooks for Cluster stop when an operator names the wrong node, or skips a step."""
+
+import re
 
 import pytest
 
-from tests.procedures.cluster import SLOT, interrupt_migration, operated
+from tests.procedures.changing import swap_addresses
+from tests.procedures.cluster import SLOT, SLOT_KEYS, interrupt_migration, operated, send
+from tests.procedures.cluster_shell import PAGE
+from tests.procedures.functions import FUNCTIONS
 
 pytestmark = pytest.mark.end_to_end
 
+CLUSTER_FUNCTIONS = "".join(x for x in FUNCTIONS.split("\n# ---- ") if x.startswith("Cluster"))
 
-def test_a_slot_stays_open_if_its_source_is_taken_for_the_target():
-    with operated("sim", 0, masters=2) as (lab, operator):
+
+def test_a_slot_stays_open_if_another_master_is_taken_for_its_target():
+    with operated("sim", 0) as (lab, operator):
         interrupt_migration(lab)
-        before = operator.run("slots", SLOT=SLOT, SOURCE="redis-1", TARGET="redis-1")
-        for step in (1, 3):
-            with pytest.raises(AssertionError):
-                operator.follow("Move one slot", step)
+        before = operator.run("slots")
+        for wrong in ("redis-1", "redis-3"):
+            assert "is importing" in operator.refuses("Move one slot", SLOT=SLOT, TARGET=wrong)
         assert operator.run("slots") == before
+        operator.follow("Move one slot", TARGET="redis-2")
+        assert "already owns" in operator.refuses("Move one slot")
+
+
+def test_a_move_that_missed_its_last_command_is_finished():
+    with operated("sim", 0, masters=2) as (lab, operator):
+        send(lab, "redis-2", f"CLUSTER SETSLOT {SLOT} IMPORTING <redis-1>")
+        send(lab, "redis-1", f"CLUSTER SETSLOT {SLOT} MIGRATING <redis-2>")
+        send(lab, "redis-2", f"CLUSTER SETSLOT {SLOT} NODE <redis-2>")
+        lab.run_for(5)
+        operator.follow("Move one slot", SLOT=SLOT, TARGET="redis-2")
+        assert "[" not in operator.run("slots")
+
+
+def test_the_check_names_a_runbook_for_each_problem():
+    def advice():
+        output = operator.refuses("Check the deployment")
+        return re.findall(r'(?m)^PROBLEM: (\w+).*?[Ss]ee "(.*?)"', output)
+
+    with operated("sim", 0, masters=2, replicas=1) as (lab, operator):
+        assert operator.follow("Check the deployment") == "writes: OK\n"
+        interrupt_migration(lab)
+        assert advice() == [("slot", "Close an open slot")]
+        for title, number in [("Back up and restore", 1), ("Rolling upgrade", 2), ("Rebalance", 1)]:
+            names = {"FOLDER": "backup", "REPLICA": "redis-3", "MASTER": "redis-1", "WEIGHT": 2}
+            assert "is open" in operator.refuses(title, number, **names)
+        operator.follow("Move one slot", SLOT=SLOT, TARGET="redis-2")
+        lab.kill("redis-3")
+        assert [title for _, title in advice()] == ["A crash", "Add a node"]
+        lab.kill("redis-1")
+        assert ("some", "A crash") in advice()
+    titles = re.findall(
+        r'\\?"([A-Z][a-z ]+)\\?"', " ".join(re.findall("PROBLEM.*", CLUSTER_FUNCTIONS))
+    )
+    assert titles
+    assert [title for title in titles if f"\n## {title}\n" not in PAGE] == []
+
+
+def test_a_restore_stops_for_a_wrong_backup_or_master_and_notices_missing_keys():
+    title, both = "Back up and restore", "redis-1 redis-2"
+    with operated("sim", 0, masters=2) as (lab, operator):
+        lab.client("redis-1").mset(dict.fromkeys(SLOT_KEYS, 1))
+        assert "no complete slot map" in operator.refuses(title, 2, FOLDER="backup")
+        operator.follow(title, 1)
+        assert "has files" in operator.refuses(title, 4, MASTER="redis-1", SAVED="redis-1")
+        for node in lab.nodes:
+            operator.follow(title, 3, 4, OLD=node, MASTER=node)
+        assert "exactly one master" in operator.refuses(title, 5, MASTERS=both)
+        operator.follow(title, 3, 4, SAVED="redis-2")
+        send(lab, "redis-2", f"CLUSTER ADDSLOTS {SLOT}")
+        assert "aren't those of the saved map" in operator.refuses(title, 5)
+        send(lab, "redis-2", f"CLUSTER DELSLOTS {SLOT}")
+        send(lab, "redis-1", "FLUSHALL")
+        assert f"PROBLEM: {operator.address('redis-1')} lacks keys" in operator.refuses(title, 5)
+
+
+def test_new_addresses_empty_no_replica_while_its_masters_files_are_missing():
+    with operated("sim", 0, masters=1, replicas=1) as (lab, operator):
+        swap_addresses(operator, {node: node for node in lab.nodes})
+        (operator.data_folder("redis-1") / "nodes.conf").unlink()
+        output = operator.refuses("New addresses", 1, 2, FOLDER="views", ME="all", OLD="redis-2")
+        assert "lacks the nodes.conf of master" in output
+        assert (operator.data_folder("redis-2") / "nodes.conf").exists()
 
 
 def test_functions_fail_on_the_wrong_host_and_without_a_node_to_ask():
@@ -22,4 +91,4 @@ def test_functions_fail_on_the_wrong_host_and_without_a_node_to_ask():
         assert "not on this host" in operator.run("! empty_node $NODE", ME="another-host")
         assert lab.client("redis-2").ping()
         lab.kill("redis-2")
-        operator.run("! on_all CONFIG REWRITE")
+        assert "Set NODE to another node" in operator.run("! on_all CONFIG REWRITE")
