@@ -3,7 +3,15 @@
 import random
 from contextlib import contextmanager
 
-from tests.procedures.cluster import SLOT, SLOT_KEYS, operated, send, wait, wait_for_replication
+from tests.procedures.cluster import (
+    SLOT,
+    SLOT_KEYS,
+    TAG,
+    operated,
+    send,
+    wait,
+    wait_for_replication,
+)
 from tests.procedures.cluster_shell import TIMEOUT
 from tests.procedures.harness import EXISTING_KEYS
 
@@ -74,12 +82,13 @@ def atomic_migration_command(lab):
 
 
 def start_atomic_migration(operator):
-    """Start a migration that takes 20 minutes, because only its child process saves slowly."""
+    """Start a migration that takes five minutes, because its child process saves slowly."""
     lab = operator.lab
     node, command = atomic_migration_command(lab)
     with lab.client("redis-1") as source:
+        source.mset({f"{TAG} {number}": DATA[SLOT_KEYS[0]] for number in range(300)})
         forks = source.info()["total_forks"]
-        source.config_set("rdb-key-save-delay", 30 * 10**6)
+        source.config_set("rdb-key-save-delay", 10**6)
         assert "error" not in lab.cli(command, node)
         wait(lab, lambda _: source.info()["total_forks"] > forks)
         source.config_set("rdb-key-save-delay", 0)

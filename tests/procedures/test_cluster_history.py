@@ -218,7 +218,7 @@ def test_an_atomic_migration_can_be_watched_and_canceled_and_fails_a_backup():
               real_cli "$@" || return
               [ "$2" = --rdb ] && [ ! -e interfered ] || return 0
               touch interfered
-              real_cli $SOURCE CONFIG SET rdb-key-save-delay 30000000
+              real_cli $SOURCE CONFIG SET rdb-key-save-delay 1000000
               real_cli $STARTER {command} && cancel_migrations && wait_until no_migration_runs
               real_cli $SOURCE CONFIG SET rdb-key-save-delay 0
             }}
