@@ -45,10 +45,12 @@ triage_node() {
 # triage_silence NODE STATUS ERROR: say why a node didn't answer INFO.
 triage_silence() {
   case $2:$3 in
-    *certificate*) triage_problem "$1 has a certificate that is expired or not trusted" "Renew certificates" ;;
+    *[Cc]ertificate*) triage_problem "$1 has a certificate that is expired or not trusted" "Renew certificates" ;;
     *WRONGPASS* | *NOAUTH*) triage_problem "$1 rejects this shell's password" "Change a password" ;;
     *BUSY*) triage_problem "$1 is busy with a script" "Redis is slow" ;;
-    *"max number of clients"*) triage_problem "$1 accepts no more clients" "Too many clients" ;;
+    # With TLS, a full server hangs up without a word, and redis-cli may die of SIGPIPE.
+    *"max number of clients"* | *SSL_connect* | *"reset by peer"* | *closed* | 141:*)
+      triage_problem "$1 hangs up, because it is full, or only one side uses TLS" "Too many clients" ;;
     124:*) echo "PROBLEM: $1 gave no answer in $CLI_LIMIT s; see \"A crash\", or if its process is alive, see \"Redis is slow\"" ;;
     *)
       triage_problem "$1 gives no answer ($3)" "A crash"
@@ -155,6 +157,13 @@ paused_clients() {
 
 # save_setting NODE NAME VALUE...: change a server's settings, now and in its file.
 save_setting() { cli "${1:?}" -e CONFIG SET "${@:2}" && cli "$1" -e CONFIG REWRITE; }
+
+# require_loser NODE WINNER PORT: NODE is a second master, and the service of PORT on this host.
+require_loser() {
+  [ "$1" = "${ME-}:$3" ] || refuse "NODE is not ME:PORT, ${ME-}:$3. Go to its host, and set PORT and the paths again." || return
+  [ "$1" != "$2" ] || refuse "NODE must be the master that loses, not WINNER." || return
+  is_master "$1" || refuse "$1 is no master, so it has no writes of its own to keep."
+}
 
 # has_saved NODE: no snapshot is running, and the last one succeeded.
 has_saved() { has_field "$1" rdb_bgsave_in_progress 0 && has_field "$1" rdb_last_bgsave_status ok; }

@@ -75,7 +75,7 @@ def test_triage_finds_the_nodes_and_says_why_one_is_silent(host):
     assert "name the nodes" in host.run("triage", status=1)
     master = host.server()
     replica = host.replica(master)
-    sentinel = host.sentinel(master)
+    sentinel = host.sentinel(master, quorum=2)  # so that it can't fail over
     replica.wait_for_field("master_link_status", "up")
     host.wait_for_triage()
     assert set(host.report.splitlines()[:3]) == {
@@ -107,6 +107,14 @@ def test_triage_recognizes_bad_certificates(host):
     for name, titles in [("stranger", {CERTIFICATES}), (HOST, set())]:
         node.call(f"CONFIG SET tls-cert-file {folder}/{name}.crt tls-key-file {folder}/{name}.key")
         assert host.triage() == titles
+
+
+@on_every_server()
+def test_triage_recognizes_too_many_clients(host):
+    node = host.server()
+    node.call("CONFIG SET maxclients 1")
+    for _ in range(10):  # how the connection fails depends on a race
+        assert host.triage() == {"Too many clients"}, host.report
 
 
 @on_every_server()
@@ -357,10 +365,10 @@ FIND_KILL, SAVE_AGAIN = block("dmesg"), block("BGSAVE")
 
 
 def limit_memory(host, node, size):
-    """Put a server into a memory cgroup inside ours, and return whether this machine allows it."""
+    """Put a server into a memory cgroup inside ours, and return its folder if that is possible."""
     ours = re.search(r":memory:/(.*)", Path("/proc/self/cgroup").read_text(encoding="utf-8"))
     if not ours:
-        return False
+        return None
     group = Path("/sys/fs/cgroup/memory", ours[1], f"redislab-{node.process.pid}")
 
     def remove():
@@ -375,8 +383,8 @@ def limit_memory(host, node, size):
         (group / "memory.swappiness").write_text("0")
         (group / "cgroup.procs").write_text(str(node.process.pid))
     except OSError:
-        return False
-    return True
+        return None
+    return group
 
 
 def is_in_kernel_log(host, pid):
@@ -417,11 +425,11 @@ def test_a_failed_fork(host):
 @on_every_server()
 def test_an_oom_kill_of_the_child(host):
     node = host.server("rdb-key-save-delay 2000000")
-    is_real = limit_memory(host, node, 64 * MB)
+    group = limit_memory(host, node, 64 * MB)
     store(node, 400, 100_000)
     node.client.bgsave()
     (child,) = psutil.Process(node.process.pid).children()
-    if is_real:
+    if group:
         Path(f"/proc/{child.pid}/oom_score_adj").write_text("1000", encoding="utf-8")
         with contextlib.suppress(redis.ResponseError):
             store(node, 400, 100_000)  # each write copies its pages
@@ -433,6 +441,8 @@ def test_an_oom_kill_of_the_child(host):
     assert "terminated by signal 9" in found
     assert "Memory cgroup out of memory" in found or not is_in_kernel_log(host, child.pid)
 
+    if group:
+        (group / "memory.limit_in_bytes").write_text(str(256 * MB))
     node.call("CONFIG SET rdb-key-save-delay 0")
     host.run(SAVE_AGAIN, NODE=node)
     assert node.client.set("k", "v")
@@ -472,6 +482,8 @@ def resolve(host, winner, loser, repair=lambda: None):
 
     assert "Stopped" in host.run(STOP_LOSER, NODE=winner, WINNER=winner, status=1)
     nodes = {"NODE": loser, "WINNER": winner}
+    assert "Stopped" in host.run(STOP_LOSER, **nodes, ME="another-host", status=1)
+    assert "Stopped" in host.run(f"PORT={winner.port}\n{STOP_LOSER}", **nodes, status=1)
     assert "Stopped" in host.run(REJOIN, **nodes, SAVED=host.folder, status=1)
     saved = host.run(STOP_LOSER, **nodes).split()[-1]
     loser.process.wait()
@@ -485,6 +497,7 @@ def resolve(host, winner, loser, repair=lambda: None):
     host.run(REJOIN.replace("CLI_LIMIT=5 ", ""), **nodes, SAVED=saved)
     host.wait_for_triage()
     assert host.run(f"cli {loser} KEYS '*'").split() == ["kept"]
+    assert "replicaof" not in winner.config.read_text()
 
     host.run(block("--unixsocket"), SAVED=saved)
     read = inline("$SAVED/socket")
@@ -573,7 +586,13 @@ def test_a_stalled_sentinel_reports_no_master_as_down_until_tilt_ends(host):
     master = host.server()
     sentinel = host.sentinel(master)
     host.wait_for_triage()
-    sentinel.call("SENTINEL DEBUG tilt-trigger 2000 tilt-period 600000")
+    sentinel.stop()
+    defaults = sentinel.start().call("SENTINEL DEBUG")
+    assert [defaults[defaults.index(name) + 1] for name in (b"TILT-TRIGGER", b"TILT-PERIOD")] == [
+        b"2000",
+        b"30000",
+    ]
+    sentinel.call("SENTINEL DEBUG tilt-period 600000")
     sentinel.process.send_signal(signal.SIGSTOP)
     time.sleep(2.1)
     sentinel.process.send_signal(signal.SIGCONT)
