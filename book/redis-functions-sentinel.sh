@@ -13,7 +13,7 @@ server_problems() {
   local CLI_LIMIT=5 node info reply title master=${1-} masters=()
   local -A follows=() link=()
   for node in ${SERVERS:?}; do
-    info=$(cli "$node" INFO replication 2>&1 | tr -d '\r')
+    info=$(cli "$node" INFO replication 2>&1 | tr -s '\r\n' ' ')
     if [[ $info =~ master_host:([^[:space:]]+).master_port:([0-9]+).master_link_status:([a-z]+) ]]; then
       follows[$node]=${BASH_REMATCH[1]}:${BASH_REMATCH[2]} link[$node]=${BASH_REMATCH[3]}
     elif [[ $info == *role:master* ]]; then
@@ -115,7 +115,7 @@ replace_data() {
 list_keys() (
   set -o pipefail
   databases=$("$@" INFO keyspace | sed -n 's/^db\([0-9]*\):.*/\1/p') || exit
-  for db in $databases; do "$@" -n "$db" --scan | sed "s/^/$db /" || exit; done | LC_ALL=C sort -u
+  for db in $databases; do "$@" -n "$db" --scan | sed "/^runbook:check$/d; s/^/$db /" || exit; done | LC_ALL=C sort -u
 )
 
 # compare_with_backup NODE FILE: fail if the server lacks a key of the snapshot.
@@ -129,7 +129,7 @@ compare_with_backup() {
   [ -z "${missing-}" ] || return
   LC_ALL=C comm -13 "$folder/server" "$folder/backup" > "$folder/missing"
   missing=$(wc -l < "$folder/missing")
-  others=$(LC_ALL=C comm -23 "$folder/server" "$folder/backup" | grep -acvx '0 runbook:check')
+  others=$(LC_ALL=C comm -23 "$folder/server" "$folder/backup" | wc -l)
   if ((missing)); then
     problem_line "$1 lacks $missing of the backup's keys, listed in $folder/missing" "Back up and restore"
     return 1
@@ -154,12 +154,12 @@ save_for_rollback() {
 can_upgrade() {
   local CLI_LIMIT=5 node
   [ -e "${DIR:?}-before-upgrade/files.tar" ] || refuse "run step 1 on this host first." || return
-  type -P "$SERVER" "$CLI" || refuse "install $SERVER and $CLI first." || return
+  type -P "$SERVER" "$CLI" > /dev/null || refuse "install $SERVER and $CLI first." || return
   [ "${SERVERS:?}" != "${1:?}" ] || return 0
   is_replica "$1" || refuse "$1 must be a running replica. Upgrade the master after the switchover." || return
   for node in $SERVERS; do
     [ "$node" = "$1" ] || is_master "$node" > /dev/null || has_field "$node" master_link_status up ||
-      refuse "$node must be up and in sync first." || return
+      refuse "the server $node must be up and in sync first." || return
   done
 }
 
@@ -250,7 +250,7 @@ sentinel_problems() {
   local status='name=mymaster,status=([a-z]+),address=([^,]+),slaves=([0-9]+),sentinels=([0-9]+)'
   replicas=$(($(wc -w <<< "${SERVERS:?}") - 1)) peers=$(wc -w <<< "${SENTINELS:?}")
   for node in $SENTINELS; do
-    info=$(sentinel "$node" INFO sentinel 2>&1 | tr -d '\r')
+    info=$(sentinel "$node" INFO sentinel 2>&1 | tr -s '\r\n' ' ')
     if ! [[ $info =~ $status ]]; then
       [[ $info != *sentinel_masters* ]] || info="it doesn't monitor mymaster"
       problem_line "the Sentinel $node is down (${info:-no answer})" "A crash"
@@ -398,4 +398,6 @@ require_stopped_replicas() {
 }
 
 # upgrade_host NODE: upgrade this host's replica, and then its Sentinel.
-upgrade_host() { require_all_nodes && upgrade_server "$1" && systemctl restart redis-26379; }
+upgrade_host() {
+  can_upgrade "$1" && require_all_nodes && upgrade_server "$1" && systemctl restart redis-26379
+}

@@ -31,7 +31,7 @@ for client in "cli $ME:6379" "sentinel $ME:26379"; do
   $client INFO | grep -E '^(run_id|role|master_host|slave_priority):'
   $client ACL LIST
 done 2> /dev/null
-list_keys cli "$ME:6379" 2> /dev/null | grep -v runbook:check
+list_keys cli "$ME:6379" 2> /dev/null
 true
 """
 
