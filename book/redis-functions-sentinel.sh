@@ -60,9 +60,9 @@ require_healthy() { "$1" || refuse "fix these problems first. Nothing has change
 # repoint REPLICA MASTER: make a server follow another, also after a restart.
 repoint() { cli "${1:?}" -e REPLICAOF "${2%:*}" "${2##*:}" && cli "$1" -e CONFIG REWRITE; }
 
-# swap_roles MASTER REPLICA: pause writes until the replica has caught up, and make it the master.
+# swap_roles MASTER REPLICA [TIMEOUT_MS]: pause writes until the replica has caught up, and make it the master.
 swap_roles() {
-  cli "${1:?}" -e FAILOVER TO "${2%:*}" "${2##*:}" TIMEOUT 3000 &&
+  cli "${1:?}" -e FAILOVER TO "${2%:*}" "${2##*:}" TIMEOUT "${3:-5000}" &&
     WAIT_INTERVAL=0.2 wait_until has_field "$1" master_failover_state no-failover &&
     { is_master "$2" || refuse "$2 didn't catch up in time, so $1 is still the master."; }
 }
@@ -138,6 +138,9 @@ compare_with_backup() {
   rm -r "$folder"
 }
 
+# has_no_fork NODE: the server is writing neither a snapshot nor a new AOF.
+has_no_fork() { has_field "$1" rdb_bgsave_in_progress 0 && has_no_rewrite "$1"; }
+
 # save_for_rollback NODE: keep a snapshot of this host's server, and the files that an upgrade changes.
 save_for_rollback() {
   local saved=${DIR:?}-before-upgrade file files=("${CONF:?}")
@@ -145,8 +148,8 @@ save_for_rollback() {
   for file in /etc/redis/26379.conf /etc/redis-admin.sh /etc/systemd/system/redis-{,2}6379.service; do
     [ ! -e "$file" ] || files+=("$file")
   done
-  wait_until has_no_rewrite "${1:?}" && cli "$1" -e BGSAVE &&
-    wait_until has_field "$1" rdb_bgsave_in_progress 0 && has_field "$1" rdb_last_bgsave_status ok &&
+  wait_until has_no_fork "${1:?}" && cli "$1" -e BGSAVE &&
+    wait_until has_no_fork "$1" && has_field "$1" rdb_last_bgsave_status ok &&
     install -d -m 700 "$saved" && cp "$DIR/dump.rdb" "$saved" && tar -cPf "$saved/files.tar" "${files[@]}"
 }
 
@@ -361,7 +364,8 @@ sentinels_adopted() {
 hand_over() {
   { sentinel_answers "${S:?}" && sentinels_prefer "${2:?}"; } ||
     refuse "$S must be up, and the Sentinels must prefer $2. Run: prefer $2" || return
-  swap_roles "$1" "$2" && sentinel "$S" -e SENTINEL FAILOVER mymaster &&
+  # The pause must stay well below down-after-milliseconds.
+  swap_roles "$1" "$2" 3000 && sentinel "$S" -e SENTINEL FAILOVER mymaster &&
     WAIT_INTERVAL=0.2 wait_until sentinels_adopted "$2" &&
     cli "$1" -e CONFIG REWRITE && cli "$1" -e CLIENT KILL TYPE normal
 }
