@@ -129,6 +129,22 @@ slots_are_stable() {
   no_migration_runs 2> /dev/null && return $status
 }
 
+# no_stray_keys: no master has keys of another's slot, as an abandoned migration leaves them.
+no_stray_keys() {
+  local node used slot status=0
+  for node in $(nodes master); do
+    [ "$(cli "$node" DBSIZE)" != 0 ] || continue
+    used=$(cli "$node" EVAL_RO "local used = {} for slot = 0, 16383 do \
+      if redis.call('CLUSTER', 'COUNTKEYSINSLOT', slot) > 0 then used[#used + 1] = slot end end return used" 0)
+    ! grep '[A-Z]' <<< "$used" || return
+    for slot in $(grep -vxFf <(claimed_by "$node") <<< "$used" | xargs); do
+      echo "PROBLEM: $node has stray keys in slot $slot. See \"Close an open slot\"."
+      status=1
+    done
+  done
+  return $status
+}
+
 # masters_have_replicas: every replica is connected, and every master with slots has one.
 masters_have_replicas() {
   local CLI_LIMIT=5 node id flags master ranges followed='' status=0
@@ -213,7 +229,7 @@ empty_node() {
 # rebalance MASTER WEIGHT: give a master its share of the slots. Other empty masters stay empty.
 rebalance() {
   local id donor
-  { all_up && slots_are_stable && nodes_agree; } || refuse "solve that first. No slot has moved." || return
+  { all_up && slots_are_stable && no_stray_keys && nodes_agree; } || refuse "solve that first. No slot has moved." || return
   { id=$(id_of "$1") && sees_as master "$1" "$NODE"; } || refuse "$1 is not a master of this cluster." || return
   [[ $2 =~ ^[0-9]+(\.[0-9]+)?$ ]] || refuse "the weight must be a number, such as 1." || return
   # With --cluster-use-empty-masters, even a master of weight 0 can get the slots left by rounding.

@@ -5,9 +5,9 @@ temporary folder stands in for /var/lib/redis, and has the files of the nodes th
 folder `etc` stands in for /etc/redis.
 """
 
+import json
 import os
 import re
-import shlex
 import shutil
 import signal
 import socket
@@ -48,6 +48,11 @@ ON_ITS_HOST = re.compile(r'(?:empty_node|empty_unless_master|restore_master) "\$
 def blocks(title):
     """Return the command blocks of one section of the page."""
     return section_blocks(PAGE, title)
+
+
+def quoted(words):
+    """Return a line that redis-cli splits into these words."""
+    return " ".join(json.dumps(word) if re.search(r"^$|[\s'\"]", word) else word for word in words)
 
 
 class BlockError(AssertionError):
@@ -191,11 +196,9 @@ class Shell:
             (self.folder / words[1]).write_bytes(self.lab.files(node)["dump.rdb"])
             return False, ""
         if words[0] == "-e":
-            text = self._send(node, shlex.join(words[1:]))
+            text = self._send(node, quoted(words[1:]))
             return text.startswith("(error)"), text
-        text = self._send(
-            node, shlex.join(words if words[0].startswith("--") else ["--raw", *words])
-        )
+        text = self._send(node, quoted(words if words[0].startswith("--") else ["--raw", *words]))
         return bool(re.search(r"\[ERR]|\[WARNING]|with error", text)), text
 
     def _send(self, node, line):

@@ -18,7 +18,7 @@ from tests.procedures.changing import (
     restore,
     swap_addresses,
 )
-from tests.procedures.cluster import SLOT, TAG, wait
+from tests.procedures.cluster import SLOT, SLOT_KEYS, TAG, wait
 from tests.procedures.cluster_events import (
     EVENTS,
     assert_intact,
@@ -40,6 +40,7 @@ REFUSALS = {
     "master-never-returned": ("is down", ["upgrade", "password", "rebalance"]),
     "dead-replica": ("is down", ["password", "upgrade", "rebalance"]),
     "dead-master": ("is down|have no master", ["password", "restore", "upgrade", "rebalance"]),
+    "stray-key": (f"stray keys in slot {SLOT}", ["rebalance"]),
     "open-slot": (f"slot {SLOT} is open", ["restore", "upgrade", "rebalance"]),
     "atomic-migration": ("atomic migration is running", ["restore", "upgrade", "rebalance"]),
 }
@@ -64,9 +65,9 @@ def masters_of(operator):
 def back_up_and_restore(operator, _upgrade=None):
     lab, masters = operator.lab, masters_of(operator)
     assert operator.follow(BACKUP, 1, FOLDER="backup").endswith("backup complete\n")
-    output = restore(operator, dict(zip(masters, masters[::-1], strict=True)), reversed(lab.nodes))
-    assert_no_stray_key(lab, masters[0])
-    return output
+    restore(operator, dict(zip(masters, masters[::-1], strict=True)), reversed(lab.nodes))
+    counts = [lab.cluster_command(node, "COUNTKEYSINSLOT", SLOT) for node in masters]
+    assert sorted(counts) == [0, len(SLOT_KEYS)]
 
 
 def assert_no_stray_key(lab, node):
@@ -168,7 +169,8 @@ def test_procedures_stop_before_they_change_anything(event):
             for number in numbers:
                 assert re.search(f"PROBLEM: .*({reason})", operator.refuses(title, number))
                 assert state_of(operator) == before, title
-        assert re.search(f"PROBLEM: .*({reason})", operator.refuses("Check the deployment"))
+        if event != "stray-key":
+            assert re.search(f"PROBLEM: .*({reason})", operator.refuses("Check the deployment"))
 
 
 @pytest.mark.usefixtures("advice_server")

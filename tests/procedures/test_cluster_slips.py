@@ -6,6 +6,7 @@ import pytest
 
 from tests.procedures.changing import swap_addresses
 from tests.procedures.cluster import SLOT, SLOT_KEYS, interrupt_migration, operated, send
+from tests.procedures.cluster_events import STRAY_KEY, strand_a_key
 from tests.procedures.cluster_shell import PAGE
 from tests.procedures.functions import FUNCTIONS
 
@@ -33,6 +34,15 @@ def test_a_move_that_missed_its_last_command_is_finished():
         lab.run_for(5)
         operator.follow("Move one slot", SLOT=SLOT, TARGET="redis-2")
         assert "[" not in operator.run("slots")
+
+
+def test_a_rebalance_stops_for_stray_keys_until_their_move_is_finished():
+    with operated("sim", 0, masters=2) as (lab, operator):
+        strand_a_key(operator)
+        output = operator.refuses("Rebalance", MASTER="redis-2", WEIGHT=2)
+        assert f"{operator.address('redis-2')} has stray keys in slot {SLOT}" in output
+        operator.follow("Move one slot", SLOT=SLOT, TARGET="redis-2")
+        assert lab.client("redis-2").get(STRAY_KEY) == b"1"
 
 
 def test_the_check_names_a_runbook_for_each_problem():
