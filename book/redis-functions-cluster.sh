@@ -134,8 +134,10 @@ no_stray_keys() {
   local node used slot status=0
   for node in $(nodes master); do
     [ "$(cli "$node" DBSIZE)" != 0 ] || continue
-    used=$(cli "$node" EVAL_RO "local used = {} for slot = 0, 16383 do \
-      if redis.call('CLUSTER', 'COUNTKEYSINSLOT', slot) > 0 then used[#used + 1] = slot end end return used" 0)
+    # Redis 8.8 counts no keys in another master's slot, but DBSIZE includes them.
+    used=$(cli "$node" EVAL_RO "local used, left = {}, redis.call('DBSIZE') for slot = 0, 16383 do \
+      local keys = redis.call('CLUSTER', 'COUNTKEYSINSLOT', slot) left = left - keys \
+      if keys > 0 then used[#used + 1] = slot end end if left > 0 then used[#used + 1] = 'unknown' end return used" 0)
     ! grep '[A-Z]' <<< "$used" || return
     for slot in $(grep -vxFf <(claimed_by "$node") <<< "$used" | xargs); do
       echo "PROBLEM: $node has stray keys in slot $slot. See \"Close an open slot\"."

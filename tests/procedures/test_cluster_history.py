@@ -18,7 +18,7 @@ from tests.procedures.changing import (
     restore,
     swap_addresses,
 )
-from tests.procedures.cluster import SLOT, SLOT_KEYS, TAG, wait
+from tests.procedures.cluster import SLOT, TAG, wait
 from tests.procedures.cluster_events import (
     EVENTS,
     assert_intact,
@@ -40,7 +40,7 @@ REFUSALS = {
     "master-never-returned": ("is down", ["upgrade", "password", "rebalance"]),
     "dead-replica": ("is down", ["password", "upgrade", "rebalance"]),
     "dead-master": ("is down|have no master", ["password", "restore", "upgrade", "rebalance"]),
-    "stray-key": (f"stray keys in slot {SLOT}", ["rebalance"]),
+    "stray-key": (f"stray keys in slot ({SLOT}|unknown)", ["rebalance"]),
     "open-slot": (f"slot {SLOT} is open", ["restore", "upgrade", "rebalance"]),
     "atomic-migration": ("atomic migration is running", ["restore", "upgrade", "rebalance"]),
 }
@@ -66,12 +66,7 @@ def back_up_and_restore(operator, _upgrade=None):
     lab, masters = operator.lab, masters_of(operator)
     assert operator.follow(BACKUP, 1, FOLDER="backup").endswith("backup complete\n")
     restore(operator, dict(zip(masters, masters[::-1], strict=True)), reversed(lab.nodes))
-    counts = [lab.cluster_command(node, "COUNTKEYSINSLOT", SLOT) for node in masters]
-    assert sorted(counts) == [0, len(SLOT_KEYS)]
-
-
-def assert_no_stray_key(lab, node):
-    assert lab.cluster_command(node, "COUNTKEYSINSLOT", SLOT) == 0
+    operator.run("no_stray_keys")
 
 
 def upgrade_shards(operator, upgrade):
@@ -160,7 +155,7 @@ def state_of(operator):
 @pytest.mark.parametrize("event", REFUSALS)
 def test_procedures_stop_before_they_change_anything(event):
     reason, names = REFUSALS[event]
-    with filled() as (_, operator):
+    with filled() as (lab, operator):
         EVENTS[event](operator)
         operator.variables |= {"FOLDER": "backup", "MASTER": "redis-2", "REPLICA": "redis-4"}
         operator.variables |= {"WEIGHT": 2, "ACCOUNT": "default", "PASSWORD": "new"}
@@ -171,6 +166,11 @@ def test_procedures_stop_before_they_change_anything(event):
                 assert state_of(operator) == before, title
         if event != "stray-key":
             assert re.search(f"PROBLEM: .*({reason})", operator.refuses("Check the deployment"))
+        elif lab.server.name == "Redis":
+            operator.run('systemctl restart "redis-${NODE##*:}"')
+            operator.check()
+            operator.run("no_stray_keys")
+            assert_intact(operator)
 
 
 @pytest.mark.usefixtures("advice_server")
@@ -189,11 +189,11 @@ def test_a_stray_key_neither_takes_its_slot_nor_survives_a_restore(rounds):
         for _ in range(rounds):
             assert f"stray keys in slot {SLOT}: 1\n" in restore(operator, masters, masters)
             assert_intact(operator)
-            assert_no_stray_key(lab, "redis-2")
+            operator.run("no_stray_keys")
         operator.stop("redis-2")
         operator.start("redis-2")
         operator.check()
-        assert_no_stray_key(lab, "redis-2")
+        operator.run("no_stray_keys")
         assert_intact(operator)
 
 
