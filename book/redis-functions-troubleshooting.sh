@@ -5,14 +5,14 @@
 # Name the nodes of one Cluster, or one master with its replicas and Sentinels. The default is
 # every port that has a file in /etc/redis, on the guide's three hosts.
 triage() {
-  local CLI_LIMIT=${CLI_LIMIT:-5} nodes=("$@") file host node facts
+  local CLI_LIMIT=${CLI_LIMIT:-5} examined=("$@") file host node facts
   (($#)) || for host in ${HOST1-} ${HOST2-} ${HOST3-}; do
     for file in /etc/redis/*.conf; do
-      [[ ! $file =~ /([0-9]+)\.conf$ ]] || nodes+=("$host:${BASH_REMATCH[1]}")
+      [[ ! $file =~ /([0-9]+)\.conf$ ]] || examined+=("$host:${BASH_REMATCH[1]}")
     done
   done
-  ((${#nodes[@]})) || { refuse "name the nodes, as in: triage 10.0.0.1:6379 10.0.0.2:6379"; return; }
-  facts=$(for node in "${nodes[@]}"; do triage_node "$node"; done)
+  ((${#examined[@]})) || { refuse "name the nodes, as in: triage 10.0.0.1:6379 10.0.0.2:6379"; return; }
+  facts=$(for node in "${examined[@]}"; do triage_node "$node"; done)
   sed -n 's/^node //p' <<< "$facts"
   if { triage_together <<< "$facts"; echo "$facts"; } | grep ^PROBLEM; then return 1; fi
   echo "Found no problem. If clients still fail, run the check for your kind of deployment."
@@ -24,15 +24,15 @@ triage_problem() { echo "PROBLEM: $1; see \"$2\""; }
 # triage_node NODE: print one node's problems, and the facts that triage_together compares.
 triage_node() {
   local node=$1 ask=cli reply status=0 name value
-  local -A info=()
+  local -A field_of=()
   [[ ! $node =~ :([0-9]+)$ ]] || ((BASH_REMATCH[1] < 26379)) || ask=sentinel
   reply=$("$ask" "$node" INFO 2>&1) || status=$?
   while IFS=: read -r name value; do
-    [[ ! $name =~ ^[A-Za-z0-9_]+$ ]] || info[$name]=$value
+    [[ ! $name =~ ^[A-Za-z0-9_]+$ ]] || field_of[$name]=$value
   done <<< "${reply//$'\r'/}"
-  if [ "${info[sentinel_tilt]-}" ]; then
-    triage_sentinel "$node" "${info[sentinel_tilt]}" "$reply"
-  elif [ "${info[role]-}" ]; then
+  if [ "${field_of[sentinel_tilt]-}" ]; then
+    triage_sentinel "$node" "${field_of[sentinel_tilt]}" "$reply"
+  elif [ "${field_of[role]-}" ]; then
     triage_role "$node"
     triage_writes "$node"
     triage_speed "$node"
@@ -68,56 +68,56 @@ was_oom_killed() {
 
 # triage_sentinel NODE TILT INFO: report a Sentinel's masters, and whether it can act.
 triage_sentinel() {
-  local name status address masters=''
+  local name status address watched=''
   while read -r name status address; do
-    masters+=", $name is $address"
+    watched+=", $name is $address"
     echo "names $1 $name $address"
     [ "$status" = ok ] || triage_problem "$1 reports $status for $address" "Check the deployment"
   done < <(sed -n 's/^master[0-9]*:name=\(.*\),status=\(.*\),address=\([^,]*\),.*/\1 \2 \3/p' <<< "$3")
-  echo "node $1 sentinel$masters"
+  echo "node $1 sentinel$watched"
   [ "$2" = 0 ] || triage_problem "$1 is in TILT mode, and takes no part in a failover" TILT
 }
 
-# triage_role NODE: report whom a server follows, or what it is the master of. Needs triage_node's `info`.
+# triage_role NODE: report whom a server follows, or what it is the master of. Needs triage_node's `field_of`.
 triage_role() {
-  local master=${info[master_host]-}:${info[master_port]-}
-  if [ "${info[role]}" = slave ]; then
-    echo "node $1 replica of $master, link ${info[master_link_status]}"
-    [ "${info[master_link_status]}" = up ] || echo "unsynced $1 $master"
+  local master=${field_of[master_host]-}:${field_of[master_port]-}
+  if [ "${field_of[role]}" = slave ]; then
+    echo "node $1 replica of $master, link ${field_of[master_link_status]}"
+    [ "${field_of[master_link_status]}" = up ] || echo "unsynced $1 $master"
   else
-    echo "node $1 master, replicas: ${info[connected_slaves]}"
-    [ "${info[loading]}" = 0 ] || triage_problem "$1 has restarted, and is still loading" "A crash"
-    [ "${info[cluster_enabled]-}" = 1 ] || echo "master $1"
+    echo "node $1 master, replicas: ${field_of[connected_slaves]}"
+    [ "${field_of[loading]}" = 0 ] || triage_problem "$1 has restarted, and is still loading" "A crash"
+    [ "${field_of[cluster_enabled]-}" = 1 ] || echo "master $1"
   fi
-  [ "${info[cluster_enabled]-}" = 1 ] || return 0
+  [ "${field_of[cluster_enabled]-}" = 1 ] || return 0
   cli "$1" CLUSTER NODES 2>&1 | awk -v node="$1" '$3 ~ /myself,master/ {
     for (i = 9; i <= NF; i++) if ($i ~ /^[0-9]/) print "slots", node, $i }'
   [[ $(cli "$1" CLUSTER INFO 2>&1) != *cluster_state:fail* ]] || triage_problem "$1 answers CLUSTERDOWN" "Lost quorum"
 }
 
-# triage_writes NODE: report failed saves, and full memory. Needs triage_node's `info`.
+# triage_writes NODE: report failed saves, and full memory. Needs triage_node's `field_of`.
 triage_writes() {
-  local used=$((info[used_memory] - ${info[mem_not_counted_for_evict]-0})) policy=${info[maxmemory_policy]}
-  if [ "${info[rdb_last_bgsave_status]}${info[aof_last_bgrewrite_status]}${info[aof_last_write_status]}" != okokok ]; then
+  local used=$((field_of[used_memory] - ${field_of[mem_not_counted_for_evict]-0})) policy=${field_of[maxmemory_policy]}
+  if [ "${field_of[rdb_last_bgsave_status]}${field_of[aof_last_bgrewrite_status]}${field_of[aof_last_write_status]}" != okokok ]; then
     triage_problem "$1 failed to save$(cli "$1" PING 2>&1 | sed -n 's/.*MISCONF.*/, and answers MISCONF/p')" \
       "An OOM kill or a failed fork"
   fi
   # A cache is always full, so it counts only if it has refused a write.
-  if [[ ${info[role]} = master && ($policy = noeviction || ($policy = volatile-* && ${info[errorstat_OOM]-})) ]] &&
-    ((info[maxmemory] > 0 && used * 100 >= info[maxmemory] * 98)); then
+  if [[ ${field_of[role]} = master && ($policy = noeviction || ($policy = volatile-* && ${field_of[errorstat_OOM]-})) ]] &&
+    ((field_of[maxmemory] > 0 && used * 100 >= field_of[maxmemory] * 98)); then
     triage_problem "$1 is at its maxmemory, where writes get OOM" "Rejected commands"
   fi
 }
 
-# triage_speed NODE: report stalls of at least SLOW_MS, and paused clients. Needs triage_node's `info`.
+# triage_speed NODE: report stalls of at least SLOW_MS, and paused clients. Needs triage_node's `field_of`.
 triage_speed() {
-  local found fork_ms=$((info[latest_fork_usec] / 1000))
+  local found fork_ms=$((field_of[latest_fork_usec] / 1000))
   found=$(slow_commands "$1" 2> /dev/null | sed -n 1p)
   [ -z "$found" ] || triage_problem "$1 ran a slow command ($found)" "Redis is slow"
   ((fork_ms < ${SLOW_MS:-100})) || triage_problem "$1 stalled for $fork_ms ms in its last fork" "Redis is slow"
-  [ "${info[aof_delayed_fsync]-0}" = 0 ] ||
-    triage_problem "$1 has waited for its disk (aof_delayed_fsync:${info[aof_delayed_fsync]})" "Redis is slow"
-  [ "${info[blocked_clients]}" = 0 ] || [ -z "$(paused_clients "$1" 2> /dev/null)" ] ||
+  [ "${field_of[aof_delayed_fsync]-0}" = 0 ] ||
+    triage_problem "$1 has waited for its disk (aof_delayed_fsync:${field_of[aof_delayed_fsync]})" "Redis is slow"
+  [ "${field_of[blocked_clients]}" = 0 ] || [ -z "$(paused_clients "$1" 2> /dev/null)" ] ||
     triage_problem "$1 has paused its writes" "Redis is slow"
 }
 
