@@ -155,7 +155,9 @@ def test_a_big_key_is_found_forbidden_and_freed_in_the_background(host):
     as_app = 'ADMIN_PASSWORD=x cli "$NODE" --user app SMEMBERS big | tail -n 2'
     host.run(as_app, NODE=node)
     assert host.triage(SLOW_MS=1) == {SLOW}
-    assert "s ago: SMEMBERS big" in host.run(FIND_STALLS, NODE=node, SLOW_MS=1)
+    found = host.run(FIND_STALLS, NODE=node, SLOW_MS=1)
+    assert "s ago: SMEMBERS big" in found
+    assert "VmSwap" in found
     assert re.search("Biggest +set found .*big", host.run(inline("--bigkeys"), NODE=node))
 
     forbid = block("ACL SETUSER")
