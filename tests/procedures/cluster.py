@@ -78,9 +78,9 @@ class Operator(Shell):
         return output
 
     def check(self):
-        """Wait until `check_cluster` finds nothing but masters without a replica, as labs have."""
+        """Wait for what `check_cluster` asks, but allow the lab's masters without a replica."""
         self.run("""
-            is_healthy() { ! check_cluster | grep PROBLEM | grep -v 'no connected replica'; }
+            is_healthy() { ! cluster_is_whole | grep -v 'no connected replica'; }
             wait_until is_healthy && wait_until nodes_agree && wait_until try_writes""")
 
     def refuses(self, title, *numbers, **variables):
