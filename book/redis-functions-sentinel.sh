@@ -10,23 +10,23 @@ problem_line() { echo "PROBLEM: $1. See \"$2\"."; }
 
 # server_problems [MASTER]: print what is wrong with the servers. MASTER is the Sentinels' choice.
 server_problems() {
-  local CLI_LIMIT=5 node info reply title master=${1-} masters=()
+  local CLI_LIMIT=5 node info reply title master=${1-} master_nodes=()
   local -A follows=() link=()
   for node in ${SERVERS:?}; do
     info=$(cli "$node" INFO replication 2>&1 | tr -s '\r\n' ' ')
     if [[ $info =~ master_host:([^[:space:]]+).master_port:([0-9]+).master_link_status:([a-z]+) ]]; then
       follows[$node]=${BASH_REMATCH[1]}:${BASH_REMATCH[2]} link[$node]=${BASH_REMATCH[3]}
     elif [[ $info == *role:master* ]]; then
-      masters+=("$node")
+      master_nodes+=("$node")
     else
       problem_line "the server $node is down (${info:-no answer})" "A crash"
     fi
   done
-  : "${master:=${masters[0]-}}"
-  if ((${#masters[@]} > 1)); then
-    problem_line "more than one server is a master: ${masters[*]}" "Two masters"
+  : "${master:=${master_nodes[0]-}}"
+  if ((${#master_nodes[@]} > 1)); then
+    problem_line "more than one server is a master: ${master_nodes[*]}" "Two masters"
     return
-  elif [ -z "$master" ] || [ "${masters[0]-}" != "$master" ]; then
+  elif [ -z "$master" ] || [ "${master_nodes[0]-}" != "$master" ]; then
     problem_line "${master:-every server} is down or a replica, so clients have no master" "A crash"
     return
   fi
@@ -143,14 +143,14 @@ has_no_fork() { has_field "$1" rdb_bgsave_in_progress 0 && has_no_rewrite "$1"; 
 
 # save_for_rollback NODE: keep a snapshot of this host's server, and the files that an upgrade changes.
 save_for_rollback() {
-  local saved=${DIR:?}-before-upgrade file files=("${CONF:?}")
+  local saved=${DIR:?}-before-upgrade file kept_files=("${CONF:?}")
   [ ! -e "$saved" ] || refuse "$saved exists. If it is from an earlier upgrade, move it away." || return
   for file in /etc/redis/26379.conf /etc/redis-admin.sh /etc/systemd/system/redis-{,2}6379.service; do
-    [ ! -e "$file" ] || files+=("$file")
+    [ ! -e "$file" ] || kept_files+=("$file")
   done
   wait_until has_no_fork "${1:?}" && cli "$1" -e BGSAVE &&
     wait_until has_no_fork "$1" && has_field "$1" rdb_last_bgsave_status ok &&
-    install -d -m 700 "$saved" && cp "$DIR/dump.rdb" "$saved" && tar -cPf "$saved/files.tar" "${files[@]}"
+    install -d -m 700 "$saved" && cp "$DIR/dump.rdb" "$saved" && tar -cPf "$saved/files.tar" "${kept_files[@]}"
 }
 
 # can_upgrade NODE: refuse unless there is a way back, and the others can do without this server.
