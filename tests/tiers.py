@@ -40,7 +40,8 @@ OTHER_PROGRAMS = (
     *("redis-server", "redis-sentinel", "redis-cli", "redis-benchmark", "valkey-server"),
     *("redis-check-aof", "redis-check-rdb", "nutcracker", "keepalived", "nginx", "tclsh"),
     *("chromium", "chromedriver", "openssl", "shellcheck", "systemd-analyze"),
-    *("nft", "prometheus", "promtool", "prometheus-redis-exporter", "prometheus-blackbox-exporter"),
+    *("nft", "strace"),
+    *("prometheus", "promtool", "prometheus-redis-exporter", "prometheus-blackbox-exporter"),
 )
 # These take minutes. They start first, so that no worker is left alone with one at the end.
 LONGEST_FILES = (

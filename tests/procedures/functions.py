@@ -2,7 +2,4 @@
 
 from tests.conventions.source_files import ROOT
 
-FUNCTIONS = "".join(
-    path.read_text(encoding="utf-8")
-    for path in sorted(ROOT.glob("book/redis-functions*.sh"), key=lambda path: len(path.name))
-)
+FUNCTIONS = (ROOT / "book/redis-functions.sh").read_text(encoding="utf-8")
