@@ -1,5 +1,6 @@
 """book/runbooks-certificates.md renews the guide's certificates, in time and too late."""
 
+import re
 import shutil
 
 import pytest
@@ -7,7 +8,15 @@ import pytest
 from tests.book.sections import section_blocks
 from tests.conventions.source_files import ROOT
 from tests.hosts.application import KEYS_PER_MEGABYTE
-from tests.hosts.guide import ADDRESSES, CLIENT, Cluster, Sentinel, administer, wait_for_writes
+from tests.hosts.guide import (
+    ADDRESSES,
+    CLIENT,
+    WAIT_S,
+    Cluster,
+    Sentinel,
+    administer,
+    wait_for_writes,
+)
 from tests.tiers import sweep
 from tests.versions.advice import REDIS_8, VALKEY
 from tests.versions.packages import ADVICE_SERVERS
@@ -22,8 +31,8 @@ SIGN, LOAD, RESTART = section_blocks(PAGE, "Renew them")
 EXPIRE = """
 source ./admin.sh
 for host in $HOST1 $HOST2 $HOST3; do
-  openssl x509 -in $host.crt -CA ca.crt -CAkey ca.key -days 0 -out expired.crt
-  mv expired.crt $host.crt
+  openssl req -new -key $host.key -subj /CN=$host -addext subjectAltName=IP:$host |
+    openssl x509 -req -copy_extensions copy -CA ca.crt -CAkey ca.key -days 0 -out $host.crt
 done
 """
 EVERY_CASE = [(kind, server) for kind in (Sentinel, Cluster) for server in ADVICE_SERVERS]
@@ -72,8 +81,10 @@ def test_certificates_are_renewed_before_and_after_they_expire(
     workstation.run(REPLACE_CA)
     workstation.run(SIGN)
     renew(deployment)
-    deployment.wait_for(
-        lambda output: deployment.is_ready(output) or output.count("connected") == 3
+    page = (ROOT / f"book/runbooks-{kind.heading.lower()}.md").read_text(encoding="utf-8")
+    start = re.search(r"(?ms)^```bash\n(.*?)^```", page)[1]
+    hosts[0].run(
+        f"{start}WAIT_LIMIT={WAIT_S * TIMEOUT_SCALE:.0f}\nwait_until check_{kind.heading.lower()}"
     )
     assert int(deployment.run_application("count 1")) == KEYS_PER_MEGABYTE
     assert deployment.run_application("lost").split() == []
