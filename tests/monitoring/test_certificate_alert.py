@@ -67,6 +67,8 @@ def test_a_certificate_that_expires_within_30_days_or_a_dead_prober_raises_the_a
         def probed():
             return prometheus.query("probe_ssl_earliest_cert_expiry offset 2s")
 
-        until(lambda: len(probed()) == 2 and alerts() == [expiring.address], alerts, 120)
+        # Until the first probe, the alert is pending without an instance.
+        until(lambda: len(probed()) == 2 and any(alerts()), alerts, 120)
+        assert [each for each in alerts() if each] == [expiring.address]
         prober.kill()
         until(lambda: alerts() == [None], alerts, 120)

@@ -259,7 +259,7 @@ def fix_sync(host, replica, fix):
     host.run(f"{FIND_SYNC}\n{inline(fix)}", NODE=replica)
 
 
-def finish_sync(host, master, replica):
+def check_that_sync_finishes(host, master, replica):
     host.run(block('\nwait_until is_synced "$NODE"'), NODE=replica)
     host.wait_for_triage()
     assert replica.client.dbsize() == master.client.dbsize() > 0
@@ -294,7 +294,7 @@ def test_a_sync_that_overflows_the_output_buffer(host):
     until(lambda: replica.field("master_sync_in_progress") or replica.client.dbsize())
     for _ in range(60):
         overflows()
-    finish_sync(host, master, replica)
+    check_that_sync_finishes(host, master, replica)
     assert master.count_logged("Output buffer limits") == before
 
 
@@ -315,7 +315,7 @@ def test_a_sync_that_times_out(host):
     assert "Timeout receiving bulk data" in host.run(FIND_SYNC, NODE=replica)
     until(lambda: times_out() and host.triage() == {SYNC}, lambda: host.report)
     fix_sync(host, replica, "repl-timeout")
-    finish_sync(host, master, replica)
+    check_that_sync_finishes(host, master, replica)
 
 
 @on_every_server()
@@ -329,7 +329,7 @@ def test_a_sync_with_a_wrong_password(host, password, text):
     replica.wait_for_log("A replica can't log in")
     recognize_sync(host, replica, text)
     fix_sync(host, replica, "masterauth")
-    finish_sync(host, master, replica)
+    check_that_sync_finishes(host, master, replica)
     assert re.search(f'auth "?{PASSWORD}', replica.config.read_text())
 
 
@@ -345,7 +345,7 @@ def test_a_sync_from_a_newer_master(host):
     recognize_sync(host, replica, "Can't handle RDB format version")
     replica.stop()
     replica.start(*newer)
-    finish_sync(host, master, replica)
+    check_that_sync_finishes(host, master, replica)
 
 
 @on_every_server()
@@ -358,7 +358,7 @@ def test_a_sync_that_the_replica_cannot_store(host):
     replica.wait_for_log("The disk is full")
     recognize_sync(host, replica, "Write error or short write")
     resource.prlimit(replica.process.pid, resource.RLIMIT_FSIZE, limits)
-    finish_sync(host, master, replica)
+    check_that_sync_finishes(host, master, replica)
 
 
 # ---- An OOM kill or a failed fork ----

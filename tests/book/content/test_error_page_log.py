@@ -109,6 +109,7 @@ def test_every_log_line_is_logged_or_is_a_format_string_of_the_real_program(advi
             logs = "".join(path.read_text() for path in host.folder.rglob("*.log"))
             return [line for line in must_be_logged if not re.search(pattern_of(line), logs)]
 
+        assert missing() == must_be_logged, "a pattern matches an empty log"
         provoke_failed_starts(host)
         provoke_failed_logins(host)
         provoke_failed_failovers(host)
