@@ -190,7 +190,11 @@ triage() {
   ((${#examined[@]})) || { refuse "name the nodes, as in: triage 10.0.0.1:6379 10.0.0.2:6379"; return; }
   facts=$(for node in "${examined[@]}"; do triage_node "$node"; done)
   sed -n 's/^node //p' <<< "$facts"
-  if { triage_together <<< "$facts"; echo "$facts"; } | grep ^PROBLEM; then return 1; fi
+  if { triage_together <<< "$facts"; echo "$facts"; } | grep ^PROBLEM; then
+    [[ $facts != *'gave no answer in'* ]] || echo 'NOTE: a silent node may only be cut off, and still take writes.' \
+      'Run triage on its host before you repair the network. If both sides have a master, see "Two masters".'
+    return 1
+  fi
   echo "Found no problem. If clients still fail, run the check for your kind of deployment."
 }
 
@@ -598,6 +602,18 @@ sentinels() {
 # set_user NAME RULE...: change a user that the servers and the Sentinels both have.
 set_user() { require_all_nodes && servers ACL SETUSER "$@" && sentinels ACL SETUSER "$@"; }
 
+# remove_old_password: leave only PASSWORD to the user that got it in this shell.
+# It doesn't touch the other users, because this host may have missed a change of theirs.
+remove_old_password() {
+  require_all_nodes || return
+  [[ " $ADMIN_PASSWORD $SENTINEL_PASSWORD ${APP_PASSWORD-} ${EXPORTER_PASSWORD-} " = *" $PASSWORD "* ]] ||
+    refuse "no user has got PASSWORD in this shell. Repeat step 2." || return
+  [ "$ADMIN_PASSWORD" != "$PASSWORD" ] || servers ACL SETUSER default resetpass ">$PASSWORD" || return
+  [ "$SENTINEL_PASSWORD" != "$PASSWORD" ] || sentinels ACL SETUSER default resetpass ">$PASSWORD" || return
+  [ "${APP_PASSWORD-}" != "$PASSWORD" ] || set_user app resetpass ">$PASSWORD" || return
+  [ "${EXPORTER_PASSWORD-}" != "$PASSWORD" ] || set_user exporter resetpass ">$PASSWORD"
+}
+
 # sentinel_problems: print what is wrong with the Sentinels, and then with the servers.
 sentinel_problems() {
   local CLI_LIMIT=5 node info reply master='' unseen='' all_up=yes replicas peers
@@ -849,7 +865,7 @@ all_know_epoch() {
 all_up() {
   local CLI_LIMIT=5 view id address flags status=0
   view=$(cli "${NODE:?}" CLUSTER NODES | grep connected) ||
-    { echo "PROBLEM: $NODE doesn't list its cluster. Set NODE to another node, and see \"A crash\"."; return 1; }
+    { echo "PROBLEM: $NODE doesn't list its cluster. Check the password, or set NODE to another node and see \"A crash\"."; return 1; }
   while read -r id address flags _; do
     [[ $flags != *handshake* ]] || continue
     if [[ $flags =~ ,fail|noaddr ]] || [ "$(id_of "${address%@*}" 2> /dev/null)" != "$id" ]; then
@@ -907,12 +923,12 @@ no_stray_keys() {
 
 # masters_have_replicas: every replica is connected, and every master with slots has one.
 masters_have_replicas() {
-  local CLI_LIMIT=5 node id flags master ranges followed='' status=0
+  local CLI_LIMIT=5 node id flags master ranges followed='' idle='' status=0
   local -A masters=()
   for node in $(nodes); do
     read -r id _ flags master _ _ _ _ ranges <<< "$(own_line "$node" 2> /dev/null)"
     if [[ $flags != *slave* ]]; then
-      [ -z "$ranges" ] || masters[$node]=$id
+      if [ "$ranges" ]; then masters[$node]=$id; else idle=" $node has no slots, and could become one."; fi
     elif has_field "$node" master_link_status up > /dev/null; then
       followed+=" $master"
     else
@@ -922,7 +938,7 @@ masters_have_replicas() {
   done
   for node in "${!masters[@]}"; do
     [[ $followed = *${masters[$node]}* ]] ||
-      { echo "PROBLEM: master $node has no connected replica. See \"Add a node\"."; status=1; }
+      { echo "PROBLEM: master $node has no connected replica.$idle See \"Add a node\"."; status=1; }
   done
   return $status
 }
@@ -938,6 +954,7 @@ nodes_agree() {
 cluster_is_whole() {
   local status=0
   all_up || status=1
+  CLI_LIMIT=5 id_of "$NODE" &> /dev/null || return 1   # the other checks would only guess
   slots_are_stable || status=1
   masters_have_replicas || status=1
   return $status
@@ -1082,6 +1099,7 @@ back_up_cluster() {
   local history map node
   history=$(slot_history)
   slots_are_stable || refuse "a backup would miss keys. Solve that first." || return
+  no_stray_keys || echo 'The backup goes on, but a restore drops stray keys. Solve that, and take another.'
   map=$(CLI_LIMIT=5 slots | grep ' [0-9]')
   mkdir -m 700 "${1:?}" || return
   for node in $(cut -d' ' -f1 <<< "$map" | xargs); do cli "$node" --rdb "$1/$node.rdb" || return; done

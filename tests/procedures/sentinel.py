@@ -283,7 +283,11 @@ def sentinel_password_rotation(world, pause):
         assert all(lab.cli("AUTH app old", node).strip() == "OK" for node in lab.nodes)
         after = patient_writer(lab, master, username="app", password="app")
         before.stop()
-        shell.step(remove_old)
+        for password in passwords:
+            # As on a host whose file has missed an earlier change, which must not be undone.
+            stale = "" if password == "app" else "APP_PASSWORD=stale; "
+            shell.set(PASSWORD=password)
+            shell.step(f"({stale}{remove_old})")
         assert before.failed == after.failed == []
         for account in ("default", "app", "exporter"):
             shell.set(ACCOUNT=account)

@@ -41,8 +41,19 @@ def test_a_rebalance_stops_for_stray_keys_until_their_move_is_finished():
         strand_a_key(operator)
         output = operator.refuses("Rebalance", MASTER="redis-2", WEIGHT=2)
         assert f"{operator.address('redis-2')} has stray keys in slot {SLOT}" in output
+        assert "has stray keys" in operator.refuses("Close an open slot", 1)
+        assert "a restore drops stray keys" in operator.follow("Back up and restore", 1, FOLDER="b")
         operator.follow("Move one slot", SLOT=SLOT, TARGET="redis-2")
         assert lab.client("redis-2").get(STRAY_KEY) == b"1"
+
+
+def test_an_empty_master_of_the_cluster_is_offered_and_added_as_a_replica():
+    with operated("sim", 0, masters=2) as (lab, operator):
+        new = lab.add_master()
+        operator.run('wait_until all_see_as master "$NEW"', NEW=new)
+        assert f"{operator.address(new)} has no slots" in operator.refuses("Check the deployment")
+        operator.follow("Add a node", 1, 2, MASTER="redis-1")
+        assert lab.client(new).info("replication")["master_link_status"] == "up"
 
 
 def test_the_check_names_a_runbook_for_each_problem():
@@ -62,6 +73,8 @@ def test_the_check_names_a_runbook_for_each_problem():
         assert [title for _, title in advice()] == ["A crash", "Add a node"]
         lab.kill("redis-1")
         assert ("some", "A crash") in advice()
+        lab.kill("redis-2")  # which is the node that the check asks
+        assert [title for _, title in advice()] == ["A crash"]
     titles = re.findall(
         r'\\?"([A-Z][a-z ]+)\\?"', " ".join(re.findall("PROBLEM.*", CLUSTER_FUNCTIONS))
     )
@@ -101,4 +114,4 @@ def test_functions_fail_on_the_wrong_host_and_without_a_node_to_ask():
         assert "not on this host" in operator.run("! empty_node $NODE", ME="another-host")
         assert lab.client("redis-2").ping()
         lab.kill("redis-2")
-        assert "Set NODE to another node" in operator.run("! on_all CONFIG REWRITE")
+        assert "set NODE to another node" in operator.run("! on_all CONFIG REWRITE")

@@ -184,7 +184,9 @@ class Host:
         *lines, status = self.report.splitlines()
         problems = [line for line in lines if line.startswith("PROBLEM: ")]
         assert status == f"status {int(bool(problems))}", self.report
-        assert all(line.startswith((HOST, "PROBLEM: ", "Found no")) for line in lines), self.report
+        starts = (HOST, "PROBLEM: ", "NOTE: ", "Found no")
+        assert all(line.startswith(starts) for line in lines), self.report
+        assert ("gave no answer in" in self.report) == ("may only be cut off" in self.report)
         return set(re.findall(r'see "([^"]+)"', "\n".join(problems)))
 
     def wait_for_triage(self, *titles, **variables):
