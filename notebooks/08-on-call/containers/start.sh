@@ -1,0 +1,105 @@
+#!/bin/sh
+# Start a pod's Redis server or its Sentinel, or probe both: start.sh server|sentinel|ready
+#
+#   PODS            the DNS names of the three pods, in the same order everywhere
+#   POD             this pod's name among them
+#   REDIS_PASSWORD  letters and digits, and different for every deployment
+#   DATA            the volume that both containers share (default: /data)
+#
+# README.md says what can still be lost, and when this script waits for an operator.
+set -eu
+: "${PODS:?}" "${POD:?}" "${REDIS_PASSWORD:?}"
+export REDISCLI_AUTH="$REDIS_PASSWORD"
+settings=$(cd "$(dirname "$0")" && pwd)
+cd "${DATA:-/data}"
+umask 077 # the files that we write contain the password
+trap 'exit 1' TERM # process 1 would ignore it
+
+ask() { timeout 2 redis-cli "$@" 2>&1; }
+
+# Print "epoch master flags replicas" for each Sentinel that answers, the newest epoch first.
+ask_sentinels() {
+    for pod in $PODS; do
+        printf 'SENTINEL MASTER mymaster\nSENTINEL GET-MASTER-ADDR-BY-NAME mymaster\n' |
+            ask -h "$pod" -p 26379 | awk '
+                { after[last] = $0; master = last; last = $0 }
+                END { if (last == 6379) print after["config-epoch"], master, after["flags"], after["num-slaves"] }'
+    done | sort -rn
+}
+
+count() { echo "$views" | grep -c "$1"; }
+
+no_server_runs() {
+    for pod in $PODS; do
+        ask -h "$pod" PING | grep -q 'Connection refused' || return 1
+    done
+}
+
+# Set $master, and succeed if it's safe to start. Otherwise, set $reason.
+may_start() {
+    views=$(ask_sentinels)
+    master=$(echo "$views" | awk '{ print $2; exit }')
+    reason="no Sentinel answers"
+    [ -n "$master" ] || return 1
+    if [ -e start-anyway ]; then
+        rm start-anyway
+    elif [ "$master" != "$POD" ]; then
+        # Without a working master, we could be promoted however old our data is.
+        reason="$master is not a working master yet"
+        [ "$(count " $master master ")" -ge 2 ] && ask -h "$master" ROLE | grep -qx master
+    else
+        # The Sentinels name our previous life. While we stay down, they promote a replica.
+        reason="the Sentinels name this pod, but another pod may have newer data"
+        [ "$(count .)" -eq 3 ] && no_server_runs || return 1
+        # Everything was down. Resume with our data, or start empty if no replica was ever seen.
+        reason="this pod was the master and lost its data, so an operator must choose another"
+        [ -d appendonlydir ] || [ "$(count ' 0$')" -eq 3 ]
+    fi
+}
+
+case "${1:-}" in
+server)
+    until may_start; do
+        echo "Waiting: $reason"
+        sleep 1
+    done
+    {
+        cat "$settings/redis.conf"
+        echo "requirepass $REDIS_PASSWORD"
+        echo "masterauth $REDIS_PASSWORD"
+        echo "replica-announce-ip $POD"
+        [ "$master" = "$POD" ] || echo "replicaof $master 6379"
+    } >running-redis.conf
+    exec redis-server ./running-redis.conf
+    ;;
+sentinel)
+    # Keep what this Sentinel knew. Otherwise ask the others, or guess with epoch 0, which loses
+    # against every failover that another Sentinel remembers.
+    state=$(grep -sE '^sentinel (monitor|[a-z]+-epoch|known-[a-z]+) ' running-sentinel.conf) ||
+        state=$({ ask_sentinels; echo "0 $PODS"; } | awk 'NR == 1 {
+            print "sentinel monitor mymaster", $2, 6379, 2
+            print "sentinel config-epoch mymaster", $1
+            print "sentinel current-epoch", $1 }')
+    {
+        echo "$state"
+        cat "$settings/sentinel.conf"
+        echo "requirepass $REDIS_PASSWORD"
+        echo "sentinel auth-pass mymaster $REDIS_PASSWORD"
+        echo "sentinel announce-ip $POD"
+        echo "sentinel myid $(echo "$POD" | sha1sum | cut -c 1-40)"
+    } >next-sentinel.conf
+    mv next-sentinel.conf running-sentinel.conf
+    exec redis-server ./running-sentinel.conf --sentinel
+    ;;
+ready)
+    # A rolling restart may take the next pod once this one has the data and can help to fail over.
+    ask INFO replication | grep -qE '^(role:master|master_link_status:up)'
+    ask PING | grep -q PONG
+    ask -p 26379 SENTINEL CKQUORUM mymaster | grep -q '^OK'
+    ask -p 26379 SENTINEL REPLICAS mymaster | grep -qx name
+    ;;
+*)
+    echo "Usage: start.sh server|sentinel|ready" >&2
+    exit 2
+    ;;
+esac
