@@ -78,12 +78,15 @@ class NodeSpec:
         program: "redis", "sentinel" or "proxy".
         real: Whether to run the real program instead of redislab's; None uses the world's default.
             `live` and `redis` can mix both kinds, while `sim` runs only redislab's.
+        container: Only in `sim`: give it an IP address of its own, which can change. Its handle
+            then has that address with "ips", and its name with "names".
     """
 
     name: str = ""
     config: Mapping[str, str | tuple[str, ...]] = field(default_factory=dict)
     program: str = "redis"
     real: bool | None = None
+    container: Literal["", "ips", "names"] = ""
 
 
 @dataclass(frozen=True, slots=True)

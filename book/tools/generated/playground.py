@@ -26,6 +26,16 @@ FIRST_TOPOLOGY = "Sentinel"
 SEED = Setting(
     "seed", tr_noop("seed"), numbers(0, 9), tr_noop("Another seed gives the same setup other luck")
 )
+CONTAINERS = Setting(
+    "containers",
+    tr_noop("containers"),
+    (
+        (tr_noop("no containers"), ""),
+        (tr_noop("known by name"), "names"),
+        (tr_noop("known by IP address"), "ips"),
+    ),
+    tr_noop("Adds controls that restart a node at a new address, and that slow down DNS"),
+)
 
 
 @dataclass(frozen=True)
@@ -124,7 +134,8 @@ TOPOLOGIES = (
             _count("sentinels", "Sentinels", 1, settings.SENTINELS_MAX),
             *settings.SENTINEL_SETTINGS,
         ],
-        defaults={"replicas": 2, "sentinels": 3, **_FAILOVER},
+        [CONTAINERS, SEED],
+        defaults={"replicas": 2, "sentinels": 3, "containers": "", **_FAILOVER},
     ),
     Topology(
         tr_noop("Cluster"),

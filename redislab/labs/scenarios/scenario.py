@@ -270,6 +270,8 @@ class Scenario:
     def _format_version(self) -> int:
         """Return the oldest format that can hold this run."""
         done = {each.do for each in self.actions}
+        if self.setup.get("containers"):
+            return 5
         if faults := [row for row in FAULT_TYPES.values() if row.is_composite and row.name in done]:
             return max(row.scenario_format for row in faults)
         has_new_actions = not done.isdisjoint(_VERSION_3_ACTIONS_BY_LAB.get(self.lab, ()))

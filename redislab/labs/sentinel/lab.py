@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from functools import cached_property
 from importlib import import_module
-from typing import TYPE_CHECKING, Any, Unpack, cast
+from typing import TYPE_CHECKING, Any, Literal, Unpack, cast
 
 import redis
 import redis.asyncio
@@ -31,6 +31,7 @@ from redislab.labs.direct import DirectLab
 from redislab.labs.lab import NodeRef
 from redislab.labs.replication.lab import replica_status
 from redislab.labs.scenarios.kinds import SENTINEL
+from redislab.labs.sentinel.containers import Orchestrator, check_containers
 from redislab.labs.sentinel.monitors import Monitors, is_sentinel
 from redislab.labs.sentinel.roles import SentinelRoles
 from redislab.labs.sentinel.snapshot import (
@@ -99,10 +100,13 @@ class SentinelLab(DirectLab[SentinelWriter]):
             such as [0, 2]. Index 0 is the first master. None uses the world's default.
         real_sentinels: Which Sentinels are real ones, in the same format.
         ready: Wait until all nodes have discovered each other. False returns immediately.
+        containers: In "sim", give each node an IP address of its own, for `faults.reschedule`.
+            With "ips" the nodes know each other by address, and with "names" by name.
         options: Options for the world; see `WorldOptions`.
 
     Attributes:
         service: The master name in the Sentinel configuration.
+        containers: "ips" or "names" if the nodes are containers, and otherwise "".
 
     Raises:
         ValueError: The world does not exist, or a number is out of range.
@@ -133,8 +137,10 @@ class SentinelLab(DirectLab[SentinelWriter]):
         real_servers: RealNodes = None,
         real_sentinels: RealNodes = None,
         ready: bool = True,
+        containers: Literal["", "ips", "names"] = "",
         **options: Unpack[WorldOptions],
     ) -> None:
+        check_containers(containers, world)
         super().__init__({**locals(), **options}, password=password, **options)
         if quorum > sentinels:
             warn(
@@ -143,6 +149,8 @@ class SentinelLab(DirectLab[SentinelWriter]):
             )
         check_writable(config, replicas)
         self.service = service
+        self.containers = containers
+        self._orchestrator = Orchestrator(self)
         self._sentinel_password = sentinel_password or None
         # Sentinel IDs by name, and names by ID. A Sentinel keeps its ID across restarts.
         self._ids: dict[str, str] = {}
@@ -161,9 +169,8 @@ class SentinelLab(DirectLab[SentinelWriter]):
             for index in range(replicas + 1):
                 replicaof = {} if first is None else {"replicaof": f"{first.host} {first.port}"}
                 real = is_real(real_servers, index)
-                handle = self._start(
-                    NodeSpec(f"redis-{index + 1}", directives | replicaof, real=real)
-                )
+                spec = NodeSpec(f"redis-{index + 1}", directives | replicaof, real=real)
+                handle = self._start(spec)
                 first = first or handle
             assert first is not None, "there is a master"
             self._first = first
@@ -389,9 +396,10 @@ class SentinelLab(DirectLab[SentinelWriter]):
         return self._names_by_address().get(address, address)
 
     def _names_by_address(self) -> dict[str, str]:
-        """Return the server names by "host:port", including those of removed servers."""
+        """Return the server names by "host:port", including removed servers and old addresses."""
         servers = (each for each in self.nodes.values() if not is_sentinel(each.name))
-        return {f"{each.host}:{each.port}": each.name for each in servers}
+        handles = (*self._orchestrator.former_servers, *servers)
+        return {f"{each.host}:{each.port}": each.name for each in handles}
 
     def view(self, name: str = "") -> SentinelView:
         """Return a view of the servers and Sentinels: live in a notebook, a recording on a page."""
@@ -451,6 +459,9 @@ class SentinelLab(DirectLab[SentinelWriter]):
     def _master_of(self, service: str) -> NodeHandle:
         return self.master
 
+    def _start(self, spec: NodeSpec) -> NodeHandle:
+        return super()._start(self._orchestrator.as_container(spec))
+
     def _start_replica(self, name: str, master: NodeHandle) -> NodeHandle:
         replicaof = {"replicaof": f"{master.host} {master.port}"}
         spec = NodeSpec(name, {**self._directives, **self._changes.config, **replicaof})
@@ -477,7 +488,7 @@ class SentinelLab(DirectLab[SentinelWriter]):
     def _sentinel_status(self, handle: NodeHandle) -> SentinelStatus:
         state = self._world.state(handle.name)
         unresponsive = SentinelStatus(handle.name, handle.host, handle.port, up=False, state=state)
-        if state != "running":
+        if state != "running" or self._orchestrator.is_stalled(handle.name):
             return unresponsive
         client: Any = self._observer.client(handle.name)
         for _ in range(2):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -15,6 +16,7 @@ from redislab.worlds.base import NodeHandle
 
 if TYPE_CHECKING:
     from redislab.labs.lab import Lab
+    from redislab.labs.sentinel.containers import Orchestrator
     from redislab.labs.sentinel.lab import SentinelLab
 
 LabT_co = TypeVar("LabT_co", bound="Lab", covariant=True)
@@ -139,8 +141,13 @@ class MonitoredRoles(Roles[LabT_co]):
     def _flags_of(self, replica: str, sentinel: str, service: str) -> str:
         """Return what a Sentinel thinks of a replica, or "" if it doesn't know it."""
         client: Any = self.client(sentinel)
-        flags = {int(each["port"]): each["flags"] for each in client.sentinel_slaves(service)}
+        known = filter(self._is_current, client.sentinel_slaves(service))
+        flags = {int(each["port"]): each["flags"] for each in known}
         return str(flags.get(self.lab.find(replica).port, ""))
+
+    def _is_current(self, replica: Mapping[str, Any]) -> bool:
+        """Return whether a Sentinel's entry for a replica has an address that is still in use."""
+        return True
 
 
 class SentinelRoles(MonitoredRoles["SentinelLab"]):
@@ -217,8 +224,17 @@ class SentinelRoles(MonitoredRoles["SentinelLab"]):
     def rejoin(self, server: str) -> None:
         """Demote the server if it needs that, and wait until the Sentinels see it."""
         service = self.lab.service
+        if self.lab._orchestrator.former_servers:
+            self.wait(
+                self.lab._orchestrator.find_master_again,
+                "the Sentinels still look for the master at its old address",
+                self.obstacle,
+            )
         self._wait_for_sentinels()
-        self._restore_roles(server, self.masters()[0], service)
+        [master] = self.masters()
+        self._restore_roles(server, master, service)
+        if server != master and self.lab._orchestrator.follows_old_address(server):
+            self.follow(server, master)
         self.wait(
             lambda: all(
                 self._flags_of(server, each, service) in {"", "slave"}
@@ -226,6 +242,18 @@ class SentinelRoles(MonitoredRoles["SentinelLab"]):
             ),
             f"the Sentinels did not find {server} again",
         )
+
+    def orchestrator(self) -> Orchestrator:
+        """Return what restarts the lab's containers, if it has any."""
+        return self.lab._orchestrator if self.lab.containers else super().orchestrator()
+
+    def wait_until_recovered(self) -> None:
+        """Wait until the lab is ready, for which the Sentinels have to forget old addresses."""
+        self.lab._orchestrator.reset_sentinels()
+        super().wait_until_recovered()
+
+    def _is_current(self, replica: Mapping[str, Any]) -> bool:
+        return not self.lab._orchestrator.is_old_address(replica["ip"])
 
     def _view_of(self, sentinel: str) -> tuple[int, str]:
         """Return a Sentinel's configuration epoch, and the master that it sends clients to."""

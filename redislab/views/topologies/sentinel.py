@@ -30,6 +30,7 @@ from redislab.views.core.writers import WriterWatch, count_outcomes, write_refus
 from redislab.views.topologies.node_rows import node_rows
 from redislab.views.topologies.replication import NodeState, node_states
 from redislab.views.topologies.sentinel_changes import SentinelChanges, discovery_note
+from redislab.views.topologies.sentinel_containers import ContainerControls
 from redislab.views.topologies.sentinel_obstacles import failover_obstacle
 from redislab.views.topologies.sentinel_timers import (
     DownAfterTimer,
@@ -234,6 +235,7 @@ class SentinelView(LabView[SentinelLab]):
                 self.button(tr_noop("failover"), self._failover, tr("Send SENTINEL FAILOVER")),
                 self.button(KILL_MASTER_LABEL, self._kill_master, tr(KILL_MASTER_HINT)),
             ],
+            *ContainerControls(self).rows(),
             *self.change_rows(),
             self.link_row(),
             [*self.time_controls(), *self.run_buttons()],

@@ -79,7 +79,7 @@ class ConnectAttempt:
             if holder is None:
                 return
             self._set_target(holder)
-        if not self.forward.is_cut:
+        if not self.forward.is_cut and self.network.has_route(self.process.host, self.remote):
             now = self.loop.now
             arrival = now + self.forward.travel_seconds(now, 0)
             self.loop.schedule(arrival, self._syn_arrives, self.forward.cuts)

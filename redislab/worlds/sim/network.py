@@ -3,6 +3,7 @@
 Hosts are identified by name. By default they all have the address 127.0.0.1 and differ by port, as
 on a reader's own machine, so that a lesson shows the same addresses in every world. The network
 remembers which host owns a port even while nothing listens on it, because cuts depend on that.
+Only a container has an address of its own (`containers.py`).
 
 `link.py` models message transit, `flow.py` and `transport.py` model TCP connections, and `dial.py`
 and `listeners.py` model connection setup.
@@ -63,6 +64,10 @@ class Network:
         self._owners: dict[Address, Host] = {}
         # Floating addresses, each with the address of the program behind it on each host.
         self._floating: dict[Address, tuple[FloatingAddress, dict[str, Address]]] = {}
+        # Published ports, each with the host and the port that it leads to.
+        self.published: dict[Address, tuple[Host, int]] = {}
+        # The hosts that have no route to the containers, and reach only published ports.
+        self.outsiders: set[Host] = set()
         self._used_ports: dict[Address, None] = {}
         self._next_port = EPHEMERAL_PORTS.start
         self._next_process = _FIRST_PROCESS_ID
@@ -262,6 +267,9 @@ class Network:
         floating = self._floating.get(address)
         if floating is not None:
             address = floating[1].get(host.name, address)
+        elif address in self.published:
+            container, port = self.published[address]
+            address = container.ip, port
         return self._listeners.get(address)
 
     def add_floating(self, floating: FloatingAddress, backends: dict[str, Address]) -> None:
@@ -282,6 +290,10 @@ class Network:
         """Return whether two hosts can reach each other in both directions."""
         near, far = self.host(source), self.host(target)
         return far.up and not (self.link(near, far).is_cut or self.link(far, near).is_cut)
+
+    def has_route(self, source: Host, address: Address) -> bool:
+        """Return whether a host's packets can get to an address at all."""
+        return source not in self.outsiders or address in self.published
 
     def release_port(self, address: Address) -> None:
         """Release a connection's local port."""

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
+from dataclasses import replace
 from random import Random
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
@@ -57,6 +58,7 @@ from redislab.worlds.provided import ScriptFunction, ScriptRegistry
 from redislab.worlds.proxies import is_proxy, stats_port
 from redislab.worlds.sim import blocking
 from redislab.worlds.sim.client import Driver, asyncio_connections, blocking_connections
+from redislab.worlds.sim.containers import Containers
 from redislab.worlds.sim.disk import SimDisk
 from redislab.worlds.sim.faults import Faults
 from redislab.worlds.sim.hosts import Process
@@ -115,6 +117,7 @@ class SimWorld(CommonWorld[_SimNode]):
     Attributes:
         began_at: The world's start time in seconds since the epoch, which is always the same.
         log_watchers: Called with the node's name and each log line as it is written.
+        containers: The addresses, published ports and stalls of the nodes that are containers.
     """
 
     name = "sim"
@@ -138,6 +141,7 @@ class SimWorld(CommonWorld[_SimNode]):
         self.loop = SimLoop(seed, faults, self._journal, max_wait_s)
         self.network = self.loop.network
         self.network.meter = self.meter
+        self.containers = Containers(self.network, lambda name: self.state(name) == "running")
         self.log_watchers: list[Callable[[str, LogLine], object]] = []
         self._provided = ScriptRegistry(self.schedule)
         self._client_random = Random(f"clients/{seed}")
@@ -167,9 +171,10 @@ class SimWorld(CommonWorld[_SimNode]):
         port = requested_port(spec) or self._free_port(spec)
         name = node_name(spec, port)
         self._check_new(name)
-        handle = NodeHandle(name, self.network.host(name).ip, port)
+        ip = self.containers.assign(name, port) if spec.container else self.network.host(name).ip
+        handle = NodeHandle(name, name if spec.container == "names" else ip, port)
         node = self._nodes[name] = _SimNode(spec, handle, self._new_disk(spec, name))
-        self.network.assign_address((handle.host, port), name)
+        self.network.assign_address((ip, port), name)
         self.loop.addresses.add((handle.host, port))
         if is_proxy(spec):
             self.network.assign_address((handle.host, stats_port(port)), name)
@@ -221,6 +226,25 @@ class SimWorld(CommonWorld[_SimNode]):
             node.disk.put({node.file: config})
         self.network.boot(name)
         self._launch(node, until_loaded=until_loaded)
+
+    def move(self, name: str, ip: str | None = None) -> None:
+        """Give a stopped container another IP address, by default one that was never used.
+
+        Raises:
+            WorldError: The node is no container, is running, or the address is in use.
+        """
+        node = self._node(name)
+        if not node.spec.container or node.running is not None:
+            raise WorldError(f"only a stopped container can move, and {name} is not one")
+        ip = self.containers.assign(name, node.handle.port, ip)
+        if node.spec.container == "ips":
+            node.handle = replace(node.handle, host=ip)
+            self.loop.addresses.add((ip, node.handle.port))
+
+    def first_config_file(self, name: str) -> bytes:
+        """Return the configuration file that a node first started with."""
+        node = self._node(name)
+        return render_config(node.spec, self.direct(name), _directives(node))
 
     def pause(self, name: str) -> None:
         """Suspend a node like `SIGSTOP`."""
@@ -404,8 +428,7 @@ class SimWorld(CommonWorld[_SimNode]):
             process.worker = Worker(self._work, process, self.loop)
         node.runs += 1
         if node.runs == 1:
-            config = render_config(node.spec, self.direct(name), _directives(node))
-            node.disk.put({node.file: config})
+            node.disk.put({node.file: self.first_config_file(name)})
         make_node = self._make_node or node_factory(node.spec, node.handle.port)
         running = process.context.run(make_node, node.file, self._environment(node, process))
         try:
@@ -550,6 +573,12 @@ class SimWorld(CommonWorld[_SimNode]):
 
         self.loop.call_soon(start_reload, context=process.context.copy())
 
+    def _handle(self, name: str) -> NodeHandle:
+        """Return where clients connect. They find a container by name, wherever it has moved."""
+        handle = super()._handle(name)
+        is_container = handle.name in self._nodes and self._nodes[handle.name].spec.container
+        return replace(handle, host=handle.name) if is_container else handle
+
     def _hosts(self) -> Iterable[str]:
         return self.network.hosts
 
@@ -572,6 +601,8 @@ def _directives(node: _SimNode) -> Directives:
     """Return the node's directives: those of its spec, plus its actual address."""
     config = directives(node.spec)
     config["port"] = str(node.handle.port)
+    if node.spec.container:  # as in the official image
+        config = {"bind": "0.0.0.0", "protected-mode": "no"} | config
     config.setdefault("bind", node.handle.host)
     config.pop("dir", None)  # the node already runs in that directory of the simulated disk
     return config

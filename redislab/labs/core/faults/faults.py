@@ -250,6 +250,59 @@ class Faults:
         return fault
 
     @_through_the_lab
+    def reschedule(
+        self,
+        node: NodeRef | None = None,
+        *,
+        keep_volume: bool = True,
+        keep_config: bool = False,
+        config: Mapping[str, str] | None = None,
+    ) -> Fault:
+        """Kill a container, and start it at a new IP address, under the same name.
+
+        That is what an orchestrator such as Kubernetes does. A dead container just starts, so use
+        `lab.kill` first to keep it away for a while.
+
+        Args:
+            node: The server or Sentinel.
+            keep_volume: False deletes its data files.
+            keep_config: False puts back the configuration file that it first started with, so a
+                server has its first role again, and a Sentinel gets a new ID.
+            config: Directives to append to that file, as a start script does.
+
+        Raises:
+            ValueError: The lab has no `containers`, which exist only in "sim".
+        """
+        orchestrator = self._roles.orchestrator()
+        name = self._node(node)
+        file = orchestrator.config_file(name, keep=keep_config, added=config or {})
+        with self._happening("faults.reschedule", name) as fault:
+            orchestrator.reschedule(name, file, keep_volume=keep_volume)
+        return fault
+
+    @_through_the_lab
+    def slow_dns(self, seconds: float = 3.0) -> Fault:
+        """Stall the Sentinels again and again, as slow lookups of names do in Redis.
+
+        They run for a second between two stalls. A stall of two seconds puts them into TILT.
+        Sentinels that know each other by IP address look nothing up, so they don't stall.
+
+        Args:
+            seconds: The length of a stall, which in Redis is the sum of several lookups.
+
+        Raises:
+            ValueError: The lab has no `containers`, or the length is not above 0 and at most 60.
+        """
+        orchestrator = self._roles.orchestrator()
+        given: object = seconds
+        if not isinstance(given, int | float) or not 0 < given <= LATENCY_SECONDS_MAX:
+            limit = f"above 0 and at most {LATENCY_SECONDS_MAX:g} seconds"
+            raise ValueError(f"a stall must be {limit}, not {given!r}")
+        scope = Scope(self._sentinels(), holds=True)
+        start = partial(orchestrator.slow_down_lookups, seconds)
+        return self._begin("faults.slow_dns", "", start, scope, is_shared=False)
+
+    @_through_the_lab
     def freeze(self, node: NodeRef | None = None) -> Fault:
         """Suspend a node. Its connections stay open, and it answers them when the fault ends.
 

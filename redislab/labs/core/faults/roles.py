@@ -16,6 +16,7 @@ from redislab.worlds.base import OBSERVER, NodeHandle
 
 if TYPE_CHECKING:
     from redislab.labs.lab import Lab
+    from redislab.labs.sentinel.containers import Orchestrator
 
 LabT_co = TypeVar("LabT_co", bound="Lab", covariant=True)
 Condition = Callable[[], bool]
@@ -138,6 +139,13 @@ class Roles(Generic[LabT_co]):
 
     def note_restart(self, node: str) -> None:
         """Take note that a node has the role in its configuration file again."""
+
+    def orchestrator(self) -> Orchestrator:
+        """Return what restarts the lab's containers; raise ValueError if it has none."""
+        raise ValueError(
+            "this fault needs containers, whose names and addresses exist only in a simulation:"
+            " use SentinelLab('sim', containers='names')"
+        )
 
     def slots_to_move(self, key: str | None, slots: Sequence[int] | None) -> list[int]:
         """Return the given slots, or else that of a key, or else some that have keys."""

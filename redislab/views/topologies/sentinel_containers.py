@@ -1,0 +1,86 @@
+"""The controls that restart containers and slow down their DNS, in the Sentinel view."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+from redislab.i18n import tr, tr_noop
+from redislab.labs.core.refusals import translated_refusal
+from redislab.labs.sentinel.lab import SentinelLab
+from redislab.views.core.controls import Control
+from redislab.views.core.lab_view import LabView
+
+RESCHEDULE_MASTER_LABEL = tr_noop("reschedule the master")
+KEEP_VOLUME_LABEL = tr_noop("keep the volume")
+KEEP_CONFIG_LABEL = tr_noop("keep the config file")
+AWAY_SECONDS = 2.0  # the buttons' hint states it
+_SLOW_DNS = "faults.slow_dns"
+
+
+@dataclass(frozen=True)
+class ContainerControls:
+    """The controls for the faults of an orchestrator.
+
+    Attributes:
+        view: The view of a lab with Sentinels.
+    """
+
+    view: LabView[Any]
+
+    def rows(self) -> list[list[Control]]:
+        """Return one row if the lab's nodes are containers, and otherwise none."""
+        if not (isinstance(self.view.lab, SentinelLab) and self.view.lab.containers):
+            return []
+        button = self.view.button
+        hint = tr("Kill it, and start it two seconds later at a new address")
+        return [
+            [
+                button(RESCHEDULE_MASTER_LABEL, self._reschedule_master, hint),
+                button(
+                    tr_noop("reschedule this node"),
+                    lambda: self.reschedule(self.view.node),
+                    hint,
+                    caption=tr("Reschedule the selected node"),
+                ),
+                Control("check", KEEP_VOLUME_LABEL, value=False),
+                Control("check", KEEP_CONFIG_LABEL, value=False),
+                button(
+                    tr_noop("slow down DNS"),
+                    self._slow_down_dns,
+                    tr("Sentinels that use names stall for three seconds at a time"),
+                ),
+                button(tr_noop("repair DNS"), self._repair_dns, tr("Lookups are fast again")),
+            ]
+        ]
+
+    def reschedule(self, node: str) -> None:
+        """Kill a node, and start it again as the checkboxes say."""
+        watch, lab = self.view.watch, self.view.lab
+        kept = {
+            "keep_volume": bool(self.view.panel[KEEP_VOLUME_LABEL].value),
+            "keep_config": bool(self.view.panel[KEEP_CONFIG_LABEL].value),
+        }
+        if not lab.roles.is_dead(node):
+            watch.kill(node)
+            watch.advance_time(AWAY_SECONDS)
+        watch.do(lambda: lab.faults.reschedule(node, **kept))
+
+    def _reschedule_master(self) -> None:
+        self.reschedule(self.view.lab.master.name)
+
+    def _slow_down_dns(self) -> None:
+        if self.view.lab.containers != "names":
+            message = tr_noop("These Sentinels use IP addresses, so they never ask DNS.")
+            raise translated_refusal(ValueError, message)
+        if self._is_dns_slow():
+            raise translated_refusal(ValueError, tr_noop("DNS is already slow."))
+        self.view.watch.do(self.view.lab.faults.slow_dns)
+
+    def _repair_dns(self) -> None:
+        if not self._is_dns_slow():
+            raise translated_refusal(ValueError, tr_noop("DNS isn't slow."))
+        self.view.watch.do(lambda: self.view.lab.faults.end_matching(_SLOW_DNS, ""))
+
+    def _is_dns_slow(self) -> bool:
+        return any(name == _SLOW_DNS for name, _ in self.view.lab.faults.active)

@@ -1,0 +1,47 @@
+"""The Sentinel view's controls for containers."""
+
+import pytest
+
+from redislab import SentinelLab
+from redislab.views.core.links import Link
+from tests.views.link_samples import facts, opened
+
+pytestmark = pytest.mark.end_to_end
+
+
+def press(view, label):
+    """Press a button, and return the error that the view shows."""
+    view.take({"type": "press", "control": label})
+    return view.panel.last_error[1]
+
+
+def test_only_a_lab_with_containers_has_the_controls():
+    with SentinelLab() as plain, SentinelLab(containers="ips") as lab:
+        assert "slow down DNS" not in plain.view().panel
+        assert "never ask DNS" in press(lab.view(), "slow down DNS")
+
+
+@pytest.mark.parametrize("keep_volume", [True, False])
+def test_master_is_rescheduled_as_the_checkbox_says(keep_volume):
+    with SentinelLab(containers="names") as lab:
+        lab.cli("SET a 1")
+        lab.cli("SAVE")
+        view = lab.view()
+        view.panel["keep the volume"].value = keep_volume
+        assert press(view, "reschedule the master") == ""
+        assert lab.backend.network.resolve("redis-1") != "10.0.0.1"
+        assert lab.snapshot().master.keys == keep_volume
+
+
+def test_dns_is_slowed_down_once_and_a_link_repeats_it():
+    with SentinelLab(containers="names") as lab:
+        view = lab.view()
+        assert press(view, "repair DNS") == "DNS isn't slow."
+        assert press(view, "reschedule this node") == ""
+        assert press(view, "slow down DNS") == ""
+        assert press(view, "slow down DNS") == "DNS is already slow."
+        assert press(view, "repair DNS") == ""
+        view.watch.run_for(4)
+        assert all(each["tilt"] for each in view.recording.frames[-1].state["sentinels"])
+        with opened(Link.of(view.recording).fragment()) as linked:
+            assert facts(linked) | {"time": 0} == facts(view) | {"time": 0}
