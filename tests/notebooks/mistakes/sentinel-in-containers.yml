@@ -1,0 +1,81 @@
+1:
+  - code: |
+      check_majority(lambda alive, dead, quorum: alive >= quorum)
+    says: more than half of all known Sentinels
+  - code: |
+      check_majority(lambda alive, dead, quorum: alive > dead)
+    says: as many votes as the quorum
+  - code: |
+      check_majority(lambda alive, dead, quorum: alive >= quorum and alive >= dead)
+    says: more than half of all known Sentinels
+  - code: |
+      check_majority(lambda alive, dead, quorum: alive > quorum and alive > dead)
+    says: but you said no
+  - code: |
+      check_majority(lambda alive, dead, quorum: alive >= quorum and alive > dead)
+    right: true
+2:
+  - code: |
+      check_sentinel_conf("sentinel monitor mymaster 10.0.0.1 6379 2")
+    says: Clients are sent to 10.0.0.1:6379
+  - code: |
+      check_sentinel_conf("sentinel monitor mymaster 203.0.113.7 7001 2")
+    says: looks for yours at 10.0.0.3:26379
+  - code: |
+      check_sentinel_conf("sentinel monitor mymaster 203.0.113.7 7001 2\nsentinel announce-ip 203.0.113.7")
+    says: looks for yours at 203.0.113.7:26379
+  - code: |
+      check_sentinel_conf("port 7101\nsentinel monitor mymaster 203.0.113.7 7001 2")
+    says: keeps listening on port 26379
+  - code: |
+      check_sentinel_conf("sentinel announce-ip 203.0.113.7\nsentinel announce-port 7101")
+    says: has to monitor mymaster
+  - code: |
+      check_sentinel_conf("sentinel monitor mymaster 203.0.113.7 7001 3")
+    says: quorum of 2
+  - code: |
+      check_sentinel_conf("""
+          port 26379  # inside the container
+          sentinel announce-port 7101
+          sentinel announce-ip 203.0.113.7
+          sentinel monitor mymaster 203.0.113.7 7001 2
+          sentinel down-after-milliseconds mymaster 5000
+      """)
+    right: true
+3:
+  - code: |
+      check_start_script(lambda pod: pod.master)
+    says: without its volume. Then 100 orders were lost
+  - code: |
+      check_start_script(lambda pod: pod.master if pod.master_up or pod.has_data else None)
+    says: while its replicas ran. Then 40 orders were lost
+  - code: |
+      check_start_script(lambda pod: pod.master if pod.master_up else None)
+    says: with their data. Your script never started
+  - code: |
+      def ignores_its_volume(pod):
+          if pod.master_up or (pod.master == pod.name and not pod.others_up):
+              return pod.master
+      check_start_script(ignores_its_volume)
+    says: returned first, without its volume. Then 100 orders were lost
+    exhaustive: true
+  - code: |
+      def follows_a_dead_master(pod):
+          if pod.master != pod.name or (pod.has_data and not pod.others_up):
+              return pod.master
+      check_start_script(follows_a_dead_master)
+    says: long before the others
+  - code: |
+      def first_one_wins(pod):
+          if pod.master_up:
+              return pod.master
+          return pod.name if pod.has_data and not pod.others_up else None
+      check_start_script(first_one_wins)
+    says: All servers stopped
+    exhaustive: true
+  - code: |
+      def one_condition(pod):
+          resumes = pod.master == pod.name and pod.has_data and not pod.others_up
+          return pod.master if pod.master_up or resumes else None
+      check_start_script(one_condition)
+    right: true
