@@ -44,6 +44,7 @@ LINKED_FILES = (
     "redislab/choosing/rules.toml",
     "examples/cache/cache.py",
     "examples/cache/clients.py",
+    "examples/cache/local_cache.py",
     "examples/cache/thread_cache.py",
 )
 """Files outside the book's folders that a page links to."""
