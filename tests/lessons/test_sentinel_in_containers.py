@@ -14,7 +14,11 @@ def failures(figure):
 
 
 def test_opening_loses_writes_without_a_failover():
-    with lesson.opening_view(SEED).watch.lab as lab:
+    view = lesson.opening_view(SEED)
+    notes = [frame.state["discovery"] for frame in view.recording.frames]
+    assert any("about to copy it" in note for note in notes)
+    assert notes[0] == notes[-1] == ""
+    with view.watch.lab as lab:
         assert lab.writers[0].lost()
         assert [term.node for term in lab.master_history()] == ["redis-1"]
 
@@ -37,7 +41,7 @@ def test_every_reset_of_a_sentinel_blocks_the_failover():
 
 def test_names_or_a_password_protect_the_new_owner_of_an_address():
     figure = lesson.stale_address_figure(SEED)
-    assert failures(figure) == {("none",)}
+    assert failures(figure) == {("no defense",)}
     assert len({outcome.sentence for outcome in figure.outcomes.values()}) == 3
 
 

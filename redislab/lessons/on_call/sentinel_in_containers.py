@@ -52,17 +52,18 @@ _SERVERS = ("redis-1", "redis-2", "redis-3")
 
 def opening_view(seed: int) -> SentinelView:
     """Show a master that returns empty after two seconds, and wipes its replicas."""
-    lab = _shop(seed)
+    lab = _pods(seed, "names", DOWN_AFTER_SECONDS)
     view = lab.view()
     watch = view.watch
     watch.start_writer(rate=10)
-    watch.run_for(2)
+    watch.run_for(5)
+    view.open_at(lab.now - 1)
     ContainerControls(view).reschedule("redis-1")
-    watch.run_for(2.5)
+    watch.run_for(1.5)
     watch.find_lost()
-    # The lesson's text says that there is no failover, and that the replicas lose the orders.
+    # The lesson's text says that there is no failover, and that the replicas lose their keys.
     assert lab.master.name == "redis-1"
-    assert max(_keys(lab).values()) < ORDERS
+    assert max(_keys(lab).values()) < len(lab.writers[0].acknowledged) / 2
     view.feature(RESCHEDULE_MASTER_LABEL, "kill the master", "find lost writes")
     view.suggest(
         ("redis-2", "DBSIZE"),
@@ -205,7 +206,7 @@ def ghosts_figure(seed: int) -> Figure:
 
 def stale_address_figure(seed: int) -> Figure:
     """Show what happens to an unrelated server that gets a replica's old address."""
-    nothing, names, password = tr("none"), tr("names"), tr("its own password")
+    nothing, names, password = tr("no defense"), tr("names"), tr("its own password")
 
     def draw(defense: str) -> Outcome:
         with _shop(seed, "names" if defense == names else "ips") as lab:
@@ -430,17 +431,20 @@ def _require_recovery(lab: SentinelLab, waiting: list[str], story: str) -> None:
     expect(not lost, tr("Then {count} orders were lost.", count=lost))
 
 
-def _shop(
-    seed: int = 1, containers: Addressing = "names", down_after: int = DOWN_AFTER_SECONDS
-) -> SentinelLab:
-    """Return a lab like the lesson's `shop`, whose master saved a snapshot of its first orders."""
-    lab = SentinelLab(
+def _pods(seed: int, containers: Addressing, down_after: int) -> SentinelLab:
+    return SentinelLab(
         containers=containers,
         seed=seed,
         down_after_ms=down_after * 1000,
         failover_timeout_ms=down_after * 3000,
     )
-    # Through `cli`, because a scenario records that, so a link to the opening lab has the orders.
+
+
+def _shop(
+    seed: int = 1, containers: Addressing = "names", down_after: int = DOWN_AFTER_SECONDS
+) -> SentinelLab:
+    """Return a lab like the lesson's `shop`, whose master saved a snapshot of its first orders."""
+    lab = _pods(seed, containers, down_after)
     for numbers in (range(SAVED_ORDERS), range(SAVED_ORDERS, ORDERS)):
         lab.cli("MSET " + " ".join(f"order:{number} paid" for number in numbers), "redis-1")
         if numbers.start == 0:

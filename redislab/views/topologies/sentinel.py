@@ -30,7 +30,7 @@ from redislab.views.core.writers import WriterWatch, count_outcomes, write_refus
 from redislab.views.topologies.node_rows import node_rows
 from redislab.views.topologies.replication import NodeState, node_states
 from redislab.views.topologies.sentinel_changes import SentinelChanges, discovery_note
-from redislab.views.topologies.sentinel_containers import ContainerControls
+from redislab.views.topologies.sentinel_containers import ContainerControls, wipe_note
 from redislab.views.topologies.sentinel_obstacles import failover_obstacle
 from redislab.views.topologies.sentinel_timers import (
     DownAfterTimer,
@@ -151,7 +151,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
             "causes": self._lost.causes,
             "obstacle": failover_obstacle(snapshot, self.lab.log_events),
             "refusal": self._refusal(),
-            "discovery": discovery_note(snapshot),
+            "discovery": wipe_note(self.lab, snapshot) or discovery_note(snapshot),
         }
 
     def _refusal(self) -> str:

@@ -8,8 +8,10 @@ from typing import Any
 from redislab.i18n import tr, tr_noop
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.sentinel.lab import SentinelLab
+from redislab.labs.sentinel.snapshot import SentinelSnapshot
 from redislab.views.core.controls import Control
 from redislab.views.core.lab_view import LabView
+from redislab.views.topologies.sentinel_obstacles import is_cut
 
 RESCHEDULE_MASTER_LABEL = tr_noop("reschedule the master")
 KEEP_VOLUME_LABEL = tr_noop("keep the volume")
@@ -30,7 +32,7 @@ class ContainerControls:
 
     def rows(self) -> list[list[Control]]:
         """Return one row if the lab's nodes are containers, and otherwise none."""
-        if not (isinstance(self.view.lab, SentinelLab) and self.view.lab.containers):
+        if not _has_containers(self.view.lab):
             return []
         button = self.view.button
         hint = tr("Kill it, and start it two seconds later at a new address")
@@ -84,3 +86,20 @@ class ContainerControls:
 
     def _is_dns_slow(self) -> bool:
         return any(name == _SLOW_DNS for name, _ in self.view.lab.faults.active)
+
+
+def wipe_note(lab: object, now: SentinelSnapshot) -> str:
+    """Say so if replicas in containers are about to copy a master with fewer keys; otherwise ""."""
+    master = now.master
+    if not (_has_containers(lab) and master.role == "master"):
+        return ""
+    for each in now.followers:
+        is_returning = each.master == master.name and each.link != "up"
+        has_more = now.node(each.name).keys > master.keys
+        if is_returning and has_more and not is_cut(now, each.name, master.name):
+            return tr("The other servers have more keys, but they are about to copy it.")
+    return ""
+
+
+def _has_containers(lab: object) -> bool:
+    return isinstance(lab, SentinelLab) and bool(lab.containers)

@@ -5,7 +5,7 @@ Read in this order: `hosts.py` (which host owns an event), `loop.py` (the clock 
 `transport.py` (TCP), `errors.py` (socket errors), `work.py` (CPU time), `medium.py` and `disk.py`
 (disks and power failures), `journal.py`, `client.py` (redis-py connections), `blocking.py`
 (redis-py's own waits), `world.py` and `clock.py` (the interface for user code). `waits.py` detects
-deadlocks, and `interrupt.py` handles Ctrl-C.
+deadlocks, and `interrupt.py` handles Ctrl-C. `containers.py` has addresses that change.
 
 Code that needs the world `live` is refused: threads and other event loops by `threads.py` and
 `holders.py`, an application's own clients by `own_connections.py`, and blocking calls that should

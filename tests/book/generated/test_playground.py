@@ -79,6 +79,10 @@ def has_effect(view, setting, value):
         unit = {"kb": 2**10, "mb": 2**20}.get(str(value)[-2:])
         return directive(view, setting.key) == {str(int(value[:-2]) * unit if unit else value)}
     return {
+        "containers": lambda: (
+            {"": "127.0.0.1", "names": "redis-1", "ips": "10.0.0.1"}[value]
+            in view.lab.cli("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster", "sentinel-1")
+        ),
         "seed": lambda: view.watch.lab.seed == value,
         "replicas": lambda: roles(view).count("slave") == value * roles(view).count("master"),
         "masters": lambda: roles(view).count("master") == value,
