@@ -29,6 +29,8 @@ ask_sentinels() {
 
 count() { echo "$views" | grep -c "$1"; }
 
+connected_sentinels() { ask -p "$1" CLIENT LIST | grep -o 'name=sentinel-[^ ]*-cmd' | sort -u | wc -l; }
+
 no_server_runs() {
     for pod in $PODS; do
         ask -h "$pod" PING | grep -q 'Connection refused' || return 1
@@ -41,16 +43,15 @@ may_start() {
     master=$(echo "$views" | awk '{ print $2; exit }')
     reason="no Sentinel answers"
     [ -n "$master" ] || return 1
-    if [ -e start-anyway ]; then
-        rm start-anyway
-    elif [ "$master" != "$POD" ]; then
+    [ ! -e start-anyway ] || return 0
+    if [ "$master" != "$POD" ]; then
         # Without a working master, we could be promoted however old our data is.
         reason="$master is not a working master yet"
         [ "$(count " $master master ")" -ge 2 ] && ask -h "$master" ROLE | grep -qx master
     else
         # The Sentinels name our previous life. While we stay down, they promote a replica.
         reason="the Sentinels name this pod, but another pod may have newer data"
-        [ "$(count .)" -eq 3 ] && no_server_runs || return 1
+        [ "$(count " $POD ")" -eq 3 ] && no_server_runs || return 1
         # Everything was down. Resume with our data, or start empty if no replica was ever seen.
         reason="this pod was the master and lost its data, so an operator must choose another"
         [ -d appendonlydir ] || [ "$(count ' 0$')" -eq 3 ]
@@ -59,6 +60,7 @@ may_start() {
 
 case "${1:-}" in
 server)
+    rm -f start-anyway # an operator's choice only counts while we wait
     until may_start; do
         echo "Waiting: $reason"
         sleep 1
@@ -94,9 +96,12 @@ sentinel)
 ready)
     # A rolling restart may take the next pod once this one has the data and can help to fail over.
     ask INFO replication | grep -qE '^(role:master|master_link_status:up)'
-    ask PING | grep -q PONG
     ask -p 26379 SENTINEL CKQUORUM mymaster | grep -q '^OK'
     ask -p 26379 SENTINEL REPLICAS mymaster | grep -qx name
+    # The other Sentinels can go on trying this pod's old address for 15 seconds.
+    views=$(ask_sentinels)
+    [ "$(connected_sentinels 6379)" -ge "$(count .)" ]
+    [ "$(connected_sentinels 26379)" -ge "$(($(count .) - 1))" ]
     ;;
 *)
     echo "Usage: start.sh server|sentinel|ready" >&2
