@@ -31,6 +31,14 @@ class StatefulSet:
             pod.start("sh", SCRIPT, "server")
             pod.start("sh", SCRIPT, "sentinel")
 
+    def deploy(self) -> None:
+        """Start all pods, without waiting ten seconds for the Sentinels to discover replicas."""
+        self.start(*self.pods)
+        self._set_info_period(200)
+        self.wait_until_ready()
+        self.assert_no_dead_entries()
+        self._set_info_period(10_000)
+
     def delete_all(self, number: int = signal.SIGKILL, lose_volumes=()) -> None:
         for pod in self.pods:
             pod.send_signal(number)
@@ -79,9 +87,25 @@ class StatefulSet:
         for pod in self.pods:
             until(lambda pod=pod: list(map(pod.view().get, fields)) == expected, seconds=RECOVERY_S)
 
+    def _set_info_period(self, milliseconds: int) -> None:
+        command = f"SENTINEL DEBUG info-period {milliseconds}"
+        for pod in self.pods:
+            until(lambda pod=pod: pod.ask(command, SENTINEL) == ["OK"])
+
 
 def is_ready(pod: Pod) -> bool:
     return pod.run("sh", SCRIPT, "ready").returncode == 0
+
+
+def is_alive(pod: Pod) -> bool:
+    return pod.run("sh", SCRIPT, "alive").returncode == 0
+
+
+def restart_sentinel(pod: Pod) -> None:
+    container = pod.processes.pop()
+    container.terminate()
+    container.wait()
+    pod.start("sh", SCRIPT, "sentinel")
 
 
 def members(pod: Pod) -> set[str]:

@@ -7,7 +7,15 @@ import subprocess
 import pytest
 
 from tests.containers.pods import open_network
-from tests.containers.stateful_set import SCRIPT, StatefulSet, is_ready, members, sentinel_id
+from tests.containers.stateful_set import (
+    SCRIPT,
+    StatefulSet,
+    is_alive,
+    is_ready,
+    members,
+    restart_sentinel,
+    sentinel_id,
+)
 from tests.versions.advice import REDIS_8, on_every_server
 from tests.waiting import until
 
@@ -27,10 +35,8 @@ def network(advice_server, tmp_path):
 @pytest.fixture
 def deployment(network):
     deployment = StatefulSet(network)
-    deployment.start(*deployment.pods)
-    deployment.wait_until_ready()
+    deployment.deploy()
     deployment.write("first")
-    deployment.assert_no_dead_entries()
     return deployment
 
 
@@ -59,6 +65,7 @@ def test_an_empty_master_waits_and_a_full_restart_keeps_the_new_master(deploymen
     assert not first.is_master()
     assert sentinel_id(first) == old_id
     deployment.assert_no_dead_entries()
+    until(lambda: all(map(is_alive, deployment.pods)), seconds=60)
 
     deployment.write("second")
     deployment.delete_all(lose_volumes=[first])
@@ -131,8 +138,10 @@ def test_an_operator_chooses_if_the_master_lost_its_volume_in_a_full_restart(dep
 
 @repeats_the_restarts
 @on_every_server()
-def test_nobody_follows_a_stale_name_to_another_deployment(deployment, network):
-    first, second, _ = deployment.pods
+def test_a_stranger_behind_a_stale_name_is_not_copied_and_fails_the_liveness_probe(
+    deployment, network
+):
+    first, *others = deployment.pods
     first.delete()
     stranger = network.pod("stranger")
     stranger.environment["REDIS_PASSWORD"] = "another"
@@ -140,8 +149,15 @@ def test_nobody_follows_a_stale_name_to_another_deployment(deployment, network):
     stranger.start("redis-server", "--requirepass", "another")
     network.addresses[first.name] = first.address  # as a DNS cache would
     network.publish()
-    second.wait_for_log("+switch-master", seconds=90)
-    assert "Unable to AUTH to" in second.log()
+    for pod in others:
+        pod.wait_for_log(f"+sdown slave {first.name}", seconds=90)  # after the failover
+        assert "Unable to AUTH to" in pod.log()
+        assert is_alive(pod)
     deployment.start(first)
+    until(first.is_synced, seconds=60)
+    assert not is_ready(first)
+    for pod in others:
+        assert not is_alive(pod)
+        restart_sentinel(pod)
     deployment.assert_all_have({"first"})
     assert stranger.is_master()

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Start a pod's Redis server or its Sentinel, or probe both: start.sh server|sentinel|ready
+# Start a pod's Redis server or its Sentinel, or probe them: start.sh server|sentinel|ready|alive
 #
 #   PODS            the DNS names of the three pods, in the same order everywhere
 #   POD             this pod's name among them
@@ -103,8 +103,18 @@ ready)
     [ "$(connected_sentinels 6379)" -ge "$(count .)" ]
     [ "$(connected_sentinels 26379)" -ge "$(($(count .) - 1))" ]
     ;;
+alive)
+    # A Sentinel that reached a stranger at an old address never resolves that name again. So
+    # restart it if it reports a node as down that answers under its name.
+    ask -p 26379 PING | grep -q PONG
+    printf 'SENTINEL %s mymaster\n' MASTER REPLICAS SENTINELS | ask -p 26379 |
+        awk '{ after[last] = $0 } last == "flags" && /s_down/ { print after["ip"], after["port"] } { last = $0 }' |
+        while read -r host port; do
+            if ask -h "$host" -p "$port" PING </dev/null | grep -q PONG; then exit 1; fi
+        done
+    ;;
 *)
-    echo "Usage: start.sh server|sentinel|ready" >&2
+    echo "Usage: start.sh server|sentinel|ready|alive" >&2
     exit 2
     ;;
 esac
