@@ -52,7 +52,7 @@ def fail_over_without_the_first_pod(deployment):
 def test_the_script_passes_shellcheck():
     if not shutil.which("shellcheck"):
         pytest.skip("shellcheck is not installed")
-    subprocess.run(["shellcheck", SCRIPT], check=True)
+    assert subprocess.run(["shellcheck", SCRIPT], check=False).returncode == 0
 
 
 @on_every_server(in_ci=[REDIS_8])
