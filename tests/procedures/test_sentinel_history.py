@@ -17,7 +17,10 @@ from tests.waiting import TIMEOUT_SCALE, until
 pytestmark = [
     pytest.mark.integration,
     pytest.mark.timeout(900 * TIMEOUT_SCALE),
-    pytest.mark.exhaustive(repeats="test_procedure_loses_nothing_unless_the_book_warns_of_it"),
+    pytest.mark.exhaustive(
+        repeats="tests/procedures/test_real_servers.py"
+        "::test_procedure_loses_nothing_unless_the_book_warns_of_it"
+    ),
     pytest.mark.parametrize("advice_server", [REDIS_8, VALKEY], indirect=True),
 ]
 
