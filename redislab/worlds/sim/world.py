@@ -602,7 +602,8 @@ def _directives(node: _SimNode) -> Directives:
     config = directives(node.spec)
     config["port"] = str(node.handle.port)
     if node.spec.container:  # as in the official image
-        config = {"bind": "0.0.0.0", "protected-mode": "no"} | config
+        config.setdefault("bind", "0.0.0.0")
+        config.setdefault("protected-mode", "no")
     config.setdefault("bind", node.handle.host)
     config.pop("dir", None)  # the node already runs in that directory of the simulated disk
     return config

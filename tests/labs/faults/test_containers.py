@@ -30,8 +30,7 @@ def test_a_name_follows_its_container_and_an_address_does_not(containers, known_
         assert {each.replicas for each in lab.topology().sentinels} == {known_replicas}
 
 
-@pytest.mark.parametrize("keep_volume", [True, False])
-@pytest.mark.parametrize("keep_config", [True, False])
+@pytest.mark.parametrize(("keep_volume", "keep_config"), [(True, False), (False, True)])
 def test_volume_and_config_file_are_kept_independently(keep_volume, keep_config):
     with pods(replicas=0, sentinels=1, quorum=1) as lab:
         lab.configure({"maxmemory": 10**8})

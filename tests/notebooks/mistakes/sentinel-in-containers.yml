@@ -52,6 +52,7 @@
   - code: |
       check_start_script(lambda pod: pod.master if pod.master_up else None)
     says: with their data. Your script never started
+    exhaustive: true
   - code: |
       def ignores_its_volume(pod):
           if pod.master_up or (pod.master == pod.name and not pod.others_up):
@@ -79,3 +80,4 @@
           return pod.master if pod.master_up or resumes else None
       check_start_script(one_condition)
     right: true
+    exhaustive: true
