@@ -157,7 +157,7 @@ class PythonConnection(Connection):
 
 
 def get_connection(pool: Any) -> Any:
-    """Take a connection from a blocking pool."""
+    """Take a connection from a pool. For an asyncio pool, await the result."""
     return pool.get_connection("PING") if VERSION < (5, 3) else pool.get_connection()
 
 

@@ -24,6 +24,7 @@ __all__ = [
     "shard_outage",
     "slot_migration",
     "stale_reads",
+    "two_level",
 ]
 
 __getattr__, __dir__ = lazy_exports(globals())

@@ -16,7 +16,17 @@ from redislab.wire.replies import Reply, ReplyParser
 from redislab.wire.requests import ProtocolError, RequestParser
 
 Category = Literal[
-    "request", "ok", "error", "redirect", "replication", "ping", "gossip", "vote", "fail", "control"
+    "request",
+    "ok",
+    "error",
+    "redirect",
+    "replication",
+    "ping",
+    "gossip",
+    "vote",
+    "fail",
+    "control",
+    "invalidation",
 ]
 
 BUS_SIGNATURE = b"RCmb"

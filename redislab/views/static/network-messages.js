@@ -63,6 +63,7 @@ export const MESSAGE_CATEGORIES = {
   fail: { tone: "amber", shape: "M0,-7l7,12h-14z" },
   vote: { tone: "violet", shape: "M0,-8l2.4,5l5.4,0.7l-4,3.8l1,5.4l-4.8,-2.6l-4.8,2.6l1,-5.4l-4,-3.8l5.4,-0.7z" },
   control: { tone: "ink", shape: "M-3.5,-6h7l3.5,6l-3.5,6h-7l-3.5,-6z" },
+  invalidation: { tone: "amber", shape: "M0,-8l8,8l-8,8l-8,-8z" },
 };
 
 /** @param {Message[]} messages */
@@ -163,6 +164,7 @@ const categoryNames = () => ({
   fail: trc("kind of message", "suspicion"),
   vote: trc("kind of message", "vote"),
   control: trc("kind of message", "command"),
+  invalidation: trc("kind of message", "invalidation"),
 });
 
 /** @param {string} fate */

@@ -1,0 +1,98 @@
+// Three application processes with a local copy of a price, above the writer and Redis.
+
+import { drawingSize } from "./dom.js";
+import { networkPicture } from "./network.js";
+import { tr, trc } from "./translate.js";
+
+/**
+ * The frames of views/caching/two_level.py. A process's `server` is null while it is disconnected.
+ *
+ * @typedef {{name: string, server: string | null, copy: string | null, stale_since: number | null}} Process
+ * @typedef {{name: string, state: string, price: string | null}} Server
+ * @typedef {{processes: Process[], nodes: Server[], master: string, caption: string, verdict: "good" | "bad" | "",
+ *   cuts: string[][], delays: any[][]}} State
+ * @typedef {import("./network-nodes.js").NetworkNode} NetworkNode
+ * @typedef {import("./network-nodes.js").NetworkLink} NetworkLink
+ */
+
+const WRITER = "client";
+const SENTINEL = "sentinel-1";
+const PEN_GLYPH = "M-9,9l2,-7l11,-11l5,5l-11,11zM1,-6l5,5";
+const STALE_AFTER_SECONDS = 0.2; // until then, its invalidation may be in flight
+
+/** @type {(state: State, width: number) => import("./network-layout.js").Layout} Processes, servers, and below them the rest. */
+function layoutOf({ processes, nodes }, width) {
+  const span = Math.min(width, 640);
+  const xOf = (/** @type {number} */ share) => (width - span) / 2 + span * share;
+  const room = span / 3 - 4;
+  const [first, second] = nodes;
+  /** @type {Map<string, import("./network-layout.js").Place>} */
+  const places = new Map();
+  processes.forEach(({ name }, column) => places.set(name, { x: xOf((2 * column + 1) / 6), y: 62, label: "above", room }));
+  places.set(first.name, { x: xOf(0.36), y: 172, label: "left", room: span * 0.36 - 34 });
+  places.set(second.name, { x: xOf(0.64), y: 172, label: "right", room: span * 0.36 - 34 });
+  places.set(WRITER, { x: xOf(0.36), y: 266, label: "left", room: span * 0.36 - 34 });
+  places.set(SENTINEL, { x: xOf(0.64), y: 266, label: "right", room: span * 0.36 - 34 });
+  return { places, panels: [], height: 300 };
+}
+
+/** @type {(process: Process, time: number) => NetworkNode} */
+function processNode({ name, copy, stale_since: since }, time) {
+  /** @type {NetworkNode} */
+  const node = { name, role: "client", state: "running", status: trc("local copy", "no copy"), tone: "muted" };
+  if (copy === null) return node;
+  return since !== null && time - since > STALE_AFTER_SECONDS
+    ? { ...node, status: tr("stale copy: {price}", { price: copy }), tone: "red", bodyTone: "red" }
+    : { ...node, status: tr("copy: {price}", { price: copy }), tone: "teal" };
+}
+
+/** @type {(server: Server, master: string) => NetworkNode} */
+function serverNode({ name, state: given, price }, master) {
+  const state = given === "running" || given === "paused" ? given : "down";
+  const role = name === SENTINEL ? "sentinel" : name === master ? "master" : "replica";
+  const value = price === null ? tr("no price") : tr("price: {price}", { price });
+  return { name, role, state, status: state === "down" ? trc("cache node", "down") : role === "sentinel" ? "" : value };
+}
+
+/** @type {(state: State) => NetworkLink[]} */
+function linksOf({ processes, nodes, master, cuts, delays }) {
+  /** @type {(a: string, b: string, kind: NetworkLink["kind"], isBroken?: boolean) => NetworkLink} */
+  function link(a, b, kind, isBroken = false) {
+    const isBetween = (/** @type {any[]} */ pair) => pair.includes(a) && pair.includes(b);
+    const isDown = isBroken || nodes.some((node) => [a, b].includes(node.name) && serverNode(node, master).state === "down");
+    return { a, b, kind, state: cuts.some(isBetween) ? "cut" : isDown ? "down" : "up", note: delays.some(isBetween) ? trc("link", "slow") : "" };
+  }
+  const [first, second] = nodes;
+  return [
+    ...processes.map(({ name, server }) => link(name, server ?? master, "data", server === null)),
+    link(WRITER, master, "data"),
+    { ...link(first.name, second.name, "data"), tone: "teal" },
+    link(SENTINEL, master, "watch"),
+  ];
+}
+
+export default {
+  player: true,
+  /** @type {(stage: HTMLElement, first: any, context: import("./network.js").Context) => object} */
+  mount(stage, first, context) {
+    const picture = networkPicture(stage, context);
+    picture.update(first);
+    return {
+      /** @type {import("./player.js").Narrator} */
+      captionAt: ({ state: { caption, verdict } }) => ({ caption, verdict }),
+      update: picture.update,
+      destroy: picture.destroy,
+      resize: drawingSize(picture).resize,
+      /** @param {{time: number, state: State}} frame */
+      show({ time, state }) {
+        const { processes, nodes, master, caption, verdict, cuts } = state;
+        /** @type {NetworkNode} */
+        const writer = { name: WRITER, title: trc("shop", "writer"), role: "client", glyph: PEN_GLYPH, state: "running", status: "" };
+        picture.show({
+          caption, verdict, cuts, links: linksOf(state), layout: (width) => layoutOf(state, width),
+          nodes: [...processes.map((each) => processNode(each, time)), ...nodes.map((each) => serverNode(each, master)), writer],
+        });
+      },
+    };
+  },
+};

@@ -1,0 +1,252 @@
+1:
+  - code: |
+      check_ttl(Expiring)
+    says: 'With an overtaken fill, a read was stale'
+  - code: |
+      class Bounded(Expiring):
+          async def get(self, key, fetch):
+              return await fetch(key)
+      check_ttl(Bounded)
+    says: 'the limit is 15'
+  - code: |
+      class Bounded(Expiring):
+          async def get(self, key, fetch):
+              asked_at = now()
+              value, expiry = self.copies.get(key, (None, 0))
+              if asked_at >= expiry:
+                  value = await fetch(key)
+                  self.copies[key] = value, asked_at + 2
+              return value
+      check_ttl(Bounded)
+    says: 'Even without a failure'
+  - code: |
+      class Bounded(Expiring):
+          async def get(self, key, fetch):
+              asked_at = now()
+              value, expiry = self.copies.get(key, (None, 0))
+              if asked_at >= expiry:
+                  value = await fetch(key)
+              self.copies[key] = value, asked_at + self.ttl
+              return value
+      check_ttl(Bounded)
+    says: 'Even without a failure'
+    exhaustive: true
+  - code: |
+      class Bounded(Expiring):
+          async def get(self, key, fetch):
+              asked_at = now()
+              value, expiry = self.copies.get(key, (None, 0))
+              if asked_at >= expiry:
+                  value = await fetch(key)
+                  self.copies[key] = value, now() + 0.8
+              return value
+      check_ttl(Bounded)
+    says: 'With an overtaken fill'
+    exhaustive: true
+  - code: |
+      class Bounded(Expiring):
+          async def get(self, key, fetch):
+              asked_at = now()
+              value, expiry = self.copies.get(key, (None, 0))
+              if asked_at >= expiry:
+                  try:
+                      value = await fetch(key)
+                  except Exception:
+                      if value is None:
+                          raise
+                  self.copies[key] = value, asked_at + self.ttl
+              return value
+      check_ttl(Bounded)
+    says: 'With a'
+    exhaustive: true
+  - code: |
+      class Bounded(Expiring):
+          async def get(self, key, fetch):
+              asked_at = now()
+              value, expiry = self.copies.get(key, (None, 0))
+              if asked_at >= expiry:
+                  value = await fetch(key)
+                  self.copies[key] = value, asked_at + self.ttl
+              return self.copies[key]
+      check_ttl(Bounded)
+    says: 'which was never its price'
+  - code: |
+      class Bounded(Expiring):
+          async def get(self, key, fetch):
+              asked_at = now()
+              value, expiry = self.copies[key]
+              if asked_at >= expiry:
+                  value = await fetch(key)
+                  self.copies[key] = value, asked_at + self.ttl
+              return value
+      check_ttl(Bounded)
+    says: 'get() raised KeyError'
+  - code: |
+      check_ttl(Expiring())
+    says: 'Pass the class itself'
+  - code: |
+      import time
+      class Bounded(Expiring):
+          async def get(self, key, fetch):
+              asked_at = time.monotonic()
+              value, expiry = self.copies.get(key, (None, 0))
+              if asked_at >= expiry:
+                  value = await fetch(key)
+                  self.copies[key] = value, asked_at + 0.9
+              return value
+      check_ttl(Bounded)
+    right: true
+2:
+  - code: |
+      check_guard(Clearing)
+    says: 'With an overtaken fill (pub/sub)'
+  - code: |
+      check_guard(Guarded)
+    says: 'still discard its fills'
+  - code: |
+      check_guard(Invalidated)
+    says: 'With a reconnect (pub/sub)'
+    exhaustive: true
+  - code: |
+      from collections import Counter
+      class PerKey:
+          def __init__(self):
+              self.copies = {}
+              self.filling = set()
+          async def get(self, key, fetch):
+              if key in self.copies:
+                  return self.copies[key]
+              self.filling.add(key)
+              value = await fetch(key)
+              if key in self.filling:
+                  self.copies[key] = value
+                  self.filling.discard(key)
+              return value
+          def on_invalidate(self, key):
+              self.copies.pop(key, None)
+              self.filling.discard(key)
+          def on_disconnect(self):
+              self.copies.clear()
+              self.filling.clear()
+      check_guard(PerKey)
+    says: 'With overlapping fills'
+  - code: |
+      from collections import Counter
+      class PerKey:
+          def __init__(self):
+              self.copies = {}
+              self.counts = Counter()
+          async def get(self, key, fetch):
+              if key in self.copies:
+                  return self.copies[key]
+              before = self.counts[key]
+              value = await fetch(key)
+              if self.counts[key] == before:
+                  self.copies[key] = value
+              return value
+          def on_invalidate(self, key):
+              self.copies.pop(key, None)
+              self.counts[key] += 1
+          def on_disconnect(self):
+              self.copies.clear()
+              pass
+      check_guard(PerKey)
+    says: 'With a reconnect during a fill'
+    exhaustive: true
+  - code: |
+      from collections import Counter
+      class PerKey:
+          def __init__(self):
+              self.copies = {}
+              self.counts = Counter()
+          async def get(self, key, fetch):
+              if key in self.copies:
+                  return self.copies[key]
+              before = self.counts[key], self.counts[None]
+              value = await fetch(key)
+              if (self.counts[key], self.counts[None]) == before:
+                  self.copies[key] = value
+              return value
+          def on_invalidate(self, key):
+              self.copies.pop(key, None)
+              self.counts[key] += 1
+          def on_disconnect(self):
+              self.copies.clear()
+              self.counts[None] += 1
+      check_guard(PerKey)
+    right: true
+3:
+  - code: |
+      check_heartbeat(Guarded)
+    says: 'With a hung master'
+  - code: |
+      class Trusting(Guarded):
+          until = 0
+          async def get(self, key, fetch):
+              if now() >= self.until:
+                  return await fetch(key)
+              return await super().get(key, fetch)
+          def on_pong(self, sent_at):
+              self.until = now() + 1
+      check_heartbeat(Trusting)
+    says: 'With a slow subscriber'
+  - code: |
+      class Trusting(Guarded):
+          until = 0
+          async def get(self, key, fetch):
+              if now() >= self.until:
+                  return await fetch(key)
+              return await super().get(key, fetch)
+          def on_pong(self, sent_at):
+              self.until = sent_at + 1.3
+      check_heartbeat(Trusting)
+    says: 'a read was stale'
+    exhaustive: true
+  - code: |
+      class Trusting(Guarded):
+          until = 0
+          async def get(self, key, fetch):
+              if now() >= self.until:
+                  return await fetch(key)
+              return await super().get(key, fetch)
+          def on_pong(self, sent_at):
+              self.until = sent_at + 0.3
+      check_heartbeat(Trusting)
+    says: 'the limit is 7'
+  - code: |
+      class Trusting(Guarded):
+          until = 0
+          async def get(self, key, fetch):
+              return await super().get(key, fetch)
+          def on_pong(self, sent_at):
+              pass
+      check_heartbeat(Trusting)
+    says: 'With a slow subscriber'
+    exhaustive: true
+  - code: |
+      class Trusting(Clearing):
+          until = 0
+          async def get(self, key, fetch):
+              if now() >= self.until:
+                  return await fetch(key)
+              return await super().get(key, fetch)
+          def on_pong(self, sent_at):
+              self.until = sent_at + 1
+      check_heartbeat(Trusting)
+    says: 'With an overtaken fill'
+    exhaustive: true
+  - code: |
+      check_heartbeat(Expiring)
+    says: 'the limit is 7'
+    exhaustive: true
+  - code: |
+      class Trusting(Guarded):
+          until = 0
+          async def get(self, key, fetch):
+              if now() >= self.until:
+                  self.copies.clear()
+              return await super().get(key, fetch)
+          def on_pong(self, sent_at):
+              self.until = sent_at + 0.8
+      check_heartbeat(Trusting)
+    right: true
