@@ -229,7 +229,7 @@ class Process:
     @property
     def server(self) -> str | None:
         """The server that the process believes it is connected to."""
-        return self._session and self._session.server
+        return self._session.server if self._session else None
 
     def hold_next_reply(self, seconds: float) -> None:
         """Pause the next request that fetches `PRICE_KEY`, until so many seconds from now."""
