@@ -52,12 +52,14 @@ parts:
       - file: notebooks/07-caching/hot-keys
       - file: notebooks/07-caching/test-your-code
       - file: notebooks/07-caching/on-call
+      - file: notebooks/07-caching/two-level-caches
       - file: book/review-cache
   - caption: 8 · On call
     chapters:
       - file: book/incidents
       - file: notebooks/08-on-call/what-to-watch
       - file: notebooks/08-on-call/changing-a-running-system
+      - file: notebooks/08-on-call/sentinel-in-containers
       - file: book/review-on-call
   - caption: Run it yourself
     chapters:

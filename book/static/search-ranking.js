@@ -28,11 +28,13 @@
     "07-caching/locks": ["lock", "locks", "distributed lock", "redlock", "fencing token"],
     "07-caching/eviction": ["eviction", "maxmemory", "lru", "lfu", "miss ratio", "active expiry", "passive expiry"],
     "07-caching/on-call": ["metastable failure", "load shedding", "cold cache", "goodput"],
+    "07-caching/two-level-caches": ["two-level cache", "local cache", "near cache"],
     "07-caching/test-your-code": ["pytest", "fakeredis", "fixture", "fixtures"],
     "07-caching/failed-delete": ["outbox", "change data capture", "cdc", "canal", "debezium", "dual write", "read-through", "write-through", "write-behind"],
     "07-caching/sold-twice": ["transaction", "rollback", "optimistic locking", "rate limiter", "flash sale", "idempotency key", "evalsha", "token bucket"],
     "08-on-call/what-to-watch": ["monitoring", "alert", "alerts", "prometheus", "promtool", "redis_exporter", "errorstats"],
-    "08-on-call/changing-a-running-system": ["upgrade", "rdb version", "kubernetes", "nat", "announce-ip", "managed service"],
+    "08-on-call/changing-a-running-system": ["upgrade", "rdb version", "nat", "announce-ip", "managed service"],
+    "08-on-call/sentinel-in-containers": ["kubernetes", "docker", "statefulset", "resolve-hostnames"],
     "book/appendix-spring-boot": ["spring boot"],
   };
   const TIER = 1000; // more than any score of Sphinx's own

@@ -59,6 +59,7 @@ SCRIPTED_VIEWS = {
     "application": ("caching.view", "ApplicationView"),
     "sharded": ("caching.sharded", "ShardedView"),
     "locks": ("caching.locks", "LockView"),
+    "two-level": ("caching.two_level", "TwoLevelView"),
 }
 """The module and class of each view that records its own steps (`core/script.py`).
 

@@ -19,6 +19,7 @@ from tests.views.incident_claims import INCIDENT
 from tests.views.lab_facts import Facts
 from tests.views.lock_claims import LOCKS
 from tests.views.resharding_claims import RESHARDING
+from tests.views.two_level_claims import TWO_LEVEL
 
 NODE = r"((?:redis|cache|sentinel|proxy|worker)-[\w-]+)"
 COUNT = r"(\d[\d,]*)"
@@ -572,6 +573,7 @@ CLAIMS = {
     "server": SERVER,
     "partition": PARTITION,
     "locks": LOCKS,
+    "two-level": TWO_LEVEL,
     "eviction": EVICTION,
     "application": APPLICATION,
     "on-call": ON_CALL,

@@ -13,6 +13,7 @@ from redislab.experiments.flash_sale import explore, sale
 from redislab.sheets.edition1.drill import Drill
 from redislab.views.caching.locks import LockView
 from redislab.views.caching.sharded import ShardedView, ShardedWatch
+from redislab.views.caching.two_level import TwoLevelView
 from redislab.views.caching.view import ApplicationView
 from redislab.views.diagrams.sequence import OrderView, SequenceView
 from redislab.views.diagrams.spacetime import SpaceTimeView, spacetime
@@ -71,6 +72,12 @@ def manual_failover_view(kind, keep, seed):
 
 def lock_view(keep, seed):
     view = LockView(seed)
+    keep(view.watch.lab)
+    return view
+
+
+def two_level_view(keep, seed):
+    view = TwoLevelView(seed)
     keep(view.watch.lab)
     return view
 
@@ -166,6 +173,7 @@ VIEW_FACTORIES = {
     RingView: lambda _, seed: RingView("ABC"[: 1 + seed % 3], sample=100),
     GossipView: lambda _, seed: GossipView(4, 1.0, seed=seed),
     LockView: lock_view,
+    TwoLevelView: two_level_view,
     SaleView: sale_view,
     EvictionView: lambda _, seed: EvictionView(room=25, seed=seed),
     CacheSizeView: lambda *_: with_facts(CacheSizeView([1, 2, 1]), given_keys=[1, 2, 1]),

@@ -15,7 +15,7 @@ from redislab.views.core.static_html import page_html
 from redislab.views.lessons.partition import QUESTIONS, PartitionView
 from redislab.views.topologies.replication import BacklogView, TopologyView
 from tests.tiers import sweep
-from tests.views.sample_views import FAST_FAILOVER, failover_view
+from tests.views.sample_views import FAST_FAILOVER, failover_view, two_level_view
 
 pytestmark = [
     pytest.mark.browser,
@@ -109,6 +109,7 @@ STORIES = {
     "cluster": lambda keep: watched(keep(ClusterLab(seed=1, node_timeout_ms=1000)).view()),
     "proxy": stack,
     "application": application,
+    "two-level": lambda keep: watched(two_level_view(keep, 1)),
 }
 TESTED_ABOVE = {"byhand", "partition"}
 WITH_FIXED_ROLES = {"server", "locks", "on-call"}

@@ -25,9 +25,11 @@ topics:
   07-caching/locks: [锁, 分布式锁, 看门狗]
   07-caching/eviction: [内存淘汰, 淘汰策略, 惰性删除, 定期删除]
   07-caching/on-call: [亚稳态故障, 过载保护]
+  07-caching/two-level-caches: [两级缓存, 本地缓存]
   07-caching/sold-twice: [事务, 乐观锁, 秒杀, 超卖, 幂等, 令牌桶]
   08-on-call/what-to-watch: [监控, 告警]
   08-on-call/changing-a-running-system: [滚动升级]
+  08-on-call/sentinel-in-containers: [容器, 编排]
 
 # Words of a question. A page has to contain every other part of a query.
 ignored: [什么是, 是什么, 为什么, 怎么办, 怎么, 怎样, 如何, 解决方案, 解决, 防止, 避免, 原理, 模式, 机制, 整合, 集成, 介绍, 实现, 的使用, 的缺陷, 的]

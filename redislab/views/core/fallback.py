@@ -19,6 +19,7 @@ Fallback = Callable[[Recording], str]
 _RENDERERS: dict[str, Fallback] = {}
 _RENDERER_MODULE_BY_KIND = {
     "application": "redislab.views.caching.view",
+    "two-level": "redislab.views.caching.two_level",
     "on-call": "redislab.views.lessons.on_call",
     "incident": "redislab.views.lessons.incident_data",
     "server": "redislab.views.topologies.server",
