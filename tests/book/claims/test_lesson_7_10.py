@@ -110,7 +110,7 @@ def test_subscriber_that_falls_too_far_behind_is_disconnected(lab):
         listener.subscribe("invalidations")
         until(lambda: client.pubsub_numsub("invalidations") == [("invalidations", 1)])
         # The kernel's socket buffers fill up first.
-        assert any(client.publish("invalidations", "x" * 200_000) == 0 for _ in range(500))
+        assert any(client.publish("invalidations", "x" * 4000) == 0 for _ in range(25_000))
     assert "output buffer limits" in lab.log()
 
 
