@@ -173,6 +173,7 @@ class SentinelsBackend(Backend, SentinelLab):
         Backend.__init__(self, watcher)
         self.service = cast("SentinelFinder", watcher.finder).service
         self._sentinel_password = None  # the connections log in
+        self.containers = ""
         self._writers = []
         self._first = self.nodes[self.name_of(None)]
 

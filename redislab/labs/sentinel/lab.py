@@ -150,7 +150,6 @@ class SentinelLab(DirectLab[SentinelWriter]):
         check_writable(config, replicas)
         self.service = service
         self.containers = containers
-        self._orchestrator = Orchestrator(self)
         self._sentinel_password = sentinel_password or None
         # Sentinel IDs by name, and names by ID. A Sentinel keeps its ID across restarts.
         self._ids: dict[str, str] = {}
@@ -458,6 +457,10 @@ class SentinelLab(DirectLab[SentinelWriter]):
 
     def _master_of(self, service: str) -> NodeHandle:
         return self.master
+
+    @cached_property
+    def _orchestrator(self) -> Orchestrator:
+        return Orchestrator(self)
 
     def _start(self, spec: NodeSpec) -> NodeHandle:
         return super()._start(self._orchestrator.as_container(spec))
