@@ -6,7 +6,8 @@
 #   REDIS_PASSWORD  letters and digits, and different for every deployment
 #   DATA            the volume that both containers share (default: /data)
 #
-# README.md says what can still be lost, and when this script waits for an operator.
+# Lesson 8.3 and the README.md beside this file say what can still be lost,
+# and when this script waits for an operator.
 set -eu
 : "${PODS:?}" "${POD:?}" "${REDIS_PASSWORD:?}"
 export REDISCLI_AUTH="$REDIS_PASSWORD"

@@ -205,7 +205,7 @@ class Process:
         commands: The lab time, name and first argument of each GET and PING that it has sent.
         invalidations: The lab time at which it handled each invalidation.
         handling_seconds: How long its listener takes for an invalidation.
-        reply_seconds: How long every reply to a GET waits in the process.
+        reply_seconds: How long every reply to a GET, and every pong, waits in the process.
     """
 
     def __init__(self, shop: Shop, name: str, design: Design) -> None:
@@ -299,6 +299,8 @@ class Process:
             while True:
                 kind, *_, payload = await session.listener.read_response()
                 if kind == "pong":
+                    if self.reply_seconds:
+                        await asyncio.sleep(self.reply_seconds)
                     self._notify("on_pong", float(payload))
                     continue
                 # Tracking sends a list of keys, and no keys at all after FLUSHALL.

@@ -215,17 +215,34 @@ def _cut_link(shop: Shop) -> None:
 
 
 def _fill_across_reconnect(shop: Shop) -> None:
-    _start_slow_fill(shop)
+    """Break the connections while the first fills after a reconnect are still in flight."""
+    _delay_replies(shop, 2.0)
+    disconnect(shop)
+    shop.lab.run_for(0.9)
+    _delay_replies(shop, 0.0)
     _reconnect(shop)
+
+
+def _late_replies(shop: Shop) -> None:
+    """Delay replies by less than any timeout, first while the price changes, then before a cut."""
+    _delay_replies(shop, 0.4)
+    steady_changes(10, products=1, seconds=2.5)(shop)
+    shop.lab.run_for(1.2)
+    _cut_link(shop)
+    _delay_replies(shop, 0.0)
 
 
 def _slow_replies(shop: Shop) -> None:
     """Make fills overlap each other and a change, while another price changes all the time."""
-    for process in shop.processes:
-        process.reply_seconds = 0.45
+    _delay_replies(shop, 0.45)
     for step in range(20):
         shop.change(*([PRICE_KEY] if step in {0, 2} else []), shop.keys[1], "price:unread")
         shop.lab.run_for(0.15)
+
+
+def _delay_replies(shop: Shop, seconds: float) -> None:
+    for process in shop.processes:
+        process.reply_seconds = seconds
 
 
 def _start_slow_fill(shop: Shop) -> None:
@@ -246,6 +263,7 @@ SCRIPTS: dict[str, Script] = {
     "cut link": _cut_link,
     "fill across a reconnect": _fill_across_reconnect,
     "slow replies": _slow_replies,
+    "late replies": _late_replies,
 }
 
 

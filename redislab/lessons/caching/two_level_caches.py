@@ -45,6 +45,7 @@ _NAMES = {
     "cut link": tr_noop("a cut link"),
     "fill across a reconnect": tr_noop("a reconnect during a fill"),
     "slow replies": tr_noop("overlapping fills"),
+    "late replies": tr_noop("replies that are a little late"),
 }
 _TITLES = {
     "reconnect": tr_noop("What does a process show after a reconnect?"),
@@ -283,6 +284,7 @@ def check_ttl(answer: type) -> str:
         (*FAILURES, "cut link"), tr_noop("An expired copy is no answer, even if Redis is away.")
     )
     hints["overtaken fill"] = tr_noop("How old is the value already when `fetch` returns?")
+    hints["late replies"] = hints["overtaken fill"]
     longest = max(busy.longest, _judge(designs, hints, BOUND_SECONDS))
     return _success(longest, busy)
 
@@ -319,6 +321,7 @@ def check_heartbeat(answer: type) -> str:
         "hung master": tr_noop("No connection breaks, so only missing pongs can tell you."),
         "slow subscriber": tr_noop("Pongs arrive late too. What does a late pong prove?"),
         "cut link": tr_noop("How long after its last answered PING does the process trust a copy?"),
+        "late replies": tr_noop("Pongs arrive late too. What does a late pong prove?"),
     }
     return _success(_judge(designs, hints, BOUND_SECONDS), calm)
 

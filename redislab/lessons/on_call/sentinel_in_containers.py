@@ -347,12 +347,21 @@ def check_majority(can_elect: Callable[[int, int, int], object]) -> str:
 def check_sentinel_conf(text: str) -> str:
     """Check the configuration of a Sentinel whose port is published."""
     require(isinstance(text, str), tr("Give the lines of sentinel.conf as one string."))
-    lines = [line.partition("#")[0].split() for line in text.splitlines()]
+    lines = [line.split() for line in text.splitlines() if not line.lstrip().startswith("#")]
     lines = [words for words in lines if words and words != ["port", "26379"]]
-    require(
-        all(words[0].lower() == "sentinel" for words in lines),
-        tr("Each line should begin with sentinel. The Sentinel keeps listening on port 26379."),
-    )
+    for words in lines:
+        require(
+            not any(word.startswith("#") for word in words),
+            tr("Redis refuses a comment after a directive. Give it a line of its own."),
+        )
+        require(
+            words[0].lower() == "sentinel",
+            tr(
+                "You don't need {directive}. The Sentinel keeps listening on port 26379, and its "
+                "own directives begin with the word sentinel.",
+                directive=words[0],
+            ),
+        )
     directives = [" ".join(words[1:]) for words in lines]
     require(
         any(re.fullmatch(r"(?i:monitor) mymaster \S+ \S+ 2", each) for each in directives),
@@ -369,6 +378,10 @@ def check_sentinel_conf(text: str) -> str:
         )
         peers = host.peers_seen_from_outside()
     require(
+        peers,
+        tr("A Sentinel on another host can't use what yours announces. Is it a plain address?"),
+    )
+    require(
         peers == {f"{PUBLIC_IP}:7101": True},
         tr(
             "A Sentinel on another host looks for yours at {address}, and doesn't find it there.",
@@ -380,7 +393,7 @@ def check_sentinel_conf(text: str) -> str:
 
 @exercise
 def check_start_script(script: StartScript) -> str:
-    """Check a start script in six restarts of a simulated deployment."""
+    """Check a start script in seven restarts of a simulated deployment."""
     for keep_volume, story in (
         (False, tr("The master's pod returned without its volume.")),
         (True, tr("The master's pod returned with an older snapshot, while its replicas ran.")),
@@ -402,15 +415,18 @@ def check_start_script(script: StartScript) -> str:
         volumes = {name: name != "redis-1" for name in _SERVERS}
         if len(start_pods(lab, volumes, script, timeout=15)) < len(_SERVERS):  # all may wait
             _require_recovery(lab, [], story)
-    with _shop(down_after=2) as lab:
-        lab.faults.failover()
-        _stop_servers(lab)
-        story = tr("All servers stopped, and a pod with old data returned long before the others.")
-        waiting = start_pods(lab, {"redis-1": True}, script, timeout=1)
-        lab.run_for(15)
-        volumes = dict.fromkeys([*waiting, "redis-2", "redis-3"], True)
-        _require_recovery(lab, start_pods(lab, volumes, script), story)
-    return tr("None of the six restarts loses an order, or leaves two masters.")
+    for keep_volume, story in (
+        (True, tr("All servers stopped, and a pod with old data returned long before the others.")),
+        (False, tr("All servers stopped, and an empty replica returned long before the others.")),
+    ):
+        with _shop(down_after=2) as lab:
+            lab.faults.failover()
+            _stop_servers(lab)
+            waiting = start_pods(lab, {"redis-1": keep_volume}, script, timeout=1)
+            lab.run_for(15)
+            volumes = dict.fromkeys(waiting, keep_volume) | {"redis-2": True, "redis-3": True}
+            _require_recovery(lab, start_pods(lab, volumes, script), story)
+    return tr("None of the seven restarts loses an order, or leaves two masters.")
 
 
 def _require_recovery(lab: SentinelLab, waiting: list[str], story: str) -> None:

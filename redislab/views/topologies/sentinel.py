@@ -30,7 +30,7 @@ from redislab.views.core.writers import WriterWatch, count_outcomes, write_refus
 from redislab.views.topologies.node_rows import node_rows
 from redislab.views.topologies.replication import NodeState, node_states
 from redislab.views.topologies.sentinel_changes import SentinelChanges, discovery_note
-from redislab.views.topologies.sentinel_containers import ContainerControls, wipe_note
+from redislab.views.topologies.sentinel_containers import ContainerControls, master_name, wipe_note
 from redislab.views.topologies.sentinel_obstacles import failover_obstacle
 from redislab.views.topologies.sentinel_timers import (
     DownAfterTimer,
@@ -202,7 +202,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
 
     def kill_master(self) -> None:
         """Kill the server that the Sentinels report as the master."""
-        master = self.lab.master.name
+        master = master_name(self.lab)
         if self.lab.backend.state(master) not in {"running", "paused"}:
             message = tr_noop("{master} is already down, and has no successor yet.")
             raise translated_refusal(ValueError, message, master=master)

@@ -69,7 +69,7 @@ class ContainerControls:
         watch.do(lambda: lab.faults.reschedule(node, **kept))
 
     def _reschedule_master(self) -> None:
-        self.reschedule(self.view.lab.master.name)
+        self.reschedule(master_name(self.view.lab))
 
     def _slow_down_dns(self) -> None:
         if self.view.lab.containers != "names":
@@ -86,6 +86,12 @@ class ContainerControls:
 
     def _is_dns_slow(self) -> bool:
         return any(name == _SLOW_DNS for name, _ in self.view.lab.faults.active)
+
+
+def master_name(lab: SentinelLab) -> str:
+    """Return the master, in containers even while slow DNS keeps the Sentinels from answering."""
+    masters = lab.snapshot().masters if _has_containers(lab) else ()
+    return masters[0] if len(masters) == 1 else lab.master.name
 
 
 def wipe_note(lab: object, now: SentinelSnapshot) -> str:

@@ -35,14 +35,30 @@
     says: quorum of 2
   - code: |
       check_sentinel_conf("""
-          port 26379  # inside the container
+          # inside the container
+          port 26379
           sentinel announce-port 7101
           sentinel announce-ip 203.0.113.7
           sentinel monitor mymaster 203.0.113.7 7001 2
           sentinel down-after-milliseconds mymaster 5000
       """)
     right: true
+  - code: |
+      check_sentinel_conf("sentinel monitor mymaster 203.0.113.7 7001 2\nsentinel announce-ip 203.0.113.7\nsentinel announce-port 7101 # published")
+    says: refuses a comment after a directive
+    misjudged: true
+  - code: |
+      check_sentinel_conf("sentinel monitor mymaster 203.0.113.7 7001 2\nsentinel announce-ip 203.0.113.7:7101")
+    says: Is it a plain address
 3:
+  - code: |
+      def empty_is_harmless(pod):
+          if pod.master != pod.name:
+              return pod.master if pod.master_up or not pod.has_data else None
+          return pod.name if pod.has_data and not pod.others_up else None
+      check_start_script(empty_is_harmless)
+    says: an empty replica returned long before the others
+    misjudged: true
   - code: |
       check_start_script(lambda pod: pod.master)
     says: without its volume. Then 100 orders were lost

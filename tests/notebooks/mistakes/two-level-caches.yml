@@ -96,7 +96,62 @@
               return value
       check_ttl(Bounded)
     right: true
+  - code: |
+      class Bounded(Expiring):
+          async def get(self, key, fetch):
+              asked_at = now()
+              value, expiry = self.copies.get(key, (None, 0))
+              if asked_at >= expiry:
+                  value = await fetch(key)
+                  if now() - asked_at < 1:
+                      self.copies[key] = value, now() + 1
+              return value
+      check_ttl(Bounded)
+    says: 'a little late'
+    misjudged: true
 2:
+  - code: |
+      class PerKey:
+          def __init__(self):
+              self.copies, self.versions = {}, {}
+          async def get(self, key, fetch):
+              if key in self.copies:
+                  return self.copies[key]
+              before = self.versions.get(key, 0)
+              value = await fetch(key)
+              if self.versions.get(key, 0) == before:
+                  self.copies[key] = value
+              return value
+          def on_invalidate(self, key):
+              self.versions[key] = self.versions.get(key, 0) + 1
+              self.copies.pop(key, None)
+          def on_disconnect(self):
+              self.versions.clear()
+              self.copies.clear()
+      check_guard(PerKey)
+    says: 'a reconnect during a fill'
+    misjudged: true
+  - code: |
+      class PerKey:
+          def __init__(self):
+              self.copies, self.versions = {}, {}
+          async def get(self, key, fetch):
+              if key in self.copies:
+                  return self.copies[key]
+              before = self.versions.get(key, 0)
+              value = await fetch(key)
+              if self.versions.get(key, 0) == before:
+                  self.copies[key] = value
+              return value
+          def on_invalidate(self, key):
+              self.versions[key] = self.versions.get(key, 0) + 1
+              self.copies.pop(key, None)
+          def on_disconnect(self):
+              for key in list(self.copies):
+                  self.on_invalidate(key)
+      check_guard(PerKey)
+    says: 'a reconnect during a fill'
+    misjudged: true
   - code: |
       check_guard(Clearing)
     says: 'With an overtaken fill (pub/sub)'
@@ -176,6 +231,19 @@
       check_guard(PerKey)
     right: true
 3:
+  - code: |
+      class Trusting(Guarded):
+          last = -9
+          async def get(self, key, fetch):
+              if now() - self.last >= 1:
+                  self.copies.clear()
+              return await super().get(key, fetch)
+          def on_pong(self, sent_at):
+              if now() - sent_at < 0.5:
+                  self.last = now()
+      check_heartbeat(Trusting)
+    says: 'a little late'
+    misjudged: true
   - code: |
       check_heartbeat(Guarded)
     says: 'With a hung master'

@@ -45,3 +45,11 @@ def test_dns_is_slowed_down_once_and_a_link_repeats_it():
         assert all(each["tilt"] for each in view.recording.frames[-1].state["sentinels"])
         with opened(Link.of(view.recording).fragment()) as linked:
             assert facts(linked) | {"time": 0} == facts(view) | {"time": 0}
+
+
+def test_the_master_can_be_killed_while_the_sentinels_wait_for_dns():
+    with SentinelLab(containers="names") as lab:
+        view = lab.view()
+        assert not press(view, "slow down DNS")
+        view.watch.kill_master()
+        assert lab.roles.is_dead("redis-1")
