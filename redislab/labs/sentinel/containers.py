@@ -69,7 +69,7 @@ class Orchestrator:
             lab.kill(name)
         self._world.move(name)
         self._world.put_config_file(name, config_file)
-        lab._ids.pop(name, None)  # a Sentinel's ID is in that file
+        lab._forget_sentinel_id(name)  # a Sentinel's ID is in that file
         if lab.find(name) != before:
             self._needs_reset = True
             self.former_servers += () if is_sentinel(name) else (before,)

@@ -462,6 +462,9 @@ class SentinelLab(DirectLab[SentinelWriter]):
     def _orchestrator(self) -> Orchestrator:
         return Orchestrator(self)
 
+    def _forget_sentinel_id(self, name: str) -> None:
+        self._ids.pop(name, None)
+
     def _start(self, spec: NodeSpec) -> NodeHandle:
         return super()._start(self._orchestrator.as_container(spec))
 
