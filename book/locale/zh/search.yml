@@ -155,6 +155,8 @@ english:
   监控: monitoring
   告警: alert
   滚动升级: upgrade
+  容器: docker
+  编排: kubernetes
   主节点: master
   从节点: replica
   缓存: cache

@@ -193,7 +193,16 @@ def ghosts_figure(seed: int) -> Figure:
             else tr("A leader needs {needed} of {known} votes, so nobody is elected.", **values)
         )
         text = tr("2 of {known} are alive", known=known)
-        return Outcome(sentence, Boxes(tr("known to sentinel-2"), boxes, text), good=replaced)
+        candidate = Node("sentinel-2", "sentinel", 0.5, 0)
+        dead = Node("sentinel-1", "sentinel", 0.2, 1, tr("down"), "gray")
+        voter = Node("sentinel-3", "sentinel", 0.8, 1)
+        links = [Link(dead, candidate, "gray", "broken"), Link(voter, candidate, "teal", "arrow")]
+        return Outcome(
+            sentence,
+            Network(sentence, [candidate, dead, voter], links),
+            Boxes(tr("known to sentinel-2"), boxes, text),
+            good=replaced,
+        )
 
     return Figure(
         tr("Can the two Sentinels that are left elect a leader?"),
@@ -264,8 +273,16 @@ def slow_dns_figure(seed: int) -> Figure:
             if tilts
             else tr("There is no TILT, and the master is replaced after {s:.0f} s.", s=outage)
         )
+        sentinel = Node("sentinel-1", "sentinel", 0.5, 0, "TILT" if tilts else "")
+        master = Node("redis-1", "master", 0.2, 1, tr("down"), "gray")
+        replica = Node("redis-2", "replica", 0.8, 1, tr("waits") if tilts else tr("replica"))
+        links = [
+            Link(sentinel, master, "gray", "broken"),
+            Link(sentinel, replica) if tilts else Link(sentinel, replica, "teal", "arrow"),
+        ]
         return Outcome(
             sentence,
+            Network(sentence, [sentinel, master, replica], links),
             Bar(tr("slow DNS"), SLOW_DNS_SECONDS, f"{SLOW_DNS_SECONDS} s", "amber"),
             Bar("TILT", tilt, f"{tilt:.0f} s", "violet", start=first),
             Bar(tr("no master"), outage, f"{outage:.0f} s", "red"),
