@@ -17,7 +17,7 @@ from redislab.experiments.pods import (
     reuse_address,
     start_pods,
 )
-from redislab.i18n import join_list, join_sentences, tr
+from redislab.i18n import join_list, join_sentences, tr, trc
 from redislab.views import Bar, Boxes, Figure, Outcome, SentinelView, Slider, exercise, require
 from redislab.views.sliders import Color, Link, Network, Node
 from redislab.views.topologies.sentinel_containers import (
@@ -194,7 +194,7 @@ def ghosts_figure(seed: int) -> Figure:
         )
         text = tr("2 of {known} are alive", known=known)
         candidate = Node("sentinel-2", "sentinel", 0.5, 0)
-        dead = Node("sentinel-1", "sentinel", 0.2, 1, tr("down"), "gray")
+        dead = Node("sentinel-1", "sentinel", 0.2, 1, trc("process", "killed"), "gray")
         voter = Node("sentinel-3", "sentinel", 0.8, 1)
         links = [Link(dead, candidate, "gray", "broken"), Link(voter, candidate, "teal", "arrow")]
         return Outcome(
@@ -274,7 +274,7 @@ def slow_dns_figure(seed: int) -> Figure:
             else tr("There is no TILT, and the master is replaced after {s:.0f} s.", s=outage)
         )
         sentinel = Node("sentinel-1", "sentinel", 0.5, 0, "TILT" if tilts else "")
-        master = Node("redis-1", "master", 0.2, 1, tr("down"), "gray")
+        master = Node("redis-1", "master", 0.2, 1, trc("process", "killed"), "gray")
         replica = Node("redis-2", "replica", 0.8, 1, tr("waits") if tilts else tr("replica"))
         links = [
             Link(sentinel, master, "gray", "broken"),
