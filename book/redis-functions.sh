@@ -738,7 +738,7 @@ hand_over() {
 }
 
 # reset_priority NODE: give a server the default priority again, and save that.
-reset_priority() { cli "${1:?}" -e CONFIG SET replica-priority 100 && cli "$1" -e CONFIG REWRITE; }
+reset_priority() { save_setting "${1:?}" replica-priority 100; }
 
 # sees_every_node SENTINEL: it counts exactly the nodes in SERVERS and SENTINELS.
 sees_every_node() {

@@ -126,7 +126,7 @@ class Attempt:
     """A client's attempt to reach the master.
 
     Attributes:
-        address: What the Sentinel told it, as "host:port".
+        address: The address that the Sentinel returned, as "host:port".
         error: The name of the exception that it got there; "" if it got through.
     """
 
