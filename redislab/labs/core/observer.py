@@ -11,6 +11,7 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 from redislab.labs.core.snapshot import NodeSnapshot, node_snapshot
+from redislab.labs.core.stored_keys import StoredKey, key_in_memory, query_key
 from redislab.worlds.base import OBSERVER, NodeHandle
 
 if TYPE_CHECKING:
@@ -93,6 +94,23 @@ class Observer:
             return cast("list[str | None]", pipeline.execute())
         except (redis.RedisError, UnicodeDecodeError):
             return None
+
+    def stored_keys(self, name: str, keys: Sequence[str]) -> list[StoredKey | None]:
+        """Return a server's own copy of each key, or None for each if it does not answer.
+
+        In `sim` they come from the node's memory, because a query would take lab time.
+        """
+        world: Any = self._lab.backend
+        if world.state(name) != "running" or self.is_paused(name):
+            return [None] * len(keys)
+        if self._lab.world == "sim":
+            return [key_in_memory(world.running(name).engine, key) for key in keys]
+        client = self.client(name)
+        try:
+            return [query_key(client, key) for key in keys]
+        except redis.RedisError:
+            client.connection_pool.disconnect()
+            return [None] * len(keys)
 
     def send_to_each(self, nodes: Iterable[NodeHandle], *commands: Sequence[object]) -> list[str]:
         """Send commands to nodes, past all network faults; return those that did not answer."""

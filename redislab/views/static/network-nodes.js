@@ -4,9 +4,11 @@
 //   nodeElement(name, pick) -> {element, update(node, place, now), move(point), labelsAt(point)}
 //   linkElement(name, pick) -> {element, update(link), move(route)}
 //   routeBetween(from, to, bend, lane) -> a curve from the edge of one node to the edge of another
+//   keysHeight(node, room) -> the px that a node's keys add to its label, which its layout has to leave free
 
 import { condense, onActivate, setText, svg } from "./dom.js";
 import { fit } from "./format.js";
+import { describeTag, TAG_GAP, TAG_HEIGHT, tagElement, tagRows, tagWidth } from "./key-tag.js";
 import { columns, tr, trNoop } from "./translate.js";
 
 /**
@@ -22,6 +24,7 @@ import { columns, tr, trNoop } from "./translate.js";
  * @property {string} [title] is shown instead of the name
  * @property {string} [glyph] an SVG path that replaces the role's symbol
  * @property {boolean} [isLeader]
+ * @property {import("./key-tag.js").KeyTag[]} [keys] in rows under its status, or in place of an empty status
  * @property {{since: number, seconds: number, label: string}} [timer] drains around the node, and
  *   replaces the status with its label and the time left
  *
@@ -110,6 +113,11 @@ function roomInPanel({ x, y, label }, panels) {
   return offset ? right - offset : 2 * Math.min(left, right);
 }
 
+/** @type {(node: Pick<NetworkNode, "keys" | "status" | "timer">, room: number) => number} */
+export function keysHeight({ keys = [], status, timer }, room) {
+  return keys.length ? tagRows(keys, room).length * (TAG_HEIGHT + TAG_GAP) - (status || timer ? 0 : LINE_HEIGHT) : 0;
+}
+
 const LINK_STATES = { up: trNoop("Link {link}: up"), down: trNoop("Link {link}: down"), cut: trNoop("Link {link}: cut") };
 
 /**
@@ -144,11 +152,12 @@ export function nodeElement(name, pick) {
   const title = svg("text", { class: "rl-net-name", lengthAdjust: "spacingAndGlyphs" });
   const status = svg("text", { class: "rl-net-status", lengthAdjust: "spacingAndGlyphs" });
   const backings = [0, 1].map(() => svg("rect", { class: "rl-net-backing", rx: 4 }));
+  const keyLayer = svg("g", {});
   element.append(
     tooltip, ...backings, svg("circle", { class: "rl-net-hit", r: RING_RADIUS + 3 }), svg("circle", { class: "rl-net-body", r: RADIUS }),
-    glyph, ring, badge, title, " ", status,
+    glyph, ring, badge, title, " ", status, keyLayer,
   );
-  /** @type {import("./network-layout.js").Box[]} of the name and the status, relative to the node */
+  /** @type {import("./network-layout.js").Box[]} of the name, the status and each row of keys, relative to the node */
   const labelBoxes = [];
   return {
     element,
@@ -185,17 +194,28 @@ export function nodeElement(name, pick) {
       // Where there is little room, whole clauses are dropped first.
       setText(status, fit(columns(words) * LETTER_WIDTH > room ? words.split(" · ").at(-1) ?? "" : words, room, LETTER_WIDTH));
       const fonts = ["600 13px", status.dataset.tone === "muted" ? "12px" : "600 12px"];
-      const [x, top] = LABEL_OFFSETS[label];
+      const [x, usualTop] = LABEL_OFFSETS[label];
+      // Keys make a label grow away from its node.
+      const top = usualTop - keysHeight(node, widthMax) * (label === "above" ? 1 : label.startsWith("below") ? 0 : 0.5);
+      const leftOf = (/** @type {number} */ width) => (label === "left" ? x - width : x || -width / 2);
+      labelBoxes.length = 0;
       [title, status].forEach((text, line) => {
         text.setAttribute("x", String(x));
         text.setAttribute("y", String(top + line * LINE_HEIGHT));
         text.setAttribute("text-anchor", label === "left" ? "end" : x ? "start" : "middle");
         const width = condense(text, fonts[line], widthMax);
-        const box = { x: label === "left" ? x - width : x || -width / 2, y: top + line * LINE_HEIGHT - ASCENT, width, height: LINE_HEIGHT };
+        const box = { x: leftOf(width), y: top + line * LINE_HEIGHT - ASCENT, width, height: LINE_HEIGHT };
         labelBoxes[line] = box;
         for (const [key, value] of Object.entries(box)) backings[line].setAttribute(key, String(value));
       });
-      const summary = tr("{label}: {text}", { label: node.title ?? name, text: words });
+      const keys = node.keys ?? [];
+      keyLayer.replaceChildren(...tagRows(keys, widthMax).flatMap(({ tags, width }, row) => {
+        const y = top - ASCENT + (words ? 2 : 1) * LINE_HEIGHT + 2 + row * (TAG_HEIGHT + TAG_GAP);
+        labelBoxes.push({ x: leftOf(width), y, width, height: TAG_HEIGHT });
+        const before = (/** @type {number} */ index) => tags.slice(0, index).reduce((sum, tag) => sum + tagWidth(tag, widthMax) + TAG_GAP, 0);
+        return tags.map((tag, index) => tagElement(tag, { x: leftOf(width) + before(index), y, room: widthMax }));
+      }));
+      const summary = tr("{label}: {text}", { label: node.title ?? name, text: [words, ...keys.map(describeTag)].filter(Boolean).join(" · ") });
       setText(tooltip, node.detail ? tr("{summary}. {detail}", { summary, detail: node.detail }) : summary); // also its accessible name
     },
   };
