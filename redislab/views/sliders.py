@@ -231,7 +231,23 @@ class Circle:
     legend: Sequence[tuple[str, Color]]
 
 
-Mark: TypeAlias = Bar | Ticks | Boxes | Curve | Limit | Network | Circle
+@dataclass(frozen=True)
+class SkipList:
+    """A skip list with the path of a search, drawn above the other marks.
+
+    Attributes:
+        label: The picture in words, for readers who can't see it.
+        members: The score and the number of levels of each member, in order.
+        visited: The column and the level of each stop of the search. Column 0 is the head, and
+            level 1 is the lowest.
+    """
+
+    label: str
+    members: Sequence[tuple[int, int]]
+    visited: Sequence[tuple[int, int]]
+
+
+Mark: TypeAlias = Bar | Ticks | Boxes | Curve | Limit | Network | Circle | SkipList
 _MARK_NAMES = ", ".join(kind.__name__ for kind in get_args(Mark))
 
 
@@ -354,6 +370,8 @@ def _plain_mark(mark: Mark) -> dict[str, Json]:
                 "dots": [(_size(at), _color(color)) for at, color in mark.dots],
                 "legend": _plain_legend(mark.legend),
             }
+        case SkipList():
+            fields = {"members": [*mark.members], "visited": [*mark.visited]}
         case _:
             raise TypeError(f"a figure draws {_MARK_NAMES}, not {mark!r}")
     return {"kind": type(mark).__name__.lower(), "label": mark.label, **fields}

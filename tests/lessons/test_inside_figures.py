@@ -1,6 +1,20 @@
 """What the figures of lesson 1.1 show about encodings, skip lists and rehashing."""
 
+from itertools import pairwise
+
+import pytest
+
+from redislab import SingleLab
 from redislab.lessons.measure import first_server
+
+
+@pytest.mark.parametrize("world", ["sim", pytest.param("redis", marks=pytest.mark.redis)])
+def test_opening_draws_the_bytes_that_the_key_takes(world):
+    view = first_server.opening_view()
+    still = view.recording.frames[view.recording.meta["open"]].state
+    with SingleLab(world) as lab:
+        lab.client().set(still["label"], "hello")
+        assert sum(size for _, size, _ in still["parts"]) == lab.client().memory_usage("greeting")
 
 
 def test_growth_figure_names_the_encodings_and_the_cost_per_element():
@@ -11,10 +25,19 @@ def test_growth_figure_names_the_encodings_and_the_cost_per_element():
 
 def test_skip_list_search_ends_on_every_score_within_a_few_steps():
     for (target,), outcome in first_server.skip_list_figure().outcomes.items():
-        path = [score for row in outcome.marks for score, color in row.ticks if color == "blue"]
+        (drawn,) = outcome.marks
+        assert drawn.visited[0] == (0, 3)
+        for (column, level), stop in pairwise(drawn.visited):
+            ahead = [
+                at for at, (_, top) in enumerate(drawn.members, 1) if at > column and top >= level
+            ]
+            fits = ahead and drawn.members[ahead[0] - 1][0] <= target
+            assert stop == ((ahead[0], level) if fits else (column, level - 1))
+        columns = dict.fromkeys(column for column, _ in drawn.visited if column)
+        path = [drawn.members[column - 1][0] for column in columns]
         assert path == sorted(set(path))
         assert path[-1] == target
-        assert len(path) <= 8
+        assert len(path) <= 4
         assert f"at step {len(path)}." in outcome.sentence
 
 

@@ -613,6 +613,11 @@ STATES = {
     ),
 }
 
+
+def rates_of(facts):
+    return [frame.state["rate"] for frame in facts.view.recording.frames]
+
+
 CLAIMS = {
     "failover": SENTINEL,
     "sentinel": SENTINEL,
@@ -635,6 +640,21 @@ CLAIMS = {
     "wire": {
         "The client sends.*": lambda f: f.view.recorder.last.state["side"] == "request",
         "The server replies": lambda f: f.view.recorder.last.state["side"] == "reply",
+        "the key takes # bytes": lambda f, size: (
+            f.lab.client().memory_usage(f.view.recorder.last.state["label"]) == size
+        ),
+    },
+    "rates": {
+        "(?:prints|handles) # requests per second(?:, #%)?": lambda f, rate, share: (
+            rates_of(f)[-1] == rate
+            and is_close(
+                100 * rates_of(f)[-1] / rates_of(f)[0], 100 if share is None else share, 0.51
+            )
+        ),
+    },
+    "logins": {
+        "keeps being refused": lambda f: "Unable to AUTH" in f.lab.log("redis-2"),
+        "report no error": lambda f: all(each.kind != "+sdown" for each in f.lab.log_events()),
     },
     "ring": RING,
     "gossip": GOSSIP,

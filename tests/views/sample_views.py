@@ -28,9 +28,11 @@ from redislab.views.lessons.flash_sale import SaleView
 from redislab.views.lessons.gossip import GossipView
 from redislab.views.lessons.hash_ring import RingView
 from redislab.views.lessons.incident import IncidentView
+from redislab.views.lessons.logins import LoginsView
 from redislab.views.lessons.manual_failover import ManualFailoverView, ManualFailoverWatch
 from redislab.views.lessons.on_call import OnCallView
 from redislab.views.lessons.partition import PartitionView
+from redislab.views.lessons.rates import Load, RatesView
 from redislab.views.lessons.resp import WireView
 from redislab.views.lessons.stale_reads import StaleReadMeter
 from redislab.views.lessons.stepper import STRATEGY_NAMES, StepperView
@@ -98,6 +100,11 @@ def spacetime_view(keep, seed):
     lab = keep(SingleLab(seed=seed))
     lab.client().ping()
     return with_facts(spacetime(lab), source_lab=lab)
+
+
+def logins_view(keep, seed):
+    lab = keep(SentinelLab(seed=seed, password="a", sentinel_password="b", **FAST_FAILOVER))
+    return with_facts(LoginsView(lab), source_lab=lab)
 
 
 def states_view(keep, seed):
@@ -181,6 +188,8 @@ VIEW_FACTORIES = {
     Prediction: lambda _, seed: predict("How many?", ("few", "many") if seed % 2 else ()),
     DurabilityView: lambda *_: DurabilityView(persistence_modes()[0], "kill -9", 0.1),
     SpaceTimeView: spacetime_view,
+    RatesView: lambda _, seed: RatesView([Load("two", 2), Load("one", 1)][:seed], seed=seed),
+    LoginsView: logins_view,
     SequenceView: sequence_view,
     OrderView: lambda *_: OrderView(
         ["visit", "Redis"], [("visit", "Redis", "PING")], "It passed.", has_failed=False, text=""

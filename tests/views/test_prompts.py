@@ -8,6 +8,8 @@ from redislab import ReplicationLab, SingleLab, views
 from redislab.experiments.durability import persistence_modes
 from redislab.views.core.recording import Recording
 from redislab.views.diagrams.sequence import OrderView, SequenceView
+from redislab.views.lessons.logins import LoginsView
+from redislab.views.lessons.rates import RatesView
 from redislab.views.resume import resume_recording
 from tests.tiers import sweep
 from tests.views.sample_views import VIEW_FACTORIES
@@ -23,6 +25,8 @@ FIGURES = {
     OrderView: "It draws the steps of requests that have ended.",
     SequenceView: "It draws the steps of requests that have ended.",
     views.CacheSizeView: "It computes hit rates from a trace, and starts nothing.",
+    RatesView: "It charts runs that are over.",
+    LoginsView: "It replays a run that is over.",
     views.StatesView: "It draws a state machine.",
 }
 """The views without nodes to talk to, and why."""

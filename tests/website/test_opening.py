@@ -19,7 +19,6 @@ FIRST_LESSON = "notebooks/01-measure/meet-redis.html"
 FORMS = {"notebooks/06-choosing/which-mode"}  # whose fields are the picture
 WITH_PROMPT = {"build-a-cluster", "on-call"}  # besides those that ask for it in `meta.opening`
 WAITING = {"on-call"}  # a game
-WITH_OWN_TIME_CHARTS = {"benchmark"}
 
 HELPERS_SCRIPT = r"""
 addEventListener('redislab:drawn', ({target, detail}) => { target.view = detail.view; });
@@ -142,8 +141,7 @@ def problems_of(name, lab):
         yield f"a text names what is hidden: {lab['hidden']}"
     if lab["hasPrompt"] != (name in WITH_PROMPT or lab["asksForPrompt"]):
         yield "the prompt is hidden although it is needed, or the reverse"
-    axes = [*filter(None, lab["axes"])] if name in WITH_OWN_TIME_CHARTS else lab["axes"]
-    if axes != [True]:
+    if lab["axes"] != [True]:
         yield f"not one time axis with the slider on it: {lab['axes']}"
     if not lab["clock"].startswith(("0.0 s", "0 s", "step 1 ")):
         yield f"the clock starts at {lab['clock']}"

@@ -23,6 +23,7 @@ from redislab.views import (
     exercise,
     require,
 )
+from redislab.views.lessons.rates import Load, RatesView
 from redislab.views.sliders import Color, Link, Network, Node
 
 if TYPE_CHECKING:
@@ -35,11 +36,12 @@ __all__ = [
     "check_value_size",
     "clients_figure",
     "event_loop_figure",
+    "loads_dashboard",
     "loads_table",
     "measure_real_server",
-    "opening_view",
     "outage_table",
     "ping_behind",
+    "promise_view",
     "simulate_clients",
     "simulate_loads",
     "simulate_outage",
@@ -58,7 +60,21 @@ def start_lab(world: WorldName, seed: int) -> SingleLab:
     return SingleLab(world, seed=seed, **benchmark_options(world))
 
 
-def opening_view(lab: SingleLab, seconds: float) -> BenchmarkDashboard:
+def promise_view(seed: int) -> RatesView:
+    """Hold the rate that a benchmark prints against the rates of other loads."""
+    loads = (
+        Load(tr("The benchmark: 50 clients, 3 bytes, no network")),
+        Load(tr("Values of 2 kB"), payload=2048),
+        Load(tr("A network with a 2 ms round trip"), network_ms=2),
+        Load(tr("A single client"), clients=1),
+        Load(tr("A single client, 2 kB and the network"), clients=1, payload=2048, network_ms=2),
+    )
+    view = RatesView(loads, seed=seed)
+    view.open_at(view.recording.frames[-1].time)
+    return view
+
+
+def loads_dashboard(lab: SingleLab, seconds: float) -> BenchmarkDashboard:
     """Run GETs with small values, with large values and in a pipeline, on a dashboard."""
     # A busy second is slow to simulate.
     dashboard = BenchmarkDashboard.of(lab, seconds=seconds / 10 if lab.world == "sim" else seconds)
@@ -72,12 +88,12 @@ def opening_view(lab: SingleLab, seconds: float) -> BenchmarkDashboard:
 
 
 def simulate_loads(seed: int) -> list[float]:
-    """Return the throughput of the three opening runs on a simulated server."""
+    """Return the throughput of the dashboard's three runs on a simulated server."""
     return [_simulate(seed, clients=_CLIENTS, **load).throughput for load in _LOADS]
 
 
 def loads_table(dashboard: BenchmarkDashboard, simulated: Sequence[float]) -> Table:
-    """Compare the opening runs with their simulated throughput."""
+    """Compare the dashboard's runs with their simulated throughput."""
     return Table(
         (
             trc("benchmark heading", "run"),
@@ -257,7 +273,7 @@ def waiting_chart(closed_loop: Result, open_loop: Result) -> go.Figure:
 
 
 def measure_real_server(seconds: float) -> None:
-    """Print the throughput of the three opening runs on the installed Redis, and time its loop."""
+    """Print the throughput of the three loads on the installed Redis, and time its loop."""
     labels = (tr("3 bytes"), tr("2,048 bytes"), tr("3 bytes, pipeline 16"))
     with SingleLab("redis") as lab:
         print(tr("The real server is {server}", server=lab.server))

@@ -20,12 +20,11 @@ from redislab.views import (
     ServerView,
     Slider,
     Table,
-    Ticks,
     WireView,
     exercise,
     require,
 )
-from redislab.views.sliders import Color
+from redislab.views.sliders import Color, SkipList
 from redislab.worlds.programs import Server
 
 __all__ = [
@@ -71,20 +70,20 @@ RECORDED_GROWTH = {
 }
 """By size, the encoding and the bytes of the lesson's hash and sorted set on Redis 7.0.15."""
 
-_SCORES_BY_LEVEL: dict[int, Sequence[int]] = {
-    3: (14, 31),
-    2: (3, 9, 14, 18, 23, 26, 31, 35, 39),
-    1: range(1, 41),
-}
+_LEVELS_BY_SCORE = {score: {3: 2, 7: 3, 10: 2}.get(score, 1) for score in range(1, 13)}
 _KEY_HASHES = {"a": 4, "b": 1, "c": 5, "d": 3}
 _NEW_KEY_HASH = 6
 
 
 def opening_view() -> WireView:
-    """Show the bytes of a SET and a GET."""
-    view = WireView(SingleLab("sim"))
-    view.say("SET greeting hello")
-    view.say("GET greeting")
+    """Show the bytes of a SET, and the memory that its key takes."""
+    lab = SingleLab("sim")
+    view = WireView(lab)
+    key, value = "greeting", "hello"
+    view.say(["SET", key, value])
+    total: Any = lab.client().memory_usage(key)
+    view.conversation.add_memory(key, _key_parts(len(value), total))
+    view.open_at(view.recording.frames[-1].time)
     return view
 
 
@@ -99,15 +98,8 @@ def key_bytes_figure(seed: int) -> Figure:
 
     def draw(length: int) -> Outcome:
         total = totals[length]
-        parts: tuple[tuple[str, int, Color], ...] = (
-            (tr("table entry"), 24, "gray"),
-            (trc("of a key", "name"), 16, "gray"),
-            (tr("object header"), 16, "gray"),
-            (tr("your value"), length, "blue"),
-            (tr("length, rounding"), total - 56 - length, "amber"),
-        )
         bars, start = [], 0
-        for label, size, color in parts:
+        for label, size, color in _key_parts(length, total):
             bars.append(Bar(label, size, tr("{size} bytes", size=size), color, start=start))
             start += size
         return Outcome(
@@ -164,38 +156,40 @@ def growth_figure() -> Figure:
 
 
 def skip_list_figure() -> Figure:
-    """Show the members that a search steps on, at each level of a small skip list."""
+    """Show the pointers that a search follows in a small skip list."""
 
     def draw(target: int) -> Outcome:
-        rows, position, steps = [], 0, 0
-        legend: list[tuple[str, Color]] = [(tr("stepped on"), "blue"), (tr("skipped"), "gray")]
-        for level, scores in _SCORES_BY_LEVEL.items():
-            path = [score for score in scores if position < score <= target]
-            position, steps = max(path, default=position), steps + len(path)
-            rows.append(
-                Ticks(
-                    tr("level {level}", level=level),
-                    [(score, "blue" if score in path else "gray") for score in scores],
-                    " ".join(f"→ {score}" for score in path) or "-",
-                    legend=legend if level == 1 else (),
-                )
-            )
+        position = 0  # the scores count from 1, so a score is also its member's column
+        visited, path = [], []
+        for level in range(max(_LEVELS_BY_SCORE.values()), 0, -1):
+            if position == target:
+                break
+            ahead = [x for x in range(position + 1, target + 1) if _LEVELS_BY_SCORE[x] >= level]
+            visited += [(column, level) for column in (position, *ahead)]
+            path += ahead
+            position = max(ahead, default=position)
+        words = tr(
+            "A skip list with three levels. From its head, the search steps on {scores}.",
+            scores=join_list([str(score) for score in path]),
+        )
         return Outcome(
             tr(
                 "The search reaches score {target} at step {steps}. In a plain linked list, "
                 "that would be step {target}.",
                 target=target,
-                steps=steps,
+                steps=len(path),
             ),
-            *rows,
+            SkipList(words, list(_LEVELS_BY_SCORE.items()), visited),
         )
 
     return Figure(
         tr("How does a skip list find a score?"),
         draw,
-        Slider(tr("score to find"), _SCORES_BY_LEVEL[1], start=37),
-        unit=trc("of a member", "score"),
-        source=tr("An example with 40 members. Each stroke is a member on that level."),
+        Slider(tr("score to find"), list(_LEVELS_BY_SCORE), start=11),
+        source=tr(
+            "An example with 12 members. Each column is a member, and each row is a level. The "
+            "bold arrows are the search, which starts at the top left."
+        ),
     )
 
 
@@ -440,3 +434,14 @@ def check_allowed(commands: Iterable[str]) -> str:
         ),
     )
     return tr("A stranger can log in, start over or leave.")
+
+
+def _key_parts(length: int, total: int) -> list[tuple[str, int, Color]]:
+    """Split the MEMORY USAGE of a string with a short name, whose value has `length` bytes."""
+    return [
+        (tr("table entry"), 24, "gray"),
+        (trc("of a key", "name"), 16, "gray"),
+        (tr("object header"), 16, "gray"),
+        (tr("your value"), length, "blue"),
+        (tr("length, rounding"), total - 56 - length, "amber"),
+    ]

@@ -5,7 +5,6 @@ The two plotly charts and the ioredis run are in `clients_and_passwords_charts.p
 
 import re
 from collections.abc import Callable
-from dataclasses import replace
 from typing import Any, NoReturn
 
 import redis
@@ -26,15 +25,11 @@ from redislab.views import (
     Figure,
     Outcome,
     Slider,
-    SpaceTimeView,
-    describe,
     exercise,
     require,
-    spacetime,
 )
-from redislab.views.diagrams.spacetime import Label
+from redislab.views.lessons.logins import LoginsView
 from redislab.worlds.base import NodeHandle
-from redislab.worlds.sim.journal import Message
 
 __all__ = [
     "bind_helpers",
@@ -82,31 +77,12 @@ _REPLIES_MAX = 1000
 _GIVE_UP_SECONDS = 65  # the exercise's minute, plus one more attempt
 
 
-def opening_view(seed: int) -> SpaceTimeView:
-    """Draw the messages with which redis-py finds the master, logs in and writes."""
+def opening_view(seed: int) -> LoginsView:
+    """Draw the five kinds of connections, while a replica gets the wrong password."""
     with _quick_lab(seed=seed, password=PASSWORD, sentinel_password=SENTINEL_PASSWORD) as lab:
-        lab.run_for(2)
-        began = lab.now
-        lab.client().set("city", "Paris")
-        diagram = spacetime(
-            lab,
-            hosts=["client", "sentinel-1", "redis-1"],
-            since=began,
-            greetings=True,
-            describe=_describe_without_setup,
-            title=tr("redis-py finds the master, then writes"),
-        )
-    diagram.narrate(
-        {
-            "": tr("The client logs in to a Sentinel, with the Sentinels' password."),
-            "SENTINEL": tr("It asks where the master is, and gets the address."),
-            "HELLO": tr("It logs in to the master, with a different password."),
-            "SET": tr("Only now can the client send its command."),
-        }
-    )
-    diagram.recorder.set_meta(whole=True)
-    diagram.open_at(diagram.recording.frames[-1].time)
-    return diagram
+        view = LoginsView(lab)
+    view.open_at(view.recording.frames[-1].time)
+    return view
 
 
 def print_reaction(lab: SentinelLab, broken_at: float) -> None:
@@ -430,16 +406,6 @@ def check_retry_loop(set_with_retry: _SetWithRetry) -> str:
 def _quick_lab(**options: Any) -> SentinelLab:
     """Start a lab with the lesson's short timeouts."""
     return SentinelLab(down_after_ms=1000, failover_timeout_ms=4000, **options)
-
-
-def _describe_without_setup(message: Message) -> Label | None:
-    """Describe a message; return None for the setup of a connection."""
-    if message.kind != "data" or b"\r\nproto\r\n" in message.data:
-        return None  # TCP's own segments, and the reply to HELLO
-    label = describe(message)
-    if b"num-other-sentinels" in message.data:
-        return replace(label, text=tr("mymaster is at redis-1"), tone="reply", category="")
-    return None if label.text.startswith(("CLIENT ", "-ERR unknown subcommand")) else label
 
 
 def _reconnect_old_sentinels(lab: SentinelLab) -> None:

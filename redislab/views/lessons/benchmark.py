@@ -46,6 +46,7 @@ _TESTS_WITHOUT_PAYLOAD = frozenset({"INCR", "PING_MBULK"})
 SLIDER_WIDTH = "min(100%, 26rem)"
 # A simulated run is as steady as a long one, and a busy second takes many seconds to simulate.
 SIMULATED_SECONDS_MAX = 0.04
+WINDOWS_MIN = 8  # per run, so that a short one has a curve too
 
 
 def label_of(settings: Settings) -> str:
@@ -312,6 +313,7 @@ class BenchmarkDashboard(ExperimentView):
             clients=clients,
             pipeline=pipeline,
             duration_s=self._seconds,
+            window_s=min(Settings.window_s, self._seconds / WINDOWS_MIN),
             **self._address,
         )
         if self._prepare is not None:

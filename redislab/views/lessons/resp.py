@@ -355,6 +355,12 @@ class Conversation:
         self._add_frame("reply", reply, "")
         return reply
 
+    def add_memory(self, key: str, parts: Sequence[tuple[str, int, str]]) -> None:
+        """Show the memory that a key takes, as the label, the bytes and the color of each part."""
+        size = sum(size for _, size, _ in parts)
+        state: dict[str, Json] = {"side": "memory", "label": key, "size": size, "parts": [*parts]}
+        self.recorder.add(Frame(round(self._now(), 6), state))
+
     def _add_frame(self, side: str, data: bytes, label: str) -> None:
         segments = explain(data, request=side == "request")
         state: dict[str, Json] = {
@@ -463,6 +469,8 @@ def _wire_fallback(recording: Recording) -> str:
         parts = segments if isinstance(segments, list | tuple) else ()
         text = "".join(_segment_text(one) for one in parts if isinstance(one, dict))
         side = trc("RESP", "request") if frame.state["side"] == "request" else trc("RESP", "reply")
+        if frame.state["side"] == "memory":
+            side, text = tr("in the server's memory"), str(frame.state["label"])
         rows.append((side, text, f"{frame.state['size']}"))
     return table_html((tr("message"), trc("RESP", "bytes"), tr("size")), rows, numbers=(2,))
 

@@ -13,6 +13,7 @@ import { columns, joinSentences, tr, trc } from "./translate.js";
 const COLORS = ["blue", "teal", "amber", "violet"];
 const PERCENTILES = [["p50", null], ["p95", "6 3"], ["p99", "2 3"]]; // dash patterns, because a color means a run
 const LETTER_WIDTH = 7; // px, with some to spare
+const LABEL_SPACING = 52; // px between the middles of two labels under an axis
 
 const runLabel = (run) => trc("benchmark", "run {number}", { number: run + 1 });
 const color = (run) => `var(--rl-${COLORS[run % COLORS.length]})`;
@@ -30,38 +31,39 @@ function byRun(frames, upto) {
 
 const heading = (box, text) => svg("text", { x: box.x - 44, y: box.y - 12, style: "font-weight: 600" }, text);
 
+// A window's value holds from its start, so even a run of one window is a line.
+const curve = (states, name, px, py) => path([[px(0), py(states[0][name])], ...states.map((state) => [px(state.elapsed), py(state[name])])]);
+
 function axes(box, px, py, xs, ys, xText, yText) {
   return [
     ...ys.map((value) => svg("path", { class: "rl-axis", d: `M${box.x},${py(value)}h${box.width}`, opacity: 0.6 })),
     ...ys.map((value) => svg("text", { x: box.x - 6, y: py(value) + 4, "text-anchor": "end", class: "rl-small" }, yText(value))),
-    ...xs.map((value) => svg("text", { x: px(value), y: box.y + box.height + 17, "text-anchor": "middle", class: "rl-small" }, xText(value))),
+    ...thinned(xs, px).map((value) => svg("text", { x: px(value), y: box.y + box.height + 17, "text-anchor": "middle", class: "rl-small" }, xText(value))),
     svg("path", { class: "rl-strip-axis", d: `M${box.x},${box.y + box.height}h${box.width}${xs.map((value) => `M${px(value)},${box.y + box.height}v4`).join("")}` }),
   ];
 }
 
-// All runs from their own beginning, so that they can be compared.
-function throughput(box, runs, all, current) {
-  const longest = Math.max(...all.map((state) => state.elapsed), 0.01);
-  const top = Math.max(...all.map((state) => state.rps), 1) * 1.08;
-  const px = (elapsed) => box.x + (elapsed / longest) * box.width;
+/** @type {(values: number[], px: (value: number) => number) => number[]} Every nth value, so that their labels stay apart. */
+function thinned(values, px) {
+  const every = values.length > 1 ? Math.ceil(LABEL_SPACING / Math.abs(px(values[1]) - px(values[0]))) : 1;
+  return values.filter((_, at) => at % every === 0);
+}
+
+// The runs follow each other, because curves on top of each other would hide those of about the same rate.
+function throughput(box, runs, allRuns, current) {
+  const top = Math.max(...[...allRuns.values()].flat().map((state) => state.rps), 1) * 1.08;
   const py = (rps) => box.y + box.height - (rps / top) * box.height;
-  const parts = [heading(box, tr("Requests per second")),
-    ...axes(box, px, py, ticks(longest, 5), ticks(top, 4), (s) => `${Number(s.toFixed(3))} s`, format.count)];
-  // Each label goes at the end of its curve, and moves up if it would overlap another.
-  let above = Infinity;
-  const byHeight = [...runs].sort(([, a], [, b]) => a.at(-1).rps - b.at(-1).rps);
-  for (const [run, states] of byHeight) {
-    const last = states.at(-1);
-    above = Math.min(py(last.rps) + 4, above - 14);
+  const slot = box.width / allRuns.size;
+  const parts = [heading(box, tr("Requests per second")), ...axes(box, () => 0, py, [], ticks(top, 4), String, format.count)];
+  [...runs].forEach(([run, states], at) => {
+    const seconds = allRuns.get(run).at(-1).elapsed || 1;
+    const px = (elapsed) => box.x + slot * (at + 0.04 + (0.92 * elapsed) / seconds);
+    const label = columns(runLabel(run)) * LETTER_WIDTH < slot ? runLabel(run) : String(run + 1);
     parts.push(
-      svg("path", {
-        class: "rl-curve", style: `stroke: ${color(run)}; stroke-width: ${run === current ? 2.5 : 1.5}`,
-        d: path([[px(0), py(states[0].rps)], ...states.map((state) => [px(state.elapsed), py(state.rps)])]),
-      }),
-      svg("circle", { cx: px(last.elapsed), cy: py(last.rps), r: 3, style: `fill: ${color(run)}` }),
-      svg("text", { x: px(last.elapsed) + 7, y: above, class: "rl-small", style: `fill: ${color(run)}` }, runLabel(run)),
+      svg("path", { class: "rl-curve", style: `stroke: ${color(run)}; stroke-width: ${run === current ? 2.5 : 1.5}`, d: curve(states, "rps", px, py) }),
+      svg("text", { x: px(seconds / 2), y: box.y + box.height + 17, "text-anchor": "middle", class: "rl-small", style: `fill: ${color(run)}` }, label),
     );
-  }
+  });
   return parts;
 }
 
@@ -80,14 +82,14 @@ function percentiles(box, states, all) {
   const px = (elapsed) => box.x + (elapsed / longest) * box.width;
   const py = (value) => box.y + box.height - ((Math.log10(Math.max(value, marks[0])) - low) / (high - low || 1)) * box.height;
   const parts = [heading(box, tr("Latency during run {number}", { number: states[0].run + 1 })),
-    ...axes(box, px, py, ticks(longest, 3), marks, (s) => `${Number(s.toFixed(3))} s`, ms)];
+    ...axes(box, px, py, ticks(longest, 3), marks, format.seconds, ms)];
   let above = Infinity;
-  for (const [name, dashes] of PERCENTILES) {
+  for (const [at, [name, dashes]] of PERCENTILES.entries()) {
     const stroke = color(states[0].run);
     const end = py(states.at(-1)[name]);
-    above = Math.min(end + 4, above - 13);
+    above = Math.max(Math.min(end + 4, above - 13), box.y + 4 + 13 * (PERCENTILES.length - 1 - at));
     parts.push(
-      svg("path", { class: "rl-curve", style: `stroke: ${stroke}`, "stroke-dasharray": dashes, d: path(states.map((state) => [px(state.elapsed), py(state[name])])) }),
+      svg("path", { class: "rl-curve", style: `stroke: ${stroke}`, "stroke-dasharray": dashes, d: curve(states, name, px, py) }),
       svg("circle", { cx: px(states.at(-1).elapsed), cy: end, r: 3, style: `fill: ${stroke}` }),
       svg("text", { x: px(states.at(-1).elapsed) + 7, y: above, class: "rl-small", style: `fill: ${stroke}` }, name),
     );
@@ -117,8 +119,8 @@ function histogram(box, state, all, perDecade, run, width) {
     return { text, room: text.length * LETTER_WIDTH, x: px(Math.log10(Math.max(state.total[name] * 1000, 1)) * perDecade) };
   });
   // The labels stand above their lines and point away from each other, as far as the edges allow.
-  const medianEnd = Math.max(Math.min(median.x - 2, width - tail.room - 8), median.room);
-  const tailStart = Math.max(Math.min(tail.x + 2, width - tail.room), medianEnd + 4);
+  const medianEnd = Math.max(Math.min(median.x - 2, width - tail.room - 16), median.room);
+  const tailStart = Math.max(Math.min(tail.x + 2, width - tail.room), medianEnd + 12);
   for (const [{ text, x }, labelX, anchor] of [[median, medianEnd, "end"], [tail, tailStart, "start"]]) {
     parts.push(
       svg("path", { d: `M${x},${box.y + 12}V${box.y + box.height}`, "stroke-dasharray": "3 3", style: "stroke: var(--rl-ink)" }),
@@ -173,19 +175,21 @@ export default {
     function draw({ state }, index, width) {
       const wide = width >= 560;
       const runs = byRun(frames, index);
+      const allRuns = byRun(frames, frames.length);
       const all = frames.map((frame) => frame.state);
       const states = runs.get(state.run);
+      const answered = states.filter(({ p50 }) => p50 > 0); // a window without a reply has no latency
       const half = wide ? (width - 150) / 2 : width - 92;
       const boxes = {
-        throughput: { x: 52, y: 28, width: width - 61 - columns(runLabel(0)) * LETTER_WIDTH, height: 84 },
+        throughput: { x: 52, y: 28, width: width - 60, height: 84 },
         percentiles: { x: 52, y: 168, width: half, height: 76 },
         histogram: { x: wide ? 52 + half + 80 : 52, y: wide ? 168 : 300, width: half - 10, height: 76 },
       };
-      side.replaceChildren(table(runs, byRun(frames, frames.length), meta, state.run));
+      side.replaceChildren(table(runs, allRuns, meta, state.run));
       return {
         parts: [
-          ...throughput(boxes.throughput, runs, all, state.run),
-          ...percentiles(boxes.percentiles, states, all),
+          ...throughput(boxes.throughput, runs, allRuns, state.run),
+          ...percentiles(boxes.percentiles, answered.length ? answered : states, all),
           ...histogram(boxes.histogram, state, all, meta.buckets_a_decade, state.run, width),
         ],
         height: wide ? 266 : 398,

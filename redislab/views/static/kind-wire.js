@@ -2,7 +2,8 @@
 // that means one thing; hovering over a chip, or walking along with the arrow keys, explains it.
 //
 // state: {side: "request" | "reply", label, size, segments: [{text, hex, size, start, role, about,
-// depth}]}. The player highlights one message after another. With a kernel the reader's command goes to the
+// depth}]}, or {side: "memory", label, size, parts: [[label, size, tone]]} for what a key takes in the
+// server. The player highlights one message after another. With a kernel the reader's command goes to the
 // node; on a page without one we can still show what the client would send.
 
 import { captionLine, html, useStyle } from "./dom.js";
@@ -10,6 +11,7 @@ import { format } from "./format.js";
 import { tr, trc, trn } from "./translate.js";
 
 useStyle("network.css");
+useStyle("wire.css");
 
 const visible = (segment) => {
   const shown = segment.hex ? segment.hex.split(" ").length : 0;
@@ -78,8 +80,16 @@ function request(line) {
   return { segments, size: start };
 }
 
-/** @type {(state: {side: string, label?: string}) => string} */
-function captionOf({ side, label }) {
+/** @type {(parts: [string, number, string][]) => HTMLElement} One square for each byte. */
+const memoryRow = (parts) => html("div", { class: "rl-memory-parts" }, parts.map(([label, size, tone]) => html(
+  "div", { "data-tone": tone },
+  html("div", {}, Array.from({ length: size }, () => html("i", {}))),
+  html("span", {}, label), html("b", {}, trn("{count} byte", "{count} bytes", size)),
+)));
+
+/** @type {(state: {side: string, label?: string, size: number}) => string} */
+function captionOf({ side, label, size }) {
+  if (side === "memory") return tr("From now on, the key takes {size} bytes of the server's memory. Each square is one byte.", { size });
   if (side !== "request") return tr("The server replies. The first byte says what type of reply it is.");
   return label ? tr("The client sends “{command}”. These are its bytes on the wire.", { command: label }) : tr("The client sends these bytes.");
 }
@@ -102,13 +112,14 @@ export default {
     );
 
     function message(state, current) {
-      const who = state.side === "request" ? tr("client → server") : tr("server → client");
+      const isMemory = state.side === "memory";
+      const who = isMemory ? tr("in the server's memory") : state.side === "request" ? tr("client → server") : tr("server → client");
       return html(
         "div", { class: `rl-message rl-${state.side}${current ? "" : " rl-past"}` },
         html("p", { class: "rl-message-head" }, html("span", {}, who),
           state.label ? html("b", {}, state.label) : null,
           html("span", {}, trn("{count} byte", "{count} bytes", state.size, { count: format.count(state.size) }))),
-        row(state.segments, explain, hex),
+        isMemory ? memoryRow(state.parts) : row(state.segments, explain, hex),
       );
     }
 

@@ -3,6 +3,7 @@
 
 import { html, svg } from "./dom.js";
 import { format, path, ticks } from "./format.js";
+import { drawSkipList } from "./slider-skip-list.js";
 import { drawCircle, drawNetwork } from "./slider-topology.js";
 import { columns, joinList, tr } from "./translate.js";
 
@@ -11,9 +12,9 @@ const MARGIN = { left: 46, right: 16, top: 24, bottom: 38 };
 const TICK_SPACING = 70;
 
 /**
- * @typedef {Fields & import("./slider-topology.js").Network & import("./slider-topology.js").Circle} Mark
+ * @typedef {Fields & import("./slider-topology.js").Network & import("./slider-topology.js").Circle & import("./slider-skip-list.js").SkipList} Mark
  * @typedef {object} Fields what `_plain_mark` in views/sliders.py returns; the fields depend on the kind
- * @property {"bar" | "ticks" | "boxes" | "curve" | "limit" | "network" | "circle"} kind
+ * @property {"bar" | "ticks" | "boxes" | "curve" | "limit" | "network" | "circle" | "skiplist"} kind
  * @property {string} label
  * @property {string} text
  * @property {string} color
@@ -132,7 +133,10 @@ export function markPicture(outcomes, titles) {
       row(mark, scales.hasChart ? [] : limits, scales.length),
       ...(isOnTrack(mark) && !isOnTrack(all[at + 1]) ? [scaleRow(scales.length, titles.unit ?? "")] : []),
     ]);
-    const topology = [...ofKind(marks, "network").map((mark) => drawNetwork(mark, width)), ...ofKind(marks, "circle").map(drawCircle)];
+    const topology = [
+      ...ofKind(marks, "network").map((mark) => drawNetwork(mark, width)), ...ofKind(marks, "circle").map(drawCircle),
+      ...ofKind(marks, "skiplist").map((mark) => drawSkipList(mark, width)),
+    ];
     return scales.hasChart ? [...topology, chart(marks, scales, titles, width), ...legendLine, ...rows] : [...topology, ...rows, ...legendLine];
   }
 

@@ -450,6 +450,25 @@ def test_the_labels_of_a_histogram_stay_apart_and_in_the_picture(show, p50, p99)
     assert edges == sorted(edges)
 
 
+def test_start_keeps_its_place_among_the_controls_of_a_benchmark(browser, open_view):
+    place = """
+      const [row, start] = ['.rl-actions', '.rl-primary']
+        .map((each) => document.querySelector(each).getBoundingClientRect());
+      return [start.left - row.left, start.top - row.top];"""
+    open_view(width=860)
+    browser.execute_script("document.body.replaceChildren()")
+    with SingleLab(work=Work()) as lab:
+        dashboard = BenchmarkDashboard.of(lab, seconds=0.002)
+        dashboard.feature("payload (bytes)", "pipeline", "Start", "Stop")
+        dashboard.start("GET")
+        page = Page(browser, dashboard, live=True)
+        before = page.run(place)
+        page.find(".rl-primary").click()
+        page.wait("view.player.recording.meta.runs.length === 2")
+        page.run("document.querySelector('.rl-clock').append(' and longer')")
+        assert page.run(place) == before
+
+
 def test_the_card_of_a_message_offers_a_link_that_it_only_crosses(open_view):
     page = open_view()
     page.find(".rl-primary").click()

@@ -53,6 +53,16 @@ test("a benchmark run is compared with the end of the first", async () => {
   assert.deepEqual(textsIn(stage, "title"), ["7 requests from 1 ms"]);
 });
 
+test("a rate keeps a promise that it reaches, and the reader can lower the promise", async () => {
+  const run = (/** @type {string} */ label, /** @type {number} */ rate) => ({ label, rate, clients: 1, payload: 3, network_ms: 0 });
+  const { caption, stage } = await draw("rates", { frames: framesOf(run("plain", 8000), run("far", 2000)) });
+  assert.equal(caption, "far: the same server handles 2,000 requests per second, 25% of what the benchmark printed.");
+  assert.ok(withClass(stage, "rl-rates-shortfall"));
+  const [input] = elementsIn(stage, "input");
+  Object.assign(input, { value: 25 }).listeners.input();
+  assert.equal(withClass(stage, "rl-rates-shortfall"), undefined);
+});
+
 test("the table of cache sizes shows miss ratios as percentages", async () => {
   const { stage } = await draw("cache-size", { frames: framesOf({ points: [[1, 1], [1000, 0.125]], rows: [[1000, 0.125]] }) });
   assert.deepEqual(textsIn(stage, "td"), ["1,000", "12.5%"]);

@@ -1,0 +1,20 @@
+"""The rates that lesson 1.2 draws, in its opening and on its dashboard."""
+
+from redislab import SingleLab, Work
+from redislab.lessons.measure.benchmark import promise_view
+from redislab.views import BenchmarkDashboard
+
+
+def test_every_other_load_falls_short_of_the_rate_in_the_question():
+    printed, *others = (frame.state for frame in promise_view(seed=1).recording.frames)
+    assert abs(printed["rate"] / 52_110 - 1) < 0.01
+    assert all(each["rate"] < 0.9 * printed["rate"] for each in others)
+    for each in others:  # Little's law
+        assert each["rate"] * each["network_ms"] / 1000 < each["clients"]
+
+
+def test_a_short_run_has_enough_frames_for_a_curve():
+    with SingleLab(work=Work()) as lab:
+        dashboard = BenchmarkDashboard.of(lab, seconds=0.004)
+        dashboard.start("GET", clients=2)
+    assert len(dashboard.recording.frames) >= 8
