@@ -29,6 +29,7 @@ from redislab.views.lessons.partition import QUESTIONS, SIDE_CHOICES
 from redislab.views.resume import resume_recording
 from tests.views.caption_claims import false_claims
 from tests.views.captions import CaptionReader
+from tests.views.holding_claims import false_holdings
 from tests.views.lab_facts import Facts
 from tests.views.sample_views import VIEW_FACTORIES
 
@@ -79,6 +80,7 @@ class Monkey(logging.Handler):
         self.turn = self.exported = None
         self.has_caption = False
         self.counts_checked = []  # each count of lost writes that was held against the lab
+        self.lanes_checked = 0
         self.channel = Channel(view, self.on_message)
         self.on_message(self.channel.opening())
         self.send(type="hello")
@@ -126,12 +128,19 @@ class Monkey(logging.Handler):
         """Check each claim of the view's caption against its lab, and return the caption."""
         if self.captions is None:
             return ""
+        self.check_drawn_data()
         self.check_lost_writes()
         caption, verdict = self.captions.read(self.view)
         self.has_caption |= bool(caption)
         problems = false_claims(self.view, caption, verdict)
         self.check(not problems, f"{problems} in: {caption}")
         return caption
+
+    def check_drawn_data(self):
+        """Hold the writes and the values that the picture shows against the servers."""
+        problems, lanes = false_holdings(self.view)
+        self.lanes_checked += lanes
+        self.check(not problems, problems)
 
     def check_lost_writes(self):
         """Hold a count that the view shows as current against the data, read over the network."""

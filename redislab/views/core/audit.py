@@ -157,7 +157,7 @@ class WriteAudit:
         Args:
             placement: None while a master is missing, or its role is in dispute.
         """
-        writes = {each.name: _writes_of(each) for each in self._lab.writers}
+        writes = {each.name: writes_of(each) for each in self._lab.writers}
         if not any(writes.values()):
             return {}
         is_own = owns_its_servers(self._lab)
@@ -165,7 +165,7 @@ class WriteAudit:
         began = min(each[0].sent for each in writes.values() if each)
         event_at = events[-1].time if events and events[-1].time > began else 0.0
         # If a client overwrites its keys, a later write can hide a lost one.
-        if is_own and all(_has_numbered_keys(name, each) for name, each in writes.items()):
+        if is_own and all(has_numbered_keys(name, each) for name, each in writes.items()):
             self._advance(placement, writes, event_at)
         else:
             self.result = WriteResult(is_automatic=False)
@@ -294,13 +294,14 @@ class WriteAudit:
         return sorted(missing, key=lambda write: write.sent)
 
 
-def _writes_of(writer: Any) -> Sequence[AnyWrite]:
+def writes_of(writer: Any) -> Sequence[AnyWrite]:
     """Return a client's own list of writes. That of a `Load` is called `requests`."""
     writes: Sequence[AnyWrite] = writer.requests if hasattr(writer, "requests") else writer.writes
     return writes
 
 
-def _has_numbered_keys(writer: str, writes: Sequence[AnyWrite]) -> bool:
+def has_numbered_keys(writer: str, writes: Sequence[AnyWrite]) -> bool:
+    """Return whether a client uses each key once."""
     return not writes or writes[0].key == f"{writer}:0"
 
 

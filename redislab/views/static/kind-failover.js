@@ -99,7 +99,7 @@ export default {
       spans = meta.writes ?? [];
       home = frames[0]?.state.master ?? "";
       picture.update(recording);
-      if (frames.length) timeline.update({ start: frames[0].time, end: frames[frames.length - 1].time, marks: [], spans, labelLanes: 0 });
+      if (frames.length) timeline.update({ start: frames[0].time, end: frames[frames.length - 1].time, marks: [], spans, frames, labelLanes: 0 });
     }
     update(first);
     return {
@@ -122,7 +122,7 @@ export default {
         /** @type {import("./network.js").Model} */
         const model = { ...sentinelNetwork(state, writes, now, words, home), caption: recorded.words, verdict };
         picture.show(introduction?.apply(model) ?? model);
-        timeline.show(now, counts);
+        timeline.show(now, counts, state.holdings);
         if (button) button.hidden = !verdict || (Boolean(context.live) && verdict === "bad");
       },
     };

@@ -120,7 +120,7 @@ export default {
   /** @type {(stage: HTMLElement, first: Recording, context: import("./network.js").Context) => object} */
   mount(stage, first, context) {
     const words = { timer: tr("SDOWN in"), sdown: "SDOWN", odown: "ODOWN" };
-    const picture = networkPicture(stage, context);
+    const picture = networkPicture(stage, context, { isExact: true });
     const timeline = writesTimeline(stage);
     let recording = first;
 
@@ -129,7 +129,7 @@ export default {
       recording = grown;
       const { frames, meta } = grown;
       picture.update(grown);
-      if (frames.length) timeline.update({ start: frames[0].time, end: frames[frames.length - 1].time, marks: marksOf(grown), spans: meta.writes ?? [] });
+      if (frames.length) timeline.update({ start: frames[0].time, end: frames[frames.length - 1].time, marks: marksOf(grown), spans: meta.writes ?? [], frames });
     }
     update(first);
     return {
@@ -146,7 +146,7 @@ export default {
         const state = stateAt(frame, recording.events, now);
         const spans = recording.meta.writes ?? [];
         picture.show({ ...sentinelNetwork(state, spans, now, words, recording.frames[0].state.master), ...withFaults(frame.state, narrate(state, recording, now)) });
-        timeline.show(now, writeCounts(state));
+        timeline.show(now, writeCounts(state), state.holdings);
       },
     };
   },

@@ -25,6 +25,7 @@ import { lostCount } from "./write-result.js";
  * @property {string[][]} cuts
  * @property {[string, string, number][]} delays
  * @property {{acknowledged: number, failed: number, lost: number}} writes
+ * @property {import("./holdings.js").Holdings} [holdings]
  * @property {Record<string, string>} [clients] the host of each writer
  * @property {Record<string, [number, number]>} [timers] each waiting Sentinel's [since, seconds]
  * @property {import("./write-result.js").WriteResult} [result]
@@ -73,7 +74,7 @@ export const writeCounts = (state) => ({
 function serverNode(server, state, home) {
   const role = server.role === "master" ? "master" : "replica";
   const isReplaced = server.state !== "running" && state.master !== "" && server.name !== state.master;
-  const keys = server.keys === undefined ? "" : ` · ${keyCount(server.keys)}`;
+  const keys = server.keys === undefined || state.holdings ? "" : ` · ${keyCount(server.keys)}`;
   const detail = joinPhrases([
     server.follows && tr("Follows {master}, link {link}", { master: server.follows, link: linkLabel(server.link) }),
     server.offset !== undefined && tr("Offset {offset}", { offset: server.offset }),

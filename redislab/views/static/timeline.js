@@ -1,15 +1,17 @@
-// The time axis under a network picture: labeled events, a strip for each writing client with the
-// player's slider on it, and the number of writes that were acknowledged, refused and lost.
+// The time axis under a network picture: labeled events, a lane for each server (holdings.js), a strip for each
+// writing client with the player's slider on it, and the number of writes that were acknowledged, refused and lost.
 //
 //   const timeline = writesTimeline(stage);
-//   timeline.update({start, end, marks, spans});   // the whole run, so nothing moves during a replay
+//   timeline.update({start, end, marks, spans, frames});   // the whole run, so nothing moves during a replay
 //   timeline.resize(width);
-//   timeline.show(now, {acknowledged, refused, lost});   // hides what lies after `now`
+//   timeline.show(now, {acknowledged, refused, lost}, state.holdings);   // hides what lies after `now`
 //   timeline.footer                                // the row of counts; a kind may add a button
 
 import { html, setSize, setText, svg, useStyle } from "./dom.js";
 import { plainLabel } from "./event-text.js";
 import { fit, format } from "./format.js";
+import { LANE_PITCH, holdingLanes, laneNames } from "./holdings.js";
+import { joinPhrases } from "./node-labels.js";
 import { outcomeKey, outcomePaint } from "./signs.js";
 import { axisTicks, sliderOf } from "./time-axis.js";
 import { columns, joinList, tr, trNoop, trc } from "./translate.js";
@@ -35,7 +37,8 @@ const { exact } = format;
  * @property {number} [left] the room for its labels, left of the axis, in px
  * @property {(xOf: (time: number) => number, bottom: number, paint: ReturnType<typeof outcomePaint>["paint"]) => {element: SVGElement, time: number}[]} draw
  *   returns its parts, each of which appears at its time
- * @typedef {{start: number, end: number, marks: Mark[], spans: Span[], chart?: Chart, labelLanes?: number}} Run
+ * @typedef {{start: number, end: number, marks: Mark[], spans: Span[], frames?: {state: any}[], chart?: Chart, labelLanes?: number}} Run
+ *   `frames` are those of the recording, whose `holdings` need room
  * @typedef {object} Counts
  * @property {number} acknowledged including the lost writes
  * @property {number} refused
@@ -50,6 +53,10 @@ const LANES = 2; // always reserved, so that new events don't change the height
 const LOG_LANES = 3; // enough for the milestones of a Sentinel failover
 const LABELS_MAX = 30;
 const STRIP_PITCH = 15;
+const STRIP_HEIGHT = 12;
+const LAYER_HEIGHT_MIN = 3;
+const NARROW_SPAN = 12; // px; a pattern needs that much
+const MIXED_SPANS_MIN = 4;
 const LETTER_WIDTH = 7;
 const ACTION_TONES = ["amber", "teal", "blue", "red"]; // of marks, from the least important
 
@@ -122,6 +129,38 @@ export function detailLabel(detail) {
 const describeSpan = ({ outcome, count, node, detail }) =>
   [tr(COUNTS[outcome], { count }), node, detailLabel(detail)].filter(Boolean).join(" · ");
 
+/**
+ * Group a client's spans into bars. Where single writes alternate between success and one other outcome, as when one
+ * shard of several is down, they would blur, so they become one bar with a layer for each outcome.
+ *
+ * @type {(spans: Span[], xOf: (time: number) => number) => Span[][]}
+ */
+export function barsOf(spans, xOf) {
+  /** @type {Span[][]} */
+  const groups = [];
+  const isNarrow = (/** @type {Span} */ { since, until, count }) => xOf(until) - xOf(since) < NARROW_SPAN || count < NARROW_SPAN;
+  for (const span of spans) {
+    const group = groups.at(-1) ?? [];
+    const last = group.at(-1);
+    const other = group.find(({ outcome }) => outcome !== "acknowledged")?.outcome ?? span.outcome;
+    const isAdjacent = last && isNarrow(last) && xOf(span.since) - xOf(last.until) < 2 * NARROW_SPAN;
+    if (isAdjacent && isNarrow(span) && [other, "acknowledged"].includes(span.outcome)) group.push(span);
+    else groups.push([span]);
+  }
+  return groups.flatMap((group) => (group.length < MIXED_SPANS_MIN ? group.map((span) => [span]) : [group]));
+}
+
+/** @type {(bar: Span[]) => (Span & {y: number, height: number})[]} Each outcome's share of a bar's height. */
+export function layersOf(bar) {
+  const countOf = (/** @type {Span[]} */ spans) => spans.reduce((sum, { count }) => sum + count, 0);
+  const [since, until] = [bar[0].since, Math.max(...bar.map((span) => span.until))];
+  const [good, bad] = [true, false].map((isGood) => bar.filter(({ outcome }) => (outcome === "acknowledged") === isGood));
+  const share = Math.round((STRIP_HEIGHT * countOf(good)) / countOf(bar));
+  const split = good.length && bad.length ? Math.min(Math.max(share, LAYER_HEIGHT_MIN), STRIP_HEIGHT / 2) : share;
+  return [{ spans: good, y: 0, height: split }, { spans: bad, y: split, height: STRIP_HEIGHT - split }].filter(({ spans }) => spans.length)
+    .map(({ spans, y, height }) => ({ ...spans[0], since, until, count: countOf(spans), node: bar.length > 1 ? "" : spans[0].node, y, height }));
+}
+
 /** @type {(counts: Counts, origin: number) => string} */
 function lostText({ lost, lostAsOf = null, isCheckedOnRequest }, origin) {
   if (lost === null) return isCheckedOnRequest ? tr("lost: not checked") : tr("lost: not known yet");
@@ -142,18 +181,23 @@ export function writesTimeline(stage) {
   let width = 640;
   /** @type {((now: number) => void)[] | null} one for each part that depends on the time */
   let updaters = null;
+  const servers = holdingLanes();
+  let description = "";
 
   function build() {
     const writers = [...new Set(run.spans.map((span) => span.writer))];
-    const left = run.chart?.left ?? (writers.length > 1 ? 60 : 4);
+    const { names, count: laneCount } = laneNames(run.frames ?? []);
+    const nameWidth = Math.max(writers.length > 1 ? 60 : 4, ...names.map((name) => Math.min(columns(name) * LETTER_WIDTH + 8, width / 4)));
+    const left = Math.max(run.chart?.left ?? 0, nameWidth);
     const seconds = run.end - run.start || 1;
     const xOf = (/** @type {number} */ time) => left + Math.min(Math.max((time - run.start) / seconds, 0), 1) * (width - left - 4);
     const hasLogNames = slider?.player.recording.meta.log_names;
     const marks = hasLogNames ? run.marks : run.marks.map((mark) => ({ ...mark, label: plainLabel(mark.label) }));
     const lanes = run.labelLanes ?? (hasLogNames ? LOG_LANES : LANES);
     const labels = placeLabels(marks, xOf, width, lanes);
-    const stripsY = lanes * LANE_HEIGHT + 8;
-    const dotsY = stripsY - 4;
+    const serversY = lanes * LANE_HEIGHT + 8;
+    const stripsY = serversY + laneCount * LANE_PITCH + (laneCount && 2);
+    const dotsY = serversY - 4;
     const axisY = stripsY + Math.max(writers.length * STRIP_PITCH + (run.chart?.height ?? -3), 12);
     const axis = { left, right: width - 4, y: axisY, start: run.start, end: run.end };
     /** @type {((now: number) => void)[]} */
@@ -167,33 +211,35 @@ export function writesTimeline(stage) {
     const labeled = labels.map(({ mark, x, from: textX, lane }) => {
       const y = dotsY - 5 - lane * LANE_HEIGHT;
       return from(svg("g", { "data-tone": mark.tone }, svg("title", {}, mark.title),
-        svg("path", { class: "rl-strip-stem", d: `M${x},${y - 9}V${stripsY}` }),
+        svg("path", { class: "rl-strip-stem", d: `M${x},${y - 9}V${serversY}` }),
         svg("text", { y, ...(textX > x ? { x: x + 4 } : { x: x - 4, "text-anchor": "end" }) }, mark.label)), mark.time);
     });
     // A fault or a repair keeps a dot if it has no label.
     const dots = marks.filter((mark) => /^(red|teal)$/.test(mark.tone) && !labels.some((label) => label.mark.time === mark.time))
       .map(({ time, tone, title }) => from(svg("circle", { cx: xOf(time), cy: dotsY, r: 2.5, "data-tone": tone }, svg("title", {}, title)), time));
     const { patterns, paint } = outcomePaint(stripsY);
-    const strips = run.spans.map((span) => {
-      const bar = svg("rect", { x: xOf(span.since), y: stripsY + writers.indexOf(span.writer) * STRIP_PITCH, height: 12 }, svg("title", {}, describeSpan(span)));
+    const strips = writers.flatMap((writer, row) => barsOf(run.spans.filter((span) => span.writer === writer), xOf).flatMap(layersOf).map((span) => {
+      const bar = svg("rect", { x: xOf(span.since), y: stripsY + row * STRIP_PITCH + span.y, height: span.height }, svg("title", {}, describeSpan(span)));
+      // Each write stands for the time until the next one, so that a steady stream has no gaps.
+      const until = span.until + (span.height < STRIP_HEIGHT ? 0 : (span.until - span.since) / Math.max(span.count - 1, 1));
       parts.push((now) => {
-        // Each write stands for the time until the next one, so that a steady stream has no gaps.
-        const until = span.until + (span.until - span.since) / Math.max(span.count - 1, 1);
         bar.setAttribute("width", String(span.since > now ? 0 : Math.max(xOf(Math.min(until, now)) - xOf(span.since), 2)));
         paint(bar, span.found !== null && span.found > now ? "acknowledged" : span.outcome);
       });
       return bar;
-    });
+    }));
+    const nameOf = (/** @type {string} */ writer) => (writers.length > 1 ? writer.slice(-7) : laneCount && trc("the writes' strip", "client"));
     const rows = writers.flatMap((writer, index) => [
-      svg("rect", { class: "rl-strip-track", x: left, y: stripsY + index * STRIP_PITCH, width: width - left - 4, height: 12 }),
-      writers.length > 1 ? svg("text", { y: stripsY + index * STRIP_PITCH + 10 }, fit(writer.slice(-7), left, LETTER_WIDTH)) : null,
+      svg("rect", { class: "rl-strip-track", x: left, y: stripsY + index * STRIP_PITCH, width: width - left - 4, height: STRIP_HEIGHT }),
+      nameOf(writer) ? svg("text", { y: stripsY + index * STRIP_PITCH + 10 }, fit(String(nameOf(writer)), left, LETTER_WIDTH)) : null,
     ]);
+    servers.place({ left, right: width - 4, top: serversY, xOf });
     const chart = run.chart?.draw(xOf, axisY, paint).map(({ element, time }) => from(element, time)) ?? [];
-    canvas.replaceChildren(...[...patterns, ...labeled, ...dots, ...rows, ...strips, ...chart, ...axisTicks(axis, origin())].filter((part) => part !== null));
+    canvas.replaceChildren(...[...patterns, ...labeled, ...dots, servers.element, ...rows, ...strips, ...chart, ...axisTicks(axis, origin())].filter((part) => part !== null));
     setSize(canvas, width, axisY + 22);
     slider?.moveTo(canvas, { ...axis, y: run.chart ? axisY : axisY - 6 }, !writers.length);
     const events = labels.map(({ mark }) => tr("{event} at {time} s", { event: mark.label, time: (mark.time - origin()).toFixed(1) }));
-    canvas.setAttribute("aria-label", joinList([tr("Timeline"), ...events], { conjunction: false }));
+    description = joinList([tr("Timeline"), ...events], { conjunction: false });
     return parts;
   }
 
@@ -209,11 +255,13 @@ export function writesTimeline(stage) {
       width = Math.max(available, 240);
       updaters = null;
     },
-    /** @type {(now: number, counts: Counts) => void} */
-    show(now, counts) {
+    /** @type {(now: number, counts: Counts, holdings?: import("./holdings.js").Holdings) => void} */
+    show(now, counts, holdings) {
       const { acknowledged, refused, lost } = counts;
       updaters ??= build();
       for (const update of updaters) update(now);
+      const label = joinPhrases([description, servers.show(holdings)]);
+      if (canvas.getAttribute("aria-label") !== label) canvas.setAttribute("aria-label", label);
       const texts = [tr("{count} writes acknowledged", { count: exact(acknowledged) }), tr(COUNTS.failed, { count: exact(refused) }), lostText(counts, origin())];
       totals[2].dataset.outcome = lost === null ? "unknown" : "lost";
       totals.forEach((total, index) => {

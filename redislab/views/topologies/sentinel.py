@@ -24,6 +24,7 @@ from redislab.labs.sentinel.lab import SentinelLab
 from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
+from redislab.views.core.holdings import Holdings
 from redislab.views.core.lab_view import LabView
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.views.core.writers import WriterWatch, count_outcomes, write_refusal
@@ -123,6 +124,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
         self._nodes: dict[str, NodeState] = {}
         self._sentinels: dict[str, SentinelState] = {}
         self._timers: dict[str, DownAfterTimer] = {}
+        self._holdings = Holdings(lab)
         self.recorder = self._new_recorder()
 
     def _new_recorder(self) -> Recorder:
@@ -156,6 +158,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
             "cuts": [list(pair) for pair in snapshot.cuts],
             "delays": [list(delay) for delay in snapshot.delays],
             "writes": {**count_outcomes(spans)},
+            **self._holdings.read(snapshot.nodes, snapshot.master_name),
             "clients": {**self._hosts},
             "timers": {name: list(timer) for name, timer in self._timers.items()},
             **self._audit.lost.to_plain(),

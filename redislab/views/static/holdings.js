@@ -1,0 +1,114 @@
+// Who holds which writes: a lane for each server, in which a write stands at the time when it was sent.
+// timeline.js draws the lanes above its strips, from a frame's `holdings` (views/core/holdings.py).
+
+import { svg, useStyle } from "./dom.js";
+import { fit } from "./format.js";
+import { joinPhrases } from "./node-labels.js";
+import { columns, tr, trc, trn } from "./translate.js";
+
+useStyle("holdings.css");
+
+/**
+ * @typedef {[since: number, until: number, held: number, kind: "held" | "missing" | "at risk" | "mixed", client: number]} Stretch
+ * @typedef {{master: string, lanes: Record<string, Stretch[] | null>}} Holdings a server that doesn't answer has null
+ * @typedef {{left: number, right: number, top: number, xOf: (time: number) => number}} Area
+ * @typedef {{kind: string, held: number, x: number, y: number, width: number, height: number}} Box
+ */
+
+export const LANE_PITCH = 16;
+const LANE_HEIGHT = 14;
+const BASELINE = 11;
+const PADDING = 4;
+const LETTER_WIDTH = 6.8;
+const WIDTH_MIN = 2;
+const GAP_SECONDS = 0.5; // a stretch reaches to the next one if that begins so soon
+
+/** @type {(frames: {state: {holdings?: Holdings}}[]) => {names: string[], count: number}} All names, and the most lanes of one frame. */
+export function laneNames(frames) {
+  const lists = frames.map(({ state }) => Object.keys(state.holdings?.lanes ?? {}));
+  return { names: [...new Set(lists.flat())], count: Math.max(0, ...lists.map(({ length }) => length)) };
+}
+
+/** @type {(stretches: Stretch[], kind?: string) => number} */
+const heldIn = (stretches, kind) => stretches.reduce((sum, each) => sum + (kind && each[3] !== kind ? 0 : each[2]), 0);
+
+/** @type {(name: string, stretches: Stretch[] | null, master: string) => string} A lane as a sentence. */
+export function describeLane(name, stretches, master) {
+  if (!stretches) return tr("{server} doesn't answer, so what it holds is not known", { server: name });
+  const atRisk = heldIn(stretches, "at risk");
+  return joinPhrases([
+    trn("{server} holds {count} acknowledged write", "{server} holds {count} acknowledged writes", heldIn(stretches), { server: name }),
+    atRisk && tr("The master, {master}, lacks {count} of them", { master, count: atRisk }),
+  ]);
+}
+
+/** @type {(stretches: Stretch[], y: number, area: Area, clients: number[]) => Box[]} Each client has a part of the lane's height. */
+export function boxesOf(stretches, y, { xOf }, clients) {
+  const height = LANE_HEIGHT / clients.length;
+  return stretches.map(([since, until, held, kind, client], at) => {
+    const next = stretches[at + 1];
+    const end = next?.[4] === client && next[0] - until < GAP_SECONDS ? next[0] : until;
+    return { kind, held, x: xOf(since), y: y + clients.indexOf(client) * height, width: Math.max(xOf(end) - xOf(since), WIDTH_MIN), height };
+  });
+}
+
+/**
+ * Return the words in a lane. A stretch is named if it has the room. Writes at risk always are, and then nothing else.
+ *
+ * @type {(boxes: Box[], master: string, area: Area) => {words: string, kind: string, x: number}[]}
+ */
+export function notesOf(boxes, master, { left, right }) {
+  const sizeOf = (/** @type {string} */ words) => columns(words) * LETTER_WIDTH + 2 * PADDING;
+  const atRisk = boxes.filter(({ kind }) => kind === "at risk").toSorted((a, b) => b.width - a.width);
+  if (atRisk.length) {
+    const words = trn("{count} that {master} lacks", "{count} that {master} lacks", atRisk.reduce((sum, { held }) => sum + held, 0), { master });
+    const [{ x, width }, end, size] = [atRisk[0], Math.max(...boxes.map((box) => box.x + box.width)), sizeOf(words)];
+    const beside = end + size <= right ? end : Math.max(left, x - size);
+    return [{ words, kind: "at risk", x: width >= size ? x : beside }];
+  }
+  return boxes.filter(({ kind, height }) => kind !== "mixed" && height === LANE_HEIGHT).flatMap(({ kind, held, x, width }) => {
+    const words = held ? trn("holds {count} write", "holds {count} writes", held) : trc("a server's writes", "missing");
+    return sizeOf(words) <= width ? [{ words, kind, x }] : [];
+  });
+}
+
+/** @type {(name: string, holdings: Holdings, y: number, area: Area, clients: number[]) => SVGElement} */
+function drawLane(name, { master, lanes }, y, area, clients) {
+  const stretches = lanes[name];
+  const boxes = boxesOf(stretches ?? [], y, area, clients);
+  const notes = stretches ? notesOf(boxes, master, area) : [{ words: trc("process", "no answer"), kind: "unknown", x: area.left }];
+  return svg("g", { class: "rl-lane", "data-name": name },
+    svg("title", {}, describeLane(name, stretches, master)),
+    svg("text", { class: name === master ? "rl-lane-master" : "", y: y + BASELINE }, fit(name, area.left, LETTER_WIDTH)),
+    svg("rect", { class: "rl-strip-track", x: area.left, y, width: area.right - area.left, height: LANE_HEIGHT }),
+    boxes.map(({ kind, x, y: top, width, height }) => svg("rect", { "data-kind": kind, x, y: top, width, height })),
+    notes.map(({ words, kind, x }) => svg("text", { "data-kind": kind, x: x + PADDING, y: y + BASELINE }, words)));
+}
+
+export function holdingLanes() {
+  const element = svg("g", {});
+  /** @type {Area} */
+  let area = { left: 0, right: 0, top: 0, xOf: () => 0 };
+  /** @type {Holdings | undefined | null} null until the lanes are drawn in this area */
+  let drawn = null;
+  let description = "";
+  return {
+    element,
+    /** @param {Area} next */
+    place(next) {
+      area = next;
+      drawn = null;
+    },
+    /** @param {Holdings} [holdings] @returns {string} the lanes as text */
+    show(holdings) {
+      if (holdings === drawn) return description;
+      drawn = holdings;
+      const { master = "", lanes = {} } = holdings ?? {};
+      const names = Object.keys(lanes).sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
+      const clients = [...new Set(names.flatMap((name) => lanes[name]?.map((each) => each[4]) ?? []))].sort();
+      element.replaceChildren(...names.map((name, row) => drawLane(name, { master, lanes }, area.top + row * LANE_PITCH, area, clients)));
+      description = joinPhrases(names.map((name) => describeLane(name, lanes[name], master)));
+      return description;
+    },
+  };
+}
