@@ -29,6 +29,7 @@ from redislab.views.lessons.partition import QUESTIONS, SIDE_CHOICES
 from redislab.views.resume import resume_recording
 from tests.views.caption_claims import false_claims
 from tests.views.captions import CaptionReader
+from tests.views.followed_claims import false_followed_keys
 from tests.views.holding_claims import false_holdings
 from tests.views.lab_facts import Facts
 from tests.views.sample_views import VIEW_FACTORIES
@@ -138,6 +139,8 @@ class Monkey(logging.Handler):
 
     def check_drawn_data(self):
         """Hold the writes and the values that the picture shows against the servers."""
+        keys = false_followed_keys(self.view)  # first, because the other check takes lab time
+        self.check(not keys, keys)
         problems, lanes = false_holdings(self.view)
         self.lanes_checked += lanes
         self.check(not problems, problems)

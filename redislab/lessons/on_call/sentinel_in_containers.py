@@ -63,10 +63,9 @@ _FILE_DIRECTIVES = {"dir", "include", "logfile"}
 def opening_view(seed: int) -> SentinelView:
     """Show a master that returns empty after two seconds, and wipes its replicas."""
     lab = _pods(seed, "names", DOWN_AFTER_SECONDS)
-    writer = lab.writer(rate=10)
-    lab.run_for(3)  # so that there is something to lose from the first frame on
     view = lab.view()
-    view.watch.run_for(2)
+    writer = view.watch.start_writer(rate=10)
+    view.watch.run_for(4)
     ContainerControls(view).reschedule("redis-1")
     view.open_at(view.recording.frames[-1].time)
     returned = _keys(lab)
@@ -109,10 +108,9 @@ def empty_master_figure(seed: int) -> Figure:
                 master=master,
                 count=keys[master],
             )
-        bars = (
-            Bar(name, count, color="teal" if count == ORDERS else "red")
-            for name, count in keys.items()
-        )
+        kept = max(keys.values())
+        bars = [Bar(name, count, color="teal") for name, count in keys.items()]
+        bars.append(Bar(tr("lost"), ORDERS - kept, color="red", start=kept))
         story = tr("returned with {count} orders", count=SAVED_ORDERS if volume == snapshot else 0)
         arrows: Color = "teal" if keys[master] == ORDERS else "red"
         network = _servers_network(sentence, follows, arrows, first_status=story)

@@ -58,11 +58,11 @@ def opening_view(seed: int) -> SentinelView:
     """Record a failover under a writing client."""
     lab = SentinelLab(world="sim", seed=seed, down_after_ms=2000)
     view = lab.view()
-    view.watch.start_writer(rate=10)
+    writer = view.watch.start_writer(rate=10)
     view.watch.run_for(1.0)
     view.watch.kill(lab.master.name)
     view.watch.run_for(7.0)
-    view.open_at(lab.now)
+    view.open_at(writer.failed[-1].sent)  # the last moment of the outage
     view.recorder.set_meta(log_names=True)
     view.feature("kill the master", "failover")
     view.suggest(

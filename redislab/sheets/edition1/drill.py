@@ -72,7 +72,9 @@ def _generate_drill_params(draw: Draw) -> Numbers:
 def _make_watch(numbers: Numbers) -> ManualFailoverWatch:
     """Create the drill's replication lab and the controller of its manual failover."""
     lab = ReplicationLab(replicas=2, seed=numbers["_seed"], config={"appendonly": "yes"})
-    return ManualFailoverWatch(lab, rate=numbers["rate"])
+    watch = ManualFailoverWatch(lab, rate=numbers["rate"])
+    watch.shows_holdings = False  # finding the replica that is behind is part of the task
+    return watch
 
 
 def _make_view(numbers: Numbers) -> Drill:

@@ -162,7 +162,7 @@ def _two_masters_caption(moment: Moment) -> str:
         lead = tr("The network has healed, but {old} still says OK.", old=old)
     else:
         lead = tr("The Sentinels have chosen {new}, but {old} still says OK.", new=new, old=old)
-    delay = tr("Watch its keys as the Sentinels demote it.")
+    delay = tr("Watch its writes as the Sentinels demote it.")
     return join_sentences([lead, delay])
 
 

@@ -3,8 +3,9 @@
 `ManualFailoverWatch` stages an incident (one replica falls behind, then the master dies while a
 client writes), performs the operator's steps one at a time, and finally reports the downtime and
 the lost writes. Each server's role and up/down status are always current, and so is the count of
-lost writes while the client's server is a master. Replication offsets and link states are updated
-only when the operator reads INFO, with `look` or at the prompt.
+lost writes while the client's server is a master, and which writes each server holds.
+Replication offsets and link states are updated only when the operator reads INFO, with `look` or
+at the prompt.
 """
 
 from __future__ import annotations
@@ -36,6 +37,7 @@ from redislab.labs.prompt.sessions import CliEntry, command_words
 from redislab.labs.replication.lab import ReplicationLab, ReplicationSnapshot
 from redislab.labs.replication.writer import FixedWriter, count_failures
 from redislab.views.core.audit import LostWrites
+from redislab.views.core.holdings import Holdings
 from redislab.views.core.recording import TIME_DIGITS, Frame, Json, Recorder
 from redislab.views.core.script import Script, script_meta, scripted
 from redislab.views.core.scripted_lab import ScriptedLabWatch
@@ -103,9 +105,11 @@ class ManualFailoverWatch(ScriptedLabWatch):
         rate: The client's writes per second.
         boot_seconds: How long the dead master's machine takes to boot.
         script: The log of the steps performed so far.
+        shows_holdings: Whether the picture shows which writes each server holds.
     """
 
     lab: ReplicationLab
+    shows_holdings = True
 
     def __init__(
         self, lab: ReplicationLab, *, rate: float = 25.0, boot_seconds: float = 10.0
@@ -121,6 +125,7 @@ class ManualFailoverWatch(ScriptedLabWatch):
         began = lab.now
         self._last_info: dict[str, dict[str, Json]] = {}
         self._traffic = Traffic(lab)
+        self._holdings = Holdings(lab)
         self._drawn_until = began  # the refused writes up to this time are in the traffic
         self.recorder = Recorder(
             "byhand",
@@ -141,6 +146,11 @@ class ManualFailoverWatch(ScriptedLabWatch):
     def in_incident(self) -> bool:
         """Whether an incident has begun and is not finished."""
         return self.incident is not None and self.incident.run is None
+
+    @property
+    def drawn_writers(self) -> list[FixedWriter]:
+        """The clients whose writes the servers' lanes show: only that of the latest incident."""
+        return [each.writer for each in self.incidents[-1:] if self.shows_holdings]
 
     @property
     def runs(self) -> list[ManualFailoverResult]:
@@ -373,6 +383,9 @@ class ManualFailoverWatch(ScriptedLabWatch):
                 "cuts": [list(pair) for pair in snapshot.cuts],
                 "delays": [list(delay) for delay in snapshot.delays],
                 **self._client_state(snapshot.time),
+                **self._holdings.read(
+                    snapshot.nodes, self._master_in_use(snapshot), writers=self.drawn_writers
+                ),
                 "missing": missing,
                 "causes": self._losses.causes if missing else "",
                 "unavailable": self._unavailable_buttons(snapshot),
@@ -381,6 +394,13 @@ class ManualFailoverWatch(ScriptedLabWatch):
             # Record no unchanged frames between incidents, however long the pause is.
             if last is None or last.state != state or self.in_incident or self._is_playing:
                 self.recorder.add(Frame(snapshot.time, state))
+
+    def _master_in_use(self, snapshot: ReplicationSnapshot) -> str:
+        """Return the client's server if that is a master, or else the only one that is running."""
+        masters = [each.name for each in snapshot.nodes if each.up and each.role == "master"]
+        if self.incident and self.incident.writer.address in masters:
+            return self.incident.writer.address
+        return masters[0] if len(masters) == 1 else ""
 
     def _unavailable_buttons(self, snapshot: ReplicationSnapshot) -> list[Json]:
         if not self.in_incident:

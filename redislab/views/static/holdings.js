@@ -12,6 +12,7 @@ useStyle("holdings.css");
  * @typedef {[since: number, until: number, held: number, kind: "held" | "missing" | "at risk" | "mixed", client: number]} Stretch
  * @typedef {{master: string, lanes: Record<string, Stretch[] | null>}} Holdings a server that doesn't answer has null
  * @typedef {{left: number, right: number, top: number, xOf: (time: number) => number}} Area
+ * @typedef {{time: number, state: {holdings?: Holdings}}} Frame
  * @typedef {{kind: string, held: number, x: number, y: number, width: number, height: number}} Box
  */
 
@@ -23,7 +24,9 @@ const LETTER_WIDTH = 6.8;
 const WIDTH_MIN = 2;
 const GAP_SECONDS = 0.5; // a stretch reaches to the next one if that begins so soon
 
-/** @type {(frames: {state: {holdings?: Holdings}}[]) => {names: string[], count: number}} All names, and the most lanes of one frame. */
+const sizeOf = (/** @type {string} */ words) => columns(words) * LETTER_WIDTH + 2 * PADDING;
+
+/** @type {(frames: Frame[]) => {names: string[], count: number}} All names, and the most lanes of one frame. */
 export function laneNames(frames) {
   const lists = frames.map(({ state }) => Object.keys(state.holdings?.lanes ?? {}));
   return { names: [...new Set(lists.flat())], count: Math.max(0, ...lists.map(({ length }) => length)) };
@@ -58,7 +61,6 @@ export function boxesOf(stretches, y, { xOf }, clients) {
  * @type {(boxes: Box[], master: string, area: Area) => {words: string, kind: string, x: number}[]}
  */
 export function notesOf(boxes, master, { left, right }) {
-  const sizeOf = (/** @type {string} */ words) => columns(words) * LETTER_WIDTH + 2 * PADDING;
   const atRisk = boxes.filter(({ kind }) => kind === "at risk").toSorted((a, b) => b.width - a.width);
   if (atRisk.length) {
     const words = trn("{count} that {master} lacks", "{count} that {master} lacks", atRisk.reduce((sum, { held }) => sum + held, 0), { master });
@@ -72,11 +74,24 @@ export function notesOf(boxes, master, { left, right }) {
   });
 }
 
-/** @type {(name: string, holdings: Holdings, y: number, area: Area, clients: number[]) => SVGElement} */
-function drawLane(name, { master, lanes }, y, area, clients) {
+/** @type {(frames: Frame[], now: number, name: string) => Stretch[]} What a server held when it last answered. */
+export function lastSeen(frames, now, name) {
+  const frame = frames.findLast(({ time, state }) => time <= now && state.holdings?.lanes[name]);
+  return frame?.state.holdings?.lanes[name]?.filter(([, , held]) => held) ?? [];
+}
+
+/** @type {(boxes: Box[], area: Area) => ReturnType<typeof notesOf>} The words after what a silent server last held. */
+function silentNote(boxes, { left, right }) {
+  const words = trc("process", "no answer");
+  const end = Math.max(left, ...boxes.map(({ x, width }) => x + width));
+  return [{ words, kind: "unknown", x: Math.min(end, right - sizeOf(words)) }];
+}
+
+/** @type {(name: string, holdings: Holdings, last: Stretch[], y: number, area: Area, clients: number[]) => SVGElement} */
+function drawLane(name, { master, lanes }, last, y, area, clients) {
   const stretches = lanes[name];
-  const boxes = boxesOf(stretches ?? [], y, area, clients);
-  const notes = stretches ? notesOf(boxes, master, area) : [{ words: trc("process", "no answer"), kind: "unknown", x: area.left }];
+  const boxes = boxesOf(stretches ?? last, y, area, clients).map((box) => (stretches ? box : { ...box, kind: "last seen" }));
+  const notes = stretches ? notesOf(boxes, master, area) : silentNote(boxes, area);
   return svg("g", { class: "rl-lane", "data-name": name },
     svg("title", {}, describeLane(name, stretches, master)),
     svg("text", { class: name === master ? "rl-lane-master" : "", y: y + BASELINE }, fit(name, area.left, LETTER_WIDTH)),
@@ -99,14 +114,15 @@ export function holdingLanes() {
       area = next;
       drawn = null;
     },
-    /** @param {Holdings} [holdings] @returns {string} the lanes as text */
-    show(holdings) {
+    /** @type {(holdings: Holdings | undefined, frames: Frame[], now: number) => string} Returns the lanes as text. */
+    show(holdings, frames, now) {
       if (holdings === drawn) return description;
       drawn = holdings;
       const { master = "", lanes = {} } = holdings ?? {};
       const names = Object.keys(lanes).sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
-      const clients = [...new Set(names.flatMap((name) => lanes[name]?.map((each) => each[4]) ?? []))].sort();
-      element.replaceChildren(...names.map((name, row) => drawLane(name, { master, lanes }, area.top + row * LANE_PITCH, area, clients)));
+      const known = names.map((name) => lanes[name] ?? lastSeen(frames, now, name));
+      const clients = [...new Set(known.flat().map((each) => each[4]))].sort();
+      element.replaceChildren(...names.map((name, row) => drawLane(name, { master, lanes }, known[row], area.top + row * LANE_PITCH, area, clients)));
       description = joinPhrases(names.map((name) => describeLane(name, lanes[name], master)));
       return description;
     },

@@ -29,6 +29,7 @@ import { joinList, joinSentences, tr, trc, trn } from "./translate.js";
  * @property {number} lost when the run ended
  * @property {number | null} [missing] the acknowledged writes that the client's server lacks now, if that is known
  * @property {string} [causes] why
+ * @property {import("./holdings.js").Holdings} [holdings]
  * @property {boolean} over
  * @property {boolean} [recovered] whether the last write succeeded
  * @property {string} [error] how the last write failed
@@ -91,7 +92,7 @@ function runOf({ frames, events, meta }) {
     }));
   // Each run has its own client, but one strip is enough, because they never overlap.
   const spans = (meta.writes ?? []).map((/** @type {import("./timeline.js").Span} */ span) => ({ ...span, writer: "client" }));
-  return { start: frames[0]?.time ?? 0, end: frames.at(-1)?.time ?? 0, marks, spans };
+  return { start: frames[0]?.time ?? 0, end: frames.at(-1)?.time ?? 0, marks, spans, frames };
 }
 
 /** @type {(info: Info, origin: number) => string} */
@@ -212,7 +213,7 @@ export default {
   events: false,
   /** @type {(stage: HTMLElement, first: Recording, context: import("./network.js").Context) => object} */
   mount(stage, first, context) {
-    const picture = networkPicture(stage, context);
+    const picture = networkPicture(stage, context, { isExact: true });
     const timeline = writesTimeline(stage);
     const scores = stage.appendChild(html("div", { class: "rl-scroll" }));
     let recording = first;
@@ -255,7 +256,7 @@ export default {
         const { cuts = [] } = state;
         const results = resultsAt(now);
         picture.show({ nodes, links: linksOf(state, nodes), cuts, layout: compactLayout(nodes, cuts), ...captionAt(frame, index, now) });
-        timeline.show(now, { acknowledged: state.acknowledged + state.lost, refused: state.failed, lost: missingIn(state) });
+        timeline.show(now, { acknowledged: state.acknowledged + state.lost, refused: state.failed, lost: missingIn(state) }, state.holdings);
         // The caption reports a single run, so the table is only needed to compare several.
         if (results.length !== drawnResults) scores.replaceChildren(...(results.length > 1 ? [scoreboard(results)] : []));
         drawnResults = results.length;

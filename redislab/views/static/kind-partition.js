@@ -1,10 +1,11 @@
 // The partition exercise: sides A and B, four questions, and the outcome. A round stays hidden until
 // the reader has answered, and playback stops at its end. partition-model.js describes the frames.
 
-import { html, useStyle } from "./dom.js";
+import { drawingSize, html, useStyle } from "./dom.js";
 import { networkPicture } from "./network.js";
 import { cutCaption, partitionNetwork, partitionVerdict, twoSides } from "./partition-model.js";
-import { stateAt } from "./sentinel-model.js";
+import { stateAt, writeCounts } from "./sentinel-model.js";
+import { writesTimeline } from "./timeline.js";
 import { joinSentences, tr, trc } from "./translate.js";
 
 useStyle("partition.css");
@@ -112,6 +113,7 @@ export default {
     const picture = networkPicture(stage, context, { isExact: true });
     const headings = SIDES.map((side) => html("b", { class: "rl-side-name" }, tr("Side {side}", { side })));
     stage.querySelector(".rl-net")?.prepend(...headings);
+    const timeline = context.live || first.frames.some(({ state }) => state.holdings) ? writesTimeline(stage) : null;
     const form = /** @type {HTMLFormElement} */ (html("form", { class: "rl-questions" }));
     const summary = html("summary", {}, tr("See the evidence, or try other sides"));
     const details = html("details", { class: "rl-evidence" }, summary);
@@ -223,16 +225,21 @@ export default {
       return { state, round, now, cut, wasCut, network, narration: narrate(state, network.nodes, index, wasCut) };
     }
 
+    /** @param {Recording} grown */
+    function update(grown) {
+      const { frames, meta } = grown;
+      recording = grown;
+      drawsTraffic = null;
+      if (frames.length) timeline?.update({ start: frames[0].time, end: frames[frames.length - 1].time, marks: [], spans: meta.writes ?? [], frames, labelLanes: 0 });
+    }
+    update(first);
+
     return {
       /** @type {import("./player.js").Narrator} */
       captionAt: (frame, index, now) => momentOf(frame, index, now).narration,
       destroy: picture.destroy,
-      resize: picture.resize,
-      /** @param {Recording} grown */
-      update(grown) {
-        recording = grown;
-        drawsTraffic = null;
-      },
+      resize: drawingSize(picture, ...(timeline ? [timeline] : [])).resize,
+      update,
       /** @param {{type: string, text: string}} message */
       receive({ type, text }) { if (type === "tell") note.textContent = text; },
       /** @type {(frame: Recording["frames"][0], index: number) => void} */
@@ -260,6 +267,7 @@ export default {
             return layout;
           },
         });
+        timeline?.show(now, writeCounts(state), state.holdings);
         const endOfCut = wasCut ? Math.min(cut[cut.length - 1].time, cut[0].time + (recording.meta.cut_seconds ?? Infinity)) : Infinity;
         drawPanel(state, round.outcome !== null && now >= endOfCut - 1e-6);
       },

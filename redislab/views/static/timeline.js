@@ -37,7 +37,7 @@ const { exact } = format;
  * @property {number} [left] the room for its labels, left of the axis, in px
  * @property {(xOf: (time: number) => number, bottom: number, paint: ReturnType<typeof outcomePaint>["paint"]) => {element: SVGElement, time: number}[]} draw
  *   returns its parts, each of which appears at its time
- * @typedef {{start: number, end: number, marks: Mark[], spans: Span[], frames?: {state: any}[], chart?: Chart, labelLanes?: number}} Run
+ * @typedef {{start: number, end: number, marks: Mark[], spans: Span[], frames?: {time: number, state: any}[], chart?: Chart, labelLanes?: number}} Run
  *   `frames` are those of the recording, whose `holdings` need room
  * @typedef {object} Counts
  * @property {number} acknowledged including the lost writes
@@ -260,7 +260,7 @@ export function writesTimeline(stage) {
       const { acknowledged, refused, lost } = counts;
       updaters ??= build();
       for (const update of updaters) update(now);
-      const label = joinPhrases([description, servers.show(holdings)]);
+      const label = joinPhrases([description, servers.show(holdings, run.frames ?? [], now)]);
       if (canvas.getAttribute("aria-label") !== label) canvas.setAttribute("aria-label", label);
       const texts = [tr("{count} writes acknowledged", { count: exact(acknowledged) }), tr(COUNTS.failed, { count: exact(refused) }), lostText(counts, origin())];
       totals[2].dataset.outcome = lost === null ? "unknown" : "lost";

@@ -85,7 +85,7 @@ def test_live_second_act_starts_over_heals_itself_and_loses_writes(crash):
         assert state["is_mid_story"] != state["verdict"]
         if state["verdict"]:
             break
-        waiting_steps += "Watch its keys" in state["words"]
+        waiting_steps += "Watch its writes" in state["words"]
         view.pass_time(0.1)
     assert 0 < waiting_steps < 50
     assert assert_verdict_matches_data(view) > 300
@@ -102,14 +102,14 @@ def test_a_later_cut_does_not_bring_back_the_failovers_caption(partition, host, 
 
 
 def test_demotion_is_narrated_before_the_client_has_found_the_new_master(partition):
-    waiting = [each.time for each in partition.frames if "Watch its keys" in each.state["words"]]
+    waiting = [each.time for each in partition.frames if "Watch its writes" in each.state["words"]]
     view = resume_recording(partition)
     view.take({"type": "fork", "time": waiting[-1]})
     for _ in range(40):
         view.lab.run_for(0.01)
         view.watch.sample()
     *_, before, after = captions_of(view.recording)
-    assert "Watch its keys" in before
+    assert "Watch its writes" in before
     assert "replaces its own data" in after
 
 
