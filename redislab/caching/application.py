@@ -139,7 +139,7 @@ class Application:
         _check_type(workload, "workload", Workload)
         if workload.writes:
             self._require_update()
-        self.database._add_rows(workload.all_keys())
+        self.database._add_rows((key, workload.value_of(key)) for key in workload.all_keys())
         self._workload = workload
         if self.is_running:  # at a low rate, the next arrival may be far off
             self._call(self._restart_traffic)
@@ -433,7 +433,7 @@ class Application:
         self._request_count += 1
         if kind == "update" and value is None:
             self._edit_counts[key] += 1
-            value = f"{key} edit {self._edit_counts[key]}"
+            value = self._workload.value_of(key, self._edit_counts[key])
         return Request(self._request_count, kind, key, self.lab.now, value)
 
     def _begin_planned(self, arrival: Arrival, timeout: float | None) -> Request:

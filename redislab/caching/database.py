@@ -184,9 +184,9 @@ class Database:
         require(self._now is None, "this Database belongs to another Application; make a new one")
         self._now, self._on_commit = now, on_commit
 
-    def _add_rows(self, keys: Iterable[str]) -> None:
-        for key in keys:
-            self._versions.setdefault(key, [(-float("inf"), f"{key} edit 0")])
+    def _add_rows(self, rows: Iterable[tuple[str, str]]) -> None:
+        for key, value in rows:
+            self._versions.setdefault(key, [(-float("inf"), value)])
 
     def _version_of(self, key: str, value: object) -> int | None:
         """Return the latest version in which a row had a value, or None if it never did."""

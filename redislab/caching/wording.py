@@ -55,6 +55,7 @@ def actor_label(actor: str) -> str:
         "admin": trc("actor", "admin"),
         "lab": trc("actor", "lab"),
         "cache": trc("actor", "cache"),
+        "cache replica": trc("actor", "cache replica"),
         "database": trc("actor", "database"),
         "replica": trc("actor", "replica"),
     }

@@ -38,6 +38,8 @@ class Workload:
         retries: How often a user repeats a failed request, up to 10.
         retry_delay: The seconds between a failure and its retry.
         prefix: The start of every key.
+        prices: Whether values are prices instead of texts such as "product:2 edit 1". Row n costs
+            10 * n dollars at first, and each update adds one.
 
     Raises:
         ValueError: A number is out of range.
@@ -53,6 +55,7 @@ class Workload:
     retries: int = 0
     retry_delay: float = 0.0
     prefix: str = "product:"
+    prices: bool = False
 
     def __post_init__(self) -> None:
         for name, maximum in (
@@ -74,6 +77,13 @@ class Workload:
     def all_keys(self) -> list[str]:
         """Return the keys of all rows, the most popular first."""
         return [f"{self.prefix}{rank}" for rank in range(1, self.keys + 1)]
+
+    def value_of(self, key: str, edits: int = 0) -> str:
+        """Return a row's value after some updates. No value of a row repeats."""
+        rank = key.removeprefix(self.prefix)
+        if self.prices and rank.isdecimal():
+            return f"${10 * int(rank) + edits}"
+        return f"{key} edit {edits}"
 
     def draw(self, random: Random) -> tuple[Kind, str]:
         """Return the kind and the key of a random request."""

@@ -31,6 +31,17 @@ def test_crash_is_tried_between_later_steps_too_and_skips_finally():
     assert "returned '$10'" in trial.draw().text()
 
 
+def test_a_failover_is_drawn_with_a_lane_for_each_server():
+    async def update(cache, db, key, value):
+        await db.write(key, value)
+        await cache.delete(key)
+
+    state = run_trial(Design(get, update), "failover").draw().recording.frames[-1].state
+    assert state["lanes"] == ["reader", "cache", "cache replica", "database", "writer"]
+    calls = [(target, text) for _, target, text in state["rows"] if target.startswith("cache")]
+    assert calls == [("cache", "DEL tea -> 1"), ("cache replica", "GET tea -> $10")]
+
+
 def test_update_that_fails_before_it_writes_is_refused():
     trial = run_trial(Design(get, delete_then_write), "short outage")
     assert trial.outcome == "refused"

@@ -147,7 +147,9 @@ def attached_replication_view(keep, picture):
 def application_view(keep, seed):
     lab = keep(SingleLab(seed=seed) if seed % 2 else ClusterLab(seed=seed, replicas=0))
     sizes = {"workload": Workload(rate=5, keys=20, writes=0.1), "database": Database(workers=1)}
-    return ApplicationView.start(lab, "cache-aside", "no cache", **sizes)
+    view = ApplicationView.start(lab, "cache-aside", "no cache", **sizes)
+    view.watch.follow()
+    return view
 
 
 def sharded_view(keep, seed):

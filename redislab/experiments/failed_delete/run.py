@@ -29,6 +29,7 @@ Outcome = Literal["ok", "refused", "stale", "lost"]
 
 OUTCOMES: tuple[Outcome, ...] = ("ok", "refused", "stale", "lost")  # from the best to the worst
 _FIRST_VALUE = "$10"
+_CACHE, _REPLICA = "cache", "cache replica"  # the lanes of the two servers
 _SOCKET_TIMEOUT_SECONDS = 0.25
 _ROUND_SECONDS = 0.5  # between two calls of the worker
 _ROUNDS = 2  # that the worker gets to catch up
@@ -110,7 +111,7 @@ class Run:
         *self.backlog, (self.key, self.value) = updates
         self.db = Store({key: _FIRST_VALUE for key, _ in updates})
         self.master, *self.replicas = lab.nodes
-        self.cache = self._connect()
+        self.cache = self._connect(_CACHE)
         self.may_have_later_point = False
         self.outage_end = math.inf
         self._guard = Guard(lab, filter(None, (design.get, design.update, design.worker)))
@@ -183,37 +184,38 @@ class Run:
     def freeze_during(self, process: Process) -> None:
         """Resume a process while Redis is frozen, so that a command runs after its timeout."""
         self.lab.pause(self.master)
-        self._remark("lab", tr("Redis freezes"))
+        self._remark(_CACHE, tr("Redis freezes"))
         process.stall_before, process.is_stalled = math.inf, False
         self._advance(_FREEZE_SECONDS)
         self.lab.resume(self.master)
-        self._remark("lab", tr("Redis wakes up"))
+        self._remark(_CACHE, tr("Redis wakes up"))
         self._wait_for(process)
 
     def cut_off(self, seconds: float) -> None:
         """Make Redis unreachable for some seconds."""
         self.lab.cut(CLIENT, self.master)
         self.outage_end = self.lab.now + seconds
-        self._remark("lab", tr("Redis is unreachable"))
+        self._remark(_CACHE, tr("Redis is unreachable"))
 
     def stop_replication(self) -> None:
         """Wait until the replica has the cached rows, and cut it off from the master."""
         master, replica = (self.lab.client(each) for each in self.lab.nodes)
         self.lab.wait_until(lambda _: replica.dbsize() == master.dbsize(), _CALL_SECONDS_MAX)
         self.lab.cut(self.master, self.replicas[0])
-        self._remark("lab", tr("Redis's replica falls behind"))
+        self._remark(_REPLICA, tr("Redis's replica falls behind"))
 
     def fail_over(self) -> None:
         """Kill the master, and send later calls to the promoted replica."""
         self.lab.kill(self.master)
+        self._remark(_CACHE, trc("request", "crashes"))
         self.master = self.replicas[0]
         self.lab.promote(self.master)
-        self.cache = self._connect()
-        self._remark("lab", tr("Redis fails over to that replica"))
+        self.cache = self._connect(_REPLICA)
+        self._remark(_REPLICA, tr("Redis fails over to that replica"))
 
     # -- running the design's functions ----------------------------------------------------------
 
-    def _connect(self) -> Any:
+    def _connect(self, target: str) -> Any:
         client = self.lab.async_client(
             self.master,
             decode_responses=True,
@@ -221,7 +223,7 @@ class Run:
             socket_connect_timeout=_SOCKET_TIMEOUT_SECONDS,
             retry=Retry(NoBackoff(), 0),
         )
-        trace_client(client, "cache")
+        trace_client(client, target)
         return client
 
     def _call(
@@ -290,7 +292,7 @@ class Run:
             # Otherwise TCP would still deliver the commands that have timed out.
             self.lab.drop(CLIENT, self.master)
             self.lab.heal(CLIENT, self.master)
-            self._remark("lab", tr("Redis is reachable again"))
+            self._remark(_CACHE, tr("Redis is reachable again"))
 
     async def _end_processes(self) -> None:
         for process in self._processes:

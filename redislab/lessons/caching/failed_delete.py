@@ -40,8 +40,9 @@ def opening_lab(seed: int) -> ApplicationView:
         "cache-aside",
         ttl=60,
         database=Database(latency=0.002),  # so that a stale set is unlikely
-        workload=Workload(rate=40, keys=40, zipf=0, writes=0.15, timeout=0.5),
+        workload=Workload(rate=40, keys=40, zipf=0, writes=0.15, timeout=0.5, prices=True),
     )
+    view.watch.follow()
     action, seconds = tr_noop("cut the connection"), 2.5
     hint = tr("Redis is out of reach for {seconds:g} s", seconds=seconds)
     view.add_button(action, "cut_for", lab.node.name, seconds, hint=hint)
@@ -50,11 +51,13 @@ def opening_lab(seed: int) -> ApplicationView:
     view.watch.cut_for(lab.node.name, seconds)
     cut = tr("Redis is out of reach, so reads fail. Updates are saved, but their deletes time out.")
     view.watch.say(cut, seconds, "bad")
-    view.watch.run_for(seconds)
+    view.watch.run_for(seconds - 0.5)
+    assert "failed_delete" in view.recording.frames[-1].state
+    view.open_at(lab.now)
+    view.watch.run_for(0.5)
     view.watch.say(tr("The network is back, but nothing repeats the deletes that timed out."), 1.5)
     view.watch.run_for(4)
     assert any(stale.missed.failure for stale in view.app.report(lab.now - 3).stale_reads)
-    view.open_at(lab.now)
     view.feature(action, "flush the cache", "traffic")
     view.suggest((lab.node, "GET product:1"), (lab.node, "TTL product:1"))
     return view

@@ -90,7 +90,7 @@ def opening_view(seed: int) -> ApplicationView:
     for label, line in buttons.items():
         view.add_button(label, "time_command", server, line, hint=line)
     view.feature(*buttons)
-    view.open_at(calm_until + 0.6)  # the requests are waiting for KEYS
+    view.open_at(max(each.time for each in view.recording.frames if "line" in each.state))
     view.suggest((server, "SLOWLOG GET 2"), (server, "--bigkeys"), (server, "--hotkeys"))
     return view
 

@@ -72,10 +72,11 @@ def opening_view(seed: int) -> ApplicationView:
         lab,
         *("cache-aside", "single flight", "TTL jitter"),
         ttl=30,
-        workload=Workload(rate=100, keys=50, zipf=2, timeout=3),
+        workload=Workload(rate=100, keys=50, zipf=2, timeout=3, prices=True),
         database=Database(workers=6, latency=0.4),
     )
     watch = view.watch
+    watch.follow()
     watch.say(tr("The cache answers most reads."))
     watch.run_for(1.5)
     watch.expire()
@@ -85,8 +86,9 @@ def opening_view(seed: int) -> ApplicationView:
     watch.run_for(0.2)
     burst = tr("Every request that misses the hot key sends the same query, and a queue builds up.")
     watch.say(burst, 2, "bad")
-    stampede_at = lab.now + 0.3
-    watch.run_for(0.8)
+    watch.run_for(0.09)
+    stampede_at = lab.now  # just before the first query is answered, so the key is still missing
+    watch.run_for(0.71)
     watch.say(tr("The key is cached again, and the application recovers."))
     watch.run_for(2.9)
     watch.deploy("single flight")

@@ -39,9 +39,10 @@ def opening_lab(seed: int) -> ApplicationView:
         lab,
         "cache-aside",
         ttl=60,
-        workload=Workload(rate=20, keys=20, writes=0.2),
+        workload=Workload(rate=20, keys=20, writes=0.2, prices=True),
         database=Database(workers=2, latency=0.05),
     )
+    view.watch.follow()
     action = tr_noop("kill the master")
     view.add_button(action, "kill_master", hint=tr("kill -9 whichever server is the master now"))
     view.watch.say(tr("The cache answers most reads."))
@@ -53,10 +54,15 @@ def opening_lab(seed: int) -> ApplicationView:
         "bad",
     )
     view.watch.run_for(5)
-    view.open_at(lab.now)
+    # The first frame in which the new master serves an old price.
+    view.open_at(next(x.time for x in view.recording.frames if _has_served_stale(x.state)))
     view.feature(action, "flush the cache", "traffic")
     view.suggest(("redis-2", "ROLE"), ("redis-2", "GET product:1"))
     return view
+
+
+def _has_served_stale(state: Any) -> bool:
+    return "failed_delete" in state and state["totals"]["stale"] > 0
 
 
 def seeds_figure() -> Figure:

@@ -31,10 +31,11 @@ def opening_view(seed: int) -> ApplicationView:
         *("no cache", "cache-aside"),
         ttl=3600,
         warm=False,
-        workload=Workload(rate=40, keys=10, writes=0, timeout=5),
+        workload=Workload(rate=40, keys=10, writes=0, timeout=5, prices=True),
         database=Database(workers=4, latency=0.16),
     )
     watch = view.watch
+    watch.follow()
     watch.say(tr("This shop uses no cache yet, so it asks its database for every product."))
     watch.run_for(1.5)
     watch.say(tr("The database can't keep up, so a queue forms and users wait."), verdict="bad")

@@ -98,7 +98,7 @@ def summarize_fault(report: Report) -> Caption:
         seconds=(failures[-1].ended or report.end) - report.start,
     )
     deletes = ""
-    if count := sum(map(_has_lost_its_delete, failures)):
+    if count := sum(map(has_lost_its_delete, failures)):
         deletes = trn(
             "Among them, {count} update was saved, but its delete failed.",
             "Among them, {count} updates were saved, but their deletes failed.",
@@ -107,11 +107,11 @@ def summarize_fault(report: Report) -> Caption:
     return Caption(join_sentences([failed, deletes]), "bad")
 
 
-def _slowest(report: Report) -> str:
-    return tr("The slowest request took {ms:,.0f} ms.", ms=1000 * report.percentile(100))
-
-
-def _has_lost_its_delete(request: Request) -> bool:
+def has_lost_its_delete(request: Request) -> bool:
     """Whether a failed request is an update that had moved on from its write to its delete."""
     calls = [(each.target == DATABASE, each.arguments[0]) for each in request.steps]
     return calls[-2:] == [(True, "write"), (False, "DEL")]
+
+
+def _slowest(report: Report) -> str:
+    return tr("The slowest request took {ms:,.0f} ms.", ms=1000 * report.percentile(100))

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 
 from redislab.caching.application import Application
 from redislab.caching.database import QUEUE_FULL, RESTARTING
 from redislab.caching.guard import Failure
-from redislab.caching.requests import Query
+from redislab.caching.requests import DATABASE, Query
 from redislab.caching.wording import problem_text
 from redislab.i18n import tr_label
 
@@ -129,6 +130,22 @@ class Meter:
             cause_kind=_kind_of(causes[0][0]) if causes else "",
             latest_queries=latest_queries / _LATEST_SECONDS,
         )
+
+    def waiting_for_cache(self) -> int:
+        """Return the number of requests that have sent the cache a command, and have no reply."""
+        calls = (each.steps[-1] for each in self._app.pending if each.steps)
+        return sum(
+            x.target != DATABASE and x.started is not None and x.ended is None for x in calls
+        )
+
+    def p99_so_far(self, now: float) -> float | None:
+        """Like `Reading.p99`, but pending requests count too, so a stall shows while it lasts."""
+        recent = self._app.report(now - WINDOW_SECONDS, now)
+        waits = [now - each.started for each in self._app.pending]
+        waits = sorted([*waits, *(each.latency for each in recent.requests)])
+        if not waits:
+            return None
+        return round(max(waits[math.ceil(0.99 * len(waits)) - 1], recent.percentile(99)), 5)
 
     def _count(self, until: float) -> None:
         """Add what has happened since the previous reading to the totals."""

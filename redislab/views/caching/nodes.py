@@ -25,6 +25,7 @@ from redislab.worlds.tasks import cancel_task
 
 POLL_SECONDS = 0.125
 POLL_TIMEOUT_SECONDS = 0.5
+_STALL_SECONDS = 0.05  # less work than this may be expiry or eviction, which have no name
 
 
 @dataclass
@@ -53,6 +54,24 @@ class CacheNode:
 def counter_increase(before: int, now: int) -> int:
     """Return how much a counter has grown. A restart or CONFIG RESETSTAT sets it back to zero."""
     return now - before if now >= before else now
+
+
+def running_command(lab: Lab, name: str) -> str:
+    """Return the slow command that a simulated server is busy with, or "".
+
+    A simulated command is in the slow log from its start. A real server can't be asked meanwhile.
+    """
+    world: Any = lab.backend
+    seconds_left = world.busy_seconds(name) if lab.world == "sim" else 0
+    if seconds_left < _STALL_SECONDS:
+        return ""
+    node = world.running(name)
+    latest = next(iter(node.slowlog.entries), None)
+    # With a higher threshold, the latest entry may be that of an earlier command.
+    threshold = node.config.slowlog_log_slower_than
+    if latest is None or not 0 <= threshold <= 1e6 * seconds_left <= latest.microseconds + 1:
+        return ""
+    return b" ".join(latest.words).decode(errors="replace")
 
 
 class CacheBox:

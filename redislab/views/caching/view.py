@@ -17,7 +17,7 @@ view.suggest((lab.node, "TTL product:1"))
 ```
 
 Tell a story only with the steps of `view.watch`, because a replay repeats nothing else: `flush`,
-`expire`, `command`, `cli`, `change`, `deploy`, `warm`, `say`, `kill`, `restart`, `cut` and so on.
+`expire`, `command`, `cli`, `change`, `deploy`, `follow`, `say`, `kill`, `restart` and so on.
 After a flush, an expiry or a fault, the caption comes to its result by itself (`impacts.py`).
 
 A step that needs code takes two small subclasses and a row in `views/core/registry.py`, whose

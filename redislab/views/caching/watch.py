@@ -34,8 +34,10 @@ from redislab.views.caching.captions import (
     is_calm,
     narrate,
     running_masters,
+    short_command,
     with_result,
 )
+from redislab.views.caching.followed_row import FollowedRow
 from redislab.views.caching.impacts import (
     Impact,
     summarize_command,
@@ -44,7 +46,7 @@ from redislab.views.caching.impacts import (
     summarize_flush,
 )
 from redislab.views.caching.meter import WINDOW_SECONDS, Meter, Reading
-from redislab.views.caching.nodes import CacheBox, NodeMonitor
+from redislab.views.caching.nodes import CacheBox, NodeMonitor, running_command
 from redislab.views.core.prompt import owns_its_servers
 from redislab.views.core.recording import Frame, Json, Recorder
 from redislab.views.core.script import Script, lab_of, scripted
@@ -108,6 +110,7 @@ class ApplicationWatch(ScriptedLabWatch):
         self._cuts_end: dict[str, float] = {}  # for each node, when `cut_for` heals its link
         self._problem, self._problem_since = "", -math.inf
         self._stale_until = -math.inf
+        self._row: FollowedRow | None = None
         self._meter = Meter(app)
         with app._guarded():
             self._nodes = NodeMonitor(app.lab) if self.owns_cache else CacheBox(self._meter)
@@ -303,6 +306,14 @@ class ApplicationWatch(ScriptedLabWatch):
         self.sample()
 
     @scripted
+    def follow(self, key: str = "") -> None:
+        """Show a row's value in the database and in the cache. The default is the most popular.
+
+        A row whose delete has failed is shown instead, for as long as its copy is stale.
+        """
+        self._row = FollowedRow(self.app, key or f"{self.app.workload.prefix}1", self._ttl)
+
+    @scripted
     def zero_clock(self) -> None:
         """Make the player count its seconds from now, to leave out the time that a setup took."""
         self.recorder.set_meta(origin=self.lab.now)
@@ -425,7 +436,13 @@ class ApplicationWatch(ScriptedLabWatch):
         nodes = self._node_states()
         self._update_impact(reading)
         caption = self._said if self.lab.now < self._said_until else self.caption(reading, nodes)
+        if self._row is not None:
+            state |= self._row.read(nodes)
+        if len(nodes) == 1 and (command := running_command(self.lab, nodes[0]["name"])):
+            waiting = self._meter.waiting_for_cache()
+            state["line"] = {"command": short_command(command), "waiting": waiting}
         return state | {
+            "p99": self._meter.p99_so_far(self.lab.now),
             "nodes": nodes,
             "cuts": [list(each) for each in self._cuts],
             "delays": [list(each) for each in getattr(self.lab, "delays", ())],

@@ -113,7 +113,7 @@ def lanes_of(calls: Sequence[Call]) -> list[Json]:
     readers = [actor for actor in actors if actor.startswith("reader")]
     caches = dict.fromkeys(call.target for call in calls if call.target not in ("", DATABASE))
     stores = [_REPLICA, DATABASE] if any(call.is_on_replica for call in calls) else [DATABASE]
-    return [*readers, *caches, *stores, *(actor for actor in actors if actor not in readers)]
+    return [*dict.fromkeys([*readers, *caches, *stores, *actors])]  # a store can be an actor too
 
 
 def rows_of(calls: Iterable[Call]) -> list[Json]:

@@ -2,7 +2,7 @@
 
 `experiments/on_call.py` has the site and the operator's commands. Each frame holds both the alert
 that the reader sees during the game and the picture that explains it. `static/kind-on-call.js`
-shows the picture only once the recording has a debrief.
+shows the captions only once the recording has a debrief.
 """
 
 from __future__ import annotations
@@ -128,8 +128,7 @@ class OnCallWatch(ApplicationWatch):
             "status": tr("cache-aside")
             if admitted == 100
             else tr("admits {percent}%", percent=admitted),
-            "keys": self._key_count(state["nodes"][0]),
-            "queued": reading.database.queued,
+            "nodes": [node | {"keys": self._key_count(node)} for node in state["nodes"]],
             "alert": self._alert(),
             "left": round(max(TIME_LIMIT_SECONDS - self._elapsed(), 0), 1),
             "is_firing": self._served(self.lab.now) < RECOVERED_SHARE,
@@ -155,11 +154,11 @@ class OnCallWatch(ApplicationWatch):
         self.site.changes.append(Change(self.lab.now, "type", target, line=entry.line))
         self.mark("operator", str(self.site.changes[-1]))
 
-    def _key_count(self, node: Mapping[str, Any]) -> int | None:
-        """Return the number of keys; None while the latest poll is from before the crash."""
+    def _key_count(self, node: Mapping[str, Any]) -> int:
+        """Return the number of keys; 0 while the latest poll is from before the crash."""
         back_at = self.site.cache_back_at
         is_outdated = back_at is not None and self.lab.now < back_at + 2 * POLL_SECONDS
-        return None if is_outdated or node["state"] != "running" else int(node["keys"])
+        return 0 if is_outdated or node["state"] != "running" else int(node["keys"])
 
     def _elapsed(self) -> float:
         if self.paged_at is None:

@@ -2,13 +2,15 @@
 // current value. Lines end at the frame that is shown, and scales cover the whole run.
 
 import { svg } from "./dom.js";
-import { format } from "./format.js";
+import { shownEvent } from "./event-text.js";
+import { fit, format } from "./format.js";
 import { MESSAGES, OUTCOMES } from "./signs.js";
 import { columns as columnsOf, joinList, tr, trc } from "./translate.js";
 
 /**
  * @typedef {import("./run-chart.js").Frame} Frame
  * @typedef {import("./network-layout.js").Box} Box
+ * @typedef {{time: number, label: string}} Mark something that was done to the system
  * @typedef {object} Gauge
  * @property {string} title
  * @property {string} [shortTitle] for a narrow chart
@@ -23,9 +25,10 @@ const GAP = 8;
 const HEIGHT = 88;
 const LETTER_HEIGHT = 10;
 const LETTER_WIDTH = 6.3;
+const MARK_LABEL_HEIGHT = 9; // that the labels take from a chart, besides its padding
 const NARROW_CHART_WIDTH = 170;
 const PADDING = 8;
-const SPAN_MIN = 10; // seconds on the time axis of a run that has just begun
+const SPAN_MIN = 5; // seconds on the time axis of a run that has just begun
 
 const percent = (/** @type {number} */ share) => (share > 0 && share < 0.005 ? "<1%" : `${Math.round(share * 100)}%`);
 
@@ -44,20 +47,59 @@ function labelSpot(points, width, limitY, { left, right, floor }) {
   return spots[crossings.indexOf(Math.min(...crossings))];
 }
 
-/** @type {(state: any) => Gauge[]} */
-const gaugesOf = ({ database, timeout }) => [
+/** @type {(event: import("./run-chart.js").LabEvent, meta: Record<string, any>) => string} */
+function markLabel(event, meta) {
+  const { kind, detail } = shownEvent(event, meta);
+  if (["command", "operator"].includes(event.kind)) return detail.split(" ")[0];
+  if (event.kind === "deploy") return fit(detail, 13, 1);
+  /** @type {Record<string, string>} */
+  const labels = { "+promoted-slave": tr("new master"), kill: trc("lock mark", "crash") };
+  return labels[event.kind] ?? kind;
+}
+
+/** @type {(recording: import("./run-chart.js").Recording) => Mark[]} Name each of `meta.marks` after its latest event. */
+export function marksOf({ events, meta }) {
+  const named = events.filter(({ kind }) => kind === "+promoted-slave" || !/^([+-]|voted$)/.test(kind));
+  return [...new Set(/** @type {number[]} */ (meta.marks ?? []))].flatMap((time) => {
+    const event = named.findLast((each) => Math.abs(each.time - time) < 0.000_51);
+    return event ? [{ time, label: markLabel(event, meta) }] : [];
+  });
+}
+
+/**
+ * Put each label under its line, or else to one side. The newest come first, and a mark without room is left out.
+ *
+ * @type {(marks: {x: number, label: string}[], left: number, right: number) => {x: number, label: string, from: number}[]}
+ */
+export function placeMarks(marks, left, right) {
+  const placed = [];
+  let end = right;
+  for (const [at, { x, label }] of [...marks.entries()].toReversed()) {
+    const size = columnsOf(label) * LETTER_WIDTH;
+    const before = marks[at - 1]?.x ?? -Infinity;
+    const from = Math.max(Math.min(Math.max(x - size / 2, Math.min(before + 12, x - 2)), end - size), left);
+    if (from + size > end + 0.01 || from + size < x - 2) continue;
+    placed.push({ x, label, from });
+    end = from - 8;
+  }
+  return placed;
+}
+
+/** @type {(state: any, isNearCapacity: boolean) => Gauge[]} */
+const gaugesOf = ({ database, timeout }, isNearCapacity) => [
   { title: tr("Hit rate"), field: "hit_rate", tone: OUTCOMES.acknowledged.tone, text: percent, top: 1 },
   {
     title: tr("Queries"), field: "queries", tone: MESSAGES.request.tone, text: (rate) => `${format.exact(rate)}/s`,
-    top: database.capacity * 1.6, limit: { value: database.capacity, label: tr("capacity {rate}/s", { rate: format.exact(database.capacity) }) },
+    top: Math.min(database.capacity * 1.6, isNearCapacity ? Infinity : 40),
+    limit: isNearCapacity ? { value: database.capacity, label: tr("capacity {rate}/s", { rate: format.exact(database.capacity) }) } : undefined,
   },
   { title: tr("Latency p99"), shortTitle: "p99", field: "p99", tone: "violet", text: (seconds) => format.seconds(Number(seconds.toPrecision(2))), top: Math.min(timeout ?? 0.1, 0.1) },
   { title: trc("share of requests", "Failures"), field: "failure_rate", tone: OUTCOMES.failed.tone, text: percent, top: 1 },
 ];
 
-/** @type {(gauge: Gauge, frames: Frame[], index: number, marks: number[], box: Box) => SVGElement} */
+/** @type {(gauge: Gauge, frames: Frame[], index: number, marks: Mark[], box: Box) => SVGElement} */
 function chart({ title, shortTitle = title, field, tone, text, top: topMin, limit }, frames, index, marks, box) {
-  const [left, right, ceiling, floor] = [box.x + PADDING, box.x + box.width - PADDING, box.y + 30, box.y + box.height - PADDING];
+  const [left, right, ceiling, floor] = [box.x + PADDING, box.x + box.width - PADDING, box.y + 30, box.y + box.height - PADDING - (marks.length ? MARK_LABEL_HEIGHT : 0)];
   const [start, now] = [frames[0].time, frames[index].time];
   const span = Math.max(frames[frames.length - 1].time - start, SPAN_MIN);
   const top = Math.max(topMin, ...frames.map(({ state }) => state[field] ?? 0));
@@ -73,12 +115,14 @@ function chart({ title, shortTitle = title, field, tone, text, top: topMin, limi
   const latest = frames[index].state[field];
   const run = frames.filter(({ state }) => state[field] !== null).map(({ time, state }) => [Number(xOf(time)), yOf(state[field])]);
   const spot = limit && labelSpot(run, columnsOf(limit.label) * LETTER_WIDTH, yOf(limit.value), { left, right, floor });
+  const placed = placeMarks(marks.filter(({ time }) => time >= start && time <= now).map(({ time, label }) => ({ x: Number(xOf(time)), label })), box.x + 3, box.x + box.width - 3);
   return svg(
     "g", { "data-tone": tone },
     svg("rect", { class: "rl-app-card", rx: 8, ...box }),
     svg("text", { class: "rl-app-title", x: left, y: box.y + 19 }, box.width < NARROW_CHART_WIDTH ? shortTitle : title),
     svg("text", { class: "rl-app-value", x: right, y: box.y + 20, "text-anchor": "end" }, latest === null ? "–" : text(latest)),
-    svg("path", { class: "rl-app-mark", d: marks.filter((time) => time <= now).map((time) => `M${xOf(time)},${ceiling - 3}V${floor}`).join("") }),
+    svg("path", { class: "rl-app-mark", d: placed.map(({ x }) => `M${x},${ceiling - 3}V${floor + 3}`).join("") }),
+    placed.map(({ from, label }) => svg("text", { class: "rl-app-title", x: from, y: floor + 13 }, label)),
     svg("path", { class: "rl-app-area", d: lines.map((points) => `M${points[0][0]},${floor}L${points.join("L")}V${floor}z`).join("") }),
     svg("path", { class: "rl-app-line", d: lines.map((points) => `M${points.join("L")}`).join("") }),
     limit ? svg("path", { class: "rl-app-capacity", d: `M${left},${yOf(limit.value)}H${right}` }) : null,
@@ -90,14 +134,14 @@ function chart({ title, shortTitle = title, field, tone, text, top: topMin, limi
 /**
  * @param {Frame[]} frames
  * @param {number} index of the frame that is shown
- * @param {number[]} marks the times at which something was done to the system
+ * @param {Mark[]} marks in time order
  * @param {number} width
- * @param {{ownGauges?: Gauge[], moreGauges?: Gauge[], height?: number}} [options] `ownGauges` replace the
+ * @param {{ownGauges?: Gauge[], height?: number}} [options] `ownGauges` replace the
  *   application's four, and `height` is that of one chart
  */
-export function dashboard(frames, index, marks, width, { ownGauges, moreGauges = [], height = HEIGHT } = {}) {
+export function dashboard(frames, index, marks, width, { ownGauges, height = HEIGHT } = {}) {
   const { state } = frames[index];
-  const gauges = [...(ownGauges ?? gaugesOf(state)), ...moreGauges];
+  const gauges = ownGauges ?? gaugesOf(state, frames.some((frame) => frame.state.queries > state.database.capacity / 2));
   const columns = width < 640 ? 2 : gauges.length % 4 ? 3 : 4;
   const size = (width - GAP * (columns - 1)) / columns;
   const readings = gauges.map(({ title, field, text }) => tr("{title}: {value}", { title, value: state[field] === null ? tr("no data") : text(state[field]) }));

@@ -1,10 +1,10 @@
-// The database of the application picture (kind-application.js): its workers, and its queue with a
-// dot for each waiting query.
+// Where the requests of the application picture (kind-application.js) wait: the database with its workers
+// and its queue, and the line behind a slow command at Redis. Each waiting request is a dot.
 
 import { svg } from "./dom.js";
-import { format } from "./format.js";
+import { fit, format } from "./format.js";
 import { messageSign } from "./signs.js";
-import { tr, trc } from "./translate.js";
+import { columns as columnsOf, tr, trc } from "./translate.js";
 
 /**
  * `database_state` in views/caching/frames.py.
@@ -13,7 +13,9 @@ import { tr, trc } from "./translate.js";
  */
 
 const CELL = 10; // px from one dot of the queue to the next
+const LETTER_WIDTH = 7.3; // of 12 px monospace
 const ROWS = 4;
+const QUEUE_LINGER_SECONDS = 2; // so that a reader sees it empty, and it doesn't flicker
 const WORKERS_SHOWN_MAX = 12;
 
 /** @type {(x: number, y: number, name: string, status: string, tone: string) => SVGElement[]} */
@@ -42,7 +44,7 @@ function cylinder({ workers, busy }, { x, y, width, height }) {
   ];
 }
 
-/** @type {(database: Database, box: Box) => SVGElement[]} The oldest queries are next to the database. */
+/** @type {(waiting: Pick<Database, "queued" | "abandoned" | "limit">, box: Box) => SVGElement[]} The oldest queries are next to the database. */
 function queue({ queued, abandoned, limit }, box) {
   const columns = Math.floor((box.width - 4) / CELL);
   const shown = Math.min(queued, columns * ROWS);
@@ -58,8 +60,32 @@ function queue({ queued, abandoned, limit }, box) {
   return parts;
 }
 
-/** @type {(database: Database, layout: import("./application-layout.js").ApplicationLayout) => SVGElement[]} */
-export function databaseParts(database, layout) {
+/**
+ * Return whether the database's queue matters now: it has a limit, or has just been longer than one turn of the workers.
+ *
+ * @type {(frames: import("./run-chart.js").Frame[], index: number) => boolean}
+ */
+export function hasQueue(frames, index) {
+  const { time: now, state } = frames[index];
+  return state.database.limit !== null
+    || frames.some(({ time, state: { database } }) => Math.abs(time - now) <= QUEUE_LINGER_SECONDS && database.queued > database.workers);
+}
+
+/** @type {(line: {command: string, waiting: number}, layout: import("./application-layout.js").ApplicationLayout) => SVGElement[]} */
+export function lineParts({ command, waiting }, { line, isNarrow }) {
+  const name = fit(isNarrow ? command.split(" ")[0] : command, line.width * 0.45, LETTER_WIDTH);
+  const width = columnsOf(name) * LETTER_WIDTH + 12;
+  const head = { ...line, x: line.x + line.width - width, width };
+  const count = trc("requests", "{count} waiting", { count: format.exact(waiting) });
+  return [svg("g", { role: "img", "aria-label": tr("{count} behind {command}", { count, command }) },
+    ...queue({ queued: waiting, abandoned: 0, limit: null }, { ...line, width: line.width - width - 3 }),
+    svg("rect", { class: "rl-app-command", "data-tone": "red", rx: 6, ...head }),
+    svg("text", { class: "rl-app-code", "data-tone": "red", x: head.x + 6, y: head.y + head.height / 2 + 4 }, name),
+    svg("text", { class: "rl-net-status", "data-tone": "red", x: line.x + 2, y: isNarrow ? line.y - 3 : line.y + line.height + 15 }, count))];
+}
+
+/** @type {(database: Database, layout: import("./application-layout.js").ApplicationLayout, showsQueue?: boolean) => SVGElement[]} */
+export function databaseParts(database, layout, showsQueue = true) {
   const { workers, busy, queued, abandoned, limit, capacity } = database;
   const { isNarrow, queue: lane, database: box } = layout;
   const baseline = lane.y + lane.height / 2 + 41;
@@ -68,11 +94,11 @@ export function databaseParts(database, layout) {
   const waiting = !isNarrow && abandoned > 0 ? tr("{count} waiting, {abandoned} for users who left", counts) : trc("queries", "{count} waiting", counts);
   const limited = isNarrow ? tr("limit {limit}", counts) : tr("queue, limit {limit}", counts);
   const load = isNarrow ? tr("{busy}/{workers} busy", counts) : tr("{busy} of {workers} busy", counts);
+  // On a phone, "database" is wider than its cylinder, so the queue's label makes room.
+  const queueLabel = label(lane.x + lane.width / 2 - (isNarrow ? 8 : 0), baseline, limit === null ? tr("queue") : limited, queued ? waiting : trc("queue", "empty"), isLong ? "red" : queued ? "amber" : "muted");
   return [
-    ...queue(database, lane),
+    ...(showsQueue ? [...queue(database, lane), ...queueLabel] : []),
     ...cylinder(database, box),
-    // On a phone, "database" is wider than its cylinder, so the queue's label makes room.
-    ...label(lane.x + lane.width / 2 - (isNarrow ? 8 : 0), baseline, limit === null ? tr("queue") : limited, queued ? waiting : trc("queue", "empty"), isLong ? "red" : queued ? "amber" : "muted"),
     ...label(box.x + box.width / 2, baseline, tr("database"), load, busy === workers ? "amber" : "muted"),
   ];
 }

@@ -1,10 +1,11 @@
 // An application between its users, a cache and a database, above a dashboard. Python computes the
 // figures and the caption (views/caching); this file turns them into a picture.
 
-import { dashboard } from "./application-charts.js";
-import { databaseParts } from "./application-database.js";
+import { dashboard, marksOf } from "./application-charts.js";
+import { databaseParts, hasQueue, lineParts } from "./application-database.js";
 import { flowLayer } from "./application-flows.js";
-import { applicationLayout } from "./application-layout.js";
+import { applicationLayout, NARROW_WIDTH } from "./application-layout.js";
+import { ROW_TAG_HEIGHT, rowParts } from "./application-row.js";
 import { drawingSize, html, setText, svg, useStyle } from "./dom.js";
 import { format } from "./format.js";
 import { isCut } from "./network-layout.js";
@@ -32,6 +33,9 @@ useStyle("application.css");
  * @property {any[][]} delays
  * @property {import("./application-database.js").Database} database
  * @property {Record<"arrived" | "served" | "failed" | "queries" | "rows" | "refused" | "stale", number>} totals
+ * @property {{command: string, waiting: number}} [line] the slow command that a single server is busy with
+ * @property {import("./key-tag.js").Followed} [followed]
+ * @property {string} [failed_delete] the followed key, if its delete has failed
  * @property {number} rate requests per second
  * @property {string} status a few words under the application
  * @property {Record<string, unknown>} [control_values]
@@ -50,6 +54,7 @@ const LEGEND_SECONDS = 4; // that a sign stays in the legend, so that rare misse
 const WAITING_MIN = 5;
 const WAITING_SECONDS_MIN = 0.05;
 const CHARTS_HEIGHT = 92; // of their row, which the picture gets while they are hidden
+const COMPACT = { pictureHeight: -74, chartHeight: 74 }; // px to add, and px of a chart, above the game's prompt
 const LANE = 6; // px between a link and the dots of one direction
 const NODE_REACH = 27; // routeBetween stops this far from a point, in px
 const USERS = "M-7.5,-4.5a3.8,3.8 0 1 0 7.6,0a3.8,3.8 0 1 0 -7.6,0M-11,9c0,-9 14.6,-9 14.6,0M3.5,-8a3.6,3.6 0 0 1 0,7M6,2.6q5,1 5,6.4";
@@ -82,9 +87,9 @@ function cacheNode(node, isPlain) {
 }
 
 /** @type {(state: State) => {status: string, tone: string}} The words under the application. */
-export function applicationStatus({ status, rate, database, totals: { arrived, served, failed, stale } }) {
-  // The queue shows only the requests that wait for the database.
-  const waiting = arrived - served - failed - database.busy - database.queued;
+export function applicationStatus({ status, rate, database, line, totals: { arrived, served, failed, stale } }) {
+  // The picture shows the requests that wait for the database, or behind a slow command.
+  const waiting = arrived - served - failed - database.busy - database.queued - (line?.waiting ?? 0);
   // A stall comes first, because it ends, while the count of stale reads is a total and stays.
   const [news, tone] = waiting >= Math.max(WAITING_MIN, rate * WAITING_SECONDS_MIN) ? [trc("requests", "{count} waiting", { count: format.exact(waiting) }), "amber"]
     : stale ? [trc("reads", "{count} stale so far", { count: format.exact(stale) }), OUTCOMES.stale.tone]
@@ -113,11 +118,12 @@ function linksOf({ nodes, cuts, delays }, { places }) {
   ];
 }
 
-/** @type {(state: State, links: Link[], layout: Layout) => {flows: Flow[], roads: string}} */
-function flowsOf({ nodes }, links, { places, queue }) {
+/** @type {(state: State, links: Link[], layout: Layout, showsQueue: boolean) => {flows: Flow[], roads: string}} */
+function flowsOf({ nodes, line }, links, { places, queue, database, line: lineBox, isNarrow }, showsQueue) {
   const at = (/** @type {string} */ name) => places.get(name) ?? { x: 0, y: 0 };
   const [users, application] = [at("users"), at("client")];
-  const entrance = { x: queue.x + NODE_REACH - 2, y: application.y };
+  const roadEnd = showsQueue ? queue.x : database.x;
+  const entrance = { x: roadEnd + NODE_REACH - 2, y: application.y };
   /** @type {(from: {x: number, y: number}, to: {x: number, y: number}, dot: Flow["dot"], countOf: (state: State) => number, bend?: number) => Flow} */
   const flow = (from, to, dot, countOf, bend = 0) => ({ route: routeBetween(from, to, bend, LANE), dot, countOf });
   const flows = [
@@ -128,6 +134,12 @@ function flowsOf({ nodes }, links, { places, queue }) {
     flow(entrance, application, "ok", ({ totals }) => totals.rows),
     flow(entrance, application, "error", ({ totals }) => totals.refused),
   ];
+  const roads = `M${users.x + NODE_REACH},${users.y}H${application.x - NODE_REACH}M${application.x + NODE_REACH},${users.y}H${roadEnd}`;
+  if (line) { // nothing gets past the command, so new requests join the line
+    const route = routeBetween(application, { x: isNarrow ? lineBox.width * 0.56 : application.x, y: lineBox.y + lineBox.height - NODE_REACH });
+    const [start, end] = [route(0), route(1)];
+    return { flows: [...flows, { ...flows[0], route }], roads: `${roads}M${start.x},${start.y}L${end.x},${end.y}` };
+  }
   const open = links.filter(({ a, state }) => a === "client" && state === "up");
   const hasProxy = nodes.some(({ role }) => role === "proxy");
   // A proxy has no counters of its own, so its link shows the lookups of all shards.
@@ -140,14 +152,15 @@ function flowsOf({ nodes }, links, { places, queue }) {
       flow(at(b), application, "miss", sum("misses"), bend),
     );
   }
-  return { flows, roads: `M${users.x + NODE_REACH},${users.y}H${application.x - NODE_REACH}M${application.x + NODE_REACH},${users.y}H${queue.x}` };
+  return { flows, roads };
 }
 
-/** @type {(state: State, width: number, extraHeight: number) => {model: import("./network.js").Model, layout: Layout, flows: Flow[], roads: string}} */
-function sceneOf(state, width, extraHeight) {
+/** @type {(state: State, width: number, extraHeight: number, showsQueue: boolean) => {model: import("./network.js").Model, layout: Layout, flows: Flow[], roads: string}} */
+function sceneOf(state, width, extraHeight, showsQueue) {
   const ordered = state.nodes.toSorted((a, b) => ROLE_RANKS[a.role] - ROLE_RANKS[b.role]);
-  const layout = applicationLayout(ordered.map(({ name }) => name), width, ordered.filter(({ role }) => role === "sentinel").length, extraHeight);
-  const links = linksOf(state, layout);
+  const sentinelCount = ordered.filter(({ role }) => role === "sentinel").length;
+  const layout = applicationLayout(ordered.map(({ name }) => name), width, sentinelCount, extraHeight, state.followed ? ROW_TAG_HEIGHT : 0);
+  const links = linksOf(state, layout).filter((link) => !state.line || link.state !== "up");
   /** @type {import("./network.js").Model["nodes"]} */
   const nodes = [
     {
@@ -158,16 +171,16 @@ function sceneOf(state, width, extraHeight) {
     ...ordered.map((node) => cacheNode(node, ordered.length === 1 || ordered.every(({ role }) => role === "master"))),
   ];
   const model = { caption: state.caption, verdict: state.verdict, nodes, links, cuts: [], layout: () => layout };
-  return { model, layout, ...flowsOf(state, links, layout) };
+  return { model, layout, ...flowsOf(state, links, layout, showsQueue) };
 }
 
 /**
  * Leave out what a beginner doesn't know yet: the strategy's name and the server's port. An unused cache is only outlined.
  *
- * @type {(state: State, width: number) => ReturnType<typeof sceneOf>}
+ * @type {(state: State, width: number, showsQueue: boolean) => ReturnType<typeof sceneOf>}
  */
-function introductoryScene(state, width) {
-  const scene = sceneOf({ ...state, status: "" }, width, CHARTS_HEIGHT);
+function introductoryScene(state, width, showsQueue) {
+  const scene = sceneOf({ ...state, status: "" }, width, CHARTS_HEIGHT, showsQueue);
   const hasCache = state.control_values?.strategy !== "no cache";
   /** @type {Partial<import("./network-nodes.js").NetworkNode>} */
   const unused = { state: "unknown", status: trc("cache node", "not in use"), tone: "muted" };
@@ -178,14 +191,20 @@ function introductoryScene(state, width) {
 export default {
   player: true,
   events: true,
-  /** @param {HTMLElement} stage @param {Recording} _first @param {import("./network.js").Context} context */
-  mount(stage, _first, context) {
+  /**
+   * @param {HTMLElement} stage
+   * @param {Recording} _first
+   * @param {import("./network.js").Context} context
+   * @param {() => boolean} [showsMonitoring] whether to draw only what an operator could see, in less room
+   */
+  mount(stage, _first, context, showsMonitoring = () => false) {
     stage.classList.add("rl-app");
     const picture = networkPicture(stage, context, { isExact: true });
     const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
-    const [database, dots, scale] = [svg("g", {}), flowLayer(), html("span", {})];
+    const [database, row, dots, scale] = [svg("g", {}), svg("g", { class: "rl-app-row" }), flowLayer(), html("span", {})];
     picture.addLayer(database);
     picture.addLayer(dots.element);
+    picture.addLayer(row);
     const legend = html("div", {});
     stage.append(html("div", { class: "rl-net-legend rl-net-changing" }, legend, scale));
     const canvas = chartCanvas(stage);
@@ -201,17 +220,26 @@ export default {
       /** @type {(frame: {time: number, state: State}, index: number) => void} */
       show({ time, state }, index) {
         const { width } = size;
-        const { frames, meta } = /** @type {Recording} */ (context.player.recording);
+        const isMonitoring = showsMonitoring();
+        const recording = /** @type {Recording} */ (context.player.recording);
+        const { frames, meta } = recording;
         const isIntroduction = Boolean(context.opening?.isIntroduction);
-        if (canvas.isOutdated(state, frames.at(-1), width, isIntroduction, context.player.playing && context.player.isSlowed)) {
-          const scene = isIntroduction ? introductoryScene(state, width) : sceneOf(state, width, 0);
+        if (canvas.isOutdated(state, frames.at(-1), width, isIntroduction, isMonitoring, context.player.playing && context.player.isSlowed)) {
+          const showsQueue = hasQueue(frames, index);
+          const isCompact = isMonitoring && width >= NARROW_WIDTH;
+          const scene = isIntroduction ? introductoryScene(state, width, showsQueue) : sceneOf(state, width, isCompact ? COMPACT.pictureHeight : 0, showsQueue);
           ({ flows } = scene);
           const [before, next] = [frames.findLast((frame) => frame.time <= time - LEGEND_SECONDS) ?? frames[0], frames[index + 1] ?? frames[index]];
           showLegend(legend, flows.filter(({ countOf }) => countOf(next.state) > countOf(before.state)).map(({ dot }) => dot), { ok: tr("hit or answer") });
           sparseness = scene.layout.isNarrow ? 2 : 1;
-          picture.show(scene.model);
-          database.replaceChildren(svg("path", { class: "rl-app-road", d: scene.roads }), ...databaseParts(state.database, scene.layout));
-          const { parts, height, description } = dashboard(frames, index, meta.marks ?? [], width, { height: scene.layout.chartHeight });
+          picture.show(isMonitoring ? { ...scene.model, caption: "", verdict: "" } : scene.model);
+          database.replaceChildren(
+            svg("path", { class: "rl-app-road", d: scene.roads }),
+            ...databaseParts(isMonitoring ? { ...state.database, abandoned: 0 } : state.database, scene.layout, showsQueue),
+            ...(state.line ? lineParts(state.line, scene.layout) : []),
+          );
+          row.replaceChildren(...rowParts({ time, state }, scene.layout, width, !isIntroduction));
+          const { parts, height, description } = dashboard(frames, index, marksOf(recording), width, { height: isCompact ? COMPACT.chartHeight : scene.layout.chartHeight });
           canvas.draw(width, height, description, parts);
         }
         // Faster playback draws fewer dots at the same pace, instead of a blur.

@@ -176,7 +176,7 @@ export default {
         banner.dataset.tone = alertTone(state);
         setText(clock, format.clock(state.left));
         clock.dataset.tone = state.left <= URGENT_SECONDS ? "red" : "ink";
-        const { parts, height, description } = dashboard(frames, index, [meta.origin], width, { ownGauges: gauges(), height: CHART_HEIGHT });
+        const { parts, height, description } = dashboard(frames, index, [{ time: meta.origin, label: trc("chart mark", "alert") }], width, { ownGauges: gauges(), height: CHART_HEIGHT });
         canvas.draw(width, height, description, parts);
         hosts.show(state);
       },

@@ -2,7 +2,7 @@
 // in locks-model.js. `meta.holds` has a row [worker, start, end or null, whether it overlaps another] for each job.
 
 import { drawingSize, html, setText, svg, useStyle } from "./dom.js";
-import { holdSpans, lockCaption, lockLayout, lockNetwork, withNewestKey } from "./locks-model.js";
+import { holdSpans, lockCaption, lockLayout, lockNetwork, overwriterAt, withNewestKey } from "./locks-model.js";
 import { networkPicture } from "./network.js";
 import { OUTCOMES, outcomeKey } from "./signs.js";
 import { writesTimeline } from "./timeline.js";
@@ -94,7 +94,8 @@ export default {
         const { now } = context.player;
         const { ttl } = recording.meta;
         picture.show({
-          ...lockNetwork(withNewestKey({ time, state }, ttl), ttl, now), ...lockCaption(state, recording.events, time, recording.frames),
+          ...lockNetwork(withNewestKey({ time, state }, ttl), ttl, now, overwriterAt(recording.events, time)),
+          ...lockCaption(state, recording.events, time, recording.frames),
           layout: (width) => lockLayout(state, width),
         });
         timeline.show(now, { acknowledged: 0, refused: 0, lost: null }); // hides the timeline's own counts

@@ -1,12 +1,9 @@
-// The on-call game: an alert, a clock and a dashboard. Once the recording has a debrief, the picture
-// of kind-application.js takes their place, so that a replay shows what the dashboard could not.
+// The on-call game: an alert, a clock, and what monitoring could show of the picture in kind-application.js.
+// Once the recording has a debrief, a replay adds the captions, and marks the queries whose users have left.
 
-import { dashboard } from "./application-charts.js";
-import { drawingSize, html, setText, useStyle } from "./dom.js";
+import { html, setText, useStyle } from "./dom.js";
 import { format } from "./format.js";
 import application from "./kind-application.js";
-import { chartCanvas } from "./run-chart.js";
-import { MESSAGES } from "./signs.js";
 import { joinSentences, tr } from "./translate.js";
 
 useStyle("on-call.css");
@@ -25,19 +22,12 @@ useStyle("on-call.css");
  * @typedef {import("./network.js").Context} Context
  */
 
-const CHART_HEIGHT = 104;
 const URGENT_SECONDS = 30;
 /** @type {Record<string, string>} A recording only names its sources, so it can't plant a link. */
 const SOURCES = {
   slack: "https://slack.engineering/slacks-incident-on-2-22-22/",
   facebook: "https://engineering.fb.com/2010/09/23/uncategorized/more-details-on-today-s-outage/",
 };
-
-/** @type {() => import("./application-charts.js").Gauge[]} */
-const moreGauges = () => [
-  { title: tr("Keys in Redis"), field: "keys", tone: "teal", text: format.exact, top: 1 },
-  { title: tr("DB queue"), field: "queued", tone: MESSAGES.request.tone, text: format.exact, top: 10 },
-];
 
 /** @type {(sentence: string) => string} Add the space, if the script has one, for a sentence in the next element. */
 const spaced = (sentence) => joinSentences([sentence, "x"]).slice(0, -1);
@@ -76,14 +66,11 @@ export default {
   mount(stage, first, context) {
     const [alert, clock] = [html("p", { role: "status" }), html("span", { class: "rl-call-clock", role: "timer", "aria-label": tr("Time left") })];
     const banner = html("div", { class: "rl-call-banner" }, alert, clock);
-    const game = html("div", {}, banner);
     const summary = html("div", { class: "rl-call-debrief", role: "status" });
-    const replay = html("div", { class: "rl-stage", hidden: true });
-    stage.append(game, summary, replay);
-    const canvas = chartCanvas(game);
-    const picture = application.mount(replay, first, context);
+    const site = html("div", { class: "rl-stage" });
+    stage.append(banner, summary, site);
     let recording = first;
-    const size = drawingSize(picture);
+    const picture = application.mount(site, first, context, () => !recording.meta.debrief);
     /** @type {string | undefined} */
     let drawnDebrief;
 
@@ -95,7 +82,8 @@ export default {
         context.player.retell();
       }
       drawnDebrief = JSON.stringify(debrief);
-      [game.hidden, replay.hidden] = [Boolean(debrief), !debrief];
+      banner.hidden = Boolean(debrief);
+      site.classList.toggle("rl-call-monitoring", !debrief);
       return Boolean(debrief);
     }
 
@@ -108,23 +96,17 @@ export default {
       update(grown) {
         recording = grown;
       },
-      resize: size.resize,
+      resize: picture.resize,
       /** @type {(frame: import("./run-chart.js").Frame, index: number) => void} */
       show(frame, index) {
-        const { width } = size;
-        if (showDebrief()) {
-          picture.show(frame, index);
-          return;
-        }
-        const { frames, meta } = recording;
+        const hasDebrief = showDebrief();
+        picture.show(frame, index);
+        if (hasDebrief) return;
         const { state } = frame;
-        if (!canvas.isOutdated(state, frames.at(-1), width)) return;
         setText(alert, state.alert);
         setText(clock, format.clock(Math.ceil(state.left)));
         banner.dataset.tone = state.is_firing ? "red" : "teal";
         clock.dataset.tone = state.left <= URGENT_SECONDS ? "red" : "ink";
-        const { parts, height, description } = dashboard(frames, index, meta.marks ?? [], width, { moreGauges: moreGauges(), height: width < 640 ? undefined : CHART_HEIGHT });
-        canvas.draw(width, height, description, parts);
       },
     };
   },

@@ -46,7 +46,7 @@ function labelOf(lane) {
     ["reader", trc("actor", "reader")], ["writer", trc("actor", "writer")], ["other writer", trc("actor", "other writer")],
     ["request", trc("actor", "request")], ["worker", trc("actor", "worker")], ["admin", trc("actor", "admin")],
     ["lab", trc("actor", "lab")], ["cache", trc("actor", "cache")], ["database", trc("actor", "database")],
-    ["replica", trc("actor", "replica")],
+    ["replica", trc("actor", "replica")], ["cache replica", trc("actor", "cache replica")],
   ]);
   return lane.replace(/^.*?(?=(?: \d+)?$)/, (role) => labels.get(role) ?? role);
 }
@@ -54,6 +54,7 @@ function labelOf(lane) {
 /** @type {(lane: string) => string} */
 function shortLabelOf(lane) {
   if (lane === "database") return trc("short for database", "db");
+  if (lane === "cache replica") return trc("actor", "replica");
   if (lane === "other writer") return trc("short for other writer", "other");
   return labelOf(lane).replace(/^(\S)\S+ (\d+)$/, "$1$2");
 }

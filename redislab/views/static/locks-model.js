@@ -19,6 +19,7 @@ import { joinList, joinSentences, tr, trc } from "./translate.js";
 const WORKER_GLYPH = "M-9,-8h18v12h-18zM-12,8.5h24";
 const TABLE_GLYPH = "M-10,-9h20v18h-20zM-10,-3h20M-10,3h20M-3,-3v12";
 const NEWS_SECONDS = 2; // for which a failover, or a damaging or refused write, comes before other trouble
+const OVERWRITE_SECONDS = 1; // for which the picture shows a write that has lost an update
 const POLL_LAG_SECONDS = 0.15; // a frame can show a new holder before it shows the key
 const POLL_SECONDS = 0.052; // as in locks.py, plus a round trip
 const NARROW_WIDTH = 560;
@@ -89,21 +90,29 @@ function serverNode(server, ttl, now) {
   return { name: server.name, role, state, timer, detail, status: state === "down" ? trc("cache node", "down") : lock };
 }
 
-/** @type {(state: State, ttl: number, now: number) => Pick<import("./network.js").Model, "nodes" | "links" | "cuts">} */
-export function lockNetwork(state, ttl, now) {
+/** @type {(events: LabEvent[], now: number) => string} The worker that has just overwritten another's work, or "". */
+export const overwriterAt = (events, now) =>
+  events.findLast(({ time, kind }) => kind === "overwrite" && time <= now && time > now - OVERWRITE_SECONDS)?.node ?? "";
+
+/** @type {(state: State, ttl: number, now: number, overwriter?: string) => Pick<import("./network.js").Model, "nodes" | "links" | "cuts">} */
+export function lockNetwork(state, ttl, now, overwriter = "") {
   const { workers, servers, master, value, token, acknowledged, cuts } = state;
   const owner = ownerOn(servers.find(({ name }) => name === master), now);
   const toneOf = (/** @type {Worker} */ worker) => OUTCOMES[isStale(worker, owner, now) ? "stale" : "acknowledged"].tone;
   /** @type {NetworkNode} */
   const database = {
     name: "database", title: tr("database"), role: "client", glyph: TABLE_GLYPH, state: "running", tone: OUTCOMES[value < acknowledged ? "lost" : "acknowledged"].tone,
-    status: token === null ? tr("counter {value}", { value }) : tr("counter {value} · token {token}", { value, token }),
+    status: overwriter && value < acknowledged ? tr("counter {value}, not {expected}", { value, expected: acknowledged })
+      : token === null ? tr("counter {value}", { value }) : tr("counter {value} · token {token}", { value, token }),
   };
-  const nodes = [...workers.map((worker) => workerNode(worker, state, toneOf(worker))), ...servers.map((server) => serverNode(server, ttl, now)), database];
+  const culprit = workers.find(({ name, holds, state: process }) => name === overwriter && !holds && process === "running");
+  const blame = { status: trc("worker", "outdated write"), tone: OUTCOMES.lost.tone };
+  const nodes = [...workers.map((worker) => ({ ...workerNode(worker, state, toneOf(worker)), ...(worker === culprit && blame) })), ...servers.map((server) => serverNode(server, ttl, now)), database];
   const { connect, links } = linkSet(nodes, state);
   for (const { name } of workers) connect(name, master, "watch");
   connect(servers[0].name, servers[1].name, "data", { tone: "teal" });
   for (const worker of workers.filter(({ holds }) => holds)) connect(worker.name, "database", "data", { tone: toneOf(worker) });
+  if (culprit) connect(culprit.name, "database", "data", { tone: blame.tone, note: trc("link", "overwrites") });
   return { nodes, links, cuts };
 }
 

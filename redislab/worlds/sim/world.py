@@ -291,6 +291,11 @@ class SimWorld(CommonWorld[_SimNode]):
         """Return the node object for white-box inspection, or None if it is not running."""
         return self._node(name).running
 
+    def busy_seconds(self, name: str) -> float:
+        """Return for how much longer a running node's thread is busy with the work it has begun."""
+        process = self.network.host(name).process if self.state(name) == "running" else None
+        return process.worker.now - self.loop.now if process and process.worker else 0.0
+
     def direct(self, name: str) -> Address:
         """Return the address that a node listens on."""
         handle = self._node(name).handle

@@ -75,7 +75,7 @@ def test_the_hit_rate_leaves_out_requests_that_the_load_balancer_refused(game):
 @pytest.mark.end_to_end
 def test_the_dashboard_never_shows_the_lost_keys_after_the_restart(game):
     back_at = game.watch.site.cache_back_at
-    counts = [each.state["keys"] or 0 for each in game.recording.frames if each.time >= back_at]
+    counts = [x.state["nodes"][0]["keys"] for x in game.recording.frames if x.time >= back_at]
     assert 0 < max(counts) < 30
 
 

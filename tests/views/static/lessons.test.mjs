@@ -184,6 +184,61 @@ test("the dashboard reads each gauge from the frame on show", async () => {
   ]);
 });
 
+test("a chart's marks are named after their events, and none is drawn without its label", async () => {
+  const { marksOf, placeMarks } = await load("application-charts.js");
+  const events = [event(1.0004, "m", "kill"), event(2, "s", "voted"), event(3, "s", "+promoted-slave"), event(4, "", "drop"), event(4, "", "heal")];
+  assert.deepEqual(marksOf({ events, meta: { marks: [1, 2, 3, 4, 4] } }), [{ time: 1, label: "crash" }, { time: 3, label: "new master" }, { time: 4, label: "heal" }]);
+  const placed = placeMarks([20, 100, 101, 102, 199].map((x) => ({ x, label: "flush" })), 0, 200);
+  assert.deepEqual(placed.map((/** @type {{x: number}} */ { x }) => x), [199, 102, 20]);
+  for (const { x, from } of placed) assert.ok(from >= 0 && from <= x && from + 31.5 <= 200);
+});
+
+test("the database's queue is drawn only around a backlog, or with a limit", async () => {
+  const { hasQueue } = await load("application-database.js");
+  const frames = framesOf(...[0, 2, 0, 0, 9, 0, 0, 0].map((queued) => ({ database: { workers: 2, queued, limit: null } })));
+  assert.deepEqual(frames.map((_, index) => Number(hasQueue(frames, index))), [0, 0, 1, 1, 1, 1, 1, 0]);
+  assert.ok(hasQueue(framesOf({ database: { workers: 2, queued: 0, limit: 5 } }), 0));
+});
+
+test("requests line up behind a named command", async () => {
+  const { lineParts } = await load("application-database.js");
+  const { applicationLayout } = await load("application-layout.js");
+  const picture = svg("g", {}, lineParts({ command: "KEYS *", waiting: 30 }, applicationLayout(["r"], 900)));
+  assert.deepEqual([textsIn(picture), elementsIn(picture, "path").length], [["KEYS *", "30 waiting"], 30]);
+});
+
+test("a failed delete is drawn with the database's value and the stale copy", async () => {
+  const { rowParts } = await load("application-row.js");
+  const { applicationLayout } = await load("application-layout.js");
+  const nodes = [{ name: "r", role: "master", state: "running" }];
+  const textsOf = (/** @type {object} */ state) => textsIn(svg("g", {}, rowParts({ time: 0, state: { nodes, ...state } }, applicationLayout(["r"], 900), 900, true)), "text");
+  const followed = { tea: { r: { value: "$10" }, database: { value: "$11" } } };
+  assert.deepEqual(textsOf({ followed, failed_delete: "tea" }), ["tea", "$10", "stale", "tea", "$11", "DEL tea failed"]);
+  assert.deepEqual(textsOf({}), []);
+});
+
+test("the on-call game shows the queue, but keeps its explanation for the debrief", async () => {
+  const state = {
+    nodes: [{ name: "r", role: "master", state: "running", keys: 3, hits: 0, misses: 0 }], cuts: [], delays: [], status: "", rate: 50,
+    database: { workers: 2, busy: 2, queued: 30, abandoned: 20, limit: 100, capacity: 10 },
+    totals: { arrived: 0, served: 0, failed: 0, queries: 0, rows: 0, refused: 0, stale: 0 },
+    hit_rate: 0, queries: 9, p99: 1, failure_rate: 1, caption: "The cause.", verdict: "bad", alert: "Requests fail.", left: 9,
+  };
+  const debrief = { outcome: "gave up", headline: "", cause: "", steps: [], parallel: "", incidents: [] };
+  const shown = async (/** @type {object} */ meta) => {
+    const { caption, texts } = await draw("on-call", { frames: framesOf(state), meta });
+    return [caption, texts.find((/** @type {string} */ text) => text.startsWith("30 waiting"))];
+  };
+  assert.deepEqual([await shown({}), await shown({ debrief })], [["", "30 waiting"], ["The cause.", "30 waiting, 20 for users who left"]]);
+});
+
+test("a worker that has overwritten another's work stands out for a moment", async () => {
+  const { overwriterAt } = await load("locks-model.js");
+  assert.deepEqual([2.9, 3, 4].map((now) => overwriterAt([event(3, "worker-2", "overwrite")], now)), ["", "worker-2", ""]);
+  const shown = statuses(lockNetwork(lockOf(), 3, 4, "worker-2"));
+  assert.deepEqual([shown["worker-2"], shown.database], ["outdated write", "counter 7, not 9"]);
+});
+
 test("an application shows the requests that wait for anything but the database", async () => {
   const { applicationStatus } = await load("kind-application.js");
   const statusOf = (/** @type {number} */ arrived, queued = 0, stale = 0) => applicationStatus({

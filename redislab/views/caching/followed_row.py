@@ -1,0 +1,73 @@
+"""Follow one row of an application: its value in the database, and its copy in the cache."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from redislab.caching.application import Application
+from redislab.caching.requests import DATABASE, Request
+from redislab.labs.internals import Internals
+from redislab.views.caching.captions import running_masters
+from redislab.views.caching.impacts import has_lost_its_delete
+from redislab.views.core.followed_keys import FollowedKeys, StoredKey
+
+_FAILURES_MAX = 100  # the latest ones are remembered
+_INSTANT = 1e-9  # more can still fail at the present time
+
+
+class FollowedRow:
+    """Reads a row for each frame. A row whose delete has failed takes its place while it is stale.
+
+    What it returns doesn't depend on when it was read before, so a replay shows the same.
+
+    Args:
+        app: The application.
+        key: The key of the row.
+        ttl: The seconds for which the application caches a value.
+    """
+
+    def __init__(self, app: Application, key: str, ttl: float) -> None:
+        self._app, self._key, self._ttl = app, key, ttl
+        self._followed = FollowedKeys(app.lab)
+        self._failed: deque[Request] = deque(maxlen=_FAILURES_MAX)
+        self._checked_until = app.lab.now
+
+    def read(self, nodes: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
+        """Return what to add to a frame: `followed`, and `failed_delete` with such a row's key."""
+        if Internals(self._app.lab).is_attached:
+            return {}
+        since, self._checked_until = self._checked_until, self._app.lab.now - _INSTANT
+        failures = self._app.report(since, max(since, self._checked_until)).failures
+        self._failed.extend(filter(has_lost_its_delete, failures))
+        servers, database = cache_holders(nodes), self._app.database
+        undeleted = self._oldest_undeleted(servers)
+        key = undeleted or self._key
+        others = {DATABASE: lambda each: StoredKey(database.peek(each))}
+        state: dict[str, Any] = self._followed.read([key], servers, others)
+        for copy in state["followed"][key].values():
+            if copy and "ttl" in copy:  # its countdown began before the row was followed
+                copy["full_ttl"] = self._ttl
+        return state | ({"failed_delete": key} if undeleted else {})
+
+    def _oldest_undeleted(self, servers: Sequence[str]) -> str:
+        """Return the key of the first failed delete whose outdated copy is still cached, or ""."""
+        keys = list(dict.fromkeys(each.key for each in self._failed))
+        observer, database = Internals(self._app.lab).observer, self._app.database
+        cached_versions = {
+            key: database._version_of(key, copy.value)
+            for name in (servers if keys else ())
+            for key, copy in zip(keys, observer.stored_keys(name, keys), strict=True)
+            if copy and copy.value is not None
+        }
+        for update in self._failed:
+            if 0 < (cached_versions.get(update.key) or 0) < (update.version or 0):
+                return update.key
+        return ""
+
+
+def cache_holders(nodes: Sequence[Mapping[str, Any]]) -> list[str]:
+    """Return the running masters, or else a replica, whose copy a failover would bring back."""
+    replicas = [x["name"] for x in nodes if (x["role"], x["state"]) == ("replica", "running")]
+    return list(running_masters(nodes)) or replicas[:1]
