@@ -2,7 +2,8 @@
 // when it was sent to where and when it arrived. An arrow that ends in a cross never arrived. Where
 // nothing happens for long the lines are cut short, and the gap says how long it was.
 //
-// meta: {hosts, whole}. state, one message or event: {kind, source, target, sent, delivered, text, tone, size,
+// meta: {hosts, whole, roles: {host: word}}.
+// state, one message or event: {kind, source, target, sent, delivered, text, tone, size,
 // lost, category, event}. The player steps from one to the next; what is still to come is not drawn. A diagram that
 // is too long for its frame opens at the last step that is in sight. With `whole`, the frame grows to fit; on a phone, it scrolls.
 
@@ -237,13 +238,13 @@ export default {
           svg("path", { class: "rl-strip-axis", d: `M${left() - 6},${y}h5` }));
       });
       heads.replaceChildren(...meta.hosts.map((host) => {
-        const name = html("b", {}, (width - left()) / meta.hosts.length >= 80 ? host : short(host));
+        const name = html("b", {}, (width - left()) / meta.hosts.length >= 80 ? host : short(host), meta.roles?.[host] ? html("small", {}, meta.roles[host]) : null);
         name.style.left = `${xOf(host)}px`;
         return name;
       }));
       setSize(picture, width, line.height);
       picture.setAttribute("aria-label", joinSentences([
-        tr("{count} hosts: {hosts}.", { count: meta.hosts.length, hosts: joinList(meta.hosts, { conjunction: false }) }),
+        tr("{count} hosts: {hosts}.", { count: meta.hosts.length, hosts: joinList(meta.hosts.map((host) => (meta.roles?.[host] ? `${host} (${meta.roles[host]})` : host)), { conjunction: false }) }),
         tr("Step {step} of {steps}.", { step: index + 1, steps: frames.length }),
         sentence(frame),
       ]));

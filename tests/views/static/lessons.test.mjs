@@ -63,6 +63,12 @@ test("a rate keeps a promise that it reaches, and the reader can lower the promi
   assert.equal(withClass(stage, "rl-rates-shortfall"), undefined);
 });
 
+test("a space-time diagram names the roles of its columns", async () => {
+  const message = { kind: "message", source: "a", target: "b", sent: 0, delivered: 0.001, text: "PING", tone: "request", category: "request" };
+  const { stage } = await draw("spacetime", { frames: framesOf(message), meta: { hosts: ["a", "b"], roles: { b: "master" } } });
+  assert.deepEqual(withClass(stage, "rl-hosts").children.map((/** @type {any} */ { textContent }) => textContent), ["a", "bmaster"]);
+});
+
 test("the table of cache sizes shows miss ratios as percentages", async () => {
   const { stage } = await draw("cache-size", { frames: framesOf({ points: [[1, 1], [1000, 0.125]], rows: [[1000, 0.125]] }) });
   assert.deepEqual(textsIn(stage, "td"), ["1,000", "12.5%"]);
