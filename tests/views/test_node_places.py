@@ -112,7 +112,7 @@ STORIES = {
     "two-level": lambda keep: watched(two_level_view(keep, 1)),
 }
 TESTED_ABOVE = {"byhand", "partition"}
-WITH_FIXED_ROLES = {"server", "locks", "on-call"}
+WITH_FIXED_ROLES = {"server", "locks", "logins", "on-call"}
 
 EVERY_FRAME = """
 const view = document.querySelector('.redislab-view'), seen = {};

@@ -86,8 +86,8 @@ function linkMarks({ up, typo, refused }, width) {
     const isFromClient = a === "client";
     // A phone has no room for words beside the client's short links.
     const label = !isFromClient ? `${at + 1}. ${setting}` : width < NARROW_WIDTH ? `${at + 1}` : `${at + 1}. ${tr(setting)}`;
-    const [dx, dy] = isLevel ? [0, -17] : isFromClient ? [end.y < start.y ? -12 : 4, -14] : [15, 4];
-    const anchor = isLevel ? "middle" : dx < 0 ? "end" : "start";
+    const [dx, dy] = isLevel ? [0, -17] : !isFromClient ? [15, 4] : end.y < start.y ? [-12, -14] : [4, 30];
+    const anchor = isLevel ? "middle" : isFromClient ? "end" : "start";
     const below = (/** @type {string} */ words) => svg("text", { "data-tone": "red", x: middle.x, y: middle.y + 26, "text-anchor": "middle" }, words);
     return svg(
       "g", { class: "rl-logins-link", "data-tone": up[at] ? tone : "red" },
