@@ -1,4 +1,4 @@
-"""Random use of any lab widget's controls causes no error, stuck clock or false caption."""
+"""Random use of any view's controls causes no error, stuck clock, false caption or false data."""
 
 from contextlib import ExitStack
 
@@ -89,6 +89,8 @@ def test_a_count_of_lost_writes_is_true_and_a_settled_lab_shows_one(kind, seed, 
         has_settled = monkey.check_settled_lab_shows_a_count()
     counts = monkey.counts_checked
     print(f"settled: {has_settled}; {len(counts)} counts, {sum(map(bool, counts))} above 0")  # noqa: T201
+    print(f"{monkey.lanes_checked} lanes")  # noqa: T201
+    assert monkey.lanes_checked
     assert counts or not has_settled
 
 

@@ -65,7 +65,7 @@ def opening_view(seed: int) -> SentinelView:
     lab = _pods(seed, "names", DOWN_AFTER_SECONDS)
     view = lab.view()
     writer = view.watch.start_writer(rate=10)
-    view.watch.run_for(4)
+    view.watch.run_for(2.5)
     ContainerControls(view).reschedule("redis-1")
     view.open_at(view.recording.frames[-1].time)
     returned = _keys(lab)

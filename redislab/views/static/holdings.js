@@ -64,9 +64,9 @@ export function notesOf(boxes, master, { left, right }) {
   const atRisk = boxes.filter(({ kind }) => kind === "at risk").toSorted((a, b) => b.width - a.width);
   if (atRisk.length) {
     const words = trn("{count} that {master} lacks", "{count} that {master} lacks", atRisk.reduce((sum, { held }) => sum + held, 0), { master });
-    const [{ x, width }, end, size] = [atRisk[0], Math.max(...boxes.map((box) => box.x + box.width)), sizeOf(words)];
-    const beside = end + size <= right ? end : Math.max(left, x - size);
-    return [{ words, kind: "at risk", x: width >= size ? x : beside }];
+    const [{ x, width, height }, end, size] = [atRisk[0], Math.max(...boxes.map((box) => box.x + box.width)), sizeOf(words)];
+    const fitsInside = width >= size && height === LANE_HEIGHT;
+    return [{ words, kind: "at risk", x: fitsInside ? x : end + size <= right ? end : Math.max(left, width >= size ? x : x - size) }];
   }
   return boxes.filter(({ kind, height }) => kind !== "mixed" && height === LANE_HEIGHT).flatMap(({ kind, held, x, width }) => {
     const words = held ? trn("holds {count} write", "holds {count} writes", held) : trc("a server's writes", "missing");

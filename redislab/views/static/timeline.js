@@ -161,6 +161,13 @@ export function layersOf(bar) {
     .map(({ spans, y, height }) => ({ ...spans[0], since, until, count: countOf(spans), node: bar.length > 1 ? "" : spans[0].node, y, height }));
 }
 
+/** @type {(writers: string[], hosts?: Record<string, string>) => string[]} Name strips as the picture names their clients, if that tells them apart. */
+export function stripNames(writers, hosts = {}) {
+  if (writers.length === 1) return [trc("the writes' strip", "client")];
+  const names = writers.map((writer) => hosts[writer] ?? writer);
+  return new Set(names).size === names.length ? names : writers;
+}
+
 /** @type {(counts: Counts, origin: number) => string} */
 function lostText({ lost, lostAsOf = null, isCheckedOnRequest }, origin) {
   if (lost === null) return isCheckedOnRequest ? tr("lost: not checked") : tr("lost: not known yet");
@@ -187,7 +194,8 @@ export function writesTimeline(stage) {
   function build() {
     const writers = [...new Set(run.spans.map((span) => span.writer))];
     const { names, count: laneCount } = laneNames(run.frames ?? []);
-    const nameWidth = Math.max(writers.length > 1 ? 60 : 4, ...names.map((name) => Math.min(columns(name) * LETTER_WIDTH + 8, width / 4)));
+    const clients = stripNames(writers, run.frames?.at(-1)?.state.clients);
+    const nameWidth = Math.max(4, ...[...names, ...(writers.length > 1 || laneCount ? clients : [])].map((name) => Math.min(columns(name) * LETTER_WIDTH + 8, width / 4)));
     const left = Math.max(run.chart?.left ?? 0, nameWidth);
     const seconds = run.end - run.start || 1;
     const xOf = (/** @type {number} */ time) => left + Math.min(Math.max((time - run.start) / seconds, 0), 1) * (width - left - 4);
@@ -228,10 +236,9 @@ export function writesTimeline(stage) {
       });
       return bar;
     }));
-    const nameOf = (/** @type {string} */ writer) => (writers.length > 1 ? writer.slice(-7) : laneCount && trc("the writes' strip", "client"));
     const rows = writers.flatMap((writer, index) => [
       svg("rect", { class: "rl-strip-track", x: left, y: stripsY + index * STRIP_PITCH, width: width - left - 4, height: STRIP_HEIGHT }),
-      nameOf(writer) ? svg("text", { y: stripsY + index * STRIP_PITCH + 10 }, fit(String(nameOf(writer)), left, LETTER_WIDTH)) : null,
+      writers.length > 1 || laneCount ? svg("text", { y: stripsY + index * STRIP_PITCH + 10 }, fit(clients[index], left, LETTER_WIDTH)) : null,
     ]);
     servers.place({ left, right: width - 4, top: serversY, xOf });
     const chart = run.chart?.draw(xOf, axisY, paint).map(({ element, time }) => from(element, time)) ?? [];
