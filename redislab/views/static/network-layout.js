@@ -11,12 +11,12 @@
 
 /**
  * @typedef {"master" | "replica" | "sentinel" | "proxy" | "client"} Role
- * @typedef {{name: string, role: Role, tier?: Role, state?: string}} Member `tier` places it with another role
+ * @typedef {{name: string, role: Role, tier?: Role, state?: string, keys?: unknown[]}} Member `tier` places it with another role
  * @typedef {{x: number, y: number, label: "above" | "below" | "below-right" | "right" | "left", room: number}} Place
  *   `room` is the width that its label may take, in px. "below-right" stays clear of links from the left.
  * @typedef {{x: number, y: number, width: number, height: number}} Box
- * @typedef {{places: Map<string, Place>, panels: Box[], height: number}} Layout
- *   `panels` has one box for each side of a partition, and is empty otherwise
+ * @typedef {{places: Map<string, Place>, panels: Box[], height: number, isExact?: boolean}} Layout
+ *   `panels` has one box for each side of a partition, and is empty otherwise. `isExact` keeps it from being stretched.
  */
 
 const NARROW_WIDTH = 560; // below this, replicas get their own row and sides are stacked
@@ -24,6 +24,7 @@ const SIDE_GAP = 30;
 const WIDE_HEIGHT = 244;
 const REPLICA_PITCH = 50;
 const NARROW_ROW = 92;
+const KEY_ROW = 24; // what a row of keys adds to a label
 const LABEL_WIDTH_MIN = 96;
 const CLEARANCE = 32; // px between a link and the center of a node that it passes
 const DETOUR_MAX = 60;
@@ -59,7 +60,7 @@ export function sidesOf(nodes, cuts) {
 /** @type {(layout: Layout, width: number) => Layout} Move the rows apart where a screen has the room. */
 export function stretched(layout, width) {
   const scale = Math.min(STRETCH, STRETCHED_HEIGHT_MAX / layout.height);
-  if (width < LAPTOP_WIDTH || scale <= 1) return layout;
+  if (layout.isExact || width < LAPTOP_WIDTH || scale <= 1) return layout;
   return {
     places: new Map([...layout.places].map(([name, place]) => [name, { ...place, y: place.y * scale }])),
     panels: layout.panels.map((box) => ({ ...box, y: box.y * scale, height: box.height * scale })),
@@ -104,9 +105,12 @@ const weightOf = (nodes) =>
   Math.max(columnsOf(nodes).length + (inTier(nodes, "replica").length ? 1.6 : 0), inTier(nodes, "sentinel").length * 0.9, 1);
 
 /** @type {(nodes: Member[]) => number} */
+export const keyRoom = (nodes) => (nodes.some(({ keys }) => keys?.length) ? KEY_ROW : 0);
+
+/** @type {(nodes: Member[]) => number} */
 const heightOf = (nodes) => Math.max(
   WIDE_HEIGHT,
-  112 + inTier(nodes, "replica").length * REPLICA_PITCH,
+  112 + inTier(nodes, "replica").length * (REPLICA_PITCH + keyRoom(nodes) / 2),
   ...columnsOf(nodes).map((column) => 100 + column.length * 80),
 );
 
@@ -136,7 +140,7 @@ function placeWide(nodes, box, places) {
     const x = isCentered ? box.x + box.width / 2 : first + at * step;
     places.set(name, { x, y: middle + (index - (column.length - 1) / 2) * 80 - (column.length > 1 ? 14 : 0), label: "below", room: Math.min(step - 6, 2 * (x - box.x)) });
   }));
-  const spacing = replicas.length > 2 ? REPLICA_PITCH : 76;
+  const spacing = replicas.length > 2 ? REPLICA_PITCH + keyRoom(nodes) / 2 : 76;
   replicas.forEach(({ name }, index) => {
     const x = columns.length ? replicaX : box.x + Math.max(30, box.width / 2 - 50);
     places.set(name, { x, y: middle + (index - (replicas.length - 1) / 2) * spacing, label: "right", room: box.x + box.width - x - 32 });
@@ -159,7 +163,7 @@ function placeNarrow(nodes, top, width, places) {
       const row = members.slice(from, from + perRow);
       const pitch = width / row.length;
       row.forEach(({ name }, index) => places.set(name, { x: (index + 0.5) * pitch, y: y + (label === "above" ? 64 : 30), label, room: pitch - 4 }));
-      y += label === "above" ? NARROW_ROW + 22 : NARROW_ROW;
+      y += label === "above" ? NARROW_ROW + 22 : NARROW_ROW + keyRoom(row);
     }
   };
   addRows(inTier(nodes, "sentinel"), "above");

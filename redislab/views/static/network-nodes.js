@@ -35,6 +35,7 @@ import { columns, tr, trNoop } from "./translate.js";
  * @property {"up" | "down" | "cut"} state "down" is a broken connection on an intact network
  * @property {string} [tone]
  * @property {number} [bend] how far its middle sags, in px; by default, a data link bends around a node in its way
+ * @property {boolean} [isFixed] offers no menu, because the lab has no link of this name
  * @property {boolean} [hidesPings] leaves out pings that would distract from the story
  * @property {string} [note] a few words beside it
  *
@@ -69,12 +70,13 @@ const BADGES = {
 /**
  * @param {Point} from
  * @param {Point} to
- * @param {number} [bend] how far the middle sags, in px
+ * @param {number | Point} [bend] how far the middle sags, or moves in any direction, in px
  * @param {number} [lane] a sideways offset in px, which keeps the two directions apart
  * @returns {import("./network-messages.js").Route}
  */
 export function routeBetween(from, to, bend = 0, lane = 0) {
-  const control = { x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 + 2 * bend };
+  const pull = typeof bend === "number" ? { x: 0, y: bend } : bend;
+  const control = { x: (from.x + to.x) / 2 + 2 * pull.x, y: (from.y + to.y) / 2 + 2 * pull.y };
   const length = Math.hypot(to.x - from.x, to.y - from.y) || 1;
   const shift = { x: ((from.y - to.y) / length) * lane, y: ((to.x - from.x) / length) * lane };
   const edge = (/** @type {Point} */ center) => {

@@ -12,11 +12,13 @@
 // that separate the nodes are drawn as the sides of a partition (network-layout.js). Messages come
 // from the recording (network-messages.js); without any, the picture shows nodes and links only.
 // Pings and gossip are drawn only along the model's links, and other messages between any nodes.
+// Links and messages bend around the labels in their way (network-routes.js).
 
 import { html, setSize, setText, svg, useStyle } from "./dom.js";
 import { detourOf, sidesOf, stretched, tiers } from "./network-layout.js";
 import { describeMessage, failureOf, messageLayer, readTraffic } from "./network-messages.js";
 import { linkElement, nodeElement, routeBetween } from "./network-nodes.js";
+import { clearBend, contains } from "./network-routes.js";
 import { showLegend } from "./signs.js";
 import { tr } from "./translate.js";
 
@@ -47,6 +49,7 @@ const GLIDE_MS = 130; // the time constant of a node's approach to its place
 const LANE = 5; // px between a link and the messages of one direction
 const CRACK_MARGIN = 10; // px beyond the edge of a side, where links and messages end
 const JUMP_SECONDS = 2; // after a longer jump in time, nodes appear in place instead of gliding
+const LABEL_STEP = 8; // px; a label's ends are rounded to this, so that a changing count rarely moves a link
 const WIDTH_MIN = 240;
 const CARD_FLOATS_WIDTH = 560; // in a narrower picture, a card beside its message would cover nodes
 
@@ -177,7 +180,7 @@ export function networkPicture(stage, { pick = null, player, opening }, { isExac
     player.pause();
     const link = linkBetween(message.source, message.target);
     // A message can also cover a link that it only crosses.
-    const nearby = [...links].filter(([name, { element }]) => (link && name === nameOf(link)) || covers(mark, element));
+    const nearby = [...links].filter(([name, { element }]) => element.matches(".rl-pick") && ((link && name === nameOf(link)) || covers(mark, element)));
     card.open(message, mark, !pick ? [] : nearby.map(([name, { element: anchor }]) => ({
       name,
       open() {
@@ -206,6 +209,10 @@ export function networkPicture(stage, { pick = null, player, opening }, { isExac
   let layout = { places: new Map(), panels: [], height: 0 };
   let traffic = readTraffic({});
   let width = 640;
+  /** @type {import("./network-routes.js").Scene} */
+  let scene = { labels: [], nodes: [], width, height: 0 };
+  /** @type {Map<string, Point>} the bends that were found in this scene */
+  const bends = new Map();
   let drawnPanels = "";
   let glideRequest = 0;
   let movedAt = 0;
@@ -217,6 +224,25 @@ export function networkPicture(stage, { pick = null, player, opening }, { isExac
   /** @type {(source: string, target: string) => NetworkLink | undefined} */
   const linkBetween = (source, target) => model.links.find(({ a, b }) => (a === source && b === target) || (a === target && b === source));
 
+  /** Note where the labels are once the nodes have reached their places. */
+  function updateScene() {
+    const labels = [...layout.places].flatMap(([name, place]) => nodes.get(name)?.labelsAt(place) ?? []).filter((box) => box.width).map((box) => {
+      const x = Math.floor(box.x / LABEL_STEP) * LABEL_STEP;
+      return { ...box, x, width: Math.ceil((box.x + box.width) / LABEL_STEP) * LABEL_STEP - x };
+    });
+    const next = { labels, nodes: [...layout.places].filter(([name]) => nodes.has(name)).map(([, place]) => place), width, height: layout.height };
+    if (JSON.stringify(next) !== JSON.stringify(scene)) bends.clear();
+    scene = next;
+  }
+
+  /** @type {(a: string, b: string, bend?: number) => Point | number} The same in both directions. */
+  function bendBetween(a, b, bend = 0) {
+    if (a > b) return bendBetween(b, a, bend);
+    const [from, to, key] = [layout.places.get(a), layout.places.get(b), `${a} ${b} ${bend}`];
+    if (from && to && !bends.has(key)) bends.set(key, clearBend(from, to, bend, scene));
+    return bends.get(key) ?? bend;
+  }
+
   /** @param {Message} message */
   function routeOf({ source, target, label, category, fate }) {
     const [from, to] = [points.get(source), points.get(target)];
@@ -227,7 +253,7 @@ export function networkPicture(stage, { pick = null, player, opening }, { isExac
     const isOvertaken = model.nodes.some(({ name, state }) => name === source && state === "down")
       || (!fate && model.cuts.some(([a, b]) => a === source && b === target));
     if (isOvertaken) return null;
-    const route = routeBetween(from, to, link?.bend, LANE);
+    const route = routeBetween(from, to, bendBetween(source, target, link?.bend), LANE);
     return Object.assign(route, { cutAt: crackShare(route) });
   }
 
@@ -237,9 +263,6 @@ export function networkPicture(stage, { pick = null, player, opening }, { isExac
    * @param {import("./network-messages.js").Route} route
    */
   function crackShare(route) {
-    /** @type {(box: import("./network-layout.js").Box, point: Point, margin: number) => boolean} */
-    const contains = (box, { x, y }, margin) =>
-      x > box.x - margin && x < box.x + box.width + margin && y > box.y - margin && y < box.y + box.height + margin;
     const side = layout.panels.find((box) => contains(box, route(0), 0));
     for (let share = 0; side && share < 1; share += 0.01) if (!contains(side, route(share), CRACK_MARGIN)) return share;
     return undefined;
@@ -269,7 +292,8 @@ export function networkPicture(stage, { pick = null, player, opening }, { isExac
       if (!from || !to) continue;
       // Across a partition, only a stub remains, on the first of the two sides.
       const isReversed = layout.panels.length > 0 && (layout.panels[0].y === layout.panels[1].y ? from.x > to.x : from.y > to.y);
-      const route = isReversed ? routeBetween(to, from, link.bend) : routeBetween(from, to, link.bend);
+      const bend = bendBetween(link.a, link.b, link.bend);
+      const route = isReversed ? routeBetween(to, from, bend) : routeBetween(from, to, bend);
       const end = (link.state === "cut" && crackShare(route)) || 1;
       links.get(nameOf(link))?.move((share) => route(share * end));
     }
@@ -324,7 +348,7 @@ export function networkPicture(stage, { pick = null, player, opening }, { isExac
       // A client is no process of the lab, so there is nothing to do with it.
       const isClient = (/** @type {string} */ name) => model.nodes.some((node) => node.name === name && node.role === "client");
       reconcile(nodes, model.nodes.map(({ name }) => name), nodeLayer, (name) => nodeElement(name, isClient(name) ? null : pick));
-      reconcile(links, model.links.map(nameOf), linkLayer, (name) => linkElement(name, pick));
+      reconcile(links, model.links.map(nameOf), linkLayer, (name) => linkElement(name, model.links.some((link) => link.isFixed && nameOf(link) === name) ? null : pick));
       updateTabStop();
       for (const name of points.keys()) if (!nodes.has(name)) points.delete(name);
       for (const node of model.nodes) {
@@ -336,6 +360,7 @@ export function networkPicture(stage, { pick = null, player, opening }, { isExac
         item?.update(link);
         item?.element.classList.toggle("rl-net-across", !sides.some((side) => side.includes(link.a) && side.includes(link.b)));
       }
+      updateScene();
       position();
     },
     destroy: () => cancelAnimationFrame(glideRequest),

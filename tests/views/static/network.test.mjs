@@ -121,3 +121,13 @@ test("a chart draws the past on the scale of the whole run, with gaps for unknow
   }).find((/** @type {any} */ part) => part.attributes.class === "rl-chart-line").attributes.d;
   assert.deepEqual([{}, { isStepped: true }, { isRate: true }].map(line), ["L156.0,74.0", "H156.0V74.0", "V74.0H156.0"].map((step) => `M56.0,124.0${step}M356.0,104.0`));
 });
+
+test("a route keeps its bend unless a label is in its way, and then stays inside the picture", async () => {
+  const [{ clearBend, contains }, { routeBetween }] = [await load("network-routes.js"), await load("network-nodes.js")];
+  const [from, to] = [{ x: 30, y: 30 }, { x: 330, y: 30 }];
+  const label = { x: 150, y: 10, width: 60, height: 30 };
+  const scene = { labels: [label], nodes: [from, to], width: 360, height: 200 };
+  assert.deepEqual(clearBend(from, to, 60, scene), { x: 0, y: 60 });
+  const route = routeBetween(from, to, clearBend(from, to, 0, scene));
+  for (let share = 0; share <= 1; share += 0.01) assert.ok(!contains(label, route(share), 5) && route(share).y > 0, `at ${share}`);
+});
