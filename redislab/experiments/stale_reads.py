@@ -17,7 +17,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from math import exp
 from random import Random
-from typing import Any
+from typing import Any, NamedTuple
 
 from redislab.labs.lab import NodeRef
 from redislab.labs.replication.lab import ReplicationLab
@@ -25,6 +25,14 @@ from redislab.worlds.base import check_rate
 
 WINDOW_SECONDS = 0.25  # the interval between `on_window` calls
 _RESET_WAIT_MS = 5000  # how long the initial DELs may take to reach the replica
+
+
+class Read(NamedTuple):
+    """One GET: its key, the version it returned, and the latest acknowledged one (0 for none)."""
+
+    key: str
+    returned: int
+    acknowledged: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,6 +46,7 @@ class ReadStats:
         ages: For each stale read, the seconds since a newer value had been acknowledged.
         recent: Whether each read was stale, in order.
         writes: The number of writes acknowledged in the interval.
+        example: The last stale read, or else the last read; None without any.
     """
 
     seconds: float
@@ -46,6 +55,7 @@ class ReadStats:
     ages: tuple[float, ...] = ()
     recent: tuple[bool, ...] = ()
     writes: int = 0
+    example: Read | None = None
 
     @property
     def share(self) -> float:
@@ -114,6 +124,7 @@ class _Experiment:
         self.ages: list[float] = []
         self.recent: list[bool] = []
         self.writes = 0
+        self.last_reads: dict[bool, Read] = {}  # by whether it was stale
 
     async def run(
         self,
@@ -172,6 +183,7 @@ class _Experiment:
             version = int(await replica.get(_key_name(key)) or 0)
             stale = version < latest
             self.recent.append(stale)
+            self.last_reads[stale] = Read(_key_name(key), version, latest)
             if stale:
                 self.ages.append(sent - ack_times[version + 1])
             due += 1 / rate
@@ -196,6 +208,7 @@ class _Experiment:
             tuple(self.ages[stale:]),
             tuple(self.recent[reads:]),
             self.writes - writes,
+            self.last_reads[len(self.ages) > stale] if len(self.recent) > reads else None,
         )
 
 

@@ -171,6 +171,8 @@ class StaleReadMeter(ExperimentView):
             "oldest": round(ages[-1], 6) if ages else 0.0,
             "recent": "".join("1" if each else "0" for each in window.recent[-RECENT_MAX:]),
         }
+        if window.example:
+            state["example"] = list(window.example)
         passed = sum(each.seconds for each in so_far)
         self.recorder.add(Frame(round(self._began + passed, 6), state))
 

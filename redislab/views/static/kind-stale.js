@@ -1,18 +1,19 @@
 // The stale-read meter: a gauge with the share of stale reads in the current run, one mark for each
-// of the latest reads, and a chart of that share over all runs.
+// of the latest reads, and a chart of that share over all runs. Above them, one read as an example.
 
 import { captionLine, svg } from "./dom.js";
 import { format } from "./format.js";
+import { describeTag, tagElement } from "./key-tag.js";
 import { chartCanvas, note, runChart } from "./run-chart.js";
 import { OUTCOMES } from "./signs.js";
 import { joinSentences, tr, trc, trn } from "./translate.js";
 
 /**
  * The frames of views/lessons/stale_reads.py. Times are in seconds, and shares run from 0 to 1.
- * `recent` has a "0" (fresh) or a "1" (stale) for each read.
+ * `recent` has a "0" (fresh) or a "1" (stale) for each read. `example` is a `Read` of experiments/stale_reads.py.
  *
  * @typedef {{lag: number, rate: number, expected: number, share: number, total: number, reads: number,
- *   stale: number, age: number, recent: string}} State
+ *   stale: number, age: number, recent: string, example?: [string, number, number]}} State
  * @typedef {import("./run-chart.js").Recording} Recording
  */
 
@@ -20,6 +21,7 @@ const GAUGE_WIDTH = 250;
 const RADIUS = 92;
 const HEIGHT = 196;
 const MARK_PITCH = 7;
+const EXAMPLE_HEIGHT = 46;
 
 /** @type {(share: number) => string} */
 const percent = (share) => `${(share * 100).toFixed(share > 0 && share < 0.1 ? 1 : 0)}%`;
@@ -68,6 +70,15 @@ function latestReads(recent, x, y) {
   ];
 }
 
+/** @type {(state: State, replica: string) => {label: string, tag: import("./key-tag.js").KeyTag}[]} */
+function exampleOf({ example }, replica) {
+  if (!example) return [];
+  const [name, returned, acknowledged] = example;
+  /** @type {(version: number) => import("./key-tag.js").KeyTag} */
+  const tagOf = (version) => (version ? { name, value: String(version), state: version < acknowledged ? "stale" : "held" } : { name, state: "missing" });
+  return [{ label: tr("The master had"), tag: tagOf(acknowledged) }, { label: tr("GET at {replica}", { replica }), tag: tagOf(returned) }];
+}
+
 export default {
   player: true,
   events: true,
@@ -89,9 +100,13 @@ export default {
         setCaption(caption);
         const isWide = width >= 560;
         const left = isWide ? 0 : (width - GAUGE_WIDTH) / 2;
-        const box = isWide ? { x: GAUGE_WIDTH + 20, y: 6, width: width - GAUGE_WIDTH - 20, height: HEIGHT - 6 } : { x: 0, y: HEIGHT + 4, width, height: 150 };
-        canvas.draw(width, box.y + box.height, caption, [
-          ...gauge(state, left + GAUGE_WIDTH / 2, RADIUS + 22), ...latestReads(state.recent, left + 10, RADIUS + 62),
+        const example = exampleOf(state, meta.replica);
+        const top = frames.some((frame) => frame.state.example) ? EXAMPLE_HEIGHT : 0;
+        const pitch = Math.min(width / 2, 170);
+        const box = isWide ? { x: GAUGE_WIDTH + 20, y: top + 6, width: width - GAUGE_WIDTH - 20, height: HEIGHT - 6 } : { x: 0, y: top + HEIGHT + 4, width, height: 150 };
+        canvas.draw(width, box.y + box.height, [caption, ...example.map(({ label, tag }) => tr("{label}: {text}", { label, text: describeTag(tag) }))].join(" "), [
+          ...example.flatMap(({ label, tag }, at) => [note(at * pitch, 14, label), tagElement(tag, { x: at * pitch + 1, y: 20, room: pitch - 4 })]),
+          ...gauge(state, left + GAUGE_WIDTH / 2, top + RADIUS + 22), ...latestReads(state.recent, left + 10, top + RADIUS + 62),
           ...runChart({
             frames, index, box, title: tr("Stale reads by lag"), formatValue: percent, top: 1, isRate: true,
             series: [

@@ -4,7 +4,7 @@ import { drawingSize } from "./dom.js";
 import { linkSet } from "./network-links.js";
 import { networkPicture } from "./network.js";
 import { OUTCOMES } from "./signs.js";
-import { tr, trc } from "./translate.js";
+import { trc } from "./translate.js";
 
 /**
  * The frames of views/caching/two_level.py. A process's `server` is null while it is disconnected.
@@ -30,7 +30,7 @@ function layoutOf({ processes, nodes }, width) {
   const [first, second] = nodes;
   /** @type {Map<string, import("./network-layout.js").Place>} */
   const places = new Map();
-  processes.forEach(({ name }, column) => places.set(name, { x: xOf((2 * column + 1) / 6), y: 62, label: "above", room }));
+  processes.forEach(({ name }, column) => places.set(name, { x: xOf((2 * column + 1) / 6), y: 68, label: "above", room }));
   places.set(first.name, { x: xOf(0.36), y: 172, label: "left", room: span * 0.36 - 34 });
   places.set(second.name, { x: xOf(0.64), y: 172, label: "right", room: span * 0.36 - 34 });
   places.set(WRITER, { x: xOf(0.36), y: 266, label: "left", room: span * 0.36 - 34 });
@@ -38,22 +38,24 @@ function layoutOf({ processes, nodes }, width) {
   return { places, panels: [], height: 300 };
 }
 
+/** @type {(value: string | null, isStale?: boolean) => import("./key-tag.js").KeyTag} */
+function priceTag(value, isStale) {
+  const name = trc("heading", "price");
+  return value === null ? { name, state: "missing" } : { name, value, state: isStale ? "stale" : "held" };
+}
+
 /** @type {(process: Process, time: number) => NetworkNode} */
 function processNode({ name, copy, stale_since: since }, time) {
-  /** @type {NetworkNode} */
-  const node = { name, role: "client", state: "running", status: trc("local copy", "no copy"), tone: "muted" };
-  if (copy === null) return node;
-  return since !== null && time - since > STALE_AFTER_SECONDS
-    ? { ...node, status: tr("stale copy: {price}", { price: copy }), tone: OUTCOMES.stale.tone, bodyTone: OUTCOMES.stale.tone }
-    : { ...node, status: tr("copy: {price}", { price: copy }), tone: OUTCOMES.acknowledged.tone };
+  const isStale = copy !== null && since !== null && time - since > STALE_AFTER_SECONDS;
+  return { name, role: "client", state: "running", status: "", keys: [priceTag(copy, isStale)], bodyTone: isStale ? OUTCOMES.stale.tone : undefined };
 }
 
 /** @type {(server: Server, master: string) => NetworkNode} */
 function serverNode({ name, state: given, price }, master) {
   const state = given === "running" || given === "paused" ? given : "down";
   const role = name === SENTINEL ? "sentinel" : name === master ? "master" : "replica";
-  const value = price === null ? tr("no price") : tr("price: {price}", { price });
-  return { name, role, state, status: state === "down" ? trc("cache node", "down") : role === "sentinel" ? "" : value };
+  if (state === "down") return { name, role, state, status: trc("cache node", "down") };
+  return { name, role, state, status: "", keys: role === "sentinel" ? [] : [priceTag(price)] };
 }
 
 /** @type {(state: State, drawn: NetworkNode[]) => NetworkLink[]} */
