@@ -1,5 +1,7 @@
 """What the figures and tables of chapter 8 show."""
 
+import re
+
 import pytest
 
 from book.tools.solutions import read_notebook
@@ -32,6 +34,17 @@ def test_replica_in_the_animation_answers_without_its_link():
     with what_to_watch.opening_view(SEED).watch.lab as lab:
         assert not lab.snapshot().linked
         assert lab.cli("PING", lab.replicas[0]) == "PONG"
+
+
+def test_only_the_second_outage_of_the_animation_lasts_until_the_alert():
+    view = what_to_watch.opening_view(SEED)
+    with view.watch.lab:
+        down = [max(x.state.get("link_down", {"": 0}).values()) for x in view.recording.frames]
+    peaks = [now for now, later in zip(down, [*down[1:], 0], strict=True) if now > later]
+    assert [each > what_to_watch.LINK_ALERT_SECONDS for each in peaks] == [False, True]
+    rules = (ROOT / "notebooks/08-on-call/alerts/redis-alerts.yml").read_text()
+    wait = re.search(r"(?s)alert: RedisReplicaLinkDown.*?for: (\d+)m", rules)[1]
+    assert int(wait) * 60 == what_to_watch.LINK_ALERT_SECONDS
 
 
 def test_link_alert_needs_a_wait_that_is_longer_than_a_healthy_sync():

@@ -17,6 +17,22 @@ def test_replica_that_was_cut_off_has_caught_up_when_the_animation_ends():
     with view.watch.lab as lab:
         assert {"cut", "heal"} <= {event.kind for event in lab.events}
         assert lab.snapshot().in_sync
+    frames = view.recording.frames
+    still = frames[view.recording.meta["open"]].state
+    assert [each["value"] for each in still["followed"]["price"].values()] == ["11", "10", "11"]
+    assert still["reads"] == {"redis-6380": {"value": "10"}, "redis-6381": {"value": "11"}}
+    assert frames[-1].state["reads"]["redis-6380"] == {"value": "11"}
+
+
+@pytest.mark.end_to_end
+def test_backlog_reaches_back_for_the_shorter_of_two_outages():
+    view = how_replicas_sync.opening_view(SEED)
+    with view.watch.lab as lab:
+        still = view.recording.frames[view.recording.meta["open"]].state
+        assert still["link_down"] == pytest.approx({"redis-6380": 240, "redis-6381": 120}, abs=1)
+        assert [each["room"] > 0 for each in still["replicas"]] == [False, True]
+        stats = lab.client(lab.master).info("stats")
+        assert (stats["sync_partial_ok"], stats["sync_full"]) == (1, 3)  # with both first copies
 
 
 @pytest.mark.end_to_end
@@ -30,7 +46,7 @@ def test_replicas_help_until_the_writes_saturate_the_master():
 
 
 def test_first_copy_and_its_handshake_are_shown():
-    assert "FULLRESYNC" in str(how_replicas_sync.opening_view(SEED).recording.frames)
+    assert "FULLRESYNC" in str(how_replicas_sync.first_copy_view(SEED).recording.frames)
     frames = how_replicas_sync.handshake_view(SEED).recording.frames
     states = [frame.state["state"] for frame in frames]
     assert states[-3:] == ["receive-psync-reply", "transfer", "connected"]

@@ -34,21 +34,45 @@ __all__ = [
 SERVER_ERRORS = "READONLY|MISCONF|OOM|NOREPLICAS|MASTERDOWN|CLUSTERDOWN|TRYAGAIN"
 """The errors that the rule `RedisRejectsCommands` counts, as a regular expression."""
 
+LINK_ALERT_SECONDS = 120
+"""The `for` of the rule `RedisReplicaLinkDown`."""
+
 _NIGHT_SECONDS = 360
+_FRAME_SECONDS = 10
 
 
 def opening_view(seed: int) -> TopologyView | BacklogView:
-    """Show a replica that loses its link, while both servers still answer."""
+    """Show a replica that loses its link briefly, and then for long enough to fire an alert."""
     lab = ReplicationLab("sim", replicas=1, seed=seed)
     view = lab.view()
     master, replica = lab.nodes.values()
-    view.watch.run_for(3.0, bytes_per_second=20_000)
-    view.watch.drop(master.name, replica.name)
-    view.watch.cut(master.name, replica.name)
-    view.watch.run_for(5.0, bytes_per_second=20_000)
+    for category in ("request", "replication", "ping", "control", "error"):
+        view.watch.traffic.intervals[category] = 4 * _FRAME_SECONDS
+
+    def write_for(seconds: int) -> None:
+        for _ in range(seconds // _FRAME_SECONDS):
+            lab.write_for(_FRAME_SECONDS, 1000, step=1.0)
+            view.watch.sample()
+
+    def break_link() -> None:
+        lab.drop(master, replica)
+        view.watch.cut(master.name, replica.name)
+
+    write_for(10)
+    break_link()
+    write_for(20)
+    view.watch.heal()
+    write_for(20)
+    break_link()
+    write_for(150)
     view.open_at(lab.now)
     view.feature("cut off a replica", "heal all", "writes")
-    view.recorder.set_meta(opening={"prompt": True, "buttons": 2})
+    view.recorder.set_meta(
+        opening={"prompt": True, "buttons": 2},
+        link_alert_seconds=LINK_ALERT_SECONDS,
+        speed=10,
+        flight_seconds=6,
+    )
     view.suggest((replica, "PING"), (replica, "INFO replication"))
     return view
 

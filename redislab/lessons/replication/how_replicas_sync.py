@@ -31,6 +31,7 @@ __all__ = [
     "check_one_snapshot",
     "check_shutdown",
     "compare_write_rates",
+    "first_copy_view",
     "handshake_view",
     "opening_view",
     "outages_table",
@@ -38,10 +39,39 @@ __all__ = [
     "record_outages",
 ]
 
+_FRAME_SECONDS = 15
 _SHORT_TIMEOUT = {"repl-timeout": 5, "repl-ping-replica-period": 1}
 
 
-def opening_view(seed: int) -> SpaceTimeView:
+def opening_view(seed: int) -> TopologyView | BacklogView:
+    """Cut off two replicas, of which the backlog reaches back far enough for only one."""
+    lab = ReplicationLab("sim", replicas=2, seed=seed)
+    master, longer, shorter = lab.nodes.values()
+    lab.write_for(1.0, 1_200_000, value_bytes=10_000)
+    lab.wait_until(lambda state: state.in_sync, timeout=30)
+    view = lab.view("backlog")
+    for category in ("request", "replication", "ping"):
+        view.watch.traffic.intervals[category] = 3 * _FRAME_SECONDS
+    for replica in (longer, shorter):
+        lab.drop(master, replica)
+        view.watch.cut(master.name, replica.name)
+        for _ in range(120 // _FRAME_SECONDS):
+            lab.write_for(_FRAME_SECONDS, 6000, value_bytes=10_000, step=3.0)
+            view.watch.sample()
+    view.open_at(lab.now)
+    view.watch.heal()
+    while not lab.snapshot().in_sync:
+        lab.run_for(2.0)
+        view.watch.sample()
+    lab.run_for(5.0)
+    view.watch.sample()
+    view.feature("cut off a replica", "heal all", "writes")
+    view.recorder.set_meta(speed=10, flight_seconds=6, opening={"buttons": 2, "ring": False})
+    view.suggest((master, "INFO replication"), (master, "CONFIG SET repl-backlog-size 4mb"))
+    return view
+
+
+def first_copy_view(seed: int) -> SpaceTimeView:
     """Show the messages with which a replica gets its first copy."""
     with ReplicationLab("sim", replicas=1, seed=seed) as lab:
         master, replica = lab.nodes.values()
@@ -65,7 +95,8 @@ def opening_view(seed: int) -> SpaceTimeView:
             "REPLCONF ACK": tr("Once a second, the replica reports how far it has got."),
         }
     )
-    view.recorder.set_meta(open=7)  # the handshake, up to PSYNC
+    roles = {master.name: tr("master"), replica.name: tr("replica")}
+    view.recorder.set_meta(open=7, roles={**roles})  # the handshake, up to PSYNC
     return view
 
 

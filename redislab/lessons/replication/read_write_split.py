@@ -21,6 +21,7 @@ from redislab.views import (
     exercise,
     require,
 )
+from redislab.views.core.prompt import send_command
 from redislab.views.sliders import Color, Link, Network, Node
 
 __all__ = [
@@ -40,19 +41,32 @@ _SATURATED = 0.999  # not 1, because of rounding errors
 
 
 def opening_view(seed: int) -> TopologyView | BacklogView:
-    """Show a master with two replicas, one of which is cut off for a while."""
+    """Show a master with two replicas, one of which is cut off and returns an old price."""
     lab = ReplicationLab("sim", replicas=2, seed=seed)
+    master, cut_off, other = lab.nodes.values()
+
+    def change_and_read(price: int) -> None:
+        send_command(lab, master.name, f"SET price {price}")
+        lab.run_for(0.01)
+        for replica in (cut_off, other):
+            send_command(lab, replica.name, "GET price")
+
+    change_and_read(10)
     view = lab.view()
-    master, _, cut_off = lab.nodes.values()
-    view.watch.run_for(3.0, bytes_per_second=50_000)
+    view.watch.run_for(2.0, bytes_per_second=50_000)
     view.watch.cut(master.name, cut_off.name)
-    view.watch.run_for(4.0, bytes_per_second=50_000)
-    view.open_at(lab.now - 0.1)  # with the replica far behind
+    view.watch.run_for(1.5, bytes_per_second=50_000)
+    change_and_read(11)
+    view.watch.run_for(2.0, bytes_per_second=50_000)
+    view.open_at(lab.now - 0.1)  # with the old price read from the replica
     view.watch.heal()
-    view.watch.run_for(4.0, bytes_per_second=50_000)
+    while not lab.snapshot().in_sync:
+        view.watch.run_for(0.5)
+    send_command(lab, cut_off.name, "GET price")
+    view.watch.run_for(1.0, bytes_per_second=50_000)
     view.feature("cut off a replica", "heal all", "writes")
     view.recorder.set_meta(opening={"buttons": 2})
-    view.suggest((master, "SET city Paris"), (cut_off, "GET city"), (master, "INFO replication"))
+    view.suggest((master, "INCR price"), (cut_off, "GET price"), (master, "INFO replication"))
     return view
 
 

@@ -48,7 +48,7 @@ FEATURED_MAX = 4
 CLOCK_CONTROLS = ("play time", "speed")
 """The controls that the player stands in for."""
 # What a lesson says about the look of its lab, which outlasts a fork and a takeover.
-_PRESENTATION_KEYS = ("opening", "log_names")
+_PRESENTATION_KEYS = ("opening", "log_names", "link_alert_seconds")
 # A counter for unique IPython display IDs.
 _display_numbers = count(1)
 

@@ -28,12 +28,17 @@ from redislab.labs.internals import Internals
 from redislab.labs.lab import Lab
 from redislab.views.core.recording import Json
 
-__all__ = ["VALUE_LENGTH_MAX", "FollowedKeys", "Holder", "StoredKey"]
+__all__ = ["VALUE_LENGTH_MAX", "FollowedKeys", "Holder", "StoredKey", "shown_value"]
 
 VALUE_LENGTH_MAX = 40  # characters of a value in a frame; copies are compared only that far
 
 Holder: TypeAlias = Callable[[str], StoredKey | None]
 """Returns what a holder other than a Redis server has under a key; None if that isn't known."""
+
+
+def shown_value(value: str) -> str:
+    """Return as much of a value as a frame holds."""
+    return value if len(value) <= VALUE_LENGTH_MAX else value[:VALUE_LENGTH_MAX] + "…"
 
 
 class FollowedKeys:
@@ -70,9 +75,7 @@ class FollowedKeys:
     def _copy(self, key: str, holder: str, stored: StoredKey | None) -> Json:
         if stored is None:
             return None
-        value = stored.value
-        if value is not None and len(value) > VALUE_LENGTH_MAX:
-            value = value[:VALUE_LENGTH_MAX] + "…"
+        value = stored.value and shown_value(stored.value)
         latest, full = self._ttls.pop((key, holder), (0.0, 0.0))
         if stored.ttl is None:
             return {"value": value}

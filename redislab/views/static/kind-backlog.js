@@ -1,13 +1,15 @@
 // A master and its replicas, above the master's replication backlog, drawn as a ring buffer. Each
 // byte of the stream lies at its offset modulo the size. An arrow marks where the master writes
 // next, a dot the next byte that a replica needs, and an arc what that replica is missing.
+// Beside the ring, the backlog is unrolled for each replica, with the writes that it missed at the end.
+// With `meta.opening.ring` false, only that is drawn.
 
 import { drawingSize, html, setText, svg } from "./dom.js";
 import { format } from "./format.js";
 import { networkPicture } from "./network.js";
 import { narrate, outagesOf, replicationNetwork, replicationTraffic, stuckCaption, withDamage } from "./replication-model.js";
 import { chartCanvas, note } from "./run-chart.js";
-import { joinSentences, tr, trc, trn } from "./translate.js";
+import { columns, joinSentences, tr, trc, trn } from "./translate.js";
 
 /**
  * `BacklogState` and `BacklogPosition` in views/topologies/replication.py, all in bytes. A frame also
@@ -24,6 +26,8 @@ const TURN = 2 * Math.PI;
 const RADIUS = 76;
 const THICKNESS = 20;
 const RING_BOX = 2 * RADIUS + THICKNESS + 20;
+const BAR_HEIGHT = 16;
+const LETTER_WIDTH = 6.6;
 const RATES = [1e3, 1e4, 3e4, 1e5, 3e5, 1e6, 3e6, 1e7, 3e7, 1e8]; // bytes per second
 const OUTAGE_SECONDS_MAX = 300;
 
@@ -103,16 +107,42 @@ function ring({ size, first, length, offset, replicas }, cx, cy) {
   ];
 }
 
-/** @type {(state: Backlog, x: number, top: number, width: number) => {parts: SVGElement[], bottom: number}} */
+/**
+ * Draw the stream up to its newest byte: the backlog, and over it what a replica has missed. All
+ * replicas share one scale, so what has been overwritten sticks out on the left.
+ *
+ * @type {(state: Backlog, position: Position, x: number, y: number, width: number) => (SVGElement | null)[]}
+ */
+function unrolled({ size, length, offset, replicas }, position, x, y, width) {
+  const span = Math.min(Math.max(size, ...replicas.map((each) => offset - each.offset)), 2 * size);
+  const xOf = (/** @type {number} */ back) => x + width * (1 - Math.min(back / span, 1));
+  /** @type {(from: number, to: number, attributes: object) => SVGElement} From and to so many bytes ago. */
+  const bar = (from, to, attributes) => svg("rect", { x: xOf(from), y, width: xOf(to) - xOf(from), height: BAR_HEIGHT, ...attributes });
+  const missed = Math.max(offset - position.offset, 0);
+  /** @type {(from: number, to: number, words: string, color: string) => SVGElement | null} Inside a bar, if it fits. */
+  const label = (from, to, words, color) => (xOf(to) - xOf(from) < columns(words) * LETTER_WIDTH ? null
+    : svg("text", { x: (xOf(from) + xOf(to)) / 2, y: y + 12, "text-anchor": "middle", style: `fill: var(--rl-${color})` }, words));
+  const kept = Math.min(missed, length);
+  return [
+    bar(size, 0, { class: "rl-chart-track" }), bar(length, 0, { "data-tone": "teal", opacity: 0.4 }),
+    bar(kept, 0, { "data-tone": "amber" }),
+    missed > length ? bar(missed, length, { class: "rl-chart-mark", "data-tone": "red", "stroke-width": 2 }) : null,
+    label(missed, kept, trc("writes", "overwritten"), "red") ?? label(missed, kept, "✕", "red"),
+    label(length, kept, tr("already received"), "ink"), label(kept, 0, tr("missed, still in the backlog"), "surface") ?? label(kept, 0, trc("writes", "missed"), "surface"),
+  ];
+}
+
+/** @type {(state: Backlog, x: number, top: number, width: number) => {parts: (SVGElement | null)[], bottom: number}} */
 function facts(state, x, top, width) {
   /** @type {(y: number, name: string, value: string, tone: string) => SVGElement[]} */
   const row = (y, name, value, tone) => [note(x, y, name, tone), note(x + width, y, value, tone, "end")];
+  /** @type {(SVGElement | null)[]} */
   const parts = [
-    svg("text", { x, y: top, class: "rl-chart-title" }, tr("Backlog of {master}", { master: state.master })),
+    svg("text", { x, y: top, class: "rl-chart-title" }, tr("Backlog of {master}", { master: state.master })), note(x + width, top, format.bytes(state.size), "ink", "end"),
     ...row(top + 20, tr("Oldest byte"), exact(state.first), "teal"),
     ...row(top + 38, tr("Next byte to write"), exact(state.offset + 1), "blue"),
   ];
-  let y = top + 68;
+  let y = top + 62;
   for (const position of state.replicas) {
     const { text, tone } = statusOf(position);
     const size = format.bytes(Math.abs(position.room));
@@ -120,10 +150,9 @@ function facts(state, x, top, width) {
     parts.push(
       svg("text", { x, y, class: "rl-chart-title" }, position.name), note(x + width, y, text, tone, "end"),
       ...row(y + 17, tr("Needs byte {offset}", { offset: exact(position.offset + 1) }), room, "muted"),
-      svg("rect", { x, y: y + 23, width, height: 6, rx: 3, class: "rl-chart-track" }),
-      svg("rect", { x, y: y + 23, width: width * Math.min(Math.max(position.room / state.size, 0), 1), height: 6, rx: 3, "data-tone": tone }),
+      ...unrolled(state, position, x, y + 23, width),
     );
-    y += 50;
+    y += 58;
   }
   return { parts, bottom: y - 16 };
 }
@@ -173,10 +202,11 @@ export default {
   scenario: true,
   /** @type {(stage: HTMLElement, first: Recording, context: import("./network.js").Context) => object} */
   mount(stage, first, context) {
-    const picture = networkPicture(stage, context);
+    const picture = networkPicture(stage, context, { isExact: first.meta.opening?.ring === false });
     const canvas = chartCanvas(stage);
     const form = outageForm(drawRing);
-    stage.append(form.element);
+    const hasRing = first.meta.opening?.ring !== false;
+    if (hasRing) stage.append(form.element);
     let outages = outagesOf([], {});
     const size = drawingSize(picture);
     /** @type {Backlog | null} */
@@ -191,10 +221,15 @@ export default {
         canvas.draw(width, RING_BOX, reason, [note(width / 2, RING_BOX / 2, reason, "muted", "middle")]);
         return;
       }
+      if (!hasRing) {
+        const { parts, bottom } = facts(state, 0, 14, width);
+        canvas.draw(width, bottom, describe(state), parts);
+        return;
+      }
       const isWide = width >= 520;
       const left = isWide ? Math.max((width - RING_BOX - 420) / 2, 0) : (width - RING_BOX) / 2;
       const x = isWide ? left + RING_BOX + 30 : 0;
-      const { parts, bottom } = facts(state, x, isWide ? 64 - 22 * Math.min(state.replicas.length, 2) : RING_BOX + 14, Math.min(width - x, isWide ? 390 : width));
+      const { parts, bottom } = facts(state, x, isWide ? 70 - 27 * Math.min(state.replicas.length, 2) : RING_BOX + 14, Math.min(width - x, isWide ? 390 : width));
       canvas.draw(width, Math.max(bottom, RING_BOX), describe(state), [...ring(state, left + RING_BOX / 2, RING_BOX / 2), ...parts]);
     }
 

@@ -1,22 +1,31 @@
-// A client, a master and its replicas, above a chart of how far each replica was behind.
-// The frames are described in replication-model.js.
+// A client, a master and its replicas, above a lane for each server with the writes that it has.
+// The frames are described in replication-model.js. With `meta.link_alert_seconds`, a chart shows
+// how long each link has been down, and where an alert on that fires.
 
-import { drawingSize } from "./dom.js";
+import { drawingSize, svg } from "./dom.js";
 import { faultTone } from "./event-text.js";
 import { format } from "./format.js";
 import { isCut } from "./network-layout.js";
 import { networkPicture } from "./network.js";
 import { faultLabel, joinPhrases, linkLabel, stateLabel } from "./node-labels.js";
 import { narrate, outagesOf, replicationNetwork, replicationTraffic, withDamage } from "./replication-model.js";
-import { chartCanvas, runChart } from "./run-chart.js";
-import { tr, trc } from "./translate.js";
+import { readerTraffic, withFollowedKey } from "./replication-readers.js";
+import { chartCanvas, note, runChart } from "./run-chart.js";
+import { drawLanes, LANE_PITCH, streamLanes } from "./stream-lanes.js";
+import { axisTicks, sliderOf } from "./time-axis.js";
+import { columns, joinSentences, tr, trc } from "./translate.js";
 
 /**
  * @typedef {import("./replication-model.js").State} State
  * @typedef {import("./run-chart.js").Recording} Recording
+ * @typedef {import("./run-chart.js").Mark} Mark
  */
 
 const CHART_HEIGHT = 124;
+const CHART_AXIS_WIDTH = 56; // AXIS_WIDTH in run-chart.js
+const LANES_LEFT = 80;
+const LANES_TOP = 32;
+const LETTER_WIDTH = 7;
 const TONES = ["teal", "amber", "violet", "blue"];
 
 /** @type {(state: State) => string} The servers in words, for screen readers. */
@@ -40,6 +49,32 @@ function lagSeries({ frames }) {
   return names.map((name, at) => ({ name, tone: TONES[at], valueOf: (state) => serversOf(state).find((each) => each.name === name)?.behind ?? null }));
 }
 
+/** @type {(state: State) => number} */
+const longestOutage = ({ link_down: seconds = {} }) => Math.max(0, ...Object.values(seconds));
+
+/** @type {(recording: Recording, index: number, box: import("./network-layout.js").Box, limit: number) => SVGElement[]} */
+function alertChart({ frames }, index, box, limit) {
+  const fired = frames.filter(({ state }, at) => at && longestOutage(state) >= limit && longestOutage(frames[at - 1].state) < limit);
+  return runChart({
+    frames, index, box, title: "master_link_down_since_seconds", formatValue: format.exact, top: limit * 1.2,
+    series: [{ name: "", tone: "amber", valueOf: longestOutage }, { name: tr("alert at {seconds} s", { seconds: limit }), tone: "red", isDashed: true, valueOf: () => limit }],
+    marks: fired.map(({ time, state }) => ({ time: time - (longestOutage(state) - limit), label: tr("alert fires"), tone: "red" })),
+  });
+}
+
+/** @type {(marks: Mark[], xOf: (time: number) => number, right: number, bottom: number) => SVGElement[]} Of labels that would overlap, the newest stays. */
+function laneMarks(marks, xOf, right, bottom) {
+  let labelsStart = Infinity;
+  return marks.toReversed().flatMap(({ time, label, tone }) => {
+    const [x, size] = [xOf(time), columns(label) * LETTER_WIDTH];
+    const stem = svg("path", { class: "rl-chart-mark", d: `M${x},${LANES_TOP - 3}V${bottom}`, "data-tone": tone }, svg("title", {}, label));
+    const from = Math.min(x - size / 2, right - size);
+    if (from + size > labelsStart) return [stem];
+    labelsStart = from - 2;
+    return [stem, note(from + size / 2, LANES_TOP - 5, label, tone, "middle")];
+  });
+}
+
 export default {
   player: true,
   events: true,
@@ -56,35 +91,73 @@ export default {
     function update(grown) {
       recording = grown;
       outages = outagesOf(grown.frames, grown.meta);
-      picture.update(replicationTraffic(grown.meta));
+      picture.update(readerTraffic(replicationTraffic(grown.meta), grown.frames));
     }
 
-    /** @param {number} index */
-    function drawChart(index) {
+    /** @returns {Mark[]} */
+    function marksOf() {
       const { frames, events, meta } = recording;
-      const { width } = size;
       const faults = events.filter(({ time, kind }) => time > frames[0].time && kind !== "start")
         .map(({ time, kind }) => ({ time, label: faultLabel(kind === "pause" ? "freeze" : kind, "", meta), tone: faultTone(kind) }));
       const resyncs = outages.filter(({ outcome }) => outcome === "full resync" || outcome === "partial resync")
         .map(({ until, outcome }) => ({ time: until, label: outcome === "full resync" ? tr("full resync") : tr("partial resync"), tone: "blue" }));
-      canvas.draw(width, CHART_HEIGHT, describe(frames[index].state), runChart({
-        frames, index, box: { x: 0, y: 0, width, height: CHART_HEIGHT }, title: tr("Replication lag"), series: lagSeries(recording),
-        formatValue: format.bytes, base: 2, top: 1024, marks: [...faults, ...resyncs].sort((a, b) => a.time - b.time),
-      }));
+      return [...faults, ...resyncs].sort((a, b) => a.time - b.time);
     }
 
-    const captionAt = (/** @type {{time: number, state: State}} */ { time, state }) => withDamage(state, narrate(state, outages, time));
+    /** @param {number} index */
+    function drawChart(index) {
+      const { frames, meta: { link_alert_seconds: limit } } = recording;
+      const { width } = size;
+      const { time: now, state } = frames[index];
+      const lanes = streamLanes(frames, index);
+      const description = joinPhrases([describe(state), ...lanes.map(({ name, note: text }) => text && tr("{label}: {text}", { label: name, text }))]);
+      if (!lanes.length) {
+        canvas.draw(width, CHART_HEIGHT, description, runChart({
+          frames, index, box: { x: 0, y: 0, width, height: CHART_HEIGHT }, title: tr("Replication lag"), series: lagSeries(recording),
+          formatValue: format.bytes, base: 2, top: 1024, marks: marksOf(),
+        }));
+        return;
+      }
+      const [start, end, left, right] = [frames[0].time, frames[frames.length - 1].time, LANES_LEFT, width - 6];
+      const xOf = (/** @type {number} */ time) => left + ((time - start) / (end - start || 1)) * (right - left);
+      const top = limit ? 0 : LANES_TOP;
+      const bottom = top + LANE_PITCH * Math.max(...frames.map((frame) => frame.state.nodes.length)) + 6;
+      const drawn = drawLanes(lanes, state.master, { left, right, top, xOf });
+      if (limit) {
+        const box = { x: left - CHART_AXIS_WIDTH, y: bottom, width: width - left + CHART_AXIS_WIDTH, height: CHART_HEIGHT };
+        const field = tr("{label}: {text}", { label: "master_link_down_since_seconds", text: longestOutage(state) });
+        canvas.draw(width, bottom + CHART_HEIGHT, joinPhrases([description, field]), [drawn, ...alertChart(recording, index, box, limit)]);
+        return;
+      }
+      const axis = { left, right, y: bottom, start, end };
+      const title = svg("text", { y: 12, class: "rl-chart-title" }, tr("Writes that each server has"));
+      canvas.draw(width, bottom + 20, description, [
+        title, drawn, svg("path", { class: "rl-axis", d: `M${left},${bottom}H${right}` }), ...axisTicks(axis, start),
+        ...laneMarks(marksOf().filter(({ time }) => time <= now), xOf, right, bottom),
+      ]);
+      sliderOf(stage)?.moveTo(/** @type {Element} */ (title.parentNode), axis);
+    }
+
+    /** @param {{time: number, state: State}} frame */
+    function captionAt({ time, state }) {
+      const { caption, verdict } = withDamage(state, narrate(state, outages, time));
+      if (!(longestOutage(state) >= recording.meta.link_alert_seconds)) return { caption, verdict };
+      return { caption: joinSentences([tr("The alert fires."), caption]), verdict: /** @type {const} */ ("bad") };
+    }
+
+    const networkAt = (/** @type {{time: number, state: State}} */ frame) =>
+      withFollowedKey(replicationNetwork(frame.state, recording.frames[0].state), frame, context.player.now);
     update(first);
     return {
       captionAt,
       /** @param {{time: number, state: State}} frame */
-      heightAt: ({ state }) => picture.heightOf(replicationNetwork(state, recording.frames[0].state)),
+      heightAt: (frame) => picture.heightOf(networkAt(frame)),
       update,
       destroy: picture.destroy,
       resize: size.resize,
       /** @type {(frame: {time: number, state: State}, index: number) => void} */
       show(frame, index) {
-        picture.show({ ...replicationNetwork(frame.state, recording.frames[0].state), ...captionAt(frame) });
+        picture.show({ ...networkAt(frame), ...captionAt(frame) });
         if (canvas.isOutdated(frame, outages, size.width)) drawChart(index);
       },
     };

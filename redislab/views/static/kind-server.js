@@ -3,6 +3,7 @@
 import { drawingSize } from "./dom.js";
 import { faultTone, isTableFault } from "./event-text.js";
 import { format } from "./format.js";
+import { followedTags } from "./key-tag.js";
 import { networkPicture } from "./network.js";
 import { clientCount, faultLabel, keyCount } from "./node-labels.js";
 import { compactLayout, withDamage } from "./replication-model.js";
@@ -14,7 +15,8 @@ import { joinSentences, tr, trc, trn } from "./translate.js";
  * `ServerState` in views/topologies/server.py.
  *
  * @typedef {{up: boolean, paused: boolean, cut: boolean, clients: number, keys: number, used: number,
- *   rss: number, peak: number, limit: number, ops: number, evicted?: number, refused?: number, silent?: boolean}} State
+ *   rss: number, peak: number, limit: number, ops: number, evicted?: number, refused?: number, silent?: boolean,
+ *   followed?: import("./key-tag.js").Followed}} State
  * @typedef {import("./run-chart.js").Recording} Recording
  * @typedef {import("./network.js").Model} Model
  */
@@ -31,8 +33,8 @@ function statusOf({ up, paused, cut, silent }) {
   return cut ? trc("process", "cut off") : trc("process", "up");
 }
 
-/** @type {(name: string, state: State) => Omit<Model, "caption">} */
-function network(name, state) {
+/** @type {(name: string, state: State, keys: import("./key-tag.js").KeyTag[]) => Omit<Model, "caption">} */
+function network(name, state, keys) {
   const isServing = state.up && !state.paused && !state.cut;
   const cuts = state.cut ? [["client", name], [name, "client"]] : [];
   /** @type {Model["nodes"]} */
@@ -42,7 +44,7 @@ function network(name, state) {
       status: isServing ? trn("{count} connection", "{count} connections", state.clients) : tr("gets no answer"),
     },
     {
-      name, role: "master", state: !state.up ? "down" : state.paused ? "paused" : "running",
+      name, keys, role: "master", state: !state.up ? "down" : state.paused ? "paused" : "running",
       status: state.up && !state.paused ? keyCount(state.keys) : statusOf(state), tone: !state.up ? "red" : state.paused ? "amber" : "blue",
     },
   ];
@@ -134,7 +136,7 @@ export default {
         const { width } = size;
         const { state } = frame;
         const { recording } = context.player;
-        picture.show({ ...network(name, state), ...captionAt(frame, index, frame.time) });
+        picture.show({ ...network(name, state, followedTags(frame, name, { now: context.player.now })), ...captionAt(frame, index, frame.time) });
         if (!canvas?.isOutdated(state, recording.frames.at(-1), width)) return;
         const { parts, height } = charts(recording, index, width);
         const description = tr("{name} is {status}: {clients}, {keys}, {memory} used, {rate} commands per second", {

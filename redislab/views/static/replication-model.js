@@ -6,7 +6,7 @@
 //   narrate(state, outages, now) -> {caption, verdict}
 
 import { format } from "./format.js";
-import { isCut, sidesOf, tiers } from "./network-layout.js";
+import { isCut, keyRoom, sidesOf, tiers } from "./network-layout.js";
 import { linkSet } from "./network-links.js";
 import { hasFault, keyCount, processOutage, replicaCount, withFaults } from "./node-labels.js";
 import { OUTCOMES } from "./signs.js";
@@ -25,6 +25,10 @@ import { joinList, joinSentences, tr } from "./translate.js";
  * @property {Record<string, [number, number]>} [timers] each waiting replica's [since, repl-timeout]
  * @property {[number, number] | null} [shortage] the replicas that keep up, and min-replicas-to-write, if that is more
  * @property {Record<string, string>} [refusals] why a replica's master turned down its last attempt to sync
+ * @property {Record<string, [id: string, previous?: string, upTo?: number]>} [histories] each answering server's replication IDs
+ * @property {Record<string, number>} [link_down] the seconds for which a replica's link has been down
+ * @property {import("./key-tag.js").Followed} [followed] the key that was last typed at the prompt
+ * @property {Record<string, import("./key-tag.js").Copy>} [reads] each server's reply to a GET of that key
  * @property {{caption: string}} [loss] see views/topologies/data_loss.py
  *
  * @typedef {object} Outage
@@ -60,7 +64,7 @@ export function replicationTraffic(meta) {
     const request = label === "RDB" && requests.find(([sent, source]) => source === target && Math.abs(time - sent) < PROMPT_SECONDS);
     return request ? row.with(0, request[0]).with(7, 2) : row;
   };
-  return { meta: Object.fromEntries(pages.map(([key, rows]) => [key, rows.map(adjust)])) };
+  return { meta: { flight_seconds: meta.flight_seconds, ...Object.fromEntries(pages.map(([key, rows]) => [key, rows.map(adjust)])) } };
 }
 
 /**
@@ -92,8 +96,8 @@ export const compactLayout = (nodes, cuts) => (width) => {
   const layout = tiers(nodes, sidesOf(nodes, cuts), width);
   if (width < WIDE_WIDTH_MIN || layout.panels.some(({ y }) => y > 0)) return layout;
   const replicas = nodes.filter(({ role, tier = role }) => tier === "replica").length;
-  const height = replicas > 1 ? Math.max(160, 50 * replicas + 16) : 112;
-  const shift = (layout.height + 100) / 2 - (replicas > 1 ? height / 2 : 44);
+  const height = replicas > 1 ? Math.max(160, (50 + keyRoom(nodes) / 2) * replicas + 16) + keyRoom(nodes) : 112 + keyRoom(nodes);
+  const shift = (layout.height + 100) / 2 - (replicas > 1 ? (height - keyRoom(nodes) / 2) / 2 : 44);
   return {
     height, panels: layout.panels.map((box) => ({ ...box, height })),
     places: new Map([...layout.places].map(([name, place]) => [name, { ...place, y: place.y - shift }])),
@@ -104,7 +108,8 @@ export const compactLayout = (nodes, cuts) => (width) => {
 function replicaStatus(server, state) {
   const timer = state.timers?.[server.name];
   if (server.syncing) return { status: tr("full resync"), tone: "blue" };
-  if (server.link !== "up") return { status: tr("disconnected"), tone: "red" };
+  const seconds = state.link_down?.[server.name];
+  if (server.link !== "up") return { status: seconds ? tr("link down {seconds} s", { seconds }) : tr("disconnected"), tone: "red" };
   if (timer && !isFollowing(server, state)) return { timer: { since: timer[0], seconds: timer[1], label: tr("timeout in") } };
   if (server.behind) return { status: tr("{size} behind", { size: format.bytes(server.behind) }), tone: "amber" };
   return { status: server.behind === 0 ? `${tr("replica")} · ${tr("in sync")}` : tr("replica") };

@@ -21,6 +21,7 @@ from redislab.i18n import tr, tr_noop, trc
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.core.snapshot import NodeSnapshot
 from redislab.labs.internals import Internals
+from redislab.labs.prompt.sessions import CliSessions
 from redislab.labs.replication.lab import (
     NO_MASTER_MESSAGE,
     ReplicaStatus,
@@ -31,11 +32,13 @@ from redislab.labs.sentinel.snapshot import SentinelSnapshot
 from redislab.views.core.controls import Control
 from redislab.views.core.errors import describe
 from redislab.views.core.fallback import fallback_for, line_chart_svg, table_html
+from redislab.views.core.followed_keys import FollowedKeys
 from redislab.views.core.lab_view import LabView
 from redislab.views.core.prompt import owns_its_servers
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.views.core.scenarios import ScenarioWatch
 from redislab.views.core.traffic import Traffic
+from redislab.views.core.typed_key import typed_key
 from redislab.views.core.watch import SAMPLE_SECONDS, SAMPLES_MAX
 from redislab.views.topologies.data_loss import DataLoss
 from redislab.views.topologies.node_rows import node_rows
@@ -53,6 +56,7 @@ from redislab.worlds.base import CLIENT
 
 FRAMES_MAX = 300  # per recording: a frame of four nodes is about 600 bytes of JSON
 ACK_INTERVAL_SECONDS = 0.8  # short enough to draw every REPLCONF ACK
+ID_LENGTH = 6  # of a replication ID in a frame
 KEYS_PER_PRESS = 1000  # written by the button
 WRITE_RATE_CHOICES = (0, 1_000, 10_000, 50_000, 100_000, 500_000)  # bytes per second, on the slider
 DEFAULT_WRITE_RATE = 50_000  # the slider's initial value
@@ -209,6 +213,22 @@ def backlog_state(snapshot: ReplicationSnapshot, nodes: Iterable[NodeState]) -> 
     return BacklogState(snapshot.master, active, size, first, length, offset, places)
 
 
+def link_downtimes(nodes: Iterable[NodeSnapshot]) -> dict[str, Json]:
+    """Return for how many seconds each replica has been without a link that it once had."""
+    seconds = {x.name: x.info.get("master_link_down_since_seconds", -1) for x in nodes if x.up}
+    return {name: each for name, each in seconds.items() if each >= 0}
+
+
+def history_of(info: Mapping[str, Any]) -> list[Json]:
+    """Return a server's replication ID, and the ID and last offset of any history before it."""
+    # redis-py turns an ID that has only digits into a number.
+    current, previous = (
+        str(info.get(x, ""))[:ID_LENGTH] for x in ("master_replid", "master_replid2")
+    )
+    branch = int(info.get("second_repl_offset", -1))
+    return [current] if branch < 0 else [current, previous, branch - 1]
+
+
 class ReplicationWatch(ScenarioWatch[ReplicationLab]):
     """Records frames of a replication lab and performs the actions of its views' buttons.
 
@@ -227,6 +247,7 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
         self._timers = ReplicaTimers(lab)
         self._refusals = SyncRefusals(lab)
         self._loss = DataLoss()
+        self._followed = FollowedKeys(lab)
         self.traffic = Traffic(lab)
         self.traffic.intervals["ping"] = ACK_INTERVAL_SECONDS
         self.topology = self._make_recorder(
@@ -255,14 +276,24 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
                 "shortage": self._replica_shortage(snapshot),
                 **self._find_loss(snapshot),
             }
+            if outages := link_downtimes(snapshot.nodes):
+                topology["link_down"] = outages
             can_press = {
                 CUT_BUTTON_LABEL: self._uncut_replica(),
                 "heal all": snapshot.cuts or snapshot.delays,
             }
             topology["unavailable"] = [name for name, can in can_press.items() if not can]
             self._record_traffic(snapshot)
-            self.add(self.topology, Frame(time, topology))
+            self.add(self.topology, Frame(time, topology | self._find_data(snapshot)))
             self.add(self.backlog, Frame(time, topology | asdict(self._backlog_state)))
+
+    def _find_data(self, snapshot: ReplicationSnapshot) -> dict[str, Json]:
+        """Return each server's history, and its copy of the typed key."""
+        histories = {each.name: history_of(each.info) for each in snapshot.nodes if each.up}
+        data: dict[str, Json] = {"histories": {**histories}}
+        if owns_its_servers(self.lab) and (key := typed_key(CliSessions.of(self.lab).entries)):
+            data |= self._followed.read([key.name], self._nodes) | {"reads": key.reads}
+        return data
 
     def _find_loss(self, snapshot: ReplicationSnapshot) -> dict[str, Json]:
         if not owns_its_servers(self.lab):

@@ -17,16 +17,19 @@ from redislab.i18n import tr, tr_noop, trc
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.internals import Internals
 from redislab.labs.lab import Lab
+from redislab.labs.prompt.sessions import CliSessions
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.labs.single import SingleLab
 from redislab.views.core.controls import Control
 from redislab.views.core.display import View
 from redislab.views.core.fallback import fallback_for, last_frame_table, line_chart_svg
 from redislab.views.core.fault_menu import NODE_ACTIONS, SERVER_ACTIONS, record_faults
+from redislab.views.core.followed_keys import FollowedKeys
 from redislab.views.core.lab_view import LabView
 from redislab.views.core.recording import Json, Recorder, Recording, as_float
 from redislab.views.core.scenarios import ScenarioWatch
 from redislab.views.core.traffic import Traffic
+from redislab.views.core.typed_key import typed_key
 from redislab.views.core.watch import LabWatch
 from redislab.views.topologies.data_loss import DataLoss
 from redislab.views.topologies.settings import SERVER_SETTINGS, setting_controls, show_settings
@@ -155,6 +158,7 @@ class ServerWatch(ScenarioWatch[SingleLab]):
         self._state = ServerState()
         self._last_info_at = 0.0
         self._loss = DataLoss()
+        self._followed = FollowedKeys(lab)
         self.traffic = Traffic(lab)
         name = str(lab.node)
         self.recorder = Recorder(
@@ -238,6 +242,9 @@ class ServerWatch(ScenarioWatch[SingleLab]):
                 plain["silent"] = True
         if not Internals(lab).is_attached:
             plain |= self._loss.update(now, {node: info} if info else {}, node, lab.events)
+        # In real time, reading the key would count in the very figures that this view shows.
+        if lab.world == "sim" and (key := typed_key(CliSessions.of(lab).entries)):
+            plain |= self._followed.read([key.name], [node])
         return plain | record_faults(lab, self.recorder)
 
 

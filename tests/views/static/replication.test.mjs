@@ -68,8 +68,9 @@ test("a partial resync is possible down to the last byte of room", async () => {
   const factsOf = (/** @type {any} */ { stage }) => textsIn(withClass(stage, "rl-chart"));
   assert.match(fits.caption, /has missed 1,000 B\. That still fits/);
   assert.match(late.caption, /has missed 1,001 B\. .* overwritten/);
-  assert.deepEqual(factsOf(fits).slice(2, 12), ["wrapped 2 times", "Backlog of m", "Oldest byte", "1,501", "Next byte to write", "2,501", "r1", "partial resync possible", "Needs byte 1,501", "0 B to spare"]);
-  assert.deepEqual(factsOf(late).slice(9, 12), ["needs a full resync", "Needs byte 1,500", "1 B too late"]);
+  assert.deepEqual(factsOf(fits).slice(2), ["wrapped 2 times", "Backlog of m", "1,000 B", "Oldest byte", "1,501", "Next byte to write", "2,501", "r1", "partial resync possible", "Needs byte 1,501", "0 B to spare", "missed, still in the backlog"]);
+  assert.deepEqual(factsOf(late).slice(10, 13), ["needs a full resync", "Needs byte 1,500", "1 B too late"]);
+  assert.deepEqual(factsOf(await draw("backlog", { frames: framesOf(backlog(-500)) })).slice(13), ["overwritten", "missed, still in the backlog"]);
   const { offset, length, first, replicas } = (await load("kind-backlog.js")).afterOutage(backlog(30), 40);
   assert.deepEqual([offset, length, first, replicas[0].room], [2540, 1000, 1541, -10]);
 });
