@@ -115,7 +115,7 @@ function roomInPanel({ x, y, label }, panels) {
   return offset ? right - offset : 2 * Math.min(left, right);
 }
 
-/** @type {(node: Pick<NetworkNode, "keys" | "status" | "timer">, room: number) => number} */
+/** @type {(node: Partial<NetworkNode>, room: number) => number} */
 export function keysHeight({ keys = [], status, timer }, room) {
   return keys.length ? tagRows(keys, room).length * (TAG_HEIGHT + TAG_GAP) - (status || timer ? 0 : LINE_HEIGHT) : 0;
 }
