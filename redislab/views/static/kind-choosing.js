@@ -3,6 +3,7 @@
 //
 // meta: {rules, needs}, with the rules as `Rules.to_plain` returns them.
 
+import { planDiagram } from "./choosing-diagram.js";
 import { formatFigure, formatNumber } from "./choosing-format.js";
 import { inputText, parseQuantity } from "./choosing-input.js";
 import { bestPlan, plans } from "./choosing-plans.js";
@@ -204,6 +205,7 @@ function createRow(rules) {
       Object.assign(element.dataset, { mode: plan.mode, status });
       summary.replaceChildren(
         html("b", {}, plan.name), " ",
+        planDiagram(plan, 0.62),
         html("span", { class: "rl-planner-status" }, labels[status]), " ",
         html("span", { class: "rl-planner-reason" },
           plan.ruled_out || tr("{servers}, {cost} a month", { servers: plan.formatted.servers, cost: plan.formatted.cost })));
@@ -251,7 +253,7 @@ function createPlanner(stage, rules, onCommit) {
       ? [tr("Check “{field}”", { field: capitalize(invalid.need.asks) }), tr("The plans below use its last valid value.")]
       : verdictText(all, rules, needs);
     verdict.dataset.fits = String(Boolean(best) && !invalid);
-    verdict.replaceChildren(html("b", {}, headline), " ", html("span", {}, explanation));
+    verdict.replaceChildren(...(best && !invalid ? [planDiagram(best, 0.95)] : []), html("b", {}, headline), " ", html("span", {}, explanation));
     rows.forEach((row, index) => row.show(all[index], all[index] === best));
   }
 

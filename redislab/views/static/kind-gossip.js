@@ -23,6 +23,8 @@ const SIDE_BY_SIDE = 620; // px: from this width on, the matrix is beside the ci
 const CHART_HEIGHT = 44; // px
 const LETTER = 6.7; // px
 const LEGEND_SECONDS = 2;
+const LARGER_CLUSTERS = [500, 250]; // nodes
+const GROWTH_WIDTH = 150; // px, for the matrices of those
 // Event kinds of older recordings, and their current names.
 const OLD_KINDS = { "falls silent": "freezes", "talks again": "resumes", "believe others": "trust gossip", "believe nobody": "ignore gossip" };
 
@@ -149,7 +151,25 @@ export default {
           svg("text", { x: nx, y: ny + 4, "text-anchor": "middle", style: "font-weight: 600" }, name));
         return group;
       });
-      return [...lines, ...nodes];
+      const mesh = state.how.flatMap((letters, from) => [...letters.slice(0, from)].map((letter, to) => (letter === "." ? "" : `M${at(from)}L${at(to)}`)));
+      return [svg("path", { d: mesh.join(""), style: "stroke: var(--rl-line); fill: none" }), ...lines, ...nodes];
+    }
+
+    // The matrix of larger clusters, to scale. Each cell is a bus connection, as in `analysis.links`.
+    function growth(count, x, top) {
+      const floor = top + 26 + GROWTH_WIDTH;
+      const squares = [...LARGER_CLUSTERS, count].map((nodes) => {
+        const size = (GROWTH_WIDTH * nodes) / LARGER_CLUSTERS[0];
+        const isShown = nodes === count;
+        const label = (y, text, style) => svg("text", { x: isShown ? x : x + 4, y, style }, text);
+        const links = format.exact(nodes * (nodes - 1));
+        const name = trn("{count} node", "{count} nodes", nodes);
+        return svg("g", {},
+          svg("rect", { x, y: floor - size, width: size, height: size, style: `fill: ${isShown ? color("blue") : mixed("blue", nodes === LARGER_CLUSTERS[0] ? 0.14 : 0.3)}; stroke: ${color("blue")}` }),
+          isShown ? label(floor + 16, `↑ ${tr("{label}: {text}", { label: name, text: links })}`)
+            : [label(floor - size + 15, name), label(floor - size + 30, links, "font-weight: 600")]);
+      });
+      return [svg("text", { x, y: top + 12, style: "font-weight: 600" }, tr("Connections, to scale")), ...squares];
     }
 
     function cellOf(age, letter) {
@@ -185,7 +205,7 @@ export default {
         const style = isFrozen ? "fill: var(--rl-amber); font-weight: 600" : null;
         const y = begin + number * row;
         parts.push(
-          svg("text", { x: x + label + (number + 0.5) * cell, y: begin - 5, "text-anchor": "middle", style }, cell < 26 ? name.replace(/^\D+/, "") : name),
+          svg("text", { x: x + label + (number + 0.5) * cell, y: begin - 5, "text-anchor": "middle", style }, cell < 30 ? name.replace(/^\D+/, "") : name),
           svg("text", { x: x + label - 4, y: y + row / 2 + 4, "text-anchor": "end", style }, name),
         );
         for (let about = 0; about < count; about += 1) {
@@ -263,11 +283,13 @@ export default {
 
     function draw({ state }, index, width) {
       const wide = width >= SIDE_BY_SIDE;
-      const size = wide ? 228 : 196;
-      const left = wide ? Math.max(0, (width - size - 480) / 2) : (width - size) / 2;
-      const table = wide ? matrix(state, left + size + 32, 0, width - left - size - 32) : matrix(state, 0, size + 4, width);
+      const growthX = width - GROWTH_WIDTH - 2;
+      const size = wide ? Math.min(228, width - 470) : Math.max(Math.min(196, growthX - 6), 170);
+      const hasGrowth = size < growthX;
+      const left = wide ? 0 : ((hasGrowth ? growthX : width) - size) / 2;
+      const table = wide ? matrix(state, size + 12, 0, growthX - size - 28) : matrix(state, 0, 208, width);
       const below = chart(index, Math.max(size, table.end) + 16, width);
-      const parts = [...circle(state, left, size), ...table.parts, ...below.parts];
+      const parts = [...circle(state, left, size), ...table.parts, ...(hasGrowth ? growth(state.how.length, growthX, 0) : []), ...below.parts];
       return { parts, height: below.end, words: words(state, meta), caption: sentence(state, meta), legend: legend(index), axis: below.axis };
     }
 
