@@ -25,15 +25,14 @@ def test_bill_shows_no_outage_without_errors():
 
 
 @pytest.mark.end_to_end
-def test_opening_replaces_a_master_and_then_a_proxy():
+def test_opening_strands_writes_on_an_isolated_master_and_then_loses_them():
     view, _ = capstone.opening_views(seed=7)
-    events = list(view.watch.lab.events)
-    switch = next(event for event in events if event.kind == "+switch-master")
-    takeover = next(event for event in reversed(events) if event.kind == "hold")
-    assert takeover.node == "proxy-2"
-    assert switch.time < takeover.time
-    result = view.recording.frames[view.recording.meta["open"]].state["result"]
-    assert (result["lost"], result["tone"]) == (0, "good")
+    frames = view.recording.frames
+    still, end = frames[view.recording.meta["open"]].state, frames[-1].state
+    kinds = [[each[3] for each in x["holdings"]["lanes"]["redis-1"]] for x in (still, end)]
+    assert kinds == [["held", "at risk"], ["held", "missing", "held"]]
+    assert (end["failed"], end["result"]["tone"]) == (0, "bad")
+    assert any((each.node, each.kind) == ("proxy-2", "hold") for each in view.recording.events)
 
 
 @pytest.mark.end_to_end

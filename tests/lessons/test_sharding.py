@@ -110,10 +110,27 @@ def test_only_modulo_and_jump_move_keys_between_old_nodes():
 
 
 @pytest.mark.end_to_end
-@pytest.mark.parametrize(("lesson", "seconds"), [(ring_proxy, 8), (failing_shards, 10.5)])
+@pytest.mark.parametrize(("lesson", "seconds"), [(ring_proxy, 8.5), (failing_shards, 10.5)])
 def test_proxy_animation_covers_the_whole_story(lesson, seconds):
     frames = lesson.opening_view(7).recording.frames
     assert frames[-1].time - frames[0].time == pytest.approx(seconds, abs=0.3)
+
+
+@pytest.mark.end_to_end
+def test_proxy_opens_with_a_key_on_each_shard_and_a_rejected_command():
+    recording = ring_proxy.opening_view(7).recording
+    state = recording.frames[recording.meta["open"]].state
+    assert sorted(state["routes"].values()) == ["redis-1", "redis-2", "redis-3"]
+    assert state["rejected"] == ["proxy-1", "KEYS"]
+
+
+@pytest.mark.end_to_end
+def test_default_hash_spreads_the_load_of_a_client_unevenly():
+    with RingLab(seed=7) as lab:
+        lab.view().watch.start_load()
+        lab.run_for(4)
+        keys = [shard.keys for shard in lab.snapshot().shards]
+    assert max(keys) > 1.3 * min(keys)
 
 
 @pytest.mark.end_to_end
@@ -121,6 +138,11 @@ def test_failing_shard_opens_while_it_is_ejected_and_ends_with_the_stranded_writ
     recording = failing_shards.opening_view(7).recording
     shard = recording.frames[recording.meta["open"]].state["shards"][1]
     assert (shard["name"], shard["state"], shard["ejected"]) == ("redis-2", "killed", ["proxy-1"])
+    followed = recording.frames[recording.meta["open"]].state["followed"]
+    assert (followed["color"]["redis-1"], followed["order"]["redis-3"]) == (
+        {"value": "blue"},
+        {"value": "paid"},
+    )
     result = recording.frames[-1].state["result"]
     assert result["text"].endswith(
         f"{result['lost']} went to a shard where the proxy no longer looks."

@@ -25,23 +25,34 @@ __all__ = [
 ]
 
 _Bill = dict[str, OutageImpact]
+_FRAME_SECONDS = 0.5  # frames of a stack are large, and the drawing moves smoothly between them
 
 
 def opening_views(seed: int) -> tuple[StackView, StatesView]:
-    """Record the death of a master and of a proxy; return the stack and proxy-2's VRRP states."""
+    """Record a split between two racks and its repair; return the stack and proxy-2's states."""
     with _stack("sim", seed) as lab:
-        lab.writer(rate=40, clients=4)
+        writer = lab.writer(rate=40, clients=4)
         view = lab.view()
-        view.watch.run_for(1.5)
-        view.watch.kill("redis-1")
-        view.watch.run_for(4.75)
-        view.watch.kill("proxy-1")
-        view.watch.run_for(6)
-        view.open_at(lab.now)
+
+        def run_for(seconds: float, every: float = _FRAME_SECONDS) -> None:
+            for _ in range(round(seconds / every)):
+                view.watch.step(every)
+                view.watch.sample()
+
+        run_for(2)
+        view.watch.split_racks()
+        run_for(6)
+        view.open_at(lab.now - _FRAME_SECONDS)
+        view.watch.do(lab.heal)
+        run_for(2)
+        run_for(8, every=1)  # the Sentinels wait before they demote the old masters
+        run_for(4)
+        # The lesson's text says that no write fails.
+        assert not writer.failed
         states = vrrp(lab, "proxy-2")
     view.suggest(
         ("sentinel-2", "SENTINEL get-master-addr-by-name shard-1"),
-        ("proxy-2", "GET set-1:0"),
+        ("proxy-1", "GET set-1:0"),
         ("redis-4", "ROLE"),
     )
     view.feature("split the racks", "heal all")

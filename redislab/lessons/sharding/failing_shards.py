@@ -26,14 +26,19 @@ _OUTAGE_SECONDS = 9
 
 def opening_view(seed: int) -> ProxyView:
     """Record a shard that dies under load and comes back."""
-    # This hash spreads the keys, and puts "test" on redis-2. The restart itself loses no data.
+    # This hash spreads the keys, and puts the named ones on redis-2. Its restart loses no data.
     with RingLab(seed=seed, hash="crc32a", config={"appendonly": "yes"}) as stage:
+        for command in ("SET color red", "SET order new"):
+            stage.cli(command)
         writer = stage.writer(rate=50, clients=4)
         stage.run_for(0.01)  # until a client has connected
         view = stage.view()
         view.watch.run_for(1.5)
         view.watch.kill("redis-2")
-        view.watch.run_for(5)
+        for command in ("SET color blue", "SET order paid"):
+            view.watch.run_for(1.25)
+            stage.cli(command)
+        view.watch.run_for(2.5)
         view.open_at(stage.now - 0.2)
         view.watch.restart("redis-2")
         view.watch.run_for(4)

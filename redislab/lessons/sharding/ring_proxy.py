@@ -46,17 +46,19 @@ __all__ = [
 
 
 def opening_view(seed: int) -> ProxyView:
-    """Record one client and then five that write through a proxy."""
+    """Record three keys that find their servers through a proxy, and a command that has no key."""
     with RingLab(seed=seed) as stage:
-        stage.writer(rate=20)
         view = stage.view()
-        view.watch.run_for(4)
-        stage.writer(rate=80, clients=4)
-        view.watch.run_for(4)
+        view.watch.run_for(0.5)
+        for command in ("SET user Ada", "SET cart 3", "SET stock 5", "GET cart"):
+            stage.cli(command)
+            view.watch.run_for(1.5)
+        # The lesson's text says that each key is on another server.
+        assert len({stage.shard_of(key) for key in ("user", "cart", "stock")}) == 3
+        stage.cli("KEYS *")
+        view.watch.run_for(0.5)
         view.open_at(stage.now)
-        # The lesson's text says that the key counts are uneven.
-        keys = [shard.keys for shard in stage.snapshot().shards]
-        assert max(keys) > 1.3 * min(keys)
+        view.watch.run_for(1.5)
     view.feature("start a client", "client", "add a shard")
     view.suggest(
         ("proxy-1", "SET test redis"),

@@ -10,7 +10,7 @@ import { eventTitle, faultTone } from "./event-text.js";
 import { networkPicture } from "./network.js";
 import { faultLabel, withFaults } from "./node-labels.js";
 import { proxyCaption } from "./proxy-captions.js";
-import { percent, poolChange, proxyNetwork, sentinelOpinions } from "./proxy-model.js";
+import { grownHoldings, percent, poolChange, proxyNetwork, sentinelOpinions } from "./proxy-model.js";
 import { outcomeKey } from "./signs.js";
 import { writesTimeline } from "./timeline.js";
 import { tr, trc, trn } from "./translate.js";
@@ -107,6 +107,14 @@ function outcomeChart(meta, start, end) {
   };
 }
 
+/** @type {(meta: Recording["meta"]) => import("./timeline.js").Span[]} The writes in time order, with their clients numbered. */
+function stripsOf({ writes = [] }) {
+  /** @type {import("./timeline.js").Span[]} */
+  const spans = writes.toSorted((/** @type {any} */ a, /** @type {any} */ b) => a.since - b.since);
+  const writers = [...new Set(spans.map(({ writer }) => writer))];
+  return spans.map((span) => ({ ...span, writer: `#${writers.indexOf(span.writer) + 1}` }));
+}
+
 /** The hash ring laid out flat, with each shard's arcs gathered into one piece. */
 function shareBar() {
   const [heading, bar] = [html("span", {}), html("div", {})];
@@ -166,7 +174,7 @@ export default {
       picture.update(grown);
       if (!frames.length) return;
       const [start, end] = [frames[0].time, frames[frames.length - 1].time];
-      timeline.update({ start, end, marks: marksOf(grown, start, end), spans: meta.writes ?? [], chart: outcomeChart(meta, start, end) });
+      timeline.update({ start, end, marks: marksOf(grown, start, end), spans: stripsOf(meta), frames, chart: outcomeChart(meta, start, end) });
     }
 
     /** @param {{time: number, state: State}} frame @param {number} now */
@@ -175,13 +183,15 @@ export default {
       const isReading = (recording.meta.loads ?? []).some((/** @type {{kind: string}} */ { kind }) => kind !== "set");
       const earlier = recording.frames.findLast((frame) => frame.time <= time - RECENT_SECONDS) ?? recording.frames[0];
       const [counts, before] = [state, earlier.state].map((each) => countsOf(each, isReading));
-      return { state, now, events, isReading, counts, before, opinions: sentinelOpinions(events, time) };
+      const frames = state.followed ? recording.frames.filter((frame) => frame.time <= time) : [];
+      return { state, now, events, frames, isReading, counts, before, opinions: sentinelOpinions(events, time) };
     }
 
     update(first);
     return {
       /** @type {import("./player.js").Narrator} */
       captionAt: (frame, _, now) => withFaults(frame.state, proxyCaption(momentOf(frame, now))),
+      heightAt: (/** @type {{time: number, state: State}} */ frame) => picture.heightOf(proxyNetwork(momentOf(frame, frame.time))),
       update,
       destroy: picture.destroy,
       resize: drawingSize(picture, timeline).resize,
@@ -191,7 +201,7 @@ export default {
         const moment = momentOf({ time, state }, now);
         picture.show({ ...proxyNetwork(moment), ...withFaults(moment.state, proxyCaption(moment)) });
         shares.show(state);
-        timeline.show(now, { ...moment.counts, ...lostCount(state, state) });
+        timeline.show(now, { ...moment.counts, ...lostCount(state, state) }, grownHoldings(state, recording.frames.find((frame) => frame.time > time)?.state, now));
         showReads(moment.counts, moment.isReading);
       },
     };

@@ -114,6 +114,7 @@ function ringCaption(moment) {
   const { state } = moment;
   const trouble = proxyTrouble(moment) || shardTrouble(moment);
   if (trouble) return troubled(state, trouble);
+  if (state.rejected) return { caption: tr("The proxy can't pass {command} on, so it closes the connection. No shard sees the command.", { command: state.rejected[1] }) };
   const situation = ringChange(moment) || routingCaption(state);
   return verdictOf(state, situation) ?? { caption: joinSentences([situation, awaitedCheck(state)]) };
 }
@@ -160,7 +161,8 @@ function failoverObstacle({ state: { shards, sentinels = [], cuts, quorum = 0 },
 
 /** @type {(moment: Moment) => Trouble | null} The stages from a master's failure to its replacement. */
 function failoverStage({ state, opinions }) {
-  const opinion = opinions.find(({ sentinel }) => state.sentinels?.some((each) => each.name === sentinel && each.state === "running"));
+  const held = opinions.filter(({ sentinel }) => state.sentinels?.some((each) => each.name === sentinel && each.state === "running"));
+  const opinion = held.find(({ shard }) => shard === state.focus) ?? held[0];
   if (opinion) return { text: tr("The Sentinels confer about {shard}. Once they have a leader, it promotes a replica, and a script repoints the proxies.", opinion) };
   const shard = state.shards.find((each) => each.state !== "running");
   if (shard) {
@@ -175,7 +177,10 @@ function failoverStage({ state, opinions }) {
 /** @type {(moment: Moment) => string} */
 function splitBrain({ state, opinions }) {
   // During a failover, the second master is the replica that was just promoted.
-  const settled = state.shards.filter(({ name }) => !opinions.some(({ shard }) => shard === name));
+  // The caption stays with the shard whose lanes are drawn.
+  if (opinions.some(({ shard }) => shard === state.focus)) return "";
+  const settled = state.shards.filter(({ name }) => !opinions.some(({ shard }) => shard === name))
+    .sort((a, b) => Number(b.name === state.focus) - Number(a.name === state.focus));
   for (const shard of settled.filter((each) => each.state === "running")) {
     const stale = shard.servers?.find(({ name, role, state: process }) => role === "master" && process === "running" && name !== masterOf(shard));
     if (!stale) continue;
@@ -197,7 +202,7 @@ function stackCaption(moment) {
   const unnamed = others.length > 1 ? others.filter(({ name }) => name !== failover?.master) : [];
   if (trouble) return troubled(state, joinSentences([trouble, unnamed.length ? tr("Among the masters, {conditions}.", { conditions: conditions(unnamed) }) : ""]));
   const holder = state.proxies.find(({ holds }) => holds)?.name;
-  const verdict = verdictOf(state, tr("Every shard has a master, and {holder} has the virtual IP.", { holder }));
+  const verdict = verdictOf(state, state.result?.tone === "bad" ? "" : tr("Every shard has a master, and {holder} has the virtual IP.", { holder }));
   if (verdict) return verdict;
   const latest = events.findLast(({ kind }) => kind === "reload" || kind === "hold");
   const change = latest && poolChange(latest);
@@ -205,7 +210,7 @@ function stackCaption(moment) {
   if (latest?.kind === "hold" && latest.node === holder && latest !== events.find(({ kind }) => kind === "hold")) {
     return { caption: tr("{holder} has taken over the virtual IP, so the client simply reconnects.", { holder }) };
   }
-  const routing = awaitedCheck(state) || tr("The proxy hashes each key to a shard.");
+  const routing = (!state.cuts.length && awaitedCheck(state)) || tr("The proxy hashes each key to a shard.");
   return { caption: joinSentences([tr("The client knows only the virtual IP, which {holder} holds.", { holder }), routing]) };
 }
 

@@ -5,9 +5,10 @@
 //   proxyLayout(nodes, sides, width) -> Layout
 
 import { arrangeSides, inTier } from "./network-layout.js";
+import { keysHeight } from "./network-nodes.js";
 
 /**
- * @typedef {import("./network-layout.js").Member & {shard?: string}} Member
+ * @typedef {import("./network-layout.js").Member & {shard?: string, keys?: import("./key-tag.js").KeyTag[]}} Member
  * @typedef {import("./network-layout.js").Place} Place
  */
 
@@ -18,6 +19,7 @@ const SENTINEL_COLUMN_WIDTH_MIN = 80;
 const ROW = 92; // a node with its timer's ring, and its label below
 const BOTTOM_PADDING = 6; // between the last label and the border of a side
 const ROW_TIGHT = 58; // a node with its label on the right
+const LABEL_HEIGHT = 35; // a name and a status, with a gap below
 const HEIGHT_MIN = 174;
 
 /** @type {(nodes: Member[]) => {master?: Member, others: Member[]}[]} */
@@ -59,13 +61,14 @@ function placeSide(nodes, box, isStack, places) {
   if (isInColumn) columns.push("sentinel");
   const width = box.width - (isBeside ? SENTINELS_WIDTH : 0);
   const hasRightLabels = !isStack && shards.length > 0;
-  const labelWidth = Math.min(Math.max(width * 0.34, 124), 230);
+  const labelWidth = Math.min(Math.max(width * 0.4, 124), 300);
   const first = hasRightLabels ? Math.max(38, width * 0.1) : Math.min(width / columns.length / 2, columns.length > 2 ? Math.max(40, width * 0.1) : width);
   const lastRoom = (width / columns.length) * (columns.length > 1 && shards.length && !isInColumn ? 0.75 : 0.5);
   const last = width - (hasRightLabels ? labelWidth : lastRoom);
   const step = columns.length > 1 ? (last - first) / (columns.length - 1) : width;
   const xOf = (/** @type {string} */ column) => box.x + first + columns.indexOf(column) * step;
-  const pitch = hasRightLabels ? ROW_TIGHT : ROW;
+  const labelHeights = nodes.map(({ keys }) => LABEL_HEIGHT + keysHeight({ keys, status: " " }, labelWidth - 32));
+  const pitch = hasRightLabels ? Math.max(ROW_TIGHT, ...labelHeights) : ROW;
   const [clients, proxies] = [inTier(nodes, "client"), inTier(nodes, "proxy")];
   const proxyRows = proxies.length > 1 ? proxies.length + 0.9 : proxies.length;
   let height = Math.max(hasRightLabels ? HEIGHT_MIN : 0, rows * pitch, Math.max(clients.length, proxyRows, isBeside || isInColumn ? sentinels.length : 0) * ROW) + (columns.length ? 6 : 0);

@@ -2,8 +2,11 @@
 //
 //   poolChange(event) -> what an event did to a shard
 //   sentinelOpinions(events, frameTime) -> what each Sentinel has concluded about a master
+//   grownHoldings(state, next, now) -> the servers' lanes between two frames
 //   proxyNetwork(moment) -> {nodes, links, cuts, layout}
 
+import { fit } from "./format.js";
+import { followedTags } from "./key-tag.js";
 import { isCut, sidesOf } from "./network-layout.js";
 import { linkSet } from "./network-links.js";
 import { clientCount, joinPhrases, keyCount, processOutage as outage, stateLabel } from "./node-labels.js";
@@ -35,6 +38,12 @@ import { joinList, tr, trc, trn } from "./translate.js";
  * @property {{name: string, state: string}[]} [sentinels]
  * @property {Record<string, [number, number]>} [timers] [since, seconds] of Sentinels and VRRP backups
  * @property {number} [quorum]
+ * @property {import("./key-tag.js").Followed} [followed] the keys of the latest typed commands
+ * @property {Record<string, string>} [routes] the shard to which a proxy has sent each of those keys, while that holds
+ * @property {Record<string, string>} [written] the shard that got each key's latest SET
+ * @property {[proxy: string, command: string]} [rejected] a typed command on which a proxy has just hung up
+ * @property {import("./holdings.js").Holdings} [holdings] of the writes that were meant for `focus`
+ * @property {string} [focus] a shard
  * @property {string} [refusal] a sentence about writes that a master refuses
  * @property {string} [discovery] a sentence about a node that a Sentinel has yet to find
  * @property {import("./write-result.js").WriteResult} [result]
@@ -50,6 +59,7 @@ import { joinList, tr, trc, trn } from "./translate.js";
  * @property {State} state
  * @property {number} now
  * @property {LabEvent[]} events those up to now
+ * @property {{time: number, state: State}[]} frames those up to now
  * @property {Opinion[]} opinions
  * @property {Counts} counts
  * @property {Counts} before the counts a second earlier
@@ -58,6 +68,8 @@ import { joinList, tr, trc, trn } from "./translate.js";
  * @typedef {import("./network-nodes.js").NetworkNode & {shard?: string}} NetworkNode
  */
 
+const NOTE_KEY_COLUMNS = 12;
+const CLIENTS_GLYPH = "M-11,-3h15v10h-15zM-13,10h19M-6,-6v-4h16v11h-3";
 const STAGES = ["+sdown", "+odown", "+try-failover", "+elected-leader"]; // log events, in the order of a failover
 
 export const percent = (/** @type {number} */ share) => `${Math.round(share * 100)}%`;
@@ -102,6 +114,21 @@ export function sentinelOpinions(events, frameTime) {
   return opinions.sort((a, b) => STAGES.indexOf(b.kind) - STAGES.indexOf(a.kind));
 }
 
+/**
+ * Let each stretch of writes grow toward its length in the next frame, so that the lanes keep up with the time axis.
+ *
+ * @type {(state: State, next: State | undefined, now: number) => State["holdings"]}
+ */
+export function grownHoldings({ holdings }, next, now) {
+  if (!holdings || !next?.holdings) return holdings;
+  const later = next.holdings.lanes;
+  const lanes = Object.entries(holdings.lanes).map(([name, stretches]) => [name, stretches && stretches.map(([since, until, held, kind, client]) => {
+    const same = later[name]?.find((each) => each[0] === since && each[3] === kind && each[4] === client);
+    return [since, Math.max(until, Math.min(same?.[1] ?? until, now)), held, kind, client];
+  })]);
+  return { ...holdings, lanes: Object.fromEntries(lanes) };
+}
+
 /** @type {(shard: Shard, events: LabEvent[]) => Partial<NetworkNode>} */
 function ejection({ name, ejected }, events) {
   const event = ejected.length ? events.findLast((each) => each.kind === "eject" && poolChange(each)?.shard === name) : null;
@@ -114,11 +141,31 @@ function clientNodes({ state, counts, before }) {
   const [reads, writes, errors] = [recent("hits", "misses"), recent("acknowledged"), recent("errors", "refused")];
   const activity = reads ? tr("{share} hits", { share: percent(recent("hits") / reads) }) : writes ? tr("writing") : "";
   const status = errors ? tr("{share} errors", { share: percent(errors / (reads + writes + errors)) }) : activity;
-  return (state.hosts?.length ? state.hosts : ["client"]).map((name) => ({ name, role: "client", state: "running", status, tone: errors ? OUTCOMES.failed.tone : "muted" }));
+  const hosts = state.hosts?.length ? state.hosts : ["client"];
+  const count = hosts.length > 1 || state.sentinels ? 1 : state.proxies.reduce((sum, { clients }) => sum + clients, 0);
+  const several = count > 1 ? { title: clientCount(count), glyph: CLIENTS_GLYPH } : {};
+  return hosts.map((name) => ({ name, role: "client", state: "running", status, tone: errors ? OUTCOMES.failed.tone : "muted", ...several }));
 }
 
-/** @type {(shard: Shard, events: LabEvent[]) => NetworkNode[]} */
-function shardNodes(shard, events) {
+/**
+ * Return the followed keys that a shard has. One that doesn't answer keeps those that it was last seen with.
+ *
+ * @type {(shard: string, moment: Moment) => import("./key-tag.js").KeyTag[]}
+ */
+function keysOf(shard, { state: { followed = {}, written = {} }, frames, now }) {
+  return Object.entries(followed).flatMap(([key, copies]) => {
+    const seen = frames.findLast(({ state }) => state.followed?.[key]?.[shard]);
+    const copy = seen?.state.followed?.[key][shard];
+    if (!seen || !copy || copy.value === null) return [];
+    const source = copies[written[key]]?.value ? written[key] : shard;
+    const [tag] = followedTags({ time: seen.time, state: { followed: { [key]: { ...copies, [shard]: copy } } } }, shard, { source, now });
+    return [copies[shard] || tag.state === "stale" ? tag : { ...tag, state: "unknown" }];
+  });
+}
+
+/** @type {(shard: Shard, moment: Moment) => NetworkNode[]} */
+function shardNodes(shard, moment) {
+  const { state, events } = moment;
   const [keys, rate] = [keyCount(shard.keys), Math.round(shard.rate)];
   const detail = joinPhrases([
     shard.state !== "running" && tr("Its process is {state}", { state: shard.state === "paused" ? trc("process", "frozen") : stateLabel(shard.state) }),
@@ -127,8 +174,9 @@ function shardNodes(shard, events) {
     shard.share && tr("Its share is {share}", { share: percent(shard.share) }),
   ]);
   if (!shard.servers) {
-    const status = `${tr("{rate} requests/s", { rate })} · ${keys}`;
-    return [{ name: shard.name, shard: shard.name, role: "master", state: "running", status, detail, ...outage(shard.state), ...ejection(shard, events) }];
+    const load = tr("{rate} requests/s", { rate });
+    const status = !state.followed ? `${load} · ${keys}` : state.hosts?.length ? load : "";
+    return [{ name: shard.name, shard: shard.name, role: "master", state: "running", status, detail, keys: keysOf(shard.name, moment), ...outage(shard.state), ...ejection(shard, events) }];
   }
   const master = masterOf(shard);
   return shard.servers.map((server, index) => {
@@ -144,14 +192,15 @@ function shardNodes(shard, events) {
 }
 
 /** @type {(proxy: Proxy, state: State) => NetworkNode} */
-function proxyNode(proxy, { timers }) {
+function proxyNode(proxy, { timers, rejected, hosts = [], proxies }) {
   const timer = proxy.state === "running" ? timers?.[proxy.name] : null;
   const standby = proxy.router === "BACKUP" ? tr("standby") : proxy.router ?? "";
-  const status = proxy.router ? (proxy.holds ? tr("has the IP") : standby) : clientCount(proxy.clients);
+  const status = proxy.router ? (proxy.holds ? tr("has the IP") : standby) : hosts.length > 1 || proxies.length > 1 ? clientCount(proxy.clients) : tr("one address");
   const load = trn("{rate} requests a second, {count} ejection", "{rate} requests a second, {count} ejections", proxy.ejections, { rate: Math.round(proxy.rate) });
   return {
     name: proxy.name, role: "proxy", state: "running", status, tone: proxy.holds ? "amber" : "muted",
     detail: joinPhrases([load, proxy.router && `keepalived: ${proxy.router}`]),
+    ...(rejected?.[0] === proxy.name ? { status: tr("rejects {command}", { command: rejected[1] }), tone: "red" } : {}),
     ...outage(proxy.state), ...(timer ? { timer: { since: timer[0], seconds: timer[1], label: tr("takes IP in") } } : {}),
   };
 }
@@ -178,12 +227,12 @@ function sentinelNode({ name, state: process }, { state, opinions }) {
 
 /** @param {Moment} moment */
 export function proxyNetwork(moment) {
-  const { state, events } = moment;
+  const { state } = moment;
   const clients = clientNodes(moment);
   const nodes = [
     ...clients,
     ...state.proxies.map((proxy) => proxyNode(proxy, state)),
-    ...state.shards.flatMap((shard) => shardNodes(shard, events)),
+    ...state.shards.flatMap((shard) => shardNodes(shard, moment)),
     ...(state.sentinels ?? []).map((sentinel) => sentinelNode(sentinel, moment)),
   ];
   const { connect, withCuts } = linkSet(nodes, state);
@@ -193,7 +242,9 @@ export function proxyNetwork(moment) {
     if (!isActive) return; // a standby proxy carries no requests, and its links would only clutter
     for (const { name } of clients) connect(name, proxy.name, "data", { tone: "blue" });
     for (const shard of state.shards) {
-      connect(proxy.name, shard.targets?.[proxy.name] ?? masterOf(shard), "data", { tone: "blue", isDown: shard.ejected.includes(proxy.name) });
+      const routed = Object.entries(state.routes ?? {}).findLast(([, name]) => name === shard.name && state.proxies.length === 1);
+      const note = routed && !state.delays.length ? { note: `hash(${fit(routed[0], NOTE_KEY_COLUMNS, 1)})` } : {};
+      connect(proxy.name, shard.targets?.[proxy.name] ?? masterOf(shard), "data", { tone: "blue", isDown: shard.ejected.includes(proxy.name), ...note });
     }
   });
   for (const shard of state.shards) {

@@ -30,6 +30,7 @@ from redislab.views.core.audit import Placement, WriteAudit
 from redislab.views.core.controls import Control
 from redislab.views.core.errors import without_class_name
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
+from redislab.views.core.followed_keys import FollowedKeys
 from redislab.views.core.lab_view import LabView
 from redislab.views.core.recording import TIME_DIGITS, Frame, Json, Recording
 from redislab.views.core.scenarios import ScenarioWatch
@@ -125,6 +126,7 @@ class ProxyWatch(ScenarioWatch[RingLab]):
         self._count_history: deque[tuple[float, dict[tuple[str, str], int]]] = deque()
         self._restored_rates: dict[tuple[str, str], float] = {}
         self._audit = WriteAudit(lab)
+        self._followed = FollowedKeys(lab)
         self.traffic = ProxyTraffic(lab)
         self.recorder = self._make_recorder(
             "proxy",
@@ -141,12 +143,13 @@ class ProxyWatch(ScenarioWatch[RingLab]):
         """Record a frame now."""
         with self._lock:
             snapshot = self.lab.snapshot()
-            self.traffic.record(self.recorder)
+            self._read_traffic()
             self._count()
             result = self._audit.update(self._placement(snapshot))
             self._record_writes()
             state = self._frame_state(snapshot, self._rates(snapshot.time, snapshot.proxies))
-            self.add(self.recorder, Frame(round(snapshot.time, TIME_DIGITS), state | result))
+            state |= result | self._stored_data(snapshot)
+            self.add(self.recorder, Frame(round(snapshot.time, TIME_DIGITS), state))
 
     def restore_state(self, state: Mapping[str, Json]) -> None:
         """Continue the check for lost writes and the request rates from a frame."""
@@ -209,6 +212,15 @@ class ProxyWatch(ScenarioWatch[RingLab]):
             self.restart(name)
 
     # -- internals -------------------------------------------------------------------------------
+
+    def _read_traffic(self) -> None:
+        self.traffic.typed.update()
+        self.traffic.record(self.recorder)
+
+    def _stored_data(self, snapshot: Any) -> dict[str, Json]:
+        """Return what each shard has under the keys of typed commands, and where those went."""
+        typed, ejected = self.traffic.typed, {each.name: each.ejected for each in snapshot.shards}
+        return typed.state(ejected) | self._followed.read(typed.keys, ejected)
 
     def _dead_shards(self) -> list[str]:
         return [each.name for each in self.lab.shards if self.lab.roles.is_dead(each.name)]

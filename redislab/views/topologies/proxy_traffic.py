@@ -16,6 +16,7 @@ from redislab.labs.proxy.base import ProxyLab
 from redislab.ring.vrrp.messages import RESIGN_PRIORITY
 from redislab.views.core.message_text import Decoded, decode_reply, decode_request
 from redislab.views.core.traffic import PROMPT_REPLY_SECONDS, Fate, Row, Traffic
+from redislab.views.topologies.proxy_keys import TypedCommands
 
 if TYPE_CHECKING:
     from redislab.worlds.sim.journal import Segment
@@ -47,6 +48,7 @@ class ProxyTraffic(Traffic):
         targets: The server behind each (proxy, shard), where shards are replicated.
         last_proxy: The proxy that each client host last sent a request to.
         advertisements: The time and priority of the last VRRP advertisement to reach each proxy.
+        typed: The reader's own commands, which are always shown.
     """
 
     _lab: ProxyLab
@@ -56,6 +58,7 @@ class ProxyTraffic(Traffic):
         self.targets: dict[tuple[str, str], str] = {}
         self.last_proxy: dict[str, str] = {}
         self.advertisements: dict[str, tuple[float, int]] = {}
+        self.typed = TypedCommands(lab)
         self._trips: dict[int, _Trip] = {}  # by the client's connection
         self._unforwarded: dict[str, _Trip] = {}  # each proxy's latest request
         self._replies: dict[tuple[str, str], Segment] = {}  # the latest, by (server, proxy)
@@ -63,13 +66,15 @@ class ProxyTraffic(Traffic):
 
     def _read_segment(self, segment: Segment) -> None:
         source, target = segment.source, segment.target
+        if segment.kind == "data" and _is_server(target) and not segment.lost:
+            self.typed.note_delivery(segment, is_forwarded=_is_proxy(source))
         if segment.kind == "datagram":
             self._read_advertisement(segment)
         elif not _is_proxy(source) and not _is_proxy(target):
             self._read_copy(segment)
             super()._read_segment(segment)
         elif segment.kind != "data":
-            self._trips.pop(segment.connection, None)
+            self._read_hang_up(segment)
         elif _is_server(source):
             self._replies[source, target] = segment
         elif _is_server(target):
@@ -101,10 +106,22 @@ class ProxyTraffic(Traffic):
             decoded = Decoded("control", text, trc("VRRP", "Take over"))
         self._add(segment.sent, 0, segment, decoded)
 
+    def _read_hang_up(self, segment: Segment) -> None:
+        """Show a typed command that its proxy answers by closing the connection."""
+        trip = self._trips.pop(segment.connection, None)
+        if trip is None or trip.forwarded or segment.source != trip.request.target:
+            return
+        is_prompt = segment.sent - trip.request.sent < PROMPT_REPLY_SECONDS
+        if is_prompt and self.typed.name_of(trip.request.data) not in {"", "QUIT"}:
+            self.typed.note_rejection(trip.request)
+            text = tr("connection closed")
+            self._add(trip.request.sent, 1, segment, Decoded("error", text, text))
+
     def _begin_trip(self, segment: Segment) -> None:
         trip = self._trips[segment.connection] = self._unforwarded[segment.target] = _Trip(segment)
         self.last_proxy[segment.source] = segment.target
-        if self._is_due(segment.sent, segment.source, segment.target, "request"):
+        route = (segment.source, segment.target, "request")
+        if self.typed.name_of(segment.data) or self._is_due(segment.sent, *route):
             self._show_request(trip)
 
     def _read_forwarded(self, segment: Segment) -> None:
@@ -128,15 +145,20 @@ class ProxyTraffic(Traffic):
         asked = decode_request(trip.request.data, self.names)
         if asked is not None:
             trip.is_shown = True
-            self._add(trip.request.sent, 0, trip.request, Decoded("request", asked.text))
+            self._add(trip.request.sent, 0, trip.request, self._labeled(trip, asked))
             if trip.forwarded is not None:
                 self._show_forwarded(trip, trip.forwarded)
 
     def _show_forwarded(self, trip: _Trip, forwarded: Segment) -> None:
         asked = decode_request(trip.request.data, self.names)
         if asked is not None:
-            self._add(trip.request.sent, 1, forwarded, Decoded("request", asked.text))
+            self._add(trip.request.sent, 1, forwarded, self._labeled(trip, asked))
             self._unreplicated[forwarded.target] = trip
+
+    def _labeled(self, trip: _Trip, asked: Decoded) -> Decoded:
+        name = self.typed.name_of(trip.request.data)
+        label = asked.text if len(asked.text) <= _LABEL_CHARS_MAX else name[:_LABEL_CHARS_MAX]
+        return Decoded("request", asked.text, name and label)
 
     def _end_trip(self, trip: _Trip, reply: Segment) -> None:
         """Show a reply. Errors and misses get samples of their own, because they may be rare."""

@@ -10,7 +10,7 @@ which proxy has the virtual IP.
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from itertools import combinations
 from typing import TYPE_CHECKING, Any, cast
 
@@ -28,10 +28,12 @@ from redislab.ring.vrrp.messages import RESIGN_PRIORITY
 from redislab.ring.vrrp.table import Event, master_down_seconds, skew_seconds
 from redislab.views.core.audit import Placement
 from redislab.views.core.controls import Control
+from redislab.views.core.holdings import Holdings
 from redislab.views.core.recording import Json
 from redislab.views.diagrams.state_machines import StateChange, StatesView
-from redislab.views.topologies.placements import explain_requests, stack_placement
+from redislab.views.topologies.placements import explain_requests, has_one_master, stack_placement
 from redislab.views.topologies.proxy import LOAD_RATE, ProxyView, ProxyWatch
+from redislab.views.topologies.proxy_keys import ShardFocus
 from redislab.views.topologies.sentinel_changes import SentinelChanges, discovery_note
 from redislab.views.topologies.sentinel_timers import timers_by_master
 from redislab.views.topologies.settings import (
@@ -71,6 +73,13 @@ class StackWatch(ProxyWatch):
 
     def __init__(self, lab: StackLab) -> None:
         super().__init__(cast("RingLab", lab))
+        self._holdings = Holdings(lab, self._intended_shard)
+        self._focus = ShardFocus()
+
+    def restore_state(self, state: Mapping[str, Json]) -> None:
+        """Also keep showing the lanes of the frame's shard."""
+        super().restore_state(state)
+        self._focus = ShardFocus(str(state.get("focus", "")))
 
     def split_racks(self) -> None:
         """Isolate the client, its proxy, the first Sentinel and the current masters."""
@@ -101,6 +110,27 @@ class StackWatch(ProxyWatch):
 
     def _placement(self, snapshot: Any) -> Placement | None:
         return stack_placement(self.lab, snapshot)
+
+    def _read_traffic(self) -> None:
+        self.traffic.record(self.recorder)  # the picture has no room for the keys of typed commands
+
+    def _stored_data(self, snapshot: Any) -> dict[str, Json]:
+        """Return who holds which writes in the shard where the most is happening."""
+        now: StackSnapshot = snapshot
+        if not self.lab.placement.is_deterministic:  # no write is meant for any shard
+            return {}
+        groups = {each.name: each.group for each in now.shards}
+        troubles = {name: _severity(group, now.ring.cuts) for name, group in groups.items()}
+        shard = self._focus.update(troubles, now.time)
+        holdings = self._holdings.read(
+            groups[shard].nodes, groups[shard].master_name or "", {shard}
+        )
+        return holdings and holdings | {"focus": shard}
+
+    def _intended_shard(self, key: str) -> str:
+        """Return the shard that owned a writer's numbered key when it was sent."""
+        writer, _, number = key.rpartition(":")
+        return self.lab.writer_of(writer).requests[int(number)].shard
 
     def _usefulness(self, snapshot: RingSnapshot) -> dict[str, bool]:
         return {SPLIT_RACKS_LABEL: not snapshot.cuts}
@@ -289,6 +319,14 @@ def vrrp(lab: StackLab | None = None, proxy: Any = None) -> StatesView:
             before = found[1]
     title = tr("The VRRP states of {name}", name=name)
     return StatesView(machine, title=title, labels=labels, walk=walk)
+
+
+def _severity(group: SentinelSnapshot, cuts: Iterable[Sequence[str]]) -> int:
+    """Return 2 if a shard's master is in doubt or cut off, 1 if only a replica is, and else 0."""
+    troubled = {each.name for each in group.nodes if not each.up}.union(*cuts)
+    if group.master_name in troubled or not has_one_master(group):
+        return 2
+    return int(any(each.name in troubled for each in group.nodes))
 
 
 def _state_of(node: Any) -> str:

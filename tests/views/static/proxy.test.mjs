@@ -51,6 +51,7 @@ const STAGES = [
   [ring, { events: [event(0.5, "p", "return", "a")], result: SETTLED }, /^a is back on the ring\. Two were lost\.$/],
   [ring, { nodes: { p: KILLED }, result: SETTLED }, /^p is down.* Two were lost\.$/],
   [ring, { events: [event(0.5, "p", "reload", "b was added")] }, /^b was added.* A read of such a key misses/],
+  [ring, { rejected: ["p", "KEYS"] }, /^The proxy can't pass KEYS on/],
   [stack, {}, /virtual IP, which p holds\. The proxy hashes/],
   [stack, { nodes: { m: KILLED } }, /^m is down, so requests for a fail/],
   [stack, { events: logged("+sdown") }, /^The Sentinels confer about a/],
@@ -70,7 +71,9 @@ const STAGES = [
   [stack, { nodes: { p: KILLED } }, /its host still has the virtual IP/],
   [stack, { nodes: { p: { holds: false } }, timers: { q: [0, 1] } }, /so q claims it/],
   [stack, { nodes: { q: { holds: true } } }, /^p and q can't hear each other/],
-  [stack, { result: SETTLED }, /^Every shard has a master, and p has the virtual IP\. Two were lost\.$/],
+  [stack, { result: SETTLED }, /^Two were lost\.$/],
+  [stack, { result: { ...SETTLED, tone: "good", text: "None was lost." } }, /^Every shard has a master, and p has the virtual IP\. None was lost\.$/],
+  [stack, { events: [...logged("+sdown", "+odown"), event(0.5, "s2", "+sdown", "master b")], focus: "b" }, /^The Sentinels confer about b/],
   [stack, { result: UNSETTLED }, /which p holds\. Once the lab has settled/],
   [stack, { events: [event(0, "p", "hold"), event(1, "q", "hold")] }, /which p holds/],
   [stack, { events: [event(0, "p", "hold"), event(1, "p", "reload", "a is at r")] }, /^r is the new master of a/],
@@ -86,7 +89,8 @@ test("reads and writes are counted apart, and the client shows only the last sec
   const after = (/** @type {any} */ changes) => draw("proxy", { frames: framesOf(before, { ...before, ...changes }), meta: META });
   const { totals, picture, stage } = await after({ answered: 120, missed: 33, writes: { acknowledged: 30, failed: 1 } });
   assert.deepEqual(totals, ["30 writes acknowledged", "1 refused", "2 lost", "57 hits", "33 misses", "4 failed reads"]);
-  assert.deepEqual(statuses(picture), { client: "70% hits", p: "4 clients", a: "10 requests/s · 3 keys" });
+  assert.deepEqual(statuses(picture), { client: "70% hits", p: "one address", a: "10 requests/s · 3 keys" });
+  assert.equal(picture.nodes[0].title, "4 clients");
   assert.equal(textsIn(withClass(stage, "rl-strip"), "title")[1], "0.5 s: 5 succeeded, 1 missed, 0 failed");
   assert.equal(statuses((await after({ answered: 108, failed: 7 })).picture).client, "20% errors");
 });
@@ -118,4 +122,22 @@ test("a Sentinel keeps its opinion until the frame has the new master", async ()
 test("the timeline labels ejections, but not a repeated one", async () => {
   const { stage } = await ring({ events: [event(0.1, "a", "kill"), event(0.5, "p", "eject", "a for 5 s"), event(0.6, "p", "eject", "a for 5 s")] });
   assert.equal(withClass(stage, "rl-strip").attributes["aria-label"], "Timeline, kill a at 0.1 s, eject a at 0.5 s");
+});
+
+test("a dead shard keeps the keys that it was last seen with, and a newer copy makes them stale", async () => {
+  const nodes = { ...COMMON, proxies: [proxyOf("p")], shards: ["a", "b"].map(shardOf) };
+  const before = { ...nodes, followed: { x: { a: { value: "1" }, b: { value: null } }, y: { a: { value: "5" }, b: { value: null } } } };
+  const after = { ...nodes, followed: { x: { a: null, b: { value: "2" } }, y: { a: null, b: { value: null } } }, written: { x: "b", y: "a" }, routes: { x: "b" } };
+  const { picture } = await draw("proxy", { frames: framesOf(before, after), meta: META });
+  assert.deepEqual(picture.nodes.slice(2).map((/** @type {any} */ { keys }) => keys), [
+    [{ name: "x", state: "stale", value: "1" }, { name: "y", state: "unknown", value: "5" }], [{ name: "x", state: "held", value: "2" }],
+  ]);
+  assert.deepEqual(picture.links.map((/** @type {any} */ { note }) => note), ["", "", "hash(x)"]);
+});
+
+test("a lane grows toward the next frame, but changes its kind only with that frame", async () => {
+  const { grownHoldings } = await load("proxy-model.js");
+  const now = { holdings: { master: "m", lanes: { m: [[0, 1, 4, "held", 0]], r: [[0, 1, 4, "held", 0]], s: null } } };
+  const next = { holdings: { master: "m", lanes: { m: [[0, 2, 8, "held", 0]], r: [[0, 2, 0, "missing", 0]], s: null } } };
+  assert.deepEqual(grownHoldings(now, next, 1.5).lanes, { ...now.holdings.lanes, m: [[0, 1.5, 4, "held", 0]] });
 });
