@@ -70,7 +70,7 @@ export default {
     const site = html("div", { class: "rl-stage" });
     stage.append(banner, summary, site);
     let recording = first;
-    const picture = application.mount(site, first, context, () => !recording.meta.debrief);
+    const picture = application.mount(site, first, { ...context, pick: null }, () => !recording.meta.debrief);
     /** @type {string | undefined} */
     let drawnDebrief;
 
