@@ -1,5 +1,7 @@
 """What the animations and figures of chapter 4 show, without their notebooks."""
 
+from itertools import groupby
+
 import pytest
 
 from redislab import ClusterLab
@@ -19,9 +21,24 @@ def replayed(view):
     return ClusterLab.from_scenario(view.recording.meta["scenario"])
 
 
+def still_and_last(view):
+    """Return the states of an opening's still frame and of its last frame."""
+    recording = view.recording
+    return recording.frames[recording.meta["open"]].state, recording.frames[-1].state
+
+
+def lane_kinds(state):
+    """Return the kinds of each lane's stretches; None for a server that doesn't answer."""
+    lanes = state["holdings"]["lanes"]
+    return {name: lane and [each[3] for each in lane] for name, lane in lanes.items()}
+
+
 @pytest.mark.end_to_end
 def test_six_strangers_end_as_three_masters_with_a_replica_each():
-    with replayed(build_a_cluster.opening_view(1)) as lab:
+    view = build_a_cluster.opening_view(1)
+    still, last = still_and_last(view)
+    assert still == last
+    with replayed(view) as lab:
         assert [len(lab.replicas_of(master)) for master in lab.masters] == [1, 1, 1]
 
 
@@ -34,11 +51,12 @@ def test_gossip_connects_every_node_that_was_introduced():
 
 @pytest.mark.end_to_end
 @pytest.mark.parametrize(
-    "lesson", sweep([slots_and_redirection, maintenance, clients], always=[slots_and_redirection])
+    ("lesson", "masters"),
+    sweep([(slots_and_redirection, "126"), (maintenance, "123"), (clients, "234")]),
 )
-def test_opening_makes_the_fourth_server_a_master(lesson):
+def test_opening_replays_to_its_last_masters(lesson, masters):
     with replayed(lesson.opening_view(1)) as lab:
-        assert "redis-4" in {node.name for node in lab.masters}
+        assert {node.name for node in lab.masters} == {f"redis-{each}" for each in masters}
 
 
 @pytest.mark.end_to_end
@@ -47,8 +65,28 @@ def test_opening_of_finding_a_key_stands_still_on_a_stale_map_and_keeps_its_clie
     first, still, last = (recording.frames[at].state for at in (0, recording.meta["open"], -1))
     assert first["client"]["table"] == first["shares"]
     assert still["client"]["table"] != still["shares"]
+    assert (still["key_slots"], still["redirect"]["owner"]) == ({"city": 11479}, "redis-6")
+    assert still["followed"]["city"]["redis-6"] == {"value": "Paris"}
     assert (last["client"]["stopped"], last["client"]["failed"]) == ([], 0)
     assert last["result"]["lost"] == 0
+
+
+@pytest.mark.end_to_end
+def test_opening_of_maintenance_stands_still_in_the_drain_and_fails_no_request():
+    still, last = still_and_last(maintenance.opening_view(1))
+    assert [move[1:] for move in still["moving"]] == [["redis-4", "redis-1"]]
+    assert (len(last["nodes"]), last["client"]["failed"], last["result"]["lost"]) == (3, 0, 0)
+    assert "redis-4" not in {owner for _, _, owner in last["client"]["table"]}
+
+
+@pytest.mark.end_to_end
+def test_opening_of_clients_stands_still_on_a_refused_mget_and_a_fork_keeps_its_keys():
+    view = clients.opening_view(1)
+    still, last = still_and_last(view)
+    assert (still["cross_slot"]["command"], len({*still["key_slots"].values()})) == ("MGET", 2)
+    assert "cross_slot" not in last
+    with view.fork(view.recording.frames[1].time):
+        assert view.watch.followed_keys == ("user:1", "user:3")
 
 
 def test_target_serves_no_key_until_the_slot_is_reassigned():
@@ -62,7 +100,19 @@ def test_target_serves_no_key_until_the_slot_is_reassigned():
 
 @pytest.mark.end_to_end
 def test_animated_migration_moves_both_keys_and_closes_the_slot():
-    with replayed(slots_and_redirection.migration_view(1)) as lab, ClusterLab(replicas=0) as fresh:
+    view = slots_and_redirection.migration_view(1)
+    steps = [
+        (*(" ".join(x) for x in state["followed"].values()), (state["redirect"] or {}).get("code"))
+        for state in (frame.state for frame in view.recording.frames)
+    ]
+    assert [step for step, _ in groupby(steps)] == [
+        ("redis-3", "redis-3", None),
+        ("redis-1", "redis-3", None),
+        ("redis-1", "redis-3", "ASK"),
+        ("redis-1", "redis-1", None),
+        ("redis-1", "redis-1", "MOVED"),
+    ]
+    with replayed(view) as lab, ClusterLab(replicas=0) as fresh:
         owner = lab.owner("paris")
         assert owner.name != fresh.owner("paris").name
         assert lab.client(owner).mget("{paris}:hotels", "{paris}:trains") == [b"1600", b"7"]
@@ -71,7 +121,12 @@ def test_animated_migration_moves_both_keys_and_closes_the_slot():
 
 @pytest.mark.end_to_end
 def test_writer_of_the_opening_crash_can_be_asked_for_its_lost_writes():
-    _, writer = failure_and_consistency.opening_crash(1)
+    view, writer = failure_and_consistency.opening_crash(1)
+    still, last = still_and_last(view)
+    alive = [x.state for x in view.recording.frames if x.state["nodes"][0]["state"] == "running"]
+    assert lane_kinds(alive[-1]) == {"redis-1": ["held"], "redis-4": ["held", "missing"]}
+    assert (still["holdings"]["master"], still["result"]["lost"]) == ("redis-4", None)
+    assert lane_kinds(last) == {"redis-1": None, "redis-4": ["held", "missing", "held"]}
     assert 3 <= len(writer.lost()) <= 9
 
 

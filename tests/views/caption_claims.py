@@ -12,6 +12,7 @@ from functools import partial
 from redislab.cluster.election import _is_data_too_old
 from redislab.cluster.slots import key_slot
 from redislab.labs.core.faults.table import FAULT_TYPES
+from redislab.labs.prompt.sessions import CliSessions
 from redislab.worlds.base import CLIENT
 from tests.views.application_claims import APPLICATION, ON_CALL
 from tests.views.attached_claims import ATTACHED
@@ -287,6 +288,19 @@ CLUSTER = {
     "The key (.*) hashes to slot #": lambda _, key, slot: key_slot(str(key).encode()) == slot,
     "slot #\\. @ doesn't own that slot, .* address of @": lambda f, slot, asked, owner: (
         f.now.owner(slot) == owner != asked
+    ),
+    "@ doesn't have (.*), and its slot is migrating.* ASK: try @": lambda f, source, key, target: (
+        (key_slot(str(key).encode()), source, target) in f.now.migrations()
+    ),
+    "@ now holds .*, while @ still serves": lambda f, target, source: any(
+        move[1:] == (source, target) for move in f.now.migrations()
+    ),
+    "@ now holds .*, but @ owns slot #": lambda f, target, source, slot: (
+        (slot, source, target) in f.now.migrations()
+    ),
+    "so @ replied CROSSSLOT": lambda f, name: any(
+        each.node == name and "CROSSSLOT" in (each.reply or "")
+        for each in CliSessions.of(f.lab).entries[-1:]
     ),
     "@ runs for election": lambda f, name: f.has_logged(name, "election"),
     "@ has replaced": lambda f, name: f.has_logged(name, "elected"),

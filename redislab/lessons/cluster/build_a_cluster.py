@@ -36,7 +36,7 @@ def opening_view(seed: int) -> ClusterView:
         view.watch.run_for(2)
         view.feature("start a client")
         view.guide()
-        view.open_at(0)
+        view.open_at(stage.now)
     return view
 
 

@@ -15,7 +15,12 @@ from redislab.caching.interception import Call, intercept_calls
 from redislab.experiments.cluster_steps import RETRY_PAUSE_SECONDS, with_retries, write_attempts
 from redislab.i18n import tr, trc, trn
 from redislab.labs.core.arguments import WorldName
-from redislab.lessons.cluster.common import run_until_replaced, view_with_writer
+from redislab.lessons.cluster.common import (
+    run_until_replaced,
+    store_and_follow,
+    type_at_prompt,
+    view_with_writer,
+)
 from redislab.views import (
     Bar,
     Boxes,
@@ -48,8 +53,9 @@ _ATTEMPT_COLORS: dict[str, Color] = {"ok": "teal", "retried": "gray", "error": "
 
 
 def opening_view(seed: int) -> ClusterView:
-    """Record a client that writes through a resharding and then a failover."""
+    """Record a client that writes through a resharding and a failover, and a refused MGET."""
     with ClusterLab(seed=seed, node_timeout_ms=2000) as stage:
+        store_and_follow(stage, {"user:1": "Ann", "user:3": "Bob"})
         view = view_with_writer(stage, rate=20)
         (writer,) = stage.writers
         view.watch.run_for(1)
@@ -58,8 +64,14 @@ def opening_view(seed: int) -> ClusterView:
         killed_at = stage.now
         view.watch.kill("redis-1")
         run_until_replaced(view, "redis-1")
-        view.watch.run_for(3)
+        view.watch.run_for(0.5)
+        type_at_prompt(view, "redis-2", "MGET user:1 user:3")
+        view.watch.run_for(0.75)
         view.open_at(stage.now)
+        view.watch.run_for(0.5)
+        for key in view.watch.followed_keys:
+            stage.cli(f"GET {key}", stage.owner(key))
+        view.watch.run_for(1.25)
         view.feature("kill a master", "stop, fix or resume")
         view.suggest(
             ("redis-2", "MGET user:1 user:2"), ("redis-2", "SELECT 1"), ("redis-2", "DBSIZE")

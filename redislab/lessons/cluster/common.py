@@ -1,9 +1,24 @@
 """Helpers that several lessons about Redis Cluster use."""
 
+from collections.abc import Mapping
+
 from redislab.i18n import tr
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.cluster.writer import ClusterWriter
 from redislab.views import ClusterView, require
+from redislab.views.topologies.cluster import ClusterWatch
+
+
+def store_and_follow(lab: ClusterLab, values: Mapping[str, str]) -> None:
+    """Store some keys, and have the lab's view draw them from its first frame on."""
+    for key, value in values.items():
+        lab.cli(f"SET {key} {value}", lab.owner(key))
+    ClusterWatch.of(lab).followed_keys = tuple(values)
+
+
+def type_at_prompt(view: ClusterView, node: object, line: str) -> None:
+    """Send a command as the reader would, so that the picture explains a redirect or a refusal."""
+    view.take({"type": "cli", "node": str(node), "line": line})
 
 
 def view_with_writer(lab: ClusterLab, rate: float) -> ClusterView:

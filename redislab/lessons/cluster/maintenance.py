@@ -29,21 +29,37 @@ _Steps = Iterable[tuple[str, str]]
 """Pairs of a node's name and a command, as `send_commands` takes them."""
 
 _REDIRECTS_MAX = 5
+_OPENING_SLOTS = 500
 
 
 def opening_view(seed: int) -> ClusterView:
-    """Record a new master that takes 1,000 slots while a client writes."""
-    with ClusterLab(replicas=0, seed=seed) as stage:
-        fourth = stage.add_master().name
+    """Record a server that joins, takes slots, returns them and leaves, while a client writes."""
+    config = {"cluster-allow-replica-migration": "no"}  # or the emptied master becomes a replica
+    with ClusterLab(replicas=0, seed=seed, config=config) as stage:
         view = view_with_writer(stage, rate=40)
-        view.take({"type": "pick", "target": fourth})
-        view.watch.run_for(1.5)
-        view.watch.start_reshard(fourth, 1000)
-        view.watch.run_for(6)
+        (writer,) = stage.writers
+        watch, fourth = view.watch, "redis-4"
+
+        def finish_resharding() -> None:
+            while stage.resharding and stage.resharding.state == "running":
+                watch.run_for(0.25)
+
+        watch.run_for(0.5)
+        watch.do(stage.add_master)
+        watch.run_for(0.25)
+        watch.start_reshard(fourth, _OPENING_SLOTS, "redis-1")
+        finish_resharding()
+        watch.start_reshard("redis-1", _OPENING_SLOTS, fourth)
+        watch.run_for(1)
         view.open_at(stage.now)
-        while stage.resharding and stage.resharding.state == "running":
-            view.watch.run_for(0.5)
-        view.watch.run_for(2.5)
+        finish_resharding()
+        while any(owner == fourth for _, _, owner in writer.slot_ranges):  # it has yet to get MOVED
+            watch.run_for(0.25)
+        watch.do(lambda: stage.remove(fourth))
+        watch.run_for(2.5)
+        view.update_choices()
+        # The lesson's text says that no request fails.
+        assert not writer.failed
         view.feature("stop, fix or resume", "add a server", "node", "give it 1,000 slots")
         view.suggest(
             ("redis-1", "--cluster check redis-1"),

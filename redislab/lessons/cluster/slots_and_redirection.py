@@ -9,7 +9,7 @@ from redislab import ClusterLab
 from redislab.experiments.cluster_commands import send_commands
 from redislab.experiments.cluster_steps import migration_steps
 from redislab.i18n import join_list, tr, trc
-from redislab.lessons.cluster.common import view_with_writer
+from redislab.lessons.cluster.common import store_and_follow, type_at_prompt, view_with_writer
 from redislab.views import Boxes, ClusterView, Figure, Outcome, Slider, exercise, require
 from redislab.views.lessons.key_slot import KeySlotFigure
 from redislab.views.sliders import Color, Link, Network, Node
@@ -30,19 +30,24 @@ _REPLY_COLORS: dict[str, Color] = {"value": "teal", "ASK": "amber", "MOVED": "vi
 
 
 def opening_view(seed: int) -> ClusterView:
-    """Record a switchover that makes a client's slot map stale."""
+    """Record a switchover that makes a client's slot map stale, and the redirect for one key."""
     with ClusterLab(seed=seed) as stage:
+        store_and_follow(stage, {"city": "Paris"})
         view = view_with_writer(stage, rate=8)
-        view.watch.run_for(1.5)
-        view.watch.failover("redis-4")
-        view.watch.run_for(0.5)
+        view.watch.run_for(1.25)
+        view.watch.failover("redis-6")
+        view.watch.run_for(0.25)
+        type_at_prompt(view, "redis-3", "GET city")
+        view.watch.run_for(0.75)
         view.open_at(stage.now)
-        view.watch.run_for(3.5)
+        view.watch.run_for(0.75)
+        stage.cli("GET city", "redis-6")
+        view.watch.run_for(2)
         view.feature("find a key", "node", "failover")
         view.suggest(
             ("redis-2", "CLUSTER KEYSLOT city"),
             ("redis-2", "SET city Paris"),
-            ("redis-3", "SET city Paris"),
+            ("redis-6", "SET city Paris"),
         )
     return view
 
@@ -113,7 +118,7 @@ def migration_view(seed: int) -> ClusterView:
     with ClusterLab(replicas=0, seed=seed) as stage:
         source, target = stage.find("redis-3"), stage.find("redis-1")
         source_id, target_id = stage.id_of(source), stage.id_of(target)
-        stage.cli("MSET {paris}:hotels 1600 {paris}:trains 7", source)
+        store_and_follow(stage, {"{paris}:hotels": "1600", "{paris}:trains": "7"})
         view = stage.view()
         view.watch.run_for(1)
         migrate, read = f"MIGRATE {target.host} {target.port}", "GET {paris}:hotels"
@@ -129,7 +134,10 @@ def migration_view(seed: int) -> ClusterView:
             [(source, read)],
         ):
             for node, command in step:
-                stage.cli(command, node)
+                if command == read:
+                    type_at_prompt(view, node, command)
+                else:
+                    stage.cli(command, node)
             view.watch.run_for(1.5)
         view.feature("start a client")
         view.suggest((source, read), (target, "ASKING"), (target, read))

@@ -107,8 +107,9 @@ class StatesView(View):
             "states": [*machine],
             "edges": [[*edge] for edge in edges],
             "says": dict(says or {}),
-            "pace": "steps",
         }
+        if walk:  # a live view of steps gets a player even before it has a second one
+            meta["pace"] = "steps"
         # A run refers to states and answers by their names, so their translations go beside them.
         answers = {answer: tr_label(answer) for _, answer, _ in edges}
         for key, texts in (("names", names or {}), ("answers", answers)):

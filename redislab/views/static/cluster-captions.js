@@ -1,6 +1,6 @@
 // Says in words what a cluster is doing: forming, detecting a failure, electing, or migrating slots.
 
-import { haveMet, isOut } from "./cluster-model.js";
+import { haveMet, isOut, keysAt } from "./cluster-model.js";
 import { format } from "./format.js";
 import { isCut } from "./network-layout.js";
 import { hasFault, joinClauses, replicaCount, slotCount } from "./node-labels.js";
@@ -27,6 +27,7 @@ const FAIL_NEWS = ["fail"];
 const VOTES = ["vote"];
 const WRITES = ["request", "ok", "error", "redirect"];
 const REDIRECTS = ["redirect"];
+const REFUSALS = ["error"];
 const COPIES = [...WRITES, "replication"];
 
 /** @type {(event: LabEvent) => number} The detail of a "resharded" event is a log record that begins with the number. */
@@ -198,7 +199,8 @@ function interruptionCaption({ resharding, moving = [] }, past) {
 }
 
 /** @type {(state: State, interruption: string) => string} The slots that are moving or were left open; "" if none. */
-function migrationCaption({ resharding, moving = [], client }, interruption) {
+function migrationCaption(state, interruption) {
+  const { resharding, moving = [], client } = state;
   if (resharding?.state === "running") {
     const values = { slots: slotCount(resharding.total), target: resharding.target };
     const clients = client ? tr("The client follows ASK while a slot is open, and MOVED afterward.") : tr("A slot is open on both nodes while its keys move.");
@@ -210,6 +212,13 @@ function migrationCaption({ resharding, moving = [], client }, interruption) {
     const open = tr("Slot {slot} is open between {source} and {target}, and redis-cli won't reshard until it's closed.", { slot, source, target });
     const advice = tr("On your own servers, finish with MIGRATE and SETSLOT NODE, because --cluster fix can delete keys on Redis 8 and Valkey 9.");
     return joinSentences([interruption, open, advice]);
+  }
+  const [kept, moved] = [source, target].map((node) => keysAt(state, node).map(({ name }) => name).filter((key) => state.key_slots?.[key] === slot));
+  if (moved.length) {
+    const values = { slot, source, target, moved: joinList(moved), kept: joinList(kept) };
+    return kept.length
+      ? tr("{target} now holds {moved}, while {source} still serves {kept}.", values)
+      : tr("{target} now holds {moved}, but {source} owns slot {slot} until SETSLOT NODE hands it over.", values);
   }
   return tr("Slot {slot} is migrating from {source} to {target}. {source} serves the keys that it still has, and answers ASK for the others.", { slot, source, target });
 }
@@ -272,6 +281,16 @@ function calmCaption(state, news, isNew) {
   return { about: GOSSIP, caption: tr("A cluster of {members} serves all 16,384 slots. The nodes watch each other through gossip.", { members: membersOf(state) }) };
 }
 
+/** @type {(state: State) => Caption | null} Why the prompt's latest command wasn't served; null if it was. */
+function replyCaption({ redirect, cross_slot: crossSlot }) {
+  if (crossSlot) return { about: REFUSALS, caption: tr("The keys of this {command} hash to different slots, so {node} replied CROSSSLOT.", crossSlot) };
+  if (!redirect) return null;
+  const caption = redirect.code === "ASK"
+    ? tr("{node} doesn't have {key}, and its slot is migrating. So it replied ASK: try {owner}, for this request only.", redirect)
+    : tr("The key {key} hashes to slot {slot}. {node} doesn't own that slot, so it replied MOVED, with the address of {owner}.", redirect);
+  return { about: REDIRECTS, caption };
+}
+
 /** @type {(state: State, history: History) => Caption} */
 function situationOf(state, { past, isNew, isFailing }) {
   const { client, redirect, result } = state;
@@ -281,15 +300,14 @@ function situationOf(state, { past, isNew, isFailing }) {
   if (failure) return { ...failure, caption: joinSentences([interruption, failure.caption]) };
   // A server can stay outside a working cluster for good, so it must not hide what happens inside.
   const formation = !isNew && migration ? "" : formationCaption(state, isNew);
-  if (migration && !formation) return { caption: migration };
+  const reply = replyCaption(state);
+  if (migration && !formation) return (redirect?.code === "ASK" && !interruption && reply) || { caption: migration };
   const unreachable = votersOf(state).find(({ name }) => isCut(state.cuts, "client", name));
   if (unreachable && client && (client.hosts ?? ["client"]).includes("client")) {
     return { about: WRITES, caption: tr("The client is cut off from {master}, so writes to its slots fail until that link heals.", { master: unreachable.name }) };
   }
   const news = interruption ? joinSentences([interruption, tr("No slot is open now.")]) : newsCaption(state, past);
-  const situation = formation ? { caption: formation } : redirect
-    ? { about: REDIRECTS, caption: tr("The key {key} hashes to slot {slot}. {node} doesn't own that slot, so it replied MOVED, with the address of {owner}.", redirect) }
-    : calmCaption(state, news, isNew);
+  const situation = formation ? { caption: formation } : reply ?? calmCaption(state, news, isNew);
   if (!isFailing || result?.text || (result?.is_open && !formation)) return situation;
   return { caption: joinSentences([situation.caption, client?.acknowledged ? tr("Some of the latest writes failed.") : tr("So far, every write has been refused.")]) };
 }
@@ -299,7 +317,7 @@ export function narrateCluster(state, history) {
   const situation = situationOf(state, history);
   const ending = verdictOf(state, situation.caption);
   // The reader has moved on to a command, so only a loss is still news.
-  if (!ending || (situation.about === REDIRECTS && !state.result?.lost)) return situation;
+  if (!ending || ((situation.about === REDIRECTS || situation.about === REFUSALS) && !state.result?.lost)) return situation;
   const isUneasy = failureCaption(state, history.past) || (history.isNew && !situation.verdict);
   return { ...ending, verdict: isUneasy && ending.verdict === "good" ? "" : ending.verdict };
 }

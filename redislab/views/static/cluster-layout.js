@@ -1,7 +1,9 @@
 // Places a cluster in a network picture (network.js): the first masters in a row under the slot bar, each
-// above its replicas, and the clients on top, out of the nodes' traffic. Pure functions, without any DOM.
+// above its replicas. Labels face outward and the clients stand between the two rows, so links and messages
+// stay in the band between the labels. Pure functions, without any DOM.
 
 import { arrangeSides } from "./network-layout.js";
+import { keysHeight } from "./network-nodes.js";
 
 /**
  * @typedef {import("./cluster-model.js").Member} Member
@@ -9,15 +11,20 @@ import { arrangeSides } from "./network-layout.js";
  * @typedef {{head: string, below: string[]}} Column
  * @typedef {{columns: Column[], clients: string[]}} Side
  * @typedef {object} Room
- * @property {boolean} [expectsClient] keeps the clients' row free, so that no node moves when one starts
+ * @property {boolean} [expectsClient] keeps the clients' place free, so that no node moves when one starts
+ * @property {import("./key-tag.js").KeyTag[]} [keys] the most that any node ever shows, for which every label has room
  */
 
-const CELL_WIDTH_MIN = 100;
-const CLIENT_Y = 24;
-const CLIENT_ROW = 44;
-const CLIENT_GAP = 20; // below the clients, for their messages
+const CELL_WIDTH_MIN = 80;
+const SIDE_UNIT_MIN = 120; // with less for each cell, the sides of a partition are stacked
+const GUTTER_SHARE = 0.145; // of the width, left of the shards, for the clients
+const GUTTER_MIN = 48;
+const CLIENT_X_MIN = 36;
 const HEAD_Y = 62;
 const ROW_PITCH = 90;
+const BAND = 126; // between the two rows
+const NARROW_BAND = 150; // close to the shards, only steeper links pass a client's label
+const CLIENT_DROP = 90; // below a single row
 const LABEL_HEIGHT = 62;
 const SINGLE_ROW_MAX = 4;
 
@@ -58,7 +65,11 @@ export function columnsOf(members) {
 /** @type {(column: Column) => number} */
 const cellsOf = ({ below }) => Math.max(below.length, 1);
 /** @type {(side: Side) => number} */
-const weightOf = ({ columns, clients }) => columns.reduce((sum, column) => sum + cellsOf(column), 0) + (columns.length < 2 ? clients.length : 0);
+const cellsIn = ({ columns }) => columns.reduce((sum, column) => sum + cellsOf(column), 0);
+/** @type {(side: Side) => boolean} */
+const hasTwoRows = ({ columns }) => columns.some(({ below }) => below.length);
+/** @type {(side: Side) => number} */
+const weightOf = (side) => (hasTwoRows(side) ? cellsIn(side) + Math.min(side.clients.length, 1) : Math.max(cellsIn(side), side.clients.length));
 
 /**
  * @param {Side} side
@@ -67,35 +78,38 @@ const weightOf = ({ columns, clients }) => columns.reduce((sum, column) => sum +
  * @param {Room} room
  * @returns {number} the height that the side needs
  */
-function placeSide(side, box, places, { expectsClient = false }) {
-  const perRow = Math.max(1, Math.min(weightOf(side), Math.floor(box.width / CELL_WIDTH_MIN)));
-  const pitch = box.width / perRow;
-  const isBeside = side.columns.length < 2;
-  const perClientRow = isBeside ? perRow : Math.max(perRow - 1, 1);
-  const clientRows = isBeside ? 0 : Math.ceil(Math.max(side.clients.length, Number(expectsClient)) / perClientRow);
-  const firstTop = box.y + HEAD_Y + (clientRows && clientRows * CLIENT_ROW + CLIENT_GAP);
+function placeSide(side, box, places, { expectsClient = false, keys = [] }) {
+  const clientCount = Math.max(side.clients.length, Number(expectsClient));
+  const gutter = clientCount && hasTwoRows(side) ? Math.max(box.width * GUTTER_SHARE, GUTTER_MIN) : 0;
+  const clientX = Math.max(gutter / 2, CLIENT_X_MIN);
+  const perRow = Math.max(1, Math.min(cellsIn(side), Math.floor((box.width - gutter) / CELL_WIDTH_MIN)));
+  const pitch = (box.width - gutter) / perRow;
+  const isNarrow = gutter > 0 && gutter + pitch / 2 - clientX < ROW_PITCH;
+  const band = (isNarrow ? NARROW_BAND : BAND) + Math.max(clientCount - 1, 0) * ROW_PITCH;
+  const forKeys = keysHeight({ keys, status: "any" }, pitch - 4);
+  const firstTop = box.y + HEAD_Y + forKeys;
   let [cell, top, bottom] = [0, firstTop, firstTop];
   /** @type {(name: string, at: number, y: number, label: Place["label"]) => void} */
   const put = (name, at, y, label) => {
-    places.set(name, { x: box.x + at * pitch, y, label, room: pitch - (label === "left" ? 33 : 4) });
+    places.set(name, { x: box.x + gutter + at * pitch, y, label, room: pitch - 4 });
     bottom = Math.max(bottom, y);
   };
-  side.clients.forEach((name, index) => {
-    const [row, at] = [Math.floor(index / perClientRow), index % perClientRow];
-    if (isBeside) put(name, at + 0.5, top + ROW_PITCH * (1 + row), "below");
-    else put(name, at + 1, box.y + CLIENT_Y + row * CLIENT_ROW, "left");
-  });
-  if (isBeside) cell = side.clients.length;
   for (const column of side.columns) {
     const cells = Math.min(cellsOf(column), perRow);
-    if (cell + cells > perRow) [cell, top] = [0, bottom + LABEL_HEIGHT + HEAD_Y];
+    if (cell + cells > perRow) [cell, top] = [0, bottom + LABEL_HEIGHT + HEAD_Y + 2 * forKeys];
     put(column.head, cell + cells / 2, top, "above");
     for (const [index, name] of column.below.entries()) {
-      put(name, cell + (index % cells) + 0.5, top + (1 + Math.floor(index / cells)) * ROW_PITCH, "below");
+      put(name, cell + (index % cells) + 0.5, top + band + Math.floor(index / cells) * (ROW_PITCH + forKeys), "below");
     }
     cell += cells;
   }
-  return bottom + LABEL_HEIGHT - box.y;
+  // Without replicas, the clients are the second row.
+  if (clientCount && !gutter && side.columns.length) bottom += CLIENT_DROP;
+  const clientPitch = box.width / clientCount;
+  side.clients.forEach((name, index) => places.set(name, gutter
+    ? { x: box.x + clientX, y: firstTop + band / 2 + (index - (clientCount - 1) / 2) * ROW_PITCH, label: "below", room: 2 * clientX }
+    : { x: box.x + (index + 0.5) * clientPitch, y: bottom, label: "below", room: clientPitch - 4 }));
+  return bottom + LABEL_HEIGHT + (hasTwoRows(side) ? forKeys : 0) - box.y;
 }
 
 /**
@@ -105,6 +119,6 @@ function placeSide(side, box, places, { expectsClient = false }) {
  * @returns {import("./network-layout.js").Layout}
  */
 export function clusterLayout(sides, width, room = {}) {
-  return arrangeSides(sides.map(weightOf), width, CELL_WIDTH_MIN * 1.2, (index, box, places, isWide) =>
-    placeSide(sides[index], box, places, isWide || sides.length === 1 ? room : {}));
+  return arrangeSides(sides.map(weightOf), width, SIDE_UNIT_MIN, (index, box, places, isWide) =>
+    placeSide(sides[index], box, places, isWide || sides.length === 1 ? room : { keys: room.keys }));
 }

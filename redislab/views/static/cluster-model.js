@@ -1,11 +1,12 @@
 // Turns a frame of a cluster lab into the nodes and links of a network picture (network.js).
 
 import { clusterLayout, columnsOf } from "./cluster-layout.js";
+import { followedTags } from "./key-tag.js";
 import { sidesOf } from "./network-layout.js";
 import { linkSet } from "./network-links.js";
 import { joinPhrases, keyCount, outageLabel, slotCount, stateLabel } from "./node-labels.js";
 import { OUTCOMES } from "./signs.js";
-import { joinList, tr, trc } from "./translate.js";
+import { columns, joinList, tr, trc } from "./translate.js";
 
 /**
  * The frames of views/topologies/cluster.py. Recordings of the first release lack the optional keys.
@@ -27,7 +28,11 @@ import { joinList, tr, trc } from "./translate.js";
  * @property {[number, string, string][]} [moving] the open migrations, as [slot, source, target]
  * @property {Resharding | null} [resharding] the latest one that ran in the background
  * @property {import("./write-result.js").WriteResult} [result]
- * @property {{time: number, key: string, slot: number, node: string, owner: string} | null} [redirect] the MOVED of the prompt's latest command
+ * @property {{time: number, key: string, slot: number, node: string, owner: string, code?: "MOVED" | "ASK"} | null} [redirect] the reply to the prompt's latest command
+ * @property {{time: number, node: string, command: string} | null} [cross_slot] that command, if it got CROSSSLOT
+ * @property {import("./holdings.js").Holdings} [holdings] of the shard in which something last happened
+ * @property {import("./key-tag.js").Followed} [followed]
+ * @property {Record<string, number>} [key_slots] the slot of each followed key
  * @property {Record<string, string[]>} [peers] whom a node knows, unless it knows everyone
  * @property {Record<string, [number, number]>} [timers] the [since, seconds] of a node's oldest unanswered ping
  * @property {Record<string, string>} [barred] why a replica wouldn't run for election: "too old" or "no failover"
@@ -35,6 +40,8 @@ import { joinList, tr, trc } from "./translate.js";
  * @typedef {import("./network-nodes.js").NetworkNode} NetworkNode
  */
 
+const CLIENT_BEND = 14;
+const TAG_COLUMNS_MAX = 10; // on a phone, a longer tag would cut the key's name to show its value
 const MESH_NODES_MAX = 8; // with more, only neighbors are linked
 
 /** @type {(node: Member) => boolean} An attached lab doesn't query it, so only its peers describe it. */
@@ -43,6 +50,10 @@ export const isUnasked = ({ state }) => state === "not followed" || state === "n
 export const isOut = (node) => node.state !== "running" && !isUnasked(node);
 /** @type {(state: State, a: string, b: string) => boolean} */
 export const haveMet = ({ peers = {} }, a, b) => (peers[a]?.includes(b) ?? true) && (peers[b]?.includes(a) ?? true);
+
+/** @type {(state: State, name: string) => import("./key-tag.js").KeyTag[]} The followed keys that a node holds. */
+export const keysAt = (state, name) => followedTags({ time: 0, state }, name)
+  .map((tag) => (columns(tag.name + tag.value) > TAG_COLUMNS_MAX ? { ...tag, value: undefined } : tag));
 
 /** @type {(node: Member, state: State) => Partial<NetworkNode>} */
 function statusOf(node, state) {
@@ -63,9 +74,11 @@ function statusOf(node, state) {
   const suspects = state.nodes.filter(({ suspected_by, successor }) => !successor && suspected_by.includes(node.name));
   if (suspects.length > 1) return { status: tr("suspects {count} nodes", { count: suspects.length }), tone: "amber" };
   if (suspects.length) return { status: tr("suspects {node}", { node: suspects[0].name }), tone: "amber" };
+  const code = state.redirect?.node === node.name ? state.redirect.code ?? "MOVED" : state.cross_slot?.node === node.name && "CROSSSLOT";
+  if (code) return { status: `${stateLabel(node.role)} · ${code}`, tone: code === "CROSSSLOT" ? "red" : "amber" };
   const move = state.moving?.find((each) => each.includes(node.name));
   if (move) return { status: move[1] === node.name ? trc("node", "migrating") : trc("node", "importing"), tone: "amber" };
-  if (node.role === "replica") return { status: node.keys === null ? tr("replica") : `${tr("replica")} · ${keyCount(node.keys)}` };
+  if (node.role === "replica") return { status: node.keys === null || state.holdings ? tr("replica") : `${tr("replica")} · ${keyCount(node.keys)}` };
   if (!node.slots) return { status: state.peers?.[node.name]?.length === 0 ? trc("node", "alone") : tr("no slots") };
   return node.ok ? { status: `${tr("master")} · ${slotCount(node.slots)}`, tone: "ink" } : { status: `${slotCount(node.slots)} · CLUSTERDOWN`, tone: "red" };
 }
@@ -78,7 +91,7 @@ function memberNode(node, state) {
     node.suspected_by.length && tr("PFAIL at {nodes}", { nodes: joinList(node.suspected_by, { conjunction: false }) }),
     node.failed_by.length && tr("FAIL at {nodes}", { nodes: joinList(node.failed_by, { conjunction: false }) }),
   ]);
-  return { name: node.name, role: node.role === "replica" ? "replica" : "master", state: "running", status: "", detail, ...statusOf(node, state) };
+  return { name: node.name, role: node.role === "replica" ? "replica" : "master", state: "running", status: "", detail, keys: keysAt(state, node.name), ...statusOf(node, state) };
 }
 
 /**
@@ -100,9 +113,13 @@ export function clusterNetwork(state, { isFailing, hasPrompt }, { toneOf, ...roo
   const sides = sidesOf(nodes, state.cuts).map((names) => ({
     columns: columnsOf(state.nodes.filter(({ name }) => names.includes(name))), clients: clients.filter((name) => names.includes(name)),
   }));
-  const rows = sides.flatMap(({ columns }) => [columns.map(({ head }) => head), columns.flatMap(({ below }) => below)]);
+  const rows = sides.flatMap((side) => [side.columns.map(({ head }) => head), side.columns.flatMap(({ below }) => below)]);
   // Links are gray, so that a color on one is always a message's.
   const { connect, withCuts } = linkSet(nodes, state, (a, b) => {
+    // A client between two rows reaches the farther nodes along the middle of the band.
+    const [client, server] = clients.includes(b) ? [b, a] : [a, b];
+    const serverRow = rows.findIndex((names) => names.includes(server));
+    if (clients.includes(client) && rows[serverRow | 1]?.length) return { bend: serverRow % 2 ? -CLIENT_BEND : CLIENT_BEND, tone: "muted" };
     // A link between two nodes of a row bends around those between them, away from their labels.
     const row = rows.findIndex((names) => names.includes(a) && names.includes(b));
     const between = row < 0 ? 0 : Math.abs(rows[row].indexOf(a) - rows[row].indexOf(b)) - 1;
@@ -116,6 +133,7 @@ export function clusterNetwork(state, { isFailing, hasPrompt }, { toneOf, ...roo
     for (const peer of peers) if (haveMet(state, name, peer.name)) connect(name, peer.name, "watch");
   });
   const owners = new Set(state.client?.table.map(([, , owner]) => owner));
+  for (const reply of [state.redirect, state.cross_slot]) if (reply) connect("client", reply.node, "data");
   if (owners.size <= MESH_NODES_MAX) for (const name of clients) for (const owner of owners) connect(name, owner, "data");
   return {
     nodes, links: withCuts(), cuts: state.cuts,

@@ -2,7 +2,7 @@
 // events and writes. The frames are described in cluster-model.js, and `meta.writes` in timeline.js.
 
 import { narrateCluster } from "./cluster-captions.js";
-import { clusterNetwork, haveMet } from "./cluster-model.js";
+import { clusterNetwork, haveMet, keysAt } from "./cluster-model.js";
 import { drawingSize, useStyle } from "./dom.js";
 import { eventTitle, faultTone, isTableFault } from "./event-text.js";
 import { networkPicture } from "./network.js";
@@ -28,7 +28,7 @@ const BURST_SECONDS = 2; // several nodes log the same milestone within this tim
 const MARKED = /^(kill|stop|crash|pause|cut|partition|delay|drop|start|resume|heal|repair)$/;
 
 /**
- * Add what the log says by now, because an election fits between two frames. A later change outdates a redirect.
+ * Add what the log says by now, because an election fits between two frames. A later change outdates a reply at the prompt.
  *
  * @type {(frame: {time: number, state: State}, past: LabEvent[], now: number, successors: Map<string, string>) => State}
  */
@@ -39,8 +39,9 @@ function stateAt({ time, state }, past, now, successors) {
     const judges = recent.filter((event) => event.kind === "failed" && event.time > time && event.detail === node.name).map((event) => event.node);
     return { ...node, election: ELECTION_STEPS.find((kind) => kind === step?.kind), successor: successors.get(node.name), failed_by: [...node.failed_by, ...judges] };
   });
-  const isOver = past.some((event) => event.time > (state.redirect?.time ?? Infinity) && (MARKED.test(event.kind) || /^(elected|resharded)$/.test(event.kind)));
-  return { ...state, nodes, redirect: isOver ? null : state.redirect };
+  const isOver = past.some((event) => event.time > ((state.redirect ?? state.cross_slot)?.time ?? Infinity) && (MARKED.test(event.kind) || /^(elected|resharded)$/.test(event.kind)));
+  const isClosed = state.redirect?.code === "ASK" && !state.moving?.some(([slot]) => slot === state.redirect?.slot);
+  return { ...state, nodes, ...((isOver || isClosed) && { redirect: null, cross_slot: null }) };
 }
 
 /**
@@ -76,18 +77,35 @@ function withReadableElections({ frames, meta }) {
   return Object.fromEntries(Object.entries(meta).map(([key, value]) => [key, /^traffic\d+$/.test(key) ? tidy(value) : value]));
 }
 
+/** @type {(event: LabEvent, frames: Recording["frames"]) => string} Where slots go; "" for an event about something else. */
+function migrationLabel({ time, node, kind }, frames) {
+  if (kind !== "migrating" && kind !== "resharded") return "";
+  const [state, earlier] = [time + 1e-3, time - BURST_SECONDS].map((until) => frames.findLast((frame) => frame.time <= until)?.state);
+  const job = state?.resharding;
+  if (!state || job?.state !== "running") {
+    if (kind === "migrating") return "MIGRATING";
+    const isItsEnd = job?.target === node && time - (job.ended ?? 0) < BURST_SECONDS;
+    return isItsEnd ? "" : tr("slots to {node}", { node });
+  }
+  const isOldNews = earlier?.resharding?.state === "running" && earlier.resharding.target === job.target && earlier.resharding.moved <= job.moved;
+  if (kind === "resharded" || isOldNews) return "";
+  const left = state.nodes.find(({ name }) => name === node)?.slots ?? 0;
+  const isDrained = Math.abs(left - (job.total - job.moved)) <= 1; // a slot can move between two polls
+  return isDrained ? tr("drain {node}", { node }) : tr("slots to {node}", { node: job.target });
+}
+
 /** @type {(recording: Recording) => import("./timeline.js").Mark[]} */
 function marksOf({ frames, events, meta }) {
   /** @type {Record<string, string>} */
   const milestones = {
-    joined: "MEET", assigned: "ADDSLOTS", replicating: "REPLICATE", migrating: tr("resharding"), resharded: tr("resharding"), failed: "FAIL", elected: tr("new master"),
+    joined: "MEET", assigned: "ADDSLOTS", replicating: "REPLICATE", failed: "FAIL", elected: tr("new master"),
   };
   /** @type {Map<string, number>} */
   const seenAt = new Map();
   return events.filter(({ time }) => time >= frames[0].time && time <= frames[frames.length - 1].time).flatMap((event) => {
     const { time, node, kind } = event;
     const isFault = MARKED.test(kind) || isTableFault(kind, meta);
-    const label = isFault ? faultLabel(kind, node, meta) : milestones[kind];
+    const label = isFault ? faultLabel(kind, node, meta) : milestones[kind] ?? migrationLabel(event, frames);
     // A cut has an event for each direction.
     const group = kind === "cut" ? kind : label;
     const isFirst = time - (seenAt.get(group) ?? -Infinity) > (isFault ? 0.01 : BURST_SECONDS);
@@ -102,7 +120,7 @@ export default {
   scenario: true,
   /** @type {(stage: HTMLElement, first: Recording, context: import("./network.js").Context) => object} */
   mount(stage, first, context) {
-    const picture = networkPicture(stage, context);
+    const picture = networkPicture(stage, context, { isExact: true });
     const bars = slotBars();
     stage.querySelector(".rl-net")?.before(bars.element);
     const timeline = writesTimeline(stage);
@@ -110,6 +128,8 @@ export default {
     const size = drawingSize(picture, timeline);
     let hasPrompt = false;
     let expectsClient = false;
+    /** @type {import("./key-tag.js").KeyTag[]} */
+    let mostKeys = [];
 
     /** @param {Recording} grown */
     function update(grown) {
@@ -118,8 +138,10 @@ export default {
       picture.update({ meta: withReadableElections(grown) });
       bars.update(frames);
       expectsClient = frames.some(({ state }) => state.client);
+      mostKeys = frames.flatMap(({ state }) => (state.followed ? state.nodes.map(({ name }) => keysAt(state, name)) : []))
+        .reduce((most, keys) => (keys.length > most.length ? keys : most), []);
       hasPrompt ||= Object.entries(meta).some(([key, rows]) => /^traffic\d+$/.test(key) && rows.some((/** @type {unknown[]} */ row) => row[1] === "client"));
-      if (frames.length) timeline.update({ start: frames[0].time, end: frames[frames.length - 1].time, marks: marksOf(grown), spans: meta.writes ?? [] });
+      if (frames.length) timeline.update({ start: frames[0].time, end: frames[frames.length - 1].time, marks: marksOf(grown), spans: meta.writes ?? [], frames });
     }
 
     /** @param {{time: number, state: State}} frame @param {number} now */
@@ -138,7 +160,7 @@ export default {
 
     /** @param {ReturnType<typeof momentOf>} moment */
     const networkOf = ({ state, isFailing, isNew }) => clusterNetwork(state, { isFailing, hasPrompt: hasPrompt && !isNew }, {
-      toneOf: bars.toneOf, expectsClient: expectsClient || (hasPrompt && !isNew),
+      toneOf: bars.toneOf, keys: mostKeys, expectsClient: expectsClient || (hasPrompt && !isNew),
     });
 
     update(first);
@@ -158,7 +180,7 @@ export default {
         bars.show(state, size.width);
         picture.show({ ...networkOf(moment), ...narration });
         const { acknowledged = 0, failed = 0, ...lastCheck } = state.client ?? {};
-        timeline.show(now, { acknowledged, refused: failed, ...lostCount(state, lastCheck) });
+        timeline.show(now, { acknowledged, refused: failed, ...lostCount(state, lastCheck) }, state.holdings);
       },
     };
   },

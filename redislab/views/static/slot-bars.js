@@ -1,8 +1,9 @@
 // The bar of all 16,384 slots, and under it the same bar as a client has cached it. Where the two
-// differ, the client is about to get a MOVED redirect.
+// differ, the client is about to get a MOVED redirect. Tags above the bars point to the slots of followed keys.
 
 import { isUnasked } from "./cluster-model.js";
 import { setSize, svg } from "./dom.js";
+import { describeTag, TAG_GAP, TAG_HEIGHT, tagElement, tagWidth } from "./key-tag.js";
 import { joinPhrases, slotCount } from "./node-labels.js";
 import { OUTCOMES } from "./signs.js";
 import { columns, tr } from "./translate.js";
@@ -52,16 +53,37 @@ function clientMap({ client, shares, nodes }) {
   return [...table, ...shares.filter(([first, last, name]) => unasked.includes(name) && !table.some(([from, to]) => from <= last && first <= to))];
 }
 
+/** @type {(state: State) => {slot: number, tag: import("./key-tag.js").KeyTag}[]} One for each slot, in order. Keys that share it go by their hash tag. */
+export function slotTags({ key_slots: slots = {}, redirect }) {
+  const keys = Object.entries(redirect && !Object.hasOwn(slots, redirect.key) ? { [redirect.key]: redirect.slot } : slots);
+  return [...new Set(keys.map(([, slot]) => slot))].sort((a, b) => a - b).map((slot) => {
+    const [first, second] = keys.filter((key) => key[1] === slot).map(([name]) => name);
+    return { slot, tag: { name: (second && /\{[^}]+\}/.exec(first)?.[0]) || first, state: "held", note: tr("slot {slot}", { slot: String(slot) }) } };
+  });
+}
+
+/** @type {(boxes: {center: number, width: number}[], width: number) => number[]} The left edges at which boxes in a row don't overlap. */
+export function spread(boxes, width) {
+  let free = 0;
+  return boxes.map((box, index) => {
+    const needed = boxes.slice(index).reduce((sum, each) => sum + each.width + TAG_GAP, 1 - TAG_GAP);
+    const x = Math.max(free, Math.min(box.center - box.width / 2, width - needed));
+    free = x + box.width + TAG_GAP;
+    return x;
+  });
+}
+
 export function slotBars() {
   const element = svg("svg", { class: "rl-slots", role: "img", style: "display: block; margin: 4px 0 1px" });
   let tones = new Map();
   let hasClient = false; // in any frame, so that its bar has room from the start
+  let hasKeys = false;
   let drawn = "";
 
   /** @type {(state: State, width: number) => void} */
   function show(state, width) {
     const { shares, client, moving = [], redirect } = state;
-    const key = JSON.stringify([shares, client?.table, moving, redirect, width, tones.size, hasClient]);
+    const key = JSON.stringify([shares, client?.table, moving, redirect, width, tones.size, hasClient, hasKeys, state.key_slots]);
     if (key === drawn) return;
     drawn = key;
     const isNarrow = width < NARROW_WIDTH;
@@ -83,16 +105,22 @@ export function slotBars() {
           svg("text", { x: box.x + box.width / 2, y: y + 14, "text-anchor": "middle", style: "fill: var(--rl-surface); font-size: 12px; font-weight: 600" }, label));
       }),
     ];
-    const [top, second] = [headingHeight + 2, 2 * headingHeight + 2 + PITCH];
+    const top = (hasKeys ? TAG_HEIGHT + TAG_GAP : 0) + headingHeight + 2;
+    const second = top + headingHeight + PITCH;
+    const tags = hasKeys ? slotTags(state) : [];
+    const room = width / tags.length - TAG_GAP;
+    const lefts = spread(tags.map(({ slot, tag }) => ({ center: xOf(slot), width: tagWidth(tag, room) })), width);
     /** @type {(slot: number, title: string) => SVGElement} A slot is far thinner than a pixel. */
     const pointer = (slot, title) => svg("path", {
       d: `M${Math.min(Math.max(xOf(slot), 6), width - 6)},${top + 7}l-6,-9h12z`, style: "fill: var(--rl-ink); stroke: var(--rl-surface); stroke-width: 1.5",
     }, svg("title", {}, title));
     const stale = staleRanges(state);
     element.replaceChildren(
+      ...tags.map(({ slot }) => svg("path", { d: `M${xOf(slot)},${TAG_HEIGHT}V${top}`, style: "stroke: var(--rl-muted)" })),
       ...bar(tr("Slot owners"), shares, top),
       ...moving.map(([slot, source, target]) => pointer(slot, tr("Slot {slot} is migrating from {source} to {target}", { slot, source, target }))),
-      ...(redirect ? [pointer(redirect.slot, redirect.key)] : []),
+      ...(redirect && !hasKeys ? [pointer(redirect.slot, redirect.key)] : []),
+      ...tags.flatMap(({ slot, tag }, index) => [tagElement(tag, { x: lefts[index], y: 1, room }), pointer(slot, tag.name)]),
       ...(client ? bar(tr("Client's slot map"), clientMap(state), second) : []),
       ...stale.map((range) => svg("rect", {
         ...extent(range), class: "rl-stale", y: second - 1, height: BAR_HEIGHT + 2, style: `fill: none; stroke: var(--rl-${OUTCOMES.stale.tone}); stroke-width: 3`,
@@ -101,6 +129,7 @@ export function slotBars() {
     const height = (hasClient ? second : top) + BAR_HEIGHT + 3;
     const description = joinPhrases([
       ...shares.map(([first, last, name]) => tr("{name} serves slots {first} to {last}", { name, first, last })),
+      ...tags.map(({ tag }) => describeTag(tag)),
       slotsIn(shares) < SLOTS && tr("{slots} without an owner", { slots: slotCount(SLOTS - slotsIn(shares)) }),
       stale.length && tr("{slots} out of date in the client's map", { slots: slotCount(slotsIn(stale)) }),
     ]);
@@ -111,6 +140,7 @@ export function slotBars() {
   function update(frames) {
     tones = shardTones(frames);
     hasClient = frames.some(({ state }) => state.client);
+    hasKeys = frames.some(({ state }) => state.key_slots);
   }
 
   return { element, show, update, toneOf: (/** @type {string} */ name) => tones.get(name) ?? "muted" };

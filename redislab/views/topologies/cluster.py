@@ -18,6 +18,7 @@ from typing import Any
 
 import redis
 
+from redislab.cluster.slots import key_slot
 from redislab.i18n import join_sentences, tr, tr_noop, trc
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.cluster.resharding import Resharding
@@ -34,6 +35,8 @@ from redislab.labs.prompt.sessions import (
 from redislab.labs.scenarios.actions import Action
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
+from redislab.views.core.followed_keys import FollowedKeys
+from redislab.views.core.holdings import Holdings
 from redislab.views.core.lab_view import LabView
 from redislab.views.core.prompt import REPLY_WAIT_SECONDS, owns_its_servers
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
@@ -46,6 +49,7 @@ from redislab.views.topologies.cluster_changes import (
     changes_between,
     next_steps,
 )
+from redislab.views.topologies.cluster_focus import shard_in_focus, shard_slots
 from redislab.views.topologies.node_rows import node_rows
 from redislab.views.topologies.placements import cluster_placement
 from redislab.views.topologies.replica_obstacles import election_bars
@@ -155,6 +159,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
 
     Attributes:
         traffic: The messages that the drawing shows.
+        followed_keys: The keys that the drawing shows at their slots and at the nodes holding them.
     """
 
     _spans_name_nodes = False  # consecutive writes go to different masters
@@ -165,6 +170,9 @@ class ClusterWatch(WriterWatch[ClusterLab]):
         self._named: set[str] = set()  # the nodes that the traffic knows by ID and address
         self._changes: list[Event] = []
         self._owners = [""] * SLOTS
+        self.followed_keys: Sequence[str] = ()
+        self._followed = FollowedKeys(lab)
+        self._holdings = Holdings(lab, lambda key: key_slot(key.encode()))
         title = tr("A Redis Cluster and its slots")
         self.recorder = self._make_recorder("cluster", title, FRAMES_MAX)
 
@@ -193,12 +201,36 @@ class ClusterWatch(WriterWatch[ClusterLab]):
                 "barred": election_bars(self.lab, snapshot),
                 "synced": actions.synced_replicas(snapshot),
                 **result,
+                **self._read_followed_keys(),
             }
+            state |= self._read_holdings(snapshot, state)
             if owns_its_servers(self.lab):
                 state |= {"redirect": actions.latest_redirect(self.lab), **self._buttons(state)}
+                if cross_slot := actions.latest_cross_slot(self.lab):
+                    state["cross_slot"] = cross_slot
             if (last := self.recorder.last) is not None:
                 self._changes += changes_between(last.state, state, snapshot.time, self._owners)
             self.add(self.recorder, Frame(snapshot.time, state))
+
+    def _read_followed_keys(self) -> dict[str, Json]:
+        """Return each followed key's slot and copies, without the many nodes that have none."""
+        followed: Any = self._followed.read(self.followed_keys, self._nodes).get("followed")
+        if not followed:
+            return {}
+        held: Json = {
+            key: {name: copy for name, copy in copies.items() if copy and copy["value"] is not None}
+            for key, copies in followed.items()
+        }
+        return {"followed": held, "key_slots": {key: key_slot(key.encode()) for key in followed}}
+
+    def _read_holdings(
+        self, snapshot: ClusterSnapshot, state: Mapping[str, Any]
+    ) -> dict[str, Json]:
+        """Return which writes the nodes hold, for the shard in which something last happened."""
+        shard = shard_in_focus(self.recorder.last.state if self.recorder.last else {}, state)
+        servers = [each.node for each in snapshot.members if each.node.name in shard]
+        master = next((owner for _, _, owner in state["shares"] if owner in shard), "")
+        return self._holdings.read(servers, master, shard_slots(snapshot, shard))
 
     def _buttons(self, state: Mapping[str, Any]) -> dict[str, Json]:
         """Return what the changing buttons say in a frame, and which buttons would be refused."""
@@ -257,10 +289,11 @@ class ClusterWatch(WriterWatch[ClusterLab]):
         return list(self._nodes)
 
     def restore_state(self, state: Mapping[str, Json]) -> None:
-        """Restore the last known node states, the lost-write count and the logged changes."""
+        """Restore the last known node states, lost writes, followed keys and logged changes."""
         frame_state: Any = state
         self._nodes = {each["name"]: ClusterNodeState(**each) for each in frame_state["nodes"]}
         self._audit.restore(state)
+        self.followed_keys = tuple(frame_state.get("followed", ()))
         self._changes = [each for each in self.recorder.events if each.kind in CHANGE_KINDS]
 
     def _client(self, spans: Sequence[WriteSpan]) -> Json:

@@ -23,7 +23,7 @@ KILL_BUTTON = tr_noop("kill a master")
 FIND_BUTTON = tr_noop("find a key")
 ROLL_BUTTON = tr_noop("continue the rolling restart")
 KEY_CHARACTERS_MAX = 40  # in a caption
-_MOVED = re.compile(r"\(error\) MOVED (\d+) (\S+)")
+_REDIRECT = re.compile(r"\(error\) (MOVED|ASK) (\d+) (\S+)")
 
 State = Mapping[str, Any]
 
@@ -73,23 +73,44 @@ def lookup_route(state: State, key: str) -> tuple[str, str]:
 
 
 def latest_redirect(lab: ClusterLab) -> Json:
-    """Describe the MOVED that the prompt's latest command got, even if it was then repeated."""
+    """Describe the MOVED or ASK that the prompt's latest command got, even if it was repeated."""
+    if (time := _latest_prompt_time(lab)) is None:
+        return None
     entries = CliSessions.of(lab).entries[-2:]
-    for entry in (each for each in entries if each.line == entries[-1].line):
-        if (moved := _MOVED.match(entry.reply or "")) is None:
+    for entry in (each for each in reversed(entries) if each.line == entries[-1].line):
+        if (redirect := _REDIRECT.match(entry.reply or "")) is None:
             continue
-        keys = [word for word in request_words(entry.line)[1:] if key_slot(word) == int(moved[1])]
-        owners = [x.name for x in lab.nodes.values() if f"{x.host}:{x.port}" == moved[2]]
-        times = [each.at for each in lab.actions if is_session_command(each)]
-        if keys and owners and times and len(keys[0]) <= KEY_CHARACTERS_MAX:
+        code, slot, address = redirect[1], int(redirect[2]), redirect[3]
+        if code == "ASK" and entry is not entries[-1]:  # it was only about that one request
+            continue
+        keys = [word for word in request_words(entry.line)[1:] if key_slot(word) == slot]
+        owners = [x.name for x in lab.nodes.values() if f"{x.host}:{x.port}" == address]
+        if keys and owners and len(keys[0]) <= KEY_CHARACTERS_MAX:
             return {
-                "time": round(times[-1], TIME_DIGITS),
+                "time": time,
+                "code": code,
                 "key": keys[0].decode(errors="replace"),
-                "slot": int(moved[1]),
+                "slot": slot,
                 "node": entry.node,
                 "owner": owners[0],
             }
     return None
+
+
+def latest_cross_slot(lab: ClusterLab) -> Json:
+    """Describe the prompt's latest command, if it got a CROSSSLOT error."""
+    for entry in CliSessions.of(lab).entries[-1:]:
+        is_refused = (entry.reply or "").startswith("(error) CROSSSLOT")
+        if is_refused and (time := _latest_prompt_time(lab)) is not None:
+            command = request_words(entry.line)[0].decode(errors="replace").upper()
+            return {"time": time, "node": entry.node, "command": command}
+    return None
+
+
+def _latest_prompt_time(lab: ClusterLab) -> float | None:
+    """Return when the prompt sent its latest command; None if `lab.cli` has sent one since."""
+    latest = next((each for each in reversed(lab.actions) if each.do == "cli"), None)
+    return round(latest.at, TIME_DIGITS) if latest and is_session_command(latest) else None
 
 
 def rolling_step(lab: ClusterLab, state: State) -> RollingStep | None:

@@ -54,3 +54,7 @@ def test_chart_color_stands_out_in_both_themes(color):
 
 def test_charts_use_the_font_of_the_views():
     assert f"--rl-sans: {FONT_FAMILY};" in " ".join(asset("redislab-view.css").split())
+
+
+def test_diagram_without_a_run_has_no_steps_to_play():
+    assert "pace" not in election().recording.meta

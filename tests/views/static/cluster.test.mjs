@@ -13,6 +13,11 @@ const NODES = [
 const CLIENT = { table: SHARES, acknowledged: 50, failed: 0, moved: 2, asked: 3 };
 const LOSS = { lost: 6, as_of: null, text: "6 were lost.", tone: "bad", is_open: false, is_automatic: true };
 const REDIRECT = { time: 0.5, key: "city", slot: 7, node: "b", owner: "a" };
+const ASK = { ...REDIRECT, code: "ASK", key: "{k}1", node: "a", owner: "b" };
+/** @type {(first: string, second: string) => any} Two keys of a slot that is migrating from a to b. */
+const heldBy = (first, second) => ({
+  moving: [[7, "a", "b"]], key_slots: { "{k}1": 7, "{k}2": 7 }, followed: { "{k}1": { [first]: { value: "1" } }, "{k}2": { [second]: { value: "2" } } },
+});
 const KILLED = { state: "killed" };
 
 /** @type {(changes?: any) => any} */
@@ -47,6 +52,11 @@ const STAGES = [
   [{ nodes: { b: { ok: false } } }, /CLUSTERDOWN/],
   [{ nodes: { a2: { role: "master", master: "" } } }, /^a2 is a master without slots/],
   [{ moving: [[7, "a", "b"]] }, /^Slot 7 is migrating from a to b\. a serves/],
+  [heldBy("a", "a"), /^Slot 7 is migrating/],
+  [heldBy("b", "a"), /^b now holds \{k\}1, while a still serves \{k\}2/],
+  [heldBy("b", "b"), /^b now holds \{k\}1 and \{k\}2, but a owns slot 7/],
+  [{ ...heldBy("b", "a"), redirect: ASK }, /^a doesn't have \{k\}1.* ASK: try b/],
+  [{ cross_slot: { time: 0.5, node: "b", command: "MGET" } }, /^The keys of this MGET .* b replied CROSSSLOT/],
   [{ resharding: { state: "running", moved: 3, total: 10, target: "b" } }, /is moving 10 slots to b/],
   [{ resharding: { state: "failed", moved: 3, total: 10, node: "a", code: "OOM" } }, /after 3 of 10 slots, when a replied .*OOM.* No slot is open/],
   [{ events: [event(0.1, "b", "resharded", "5 slots"), event(0.2, "a", "resharded", "1 slot"), event(0.3, "b", "resharded", "7 slots")] }, /^b has received 12 slots/],
@@ -104,16 +114,60 @@ test("replicas stand below their masters, and keep their place in a failover", a
   const { columnsOf, clusterLayout } = await load("cluster-layout.js");
   const columns = columnsOf(changed(NODES, { a: { role: "replica", master: "a2" }, a2: { role: "master", master: "" } }));
   const { places } = clusterLayout([{ columns, clients: [] }], 900);
-  assert.deepEqual(NODES.map(({ name }) => [places.get(name).x, places.get(name).y]), [[150, 62], [450, 62], [750, 62], [150, 152], [450, 152], [750, 152]]);
+  assert.deepEqual(NODES.map(({ name }) => [places.get(name).x, places.get(name).y]), [[150, 62], [450, 62], [750, 62], [150, 188], [450, 188], [750, 188]]);
   assert.equal(clusterLayout([{ columns: columnsOf(NODES.slice(0, 3)), clients: [] }], 900).height, 124);
 });
 
-test("the client stands above all nodes, in a row that is kept free for it", async () => {
+test("the client's place is kept free for it", async () => {
   const frames = framesOf(stateOf(), stateOf({ client: CLIENT }));
   const placesAt = async (/** @type {number} */ index) => (await draw("cluster", { frames }, { index })).picture.layout(900).places;
   const [before, after] = [await placesAt(0), await placesAt(1)];
-  assert.ok(NODES.every(({ name }) => after.get(name).y > after.get("client").y + 60));
   assert.deepEqual(NODES.map(({ name }) => before.get(name)), NODES.map(({ name }) => after.get(name)));
+});
+
+test("no link crosses a server's label or another server, whoever is master", async () => {
+  const { routeBetween } = await load("network-nodes.js");
+  const promoted = [0, 1, 2, 3, 4, 5, 6, 7].map((mask) => {
+    const names = ["a", "b", "c"].filter((_, index) => (mask >> index) & 1);
+    const nodes = changed(NODES, Object.fromEntries(names.flatMap((name) => [[name, { role: "replica", master: `${name}2`, slots: 0 }], [`${name}2`, { role: "master", master: "", slots: 1 }]])));
+    return { nodes, shares: SHARES.map(([first, last, name]) => [first, last, names.includes(String(name)) ? `${name}2` : name]) };
+  });
+  for (const { nodes, shares } of [...promoted, { nodes: [...NODES.slice(0, 3), { ...NODES[0], name: "d" }], shares: SHARES }]) {
+    const { picture } = await draw("cluster", { frames: framesOf({ ...stateOf(), nodes, shares, client: { ...CLIENT, table: shares } }) });
+    for (const width of [330, 500, 770]) {
+      const { places } = picture.layout(width);
+      for (const { a, b, bend } of picture.links) {
+        const route = routeBetween(places.get(a), places.get(b), bend);
+        const points = Array.from({ length: 41 }, (_, step) => route(step / 40));
+        for (const { name } of nodes) {
+          const { x, y, label, room } = places.get(name);
+          const isInLabel = (/** @type {any} */ point) => Math.abs(point.x - x) < room / 2 && (point.y - y) * (label === "above" ? -1 : 1) > 26;
+          assert.ok(!points.some((point) => isInLabel(point) || Math.hypot(point.x - x, point.y - y) < 24), `${a} - ${b} crosses ${name} at ${width} px`);
+        }
+      }
+    }
+  }
+});
+
+test("a followed key is drawn at the nodes that hold it, and a reply at the node that sent it", async () => {
+  const { picture } = await show({ ...heldBy("b", "a"), redirect: ASK });
+  assert.deepEqual(picture.nodes.map((/** @type {any} */ { keys }) => keys.map((/** @type {any} */ { name }) => name).join()), ["{k}2", "{k}1", "", "", "", ""]);
+  assert.equal(statuses(picture).a, "master · ASK");
+});
+
+test("keys of one slot share a tag, and tags make way for each other", async () => {
+  const { slotTags, spread } = await load("slot-bars.js");
+  const tags = slotTags({ key_slots: { far: 90, "{k}1": 7, "{k}2": 7 } });
+  assert.deepEqual(tags.map((/** @type {any} */ { tag }) => `${tag.name} ${tag.note}`), ["{k} slot 7", "far slot 90"]);
+  assert.deepEqual(spread([{ center: 290, width: 100 }, { center: 295, width: 100 }], 300), [96, 199]);
+});
+
+test("the timeline says where slots go", async () => {
+  const labelOf = async (/** @type {any} */ changes) => withClass((await show(changes)).stage, "rl-strip").attributes["aria-label"];
+  const [events, job] = [[event(1, "a", "migrating")], { state: "running", moved: 3, target: "b" }];
+  assert.match(await labelOf({ events }), /MIGRATING/);
+  assert.match(await labelOf({ events, resharding: { ...job, total: 10 } }), /slots to b/);
+  assert.match(await labelOf({ events, resharding: { ...job, total: 103 } }), /drain a/);
 });
 
 test("a shard keeps its color through a failover, and no link has a color", async () => {
