@@ -52,6 +52,8 @@ def opening_view(seed: int) -> TopologyView | BacklogView:
     view = lab.view("backlog")
     for category in ("request", "replication", "ping"):
         view.watch.traffic.intervals[category] = 3 * _FRAME_SECONDS
+    lab.run_for(5.0)
+    view.watch.sample()
     for replica in (longer, shorter):
         lab.drop(master, replica)
         view.watch.cut(master.name, replica.name)
@@ -61,8 +63,8 @@ def opening_view(seed: int) -> TopologyView | BacklogView:
     view.open_at(lab.now)
     view.watch.heal()
     while not lab.snapshot().in_sync:
-        lab.run_for(2.0)
-        view.watch.sample()
+        lab.run_for(1.0)
+    view.watch.sample()
     lab.run_for(5.0)
     view.watch.sample()
     view.feature("cut off a replica", "heal all", "writes")

@@ -231,7 +231,13 @@ export function networkPicture(stage, { pick = null, player, opening }, { isExac
       return { ...box, x, width: Math.ceil((box.x + box.width) / LABEL_STEP) * LABEL_STEP - x };
     });
     const next = { labels, nodes: [...layout.places].filter(([name]) => nodes.has(name)).map(([, place]) => place), width, height: layout.height };
-    if (JSON.stringify(next) !== JSON.stringify(scene)) bends.clear();
+    // A label that only gets shorter leaves the bends alone, which keeps them steady and saves the search.
+    const isCovered = labels.length === scene.labels.length && labels.every(({ x, y, width: size }, at) => {
+      const before = scene.labels[at];
+      return y === before.y && x >= before.x && x + size <= before.x + before.width;
+    });
+    if (isCovered && JSON.stringify({ ...next, labels: [] }) === JSON.stringify({ ...scene, labels: [] })) return;
+    bends.clear();
     scene = next;
   }
 
