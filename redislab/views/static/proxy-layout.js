@@ -8,7 +8,7 @@ import { arrangeSides, inTier } from "./network-layout.js";
 import { keysHeight } from "./network-nodes.js";
 
 /**
- * @typedef {import("./network-layout.js").Member & {shard?: string, keys?: import("./key-tag.js").KeyTag[]}} Member
+ * @typedef {import("./network-layout.js").Member & {shard?: string}} Member
  * @typedef {import("./network-layout.js").Place} Place
  */
 
@@ -67,7 +67,7 @@ function placeSide(nodes, box, isStack, places) {
   const last = width - (hasRightLabels ? labelWidth : lastRoom);
   const step = columns.length > 1 ? (last - first) / (columns.length - 1) : width;
   const xOf = (/** @type {string} */ column) => box.x + first + columns.indexOf(column) * step;
-  const labelHeights = nodes.map(({ keys }) => LABEL_HEIGHT + keysHeight({ keys, status: " " }, labelWidth - 32));
+  const labelHeights = nodes.map(({ keys }) => LABEL_HEIGHT + keysHeight({ keys: /** @type {import("./key-tag.js").KeyTag[]} */ (keys), status: " " }, labelWidth - 32));
   const pitch = hasRightLabels ? Math.max(ROW_TIGHT, ...labelHeights) : ROW;
   const [clients, proxies] = [inTier(nodes, "client"), inTier(nodes, "proxy")];
   const proxyRows = proxies.length > 1 ? proxies.length + 0.9 : proxies.length;
