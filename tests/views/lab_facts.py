@@ -140,7 +140,7 @@ class Facts:
         shard = self.now.shard(self.lab.shard_of(key))
         return getattr(shard, "master", shard).name
 
-    @property
+    @cached_property
     def shown_at(self):
         return self.view.recording.frames[-1].time
 

@@ -45,7 +45,7 @@ def test_a_split_brain_marks_exactly_the_writes_that_it_will_lose(view):
     view.watch.heal()
     lab.wait_until_ready()
     view.watch.sample()
-    assert kinds_of(view) == dict.fromkeys(["redis-1", "redis-2", "redis-3"], [HELD, MISSING])
+    assert kinds_of(view) == {key: [HELD, MISSING] for key in ["redis-1", "redis-2", "redis-3"]}
     assert at_risk == len(writer.lost()) > 0
 
 
