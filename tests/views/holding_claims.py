@@ -6,6 +6,7 @@ from redislab.views.core.holdings import AT_RISK, HELD, MISSING, MIXED
 from tests.views.lab_facts import SAMPLING_SECONDS, Facts
 
 ROUNDING_SECONDS = 0.0051
+IN_FLIGHT_BYTES = 2000  # a write or two may arrive between the frame's query and the check's
 
 
 def false_holdings(view):
@@ -52,6 +53,25 @@ def false_holdings(view):
                 is_whole=not has_shards(facts),
             )
     return problems, len(lanes)
+
+
+def false_histories(view):
+    """The replication view's lanes follow from each server's replication ID and offset."""
+    facts, frames = Facts(view), view.recording.frames
+    if not frames or "histories" not in frames[-1].state or not facts.is_current:
+        return []
+    state = frames[-1].state
+    offsets = {each["name"]: each["offset"] for each in state["nodes"]}
+    problems = []
+    for name, (history, *_) in state["histories"].items():
+        info = facts.servers[name].info if name in facts.servers else None
+        if info is None or facts.linked_too_late(name):
+            continue
+        if not str(info["master_replid"]).startswith(history):
+            problems.append(f"{name} is drawn in the history {history}")
+        elif not 0 <= info["master_repl_offset"] - offsets[name] <= IN_FLIGHT_BYTES:
+            problems.append(f"{name} is drawn at the offset {offsets[name]}")
+    return problems
 
 
 def has_shards(facts):

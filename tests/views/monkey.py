@@ -30,7 +30,7 @@ from redislab.views.resume import resume_recording
 from tests.views.caption_claims import false_claims
 from tests.views.captions import CaptionReader
 from tests.views.followed_claims import false_followed_keys
-from tests.views.holding_claims import false_holdings
+from tests.views.holding_claims import false_histories, false_holdings
 from tests.views.lab_facts import Facts
 from tests.views.sample_views import VIEW_FACTORIES
 
@@ -143,6 +143,7 @@ class Monkey(logging.Handler):
         self.check(not keys, keys)
         problems, lanes = false_holdings(self.view)
         self.lanes_checked += lanes
+        problems += false_histories(self.view)
         self.check(not problems, problems)
 
     def check_lost_writes(self):

@@ -44,8 +44,6 @@ import { joinList, joinSentences, tr, trc, trn } from "./translate.js";
  * @typedef {import("./network-nodes.js").NetworkLink} NetworkLink
  */
 
-const [DETOUR_ABOVE, DETOUR_BELOW] = [22, 42]; // px; the master's label is below it
-
 const seconds = (/** @type {number} */ value) => `${Math.max(value, 0).toFixed(1)} s`;
 const isMaster = (/** @type {Server} */ { role, state }) => role === "master" && state === "running";
 
@@ -190,11 +188,8 @@ function narrate(state, results) {
 
 /** @type {(state: State, nodes: NetworkNode[]) => NetworkLink[]} */
 function linksOf(state, nodes) {
-  const column = nodes.filter(({ tier }) => tier === "replica");
   const { connect, withCuts } = linkSet(nodes, state, () => ({ hidesPings: true }));
-  // The client's link to a promoted replica bends around the first master, which stands in between.
-  const place = column.findIndex(({ name }) => name === state.client);
-  connect("client", state.client, "data", { tone: "blue", isDown: state.over, bend: place < 0 ? 0 : place < column.length / 2 ? -DETOUR_ABOVE : DETOUR_BELOW });
+  connect("client", state.client, "data", { tone: "blue", isDown: state.over });
   for (const { follows, name } of state.nodes) connect(follows, name, "data", { tone: "teal", bend: 0 });
   return withCuts(Infinity, "data");
 }

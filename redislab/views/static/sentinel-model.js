@@ -39,9 +39,6 @@ import { lostCount } from "./write-result.js";
  * @typedef {import("./timeline.js").Span} Span
  */
 
-const DETOUR_ABOVE = 22; // px
-const DETOUR_BELOW = 42; // px; a server's label is below it
-
 /** @type {Record<string, Partial<Sentinel>>} */
 const EVENT_EFFECTS = {
   "+sdown": { s_down: true },
@@ -155,12 +152,6 @@ export function sentinelNetwork(state, spans, now, words, home = "") {
     connect(sentinel.name, sentinel.master, "watch", { isDown: sentinel.s_down });
   });
   for (const { name, follows, link } of state.nodes) connect(follows, name, "data", { hidesPings: true, tone: "teal", isDown: link === "down" });
-  const others = servers.filter(({ name }) => name !== home);
-  for (const { node, server, isFailing } of clients) {
-    // The link to a promoted replica bends around the first master, which stands in between.
-    const place = home ? others.findIndex(({ name }) => name === server) : -1;
-    const bend = place < 0 ? 0 : place < others.length / 2 ? -DETOUR_ABOVE : DETOUR_BELOW;
-    connect(node.name, server, "data", { hidesPings: true, tone: "blue", isDown: isFailing, bend });
-  }
+  for (const { node, server, isFailing } of clients) connect(node.name, server, "data", { hidesPings: true, tone: "blue", isDown: isFailing });
   return { nodes, links: withCuts(), cuts: state.cuts };
 }
