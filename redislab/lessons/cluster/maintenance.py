@@ -46,9 +46,10 @@ def opening_view(seed: int) -> ClusterView:
 
         watch.run_for(0.5)
         watch.do(stage.add_master)
-        watch.run_for(0.25)
+        watch.run_for(0.5)
         watch.start_reshard(fourth, _OPENING_SLOTS, "redis-1")
         finish_resharding()
+        watch.run_for(0.5)
         watch.start_reshard("redis-1", _OPENING_SLOTS, fourth)
         watch.run_for(1)
         view.open_at(stage.now)
