@@ -28,7 +28,13 @@ _RESET_WAIT_MS = 5000  # how long the initial DELs may take to reach the replica
 
 
 class Read(NamedTuple):
-    """One GET: its key, the version it returned, and the latest acknowledged one (0 for none)."""
+    """One GET.
+
+    Attributes:
+        key: The key.
+        returned: The version that it returned; 0 for none.
+        acknowledged: The latest version that had been acknowledged by then; 0 for none.
+    """
 
     key: str
     returned: int

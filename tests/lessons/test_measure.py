@@ -57,12 +57,13 @@ def test_failover_figure_counts_on_from_the_replicas_copy():
     assert '"43"' in failover.sentence
 
 
-def test_first_animation_shows_two_requests_and_their_replies():
-    frames = first_server.opening_view().recording.frames
+def test_first_animation_shows_a_request_and_its_reply_before_the_memory():
+    *frames, _memory = first_server.opening_view().recording.frames
     messages = ["".join(part["text"] for part in frame.state["segments"]) for frame in frames]
-    assert len(messages) == 4
+    assert len(messages) == 2
     assert "SET" in messages[0]
-    assert "hello" in messages[-1]
+    assert "hello" in messages[0]
+    assert "OK" in messages[1]
 
 
 def test_parts_of_a_key_follow_each_other_and_add_up_to_its_memory():

@@ -194,11 +194,11 @@ def test_isolated_master_and_its_sentinel_both_refuse(capsys):
 # -- 3.4 -----------------------------------------------------------------------------------------
 
 
-def test_opening_diagram_shows_the_discovery_without_connection_setup():
-    text = str(clients_and_passwords.opening_view(seed=1).recording)
-    assert "SENTINEL MASTERS" in text
-    assert "mymaster is at redis-1" in text
-    assert "SETINFO" not in text
+def test_opening_shows_that_only_the_replicas_login_is_refused():
+    first, *_, last = clients_and_passwords.opening_view(seed=1).recording.frames
+    assert first.state["up"] == [True] * 5
+    assert last.state["up"] == [True, False, True, True, True]
+    assert last.state["refused"] > 0
 
 
 def test_three_connections_use_one_password_and_two_the_other():

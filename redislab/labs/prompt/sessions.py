@@ -52,6 +52,7 @@ class CliEntry:
         reply: What redis-cli has printed; None while the command waits for its reply.
         is_streaming: Whether the command has printed something and is still running.
         ends_with_latest: Whether the reply grew over time, like a log, so its end matters most.
+        was_interrupted: Whether it was given up before any reply, so it may or may not have run.
     """
 
     node: str
@@ -59,6 +60,12 @@ class CliEntry:
     reply: str | None = None
     is_streaming: bool = False
     ends_with_latest: bool = False
+    was_interrupted: bool = False
+
+    @property
+    def has_succeeded(self) -> bool:
+        """Whether the node has replied, and not with an error."""
+        return self.reply is not None and not (self.failed or self.was_interrupted)
 
     @property
     def failed(self) -> bool:
@@ -184,6 +191,7 @@ class CliSessions:
             self._print(job, INTERRUPT)
         else:
             job.entry.reply = tr("(interrupted; the connection was closed)")
+            job.entry.was_interrupted = True
         job.task.cancel()
         await asyncio.wait([job.task])
         job.has_replied.set()
@@ -209,6 +217,7 @@ class CliSessions:
         if command_words(entry.line)[0] in _REPLICATION_COMMANDS and not entry.failed:
             await connection.close()
             note = tr("(this prompt does not show replication; the connection was closed)")
+            job.entry.was_interrupted = True
             entry.reply += f"\n{note}"
         job.has_replied.set()
         self._notify()

@@ -36,9 +36,9 @@ __all__ = [
     "check_value_size",
     "clients_figure",
     "event_loop_figure",
-    "loads_dashboard",
     "loads_table",
     "measure_real_server",
+    "opening_view",
     "outage_table",
     "ping_behind",
     "promise_view",
@@ -74,8 +74,11 @@ def promise_view(seed: int) -> RatesView:
     return view
 
 
-def loads_dashboard(lab: SingleLab, seconds: float) -> BenchmarkDashboard:
-    """Run GETs with small values, with large values and in a pipeline, on a dashboard."""
+def opening_view(lab: SingleLab, seconds: float) -> BenchmarkDashboard:
+    """Run GETs with small values, with large values and in a pipeline, on a dashboard.
+
+    Readers' copies of the notebook open with it, and import it by this name.
+    """
     # A busy second is slow to simulate.
     dashboard = BenchmarkDashboard.of(lab, seconds=seconds / 10 if lab.world == "sim" else seconds)
     for load in _LOADS:

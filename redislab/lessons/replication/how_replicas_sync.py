@@ -56,7 +56,9 @@ def opening_view(seed: int) -> TopologyView | BacklogView:
     view.watch.sample()
     for replica in (longer, shorter):
         lab.drop(master, replica)
-        view.watch.cut(master.name, replica.name)
+        lab.cut(master, replica)
+        lab.client().set("report", "x" * 10_000)  # so that it has missed something at once
+        view.watch.sample()
         for _ in range(120 // _FRAME_SECONDS):
             lab.write_for(_FRAME_SECONDS, 6000, value_bytes=10_000, step=3.0)
             view.watch.sample()

@@ -68,7 +68,7 @@ def opening_view(seed: int) -> tuple[ManualFailoverView, ManualFailoverResult]:
         (best, "REPLICAOF NO ONE"),
         (lagging, f"REPLICAOF {best.host} {best.port}"),
     )
-    view.open_at(incident.steps[0].time + 1)  # the operator has just read the offsets
+    view.open_at(incident.steps[2].time + 0.9)  # the whole outage, and what one replica lacks
     view.recorder.set_meta(opening={"prompt": True, "buttons": 3})
     return view, result
 

@@ -41,17 +41,17 @@ class Deletion:
 
 
 def typed_deletions(lab: Lab) -> list[Deletion]:
-    """Return a lab's deletions, oldest first, without those that the prompt shows as failed."""
+    """Return a lab's deletions, oldest first, without those that no node has confirmed."""
     actions = [x for x in lab.actions if x.do == "cli"] if owns_its_servers(lab) else []
     if not actions:
         return []
     entries = list(CliSessions.of(lab).transcript)
     found = []
     for action in reversed(actions):
-        has_failed = is_session_command(action) and entries and entries.pop().failed
+        is_unsure = is_session_command(action) and entries and not entries.pop().has_succeeded
         line = action.options["command"]
         command = command_words(line)[0]
-        if command in _FLUSHES | _REMOVALS | _OVERWRITES and not has_failed:
+        if command in _FLUSHES | _REMOVALS | _OVERWRITES and not is_unsure:
             words = [x.decode(errors="replace") for x in request_words(line)]
             deletion = Deletion(action.at, action.a, command, tuple(words[1:]))
             if command not in _OVERWRITES or _names_a_written_key(deletion, lab):

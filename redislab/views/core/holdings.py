@@ -107,7 +107,8 @@ class Holdings:
     ) -> dict[str, Json]:
         """Return `{"holdings": {"master": name, "lanes": {server: stretches}}}`, or {} without any.
 
-        A server that doesn't answer has None instead of its stretches.
+        A server that doesn't answer has None instead of its stretches. With `groups`, the result
+        also has `is_shard`, so that the picture says that it shows only a part of the writes.
 
         Args:
             servers: Those that get a lane, usually one shard.
@@ -131,7 +132,8 @@ class Holdings:
         for client, ledger in enumerate(ledgers):
             for name, found in _stretches(ledger, client, keys, master, groups):
                 lanes[name] += map(list, coarsen(found))
-        sample = {"holdings": {"master": master, "lanes": lanes}}
+        shard: dict[str, Json] = {} if groups is None else {"is_shard": True}
+        sample = {"holdings": {"master": master, "lanes": lanes, **shard}}
         self._sample = (lab.now, asked, sample)
         return sample
 

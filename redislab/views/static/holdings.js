@@ -2,7 +2,7 @@
 // timeline.js draws the lanes above its strips, from a frame's `holdings` (views/core/holdings.py).
 
 import { svg, useStyle } from "./dom.js";
-import { fit } from "./format.js";
+import { fit, format } from "./format.js";
 import { joinPhrases } from "./node-labels.js";
 import { columns, tr, trc, trn } from "./translate.js";
 
@@ -10,7 +10,7 @@ useStyle("holdings.css");
 
 /**
  * @typedef {[since: number, until: number, held: number, kind: "held" | "missing" | "at risk" | "mixed", client: number]} Stretch
- * @typedef {{master: string, lanes: Record<string, Stretch[] | null>}} Holdings a server that doesn't answer has null
+ * @typedef {{master: string, lanes: Record<string, Stretch[] | null>, is_shard?: boolean}} Holdings a server that doesn't answer has null
  * @typedef {{left: number, right: number, top: number, xOf: (time: number) => number}} Area
  * @typedef {{time: number, state: {holdings?: Holdings}}} Frame
  * @typedef {{kind: string, held: number, x: number, y: number, width: number, height: number}} Box
@@ -58,9 +58,9 @@ export function boxesOf(stretches, y, { xOf }, clients) {
 /**
  * Return the words in a lane. A stretch is named if it has the room. Writes at risk always are, and then nothing else.
  *
- * @type {(boxes: Box[], master: string, area: Area) => {words: string, kind: string, x: number}[]}
+ * @type {(boxes: Box[], holdings: Omit<Holdings, "lanes">, area: Area) => {words: string, kind: string, x: number}[]}
  */
-export function notesOf(boxes, master, { left, right }) {
+export function notesOf(boxes, { master, is_shard: isShard }, { left, right }) {
   const atRisk = boxes.filter(({ kind }) => kind === "at risk").toSorted((a, b) => b.width - a.width);
   if (atRisk.length) {
     const words = trn("{count} that {master} lacks", "{count} that {master} lacks", atRisk.reduce((sum, { held }) => sum + held, 0), { master });
@@ -69,7 +69,8 @@ export function notesOf(boxes, master, { left, right }) {
     return [{ words, kind: "at risk", x: fitsInside ? x : end + size <= right ? end : Math.max(left, width >= size ? x : x - size) }];
   }
   return boxes.filter(({ kind, height }) => kind !== "mixed" && height === LANE_HEIGHT).flatMap(({ kind, held, x, width }) => {
-    const words = held ? trn("holds {count} write", "holds {count} writes", held) : trc("a server's writes", "missing");
+    const count = isShard ? tr("{count} of this shard's writes", { count: format.exact(held) }) : trn("holds {count} write", "holds {count} writes", held);
+    const words = held ? count : trc("a server's writes", "missing");
     return sizeOf(words) <= width ? [{ words, kind, x }] : [];
   });
 }
@@ -88,13 +89,14 @@ function silentNote(boxes, { left, right }) {
 }
 
 /** @type {(name: string, holdings: Holdings, last: Stretch[], y: number, area: Area, clients: number[]) => SVGElement} */
-function drawLane(name, { master, lanes }, last, y, area, clients) {
+function drawLane(name, holdings, last, y, area, clients) {
+  const { master, lanes } = holdings;
   const stretches = lanes[name];
   const boxes = boxesOf(stretches ?? last, y, area, clients).map((box) => (stretches ? box : { ...box, kind: "last seen" }));
-  const notes = stretches ? notesOf(boxes, master, area) : silentNote(boxes, area);
+  const notes = stretches ? notesOf(boxes, holdings, area) : silentNote(boxes, area);
   return svg("g", { class: "rl-lane", "data-name": name },
     svg("title", {}, describeLane(name, stretches, master)),
-    svg("text", { class: name === master ? "rl-lane-master" : "", y: y + BASELINE }, fit(name, area.left, LETTER_WIDTH)),
+    svg("text", { class: name === master && stretches ? "rl-lane-master" : "", y: y + BASELINE }, fit(name, area.left, LETTER_WIDTH)),
     svg("rect", { class: "rl-strip-track", x: area.left, y, width: area.right - area.left, height: LANE_HEIGHT }),
     boxes.map(({ kind, x, y: top, width, height }) => svg("rect", { "data-kind": kind, x, y: top, width, height })),
     notes.map(({ words, kind, x }) => svg("text", { "data-kind": kind, x: x + PADDING, y: y + BASELINE }, words)));
@@ -118,12 +120,13 @@ export function holdingLanes() {
     show(holdings, frames, now) {
       if (holdings === drawn) return description;
       drawn = holdings;
-      const { master = "", lanes = {} } = holdings ?? {};
+      const shown = holdings ?? { master: "", lanes: {} };
+      const { master, lanes } = shown;
       const names = Object.keys(lanes).sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
       const known = names.map((name) => lanes[name] ?? lastSeen(frames, now, name));
       const clients = [...new Set(known.flat().map((each) => each[4]))].sort();
-      element.replaceChildren(...names.map((name, row) => drawLane(name, { master, lanes }, known[row], area.top + row * LANE_PITCH, area, clients)));
-      description = joinPhrases(names.map((name) => describeLane(name, lanes[name], master)));
+      element.replaceChildren(...names.map((name, row) => drawLane(name, shown, known[row], area.top + row * LANE_PITCH, area, clients)));
+      description = joinPhrases([shown.is_shard && tr("The lanes show only one shard's writes"), ...names.map((name) => describeLane(name, lanes[name], master))]);
       return description;
     },
   };

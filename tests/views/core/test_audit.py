@@ -5,6 +5,7 @@ import pytest
 from redislab import SentinelLab, attach
 from redislab.labs.core.writer import Write
 from redislab.views.core.audit import WriteAudit
+from redislab.views.core.deletions import typed_deletions
 from redislab.views.core.write_results import Outage, outage_of, verdict
 from redislab.views.resume import resume_recording, resume_scenario
 from tests.waiting import until
@@ -112,3 +113,16 @@ def test_own_servers_are_checked_by_themselves_and_attached_ones_on_request(worl
             assert result_of(view)["lost"] == 0
             assert result_of(view)["as_of"] is not None
             view.close()
+
+
+def test_a_command_that_was_interrupted_before_its_reply_is_no_deletion():
+    with SentinelLab(seed=1) as lab:
+        view = lab.view()
+        lab.cut("client", "redis-1")
+        for line in ("FLUSHALL", "DBSIZE"):
+            view.take({"type": "cli", "node": "redis-1", "line": line})
+        assert typed_deletions(lab) == []
+        lab.heal()
+        view.take({"type": "cli", "node": "redis-1", "line": "FLUSHDB"})
+        lab.run_for(5)
+        assert [each.command for each in typed_deletions(lab)] == ["FLUSHDB"]

@@ -63,6 +63,7 @@ def test_looking_takes_no_time_and_an_expired_key_in_memory_is_missing():
         assert lab.client(replica).dbsize() == 1
 
 
+@pytest.mark.integration
 def test_an_attached_lab_is_not_asked():
     with SingleLab("live") as lab, attach(f"redis://{lab.node.host}:{lab.node.port}") as attached:
         assert FollowedKeys(attached).read(["k"], attached.nodes) == {}

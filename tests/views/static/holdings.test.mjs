@@ -11,7 +11,7 @@ const { barsOf, layersOf, stripNames } = await load("timeline.js");
 const AREA = { left: 0, right: 600, top: 0, xOf: (/** @type {number} */ time) => time * 60 };
 const OLD_MASTER = [[0, 1.9, 20, "held", 0], [2, 7, 50, "at risk", 0]];
 const frameOf = (/** @type {number} */ time, /** @type {object} */ lanes) => ({ time, state: { holdings: { master: "a", lanes } } });
-const notes = (/** @type {unknown[]} */ stretches) => notesOf(boxesOf(stretches, 0, AREA, [0]), "b", AREA).map((/** @type {any} */ { words, x }) => [words, x]);
+const notes = (/** @type {unknown[]} */ stretches, isShard = false) => notesOf(boxesOf(stretches, 0, AREA, [0]), { master: "b", is_shard: isShard }, AREA).map((/** @type {any} */ { words, x }) => [words, x]);
 
 test("a stretch reaches the next one, but not across an outage", () => {
   const widths = (/** @type {unknown[]} */ stretches) => boxesOf(stretches, 0, AREA, [0]).map((/** @type {any} */ { width }) => width);
@@ -23,6 +23,7 @@ test("writes at risk are always named, and other stretches if they have the room
   assert.deepEqual(notes(OLD_MASTER), [["50 that b lacks", 120]]);
   assert.deepEqual(notes([[0, 2, 20, "held", 0], [2, 2.5, 5, "at risk", 0]]), [["5 that b lacks", 150]]);
   assert.deepEqual(notes([[0, 3, 30, "held", 0], [3, 3.2, 0, "missing", 0]]), [["holds 30 writes", 0]]);
+  assert.deepEqual(notes([[0, 5, 30, "held", 0]], true), [["30 of this shard's writes", 0]]);
 });
 
 test("a screen reader gets each lane as a sentence", () => {
