@@ -1,4 +1,4 @@
-// A client, a master and its replicas, above a lane for each server with the writes that it has.
+// A client, a master and its replicas, above a lane for each server with the writes that it has received.
 // The frames are described in replication-model.js. With `meta.link_alert_seconds`, a chart shows
 // how long each link has been down, and where an alert on that fires.
 
@@ -130,7 +130,7 @@ export default {
         return;
       }
       const axis = { left, right, y: bottom, start, end };
-      const title = svg("text", { y: 12, class: "rl-chart-title" }, tr("Writes that each server has"));
+      const title = svg("text", { y: 12, class: "rl-chart-title" }, tr("Writes that each server has received"));
       canvas.draw(width, bottom + 20, description, [
         title, drawn, svg("path", { class: "rl-axis", d: `M${left},${bottom}H${right}` }), ...axisTicks(axis, start),
         ...laneMarks(marksOf().filter(({ time }) => time <= now), xOf, right, bottom),

@@ -1,6 +1,7 @@
 // Which part of the replication stream each server has: a lane for each, in the look of holdings.js.
 // The replication lab's client overwrites its keys, so the keys can't tell. INFO can: a server has
 // every write of a history up to its offset, and the master's offset in each frame says when that was.
+// A server that was seen empty has none of the earlier ones. Single deletions can't be seen.
 //
 //   streamLanes(frames, index) -> a Lane for each server; [] for a recording without `histories`
 //   drawLanes(lanes, master, area) -> an SVG group
@@ -16,6 +17,8 @@ useStyle("holdings.css");
  * @typedef {{time: number, state: import("./replication-model.js").State}} Frame
  * @typedef {{history: string, from: number, to: number, since: number, until: number}} Batch what a master wrote between two frames
  * @typedef {{since: number, until: number, bytes: number, kind: "held" | "missing" | "at risk"}} Stretch
+ * @typedef {Map<string, number>} Offsets an offset in each history
+ * @typedef {{floor: Offsets, reach: Offsets}} Span a server has the writes after its floor, up to its reach
  * @typedef {{name: string, stretches: Stretch[], note: string}} Lane
  */
 
@@ -54,16 +57,43 @@ function reachOf(history, offset, parents) {
   return reach;
 }
 
-/** @type {(batches: Batch[], own: Map<string, number>, masters: Map<string, number>) => Stretch[]} */
+/** @type {(frames: Frame[], parents: Map<string, [string, number]>) => Map<string, Offsets>} Where each server's data was last empty. */
+function floorsOf(frames, parents) {
+  /** @type {Map<string, Offsets>} */
+  const floors = new Map();
+  frames.forEach(({ state: { nodes, histories = {} } }, at) => {
+    const before = frames[Math.max(at - 1, 0)].state;
+    for (const { name, keys, offset, follows, link } of nodes.filter((node) => node.name in histories)) {
+      const [history] = histories[name];
+      const reach = reachOf(history, offset, parents);
+      if (keys === 0) floors.set(name, reach);
+      else if (follows && link === "up") {
+        // A resync replaces a replica's data, and its master's flush reaches it with the stream.
+        const hasResynced = before.histories?.[name]?.[0] !== history || before.nodes.some((node) => node.name === name && node.link !== "up");
+        const floor = new Map(hasResynced ? [] : floors.get(name));
+        for (const [each, emptyAt] of floors.get(follows) ?? []) {
+          if (emptyAt <= (reach.get(each) ?? 0)) floor.set(each, Math.max(emptyAt, floor.get(each) ?? 0));
+        }
+        floors.set(name, floor);
+      }
+    }
+  });
+  return floors;
+}
+
+/** @type {(batches: Batch[], own: Span, masters: Span) => Stretch[]} */
 function stretchesOf(batches, own, masters) {
   /** @type {Stretch[]} */
   const stretches = [];
   for (const { history, from, to, since, until } of batches) {
-    const [here, there] = [own, masters].map((reach) => Math.min(Math.max(reach.get(history) ?? 0, from), to));
+    const spans = [own, masters].map(({ floor, reach }) => [floor, reach].map((offsets) => Math.min(Math.max(offsets.get(history) ?? 0, from), to)));
     const timeOf = (/** @type {number} */ offset) => (offset === to ? until : since + ((offset - from) / (to - from)) * (until - since));
-    /** @type {[number, number, Stretch["kind"]][]} */
-    const parts = [[from, Math.min(here, there), "held"], [Math.min(here, there), Math.max(here, there), here < there ? "missing" : "at risk"]];
-    for (const [first, last, kind] of parts.filter((part) => part[0] < part[1])) {
+    const edges = [...new Set(spans.flat())].sort((a, b) => a - b);
+    for (const [at, last] of edges.slice(1).entries()) {
+      const first = edges[at];
+      const [isHere, isThere] = spans.map(([floor, reach]) => floor <= first && last <= reach);
+      if (!isHere && !isThere) continue;
+      const kind = !isHere ? "missing" : isThere ? "held" : "at risk";
       const before = stretches.findLast((each) => each.kind === kind);
       if (before && timeOf(first) - before.until < GAP_SECONDS) Object.assign(before, { until: timeOf(last), bytes: before.bytes + last - first });
       else stretches.push({ since: timeOf(first), until: timeOf(last), bytes: last - first, kind });
@@ -85,6 +115,8 @@ export function streamLanes(frames, index) {
   if (!histories) return [];
   const { batches, parents } = readPast(frames.slice(0, index + 1));
   const reaches = new Map(nodes.filter(({ name }) => name in histories).map(({ name, offset }) => [name, reachOf(histories[name][0], offset, parents)]));
+  const floors = floorsOf(frames.slice(0, index + 1), parents);
+  const spanOf = (/** @type {string} */ name) => ({ floor: floors.get(name) ?? new Map(), reach: reaches.get(name) ?? new Map() });
   return nodes.map(({ name, keys }) => {
     const own = reaches.get(name);
     if (!own) return { name, stretches: [], note: trc("process", "no answer") };
@@ -93,7 +125,7 @@ export function streamLanes(frames, index) {
     const isRelated = [...own.keys()].some((history) => masters.has(history));
     const isEitherEmpty = !keys || nodes.some((node) => node.name === master && !node.keys);
     if (!isRelated && !isEitherEmpty) return { name, stretches: [], note: tr("has another replication ID") };
-    const stretches = stretchesOf(batches, own, masters);
+    const stretches = stretchesOf(batches, spanOf(name), spanOf(reaches.has(master) ? master : name));
     return { name, stretches, note: noteOn(stretches) };
   });
 }
@@ -104,12 +136,14 @@ export function drawLanes(lanes, master, { left, right, top, xOf }) {
     const y = top + row * LANE_PITCH;
     const boxes = stretches.map(({ since, until, kind }) => ({ "data-kind": kind, x: xOf(since), width: Math.max(xOf(until) - xOf(since), WIDTH_MIN) }));
     const [size, end] = [columns(note) * LETTER_WIDTH + 8, Math.max(left, ...boxes.map(({ x, width }) => x + width))];
-    // Inside its stretch if it fits, or else in the free part of the lane.
+    // Inside its stretch if it fits, or else in the free part of the lane, or else at the end of a solid stretch.
     const inside = boxes.findLast((box) => box["data-kind"] !== "held" && box.width >= size);
+    const solid = inside || end + size <= right ? undefined : boxes.findLast((box) => box["data-kind"] === "held" && box.width >= size);
+    const place = solid ? { style: "fill: var(--rl-surface)", x: solid.x + solid.width - size + 4 } : { class: "rl-lane-halo", x: (inside?.x ?? Math.min(end, right - size)) + 4 };
     return svg("g", { class: "rl-lane", "data-name": name },
       svg("text", { "data-tone": name === master ? "blue" : "muted", y: y + 10.5 }, fit(name, left, LETTER_WIDTH)),
       svg("rect", { class: "rl-strip-track", x: left, y, width: right - left, height: LANE_HEIGHT }),
       boxes.map((box) => svg("rect", { ...box, y, height: LANE_HEIGHT })),
-      note ? svg("text", { class: "rl-lane-halo", x: (inside?.x ?? Math.min(end, right - size)) + 4, y: y + 10.5 }, note) : null);
+      note ? svg("text", { ...place, y: y + 10.5 }, note) : null);
   }));
 }

@@ -38,6 +38,19 @@ test("an empty server has nothing, and nothing is claimed about a silent or unre
   assert.equal(replicaAs("replica", 150, 9), "no answer");
 });
 
+test("a flushed replica has nothing, until it copies its master again", () => {
+  const replicaAs = (/** @type {any[]} */ ...r) => stateOf("m", { m: ["master", 200, 9, "A"], r });
+  const flushed = replicaAs("master", 191, 0, "B", "A", 150);
+  assert.deepEqual(lanesAfter(flushed), ["held 0-2", "missing 0-2, 200 B missing"]);
+  assert.equal(lanesAfter(flushed, replicaAs("replica", 200, 9, "A"))[1], "held 0-2");
+});
+
+test("a master's flush empties a replica's lane only once it gets there", () => {
+  const flushed = stateOf("m", { m: ["master", 241, 0, "A"], r: ["replica", 150, 9, "A"] });
+  assert.deepEqual(lanesAfter(flushed), ["", "at risk 0-1.5, 150 B not on the master"]);
+  assert.deepEqual(lanesAfter(flushed, stateOf("m", { m: ["master", 300, 1, "A"], r: ["replica", 300, 1, "A"] })), ["held 3-4", "held 3-4"]);
+});
+
 test("an older recording has no lanes", () => {
   assert.deepEqual(streamLanes(framesOf({ ...BEHIND[0], histories: undefined }), 0), []);
 });
