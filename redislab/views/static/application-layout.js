@@ -26,7 +26,7 @@ function evenRows(names, perRow) {
  * @param {number} width
  * @param {number} [sentinelCount] how many of the last names are Sentinels, which get their own rows unless one row holds all
  * @param {number} [extraHeight] px to add between the cache and the bottom row
- * @param {number} [tagHeight] px to leave free for a key above the labels of several servers; a phone has no more height to give
+ * @param {number} [tagHeight] px to leave free for a key above the labels of several servers, or above a phone's single one; a phone has no more height to give
  * @returns {ApplicationLayout}
  */
 export function applicationLayout(names, width, sentinelCount = 0, extraHeight = 0, tagHeight = 0) {
@@ -42,9 +42,10 @@ export function applicationLayout(names, width, sentinelCount = 0, extraHeight =
     ["users", { x: usersX, y, label: "below", room: isNarrow ? 70 : 112 }],
     ["client", { x: applicationX, y, label: "below", room: isNarrow ? 104 : 170 }],
   ]);
+  const drop = isNarrow ? tagHeight / 2 : 0; // the margin above a single server has the rest
   if (names.length === 1) {
     const x = width * (isNarrow ? 0.46 : 0.56);
-    places.set(names[0], { x, y: 34, label: "right", room: width - x - 32 });
+    places.set(names[0], { x, y: 34 + drop, label: "right", room: width - x - 32 });
   } else {
     rows.toReversed().forEach((members, row) => members.forEach((name, column) => {
       // Servers have longer labels than Sentinels, so they don't share their columns.
@@ -59,7 +60,7 @@ export function applicationLayout(names, width, sentinelCount = 0, extraHeight =
   const queueX = applicationX + (isNarrow ? 56 : width * 0.22);
   const queue = { x: queueX, y: y - QUEUE_HEIGHT / 2, width: database.x - 6 - queueX, height: QUEUE_HEIGHT };
   const lineX = isNarrow ? 2 : usersX - 21;
-  const line = { x: lineX, y: (isNarrow ? 37 : 34) - QUEUE_HEIGHT / 2, width: (places.get(names[0])?.x ?? 0) - 26 - lineX, height: QUEUE_HEIGHT };
+  const line = { x: lineX, y: (isNarrow ? 37 : 34) + drop - QUEUE_HEIGHT / 2, width: (places.get(names[0])?.x ?? 0) - 26 - lineX, height: QUEUE_HEIGHT };
   // On a phone, the charts make room for a second row of nodes.
   const chartHeight = isNarrow && rowCount > 1 ? SHORT_CHART_HEIGHT : undefined;
   return { places, panels: [], height: y + 62, queue, database, line, isNarrow, chartHeight };

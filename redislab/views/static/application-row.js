@@ -38,13 +38,15 @@ function failedDelete(key, server, { places, isNarrow }, width) {
  */
 export function rowParts(frame, layout, width, showsTtl) {
   const { nodes, failed_delete: failedKey } = frame.state;
-  const { places, database } = layout;
+  const { places, database, isNarrow } = layout;
   /** @type {(holder: string, leftOf: (size: number) => number, y: number, room: number) => SVGElement[]} */
   const tagsOf = (holder, leftOf, y, room) => followedTags(frame, holder, { source: DATABASE }).map((whole) => {
-    const tag = showsTtl ? whole : { ...whole, ttl: undefined };
+    // On a phone, a whole tag would reach from the database to under the cache's label.
+    const isShort = isNarrow && holder === DATABASE;
+    const tag = { ...whole, name: isShort ? "" : whole.name, ttl: showsTtl ? whole.ttl : undefined };
     const size = tagWidth(tag, room);
     const name = holder === DATABASE ? tr("database") : holder;
-    return svg("g", { role: "group", "aria-label": name }, tagElement(tag, { x: within(leftOf(size), size, width), y, room }));
+    return svg("g", { role: "group", "aria-label": isShort ? `${name} ${whole.name}` : name }, tagElement(tag, { x: within(leftOf(size), size, width), y, room }));
   });
   /** @type {import("./kind-application.js").CacheNode[]} */
   const servers = nodes;
@@ -54,6 +56,7 @@ export function rowParts(frame, layout, width, showsTtl) {
   return [
     ...servers.flatMap(({ name }) => {
       const { x = 0, y = 0, label } = places.get(name) ?? {};
+      if (label === "right" && isNarrow) return tagsOf(name, (size) => x - size / 2, y - 22 - ROW_TAG_HEIGHT, width);
       return label === "right" ? tagsOf(name, () => x + 30, y + 20, width - x - 31) : tagsOf(name, (size) => x - size / 2, y - 60 - ROW_TAG_HEIGHT, width);
     }),
     ...tagsOf(DATABASE, (size) => database.x + (database.width - size) / 2, database.y - ROW_TAG_HEIGHT - 1, width),
