@@ -14,6 +14,7 @@ from redislab.views.caching.impacts import has_lost_its_delete
 from redislab.views.core.followed_keys import FollowedKeys, StoredKey
 
 _FAILURES_MAX = 100  # the latest ones are remembered
+_NAMED_SECONDS = 15.0  # for which a row that the reader has named is shown
 _INSTANT = 1e-9  # more can still fail at the present time
 
 
@@ -33,6 +34,12 @@ class FollowedRow:
         self._followed = FollowedKeys(app.lab)
         self._failed: deque[Request] = deque(maxlen=_FAILURES_MAX)
         self._checked_until = app.lab.now
+        self._named, self._named_until = "", app.lab.now
+
+    def prefer(self, key: str) -> None:
+        """Show this row before any other for some seconds, if the database has it."""
+        if self._app.database.peek(key) is not None:
+            self._named, self._named_until = key, self._app.lab.now + _NAMED_SECONDS
 
     def read(self, nodes: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
         """Return what to add to a frame: `followed`, and `failed_delete` with such a row's key."""
@@ -42,8 +49,10 @@ class FollowedRow:
         failures = self._app.report(since, max(since, self._checked_until)).failures
         self._failed.extend(filter(has_lost_its_delete, failures))
         servers, database = cache_holders(nodes), self._app.database
-        undeleted = self._oldest_undeleted(servers)
-        key = undeleted or self._key
+        named = self._named if self._app.lab.now < self._named_until else ""
+        failed = [each for each in self._failed if not named or each.key == named]
+        undeleted = self._oldest_undeleted(failed, servers)
+        key = named or undeleted or self._key
         others = {DATABASE: lambda each: StoredKey(database.peek(each))}
         state: dict[str, Any] = self._followed.read([key], servers, others)
         for copy in state["followed"][key].values():
@@ -51,9 +60,9 @@ class FollowedRow:
                 copy["full_ttl"] = self._ttl
         return state | ({"failed_delete": key} if undeleted else {})
 
-    def _oldest_undeleted(self, servers: Sequence[str]) -> str:
+    def _oldest_undeleted(self, failed: Sequence[Request], servers: Sequence[str]) -> str:
         """Return the key of the first failed delete whose outdated copy is still cached, or ""."""
-        keys = list(dict.fromkeys(each.key for each in self._failed))
+        keys = list(dict.fromkeys(each.key for each in failed))
         observer, database = Internals(self._app.lab).observer, self._app.database
         cached_versions = {
             key: database._version_of(key, copy.value)
@@ -61,7 +70,7 @@ class FollowedRow:
             for key, copy in zip(keys, observer.stored_keys(name, keys), strict=True)
             if copy and copy.value is not None
         }
-        for update in self._failed:
+        for update in failed:
             if 0 < (cached_versions.get(update.key) or 0) < (update.version or 0):
                 return update.key
         return ""

@@ -138,6 +138,14 @@ class Meter:
             x.target != DATABASE and x.started is not None and x.ended is None for x in calls
         )
 
+    def hit_rate_so_far(self, now: float) -> float | None:
+        """Like `Reading.hit_rate`, but a read is a miss as soon as it waits for the database."""
+        ended = self._app.report(now - WINDOW_SECONDS, now).reads
+        pending = (each for each in self._app.pending if each.kind == "get")
+        missed = sum(any(step.target == DATABASE for step in each.steps) for each in pending)
+        reads = len(ended) + missed
+        return round(sum(each.is_hit for each in ended) / reads, 3) if reads else None
+
     def p99_so_far(self, now: float) -> float | None:
         """Like `Reading.p99`, but pending requests count too, so a stall shows while it lasts."""
         recent = self._app.report(now - WINDOW_SECONDS, now)

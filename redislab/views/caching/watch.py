@@ -22,7 +22,7 @@ from redislab.i18n.records import tr_record
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.internals import Internals
 from redislab.labs.lab import Lab
-from redislab.labs.prompt.sessions import CliEntry
+from redislab.labs.prompt.sessions import CliEntry, CliSessions
 from redislab.labs.scenarios.validation import require, require_duration
 from redislab.views.caching.captions import (
     Caption,
@@ -51,6 +51,7 @@ from redislab.views.core.prompt import owns_its_servers
 from redislab.views.core.recording import Frame, Json, Recorder
 from redislab.views.core.script import Script, lab_of, scripted
 from redislab.views.core.scripted_lab import ScriptedLabWatch
+from redislab.views.core.typed_key import typed_key
 from redislab.views.core.watch import SAMPLE_SECONDS, LabWatch
 from redislab.wire.requests import split_words
 from redislab.worlds.any_thread import any_thread
@@ -309,7 +310,8 @@ class ApplicationWatch(ScriptedLabWatch):
     def follow(self, key: str = "") -> None:
         """Show a row's value in the database and in the cache. The default is the most popular.
 
-        A row whose delete has failed is shown instead, for as long as its copy is stale.
+        A row whose delete has failed is shown instead, for as long as its copy is stale. A row
+        that is named at the prompt comes before both, for some seconds.
         """
         self._row = FollowedRow(self.app, key or f"{self.app.workload.prefix}1", self._ttl)
 
@@ -323,6 +325,10 @@ class ApplicationWatch(ScriptedLabWatch):
         """Type a command at a node's redis-cli prompt, and return it with its reply, if any yet."""
         with self.app._guarded():
             entry = super().cli(node, line)
+        key = typed_key([entry])
+        # The whole transcript names no key after a SELECT.
+        if self._row and key and typed_key(CliSessions.of(self.lab).entries):
+            self._row.prefer(key.name)
         self._announce(describe_command(line))
         return entry
 
@@ -442,6 +448,7 @@ class ApplicationWatch(ScriptedLabWatch):
             waiting = self._meter.waiting_for_cache()
             state["line"] = {"command": short_command(command), "waiting": waiting}
         return state | {
+            "hit_rate": self._meter.hit_rate_so_far(self.lab.now),
             "p99": self._meter.p99_so_far(self.lab.now),
             "nodes": nodes,
             "cuts": [list(each) for each in self._cuts],

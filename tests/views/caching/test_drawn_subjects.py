@@ -43,6 +43,19 @@ def test_a_row_whose_delete_failed_is_followed_until_its_copy_is_gone():
         assert "failed_delete" not in last(view)
 
 
+def test_a_row_that_is_named_at_the_prompt_is_followed_for_a_while():
+    with SingleLab(seed=1) as lab:
+        view = ApplicationView.start(lab, workload=Workload(rate=1, keys=5))
+        watch, server = view.watch, lab.node.name
+        watch.follow()
+        watch.cli(server, "SET product:3 banana")
+        watch.cli(server, "GET not-a-row")
+        assert last(view)["followed"]["product:3"][server] == {"value": "banana"}
+        watch.run_for(16)
+        watch.cli(server, "DBSIZE")
+        assert list(last(view)["followed"]) == ["product:1"]
+
+
 def test_a_replica_stands_in_for_a_dead_master():
     replicas = [{"name": name, "role": "replica", "state": "running"} for name in "bc"]
     master = {"name": "a", "role": "master", "state": "running"}
@@ -82,6 +95,7 @@ def test_a_stampede_opens_on_the_missing_key_and_its_queue():
     state = still_frame(stampede.opening_view)
     assert state["followed"]["product:1"]["redis-6379"] == {"value": None}
     assert state["database"]["queued"] > state["database"]["workers"]
+    assert state["hit_rate"] < 0.9
 
 
 @pytest.mark.end_to_end
