@@ -86,12 +86,12 @@ def opening_view() -> RingView:
     """Record a ring of three nodes, which one node joins and another leaves."""
     view = RingView(
         ["A", "B", "C"],
-        places={"A": 1 / 6, "D": 1 / 3, "B": 1 / 2, "C": 5 / 6},
+        places={"A": 1 / 8, "D": 3 / 8, "B": 5 / 8, "C": 7 / 8},
         keys=_FILMS,
     )
     view.add("D")
     view.remove("B")
-    view.open_at(1)  # D has joined
+    view.open_at(2)  # B is gone, and it had a quarter of the keys
     return view
 
 

@@ -104,6 +104,14 @@ function arcPath(cx, cy, r, from, to) {
 
 const anchor = (x, cx) => (Math.abs(x - cx) < 14 ? "middle" : x > cx ? "start" : "end");
 
+/** @type {(state: {before: string[][], nodes: {name: string}[]}) => string[][]} The [name, points] of the nodes that this step removed. */
+const goneNodes = ({ before, nodes }) => before.filter(([name]) => !nodes.some((node) => node.name === name));
+
+/** @type {(x: number, y: number, reach: number) => SVGElement} */
+const cross = (x, y, reach) => svg("path", {
+  d: `M${x - reach},${y - reach}l${2 * reach},${2 * reach}m0,${-2 * reach}l${-2 * reach},${2 * reach}`, style: "stroke: var(--rl-red); stroke-width: 3; stroke-linecap: round",
+});
+
 function words(state, meta) {
   const nodes = state.nodes.map((node) => tr("{node}: {points}, {ring} of the keys on the ring and {modulo} by modulo", {
     node: node.name, points: pointCount(meta.points[node.points]?.length ?? 0), ring: percent(node.keys / meta.sample), modulo: percent(node.modulo / meta.sample),
@@ -190,6 +198,13 @@ export default {
         if (taken.some((one) => left < one[2] && right > one[0] && top < one[3] && bottom > one[1])) return;
         taken.push([left, top, right, bottom]);
         parts.push(svg("text", { x, y: y + 4, "text-anchor": side, ...look }, text));
+      }
+
+      // A node that has just left stays in sight, crossed out, at the end of the arc that it had.
+      for (const [hash, name] of before.length <= NAMED_POINTS ? around(goneNodes(state), meta.points) : []) {
+        const [[x, y], [tx, ty]] = [at(hash, r), at(hash, r + BAND / 2 + 20)];
+        parts.push(svg("circle", { cx: x, cy: y, r: 12, style: "fill: var(--rl-surface); stroke: var(--rl-red); stroke-width: 2" }, svg("title", {}, tr("{node} is gone", { node: name }))), cross(x, y, 5));
+        addLabel(fit(name, MARGIN + 8), tx, ty, anchor(tx, cx), 8.5, { class: "rl-halo", style: "font-weight: 600; fill: var(--rl-red)" });
       }
 
       // Points: with names while there are few, and then a reader may move them.
@@ -376,6 +391,10 @@ export default {
       y += 10;
       for (const node of state.nodes) {
         parts.push(...named(node.name, y), ...bar(x + label, y, room - label, node.keys / meta.sample, tone(node.name), node.fair, percent(node.keys / meta.sample)));
+        y += 18;
+      }
+      for (const [name] of goneNodes(state)) {
+        parts.push(cross(x + 5, y + 6, 4), svg("text", { x: x + 15, y: y + 10, style: "fill: var(--rl-red)" }, tr("{node} is gone", { node: fit(name, room / 2) })));
         y += 18;
       }
       y += 16;
