@@ -95,10 +95,11 @@ def opening_view(seed: int) -> TwoLevelView:
     watch.disconnect()
     watch.advance_time(1.2)
     watch.change_price()
-    watch.advance_time(RECONNECT_SECONDS + 0.5)
+    watch.advance_time(1)
+    view.open_at(view.recording.frames[-1].time)  # app-3 is stale, and still disconnected
+    watch.advance_time(RECONNECT_SECONDS - 0.5)
     # The lesson's text names the process that is left behind.
     assert [watch.copy_of(each) for each in watch.shop.processes] == ["12", "12", "11"]
-    view.open_at(view.recording.frames[-1].time)
     lines = (f"GET {PRICE_KEY}", f"SET {PRICE_KEY} 99", "PUBSUB NUMSUB invalidations")
     view.suggest(*((watch.master, line) for line in lines))
     return view

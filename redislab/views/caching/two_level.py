@@ -259,6 +259,7 @@ class TwoLevelWatch(ScriptedLabWatch):
             "server": process.server,
             "copy": copy and copy[:8],
             "stale_since": since and round(since, 3),
+            "awaits_invalidation": since is not None and self.design != "short TTL",
         }
 
     def _caption(self) -> tuple[str, str]:

@@ -4,12 +4,12 @@ import { drawingSize } from "./dom.js";
 import { linkSet } from "./network-links.js";
 import { networkPicture } from "./network.js";
 import { OUTCOMES } from "./signs.js";
-import { trc } from "./translate.js";
+import { tr, trc } from "./translate.js";
 
 /**
  * The frames of views/caching/two_level.py. A process's `server` is null while it is disconnected.
  *
- * @typedef {{name: string, server: string | null, copy: string | null, stale_since: number | null}} Process
+ * @typedef {{name: string, server: string | null, copy: string | null, stale_since: number | null, awaits_invalidation?: boolean}} Process
  * @typedef {{name: string, state: string, price: string | null}} Server
  * @typedef {{processes: Process[], nodes: Server[], master: string, caption: string, verdict: "good" | "bad" | "",
  *   cuts: string[][], delays: any[][]}} State
@@ -44,9 +44,13 @@ function priceTag(value, isStale) {
   return value === null ? { name, state: "missing" } : { name, value, state: isStale ? "stale" : "held" };
 }
 
+/** @type {(process: Process, time: number) => boolean} */
+const hasStaleCopy = ({ copy, stale_since: since }, time) => copy !== null && since !== null && time - since > STALE_AFTER_SECONDS;
+
 /** @type {(process: Process, time: number) => NetworkNode} */
-function processNode({ name, copy, stale_since: since }, time) {
-  const isStale = copy !== null && since !== null && time - since > STALE_AFTER_SECONDS;
+function processNode(process, time) {
+  const { name, copy } = process;
+  const isStale = hasStaleCopy(process, time);
   return { name, role: "client", state: "running", status: "", keys: [priceTag(copy, isStale)], bodyTone: isStale ? OUTCOMES.stale.tone : undefined };
 }
 
@@ -58,11 +62,16 @@ function serverNode({ name, state: given, price }, master) {
   return { name, role, state, status: "", keys: role === "sentinel" ? [] : [priceTag(price)] };
 }
 
-/** @type {(state: State, drawn: NetworkNode[]) => NetworkLink[]} */
-function linksOf(state, drawn) {
+/** @type {(state: State, drawn: NetworkNode[], time: number) => NetworkLink[]} */
+function linksOf(state, drawn, time) {
   const { processes, nodes: [first, second], master } = state;
   const { connect, links } = linkSet(drawn, state);
-  for (const { name, server } of processes) connect(name, server ?? master, "data", { isDown: server === null });
+  for (const process of processes) {
+    const { name, server } = process;
+    // On a slow link the invalidation may still come, and the link's note gives the delay.
+    const hasMissed = process.awaits_invalidation && hasStaleCopy(process, time) && !state.delays.some((delay) => delay.includes(name));
+    connect(name, server ?? master, "data", { isDown: server === null, ...(hasMissed && { note: tr("missed invalidation") }) });
+  }
   connect(WRITER, master, "data");
   connect(first.name, second.name, "data", { tone: "teal" });
   connect(SENTINEL, master, "watch");
@@ -87,7 +96,7 @@ export default {
         /** @type {NetworkNode} */
         const writer = { name: WRITER, title: trc("shop", "writer"), role: "client", glyph: PEN_GLYPH, state: "running", status: "" };
         const drawn = [...processes.map((each) => processNode(each, time)), ...nodes.map((each) => serverNode(each, master)), writer];
-        picture.show({ caption, verdict, cuts, nodes: drawn, links: linksOf(state, drawn), layout: (width) => layoutOf(state, width) });
+        picture.show({ caption, verdict, cuts, nodes: drawn, links: linksOf(state, drawn, time), layout: (width) => layoutOf(state, width) });
       },
     };
   },

@@ -33,7 +33,9 @@ def invalidations(view):
 def test_opening_story_leaves_one_process_stale_until_the_next_change():
     with closing(opening_view(1)) as view:
         assert (stale(view), state(view)["verdict"]) == (["app-3"], "bad")
-        assert view.recording.frames[view.recording.meta["open"]].state == state(view)
+        still = view.recording.frames[view.recording.meta["open"]].state["processes"]
+        assert [each["awaits_invalidation"] for each in still] == [False, False, True]
+        assert (still[-1]["server"], still[-1]["copy"]) == (None, "11")
         assert [name for name, _ in invalidations(view)] == [
             *["app-1"] * 2,
             *["app-2"] * 2,
