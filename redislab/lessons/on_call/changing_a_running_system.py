@@ -46,22 +46,23 @@ def opening_view(seed: int) -> ClusterView:
     view = view_with_writer(lab, rate=15)
     watch = view.watch
 
-    def restart(node: str) -> None:
+    def stop(node: str) -> None:
         watch.do(lambda: lab.cli("SHUTDOWN SAVE", node))
         watch.run_for(1)
-        watch.restart(node)
 
     watch.run_for(1)
-    restart("redis-4")
+    stop("redis-4")
+    watch.restart("redis-4")
     watch.run_for(1.5)
     watch.failover("redis-4")
     watch.run_for(1.5)
-    restart("redis-1")
+    stop("redis-1")
+    view.open_at(lab.now - 0.45)  # the old master is down, and its successor takes the writes
+    watch.restart("redis-1")
     watch.run_for(3)
     # The lesson's text says that the replica takes over, and that no write is lost.
     assert lab.owner(0).name == "redis-4"
     assert not lab.writers[0].missing()
-    view.open_at(lab.now)
     view.feature("continue the rolling restart")
     view.suggest(
         ("redis-5", "INFO replication"), ("redis-5", "CLUSTER FAILOVER"), ("redis-2", "ROLE")
