@@ -40,20 +40,20 @@ def opening_view(seed: int) -> ClusterView:
         (writer,) = stage.writers
         watch, fourth = view.watch, "redis-4"
 
-        def finish_resharding() -> None:
-            while stage.resharding and stage.resharding.state == "running":
+        def run_resharding(until: float = float("inf")) -> None:
+            while (job := stage.resharding) and job.state == "running" and job.moved < until:
                 watch.run_for(0.25)
 
         watch.run_for(0.5)
         watch.do(stage.add_master)
         watch.run_for(0.5)
         watch.start_reshard(fourth, _OPENING_SLOTS, "redis-1")
-        finish_resharding()
+        run_resharding(until=0.8 * _OPENING_SLOTS)
+        view.open_at(stage.now)  # the new server is filling up
+        run_resharding()
         watch.run_for(0.5)
         watch.start_reshard("redis-1", _OPENING_SLOTS, fourth)
-        watch.run_for(1)
-        view.open_at(stage.now)
-        finish_resharding()
+        run_resharding()
         while any(owner == fourth for _, _, owner in writer.slot_ranges):  # it has yet to get MOVED
             watch.run_for(0.25)
         watch.do(lambda: stage.remove(fourth))

@@ -1,5 +1,6 @@
 // The bar of all 16,384 slots, and under it the same bar as a client has cached it. Where the two
 // differ, the client is about to get a MOVED redirect. Tags above the bars point to the slots of followed keys.
+// On top, a gauge fills as a resharding proceeds, because the slots that it moves are only a sliver of the bar.
 
 import { isUnasked } from "./cluster-model.js";
 import { setSize, svg } from "./dom.js";
@@ -16,6 +17,7 @@ import { columns, tr } from "./translate.js";
 const SLOTS = 16384;
 const BAR_HEIGHT = 20;
 const PITCH = 23;
+const GAUGE_GAP = 12;
 const NARROW_WIDTH = 560; // below this, a bar's heading goes above it
 const HEADING_WIDTH = 124;
 const TONES = ["blue", "pink", "violet", "cyan", "olive"]; // see cluster.css
@@ -78,12 +80,13 @@ export function slotBars() {
   let tones = new Map();
   let hasClient = false; // in any frame, so that its bar has room from the start
   let hasKeys = false;
+  let hasGauge = false;
   let drawn = "";
 
   /** @type {(state: State, width: number) => void} */
   function show(state, width) {
-    const { shares, client, moving = [], redirect } = state;
-    const key = JSON.stringify([shares, client?.table, moving, redirect, width, tones.size, hasClient, hasKeys, state.key_slots]);
+    const { shares, client, moving = [], redirect, resharding } = state;
+    const key = JSON.stringify([shares, client?.table, moving, redirect, width, tones.size, hasClient, hasKeys, state.key_slots, hasGauge, resharding]);
     if (key === drawn) return;
     drawn = key;
     const isNarrow = width < NARROW_WIDTH;
@@ -105,7 +108,26 @@ export function slotBars() {
           svg("text", { x: box.x + box.width / 2, y: y + 14, "text-anchor": "middle", style: "fill: var(--rl-surface); font-size: 12px; font-weight: 600" }, label));
       }),
     ];
-    const top = (hasKeys ? TAG_HEIGHT + TAG_GAP : 0) + headingHeight + 2;
+    /** @type {(job: import("./cluster-model.js").Resharding, y: number) => SVGElement[]} */
+    const gauge = ({ target, moved, total }, y) => {
+      const [full, color] = [width - left - 2, `var(--rl-${tones.get(target) ?? "muted"})`];
+      const filled = (full * moved) / (total || 1);
+      const isInside = filled > full / 2;
+      // A funnel leads to the target's slots, if they are all that it has.
+      const own = shares.filter(([, , name]) => name === target);
+      const sliver = own.length === 1 && slotsIn(own) <= total && !hasKeys && !isNarrow ? extent(own[0]) : null;
+      return [
+        svg("text", { y: isNarrow ? y - 5 : y + 14, style: "font-size: 12px; font-weight: 600" }, tr("Moved slots")),
+        svg("rect", { x: left + 0.5, y: y + 0.5, width: full, height: BAR_HEIGHT - 1, style: `fill: none; stroke: ${color}` }),
+        svg("rect", { x: left + 0.5, y, width: filled, height: BAR_HEIGHT, style: `fill: ${color}` }),
+        svg("text", {
+          x: left + filled + (isInside ? -6 : 6), y: y + 14, "text-anchor": isInside ? "end" : "start", style: `fill: var(--rl-${isInside ? "surface" : "ink"}); font-size: 12px; font-weight: 600`,
+        }, tr("{moved} of {total} to {node}", { moved, total, node: target })),
+        ...(sliver ? [svg("path", { d: `M${left},${y + BAR_HEIGHT}h${filled}L${sliver.x + sliver.width},${top}H${sliver.x}z`, style: `fill: ${color}; opacity: 0.3` })] : []),
+      ];
+    };
+    const tagsTop = hasGauge ? headingHeight + BAR_HEIGHT + GAUGE_GAP : 0;
+    const top = tagsTop + (hasKeys ? TAG_HEIGHT + TAG_GAP : 0) + headingHeight + 2;
     const second = top + headingHeight + PITCH;
     const tags = hasKeys ? slotTags(state) : [];
     const room = width / tags.length - TAG_GAP;
@@ -116,11 +138,12 @@ export function slotBars() {
     }, svg("title", {}, title));
     const stale = staleRanges(state);
     element.replaceChildren(
-      ...tags.map(({ slot }) => svg("path", { d: `M${xOf(slot)},${TAG_HEIGHT}V${top}`, style: "stroke: var(--rl-muted)" })),
+      ...(hasGauge && resharding ? gauge(resharding, headingHeight + 2) : []),
+      ...tags.map(({ slot }) => svg("path", { d: `M${xOf(slot)},${tagsTop + TAG_HEIGHT}V${top}`, style: "stroke: var(--rl-muted)" })),
       ...bar(tr("Slot owners"), shares, top),
       ...moving.map(([slot, source, target]) => pointer(slot, tr("Slot {slot} is migrating from {source} to {target}", { slot, source, target }))),
       ...(redirect && !hasKeys ? [pointer(redirect.slot, redirect.key)] : []),
-      ...tags.flatMap(({ slot, tag }, index) => [tagElement(tag, { x: lefts[index], y: 1, room }), pointer(slot, tag.name)]),
+      ...tags.flatMap(({ slot, tag }, index) => [tagElement(tag, { x: lefts[index], y: tagsTop + 1, room }), pointer(slot, tag.name)]),
       ...(client ? bar(tr("Client's slot map"), clientMap(state), second) : []),
       ...stale.map((range) => svg("rect", {
         ...extent(range), class: "rl-stale", y: second - 1, height: BAR_HEIGHT + 2, style: `fill: none; stroke: var(--rl-${OUTCOMES.stale.tone}); stroke-width: 3`,
@@ -141,6 +164,7 @@ export function slotBars() {
     tones = shardTones(frames);
     hasClient = frames.some(({ state }) => state.client);
     hasKeys = frames.some(({ state }) => state.key_slots);
+    hasGauge = frames.some(({ state }) => state.resharding);
   }
 
   return { element, show, update, toneOf: (/** @type {string} */ name) => tones.get(name) ?? "muted" };
