@@ -88,7 +88,8 @@ def opening_view(seed: int) -> ApplicationView:
     watch.say(burst, 2, "bad")
     watch.run_for(0.09)
     stampede_at = lab.now  # just before the first query is answered, so the key is still missing
-    watch.run_for(0.71)
+    watch.run_for(0.16)  # back in step with the frames since the caption began
+    watch.run_for(0.55)
     watch.say(tr("The key is cached again, and the application recovers."))
     watch.run_for(2.9)
     watch.deploy("single flight")
