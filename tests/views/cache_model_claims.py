@@ -1,0 +1,49 @@
+"""The claims of the stepper, and of the views of eviction and a cache's size."""
+
+import re
+
+STEPPER = {
+    "The database has a price of (\\S+),": lambda f, price: f.view.stepper.stored == price,
+    "writes (\\S+) to the database": lambda f, price: f.view.stepper.stored == price,
+    "The cache says (.*) and the database (\\S+),": lambda f, cached, stored: (
+        f.view.stepper.cached().value[:40] == str(cached) != stored == f.view.stepper.stored
+    ),
+    "The cache agrees": lambda f: f.view.stepper.cached().value == f.view.stepper.stored,
+    "(?:caches|finds) (\\S+)(?:\\.| in the cache)": lambda f, value: (
+        f.view.stepper.cached().value == value
+    ),
+    "gets (\\S+) from the database": lambda f, value: any(
+        step.arguments[0] == "read" and step.result and step.result[0] == value
+        for request in f.view.stepper.latest.values()
+        for step in request.steps
+    ),
+    "so (\\S+) isn't cached": lambda f, _: "lease" in f.view.script.init_args["strategy"],
+    "which makes # stale reads": lambda f, count: (
+        count == sum(bool(x.stale) for x in f.view.stepper.app.requests)
+    ),
+    "The cache is empty, so": lambda f: f.view.stepper.cached().value is None,
+    "gets \\S+, a stale read": lambda f: any(x.stale for x in f.view.stepper.latest.values()),
+    "Press “(.*)” under Explore": lambda f, label: (
+        label.lower() in f.view.panel and label.lower() not in f.view.featured
+    ),
+    "^A read returned .*": lambda f: f.view.interleaving.summary.startswith("A read returned"),
+}
+
+EVICTION = {
+    "pushes out another one": lambda f: f.now.node.info["evicted_keys"],
+    "Nothing has been evicted": lambda f: not f.now.node.info["evicted_keys"],
+    "(?:Memory is full and) ([a-z-]+)": lambda f, name: f.now.node.info["maxmemory_policy"] == name,
+    "reads # other keys": lambda f, count: 0 < f.view._scan_end - f.view._scanned <= count,
+    "hit rate (?:fell from|was) #%.*? #%": lambda f, before, lowest: (
+        f.view._scanned and before >= lowest
+    ),
+}
+
+CACHE_SIZE = {
+    "Requests: #\\. Distinct keys: #": lambda f, requests, keys: (
+        (requests, keys) == (len(f.trace), len(set(f.trace)))
+    ),
+    "starting with (.*?)\\.(?: |$)": lambda f, keys: (
+        re.findall(r"['\"](.*?)['\"]", keys) == [*dict.fromkeys(f.trace)][:3]
+    ),
+}

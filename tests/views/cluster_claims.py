@@ -1,0 +1,204 @@
+"""The claims of the views of Cluster, gossip, the ring and the proxy."""
+
+import re
+from collections import Counter
+
+from redislab.cluster.election import _is_data_too_old
+from redislab.cluster.slots import key_slot
+from redislab.labs.prompt.sessions import CliSessions
+from tests.views.resharding_claims import RESHARDING
+from tests.views.write_claims import CAUSES, WRITES, is_close
+
+
+def is_too_old(f, replica):
+    """Ask the replica's own election code."""
+    return _is_data_too_old(f.lab._world.running(replica).membership)
+
+
+CLUSTER = {
+    **WRITES,
+    **CAUSES,
+    "(?:Only #|None) of the # masters? (?:is|are) running": lambda f, count, total: (
+        len(f.owners) == (count or 0) <= total / 2
+    ),
+    "cluster stays down|CLUSTERDOWN": lambda f: not f.now.ok,
+    "cluster is up|^cluster_state:ok": lambda f: f.now.ok,
+    "No master can reach a majority of the #": lambda f, total: all(
+        sum(not f.is_cut(a, b) for b in f.owners) <= total / 2 for a in f.owners
+    ),
+    "@ (?:doesn't answer, and )?ha(?:s|ve) no (?:working )?replica": lambda f, name: (
+        not f.replicas_of(name)
+    ),
+    "unserved until @ is back": lambda f, name: f.is_out(name),
+    "@ won't run for election, because \\w+ (data|cluster)": lambda f, name, reason: (
+        is_too_old(f, name) if reason == "data" else "nofailover" in f.members[name].flags
+    ),
+    "@ doesn't know @, so": lambda f, a, b: (
+        not any(each.node.name == a and b in each.sights for each in f.now.members)
+    ),
+    "clients of @ can't write": lambda f, name: f.is_out(name) and not f.replicas_of(name),
+    "every write has been refused": lambda f: (
+        f.refused and not any(x.acknowledged and x.ended < f.shown_at for x in f.writes)
+    ),
+    "@ restarted after it": lambda f, name: f.has_logged(name, "kill"),
+    "(?:marked @|@ answers, but is still marked) as FAIL": lambda f, a, b: f.flagged(
+        a or b, "fail"
+    ),
+    "@ is suspected": lambda f, name: f.flagged(name, "fail?"),
+    "(?:needs|votes of|takes|hears that) # of the # masters?": lambda f, votes, total: (
+        votes == total // 2 + 1 and total >= len(f.owners)
+    ),
+    "Each of the # servers knows only itself": lambda f, count: (
+        [len(each.sights) for each in f.now.members] == [1] * count
+    ),
+    "# nodes still know no other node": lambda f, count: (
+        [
+            sum("handshake" not in x.flags for x in each.sights.values()) for each in f.now.members
+        ].count(1)
+        == count
+    ),
+    "@ still knows? no other node": lambda f, name: (
+        not any(
+            name in each.sights
+            and "handshake" not in each.sights[name].flags
+            and each.node.name != name
+            for each in f.now.members
+        )
+    ),
+    "leaves # nodes? with nothing to do": lambda f, count: (
+        count == sum(f.is_master(name) and name not in f.owners for name in f.members)
+    ),
+    "@ doesn't answer, but it's only a replica": lambda f, name: (
+        name not in {owner for *_, owner in f.now.slot_ranges()}
+    ),
+    "@ is back as a (replica|master)": lambda f, name, role: (
+        bool(f.members[name].master) == (role == "replica")
+    ),
+    "The key (.*) hashes to slot #": lambda _, key, slot: key_slot(str(key).encode()) == slot,
+    "slot #\\. @ doesn't own that slot, .* address of @": lambda f, slot, asked, owner: (
+        f.now.owner(slot) == owner != asked
+    ),
+    "@ doesn't have (.*), and its slot is migrating.* ASK: try @": lambda f, source, key, target: (
+        (key_slot(str(key).encode()), source, target) in f.now.migrations()
+    ),
+    "@ now holds .*, while @ still serves": lambda f, target, source: any(
+        move[1:] == (source, target) for move in f.now.migrations()
+    ),
+    "@ now holds .*, but @ owns slot #": lambda f, target, source, slot: (
+        (slot, source, target) in f.now.migrations()
+    ),
+    "so @ replied CROSSSLOT": lambda f, name: any(
+        each.node == name and "CROSSSLOT" in (each.reply or "")
+        for each in CliSessions.of(f.lab).entries[-1:]
+    ),
+    "@ runs for election": lambda f, name: f.has_logged(name, "election"),
+    "@ has replaced": lambda f, name: f.has_logged(name, "elected"),
+    "only @ has will be lost": lambda f, name: f.is_master(name) and name not in f.owners,
+    "@ is cut off from the other masters": lambda f, name: all(
+        f.is_cut(name, other) for other in f.owners - {name}
+    ),
+    "@ can't reach its replica @": lambda f, a, b: f.is_cut(a, b) and b in f.replicas_of(a),
+    "but @ gets no copy": lambda f, name: f.is_cut(name, f.members[name].master),
+    **RESHARDING,
+    "Slot # is migrating from @ to @": lambda f, *move: move in f.now.migrations(),
+    "@ serves the keys that it still has": lambda f, name: name in f.owners,
+    "# slots? ha(?:s|ve) no owner": lambda f, count: (
+        count == 16384 - sum(last - first + 1 for first, last, _ in f.now.slot_ranges())
+    ),
+    "slot map is stale": lambda f: f.stale_slots,
+    "slot map is up to date": lambda f: not f.stale_slots,
+    "cluster of # masters?(?: and # replicas?)?": lambda f, masters, replicas: (
+        len(f.owners) == masters
+        and sum(bool(own.master) for own in f.members.values()) == (replicas or 0)
+    ),
+    "into one cluster": lambda f: all(f.replicas_of(name) for name in f.owners),
+    "serves all 16,384 slots": lambda f: f.now.ok,
+    "# redirects?": lambda f, count: (
+        count == sum(x.redirects.moved + x.redirects.asked for x in f.lab.writers)
+    ),
+}
+
+PROXY = {
+    **WRITES,
+    **CAUSES,
+    "@ (?:hashes each key to pick|sends each request to a random) one of #": lambda f, _, count: (
+        len(f.lab.shards) == count
+    ),
+    "Each proxy .*? one of #": lambda f, count: len(f.lab.shards) == count,
+    "((?:[\\w-]+, )*[\\w-]+ and [\\w-]+) are (down|frozen)": lambda f, names, word: all(
+        f.state(name) != "running" and (f.state(name) == "paused") == (word == "frozen")
+        for name in re.findall(NODE, names)
+    ),
+    "No shard is left": lambda f: all(f.state(each.name) != "running" for each in f.lab.shards),
+    "serves # clients? over # connections?": lambda f, clients, count: (
+        clients == f.now.proxies[0].clients
+        and count == sum(each.connections for each in f.now.proxies[0].servers)
+    ),
+    "@ can't reach (\\S+),": lambda f, name, _: any(name in each for each in f.lab.cuts),
+    "@ has ejected ([\\w-]+)": lambda f, _, shard: shard in getattr(f.now, "ring", f.now).ejected,
+    "@ is up, but": lambda f, name: f.state(name) == "running" and name in f.now.ejected,
+    "@ is back on the ring": lambda f, name: name not in f.now.ejected,
+    "@ was (added|removed)": lambda f, name, change: (
+        (name in [each.name for each in f.lab.shards]) == (change == "added")
+    ),
+    "A read of such a key misses": lambda f: f.lab.loads,
+    "(?:@ (?:holds|has the virtual IP|has taken over)|from @\\. When its timer)": lambda f, a, b: (
+        (a or b) in f.lab.holders
+    ),
+    "@ and @ can't hear each other": lambda f, a, b: {a, b} <= {*f.lab.holders},
+    "No proxy has the virtual IP|given up the virtual IP": lambda f: not f.lab.holders,
+    "@ is the new master of ([\\w-]+)": lambda f, name, shard: f.lab.master(shard).name == name,
+    "@ still acts as a master": lambda f, name: f.is_master(name),
+    "writes to @, but the Sentinels have promoted @": lambda f, *names: all(
+        map(f.is_master, names)
+    ),
+    "Sentinels confer about ([\\w-]+)": lambda f, shard: any(
+        each.s_down or each.failover for each in f.now.shard(shard).group.sentinels
+    ),
+    "votes of # of the # Sentinels, and too few": lambda f, votes, total: (
+        total == len(f.lab.sentinels) and all(len(f.peers(x.name)) < votes for x in f.sentinels)
+    ),
+    "attempt of @ has failed": lambda f, name: any(
+        each.node == name and each.kind.startswith("-failover-abort") for each in f.lab.events
+    ),
+    "No Sentinel answers": lambda f: not f.sentinels,
+    "Every shard has a master": lambda f: all(each.master.up for each in f.now.shards),
+}
+
+RING = {
+    "The ring moves ([\\d.]+)%": lambda f, share: is_close(
+        100 * f.view.steps[-1].ring_moved / f.view.steps[-1].keys, share
+    ),
+    "Modulo moves ([\\d.]+)%": lambda f, share: is_close(
+        100 * f.view.steps[-1].modulo_moved / f.view.steps[-1].keys, share
+    ),
+    "The busiest node, .*, has ([\\d.]+)%": lambda f, share: is_close(
+        100 * max(Counter(map(f.view.ring.owner, f.view._sample)).values()) / len(f.view._sample),
+        share,
+    ),
+    "now has # points?": lambda f, count: f.view.ring.points_per_weight == count,
+    "now has a weight of #": lambda f, weight: weight in f.view.ring.weights.values(),
+    "belongs to (.*)\\. Modulo puts it on (.*)\\.": lambda f, on_ring, by_modulo: (
+        [str(on_ring), str(by_modulo)]
+        == [each.owner(f.view._lookup_key) for each in (f.view.ring, f.view.modulo)]
+    ),
+}
+
+GOSSIP = {
+    "every running node to hear about (n\\d+)": lambda f, name: "." not in f.gossip_letters(name),
+    "All # nodes know each other": lambda f, count: len(f.view.bus.nodes) == count,
+    "hasn't heard about for ([\\d.]+) (m?s)": lambda f, time, unit: is_close(
+        f.view.bus.timeout / 2 * (1000 if unit == "ms" else 1), time
+    ),
+    "unanswered for ([\\d.]+) (m?s)": lambda f, time, unit: is_close(
+        f.view.bus.timeout * (1000 if unit == "ms" else 1), time
+    ),
+    "(n\\d+) (?:is|are) frozen": lambda f, name: f.is_silent(name),
+    "# of # nodes knows? about (n\\d+)": lambda f, count, total, name: (
+        f.gossip_letters(name).count(".") == total - count
+    ),
+    "no PONG suspect (n\\d+)": lambda f, name: "s" in f.gossip_letters(name),
+    "# of # nodes ha\\w+ marked (n\\d+)": lambda f, count, _, name: (
+        f.gossip_letters(name).count("x") == count
+    ),
+}

@@ -1,0 +1,51 @@
+"""What captions say about lost writes and their causes."""
+
+
+def is_close(value, shown, tolerance=0.06):
+    return abs(value - float(shown)) <= tolerance
+
+
+WRITES = {
+    "(?:Writes failed for|Some writes failed, over) ([\\d.]+) s": lambda f, seconds: (
+        (failed := f.episode_failures)
+        and is_close(max(x.ended for x in failed) - min(x.sent for x in failed), seconds, 0.11)
+    ),
+    "[Nn]o write failed": lambda f: not f.episode_failures,
+    "but one waited ([\\d.]+) s": lambda f, seconds: any(
+        x.ended and is_close(x.ended - x.sent, seconds) for x in f.writes
+    ),
+    "no write failed or was lost": lambda f: not f.missing,
+    "(?<!Another )(?<![\\d,])# acknowledged writes? w(?:as|ere) lost\\.": lambda f, count: (
+        len(f.missing) == count
+    ),
+    "(?:Another # .*? )?which makes #": lambda f, more, total: (
+        (more or 1) < total == len(f.missing)
+    ),
+    "At the last check, # acknowledged": lambda f, count: count <= len(f.writes),
+    "Some of the latest writes failed": lambda f: (
+        f.failed_since(f.shown_at - 1.01) or any(f.last_errors)
+    ),
+    "still waiting for its reply": lambda f: any(
+        x.sent < f.shown_at - 0.99 and (x.ended or f.lab.now) >= f.shown_at for x in f.writes
+    ),
+    "# acknowledged writes? didn't survive": lambda f, count: len(f.missing) == count,
+    "[Nn]o acknowledged write was lost|Every acknowledged write is still": lambda f: not f.missing,
+}
+
+CAUSES = {
+    "# went to @ when @ was already": lambda f, count, old, new: (
+        f.became_master(old) and count <= f.lost_around_promotion(new, after=True)
+    ),
+    "# hadn't reached @": lambda f, count, new: count <= f.lost_around_promotion(new, after=False),
+    "# vanished when the master, @, restarted": lambda f, count, name: (
+        count <= f.lost_before_restart(name)
+    ),
+    "# vanished when ([A-Z]+) was typed on @": lambda f, count, command, name: (
+        0 < count <= f.lost_before_command(command, name)
+    ),
+    "# (?:went to a master that had|hadn't reached the replica)": lambda f, count: (
+        count <= len(f.missing)
+    ),
+    "# went to a shard where": lambda f, count: count <= len(f.missing),
+    "# can't be traced": lambda f, count: count <= len(f.missing),
+}
