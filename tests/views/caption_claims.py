@@ -27,9 +27,8 @@ from tests.views.sentinel_claims import (
     SERVER,
 )
 from tests.views.two_level_claims import TWO_LEVEL
-from tests.views.write_claims import is_close
+from tests.views.write_claims import NODE, is_close
 
-NODE = r"((?:redis|cache|sentinel|proxy|worker)-[\w-]+)"
 COUNT = r"(\d[\d,]*)"
 KINDS_WITHOUT_EXPLANATIONS = {"application", "on-call"}
 

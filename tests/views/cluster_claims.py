@@ -7,7 +7,7 @@ from redislab.cluster.election import _is_data_too_old
 from redislab.cluster.slots import key_slot
 from redislab.labs.prompt.sessions import CliSessions
 from tests.views.resharding_claims import RESHARDING
-from tests.views.write_claims import CAUSES, WRITES, is_close
+from tests.views.write_claims import CAUSES, NODE, WRITES, is_close
 
 
 def is_too_old(f, replica):

@@ -3,7 +3,7 @@
 import re
 
 from redislab.worlds.base import CLIENT
-from tests.views.write_claims import CAUSES, WRITES, is_close
+from tests.views.write_claims import CAUSES, NODE, WRITES, is_close
 
 SENTINEL = {
     **WRITES,

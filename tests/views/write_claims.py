@@ -1,5 +1,7 @@
 """What captions say about lost writes and their causes."""
 
+NODE = r"((?:redis|cache|sentinel|proxy|worker)-[\w-]+)"
+
 
 def is_close(value, shown, tolerance=0.06):
     return abs(value - float(shown)) <= tolerance
