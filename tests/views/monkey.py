@@ -24,6 +24,7 @@ from redislab.views.core.audit import SETTLE_SECONDS
 from redislab.views.core.channel import Channel
 from redislab.views.core.errors import UNEXPECTED_ERROR_MESSAGE, describe
 from redislab.views.core.recording import Recording
+from redislab.views.core.repairs import REPAIR
 from redislab.views.core.timed import PLAY_BUTTON_LABEL, TICK_SECONDS
 from redislab.views.lessons.partition import QUESTIONS, SIDE_CHOICES
 from redislab.views.resume import resume_recording
@@ -204,6 +205,10 @@ class Monkey(logging.Handler):
             moves += [self.use_menu if hasattr(self.view, "watch") else self.use_model_menu] * 3
         if "cli" in abilities:
             moves += [self.use_prompt] * 3
+        if "actions" in abilities and hasattr(self.view, "watch"):
+            moves += [self.take_next_step]
+        if any(each.kind == "button" for each in controls):
+            moves += [self.press_in_quick_succession] * 3
         if self.has_forks:
             moves += [self.fork, self.import_scenario]
         for _ in range(count if moves else 0):
@@ -301,6 +306,37 @@ class Monkey(logging.Handler):
             self.send(type="act", target=master, action="restart")
         else:
             self.view.watch.do(lambda: lab.partition([master, "client"]))
+
+    def press_in_quick_succession(self):
+        """Do two or three things with hardly any time in between, and follow what comes of it."""
+        buttons = [x.name for row in self.view.panel.rows for x in row if x.kind == "button"]
+        buttons = [x for x in buttons if x != PLAY_BUTTON_LABEL and not x.startswith("run 1")]
+        featured = [x for x in self.view.describe_controls()["featured"] if x in buttons]
+        for _ in range(self.random.choice([2, 3]) if buttons else 0):
+            self.press(self.random.choice(buttons + featured * len(buttons)))
+            self.check_caption()
+            self.play_steps(self.random.choice([0, 2]))
+        for _ in range(3):
+            self.play_steps(6)
+            self.check_caption()
+
+    def play_steps(self, count):
+        """Play some steps of a simulation, as a page does after an action."""
+        if count and PLAY_BUTTON_LABEL in self.view.panel:
+            self.send(type="play")
+            for _ in range(count):
+                if self.turn is not None:
+                    self.send(type="step", turn=self.turn)
+            self.send(type="hold")
+
+    def take_next_step(self):
+        """Press what the view offers in place of its main button. Return whether it offers any."""
+        step = self.view.next_step()
+        if step == REPAIR:
+            self.send(type="act", target="", action=step)
+        elif step:
+            self.press(step)
+        return bool(step)
 
     def press_any_button(self):
         rows = self.view.panel.rows

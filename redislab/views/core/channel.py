@@ -21,7 +21,7 @@ Outgoing messages:
 | "grow" | "frames", "events", "meta", "lists" | the run has advanced |
 | "all" | "recording" | the run was replaced, or a front end sent "hello" |
 | "clock" | "turn" | time starts, steps or stops: the next step number to request, or null |
-| "controls" | "controls" | a front end sent "hello", or other controls are featured |
+| "controls" | "controls" | a front end sent "hello", or other controls are featured or offered |
 | "cli" | "cli" | the prompt's transcript, nodes or suggestions changed |
 | "control" | "control", "label", "value", "options" | a control changed; has the changed fields |
 | "complaint" | "label", "caption", "text" | a control failed; empty when the error is cleared |
@@ -36,7 +36,7 @@ Incoming commands:
 | "hello" | | a front end has opened; it is sent "all", "controls" and "clock" |
 | "press" | "control" | the reader pressed the button with this name |
 | "set" | "control", "value" | the reader set a field |
-| "act" | "target", "action" | the reader chose an action in the menu of a node or a link |
+| "act" | "target", "action" | the reader chose "repair", or an item of a node's or link's menu |
 | "cli" | "node", "line" | the reader entered a command at the prompt |
 | "play", "hold" | | start or stop the simulation; answered with "clock" |
 | "step" | "turn" | advance by a tenth of a second, if "clock" said that time is running |

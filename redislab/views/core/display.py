@@ -81,6 +81,7 @@ class View(metaclass=HidesOldNames):
         self.channels: list[Channel] = []
         self._panel: Panel | None = None
         self._presentation: dict[str, Json] = {}
+        self._sent_state: object = None  # what decided the controls that the front ends have
         self._replay: ReplayWidget | None = None
         self._widget: Any = None
         self._display_id: str | None = None
@@ -156,7 +157,24 @@ class View(metaclass=HidesOldNames):
     def describe_controls(self) -> dict[str, Json]:
         """Return everything that `static/shell.js` draws around a live picture, as plain data."""
         featured: list[Json] = [*self._featured_names()]
-        return {**self.panel.to_plain(), "featured": featured, **self._abilities(live=True)}
+        plain = {**self.panel.to_plain(), "featured": featured, **self._abilities(live=True)}
+        return plain | ({"next_step": step} if (step := self.next_step()) else {})
+
+    def next_step(self) -> str:
+        """Return the button to offer while the main one can't be pressed; otherwise ""."""
+        last = self.recorder.last
+        unavailable: Any = last.state.get("unavailable", ()) if last else ()
+        buttons = [name for name in self._featured_names() if self.panel[name].kind == "button"]
+        is_stuck = bool(buttons) and buttons[0] in unavailable
+        return self._way_out([x for x in buttons if x not in unavailable]) if is_stuck else ""
+
+    def _way_out(self, available: Sequence[str]) -> str:
+        """Choose the next step, given the featured buttons that can be pressed."""
+        return available[0] if available else ""
+
+    def _control_state(self) -> object:
+        """Return a value that changes whenever a frame calls for other controls or suggestions."""
+        return self.next_step()
 
     def restore_controls(self, meta: Mapping[str, Any]) -> None:
         """Apply the choices that a recording's metadata holds, such as those of `feature`."""
@@ -358,7 +376,7 @@ class View(metaclass=HidesOldNames):
         previous.forget(self._send)
         self._keep_presentation(previous.recording.meta)
         recorder.listen(self._send)
-        self._displayed_revision = -1
+        self._displayed_revision, self._sent_state = -1, None
         for channel in list(self.channels):
             channel.replace()
 
@@ -419,6 +437,11 @@ class View(metaclass=HidesOldNames):
         """Forward a new frame to all open front ends."""
         for channel in list(self.channels):
             channel.grow(frame)
+        if self._prompt:
+            self._prompt.note_frame()
+        if self.channels and (state := self._control_state()) != self._sent_state:
+            self._sent_state = state
+            self._controls_changed()
 
     def _ipython_display_(self) -> None:
         from IPython.core.getipython import get_ipython

@@ -7,7 +7,7 @@ picks its controls in `rows`, from the rows and buttons here and from its own.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from threading import Event as Flag
 from threading import Thread
 from typing import Any, ClassVar, Generic, Self, cast
@@ -21,6 +21,7 @@ from redislab.views.core.controls import Control
 from redislab.views.core.display import View
 from redislab.views.core.prompt import Prompt, owns_its_servers
 from redislab.views.core.recording import Json, Recorder, Recording
+from redislab.views.core.repairs import REPAIR, Damage, damage_of, repair
 from redislab.views.core.scenarios import AnyLab, Forks, ScenarioWatch
 from redislab.views.core.timed import Playback
 from redislab.views.core.watch import LabWatch
@@ -51,6 +52,7 @@ class LabView(View, Generic[AnyLab]):
     hint: ClassVar[str] = ""
     _prompt: Prompt
     _may_fork = True  # it also takes a `ScenarioWatch`
+    _may_repair = True  # unless repairing the lab is the reader's task
 
     def __init__(
         self, watch: LabWatch, recorder: Recorder | None = None, *, steps_time: bool | None = None
@@ -327,10 +329,35 @@ class LabView(View, Generic[AnyLab]):
             abilities["forks"] = live and self.lab.world == "sim"
         if self.hint:
             abilities["hint"] = tr(self.hint)
+        if live and self.next_step() == REPAIR and self._damage().is_total:
+            abilities["hint"] = tr("No server is running, so nothing will recover by itself.")
         return abilities
 
+    def next_step(self) -> str:
+        """Also offer the repair whenever no server is left."""
+        return REPAIR if self._damage().is_total else super().next_step()
+
+    def _way_out(self, available: Sequence[str]) -> str:
+        damage = self._damage()
+        return REPAIR if damage.nodes or (damage and not available) else super()._way_out(available)
+
+    def _control_state(self) -> object:
+        return super()._control_state(), self._damage().nodes
+
+    def _damage(self) -> Damage:
+        can_repair = self._may_repair and "restart" in self._actions and not self.watch.lab.closed
+        return damage_of(self.watch.lab) if can_repair else Damage()
+
+    def _repair(self) -> None:
+        if not self._damage():
+            raise translated_refusal(ValueError, tr_noop("There is nothing to repair."))
+        repair(self.watch)
+        self.update_choices()
+
     def _handle_command(self, command: dict[str, Any]) -> None:
-        if command.get("type") == "act":
+        if command.get("type") == "act" and command.get("action") == REPAIR:
+            self.run_action(tr_noop("Repair the lab"), self._repair)
+        elif command.get("type") == "act":
             target, action = str(command.get("target")), str(command.get("action"))
             self.run_action(target, lambda: self._act(target, action))
         else:

@@ -18,7 +18,8 @@ from redislab.labs.lab import Lab
 from redislab.labs.prompt.line import CliError, find_node, parse_line
 from redislab.labs.prompt.sessions import INTERRUPT, CliEntry, CliSessions, command_words
 from redislab.views.core.controls import well_formed
-from redislab.views.core.recording import Json
+from redislab.views.core.recording import Frame, Json, Recorder
+from redislab.views.core.suggestions import Suggestion, Ticks, is_possible
 
 if TYPE_CHECKING:
     from redislab.views.core.display import View
@@ -135,6 +136,7 @@ class Prompt:
     Attributes:
         suggestions: The suggested commands, as (node, line).
         timeline: If the suggestions change during the run, each set and the time it applies from.
+        ticks: Decides which suggestions are marked as done.
     """
 
     def __init__(
@@ -145,7 +147,10 @@ class Prompt:
         self._nodes = nodes or (lambda: list(lab().nodes))
         self.suggestions: list[tuple[str, str]] = []
         self.timeline: list[tuple[float, list[tuple[str, str]]]] = []
+        self.ticks = Ticks()
         self._published: Json = None
+        self._rule: Callable[[Frame], Iterable[Suggestion]] | None = None
+        self._timeline_of: Recorder | None = None
 
     def enter(self, node: str, line: str, send: Callable[[str, str], object] | None = None) -> None:
         """Send a command line to a node, and show it with its reply.
@@ -166,6 +171,7 @@ class Prompt:
                 ValueError,
                 tr_noop("On attached servers, this prompt only inspects: try INFO, ROLE or GET."),
             )
+        self.ticks.update(self._offered(), self._transcript())  # so that this command counts
         (send or partial(send_command, lab))(_addressed_node(lab, node, line), line)
         self.publish()
 
@@ -179,10 +185,32 @@ class Prompt:
                 )
         self.suggestions = pairs
 
+    def keep_suggesting(self, rule: Callable[[Frame], Iterable[Suggestion]]) -> None:
+        """Derive the suggestions from each frame, also the earlier ones, instead of `suggest`."""
+        self._rule, self._timeline_of = rule, None
+        self.note_frame()
+
+    def note_frame(self) -> None:
+        """Bring the suggestions up to the view's latest frame."""
+        recorder = self._view.recorder
+        if self._rule is None or recorder.last is None:
+            return
+        frames: Iterable[Frame] = [recorder.last]
+        if self._timeline_of is not recorder:  # as after a fork
+            self._timeline_of, self.timeline, frames = recorder, [], recorder.recording.frames
+        for frame in frames:
+            steps = list(self._rule(frame))
+            if not self.timeline or self.timeline[-1][1] != steps:
+                self.timeline.append((frame.time, steps))
+        if self.suggestions != self.timeline[-1][1]:
+            self.suggestions = self.timeline[-1][1]
+            self.publish()
+
     def restore(self, meta: Mapping[str, Any]) -> None:
         """Take the suggested commands from a recording's metadata."""
         stored = meta.get("controls", {}).get("cli", {}).get("suggestions")
-        self.suggestions = [(node, line) for node, line in stored or self.suggestions]
+        if self._rule is None:
+            self.suggestions = [(node, line) for node, line in stored or self.suggestions]
 
     def to_plain(self, *, live: bool) -> dict[str, Json]:
         """Return the prompt as JSON data. Only a live view has the transcript."""
@@ -198,6 +226,9 @@ class Prompt:
                 [time, [[node, line] for node, line in steps]] for time, steps in self.timeline
             ]
         if live:
+            offered = self._offered()
+            done = self.ticks.update(offered, self._transcript())
+            plain["offered"] = [[*each, tick] for each, tick in zip(offered, done, strict=True)]
             plain["transcript"] = [
                 {
                     "node": entry.node,
@@ -219,6 +250,12 @@ class Prompt:
         if plain != self._published:
             self._published = plain
             self._view.send({"type": "cli", "cli": plain})
+
+    def _offered(self) -> list[Suggestion]:
+        """Return the suggestions that can work in the lab as it is now."""
+        lab = self._lab()
+        is_known = isinstance(lab, Lab) and owns_its_servers(lab) and not lab.closed  # or a model
+        return [each for each in self.suggestions if not is_known or is_possible(lab, each)]
 
     def _presentation(self, entry: CliEntry) -> dict[str, Json]:
         """Return the fields that change how `static/cli-transcript.js` shows an entry."""

@@ -277,6 +277,7 @@ class FailoverView(LabView[SentinelLab]):
     watch: FailoverWatch
     watch_class = FailoverWatch
     featured = (KILL_BUTTON_LABEL, RESTART_BUTTON_LABEL)  # the verdict offers the second act
+    _may_repair = False
 
     def rows(self) -> list[list[Control]]:
         """Return the controls that break and repair the lab, and run time."""

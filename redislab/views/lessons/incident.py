@@ -181,6 +181,7 @@ class IncidentView(LabView[Lab]):
 
     watch: IncidentWatch
     featured = ("check", "hint", "give up", "run 10 s")
+    _may_repair = False
     hint = _CHECK_HINT
 
     def __init__(self, incident: str | type[Incident] | Game, seed: int | None = None) -> None:

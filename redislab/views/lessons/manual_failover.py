@@ -61,6 +61,7 @@ class ManualFailoverView(LabView[ReplicationLab]):
 
     watch: ManualFailoverWatch
     featured = ("let the master die", "look", "count the losses")
+    _may_repair = False
     hint = tr_noop(
         "Click a server to promote it or point the client at it, or type commands below."
     )

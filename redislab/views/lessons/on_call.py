@@ -222,6 +222,7 @@ class OnCallView(LabView[SingleLab]):
 
     watch: OnCallWatch
     featured = ("take the call", "give up", "try again")
+    _may_repair = False
     hint = tr_noop("Type help at the ops prompt. The clock runs while the lab plays.")
 
     def __init__(self, lab: SingleLab | OnCallWatch) -> None:

@@ -95,6 +95,7 @@ class PartitionView(LabView[SentinelLab]):
 
     watch: PartitionWatch
     featured = ("cut", "heal")
+    _may_repair = False
     hint = tr_noop("Click a node to move it to the other side, or to break it.")
 
     def __init__(self, lab: SentinelLab, watch: PartitionWatch | None = None) -> None:

@@ -7,8 +7,9 @@ import { columns, tr, trc } from "./translate.js";
 
 /**
  * @typedef {import("./cli-transcript.js").Entry} Entry
- * @typedef {{nodes: [string, string][], suggestions: [string, string][], transcript?: Entry[],
+ * @typedef {{nodes: [string, string][], suggestions: [string, string][], transcript?: Entry[], offered?: [string, string, boolean][],
  *   timeline?: [number, [string, string][]][], without_log?: string[], words?: Record<string, string[]>}} PromptState
+ *   A live lab's `offered` are the suggestions that can work now, each with whether it has done what it was for.
  */
 
 const TIME_ROUNDING = 0.001; // seconds by which a frame's time may have been rounded
@@ -167,18 +168,16 @@ export function cliPrompt(send) {
 
   function showSuggestions() {
     if (!current) return;
-    const entries = current.transcript ?? [];
     const moment = shownTime;
     const earlier = moment === null ? null : current.timeline?.findLast(([time]) => time <= moment + TIME_ROUNDING);
-    const commands = earlier?.[1] ?? current.suggestions;
+    const offered = moment === null ? current.offered : undefined;
+    const commands = offered?.map(([name, line]) => [name, line]) ?? earlier?.[1] ?? current.suggestions;
     if (hasChanged("suggestions", commands)) {
       suggestions.hidden = !commands.length;
       suggestions.replaceChildren(html("span", { class: "rl-quiet" }, trc("before suggested commands", "Try")), ...commands.map(([name, line]) =>
         html("button", { type: "button", onclick: () => focus(name, line) }, html("span", { class: "rl-quiet" }, `${name}> `), line)));
     }
-    commands.forEach(([name, line], index) => suggestions.children[index + 1].classList.toggle(
-      "rl-done", entries.some((entry) => entry.node === name && entry.line === line && entry.reply !== null && !entry.failed),
-    ));
+    commands.forEach((_, index) => suggestions.children[index + 1].classList.toggle("rl-done", Boolean(offered?.[index][2])));
   }
 
   /**
@@ -196,7 +195,7 @@ export function cliPrompt(send) {
   function showMoment(time) {
     if (time === shownTime) return;
     shownTime = time;
-    if (current?.timeline) showSuggestions();
+    if (current?.timeline || current?.offered) showSuggestions();
   }
 
   /** @param {PromptState | null | undefined} state */

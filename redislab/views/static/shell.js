@@ -24,6 +24,7 @@ useStyle("shell.css");
 // The player stands in for these two controls of `views/core/timed.py`.
 const PLAY_CONTROL = "play time";
 const SPEED_CONTROL = "speed";
+const REPAIR = "repair"; // as in `views/core/repairs.py`
 const SKIP_CONTROL = /^run \d+ s$/; // these pass time themselves, so they leave a paused lab paused
 
 /**
@@ -38,6 +39,7 @@ const SKIP_CONTROL = /^run \d+ s$/; // these pass time themselves, so they leave
  * @property {import("./action-menu.js").Item[]} [menu] the items of those actions that are faults
  * @property {import("./cli-prompt.js").PromptState} [cli]
  * @property {string} [hint] replaces the default hint under the controls
+ * @property {string} [next_step] the featured button to offer while the main one can't be pressed, or "repair"
  * @property {boolean} [forks]
  * @property {boolean} [real_time]
  * @property {Complaint} [complaint]
@@ -89,6 +91,10 @@ export class Shell {
       else this.perform({ type: "act", target, action });
     });
     this.featured = html("div", { class: "rl-featured" });
+    this.repairButton = html("button", {
+      type: "button", class: "rl-repair", hidden: true, title: tr("Restart dead nodes, resume frozen ones, and heal all links"),
+      onclick: () => this.perform({ type: "act", target: "", action: REPAIR }),
+    }, tr("Repair the lab"));
     this.others = html("div", { class: "rl-rows" });
     this.tray = html("div", { class: "rl-tray" }, this.link.button, this.tools?.bar, this.bar?.speedField);
     this.more = html("div", { class: "rl-more", hidden: true }, this.tray, this.link.fields, this.others, this.events?.box, this.story?.element);
@@ -128,6 +134,7 @@ export class Shell {
   get needs() { return { ...this.kind.opening, ...this.player.recording.meta.opening }; }
   /** A guided prompt, which suggests each next command, never waits for "Explore". */
   get isPromptHidden() { return Boolean(this.opening?.isSimple && !this.needs.prompt && !this.panel.cli?.timeline?.length); }
+  get nextStep() { return (this.player.index === this.player.last || this.player.following) && this.panel.next_step; }
   get caption() { return this.view.querySelector(".rl-caption")?.textContent ?? ""; }
 
   /** The hint mentions only what is on the screen. */
@@ -237,7 +244,7 @@ export class Shell {
       .filter((row) => row.length)
       .map((row) => html("div", { class: "rl-row", role: "group", "aria-label": headingOf(row) }, row.map(({ name }) => elementOf(name))));
     // A view that features nothing is a form, which needs all of its fields in sight.
-    this.featured.replaceChildren(...(first ? [first.element] : []), ...(featured.length ? inRow.filter((each) => !!each) : rest));
+    this.featured.replaceChildren(...(first ? [first.element] : []), ...(featured.length ? inRow.filter((each) => !!each) : rest), ...(this.send && this.panel.actions?.length ? [this.repairButton] : []));
     this.others.replaceChildren(...(featured.length ? rest : []));
   }
 
@@ -271,7 +278,8 @@ export class Shell {
       const isUnavailable = unavailable.includes(control.name);
       if (isUnavailable && element.contains(document.activeElement)) this.bar?.play.focus({ preventScroll: true });
       element.classList.toggle("rl-unavailable", isUnavailable);
-      element.classList.toggle("rl-extra", !action.includes(control.name) && !this.named.has(captionOf(control)));
+      const isWanted = action.includes(control.name) || this.named.has(captionOf(control)) || control.name === this.nextStep;
+      element.classList.toggle("rl-extra", !isWanted || (isUnavailable && Boolean(this.nextStep))); // which takes its place
     }
   }
 
@@ -355,6 +363,7 @@ export class Shell {
     const { following, recording, index } = this.player;
     this.prompt.showMoment(following ? null : recording.frames[index]?.time ?? null);
     this.showRecordedValues();
+    this.repairButton.hidden = this.nextStep !== REPAIR;
     if (this.opening?.isSimple) this.showSimpleControls();
     if (this.complaint.text && wordingOf(this.caption) !== this.complaint.wording) this.status.expireComplaint();
     this.bar?.show();
