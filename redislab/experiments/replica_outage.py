@@ -12,6 +12,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, Literal, Protocol
 
+from redislab.labs.core.timeouts import timed_out
 from redislab.labs.lab import NodeRef
 from redislab.labs.replication.lab import ReplicationLab, ReplicationSnapshot
 from redislab.worlds.base import NodeHandle
@@ -121,7 +122,8 @@ def _wait_until_in_sync(lab: ReplicationLab, runner: SupportsRunFor) -> None:
     deadline = lab.now + _RESYNC_TIMEOUT_SECONDS
     while not lab.snapshot().in_sync:
         if lab.now > deadline:
-            raise TimeoutError(
-                f"not repaired after {_RESYNC_TIMEOUT_SECONDS:g} s: {lab.snapshot()}"
+            raise timed_out(
+                f"the replicas did not catch up within {_RESYNC_TIMEOUT_SECONDS:g} s",
+                lab.snapshot(),
             )
         runner.run_for(_POLL_SECONDS)

@@ -24,6 +24,7 @@ from typing import Any, Literal, TypeVar
 import redis
 
 from redislab import redis_adapter
+from redislab.labs.core.timeouts import timed_out
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.worlds.base import OBSERVER, Event
 from redislab.worlds.sim import NetworkSettings
@@ -465,6 +466,6 @@ def _wait(
     """Run the lab until `find` returns a nonempty result; raise TimeoutError at the deadline."""
     while not (found := find()):
         if lab.now >= deadline:
-            raise TimeoutError(f"no failover has completed by {lab.now:.1f} s: {lab.snapshot()}")
+            raise timed_out(f"no failover has completed by {lab.now:.1f} s", lab.snapshot())
         lab.run_for(every)
     return found

@@ -291,7 +291,7 @@ class Lab(metaclass=HidesOldNames):
             every: Seconds between two snapshots.
 
         Raises:
-            TimeoutError: The condition did not hold in time. The message shows the last snapshot.
+            TimeoutError: The condition did not hold in time. Its note shows the last snapshot.
         """
         return cast("SnapshotT", timing.wait_until(cast("Lab", self), condition, timeout, every))
 
@@ -310,7 +310,7 @@ class Lab(metaclass=HidesOldNames):
             timeout: Seconds after which to give up, at most 30 days.
 
         Raises:
-            TimeoutError: The lab was not ready in time. The message shows the last snapshot.
+            TimeoutError: The lab was not ready in time. Its note shows the last snapshot.
         """
         readiness.wait_until_ready(self, timeout)
 

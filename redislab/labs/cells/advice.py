@@ -1,12 +1,14 @@
 """Tell a notebook's reader which cell to run first, when the order of the cells matters.
 
-Three kinds of failure get a sentence under their traceback, and all others get none:
+Four kinds of failure get a sentence under their traceback, and all others get none:
 
 - A cell uses the lab of another cell, and either that lab is closed, or the same code worked before
   and the lab has changed since.
 - A name or `%redis` is undefined because the cell above that defines it hasn't run. A kernel only
   sees the cells that it runs, so this comes from the saved notebook.
 - A module is missing or lacks a name, because a file beside the notebook shadows it.
+- A lab's wait times out, a hidden cell fails, or a lesson's cell fails after cells were skipped or
+  repeated. The cause is unknown then, so the sentence only says how to start over.
 
 A cell that succeeds gets a sentence if it runs again, unedited, on a lab that later cells have used
 or replaced, because its output may then contradict the lesson.
@@ -18,19 +20,18 @@ created the lab, or by a cell that uses the lab, such as a client or a view.
 from __future__ import annotations
 
 import ast
-import json
-import os
 import sys
 import warnings
 import weakref
 from dataclasses import dataclass
 from html import escape
-from pathlib import Path
 from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any
 
 from redislab.i18n import tr
 from redislab.labs.cells.names import NameUsage, name_usage
+from redislab.labs.cells.saved import saved_cells, saved_cells_above
+from redislab.labs.cells.tracebacks import ShortTracebacks, is_hidden, is_lab_timeout
 from redislab.labs.core import registry
 from redislab.shadowing import shadowing_advice
 
@@ -53,12 +54,19 @@ def explain_errors() -> None:
     cell also gets a note if it doesn't fail, since its result may differ. Call this in the first
     cell; `%load_ext redislab` calls it too. A second call does nothing, and neither does a call
     outside IPython.
+
+    A lab's timeout and an error in a lesson's hidden cell are shown without their traceback, which
+    `%tb` prints.
     """
     shell: Any = getattr(sys.modules.get("IPython"), "get_ipython", lambda: None)()
     if not hasattr(shell, "events"):
         return
     if not any(isinstance(each, _Adviser) for each in shell.events.callbacks["post_run_cell"]):
         shell.events.register("post_run_cell", _Adviser(shell))
+        if not shell.custom_exceptions:  # IPython has room for only one handler
+            tracebacks = ShortTracebacks(shell)
+            shell.events.register("pre_run_cell", tracebacks)
+            shell.set_custom_exc((Exception, KeyboardInterrupt), tracebacks.show)
 
 
 @dataclass(frozen=True)
@@ -89,6 +97,8 @@ class _Adviser:
         self._shell = shell
         self._latest: dict[str, _Run] = {}  # in the order of the cells' first runs
         self._succeeded: dict[str, _Run] = {}
+        self._first: dict[str, str] = {}  # the source of each cell's first run
+        self._repeated: set[str] = set()
         self._origins: dict[str, _Origin] = {}  # by variable
         self._captured: dict[str, set[str]] = {}  # the globals of each function
         self._known_labs: weakref.WeakSet[Lab] = weakref.WeakSet()
@@ -123,6 +133,9 @@ class _Adviser:
                 for other, earlier in self._succeeded.items()
                 if not earlier.reads & assigns
             }
+        if cell in self._latest:
+            self._repeated.add(cell)
+        self._first.setdefault(cell, run.source)
         self._latest[cell] = run
         labs = [lab for lab in _open_labs() if lab not in self._known_labs]
         self._known_labs.update(labs)
@@ -143,10 +156,51 @@ class _Adviser:
     def _advice(self, cell: str, run: _Run, error: BaseException) -> str | None:
         if isinstance(error, ImportError | AttributeError) and (advice := shadowing_advice(error)):
             return advice
-        if isinstance(error, NameError):
-            return self._advice_for_name(cell, error.name)
         if type(error).__name__ == "UsageError" and f"{_MAGIC}` not found" in str(error):
             return self._advice_for_name(cell, _MAGIC)
+        if isinstance(error, NameError):
+            advice = self._advice_for_name(cell, error.name)
+        else:
+            advice = self._advice_for_changed_lab(cell, run, error)
+        if advice or not self._may_come_from_other_cells(cell, run, error):
+            return advice
+        if run.origin is None:
+            return tr(
+                "This can happen after a cell was edited, skipped or run twice. To start over, undo"
+                " any edits, select this cell, choose Run > Run All Above Selected Cell, and then"
+                " run it again."
+            )
+        return tr(
+            "This can happen after a cell was edited, skipped or run twice. To start over, undo any"
+            " edits, go back to the cell that begins with “{line}”, and run the cells from there.",
+            line=_first_line(self._latest[run.origin.cell].source),
+        )
+
+    def _may_come_from_other_cells(self, cell: str, run: _Run, error: BaseException) -> bool:
+        """Whether an error may come from earlier runs, and not from the reader's own code."""
+        if is_lab_timeout(error) or is_hidden(run.source, self._shell.user_ns):
+            return True
+        edited = {each for each, last in self._latest.items() if last.source != self._first[each]}
+        is_typo = isinstance(error, NameError | AttributeError | TypeError)
+        if cell in edited:
+            return not is_typo and cell in self._succeeded and run.origin is not None
+        if is_typo and any(
+            self._defines(self._latest[x].source, y) for x in edited for y in run.reads
+        ):
+            return False
+        order = [each.id for each in saved_cells() if "exercise" not in each.tags]
+        if cell in self._succeeded:
+            return True
+        if not order:
+            return bool(self._repeated - {cell})
+        if cell not in order:  # the reader's own code
+            return False
+        ran = [each for each in self._latest if each in order]
+        # The cells up to the one that turned the advice on have run unseen.
+        expected = order[order.index(ran[0]) : order.index(cell) + 1]
+        return bool(self._repeated.intersection(order) - {cell}) or ran != expected
+
+    def _advice_for_changed_lab(self, cell: str, run: _Run, error: BaseException) -> str | None:
         earlier = self._succeeded.get(cell)
         if isinstance(error, Exception) and earlier and earlier.source == run.source:
             origin = earlier.origin
@@ -178,16 +232,23 @@ class _Adviser:
         )
 
     def _advice_for_name(self, cell: str, name: str | None) -> str | None:
-        for other, source in reversed(_saved_cells_above(cell)):
-            if name and self._defines(source, name):
-                if other in self._succeeded:
+        for other in reversed(saved_cells_above(cell)):
+            if name and self._defines(other.source, name):
+                if other.id in self._succeeded:
                     return None
+                if other.id in self._latest:
+                    return tr(
+                        "{name} comes from a cell above that failed, which begins with “{line}”."
+                        " Deal with that cell's error first.",
+                        name=name,
+                        line=_first_line(other.source),
+                    )
                 return tr(
                     "{name} comes from a cell above that hasn't run, which begins with “{line}”."
                     " Select this cell, choose Run > Run All Above Selected Cell, and then run it"
                     " again.",
                     name=name,
-                    line=_first_line(source),
+                    line=_first_line(other.source),
                 )
         return None
 
@@ -223,17 +284,6 @@ def _open_labs() -> list[Lab]:
     # A lab whose constructor failed has no `closed`.
     labs = (each for each in registry.registered() if isinstance(each, lab_class))
     return [lab for lab in labs if not getattr(lab, "closed", True)]
-
-
-def _saved_cells_above(cell: str) -> list[tuple[str, str]]:
-    """Return the ID and source of each code cell above one, or none if that isn't in the file."""
-    try:
-        # Jupyter Server passes the notebook's path to its kernel.
-        cells = json.loads(Path(os.environ["JPY_SESSION_NAME"]).read_bytes())["cells"]
-        above = cells[: [each.get("id") for each in cells].index(cell)]
-    except (KeyError, OSError, ValueError):
-        return []
-    return [(each["id"], "".join(each["source"])) for each in above if each["cell_type"] == "code"]
 
 
 def _first_line(source: str) -> str:

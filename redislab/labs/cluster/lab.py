@@ -584,7 +584,7 @@ class ClusterLab(DirectLab[ClusterWriter]):
             every: Seconds between two snapshots.
 
         Raises:
-            TimeoutError: The condition did not hold in time. The message shows the last snapshot.
+            TimeoutError: The condition did not hold in time. Its note shows the last snapshot.
         """
         return super().wait_until(condition, timeout, every=every)
 

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 from redislab.i18n import tr, trc
 from redislab.labs.core.arguments import check_moment
 from redislab.labs.core.limits import check_duration
+from redislab.labs.core.timeouts import describe_condition, timed_out
 from redislab.worlds import progress
 from redislab.worlds.base import NeedsLiveError, check_seconds
 
@@ -66,8 +67,9 @@ def wait_until(lab: Lab, condition: Callable[[Any], object], timeout: float, eve
             if condition(snapshot):
                 return snapshot
             if lab.now >= deadline:
-                raise TimeoutError(
-                    f"the condition did not hold within {timeout:g} s; last seen: {snapshot}"
+                problem = f"the condition did not hold within {timeout:g} s"
+                raise timed_out(
+                    f"{problem}: {describe_condition(condition)}".rstrip(": "), snapshot
                 )
             # In "sim", a snapshot of nodes that are all down takes no time.
             step = every if lab.now > before else max(every, _MIN_POLL_SECONDS)

@@ -24,6 +24,13 @@ CELLS = {
     "magic": "%load_ext redislab",
     "no lab": "below = len(key)",
 }
+LESSON = {
+    "question": "from redislab.views import check, predict\nguess = predict('?', unit='keys')",
+    "count": "client.incr('n')",
+    "one": "assert client.get('n') == b'1'",
+    "until one": "lab.wait_until(lambda state: client.get('n') == b'1', timeout=1)",
+    "answer": "# The answer\ncheck(guess, 4711,\n      seen=1 / (2 - int(client.get('n'))))",
+}
 USERS_OF_THE_LAB = ["direct", "client", "function", "wait"]
 RERUN_ADVICE = "the cell that begins with “# Start a server”, and run the cells from there"
 
@@ -145,10 +152,10 @@ def test_mistake_in_an_edited_function_gets_no_advice(notebook):
 
 
 @pytest.mark.parametrize("cell", ["own lab", "no lab"])
-def test_second_run_without_another_cells_lab_gets_no_advice(notebook, cell):
+def test_second_run_without_another_cells_lab_says_to_run_the_cells_above(notebook, cell):
     notebook.run_all()
     notebook.run("later", "key = SingleLab = None")
-    assert notebook.advice(cell) is None
+    assert "Run All Above Selected Cell" in notebook.advice(cell)
 
 
 def test_name_from_a_skipped_cell_says_how_to_run_the_cells_above(notebook):
@@ -159,10 +166,16 @@ def test_name_from_a_skipped_cell_says_how_to_run_the_cells_above(notebook):
     assert "Run All Above Selected Cell" in advice
 
 
-def test_deleted_name_gets_no_advice(notebook):
+def test_name_from_a_failed_cell_points_to_that_cell(notebook):
+    notebook.run_all(["setup"])
+    notebook.advice("create")
+    assert notebook.advice("direct").startswith("lab comes from a cell above that failed")
+
+
+def test_deleted_name_is_not_blamed_on_a_cell_that_has_not_run(notebook):
     notebook.run_all()
     notebook.run("later", "del client")
-    assert notebook.advice("client") is None
+    assert notebook.advice("client").startswith("This can happen after")
 
 
 def test_name_error_without_a_saved_notebook_gets_no_advice(notebook, tmp_path):
@@ -176,6 +189,60 @@ def test_switching_it_on_twice_gives_the_advice_once(notebook, source):
     for _ in range(2):
         assert notebook.run("setup", source) == (None, [])
     assert notebook.advice("direct")
+
+
+@pytest.fixture(params=["saved", "unknown file"])
+def lesson(request, notebook, tmp_path):
+    """A notebook with a question, which has run up to the cell that counts."""
+    sources = {cell: CELLS[cell] for cell in list(CELLS)[:4]} | LESSON
+    cells = [{"id": cell, "cell_type": "code", "source": code} for cell, code in sources.items()]
+    cells[-1]["metadata"] = {"tags": ["hide-input"]}
+    (tmp_path / "lesson.ipynb").write_text(json.dumps({"cells": cells}))
+    if request.param != "saved":
+        (tmp_path / "lesson.ipynb").unlink()
+    notebook.shell.InteractiveTB.set_mode("Context")
+    for cell in list(sources)[:6]:
+        assert notebook.run(cell, sources[cell]) == (None, [])
+    return notebook
+
+
+@pytest.mark.parametrize("cell", ["one", "until one", "answer"])
+def test_first_error_after_another_cell_ran_twice_says_where_to_start_over(lesson, cell):
+    lesson.run("count", LESSON["count"])
+    assert RERUN_ADVICE in lesson.advice(cell, LESSON[cell])
+
+
+def test_error_after_a_skipped_cell_says_where_to_start_over(notebook):
+    notebook.run_all(list(CELLS)[:4])
+    assert RERUN_ADVICE in notebook.advice("function")
+
+
+def test_timeout_is_one_line_with_its_condition(lesson, capsys):
+    lesson.run("count", LESSON["count"])
+    capsys.readouterr()
+    lesson.run("until one", LESSON["until one"])
+    assert capsys.readouterr().out.splitlines() == [
+        "TimeoutError: the condition did not hold within 1 s: client.get('n') == b'1'"
+    ]
+    lesson.run("details", "%tb")
+    assert "last seen: Snapshot" in capsys.readouterr().out
+
+
+def test_error_in_a_hidden_cell_does_not_show_its_code(lesson, capsys):
+    lesson.run("count", LESSON["count"])
+    capsys.readouterr()
+    lesson.run("answer", LESSON["answer"])
+    assert capsys.readouterr().out == "ZeroDivisionError: division by zero\n"
+
+
+@pytest.mark.parametrize("source", ["4711 / 0", "4711 +", "raise TimeoutError(4700 + 11 or 4711)"])
+def test_error_in_the_readers_code_shows_that_code_and_none_of_ipython(lesson, capsys, source):
+    capsys.readouterr()
+    assert lesson.advice("new", source) is None
+    shown = capsys.readouterr().out
+    assert "Cell" in shown
+    assert "4711" in shown
+    assert "interactiveshell" not in shown
 
 
 def test_outside_ipython_it_does_nothing(monkeypatch):
