@@ -41,7 +41,7 @@ def false_claims(view, caption, verdict, *, is_at_rest=False):
     facts = Facts(view)
     if not caption or not (is_at_rest or facts.is_current):
         return []
-    kind = view.recording.kind
+    kind, caption = view.recording.kind, with_count_for_pronoun(caption)
     claims = {**ANY, **ATTACHED, **CLAIMS.get(kind, {}), **CHANGES.get(kind, {})}
     problems, covered = [], set()
     for pattern, check in claims.items():
@@ -60,6 +60,14 @@ def false_claims(view, caption, verdict, *, is_at_rest=False):
     if facts.lab and re.search(r"\breal (Redis|server|master|replica|process)", caption):
         problems.append("our server is called real")
     return problems
+
+
+def with_count_for_pronoun(caption):
+    """Repeat the number of lost writes that "They" stands for, so that their cause is checked."""
+    counted = rf"(?:makes {COUNT}|{COUNT} acknowledged writes? [^.,]*)\. (?:They|It) "
+    return re.sub(
+        counted, lambda found: f"{found[0].rpartition('. ')[0]}. {found[1] or found[2]} ", caption
+    )
 
 
 def number_or_text(text):

@@ -79,7 +79,8 @@ def test_quick_restart_is_named_as_the_cause(open_lab, downtime):
     caption = reader.do(2, "kill redis-1", downtime, "restart redis-1", 8)
     lost = len(reader.lab.writers[0].missing())
     assert lost >= 10
-    assert f"{lost} vanished when the master, redis-1, restarted" in caption
+    assert f"{lost} acknowledged writes were lost. They vanished" in caption
+    assert "vanished when the master, redis-1, restarted" in caption
 
 
 @pytest.mark.end_to_end

@@ -39,8 +39,8 @@ CASES = [
     ("sentinel", OOM, "refused with “OOM command not allowed"),
     ("welcome", "redis-1> CONFIG SET min-replicas-to-write 3,1", "“NOREPLICAS"),
     ("welcome", "redis-1> CLIENT PAUSE 60000 WRITE,3", "Its last write timed out."),
-    ("welcome", "1,redis-1> DEL write-1:1,4", "1 vanished when DEL was typed on redis-1."),
-    ("welcome", "1,redis-1> SET write-1:1 x,4", "1 vanished when SET was typed on redis-1."),
+    ("welcome", "1,redis-1> DEL write-1:1,4", "lost. It vanished when DEL was typed on redis-1."),
+    ("welcome", "1,redis-1> SET write-1:1 x,4", "lost. It vanished when SET was typed on redis-1."),
     (
         "welcome",
         "cut redis-1 redis-2,cut redis-1 redis-3,2,redis-2> FLUSHALL,kill redis-1,9",

@@ -221,7 +221,7 @@ def find_restarts(
 
 
 def describe_losses(lost: Iterable[LostWrite]) -> str:
-    """Return a sentence that says how many writes each cause has lost; "" if there are none."""
+    """Return a sentence that says why writes were lost, to follow their count; "" for none."""
     lost = list(lost)
     counts = Counter(map(_cause_of, lost))
     if len(counts) > _CLAUSES_MAX:
@@ -229,7 +229,14 @@ def describe_losses(lost: Iterable[LostWrite]) -> str:
             (_NAMELESS_CAUSES[x.reason], ()) if x.reason in _NAMELESS_CAUSES else _cause_of(x)
             for x in lost
         )
-    clauses = [tr(text, count=count, **dict(names)) for (text, names), count in counts.items()]
+
+    def subject(count: int) -> str:
+        if len(counts) > 1:
+            return trc("some of the lost writes", "{count:,}", count=count)
+        # The sentence before this one has just given their number.
+        return trc("the lost write", "It") if count == 1 else trc("the lost writes", "They")
+
+    clauses = [tr(text, writes=subject(n), **dict(names)) for (text, names), n in counts.items()]
     if not clauses:
         return ""
     *others, text = clauses
@@ -248,29 +255,29 @@ def _cause_of(write: LostWrite) -> tuple[str, tuple[tuple[str, str], ...]]:
 
 _CLAUSES_MAX = 3  # with more, the failovers of all shards share their clauses
 _NAMELESS_CAUSES: dict[str, str] = {
-    "split brain": tr_noop("{count:,} went to a master that had already been replaced"),
-    "asynchronous replication": tr_noop("{count:,} hadn't reached the replica that took over"),
+    "split brain": tr_noop("{writes} went to a master that had already been replaced"),
+    "asynchronous replication": tr_noop("{writes} hadn't reached the replica that took over"),
 }
 _PROCESS_ENDS = frozenset({"kill", "stop", "crash"})
 # The keys are marked too, because a lost write is shown with its reason.
 _CAUSES: dict[str, str] = {
     tr_noop("split brain"): tr_noop(
-        "{count:,} went to {node} when {successor} was already the master"
+        "{writes} went to {node} when {successor} was already the master"
     ),
     tr_noop("asynchronous replication"): tr_noop(
-        "{count:,} hadn't reached {successor} when it took over"
+        "{writes} hadn't reached {successor} when it took over"
     ),
     tr_noop("process crash"): tr_noop(
-        "{count:,} vanished when the master, {successor}, restarted without its latest data"
+        "{writes} vanished when the master, {successor}, restarted without its latest data"
     ),
     tr_noop("power failure"): tr_noop(
-        "{count:,} vanished when the master, {successor}, restarted after a power failure"
+        "{writes} vanished when the master, {successor}, restarted after a power failure"
     ),
-    tr_noop("moved slot"): tr_noop("{count:,} stayed behind when a slot moved"),
+    tr_noop("moved slot"): tr_noop("{writes} stayed behind when a slot moved"),
     tr_noop("stale claim"): tr_noop(
-        "{count:,} vanished when {successor} claimed a slot that it had lost"
+        "{writes} vanished when {successor} claimed a slot that it had lost"
     ),
-    tr_noop("remapped key"): tr_noop("{count:,} went to a shard where the proxy no longer looks"),
-    tr_noop("deleted"): tr_noop("{count:,} vanished when {command} was typed on {successor}"),
-    tr_noop("unexplained"): tr_noop("{count:,} can't be traced to a failover or a restart"),
+    tr_noop("remapped key"): tr_noop("{writes} went to a shard where the proxy no longer looks"),
+    tr_noop("deleted"): tr_noop("{writes} vanished when {command} was typed on {successor}"),
+    tr_noop("unexplained"): tr_noop("{writes} can't be traced to a failover or a restart"),
 }

@@ -14,14 +14,14 @@ EMPTY = float("-inf")
 @pytest.mark.parametrize(
     ("at", "restart", "sentence"),
     [
-        (5, Restart(6, "a", "process crash", EMPTY), "1 vanished when the master, a, restarted"),
-        (5, Restart(20, "b", "process crash", EMPTY), "1 vanished when the master, b, restarted"),
-        (5, Restart(6, "a", "power failure", 4), "1 vanished when the master, a, restarted after"),
-        (3, Restart(6, "a", "power failure", 4), "1 hadn't reached b"),  # it was on disk
-        (7, Restart(6, "a", "process crash", EMPTY), "1 hadn't reached b"),
-        (5, Restart(6, "b", "process crash", EMPTY), "1 hadn't reached b"),  # still a replica
-        (5, Restart(11, "a", "process crash", EMPTY), "1 hadn't reached b"),  # already replaced
-        (11, Restart(20, "b", "process crash", EMPTY), "1 went to a when b was already"),
+        (5, Restart(6, "a", "process crash", EMPTY), "It vanished when the master, a, restarted"),
+        (5, Restart(20, "b", "process crash", EMPTY), "It vanished when the master, b, restarted"),
+        (5, Restart(6, "a", "power failure", 4), "It vanished when the master, a, restarted after"),
+        (3, Restart(6, "a", "power failure", 4), "It hadn't reached b"),  # it was on disk
+        (7, Restart(6, "a", "process crash", EMPTY), "It hadn't reached b"),
+        (5, Restart(6, "b", "process crash", EMPTY), "It hadn't reached b"),  # still a replica
+        (5, Restart(11, "a", "process crash", EMPTY), "It hadn't reached b"),  # already replaced
+        (11, Restart(20, "b", "process crash", EMPTY), "It went to a when b was already"),
     ],
 )
 def test_restart_explains_only_what_a_master_forgot(at, restart, sentence):

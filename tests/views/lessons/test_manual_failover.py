@@ -162,7 +162,7 @@ def test_lost_writes_are_counted_and_explained_without_being_asked_for():
         watch.think(0.5)
         state, lost = watch.recorder.last.state, len(writer.missing())
         assert state["missing"] == lost > 20
-        assert state["causes"] == f"{lost} hadn't reached {lagging} when it took over."
+        assert state["causes"] == f"They hadn't reached {lagging} when it took over."
         watch.finish()
         watch.cli(lagging, "FLUSHALL")
         state = watch.recorder.last.state
