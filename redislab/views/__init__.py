@@ -55,7 +55,7 @@ if TYPE_CHECKING:
         slot_migration,
     )
     from redislab.views.exercises import Feedback, exercise, require
-    from redislab.views.findings import Finding
+    from redislab.views.findings import Finding, expect
     from redislab.views.lessons.benchmark import BenchmarkDashboard
     from redislab.views.lessons.cache_size import CacheSizeView
     from redislab.views.lessons.choosing import ChoosingView
@@ -134,6 +134,7 @@ __all__ = [
     "describe",
     "election",
     "exercise",
+    "expect",
     "explain",
     "failover",
     "handshake",
@@ -154,6 +155,7 @@ _MODULE_BY_EXPORT = {
     "exercise": "exercises",
     "require": "exercises",
     "Finding": "findings",
+    "expect": "findings",
     "Frame": "core.recording",
     "ManualFailoverWatch": "lessons.manual_failover",
     "ProxyWatch": "topologies.proxy",

@@ -4,15 +4,48 @@ A measured run can go wrong, and the text around it was written beforehand. So t
 expected result as a condition, and the page reports whether it held.
 
     Finding("Ten clients already keep the server busy.", ratio < 1.5)
+
+`expect` is for what the text takes for granted. It shows nothing unless the run differs.
 """
 
 from __future__ import annotations
 
 import html
+import os
+import sys
 from dataclasses import dataclass
 
 from redislab.i18n import tr, tr_label
 from redislab.views.predictions import DEFAULT_MISMATCH_NOTE
+
+STRICT_VARIABLE = "REDISLAB_STRICT_CLAIMS"
+"""The environment variable that makes `expect` raise in a notebook, too. The build sets it."""
+
+
+def expect(holds: object, claim: str = "") -> None:
+    """Tell the reader if a run differs from the lesson's text, and show nothing otherwise.
+
+    Use it instead of `assert`, because a reader may have changed a value or run a cell twice.
+
+    Args:
+        holds: Whether the run is as the text describes it.
+        claim: What normally happens, as a full sentence. Leave it out where it could give away the
+            answer to a prediction.
+
+    Raises:
+        AssertionError: The run differs, and has no reader: it is in a build, a test or a script.
+    """
+    if holds:
+        return
+    shell = getattr(sys.modules.get("IPython"), "get_ipython", lambda: None)()
+    if os.environ.get(STRICT_VARIABLE) or not (shell or sys.platform == "emscripten"):
+        raise AssertionError(f"this run differs from the lesson's text. {claim}".strip())
+    advice = tr(
+        "That can happen after you change a value or run a cell again. To get the result in the"
+        " text, undo your changes and run the lesson from the top."
+    )
+    show = sys.modules["IPython.display"].display if shell else print
+    show(Finding(claim, holds=False, otherwise=advice))
 
 
 @dataclass(frozen=True)
@@ -20,7 +53,7 @@ class Finding:
     """A claim about the preceding run, and whether the run supports it.
 
     Attributes:
-        claim: The claim, as a full sentence.
+        claim: The claim, as a full sentence, or "" to keep it from the reader.
         holds: Whether the run supports it.
         otherwise: The explanation or advice to show if it does not.
     """
@@ -32,6 +65,8 @@ class Finding:
     def __str__(self) -> str:
         if self.holds:
             return f"✓ {self.claim}"
+        if not self.claim:
+            return tr("This run differs from the text. {advice}", advice=tr_label(self.otherwise))
         return tr(
             "This run didn't go as expected. Normally: {claim} {advice}",
             claim=self.claim,

@@ -1,6 +1,7 @@
 """A notebook holds the lesson, and its helpers are in the package."""
 
 import ast
+import inspect
 import re
 from importlib import import_module
 
@@ -25,6 +26,20 @@ def collapsed_cells(lesson):
     return [cell for cell in code_cells(lesson) if "hide-input" in cell.metadata.get("tags", [])]
 
 
+def syntax_nodes(cell):
+    is_python = not cell.source.startswith("%%")
+    return list(ast.walk(ast.parse(to_python(cell.source)))) if is_python else []
+
+
+def calls(nodes, *names):
+    """Return the calls of functions or methods with one of these names."""
+    return [
+        node
+        for node in nodes
+        if isinstance(node, ast.Call) and ast.unparse(node.func).rpartition(".")[2] in names
+    ]
+
+
 def module_name(lesson):
     chapter = lesson.path.parent.name.partition("-")[2]
     return f"redislab.lessons.{chapter}.{lesson.path.stem}".replace("-", "_")
@@ -35,8 +50,7 @@ def test_module_exports_exactly_what_its_notebook_imports(lesson):
     imported = {
         (node.module, alias.name)
         for cell in code_cells(lesson)
-        if not cell.source.startswith("%%")
-        for node in ast.walk(ast.parse(to_python(cell.source)))
+        for node in syntax_nodes(cell)
         if isinstance(node, ast.ImportFrom) and node.module.startswith("redislab.lessons")
         for alias in node.names
     }
@@ -56,6 +70,42 @@ def test_notebook_has_no_checker_and_no_solution_cell(lesson):
     for cell in code_cells(lesson):
         assert "@exercise" not in cell.source
         assert "hide-cell" not in cell.metadata.get("tags", [])
+
+
+@each_lesson
+def test_hidden_code_uses_expect_instead_of_assert(lesson):
+    nodes = [node for cell in collapsed_cells(lesson) for node in syntax_nodes(cell)]
+    nodes += ast.walk(ast.parse(inspect.getsource(import_module(module_name(lesson)))))
+    asserted = [ast.unparse(node.test) for node in nodes if isinstance(node, ast.Assert)]
+    assert [test for test in asserted if not test.endswith(" is not None")] == []  # for mypy
+
+
+@each_lesson
+def test_no_claim_is_spelled_out_while_a_prediction_is_open(lesson):
+    unchecked = 0
+    for cell in code_cells(lesson):
+        nodes = syntax_nodes(cell)
+        unchecked += len(calls(nodes, "predict"))
+        if unchecked:
+            assert not calls(nodes, "Finding"), cell.source
+            for call in calls(nodes, "expect"):
+                assert len(call.args) + len(call.keywords) == 1, cell.source
+        unchecked -= len(calls(nodes, "check"))
+
+
+@each_lesson
+def test_no_cell_polls_without_a_limit(lesson):
+    for cell in code_cells(lesson):
+        nodes = syntax_nodes(cell)
+        # The experiment that runs a reader's coroutine also ends it.
+        coroutines = [node for node in nodes if isinstance(node, ast.AsyncFunctionDef)]
+        limited = {node for coroutine in coroutines for node in ast.walk(coroutine)}
+        for loop in nodes:
+            if isinstance(loop, ast.While) and loop not in limited:
+                waits = calls(ast.walk(loop), "run_for", "run_until", "wait_until", "sleep")
+                is_endless = isinstance(loop.test, ast.Constant)
+                assert not waits, f"use lab.wait_until:\n{cell.source}"
+                assert not is_endless, cell.source
 
 
 def test_notebooks_hide_little_code():

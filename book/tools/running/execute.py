@@ -22,6 +22,7 @@ from book.tools.lessons import Lesson
 from book.tools.running.inputs import run_inputs
 from book.tools.running.kernels import ForkServer
 from book.tools.solutions import read_notebook
+from redislab.views.findings import STRICT_VARIABLE
 from redislab.worlds.programs import server_here
 
 CELL_SECONDS_MAX = 300
@@ -228,6 +229,8 @@ def _kernel_environment(root: Path) -> dict[str, str]:
         # Figures are kept as data: the page draws them with the site's one copy of plotly.js.
         "PLOTLY_RENDERER": "plotly_mimetype",
         "IPYTHONDIR": str(profile.parent),
+        # These are the lesson's own values, so a run that differs from the text is an error.
+        STRICT_VARIABLE: "1",
     }
 
 

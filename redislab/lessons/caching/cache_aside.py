@@ -34,7 +34,7 @@ from redislab.lessons.caching._interruptions import (
     interrupted_runs,
     story,
 )
-from redislab.views import Bar, Figure, Limit, Outcome, Slider, Table, exercise, require
+from redislab.views import Bar, Figure, Limit, Outcome, Slider, Table, exercise, expect, require
 
 __all__ = [
     "check_delay",
@@ -100,7 +100,7 @@ def stale_set_table(
             stepper.step(*["reader"] * steps_before, "writer", "writer", "reader")
             cached.append(stepper.cached().value)
             rows.append((read.__name__, stepper.stored, cached[-1] or trc("cached", "nothing")))
-    assert cached == ["$10", None]
+    expect(cached == ["$10", None])
     headings = (trc("function", "reader"), tr("the database has"), tr("the cache has"))
     return Table(headings, tuple(rows), caption=tr("On {server}", server=server))
 

@@ -9,7 +9,7 @@ from redislab import SingleLab
 from redislab.caching import lru_hits, miss_ratio_curve, replay_trace, zipf_trace
 from redislab.caching.interception import Call, intercept_calls
 from redislab.i18n import tr, trc
-from redislab.views import Curve, EvictionView, Figure, Outcome, Slider, exercise, require
+from redislab.views import Curve, EvictionView, Figure, Outcome, Slider, exercise, expect, require
 
 __all__ = [
     "check_carts",
@@ -69,7 +69,7 @@ def sampling_figure(seed: int) -> Figure:
         y=tr("still cached (%)"),
         source=tr("One simulated run for each setting."),
     )
-    assert overlooked[1] > overlooked[3] > overlooked[5] > overlooked[20]
+    expect(overlooked[1] > overlooked[3] > overlooked[5] > overlooked[20])
     return figure
 
 

@@ -15,7 +15,17 @@ from redislab.i18n import join_sentences, tr, tr_noop, trc
 from redislab.labs.core.arguments import WorldName
 from redislab.lessons.caching import _change_deliveries
 from redislab.lessons.caching._killed_consumers import kill_consumers
-from redislab.views import ApplicationView, Bar, Figure, Outcome, Slider, Ticks, exercise, require
+from redislab.views import (
+    ApplicationView,
+    Bar,
+    Figure,
+    Outcome,
+    Slider,
+    Ticks,
+    exercise,
+    expect,
+    require,
+)
 from redislab.views.sliders import Color
 
 __all__ = [
@@ -52,12 +62,12 @@ def opening_lab(seed: int) -> ApplicationView:
     cut = tr("Redis is out of reach, so reads fail. Updates are saved, but their deletes time out.")
     view.watch.say(cut, seconds, "bad")
     view.watch.run_for(seconds - 0.5)
-    assert "failed_delete" in view.recording.frames[-1].state
+    expect("failed_delete" in view.recording.frames[-1].state)
     view.open_at(lab.now)
     view.watch.run_for(0.5)
     view.watch.say(tr("The network is back, but nothing repeats the deletes that timed out."), 1.5)
     view.watch.run_for(4)
-    assert any(stale.missed.failure for stale in view.app.report(lab.now - 3).stale_reads)
+    expect(any(stale.missed.failure for stale in view.app.report(lab.now - 3).stale_reads))
     view.feature(action, "flush the cache", "traffic")
     view.suggest((lab.node, "GET product:1"), (lab.node, "TTL product:1"))
     return view

@@ -15,7 +15,16 @@ from redislab.i18n import tr
 from redislab.labs.core.arguments import WorldName
 from redislab.lessons.caching._restarts import after_restart
 from redislab.lessons.caching.new_process import new_process
-from redislab.views import ApplicationView, Curve, Figure, Outcome, Slider, exercise, require
+from redislab.views import (
+    ApplicationView,
+    Curve,
+    Figure,
+    Outcome,
+    Slider,
+    exercise,
+    expect,
+    require,
+)
 
 __all__ = [
     "check_log_out",
@@ -74,8 +83,8 @@ def opening_view(seed: int) -> ApplicationView:
     send(_SCAN, caption, 4, "good")
     scan_ms = slowest_ms_since(scan_from)
     # The captions and the lesson's text rely on this contrast.
-    assert keys_ms > 500
-    assert scan_ms < 50
+    expect(keys_ms > 500)
+    expect(scan_ms < 50)
     watch.say(
         tr(
             "The slowest requests waited {keys_ms:.0f} ms behind KEYS, and {scan_ms:.0f} ms behind "

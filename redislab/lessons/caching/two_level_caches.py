@@ -21,7 +21,18 @@ from redislab.experiments.two_level.trials import (
 )
 from redislab.i18n import join_list, join_sentences, tr, tr_noop, trc
 from redislab.lessons.caching.local_cache_results import results_table
-from redislab.views import Bar, Feedback, Figure, Limit, Outcome, Slider, Ticks, exercise, require
+from redislab.views import (
+    Bar,
+    Feedback,
+    Figure,
+    Limit,
+    Outcome,
+    Slider,
+    Ticks,
+    exercise,
+    expect,
+    require,
+)
 from redislab.views.caching.two_level import RECONNECT_SECONDS, TwoLevelView
 from redislab.views.sliders import Color, Link, Network, Node
 
@@ -99,7 +110,7 @@ def opening_view(seed: int) -> TwoLevelView:
     view.open_at(view.recording.frames[-1].time)  # app-3 is stale, and still disconnected
     watch.advance_time(RECONNECT_SECONDS - 0.5)
     # The lesson's text names the process that is left behind.
-    assert [watch.copy_of(each) for each in watch.shop.processes] == ["12", "12", "11"]
+    expect([watch.copy_of(each) for each in watch.shop.processes] == ["12", "12", "11"])
     lines = (f"GET {PRICE_KEY}", f"SET {PRICE_KEY} 99", "PUBSUB NUMSUB invalidations")
     view.suggest(*((watch.master, line) for line in lines))
     return view

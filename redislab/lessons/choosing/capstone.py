@@ -11,7 +11,7 @@ from redislab.i18n import join_list, tr, trc
 from redislab.labs.core.arguments import WorldName
 from redislab.labs.proxy.load import OutageImpact
 from redislab.ring import Placement, Server
-from redislab.views import StackView, StatesView, Table, exercise, require, vrrp
+from redislab.views import StackView, StatesView, Table, exercise, expect, require, vrrp
 
 __all__ = [
     "bill_table",
@@ -48,7 +48,7 @@ def opening_views(seed: int) -> tuple[StackView, StatesView]:
         run_for(8, every=1)  # the Sentinels wait before they demote the old masters
         run_for(4)
         # The lesson's text says that no write fails.
-        assert not writer.failed
+        expect(not writer.failed)
         states = vrrp(lab, "proxy-2")
     view.suggest(
         ("sentinel-2", "SENTINEL get-master-addr-by-name shard-1"),

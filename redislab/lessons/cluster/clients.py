@@ -30,6 +30,7 @@ from redislab.views import (
     Slider,
     Table,
     exercise,
+    expect,
     require,
 )
 from redislab.views.sliders import Color
@@ -77,8 +78,8 @@ def opening_view(seed: int) -> ClusterView:
             ("redis-2", "MGET user:1 user:2"), ("redis-2", "SELECT 1"), ("redis-2", "DBSIZE")
         )
     # The lesson's text says that writes fail, but only during the failover.
-    assert writer.failed
-    assert all(write.ended is not None and write.ended > killed_at for write in writer.failed)
+    expect(writer.failed)
+    expect(all(write.ended is not None and write.ended > killed_at for write in writer.failed))
     return view
 
 

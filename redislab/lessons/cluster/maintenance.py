@@ -11,7 +11,7 @@ from redislab.experiments.cluster_commands import send_commands
 from redislab.i18n import tr
 from redislab.labs.core.arguments import WorldName
 from redislab.lessons.cluster.common import require_no_lost_writes, view_with_writer
-from redislab.views import Bar, ClusterView, Figure, Outcome, Slider, exercise, require
+from redislab.views import Bar, ClusterView, Figure, Outcome, Slider, exercise, expect, require
 
 if TYPE_CHECKING:
     from redislab.experiments.big_key import MigrationStall
@@ -60,7 +60,7 @@ def opening_view(seed: int) -> ClusterView:
         watch.run_for(2.5)
         view.update_choices()
         # The lesson's text says that no request fails.
-        assert not writer.failed
+        expect(not writer.failed)
         view.feature("stop, fix or resume", "add a server", "node", "give it 1,000 slots")
         view.suggest(
             ("redis-1", "--cluster check redis-1"),

@@ -21,6 +21,7 @@ from redislab.views import (
     Slider,
     Table,
     exercise,
+    expect,
     require,
 )
 from redislab.views.lessons.rates import Load, RatesView
@@ -117,7 +118,7 @@ def simulate_clients(seed: int) -> dict[int, Result]:
     """Return a simulated run for each of several numbers of clients, from 1 to 100."""
     runs = {clients: _simulate(seed, clients=clients) for clients in (1, 2, 3, 10, 30, 100)}
     # The lesson's text says that Little's law holds in each.
-    assert all(0.85 < run.concurrency / clients < 1.02 for clients, run in runs.items())
+    expect(all(0.85 < run.concurrency / clients < 1.02 for clients, run in runs.items()))
     return runs
 
 
@@ -246,7 +247,7 @@ def simulate_outage(seed: int) -> tuple[Result, Result]:
 
     closed_loop, open_loop = run(clients=1), run(clients=10, rate=500)
     # The lesson's text says that the open loop sees the outage.
-    assert 800 < open_loop.p99_ms < 1000
+    expect(800 < open_loop.p99_ms < 1000)
     return closed_loop, open_loop
 
 

@@ -8,7 +8,7 @@ from redislab import ClusterLab, ReplicationLab
 from redislab.i18n import join_list, tr, trc
 from redislab.labs import WorldName
 from redislab.lessons.cluster.common import view_with_writer
-from redislab.views import Boxes, ClusterView, Figure, Outcome, Slider, exercise, require
+from redislab.views import Boxes, ClusterView, Figure, Outcome, Slider, exercise, expect, require
 from redislab.views.sliders import Link, Network, Node
 from redislab.worlds.base import NodeHandle
 
@@ -61,8 +61,8 @@ def opening_view(seed: int) -> ClusterView:
     watch.restart("redis-1")
     watch.run_for(3)
     # The lesson's text says that the replica takes over, and that no write is lost.
-    assert lab.owner(0).name == "redis-4"
-    assert not lab.writers[0].missing()
+    expect(lab.owner(0).name == "redis-4")
+    expect(not lab.writers[0].missing())
     view.feature("continue the rolling restart")
     view.suggest(
         ("redis-5", "INFO replication"), ("redis-5", "CLUSTER FAILOVER"), ("redis-2", "ROLE")
@@ -73,8 +73,8 @@ def opening_view(seed: int) -> ClusterView:
 def rdb_versions_figure() -> Figure:
     """Show which servers load the files from before and after an upgrade."""
     # The answer to the lesson's question depends on these.
-    assert _loads("Valkey 9.1", "Redis 7.0")
-    assert not _loads("Valkey 9.1", "Redis 7.4")
+    expect(_loads("Valkey 9.1", "Redis 7.0"))
+    expect(not _loads("Valkey 9.1", "Redis 7.4"))
 
     def row(label: str, writer: str) -> Boxes:
         readers = [name for name in RDB_VERSIONS if _loads(name, writer)]
@@ -169,7 +169,7 @@ def copies_after_reshard(
     with shop("sim") as lab:
         key = next(key for key in orders if lab.owner(key).name == "redis-3")
         stored = bytes([len(key)]) + key.encode()  # as an RDB file has it
-        assert stored in snapshot(lab, "redis-3")
+        expect(stored in snapshot(lab, "redis-3"))
         files = [snapshot(lab, "redis-1")]
         lab.reshard("redis-1", [lab.cluster_command("redis-1", "KEYSLOT", key)])
         files += [snapshot(lab, "redis-2"), snapshot(lab, "redis-3")]

@@ -24,7 +24,17 @@ from redislab.i18n import join_list, join_sentences, tr, trc
 from redislab.labs.core.arguments import WorldName
 from redislab.sentinel.configfile import DEFAULT_PORT, SentinelConfig
 from redislab.server.configuration.file import ConfigError
-from redislab.views import Bar, Boxes, Figure, Outcome, SentinelView, Slider, exercise, require
+from redislab.views import (
+    Bar,
+    Boxes,
+    Figure,
+    Outcome,
+    SentinelView,
+    Slider,
+    exercise,
+    expect,
+    require,
+)
 from redislab.views.sliders import Color, Link, Network, Node
 from redislab.views.topologies.sentinel_containers import (
     RESCHEDULE_MASTER_LABEL,
@@ -71,9 +81,9 @@ def opening_view(seed: int) -> SentinelView:
     returned = _keys(lab)
     view.watch.run_for(4)
     # The lesson's text says that there is no failover, and that the replicas lose their keys.
-    assert lab.master.name == "redis-1"
-    assert returned["redis-1"] == 0 < returned["redis-2"]
-    assert max(_keys(lab).values()) <= len(writer.acknowledged) - returned["redis-2"]
+    expect(lab.master.name == "redis-1")
+    expect(returned["redis-1"] == 0 < returned["redis-2"])
+    expect(max(_keys(lab).values()) <= len(writer.acknowledged) - returned["redis-2"])
     view.feature(RESCHEDULE_MASTER_LABEL, "kill the master")
     view.suggest(
         ("redis-2", "DBSIZE"),

@@ -16,6 +16,7 @@ from redislab.views import (
     Table,
     TopologyView,
     exercise,
+    expect,
     require,
 )
 from redislab.views.sliders import Color
@@ -150,7 +151,7 @@ def alert_times_table() -> Table:
     """List how soon each incident shows in a metric, in a request and in an alert."""
     nights = load_nights().values()
     # The lesson's text says that the incidents fire alerts, and the healthy nights don't.
-    assert all(bool(night.alerts) == night.is_incident for night in nights)
+    expect(all(bool(night.alerts) == night.is_incident for night in nights))
     return Table(
         (
             trc("recorded night", "incident"),

@@ -20,6 +20,7 @@ from redislab.views import (
     Table,
     TopologyView,
     exercise,
+    expect,
     handshake,
     require,
     spacetime,
@@ -162,7 +163,7 @@ def record_outages(seed: int) -> tuple[TopologyView | BacklogView, list[Outage]]
         outages.append(outage(lab, seconds, 50_000, watch=view.watch, keys=10_000))
         view.watch.run_for(4.0)
     # The lesson's text describes these outcomes.
-    assert [each.verdict for each in outages] == ["not noticed", "partial", "full"]
+    expect([each.verdict for each in outages] == ["not noticed", "partial", "full"])
     view.open_at(view.recording.frames[0].time + 1.0)
     view.recorder.set_meta(speed=2)
     view.feature("run 10 s", "writes", "heal all")

@@ -17,7 +17,17 @@ from redislab.experiments.durability import (
 from redislab.i18n import join_list, join_sentences, tr, trc
 from redislab.labs import WorldName
 from redislab.lessons.measure.speed import benchmark_options
-from redislab.views import Boxes, DurabilityView, Figure, Outcome, Slider, Table, exercise, require
+from redislab.views import (
+    Boxes,
+    DurabilityView,
+    Figure,
+    Outcome,
+    Slider,
+    Table,
+    exercise,
+    expect,
+    require,
+)
 from redislab.views.sliders import Color
 
 __all__ = [
@@ -92,7 +102,7 @@ def crashes_figure(seed: int, trials: int) -> Figure:
     def draw(policy: _Policy, fault: Fault) -> Outcome:
         crashes = _crashes(policy, fault, seed, trials)
         # The lesson's text states these guarantees.
-        assert all(crash.within_guarantee for crash in crashes)
+        expect(all(crash.within_guarantee for crash in crashes))
         worst = max(crash.age for crash in crashes)
         reason = (
             tr(
@@ -131,7 +141,7 @@ def crash_on_slow_disk() -> None:
             _mode("everysec"), "kill -9", moment, seed=seed, rate=10, sync_seconds=1.5
         )
         # The lesson's text states these bounds.
-        assert 0 < crash.age <= 2
+        expect(0 < crash.age <= 2)
         print(
             tr(
                 "killed after {moment} s: lost {lost:2} writes, the last {age:.1f} s",

@@ -19,6 +19,7 @@ from redislab.views import (
     Slider,
     TopologyView,
     exercise,
+    expect,
     require,
 )
 from redislab.views.core.prompt import send_command
@@ -77,7 +78,7 @@ def simulate_scaling(seed: int) -> dict[int, float]:
         with ReplicationLab("sim", replicas=replicas, seed=seed, **benchmark_options("sim")) as lab:
             throughput[replicas] = mixed_load(lab, 0.2, clients=100, seconds=0.01).throughput
         # The lesson's formula must describe the simulation.
-        assert 0.75 < throughput[replicas] / _ceiling(replicas, 0.2) < 1.15
+        expect(0.75 < throughput[replicas] / _ceiling(replicas, 0.2) < 1.15)
     return throughput
 
 

@@ -28,6 +28,7 @@ from redislab.views import (
     Slider,
     Table,
     exercise,
+    expect,
     require,
 )
 from redislab.views.sliders import Color, Link, Network, Node
@@ -160,8 +161,8 @@ def downtime_figure(seed: int) -> Figure:
     def draw(timeout: float, fault: str) -> Outcome:
         (run,) = sweep_failover_times([round(1000 * timeout)], seeds=[seed], hangs=fault == hangs)
         # The lesson's text states these bounds.
-        assert run.noticed - timeout < (1.2 if fault == hangs else 0.2)
-        assert run.served - run.noticed < 2.5
+        expect(run.noticed - timeout < (1.2 if fault == hangs else 0.2))
+        expect(run.served - run.noticed < 2.5)
         # Round first, so that the phases add up.
         noticed, elected, served = (round(at, 1) for at in (run.noticed, run.elected, run.served))
         phases: tuple[tuple[str, float, float, Color], ...] = (
@@ -235,7 +236,8 @@ def quorum_filter_figure(seed: int) -> tuple[Figure, float]:
     """
     links = count_concurrent_sdowns("all links", _FAULT_COUNT, calm_seconds=5, seed=seed)
     stalls = count_concurrent_sdowns("stalls", _FAULT_COUNT, calm_seconds=1.5, seed=seed)
-    assert links[2] < links[0] / 2, "the lesson says that a quorum filters out bad links"
+    # The lesson says that a quorum filters out bad links.
+    expect(links[2] < links[0] / 2)
 
     def row(label: str, alarms: int) -> Boxes:
         return Boxes(
@@ -308,7 +310,8 @@ def resync_table(seed: int) -> Table:
     serial, parallel = (
         measure_replica_resync(count, replicas=3, copy_seconds=0.5, seed=seed) for count in (1, 3)
     )
-    assert parallel.seconds < serial.seconds, "the lesson says that parallel syncs are faster"
+    # The lesson says that parallel syncs are faster.
+    expect(parallel.seconds < serial.seconds)
     return Table(
         ("parallel-syncs", tr("replicas unavailable at once"), tr("failover took")),
         tuple(

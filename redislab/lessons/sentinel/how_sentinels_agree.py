@@ -30,6 +30,7 @@ from redislab.views import (
     SpaceTimeView,
     Table,
     exercise,
+    expect,
     require,
 )
 from redislab.views.diagrams.votes import votes
@@ -178,7 +179,8 @@ def threshold_figure(seed: int) -> tuple[Figure, int]:
 
     def draw(quorum: int, count: int) -> Outcome:
         log, steps = logs[quorum, count], steps_reached(quorum, count)
-        assert (steps > 1) == (count >= quorum), "the lesson says that ODOWN takes a quorum"
+        # The lesson says that ODOWN takes a quorum.
+        expect((steps > 1) == (count >= quorum))
         return Outcome(_describe_steps(steps, quorum, count), _cut_off_network(log))
 
     figure = Figure(
@@ -206,7 +208,7 @@ def partition_view(seed: int) -> PartitionView:
         view.watch.split()
         view.watch.heal()
     # The lesson's text mentions this event.
-    assert any(event.kind == "-failover-abort-no-good-slave" for event in lab.log_events())
+    expect(any(event.kind == "-failover-abort-no-good-slave" for event in lab.log_events()))
     view.suggest(
         ("sentinel-1", "SENTINEL CKQUORUM mymaster"),
         ("sentinel-3", "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"),

@@ -36,6 +36,7 @@ from redislab.views import (
     Slider,
     Table,
     exercise,
+    expect,
     require,
 )
 from redislab.views.diagrams.sharding import hit_rates
@@ -98,7 +99,7 @@ def opening_view() -> RingView:
 def pages_table(hash_of: Callable[[str], int], modulo: Callable[[str, str], str]) -> Table:
     """List where the lesson's own functions put nine pages, before and after B dies."""
     # The lesson's text follows this page.
-    assert (modulo("home", "ABC"), modulo("home", "AC")) == ("C", "A")
+    expect((modulo("home", "ABC"), modulo("home", "AC")) == ("C", "A"))
     pages = ("home", "news", "search", "weather", "login", "about", "music", "shop", "travel")
     rows = (
         {
@@ -142,8 +143,8 @@ def hit_rate_chart(reads: Mapping[str, Sequence[tuple[float, bool]]], seconds: f
     schemes = _schemes()
     # The lesson's text states how many requests miss at first.
     with_ring, with_modulo = (_expected_hit_rate(scheme, 0) for scheme in schemes.values())
-    assert 0.7 < with_ring < 0.8
-    assert 0.15 < with_modulo < 0.25
+    expect(0.7 < with_ring < 0.8)
+    expect(0.15 < with_modulo < 0.25)
     times = [seconds * (step / 40) ** 2 for step in range(41)]
     theory = {
         label: [(after, _expected_hit_rate(scheme, after)) for after in times]
@@ -225,7 +226,7 @@ def heirs_figure() -> Figure:
 def evenness_figure() -> Figure:
     """Show the shares of ten nodes on a typical ring, for each number of points."""
     # The lesson's text says that the fullest node typically holds an eighth too much.
-    assert 1.1 < mean(map(max, _sample_shares(160))) < 1.15
+    expect(1.1 < mean(map(max, _sample_shares(160))) < 1.15)
 
     def draw(points: int) -> Outcome:
         shares = sorted(_median_shares(points), reverse=True)
@@ -287,7 +288,7 @@ def measures_table(keys: Sequence[str], seed: int) -> Table:
         views = [make([caches[index] for index in known], hash="md5") for known in node_lists]
         peak = balance(full, keys).peak
         # The lesson's text calls the 160-point ring unusually even.
-        assert make is not Ring or round(peak, 2) < 1.07
+        expect(make is not Ring or round(peak, 2) < 1.07)
         rows.append(
             {
                 trc("column", "scheme"): label,

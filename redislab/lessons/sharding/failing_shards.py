@@ -9,7 +9,7 @@ from redislab import RingLab
 from redislab.experiments.shard_outage import shard_outage
 from redislab.i18n import join_sentences, tr, trn
 from redislab.labs.core.arguments import DistributionName, WorldName
-from redislab.views import Bar, Boxes, Figure, Outcome, ProxyView, Slider, exercise, require
+from redislab.views import Bar, Boxes, Figure, Outcome, ProxyView, Slider, exercise, expect, require
 
 __all__ = [
     "add_fourth_shard",
@@ -43,7 +43,7 @@ def opening_view(seed: int) -> ProxyView:
         view.watch.restart("redis-2")
         view.watch.run_for(4)
     # The lesson's text says that hardly any writes fail.
-    assert 1 <= len(writer.failed) <= 5
+    expect(1 <= len(writer.failed) <= 5)
     view.feature("kill a shard", "restart dead shards", "heal all")
     view.recorder.set_meta(opening={"buttons": 2})
     view.suggest(("proxy-1", "SET test new"), ("proxy-1", "GET test"), ("redis-2", "GET test"))
@@ -112,7 +112,7 @@ def add_fourth_shard(
         load.stop()
         moved = [key for key in keys if lab.owner(key) != owners[key]]
         # The lesson's text says that the old shards keep their copies.
-        assert all(lab.shard_client(owners[key]).exists(key) for key in moved[:5])
+        expect(all(lab.shard_client(owners[key]).exists(key) for key in moved[:5]))
     view.feature("add a shard", "start a client", "client")
     return view, len(moved) / len(keys)
 

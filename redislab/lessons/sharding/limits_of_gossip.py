@@ -12,7 +12,18 @@ from redislab import SingleLab
 from redislab.experiments.gossip import analysis as gossip
 from redislab.i18n import tr, trc
 from redislab.labs.core.arguments import WorldName
-from redislab.views import Bar, Curve, Figure, GossipView, Outcome, Slider, Table, exercise, require
+from redislab.views import (
+    Bar,
+    Curve,
+    Figure,
+    GossipView,
+    Outcome,
+    Slider,
+    Table,
+    exercise,
+    expect,
+    require,
+)
 from redislab.views.sliders import Color
 
 if TYPE_CHECKING:
@@ -48,7 +59,7 @@ def opening_view(seed: int) -> GossipView:
     view.run_for(1)
     view.silence("n4")
     view.run_for(9)
-    assert any(event.kind == "n4: fail" for event in view.recording.events)
+    expect(any(event.kind == "n4: fail" for event in view.recording.events))
     view.open_at(view.now)
     view.suggest(("n1", "CLUSTER NODES"), ("n1", "CLUSTER INFO"))
     return view
@@ -57,7 +68,7 @@ def opening_view(seed: int) -> GossipView:
 def message_parts(nodes: int) -> tuple[int, int, int]:
     """Return the bytes of a PING's sender details, slot bitmap and gossip entries."""
     sizes = (208, 16_384 // 8, 104 * gossip.entries(nodes))
-    assert sum(sizes) == gossip.message_bytes(nodes)
+    expect(sum(sizes) == gossip.message_bytes(nodes))
     return sizes
 
 
@@ -108,7 +119,7 @@ def traffic_table(runs: Iterable[gossip.Traffic]) -> Table:
     """Compare what a node sends in runs with a 15-second timeout with the upper bound."""
     modeled = {run.nodes: run for run in runs}
     # The lesson's text says that each of 100 nodes receives about ten messages a second.
-    assert 8 < modeled[100].messages_per_node < 12
+    expect(8 < modeled[100].messages_per_node < 12)
     rows = []
     for nodes in (12, 100, 200, 1000):
         bound, run = gossip.max_messages_per_node(nodes), modeled.get(nodes)

@@ -20,6 +20,7 @@ from redislab.views import (
     Slider,
     Table,
     exercise,
+    expect,
     require,
 )
 from redislab.views.diagrams.sharding import places_of_keys
@@ -54,7 +55,7 @@ def opening_view(seed: int) -> ProxyView:
             stage.cli(command)
             view.watch.run_for(1.5)
         # The lesson's text says that each key is on another server.
-        assert len({stage.shard_of(key) for key in ("user", "cart", "stock")}) == 3
+        expect(len({stage.shard_of(key) for key in ("user", "cart", "stock")}) == 3)
         stage.cli("KEYS *")
         view.watch.run_for(0.5)
         view.open_at(stage.now)
@@ -78,7 +79,7 @@ def key_places_chart(lab: RingLab, keys: Sequence[str]) -> go.Figure:
     }
     # The lesson's text says how many shards get keys under each hash function.
     used = [len({rule.index_of(key.encode()) for key in users}) for rule in rules.values()]
-    assert used == [2, 1, 3]
+    expect(used == [2, 1, 3])
     return places_of_keys(
         {
             "4711test": (rules["fnv1a_64"], keys),
@@ -146,7 +147,7 @@ def benchmark_proxy(seed: int) -> dict[int, tuple[Result, Result]]:
             for clients in (1, 2, 5, 10, 20, 35, 50)
         }
     # The lesson's text says that the gap narrows with more clients.
-    assert _slowdown(*runs[50]) < _slowdown(*runs[1])
+    expect(_slowdown(*runs[50]) < _slowdown(*runs[1]))
     return runs
 
 
