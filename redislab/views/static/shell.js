@@ -92,7 +92,7 @@ export class Shell {
     });
     this.featured = html("div", { class: "rl-featured" });
     this.repairButton = html("button", {
-      type: "button", class: "rl-repair", hidden: true, title: tr("Restart dead nodes, resume frozen ones, and heal all links"),
+      type: "button", hidden: true, title: tr("Restart dead nodes, resume frozen ones, and heal all links"),
       onclick: () => this.perform({ type: "act", target: "", action: REPAIR }),
     }, tr("Repair the lab"));
     this.others = html("div", { class: "rl-rows" });
@@ -364,6 +364,7 @@ export class Shell {
     this.prompt.showMoment(following ? null : recording.frames[index]?.time ?? null);
     this.showRecordedValues();
     this.repairButton.hidden = this.nextStep !== REPAIR;
+    this.repairButton.classList.toggle("rl-primary", !this.repairButton.hidden); // on a phone, that puts it in the main button's place
     if (this.opening?.isSimple) this.showSimpleControls();
     if (this.complaint.text && wordingOf(this.caption) !== this.complaint.wording) this.status.expireComplaint();
     this.bar?.show();

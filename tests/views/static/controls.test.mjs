@@ -170,3 +170,25 @@ test("a server's menu has either a fault or its end, and an older recording keep
   assert.deepEqual(["a", "b", "proxy", "a - b"].map((target) => labels(target)), ["Kill,Begin", "Kill,End", "Kill", "Cut"]);
   assert.equal(labels("a", { described: undefined, servers: undefined }), "Kill");
 });
+
+test("the next step takes the place of an unavailable main button, but only in the present", () => {
+  const { shell, sent } = shellOf();
+  const extra = new Set();
+  const featured = ["kill", "heal"];
+  for (const name of featured) {
+    const toggle = (/** @type {string} */ flag, /** @type {boolean} */ isOn) => flag === "rl-extra" && extra[isOn ? "add" : "delete"](name);
+    shell.controls.set(name, { control: { name, label: name, kind: "button" }, element: { classList: { toggle }, contains: () => false } });
+  }
+  Object.assign(shell, { opening: { isSimple: true }, view: { querySelector: () => null } });
+  Object.assign(shell.player, { last: 5, recording: { frames: framesOf({ unavailable: ["kill"] }), events: [], meta: {} } });
+  const shown = (/** @type {string} */ step) => {
+    shell.panel = { rows: [], featured, next_step: step };
+    shell.show();
+    return [...featured.filter((name) => !extra.has(name)), ...(shell.repairButton.hidden ? [] : ["repair"])];
+  };
+  assert.deepEqual([shown("heal"), shown("repair")], [["heal"], ["repair"]]);
+  shell.repairButton.listeners.click();
+  assert.deepEqual(sent[0], { type: "act", target: "", action: "repair" });
+  shell.player.following = false;
+  assert.deepEqual(shown("repair"), ["kill"]);
+});
