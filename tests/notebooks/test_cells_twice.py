@@ -32,6 +32,8 @@ def sources(lesson):
 
 def cell_to_go_back_to(note, cells):
     """Return the position of the last of the cells that a note can mean, or None."""
+    if "Run All Above" in note:
+        return 0
     lines = re.findall(r"begins with “(.*?)…?”", note)
     found = [at for at, cell in enumerate(cells) if cell.source.strip().startswith(tuple(lines))]
     return max(found, default=None)
@@ -51,6 +53,9 @@ def test_each_visible_cell_can_run_twice_in_a_row(name, tmp_path, record_propert
                 where = f"run {attempt} of {cell.id}, {cell.source[:60]!r}"
                 counts["errors" if run.error else "results"] += 1
                 counts["notes"] += bool(run.notes)
+                if re.search("differs from the text|go as expected|a different result", run.text):
+                    counts["differences"] += 1
+                    record_property(where, run.text[-300:])
                 if run.lab_seconds > LAB_SECONDS_MAX:
                     problems.append(f"{where} took {run.lab_seconds:.0f} s of lab time")
                 if not run.error:
