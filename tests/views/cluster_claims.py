@@ -15,17 +15,50 @@ def is_too_old(f, replica):
     return _is_data_too_old(f.lab._world.running(replica).membership)
 
 
+def is_cluster_size(f, total):
+    """Whether a node's CLUSTER INFO has this cluster_size. Separate clusters have no common one."""
+    if not f.members or not f.now.fully_meshed:
+        return total >= len(f.owners)
+    if f.lab.world == "sim":  # a query would take lab time, which a replay wouldn't repeat
+        return total in {f.lab._world.running(x).membership.cluster.size for x in f.members}
+    infos = (f.lab.cli("CLUSTER INFO", name) for name in f.members)
+    return any(f"cluster_size:{total}" in info.split() for info in infos)
+
+
+def is_last_of_shard(f, name):
+    """Whether a master is down without a replica, and the others still list its slots."""
+    lines = [each.sights[name] for each in f.now.members if name in each.sights]
+    return f.is_out(name) and not f.replicas_of(name) and (not lines or any(x.slots for x in lines))
+
+
+def names_in(text, pattern=NODE):
+    return re.findall(pattern, text)
+
+
+def opinions(f, name, table):
+    """For each other running node of the gossip model, whether a node is in one of its tables."""
+    about, bus = f.view.names.index(name), f.view.bus
+    nodes = [x for x in bus.nodes if x.number != about and x.number not in bus.silent]
+    return [x.knows[about] if table == "knows" else about in getattr(x, table) for x in nodes]
+
+
 CLUSTER = {
     **WRITES,
     **CAUSES,
     "(?:Only #|None) of the # masters? (?:is|are) running": lambda f, count, total: (
-        len(f.owners) == (count or 0) <= total / 2
+        len(f.owners) == (count or 0) <= total / 2 and is_cluster_size(f, total)
     ),
     "cluster stays down|CLUSTERDOWN": lambda f: not f.now.ok,
     "cluster is up|^cluster_state:ok": lambda f: f.now.ok,
-    "No master can reach a majority of the #": lambda f, total: all(
-        sum(not f.is_cut(a, b) for b in f.owners) <= total / 2 for a in f.owners
+    "No master can reach a majority of the #": lambda f, total: (
+        is_cluster_size(f, total)
+        and all(sum(not f.is_cut(a, b) for b in f.owners) <= total / 2 for a in f.owners)
     ),
+    "@ doesn't answer, .*? its shard has no node left": is_last_of_shard,
+    "The shards? of ([^.]*) ha(?:s|ve) no node left": lambda f, names: all(
+        is_last_of_shard(f, name) for name in names_in(names)
+    ),
+    "No master has a working replica": lambda f: not any(map(f.replicas_of, f.owners)),
     "@ (?:doesn't answer, and )?ha(?:s|ve) no (?:working )?replica": lambda f, name: (
         not f.replicas_of(name)
     ),
@@ -40,13 +73,16 @@ CLUSTER = {
     "every write has been refused": lambda f: (
         f.refused and not any(x.acknowledged and x.ended < f.shown_at for x in f.writes)
     ),
-    "@ restarted after it": lambda f, name: f.has_logged(name, "kill"),
+    "@ restarted after it": lambda f, name: f.has_logged(name, "kill") and is_too_old(f, name),
     "(?:marked @|@ answers, but is still marked) as FAIL": lambda f, a, b: f.flagged(
         a or b, "fail"
     ),
     "@ is suspected": lambda f, name: f.flagged(name, "fail?"),
+    "@ is suspected \\(PFAIL\\) by #": lambda f, name, count: (
+        len(f.flagged(name, "fail?")) == count
+    ),
     "(?:needs|votes of|takes|hears that) # of the # masters?": lambda f, votes, total: (
-        votes == total // 2 + 1 and total >= len(f.owners)
+        votes == total // 2 + 1 and is_cluster_size(f, total)
     ),
     "Each of the # servers knows only itself": lambda f, count: (
         [len(each.sights) for each in f.now.members] == [1] * count
@@ -109,6 +145,7 @@ CLUSTER = {
     "slot map is up to date": lambda f: not f.stale_slots,
     "cluster of # masters?(?: and # replicas?)?": lambda f, masters, replicas: (
         len(f.owners) == masters
+        and is_cluster_size(f, masters)
         and sum(bool(own.master) for own in f.members.values()) == (replicas or 0)
     ),
     "into one cluster": lambda f: all(f.replicas_of(name) for name in f.owners),
@@ -145,7 +182,8 @@ PROXY = {
     "(?:@ (?:holds|has the virtual IP|has taken over)|from @\\. When its timer)": lambda f, a, b: (
         (a or b) in f.lab.holders
     ),
-    "@ and @ can't hear each other": lambda f, a, b: {a, b} <= {*f.lab.holders},
+    "@ and @ can't hear each other": lambda f, a, b: {a, b} <= {*f.lab.holders} and f.is_cut(a, b),
+    "@ and @ each claim the virtual IP": lambda f, a, b: {a, b} <= {*f.lab.holders},
     "No proxy has the virtual IP|given up the virtual IP": lambda f: not f.lab.holders,
     "@ is the new master of ([\\w-]+)": lambda f, name, shard: f.lab.master(shard).name == name,
     "@ still acts as a master": lambda f, name: f.is_master(name),
@@ -156,7 +194,12 @@ PROXY = {
         each.s_down or each.failover for each in f.now.shard(shard).group.sentinels
     ),
     "votes of # of the # Sentinels, and too few": lambda f, votes, total: (
-        total == len(f.lab.sentinels) and all(len(f.peers(x.name)) < votes for x in f.sentinels)
+        total
+        in (
+            {x.others + 1 for each in f.groups for x in each.sentinels if x.up}
+            or {len(f.lab.sentinels)}
+        )
+        and all(len(f.peers(x.name)) < votes for x in f.sentinels)
     ),
     "attempt of @ has failed": lambda f, name: any(
         each.node == name and each.kind.startswith("-failover-abort") for each in f.lab.events
@@ -185,7 +228,7 @@ RING = {
 }
 
 GOSSIP = {
-    "every running node to hear about (n\\d+)": lambda f, name: "." not in f.gossip_letters(name),
+    "every running node to hear about (n\\d+)": lambda f, name: all(opinions(f, name, "knows")),
     "All # nodes know each other": lambda f, count: len(f.view.bus.nodes) == count,
     "hasn't heard about for ([\\d.]+) (m?s)": lambda f, time, unit: is_close(
         f.view.bus.timeout / 2 * (1000 if unit == "ms" else 1), time
@@ -193,12 +236,24 @@ GOSSIP = {
     "unanswered for ([\\d.]+) (m?s)": lambda f, time, unit: is_close(
         f.view.bus.timeout * (1000 if unit == "ms" else 1), time
     ),
-    "(n\\d+) (?:is|are) frozen": lambda f, name: f.is_silent(name),
-    "# of # nodes knows? about (n\\d+)": lambda f, count, total, name: (
-        f.gossip_letters(name).count(".") == total - count
+    "^([^.]*) (?:is|are) frozen": lambda f, names: (
+        {*names_in(names, r"n\d+")} == {*filter(f.is_silent, f.view.names)}
     ),
-    "no PONG suspect (n\\d+)": lambda f, name: "s" in f.gossip_letters(name),
-    "# of # nodes ha\\w+ marked (n\\d+)": lambda f, count, _, name: (
-        f.gossip_letters(name).count("x") == count
+    "A majority agreed about ([^.]*), so FAIL": lambda f, names: (
+        names_in(names, r"n\d+") == [x for x in f.view.names if any(opinions(f, x, "failed"))]
+    ),
+    "No running node suspects ([^.]*) yet": lambda f, names: (
+        not any(
+            any(opinions(f, name, table))
+            for name in names_in(names, r"n\d+")
+            for table in ("suspects", "failed")
+        )
+    ),
+    "# of # nodes knows? about (n\\d+)": lambda f, count, total, name: (
+        sorted(opinions(f, name, "knows")) == [False] * (total - count) + [True] * count
+    ),
+    "no PONG suspect (n\\d+)": lambda f, name: any(opinions(f, name, "suspects")),
+    "# of # nodes ha\\w+ marked (n\\d+)": lambda f, count, total, name: (
+        sorted(opinions(f, name, "failed")) == [False] * (total - count) + [True] * count
     ),
 }

@@ -49,7 +49,7 @@ def opening_views(seed: int) -> tuple[StackView, StatesView]:
         run_for(4)
         # The lesson's text says that no write fails.
         expect(not writer.failed)
-        states = vrrp(lab, "proxy-2")
+        states = vrrp(lab, "proxy-2", origin=view.recording.frames[0].time)
     view.suggest(
         ("sentinel-2", "SENTINEL get-master-addr-by-name shard-1"),
         ("proxy-1", "GET set-1:0"),

@@ -74,9 +74,7 @@ def opening_view(seed: int) -> ClusterView:
             stage.cli(f"GET {key}", stage.owner(key))
         view.watch.run_for(1.25)
         view.feature("kill a master", "stop, fix or resume")
-        view.suggest(
-            ("redis-2", "MGET user:1 user:2"), ("redis-2", "SELECT 1"), ("redis-2", "DBSIZE")
-        )
+        view.guide("clients")
     # The lesson's text says that writes fail, but only during the failover.
     expect(writer.failed)
     expect(all(write.ended is not None and write.ended > killed_at for write in writer.failed))

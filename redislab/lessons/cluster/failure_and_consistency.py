@@ -34,9 +34,7 @@ def opening_crash(seed: int, gap_seconds: float = 0.5) -> tuple[ClusterView, Clu
     view.watch.heal()
     view.watch.run_for(3)
     view.feature("kill a master", "heal all")
-    view.suggest(
-        ("redis-2", "CLUSTER NODES"), ("redis-2", "CLUSTER INFO"), ("redis-5", "CLUSTER FAILOVER")
-    )
+    view.guide("failover")
     return view, stage.writers[0]
 
 

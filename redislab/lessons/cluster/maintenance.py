@@ -62,11 +62,7 @@ def opening_view(seed: int) -> ClusterView:
         # The lesson's text says that no request fails.
         expect(not writer.failed)
         view.feature("stop, fix or resume", "add a server", "node", "give it 1,000 slots")
-        view.suggest(
-            ("redis-1", "--cluster check redis-1"),
-            ("redis-1", "--cluster rebalance redis-1"),
-            ("redis-1", "CLUSTER NODES"),
-        )
+        view.guide("maintenance")
     return view
 
 

@@ -44,11 +44,7 @@ def opening_view(seed: int) -> ClusterView:
         stage.cli("GET city", "redis-6")
         view.watch.run_for(2)
         view.feature("find a key", "node", "failover")
-        view.suggest(
-            ("redis-2", "CLUSTER KEYSLOT city"),
-            ("redis-2", "SET city Paris"),
-            ("redis-6", "SET city Paris"),
-        )
+        view.guide("redirects")
     return view
 
 
@@ -139,8 +135,10 @@ def migration_view(seed: int) -> ClusterView:
                 else:
                     stage.cli(command, node)
             view.watch.run_for(1.5)
+            if step == [(source, read)] and stage.topology().migrations():
+                view.open_at(stage.now - 0.2)  # the source has replied ASK
         view.feature("start a client")
-        view.suggest((source, read), (target, "ASKING"), (target, read))
+        view.guide("migration")
     return view
 
 

@@ -57,16 +57,15 @@ def opening_view(seed: int) -> ClusterView:
     watch.failover("redis-4")
     watch.run_for(1.5)
     stop("redis-1")
-    view.open_at(lab.now - 0.45)  # the old master is down, and its successor takes the writes
+    watch.run_for(0.5)  # until the last messages to it, which are drawn slowly, have landed
+    view.open_at(lab.now - 0.2)  # the old master is down, and its successor takes the writes
     watch.restart("redis-1")
     watch.run_for(3)
     # The lesson's text says that the replica takes over, and that no write is lost.
     expect(lab.owner(0).name == "redis-4")
     expect(not lab.writers[0].missing())
     view.feature("continue the rolling restart")
-    view.suggest(
-        ("redis-5", "INFO replication"), ("redis-5", "CLUSTER FAILOVER"), ("redis-2", "ROLE")
-    )
+    view.guide("switchover")
     return view
 
 

@@ -206,6 +206,7 @@ def _stored_controls(controls: Any) -> dict[str, Any]:
     stored = {
         **kept,
         "guided": controls.get("guided") is True,
+        "topic": "".join(_texts([controls.get("topic", "")])),
         "cli": {"suggestions": suggestions} if suggestions else {},
     }
     return {name: each for name, each in stored.items() if each}

@@ -315,6 +315,12 @@ class GossipView(View):
     def _sync_controls(self) -> None:
         """Update the node field and the prompt after nodes have come or changed their state."""
         self.panel["node"].set_options(map(str, self.names))
+        running = [name_of(x.number) for x in self.bus.nodes if x.number not in self.bus.silent]
+        if running:  # a frozen node wouldn't reply to a suggested command
+            self._prompt.suggest(
+                (node if node in running else running[0], line)
+                for node, line in self._prompt.suggestions
+            )
         self._prompt.answer_waiting()
 
     # -- internals -------------------------------------------------------------------------------

@@ -1,6 +1,6 @@
 // Says in words what a cluster is doing: forming, detecting a failure, electing, or migrating slots.
 
-import { haveMet, isOut, keysAt } from "./cluster-model.js";
+import { haveMet, isOut, isVoter, keysAt } from "./cluster-model.js";
 import { format } from "./format.js";
 import { isCut } from "./network-layout.js";
 import { hasFault, joinClauses, replicaCount, slotCount } from "./node-labels.js";
@@ -40,7 +40,10 @@ const listed = (nodes) => (nodes.length > 3 ? trn("{count} node", "{count} nodes
 const masterCount = (count) => trn("{count} master", "{count} masters", count);
 
 /** @type {(state: State) => Member[]} The masters that have a vote. */
-const votersOf = ({ nodes }) => nodes.filter(({ role, slots, successor }) => role === "master" && slots && !successor);
+const votersOf = (state) => state.nodes.filter((node) => isVoter(state, node));
+
+/** @type {(state: State, master: Member) => Member[]} */
+const workingReplicas = ({ nodes }, master) => nodes.filter((node) => node.master === master.name && !isOut(node));
 
 /** @type {(state: State, replicas: Member[]) => string} */
 function barredReason({ barred = {} }, replicas) {
@@ -67,8 +70,9 @@ function obstacleCaption(state, past) {
   const running = voters.filter((node) => !isOut(node));
   const hasMajority = (/** @type {Member} */ { name }) => running.filter((voter) => voter.name === name || !isCut(cuts, name, voter.name)).length >= needed;
   const isNoticed = nodes.some(({ ok, state: process }) => process === "running" && !ok);
+  const lastOfShard = voters.filter((node) => isOut(node) && !workingReplicas(state, node).length);
   // Masters that have never met are separate clusters, so their votes don't add up.
-  for (const master of voters.filter((node) => isOut(node) && !nodes.some((each) => each.master === node.name && !isOut(each)))) {
+  for (const master of lastOfShard) {
     const stranger = running.find(({ name }) => !haveMet(state, name, master.name));
     if (stranger) {
       const names = { master: master.name, stranger: stranger.name };
@@ -82,23 +86,25 @@ function obstacleCaption(state, past) {
       "Only {count} of the {masters} are running, and a failover needs the votes of {needed}.",
       running.length, values,
     ) : tr("None of the {masters} is running, and a failover needs the votes of {needed}.", values);
+    const emptied = running.length && lastOfShard.length
+      ? trn("The shard of {masters} has no node left.", "The shards of {masters} have no node left.", lastOfShard.length, { masters: joinList(lastOfShard.map(({ name }) => name)) }) : "";
     return joinSentences([shortage, isNoticed
       ? tr("No replica can take over, so the cluster stays down until a majority is back.")
-      : tr("No replica can take over, so the cluster will be down until a majority is back.")]);
+      : tr("No replica can take over, so the cluster will be down until a majority is back."), emptied]);
   }
   if (isNoticed && voters.length && !running.some(hasMajority)) {
     return tr("No master can reach a majority of the {count} masters, so the cluster stays down until the network heals.", { count: voters.length });
   }
-  for (const master of voters.filter(isOut)) {
+  for (const master of [...lastOfShard, ...voters.filter(isOut)]) {
     const lastTime = (/** @type {string} */ name, /** @type {RegExp} */ kinds) => past.findLast(({ node, kind }) => node === name && kinds.test(kind))?.time;
-    const replicas = nodes.filter((node) => node.master === master.name && !isOut(node));
+    const replicas = workingReplicas(state, master);
     const electable = replicas.filter(hasMajority);
     const values = { master: master.name, replicas: listed(electable), reason: barredReason(state, electable) };
-    if (!replicas.length) return tr("{master} doesn't answer, and has no working replica. Its slots stay unserved until {master} is back.", values);
+    if (!replicas.length) return tr("{master} doesn't answer, and has no working replica, so its shard has no node left. Its slots stay unserved until {master} is back.", values);
     if (!electable.length) return tr("{master} doesn't answer, and no replica of it can reach a majority of the masters. Its slots stay unserved until that changes.", values);
     // A replica that hasn't been connected since its start considers its data too old.
     const failedAt = lastTime(master.name, /^(kill|stop|crash|pause)$/) ?? Infinity;
-    const isStale = (/** @type {Member} */ { name }) => (lastTime(name, /^start$/) ?? -Infinity) >= failedAt;
+    const isStale = (/** @type {Member} */ { name }) => state.barred?.[name] === "too old" && (lastTime(name, /^start$/) ?? -Infinity) >= failedAt;
     if (electable.every(isStale)) return tr("{master} doesn't answer, and {replicas} restarted after it failed. A replica that hasn't synced since its start doesn't run for election.", values);
     if (electable.every(({ name }) => state.barred?.[name])) {
       return tr("{master} doesn't answer, and {reason}. Its slots stay unserved until {master} is back, or you force a failover.", values);
@@ -111,6 +117,9 @@ function obstacleCaption(state, past) {
 function failureCaption(state, past) {
   const { nodes, cuts } = state;
   const voters = votersOf(state);
+  // Without a record of who may vote, there is no telling what stands in the way of a failover.
+  const missing = !state.voters && unservedSlots(state) ? nodes.filter((node) => node.slots && isOut(node)) : [];
+  if (missing.length) return { caption: joinSentences(missing.map(({ name }) => tr("{node} doesn't answer.", { node: name }))) };
   const majority = { needed: Math.floor(voters.length / 2) + 1, masters: masterCount(voters.length) };
   const winner = nodes.find(({ election }) => election === "elected");
   const obstacle = winner ? "" : obstacleCaption(state, past);
@@ -122,7 +131,7 @@ function failureCaption(state, past) {
     return { about: DETECTION, caption: tr("{master} answers, but is still marked as FAIL. The others clear that flag after a while, unless a replica takes over first.", { master: failed.name }) };
   }
   if (failed) {
-    const replicas = nodes.filter((node) => node.master === failed.name && !isOut(node));
+    const replicas = workingReplicas(state, failed);
     if (replicas.length && replicas.every(({ name }) => state.barred?.[name])) {
       return { about: FAIL_NEWS, caption: tr("A majority of the masters has marked {master} as FAIL, but {reason}.", { master: failed.name, reason: barredReason(state, replicas) }) };
     }
@@ -131,9 +140,9 @@ function failureCaption(state, past) {
       : tr("It has no working replica, so nobody can take over its slots.");
     return { about: FAIL_NEWS, caption: joinSentences([tr("A majority of the masters has marked {master} as FAIL.", { master: failed.name }), next]) };
   }
-  const deposed = nodes.find((node) => node.successor && !isOut(node));
+  const deposed = nodes.find((node) => state.successors?.[node.name] && !isOut(node));
   if (deposed) {
-    const names = { successor: deposed.successor, master: deposed.name };
+    const names = { successor: state.successors?.[deposed.name], master: deposed.name };
     return { about: WRITES, caption: tr("{successor} has replaced {master}, which doesn't know yet. Writes that only {master} has will be lost when it becomes a replica.", names) };
   }
   const isolated = voters.find((node) => !isOut(node) && voters.length > 2 && voters.every((other) => other === node || isCut(cuts, node.name, other.name)));
@@ -240,6 +249,12 @@ function newsCaption(state, past) {
   return node.master ? tr("{node} is back as a replica.", { node: node.name }) : tr("{node} is back as a master.", { node: node.name });
 }
 
+/** @type {(state: State) => string} Says so if failures have used up every replica; "" otherwise. */
+function exposureCaption(state) {
+  const isExposed = state.nodes.some((node) => isOut(node) && (node.master || node.slots)) && votersOf(state).every((node) => !workingReplicas(state, node).length);
+  return isExposed ? tr("No master has a working replica, so the next failure would leave a shard without a node.") : "";
+}
+
 /** @type {(state: State) => Pick<import("./network.js").Model, "caption" | "verdict">} A cluster that works, and was built in this run. */
 function newClusterCaption(state) {
   const running = state.nodes.filter((node) => !isOut(node));
@@ -306,7 +321,7 @@ function situationOf(state, { past, isNew, isFailing }) {
   if (unreachable && client && (client.hosts ?? ["client"]).includes("client")) {
     return { about: WRITES, caption: tr("The client is cut off from {master}, so writes to its slots fail until that link heals.", { master: unreachable.name }) };
   }
-  const news = interruption ? joinSentences([interruption, tr("No slot is open now.")]) : newsCaption(state, past);
+  const news = joinSentences(interruption ? [interruption, tr("No slot is open now.")] : [newsCaption(state, past), exposureCaption(state)]);
   const situation = formation ? { caption: formation } : reply ?? calmCaption(state, news, isNew);
   if (!isFailing || result?.text || (result?.is_open && !formation)) return situation;
   return { caption: joinSentences([situation.caption, client?.acknowledged ? tr("Some of the latest writes failed.") : tr("So far, every write has been refused.")]) };

@@ -14,14 +14,17 @@ import { columns, joinList, tr, trc } from "./translate.js";
  * @typedef {[number, number, string]} Range the first slot, the last slot and their owner
  * @typedef {{name: string, state: string, role: string, master: string, slots: number, epoch: number,
  *   keys: number | null, ok: boolean, suspected_by: string[], failed_by: string[], on_their_way: number,
- *   successor?: string, election?: "election" | "vote" | "elected"}} Member the last two are added from the log by kind-cluster.js
+ *   election?: "election" | "vote" | "elected"}} Member the last is added from the log by kind-cluster.js
  * @typedef {{table: Range[], acknowledged: number, failed: number, moved: number, asked: number, hosts?: string[], stopped?: string[],
  *   lost?: number | null, checked?: number | null}} Client `stopped` are the hosts that no longer write; a `result` has replaced the last two
  * @typedef {{target: string, moved: number, total: number, state: "running" | "stopped" | "failed" | "done", node: string,
  *   code: string, ended: number | null}} Resharding after a failure, the node at fault and the first word of its error reply
  * @typedef {object} State
  * @property {Member[]} nodes
- * @property {Range[]} shares
+ * @property {Range[]} shares what the masters that answer claim; kind-cluster.js replaces them with `owners`
+ * @property {Range[]} [owners] the same with the slots of masters that are down, if there are any
+ * @property {string[]} [voters] the masters that have slots, and so a vote, whether they answer or not
+ * @property {Record<string, string>} [successors] who has replaced a master that still claims its slots
  * @property {Client | null} client
  * @property {string[][]} cuts
  * @property {[string, string, number][]} delays
@@ -51,6 +54,11 @@ export const isOut = (node) => node.state !== "running" && !isUnasked(node);
 /** @type {(state: State, a: string, b: string) => boolean} */
 export const haveMet = ({ peers = {} }, a, b) => (peers[a]?.includes(b) ?? true) && (peers[b]?.includes(a) ?? true);
 
+/** @type {(state: State, node: Member) => boolean} Older recordings name only the owners that answer. */
+export const isVoter = ({ voters, shares }, { name }) => voters?.includes(name) ?? shares.some(([, , owner]) => owner === name);
+/** @type {(state: State, node: Member) => boolean} */
+const isReplaced = (state, node) => node.slots > 0 && !isVoter(state, node);
+
 /** @type {(state: State, name: string) => import("./key-tag.js").KeyTag[]} The followed keys that a node holds. */
 export const keysAt = (state, name) => followedTags({ time: 0, state }, name)
   .map((tag) => (columns(tag.name + tag.value) > TAG_COLUMNS_MAX ? { ...tag, value: undefined } : tag));
@@ -71,7 +79,7 @@ function statusOf(node, state) {
   if (node.failed_by.length || node.suspected_by.length >= state.nodes.length / 2) return { status: `${stateLabel(node.role)} · ${flag}`, tone: flag === "FAIL" ? "red" : "amber" };
   const timer = state.timers?.[node.name];
   if (timer) return { timer: { since: timer[0], seconds: timer[1], label: trc("countdown", "timeout") } };
-  const suspects = state.nodes.filter(({ suspected_by, successor }) => !successor && suspected_by.includes(node.name));
+  const suspects = state.nodes.filter((other) => !isReplaced(state, other) && other.suspected_by.includes(node.name));
   if (suspects.length > 1) return { status: tr("suspects {count} nodes", { count: suspects.length }), tone: "amber" };
   if (suspects.length) return { status: tr("suspects {node}", { node: suspects[0].name }), tone: "amber" };
   const code = state.redirect?.node === node.name ? state.redirect.code ?? "MOVED" : state.cross_slot?.node === node.name && "CROSSSLOT";
@@ -127,7 +135,7 @@ export function clusterNetwork(state, { isFailing, hasPrompt }, { toneOf, ...roo
   });
   for (const { name, master } of state.nodes) connect(master, name, "data");
   // Every node gossips with every other, but the links between masters are enough to show that.
-  const masters = state.nodes.filter(({ role, successor, state: process }) => role !== "replica" && !(successor && process !== "running"));
+  const masters = state.nodes.filter((node) => node.role !== "replica" && !(isReplaced(state, node) && node.state !== "running"));
   masters.forEach(({ name }, index) => {
     const peers = masters.slice(index + 1, masters.length > MESH_NODES_MAX ? index + 2 : undefined);
     for (const peer of peers) if (haveMet(state, name, peer.name)) connect(name, peer.name, "watch");

@@ -2,7 +2,7 @@
 // events and writes. The frames are described in cluster-model.js, and `meta.writes` in timeline.js.
 
 import { narrateCluster } from "./cluster-captions.js";
-import { clusterNetwork, haveMet, keysAt } from "./cluster-model.js";
+import { clusterNetwork, keysAt } from "./cluster-model.js";
 import { drawingSize, useStyle } from "./dom.js";
 import { eventTitle, faultTone, isTableFault } from "./event-text.js";
 import { networkPicture } from "./network.js";
@@ -30,35 +30,18 @@ const MARKED = /^(kill|stop|crash|pause|cut|partition|delay|drop|start|resume|he
 /**
  * Add what the log says by now, because an election fits between two frames. A later change outdates a reply at the prompt.
  *
- * @type {(frame: {time: number, state: State}, past: LabEvent[], now: number, successors: Map<string, string>) => State}
+ * @type {(frame: {time: number, state: State}, past: LabEvent[], now: number) => State}
  */
-function stateAt({ time, state }, past, now, successors) {
+function stateAt({ time, state }, past, now) {
   const recent = past.filter((event) => event.time > now - ELECTION_SECONDS);
   const nodes = state.nodes.map((node) => {
     const step = recent.findLast((event) => event.node === node.name && ELECTION_STEPS.some((kind) => kind === event.kind) && event.time + (STEP_DELAYS[event.kind] ?? 0) <= now + 1e-6);
     const judges = recent.filter((event) => event.kind === "failed" && event.time > time && event.detail === node.name).map((event) => event.node);
-    return { ...node, election: ELECTION_STEPS.find((kind) => kind === step?.kind), successor: successors.get(node.name), failed_by: [...node.failed_by, ...judges] };
+    return { ...node, election: ELECTION_STEPS.find((kind) => kind === step?.kind), failed_by: [...node.failed_by, ...judges] };
   });
   const isOver = past.some((event) => event.time > ((state.redirect ?? state.cross_slot)?.time ?? Infinity) && (MARKED.test(event.kind) || /^(elected|resharded)$/.test(event.kind)));
   const isClosed = state.redirect?.code === "ASK" && !state.moving?.some(([slot]) => slot === state.redirect?.slot);
-  return { ...state, nodes, ...((isOver || isClosed) && { redirect: null, cross_slot: null }) };
-}
-
-/**
- * Find the masters whose slots have all gone to another node, while they still claim them.
- *
- * @type {(frames: Recording["frames"], frame: {time: number, state: State}) => Map<string, string>}
- */
-function successorsAt(frames, { time, state }) {
-  const successors = new Map();
-  for (const { name } of state.nodes.filter((node) => node.slots && !state.shares.some(([, , owner]) => owner === node.name))) {
-    const ownedBy = (/** @type {State} */ { shares }) => shares.find(([, , owner]) => owner === name);
-    const before = frames.findLast((frame) => frame.time <= time && ownedBy(frame.state));
-    const slot = before && ownedBy(before.state)?.[0];
-    const range = state.shares.find(([first, last]) => slot !== undefined && first <= slot && slot <= last);
-    if (range) successors.set(name, range[2]);
-  }
-  return successors;
+  return { ...state, nodes, shares: state.owners ?? state.shares, ...((isOver || isClosed) && { redirect: null, cross_slot: null }) };
 }
 
 /**
@@ -147,9 +130,7 @@ export default {
     /** @param {{time: number, state: State}} frame @param {number} now */
     function momentOf(frame, now) {
       const past = recording.events.filter(({ time }) => time <= now + 1e-6);
-      // A master of a separate cluster can claim the same slots without having replaced anyone.
-      const successors = [...successorsAt(recording.frames, frame)].filter(([name, successor]) => haveMet(frame.state, name, successor));
-      const state = stateAt(frame, past, now, new Map(successors));
+      const state = stateAt(frame, past, now);
       /** @type {import("./timeline.js").Span | undefined} */
       const failure = recording.meta.writes?.findLast((/** @type {any} */ { since, outcome }) => since <= now && outcome === "failed");
       const isFailing = failure !== undefined && now - failure.until < ELECTION_SECONDS;

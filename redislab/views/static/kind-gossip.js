@@ -80,14 +80,18 @@ function talkedOf(state, { names, founders }) {
 
 function sentence(state, meta) {
   const { names } = meta;
-  const hasFailed = state.how.some((letters, number) => !state.silent.includes(number) && letters.includes("x"));
+  const opinions = state.how.filter((_, number) => !state.silent.includes(number));
+  const isFlagged = (about, flags) => opinions.some((letters) => flags.includes(letters[about]));
+  const failed = names.filter((_, about) => isFlagged(about, ["x"]));
+  const unnoticed = state.silent.filter((about) => !isFlagged(about, ["s", "x"])).map((about) => names[about]);
   const news = talkedOf(state, meta);
   const frozen = state.silent.map((number) => names[number]);
   const parts = [
     frozen.length && trn("{nodes} is frozen.", "{nodes} are frozen.", frozen.length, { nodes: joinList(frozen) }),
-    hasFailed && tr("A majority agreed, so FAIL was broadcast."),
+    failed.length && tr("A majority agreed about {nodes}, so FAIL was broadcast.", { nodes: joinList(failed) }),
     ...news.slice(-2),
-    frozen.length && !news.length && tr("A node becomes a suspect once a PING has gone unanswered for {timeout}.", { timeout: format.seconds(meta.timeout) }),
+    unnoticed.length && unnoticed.length < frozen.length && tr("No running node suspects {nodes} yet.", { nodes: joinList(unnoticed) }),
+    unnoticed.length && opinions.length && tr("A node becomes a suspect once a PING has gone unanswered for {timeout}.", { timeout: format.seconds(meta.timeout) }),
     state.spread && tr("It took {time} for every running node to hear about {node}.", { time: format.seconds(state.spread), node: names[state.how.length - 1] }),
   ].filter(Boolean);
   if (parts.length) return joinSentences(parts);

@@ -20,14 +20,15 @@ const UNBREAKABLE = / ?[（“]?(?:\p{Script=Han}|[^ （“、。，：；）\p{
 
 const shown = (texts, name) => (texts && Object.hasOwn(texts, name) ? texts[name] : name);
 
-function sentence({ state }, { names, answers }) {
+function sentence({ state }, { names, answers, origin = 0 }) {
   if (!state.state) return "";
   const { detail } = state;
   const answer = shown(answers, state.answer);
   const trigger = answer && detail ? tr("{answer} ({detail})", { answer, detail }) : answer || detail;
   const before = state.before ? shown(names, state.before) : trc("state", "start");
+  const step = { time: (state.time - origin).toFixed(4), before, state: shown(names, state.state) };
   return joinSentences([
-    tr("At {time} s: {before} → {state}.", { time: state.time.toFixed(4), before, state: shown(names, state.state) }),
+    state.time < origin ? tr("Before the run: {before} → {state}.", step) : tr("At {time} s: {before} → {state}.", step),
     trigger && tr("Trigger: {trigger}.", { trigger }),
   ]);
 }

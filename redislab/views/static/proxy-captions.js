@@ -132,7 +132,8 @@ function addressTrouble({ state }) {
   if (down) return tr("{condition}, but its host still has the virtual IP, until two health checks fail.", { condition: conditions([down]) });
   if (holders.length > 1) {
     const proxies = holders.map(({ name }) => name).reduce((others, last) => trc("list", "{others} and {last}", { others, last }));
-    return tr("{proxies} can't hear each other, so each claims the virtual IP.", { proxies });
+    const areApart = holders.every((a) => holders.every((b) => a === b || isCut(state.cuts, a.name, b.name)));
+    return areApart ? tr("{proxies} can't hear each other, so each claims the virtual IP.", { proxies }) : tr("{proxies} each claim the virtual IP.", { proxies });
   }
   if (!waiting) return "";
   return tr("{proxy} hears no VRRP advertisements from {holder}. When its timer runs out, it claims the virtual IP.", { proxy: waiting.name, holder: holders[0].name });
@@ -144,13 +145,14 @@ const isMasterDown = (shard) => shard.state !== "running" && !shard.servers?.som
 /** @type {(moment: Moment) => Trouble | null} Why the Sentinels can't replace a failed master. */
 function failoverObstacle({ state: { shards, sentinels = [], cuts, quorum = 0 }, events }) {
   const running = sentinels.filter(({ state }) => state === "running");
-  const needed = Math.max(Math.floor(sentinels.length / 2) + 1, quorum);
-  const electable = running.filter(({ name }) => running.filter((peer) => peer.name === name || !isCut(cuts, name, peer.name)).length >= needed);
   for (const shard of shards.filter(isMasterDown)) {
+    const total = shard.voters || sentinels.length; // a Sentinel counts those that it knows
+    const needed = Math.max(Math.floor(total / 2) + 1, quorum);
+    const electable = running.filter(({ name }) => running.filter((peer) => peer.name === name || !isCut(cuts, name, peer.name)).length >= needed);
     const summary = tr("{condition}, and the failover of {shard} is stuck.", { condition: conditions([failedMaster(shard)]), shard: shard.name });
     const stuck = (/** @type {string} */ reason) => ({ text: joinSentences([summary, reason]), master: masterOf(shard) });
     if (quorum > sentinels.length) return stuck(tr("The quorum is {quorum}, which is more than there are Sentinels.", { quorum }));
-    if (!electable.length) return stuck(tr("A leader needs the votes of {needed} of the {total} Sentinels, and too few are running and connected.", { needed, total: sentinels.length }));
+    if (!electable.length) return stuck(tr("A leader needs the votes of {needed} of the {total} Sentinels, and too few are running and connected.", { needed, total }));
     const replicas = (shard.servers ?? []).filter(({ state }) => state === "running");
     if (!replicas.some(({ name }) => electable.some((sentinel) => !isCut(cuts, sentinel.name, name)))) return stuck(tr("The Sentinels can't reach a replica to promote."));
     const attempt = events.findLast(({ kind, detail }) => ATTEMPT.test(kind) && detail.split(" ").includes(shard.name));

@@ -23,7 +23,7 @@ import { joinList, tr, trc, trn } from "./translate.js";
  * @typedef {{name: string, state: string, role: string}} Server
  * @typedef {{name: string, state: string, keys: number, weight: number, ejected: string[], rate: number,
  *   share?: number, servers?: Server[], master?: string, targets?: Record<string, string>,
- *   follows?: Record<string, string>}} Shard `targets` has each proxy's server for this shard
+ *   follows?: Record<string, string>, voters?: number}} Shard `voters` is how many Sentinels its Sentinels know, and `targets` has each proxy's server for this shard
  * @typedef {object} State
  * @property {Proxy[]} proxies
  * @property {Shard[]} shards

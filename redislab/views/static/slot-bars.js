@@ -2,10 +2,10 @@
 // differ, the client is about to get a MOVED redirect. Tags above the bars point to the slots of followed keys.
 // On top, a gauge fills as a resharding proceeds, because the slots that it moves are only a sliver of the bar.
 
-import { isUnasked } from "./cluster-model.js";
+import { isOut, isUnasked } from "./cluster-model.js";
 import { setSize, svg } from "./dom.js";
 import { describeTag, TAG_GAP, TAG_HEIGHT, tagElement, tagWidth } from "./key-tag.js";
-import { joinPhrases, slotCount } from "./node-labels.js";
+import { joinPhrases, outageLabel, slotCount } from "./node-labels.js";
 import { OUTCOMES } from "./signs.js";
 import { columns, tr } from "./translate.js";
 
@@ -86,7 +86,9 @@ export function slotBars() {
   /** @type {(state: State, width: number) => void} */
   function show(state, width) {
     const { shares, client, moving = [], redirect, resharding } = state;
-    const key = JSON.stringify([shares, client?.table, moving, redirect, width, tones.size, hasClient, hasKeys, state.key_slots, hasGauge, resharding]);
+    // A master that is down owns its slots until it is replaced, so they fade instead of going blank.
+    const outages = Object.fromEntries(state.nodes.filter(isOut).map((node) => [node.name, outageLabel(node.state)]));
+    const key = JSON.stringify([shares, outages, client?.table, moving, redirect, width, tones.size, hasClient, hasKeys, state.key_slots, hasGauge, resharding]);
     if (key === drawn) return;
     drawn = key;
     const isNarrow = width < NARROW_WIDTH;
@@ -101,11 +103,13 @@ export function slotBars() {
       ...ranges.map((range) => {
         const [first, last, name] = range;
         const box = extent(range);
-        const label = [`${name} · ${first}–${last}`, name].find((text) => columns(text) * 7.4 < box.width) ?? "";
+        const outage = outages[name];
+        const label = [`${name} · ${outage ?? `${first}–${last}`}`, name].find((text) => columns(text) * 7.4 < box.width) ?? "";
         return svg("g", {},
           svg("title", {}, tr("{name}: slots {first} to {last}", { name, first, last })),
           svg("rect", { ...box, y, height: BAR_HEIGHT, style: `fill: var(--rl-${tones.get(name) ?? "muted"}); stroke: var(--rl-surface)` }),
-          svg("text", { x: box.x + box.width / 2, y: y + 14, "text-anchor": "middle", style: "fill: var(--rl-surface); font-size: 12px; font-weight: 600" }, label));
+          ...(outage ? [svg("rect", { ...box, y, height: BAR_HEIGHT, style: "fill: var(--rl-surface); opacity: 0.65" })] : []),
+          svg("text", { x: box.x + box.width / 2, y: y + 14, "text-anchor": "middle", style: `fill: var(--rl-${outage ? "ink" : "surface"}); font-size: 12px; font-weight: 600` }, label));
       }),
     ];
     /** @type {(job: import("./cluster-model.js").Resharding, y: number) => SVGElement[]} */
@@ -151,7 +155,8 @@ export function slotBars() {
     );
     const height = (hasClient ? second : top) + BAR_HEIGHT + 3;
     const description = joinPhrases([
-      ...shares.map(([first, last, name]) => tr("{name} serves slots {first} to {last}", { name, first, last })),
+      ...shares.map(([first, last, name]) => (outages[name]
+        ? tr("{name} owns slots {first} to {last}, but doesn't answer", { name, first, last }) : tr("{name} serves slots {first} to {last}", { name, first, last }))),
       ...tags.map(({ tag }) => describeTag(tag)),
       slotsIn(shares) < SLOTS && tr("{slots} without an owner", { slots: slotCount(SLOTS - slotsIn(shares)) }),
       stale.length && tr("{slots} out of date in the client's map", { slots: slotCount(slotsIn(stale)) }),

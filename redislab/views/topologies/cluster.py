@@ -43,13 +43,10 @@ from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.views.core.writers import WriterWatch, WriteSpan, count_outcomes
 from redislab.views.topologies import cluster_actions as actions
 from redislab.views.topologies import cluster_maintenance as maintenance
-from redislab.views.topologies.cluster_changes import (
-    CHANGE_KINDS,
-    SLOTS,
-    changes_between,
-    next_steps,
-)
+from redislab.views.topologies.cluster_changes import CHANGE_KINDS, SLOTS, changes_between
 from redislab.views.topologies.cluster_focus import shard_in_focus, shard_slots
+from redislab.views.topologies.cluster_owners import ownership
+from redislab.views.topologies.cluster_suggestions import TOPICS
 from redislab.views.topologies.node_rows import node_rows
 from redislab.views.topologies.placements import cluster_placement
 from redislab.views.topologies.replica_obstacles import election_bars
@@ -191,6 +188,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
             state: dict[str, Json] = {
                 "nodes": [asdict(each) for each in nodes],
                 "shares": _slot_ranges_to_json(snapshot.slot_ranges()),
+                **ownership(snapshot, self.recorder.last.state if self.recorder.last else {}),
                 "moving": [list(move) for move in snapshot.migrations()],
                 "resharding": maintenance.resharding_state(self._resharding),
                 "client": self._client(spans),
@@ -363,35 +361,45 @@ class ClusterView(LabView[ClusterLab]):
     watch: ClusterWatch
     watch_class = ClusterWatch
     featured: tuple[str, ...] = ("start a client", "find lost writes", "heal all")
-    _is_guided = False
+    _topic = ""  # of the suggestions, if they follow the lab
     _guided_recorder: Recorder | None = None  # the run that the prompt's timeline describes
 
-    def guide(self) -> None:
-        """Keep suggesting the commands that the cluster needs next, until it is complete.
+    def guide(self, topic: str = "formation") -> None:
+        """Keep suggesting commands that fit the cluster's state, in place of those of `suggest`.
 
-        They lead from lone nodes (`ready=False`) through CLUSTER MEET, ADDSLOTSRANGE and REPLICATE,
-        whatever the reader has typed so far, and replace those of `suggest`.
+        Args:
+            topic: A key of `cluster_suggestions.TOPICS`. The default leads from lone nodes
+                (`ready=False`) through CLUSTER MEET, ADDSLOTSRANGE and REPLICATE, whatever the
+                reader has typed so far.
+
+        Raises:
+            ValueError: There is no such topic.
         """
-        self._is_guided = True
+        if topic not in TOPICS:
+            raise ValueError(f"there is no topic {topic!r}; available: {', '.join(TOPICS)}")
+        self._topic, self._guided_recorder = topic, None
         self._suggest_next_steps()
         self._controls_changed()
 
     def _suggest_next_steps(self) -> None:
-        if self._is_guided and (last := self.recorder.last) is not None:
+        if self._topic and (last := self.recorder.last) is not None:
             timeline = self._prompt.timeline
             frames: Sequence[Frame] = [last]
             if self._guided_recorder is not self.recorder:
                 self._guided_recorder, frames = self.recorder, self.recorder.recording.frames
                 timeline.clear()
             for frame in frames:
-                try:
-                    steps = next_steps(self.lab, frame.state)
-                except redis.RedisError:  # a master of that moment can no longer be asked its ID
-                    steps = []
+                steps = self._steps_at(frame)
                 if not timeline or timeline[-1][1] != steps:
                     timeline.append((frame.time, steps))
             self._prompt.suggest(timeline[-1][1])
             self._prompt.publish()
+
+    def _steps_at(self, frame: Frame) -> list[tuple[str, str]]:
+        try:
+            return TOPICS[self._topic](self.lab, frame.state)
+        except redis.RedisError:  # a master of that moment can no longer be asked its ID
+            return []
 
     def _send(self, frame: Frame) -> None:
         super()._send(frame)
@@ -412,15 +420,19 @@ class ClusterView(LabView[ClusterLab]):
     def restore_controls(self, meta: Mapping[str, Any]) -> None:
         """Apply a recording's featured controls and suggestions, including those of `guide`."""
         super().restore_controls(meta)
-        if meta.get("controls", {}).get("guided"):
+        controls = meta.get("controls", {})
+        if controls.get("guided"):
             self.guide()
+        elif controls.get("topic") in TOPICS:
+            self.guide(controls["topic"])
 
     def _abilities(self, *, live: bool) -> dict[str, Json]:
         abilities: dict[str, Any] = super()._abilities(live=live)
-        if self._is_guided and not live:  # a recording opens at its first frame
-            first = self.recorder.recording.frames[0].state
-            abilities["cli"]["suggestions"] = [list(each) for each in next_steps(self.lab, first)]
-            abilities["guided"] = True
+        if self._topic and not live:  # a recording opens at its first frame
+            first = self._steps_at(self.recorder.recording.frames[0])
+            abilities["cli"]["suggestions"] = [list(each) for each in first]
+            # Only a cluster that has yet to be built shows its prompt without "Explore".
+            abilities |= {"guided": True} if self._topic == "formation" else {"topic": self._topic}
         return abilities
 
     def rows(self) -> list[list[Control]]:
@@ -578,8 +590,8 @@ class ClusterView(LabView[ClusterLab]):
     def _continue_rolling_restart(self) -> None:
         if (step := actions.rolling_step(self.lab, self._current_state())) is None:
             message = tr_noop(
-                "Either every shard with a replica has restarted, or a node is still down or"
-                " catching up."
+                "Either every shard with a replica has restarted, a node is still down or catching"
+                " up, or a client still uses the old master."
             )
             raise translated_refusal(ValueError, message)
         if step.do == "promote":

@@ -114,17 +114,19 @@ def _latest_prompt_time(lab: ClusterLab) -> float | None:
 
 
 def rolling_step(lab: ClusterLab, state: State) -> RollingStep | None:
-    """Return the next safe step; None while a node has to catch up, or if all have restarted."""
+    """Return the next safe step; None until nodes and clients catch up, or after the last."""
     nodes = state["nodes"]
     masters = {each["name"]: each["master"] for each in nodes if each["master"]}
     is_whole = all(each["state"] == "running" for each in nodes) and not state["cuts"]
     if not (is_whole and is_serving(state)) or state["moving"] or {*masters} - {*state["synced"]}:
         return None
     starts = Counter(each.node for each in lab.journal.events if each.kind == "start")
+    # After a switchover, a client sends to the old master until MOVED has corrected its slot map.
+    in_use = {name for each in lab.writers if each.is_running for _, _, name in each.slot_ranges}
     # A shard that has begun is finished first.
     for name in sorted(masters, key=lambda name: max(starts[name], starts[masters[name]]) < 2):
         if starts[name] < 2:
-            return RollingStep("restart", name)
+            return None if name in in_use else RollingStep("restart", name)
         if starts[masters[name]] < 2:
             return RollingStep("promote", name)
     return None

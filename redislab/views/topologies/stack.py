@@ -179,6 +179,7 @@ class StackWatch(ProxyWatch):
                 for each in shard.group.nodes
             ]
             shown["master"] = shard.group.master_name
+            shown["voters"] = max((e.others + 1 for e in shard.group.sentinels if e.up), default=0)
             shown["targets"] = dict(shard.targets)
             shown["follows"] = {each.name: each.master for each in shard.group.followers}
             self.traffic.targets |= {(a, shard.name): b for a, b in shard.targets.items()}
@@ -285,7 +286,7 @@ class StackView(ProxyView):
         return [f"{a} - {b}" for a, b in pairs]
 
 
-def vrrp(lab: StackLab | None = None, proxy: Any = None) -> StatesView:
+def vrrp(lab: StackLab | None = None, proxy: Any = None, *, origin: float = 0.0) -> StatesView:
     """Return a diagram of the VRRP state machine, drawn from its transition table.
 
     Stopping keepalived leads from every state to INIT. Those arrows are left out to keep the
@@ -294,6 +295,7 @@ def vrrp(lab: StackLab | None = None, proxy: Any = None) -> StatesView:
     Args:
         lab: A lab whose keepalived log is stepped through. None draws only the state machine.
         proxy: The proxy whose log is used. None means the first.
+        origin: The lab time that captions count from, such as the start of a recorded run.
     """
     machine = {
         state.value: {
@@ -318,7 +320,9 @@ def vrrp(lab: StackLab | None = None, proxy: Any = None) -> StatesView:
             walk.append(StateChange(event.time, found[1], before, answer, event.detail))
             before = found[1]
     title = tr("The VRRP states of {name}", name=name)
-    return StatesView(machine, title=title, labels=labels, walk=walk)
+    view = StatesView(machine, title=title, labels=labels, walk=walk)
+    view.recorder.set_meta(origin=origin)
+    return view
 
 
 def _severity(group: SentinelSnapshot, cuts: Iterable[Sequence[str]]) -> int:

@@ -194,7 +194,7 @@ def test_page_shows_each_nodes_knowledge_of_the_others(show):
     assert "n2 does not know n7" in titles()
     verdict = next(event for event in recording.events if event.kind == "n2: fail")
     seek(next(frame.time for frame in recording.frames if frame.time >= verdict.time))
-    assert "A majority agreed, so FAIL was broadcast" in aria_label()
+    assert "A majority agreed about n2, so FAIL was broadcast" in aria_label()
     assert sum("FAIL (broadcast)" in one for one in titles()) == 5
     seek(0)
     assert aria_label().startswith("6 nodes, timeout 2 s, gossip is trusted.")

@@ -21,7 +21,7 @@ const heldBy = (first, second) => ({
 const KILLED = { state: "killed" };
 
 /** @type {(changes?: any) => any} */
-const stateOf = ({ nodes, ...rest } = {}) => ({ nodes: changed(NODES, nodes), shares: SHARES, cuts: [], delays: [], ...rest });
+const stateOf = ({ nodes, ...rest } = {}) => ({ nodes: changed(NODES, nodes), shares: SHARES, voters: ["a", "b", "c"], cuts: [], delays: [], ...rest });
 /** @type {(changes: any, first?: any) => ReturnType<typeof draw>} */
 const show = ({ events = [], ...changes }, first = {}) => draw("cluster", { frames: framesOf(stateOf(first), stateOf(changes)), events });
 
@@ -37,15 +37,19 @@ const STAGES = [
   [{ nodes: { a: KILLED }, events: [event(0.9, "a2", "elected")] }, /^a2 runs for election/],
   [{ nodes: { a: KILLED, a2: KILLED } }, /^a doesn't answer, and has no working replica/],
   [{ nodes: { a: KILLED, b: KILLED } }, /^Only 1 of the 3 masters is running, .* votes of 2\. .* will be down/],
-  [{ nodes: { a: KILLED, b: KILLED, c: { ok: false }, c2: { role: "master", master: "", slots: 1 } }, shares: [...SHARES, [0, 0, "c2"]] }, /^Only 2 of the 4 masters .* votes of 3\. .* stays down/],
+  [{ nodes: { a: KILLED, b: KILLED, c: { ok: false }, c2: { role: "master", master: "", slots: 1 } }, voters: ["a", "b", "c", "c2"] }, /^Only 2 of the 4 masters .* votes of 3\. .* stays down/],
   [{ nodes: { a: KILLED }, cuts: [["a2", "b"]] }, /no replica of it can reach a majority/],
-  [{ nodes: { a: KILLED }, events: [event(0.1, "a", "kill"), event(0.2, "a2", "start")] }, /a2 restarted after it failed/],
+  [{ nodes: { a: KILLED }, barred: { a2: "too old" }, events: [event(0.1, "a", "kill"), event(0.2, "a2", "start")] }, /a2 restarted after it failed/],
   [{ nodes: { a: KILLED }, events: [event(0.1, "a2", "start"), event(0.2, "a", "kill")] }, /^a doesn't answer/],
   [{ nodes: { a: KILLED }, barred: { a2: "too old" } }, /a2 won't run for election, because its data is too old/],
   [{ nodes: { a: { ok: false } }, cuts: [["a", "b"], ["a", "c"], ["b", "c"]] }, /^No master can reach a majority of the 3/],
   [{ cuts: [["a", "b"], ["a", "c"]] }, /^a is cut off from the other masters/],
   [{ cuts: [["a", "a2"]] }, /^a can't reach its replica a2/],
-  [{ nodes: { a2: { role: "master", master: "", slots: 100 } }, shares: SHARES.with(0, [0, 99, "a2"]) }, /^a2 has replaced a, which doesn't know/],
+  [{ nodes: { a2: { role: "master", master: "", slots: 100 } }, voters: ["a2", "b", "c"], successors: { a: "a2" } }, /^a2 has replaced a, which doesn't know/],
+  [{ nodes: { a: KILLED, a2: { ...KILLED, role: "master", master: "", slots: 100 } }, voters: ["a2", "b", "c"] }, /^a2 doesn't answer, .* its shard has no node left/],
+  [{ nodes: { a: KILLED, a2: KILLED, b: KILLED } }, /^Only 1 of the 3 .* The shard of a has no node left/],
+  [{ nodes: { a2: KILLED, b2: KILLED, c2: KILLED } }, /^No master has a working replica/],
+  [{ nodes: { a: KILLED, b: KILLED }, voters: undefined, shares: SHARES.slice(2) }, /^a doesn't answer\. b doesn't answer\.$/],
   [{ shares: SHARES.with(0, [1, 99, "a"]) }, /1 slot has no owner/],
   [{ peers: { a2: [] } }, /^a2 still knows no other node/],
   [{ peers: { a2: ["a"] } }, /^Not every node knows/],

@@ -263,8 +263,9 @@ test("gossip counts only the opinions of other nodes that run", async () => {
   const show = (/** @type {string[]} */ how, /** @type {number[]} */ silent) => draw("gossip", {
     frames: framesOf({ how, silent, sent: [], rate: 1, ages: how.map(() => [25, 25, 25, 25]) }), meta: { names: ["a", "b", "c", "d"], founders: 3, timeout: 4, most: 2 },
   });
-  assert.equal((await show(["-sss", "s-pp", "sp-p", "xpp-"], [0])).caption, "a is frozen. A majority agreed, so FAIL was broadcast. Nodes that get no PONG suspect a (PFAIL). 1 of 3 nodes has marked a as FAIL.");
+  assert.equal((await show(["-sss", "s-pp", "sp-p", "xpp-"], [0])).caption, "a is frozen. A majority agreed about a, so FAIL was broadcast. Nodes that get no PONG suspect a (PFAIL). 1 of 3 nodes has marked a as FAIL.");
   assert.equal((await show(["-ppp", "p-p.", "pp-.", "ppp-"], [])).caption, "1 of 3 nodes knows about d so far.");
+  assert.match((await show(["-ppp", "p-pp", "xp-p", "xpp-"], [0, 1])).caption, /^a and b are frozen\. A majority agreed about a, .* No running node suspects b yet/);
   const calm = await show(["-gpp", "p-pp", "pp-p", "ppp-"], []);
   assert.match(calm.caption, /^All 4 nodes .* for 2 s\.$/);
   assert.ok(calm.texts.includes("a's view of b: latest PONG 2.5 s ago, learned through gossip"));
