@@ -8,7 +8,6 @@ import redis
 from redislab.cluster.slots import key_slot
 from redislab.labs.internals import Internals
 from redislab.views.core.timed import PLAY_BUTTON_LABEL
-from redislab.views.lessons.gossip import frame_of
 
 FRAME_AGE_SECONDS_MAX = 0.05  # an older frame makes no claim about the present
 SAMPLING_SECONDS = 0.001  # a frame's queries to the servers, one after another, take less
@@ -290,9 +289,3 @@ class Facts:
 
     def is_silent(self, name):
         return self.view.names.index(name) in self.view.bus.silent
-
-    def gossip_letters(self, name):
-        """Return what each other working node thinks of a node, as in `frame_of`."""
-        about, bus = self.view.names.index(name), self.view.bus
-        rows = enumerate(frame_of(bus, [])["how"])
-        return "".join(row[about] for at, row in rows if at != about and at not in bus.silent)

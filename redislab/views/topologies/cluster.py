@@ -13,6 +13,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
+from functools import partial
 from itertools import chain
 from typing import Any
 
@@ -39,14 +40,14 @@ from redislab.views.core.followed_keys import FollowedKeys
 from redislab.views.core.holdings import Holdings
 from redislab.views.core.lab_view import LabView
 from redislab.views.core.prompt import REPLY_WAIT_SECONDS, owns_its_servers
-from redislab.views.core.recording import Frame, Json, Recorder, Recording
+from redislab.views.core.recording import Frame, Json, Recording
 from redislab.views.core.writers import WriterWatch, WriteSpan, count_outcomes
 from redislab.views.topologies import cluster_actions as actions
 from redislab.views.topologies import cluster_maintenance as maintenance
 from redislab.views.topologies.cluster_changes import CHANGE_KINDS, SLOTS, changes_between
 from redislab.views.topologies.cluster_focus import shard_in_focus, shard_slots
 from redislab.views.topologies.cluster_owners import ownership
-from redislab.views.topologies.cluster_suggestions import TOPICS
+from redislab.views.topologies.cluster_suggestions import TOPICS, has_served
 from redislab.views.topologies.node_rows import node_rows
 from redislab.views.topologies.placements import cluster_placement
 from redislab.views.topologies.replica_obstacles import election_bars
@@ -362,7 +363,6 @@ class ClusterView(LabView[ClusterLab]):
     watch_class = ClusterWatch
     featured: tuple[str, ...] = ("start a client", "find lost writes", "heal all")
     _topic = ""  # of the suggestions, if they follow the lab
-    _guided_recorder: Recorder | None = None  # the run that the prompt's timeline describes
 
     def guide(self, topic: str = "formation") -> None:
         """Keep suggesting commands that fit the cluster's state, in place of those of `suggest`.
@@ -377,23 +377,10 @@ class ClusterView(LabView[ClusterLab]):
         """
         if topic not in TOPICS:
             raise ValueError(f"there is no topic {topic!r}; available: {', '.join(TOPICS)}")
-        self._topic, self._guided_recorder = topic, None
-        self._suggest_next_steps()
+        self._topic = topic
+        self._prompt.ticks.purpose = partial(has_served, topic)
+        self._prompt.keep_suggesting(self._steps_at)
         self._controls_changed()
-
-    def _suggest_next_steps(self) -> None:
-        if self._topic and (last := self.recorder.last) is not None:
-            timeline = self._prompt.timeline
-            frames: Sequence[Frame] = [last]
-            if self._guided_recorder is not self.recorder:
-                self._guided_recorder, frames = self.recorder, self.recorder.recording.frames
-                timeline.clear()
-            for frame in frames:
-                steps = self._steps_at(frame)
-                if not timeline or timeline[-1][1] != steps:
-                    timeline.append((frame.time, steps))
-            self._prompt.suggest(timeline[-1][1])
-            self._prompt.publish()
 
     def _steps_at(self, frame: Frame) -> list[tuple[str, str]]:
         try:
@@ -403,14 +390,12 @@ class ClusterView(LabView[ClusterLab]):
 
     def _send(self, frame: Frame) -> None:
         super()._send(frame)
-        self._suggest_next_steps()
         self._label_buttons()
 
     def update_choices(self) -> None:
-        """Update the selectors and the suggested commands."""
+        """Update the selectors, the settings and the buttons' labels."""
         super().update_choices()
         show_settings(self, CLUSTER_SETTINGS)
-        self._suggest_next_steps()
         self._label_buttons()
 
     def _node_choices(self) -> list[str]:

@@ -13,6 +13,7 @@ from redislab.views.topologies.cluster_changes import State, Step, next_steps
 
 if TYPE_CHECKING:
     from redislab.labs.cluster.lab import ClusterLab
+    from redislab.labs.prompt.sessions import CliEntry
 
 
 def _masters(state: State) -> list[str]:
@@ -97,3 +98,15 @@ TOPICS: dict[str, Callable[[ClusterLab, State], list[Step]]] = {
     "switchover": _switchover_steps,
 }
 """Recordings store these names."""
+
+_INTENDED_ERRORS = {
+    "redirects": ("MOVED",),
+    "migration": ("ASK",),
+    "clients": ("CROSSSLOT", "ERR SELECT"),
+}
+
+
+def has_served(topic: str, entry: CliEntry) -> bool:
+    """Return whether a command has succeeded, or got the error that its topic is about."""
+    error = (entry.reply or "").removeprefix("(error) ")
+    return entry.has_succeeded or error.startswith(_INTENDED_ERRORS.get(topic, ()))

@@ -72,6 +72,7 @@ def test_migration_suggestions_lead_to_ask(frame):
     with view.lab:
         for _ in range(1 if frame == "still" else 3):
             replies = enter_suggestions(view)
+        assert [tick for *_, tick in view.describe_controls()["cli"]["offered"]] == [True] * 3
     assert replies[-3].startswith("(error) ASK")
     assert replies[-2:] == ["OK", '"1600"']
 
