@@ -2,6 +2,7 @@
 
 import re
 from collections import Counter
+from math import inf
 
 from redislab.cluster.election import _is_data_too_old
 from redislab.cluster.slots import key_slot
@@ -16,19 +17,28 @@ def is_too_old(f, replica):
 
 
 def is_cluster_size(f, total):
-    """Whether a node's CLUSTER INFO has this cluster_size. Separate clusters have no common one."""
+    """Whether some node's CLUSTER NODES lists this many masters with slots, as cluster_size does.
+
+    CLUSTER INFO itself lags for two seconds after a start. Separate clusters have no common size.
+    """
     if not f.members or not f.now.fully_meshed:
         return total >= len(f.owners)
-    if f.lab.world == "sim":  # a query would take lab time, which a replay wouldn't repeat
-        return total in {f.lab._world.running(x).membership.cluster.size for x in f.members}
-    infos = (f.lab.cli("CLUSTER INFO", name) for name in f.members)
-    return any(f"cluster_size:{total}" in info.split() for info in infos)
+    return total in {sum(bool(x.slots) for x in each.sights.values()) for each in f.now.members}
 
 
 def is_last_of_shard(f, name):
     """Whether a master is down without a replica, and the others still list its slots."""
     lines = [each.sights[name] for each in f.now.members if name in each.sights]
     return f.is_out(name) and not f.replicas_of(name) and (not lines or any(x.slots for x in lines))
+
+
+def percent_moved(f, scheme):
+    """Count the keys that have another owner than in a second run without the last step."""
+    script = {"made": f.view.script.init_args, "steps": f.view.script.steps[:-1]}
+    views = type(f.view).from_script(script, inf), f.view
+    before, after = (getattr(each, scheme) for each in views)
+    keys = f.view._sample
+    return 100 * sum(before.owner(key) != after.owner(key) for key in keys) / len(keys)
 
 
 def names_in(text, pattern=NODE):
@@ -209,12 +219,8 @@ PROXY = {
 }
 
 RING = {
-    "The ring moves ([\\d.]+)%": lambda f, share: is_close(
-        100 * f.view.steps[-1].ring_moved / f.view.steps[-1].keys, share
-    ),
-    "Modulo moves ([\\d.]+)%": lambda f, share: is_close(
-        100 * f.view.steps[-1].modulo_moved / f.view.steps[-1].keys, share
-    ),
+    "The ring moves ([\\d.]+)%": lambda f, share: is_close(percent_moved(f, "ring"), share),
+    "Modulo moves ([\\d.]+)%": lambda f, share: is_close(percent_moved(f, "modulo"), share),
     "The busiest node, .*, has ([\\d.]+)%": lambda f, share: is_close(
         100 * max(Counter(map(f.view.ring.owner, f.view._sample)).values()) / len(f.view._sample),
         share,

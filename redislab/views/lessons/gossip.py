@@ -80,7 +80,7 @@ class GossipView(View):
     """
 
     _joined_at: float | None  # of the newest node, until all know it
-    featured = ("add a node", TRUST_GOSSIP_LABEL)
+    featured = ("add a node", TRUST_GOSSIP_LABEL, "new cluster")
     cell_thread_only = True
     _prompt: GossipPrompt
 
@@ -405,6 +405,8 @@ class GossipView(View):
         state["rate"] = round(count / len(bus.nodes) / seconds, 2) if seconds else None
         if self._spread_seconds is not None:
             state["spread"] = self._spread_seconds
+        if len(bus.nodes) > NODES_MAX or len(bus.silent) == len(bus.nodes):
+            state["unavailable"] = ["add a node"]
         bus.sent = []
         return state
 

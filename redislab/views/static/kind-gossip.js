@@ -91,7 +91,7 @@ function sentence(state, meta) {
     failed.length && tr("A majority agreed about {nodes}, so FAIL was broadcast.", { nodes: joinList(failed) }),
     ...news.slice(-2),
     unnoticed.length && unnoticed.length < frozen.length && tr("No running node suspects {nodes} yet.", { nodes: joinList(unnoticed) }),
-    unnoticed.length && opinions.length && tr("A node becomes a suspect once a PING has gone unanswered for {timeout}.", { timeout: format.seconds(meta.timeout) }),
+    frozen.length && !news.length && tr("A node becomes a suspect once a PING has gone unanswered for {timeout}.", { timeout: format.seconds(meta.timeout) }),
     state.spread && tr("It took {time} for every running node to hear about {node}.", { time: format.seconds(state.spread), node: names[state.how.length - 1] }),
   ].filter(Boolean);
   if (parts.length) return joinSentences(parts);
