@@ -33,6 +33,7 @@ from redislab.attached.rules import DrillsOffError
 from redislab.attached.world import ExternalWorld, Refusing, refuse
 from redislab.compat import HidesOldNames
 from redislab.i18n.records import tr_record
+from redislab.labs.core.arguments import check_bytes
 from redislab.labs.core.events import EventTable
 from redislab.labs.core.timing import HasSnapshot, SnapshotT
 from redislab.labs.core.writer import NumberedWriter
@@ -390,6 +391,7 @@ class AttachedLab(metaclass=HidesOldNames):
         silence_s: float = SILENCE_S,
     ) -> bytes:
         """Send raw bytes on a new, unauthenticated connection and return the response."""
+        check_bytes(data, "exchange")
         target = self._node(node)
         self._verify(target, ConnectionError)
         endpoint = target.route()

@@ -27,6 +27,7 @@ from redislab.labs.core import node_table, readiness, registry, timing
 from redislab.labs.core.arguments import (
     WorldName,
     check_arguments,
+    check_bytes,
     check_files,
     check_number,
     did_you_mean_node,
@@ -631,6 +632,7 @@ class Lab(metaclass=HidesOldNames):
             wait_s: Seconds to wait for the first byte.
             silence_s: Seconds of silence after which the reply counts as complete.
         """
+        check_bytes(data, "exchange")
         check_duration(silence_s, "silence_s")
         if wait_s is not None:
             check_seconds(wait_s, "wait_s")

@@ -189,6 +189,12 @@ def test_delay_adds_latency(lab):
     assert lab.now - before >= 0.1
 
 
+def test_exchange_of_text_names_the_missing_b(lab):
+    with pytest.raises(TypeError, match=r"exchange takes bytes, not 'PING.*put a b before"):
+        lab.exchange("PING\r\n")
+    assert lab.exchange(bytearray(b"PING\r\n")) == b"+PONG\r\n"
+
+
 def test_wait_until_returns_the_snapshot_or_shows_the_last(lab):
     lab.client().set("a", 1)
     assert lab.wait_until(lambda now: now.node.keys == 1, timeout=5).node.up

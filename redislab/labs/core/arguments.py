@@ -168,6 +168,13 @@ def check_moment(moment: object) -> None:
     check_number(moment, "moment must be a number of seconds since the lab started")
 
 
+def check_bytes(data: object, method: str) -> None:
+    """Raise TypeError if a method that takes raw bytes got something else, such as text."""
+    if not isinstance(data, bytes | bytearray | memoryview):
+        advice = "; put a b before the quotes, or call .encode()" if isinstance(data, str) else ""
+        raise TypeError(f"{method} takes bytes, not {data!r:.60}{advice}")
+
+
 def check_files(files: object) -> None:
     """Validate files that will be written into a node's `dir`.
 

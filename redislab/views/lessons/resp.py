@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from redislab import redis_adapter
 from redislab.i18n import join_sentences, tr, tr_noop, trc, trn
+from redislab.labs.core.arguments import check_bytes
 from redislab.labs.core.refusals import refusal
 from redislab.views.core.controls import well_formed
 from redislab.views.core.display import View
@@ -92,6 +93,7 @@ def explain(data: bytes, *, request: bool = False) -> list[Segment]:
     name, and a line that does not begin with `*` is an inline command. Incomplete or invalid input
     becomes a final segment with the role "rest".
     """
+    check_bytes(data, "explain")
     return _Scanner(data, request=request).run()
 
 
@@ -350,6 +352,7 @@ class Conversation:
 
     def say_bytes(self, data: bytes, label: str = "") -> bytes:
         """Send raw bytes (an inline command, a pipeline) and return the reply bytes."""
+        check_bytes(data, "say_bytes")
         self._add_frame("request", data, label or printable(data[:SHOWN_MAX]))
         reply = self._talk(data)
         self._add_frame("reply", reply, "")
