@@ -25,7 +25,7 @@ from redislab.i18n import (
 from redislab.i18n.typed_text import unusual_character
 from redislab.sheets.bridge.messages import as_sentence, describe_error
 from redislab.sheets.catalog import find_sheet
-from redislab.sheets.parsing.forms import Choice, FormError, Text
+from redislab.sheets.parsing.forms import BlankAnswerError, Choice, FormError, Text
 from redislab.sheets.parsing.pasted_text import trailing_comment_advice
 from redislab.sheets.questions import Question, Solution, Verdict
 from redislab.sheets.seeds import SAMPLE, Draw
@@ -268,7 +268,8 @@ class Sheet:
         try:
             question.read(self.numbers(name), answer)
         except FormError as problem:
-            return "wrong form", as_sentence(f"{str(problem)[0].upper()}{str(problem)[1:]}")
+            state = "not answered" if isinstance(problem, BlankAnswerError) else "wrong form"
+            return state, as_sentence(f"{str(problem)[0].upper()}{str(problem)[1:]}")
         if not question.learning or IS_GRADING:
             return "noted", tr("The answer has the right form.")
         verdict = self._judge_in_cell(name, answer)

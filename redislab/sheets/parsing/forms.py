@@ -33,6 +33,10 @@ class FormError(ValueError):
     """An answer does not have the form that the question asks for; the message says why."""
 
 
+class BlankAnswerError(FormError):
+    """A text has only comments and empty lines, as it does when a sheet is handed out."""
+
+
 class Form(ABC):
     """The expected format of an answer."""
 
@@ -243,7 +247,7 @@ class Text(Form):
             )
         text = textwrap.dedent(answer.replace("\r\n", "\n").replace("\u00a0", " ")).strip("\n")
         if not any(line and not line.startswith("#") for line in map(str.strip, text.split("\n"))):
-            raise FormError(tr("it has only comments and empty lines"))
+            raise BlankAnswerError(tr("it has only comments and empty lines"))
         return text + "\n"
 
 
