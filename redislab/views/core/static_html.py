@@ -34,8 +34,9 @@ HAS_SAVED_COPY = "redislab_has_saved_copy"
 """The metadata key of a widget's output if the next output is its saved copy."""
 
 _PACKED_ASSETS_TAG = '<script type="text/plain" data-redislab-modules>'
+# Earlier releases saved the notice as a paragraph.
 _SAVED_COPY = re.compile(
-    r'<div class="rl-saved" [^>]*>.*?<p class="rl-notice">.*?</p>(.*)</div>', re.DOTALL
+    r'<div class="rl-saved" [^>]*>.*? class="rl-notice">.*?</(?:details|p)>(.*)</div>', re.DOTALL
 )
 # A page of nbconvert has no cells to run. These are its templates "lab" and "classic".
 _HIDE_NOTICE_IN_EXPORTS = (
@@ -97,8 +98,7 @@ def page_html(recording: Recording) -> str:
 
 def saved_copy_html(fragment: str, widget_id: str) -> str:
     """Return a fragment as a notebook's stand-in for a widget, which hides it while it is there."""
-    notice = f'<p class="rl-notice">{html.escape(_no_widget_notice())}</p>'
-    content = _HIDE_NOTICE_IN_EXPORTS + notice + fragment
+    content = _HIDE_NOTICE_IN_EXPORTS + _no_widget_notice() + fragment
     return f'<div class="rl-saved" data-widget="{widget_id}">{content}</div>'
 
 
@@ -132,17 +132,20 @@ def for_site(notebook: MutableMapping[str, Any]) -> None:
 
 
 def _no_widget_notice() -> str:
-    """Return the text above a saved copy, which shows whenever its widget isn't drawn.
+    """Return the HTML above a saved copy, which shows whenever its widget isn't drawn.
 
     The kernel can't know why, and an untrusted notebook runs no script that could find out.
     """
-    return tr(
-        "This is only a recording, and it can't tell why. If its kernel has stopped or restarted,"
-        " or the notebook was saved earlier, run the cells above, and then run this cell again. If"
-        " you have just run it, the Jupyter server probably lacks anywidget or the widgets'"
-        " extension. Run “pip install anywidget ipywidgets” in the server's environment, which may"
-        " not be the kernel's, and reload this page. On a JupyterHub, ask its administrator."
+    summary = tr(
+        "This is only a recording. Run the cells above, then run this cell again. Didn't help?"
     )
+    rest = tr(
+        "Then the Jupyter server probably lacks anywidget or the widgets' extension. Run “pip"
+        " install anywidget ipywidgets” in the server's environment, which may not be the kernel's,"
+        " and reload this page. On a JupyterHub, ask its administrator."
+    )
+    content = f"<summary>{html.escape(summary)}</summary>{html.escape(rest)}"
+    return f'<details class="rl-notice">{content}</details>'
 
 
 def _without_packed(text: str) -> str:

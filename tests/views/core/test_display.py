@@ -55,8 +55,11 @@ def test_website_gets_the_replay_without_the_widget_and_the_notice(shell: Any) -
     shell.display_pub = publisher = CapturingDisplayPublisher()
     shell.run_cell("view = lab.view(); first = view.recording; view").raise_error()
     cell = {"outputs": publisher.outputs[:2]}
-    for advice in ("run this cell again", "Jupyter server probably lacks anywidget"):
-        assert advice in cell["outputs"][1]["data"]["text/html"]
+    notice = cell["outputs"][1]["data"]["text/html"].partition("</details>")[0]
+    shown, folded = notice.split("</summary>")
+    assert "run this cell again" in shown
+    assert "anywidget" not in shown
+    assert "Jupyter server probably lacks anywidget" in folded
     first_recording = shell.user_ns["first"]
     for_site({"cells": [cell]})
     assert [output["data"] for output in cell["outputs"]] == [
