@@ -3,7 +3,7 @@
 // the cells of an exercise sheet.
 
 import { OutputArea } from "./outputs.mjs";
-import { plan } from "./plan.mjs";
+import { outdatedBy, plan } from "./plan.mjs";
 
 const { tr } = window.redislabI18n;
 
@@ -33,7 +33,13 @@ export function begin(found, address, module, page) {
 
 /** Give a cell its `output`. A cell that joins the page after `begin` needs this. */
 export function addOutput(cell) {
-  cell.output = new OutputArea(cell.element, cell.original, labs.show, cell.isHidden);
+  cell.output = new OutputArea(cell.element, cell.original, labs.show, cell.isHidden, hideOutdated);
+}
+
+// Below an error, an old figure or tick would pass for the result of this run.
+function hideOutdated() {
+  const outdated = outdatedBy(lesson.cells.filter((cell) => cell.output?.hasFailed));
+  for (const cell of lesson.cells) cell.element.classList.toggle("lab-outdated", outdated.has(cell));
 }
 
 // ---- talking to Python -----------------------------------------------------------------------
@@ -97,19 +103,28 @@ export async function run(cell, say, choose = inLessonOrder) {
       send({ do: "restart" });
     }
     // The figures below a cell have no Run button of their own, so they follow the reader's edit.
-    const after = cell.code === cell.original ? [] : cell.followers ?? [];
+    const followers = cell.followers ?? [];
+    const after = cell.code !== cell.original || followers.some((one) => one.output.hasFailed) ? followers : [];
+    const isRerun = cell.role === "lesson" && history.has(cell);
     const queue = [...before, cell, ...after];
     for (const [at, one] of queue.entries()) {
       const words = queue.length > 1 ? tr("Running cell {number} of {total}", { number: at + 1, total: queue.length }) : tr("Running");
       say(words, at / queue.length);
       const outcome = await runOne(one, one === cell, () => say(words));
       if (isStopped) return null;
-      if (outcome === "failed") return one;
+      if (outcome !== "failed") continue;
+      if (isRerun && cell.startOver) one.output.offerToStartOver(cell.startOver);
+      return one;
     }
     return null;
   } finally {
     report = () => {};
   }
+}
+
+/** A choice for `run` that leaves nothing of earlier runs. */
+export async function fromTheTop(cell) {
+  return { restart: true, before: await prerequisites(cell) };
 }
 
 async function inLessonOrder(cell) {

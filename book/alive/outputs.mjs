@@ -1,5 +1,5 @@
 // The output area of a cell. It holds the book's own output, or that of the last successful run, and
-// nothing that fails takes that away.
+// nothing that fails discards that. An error only hides the output of hidden code (cells.mjs).
 
 /**
  * @typedef {object} Piece One piece of output, as `cells.py` describes it.
@@ -67,14 +67,17 @@ export class OutputArea {
   #attempt = null;
   #isQuiet = false;
   #isCodeHidden;
+  #onErrorChange;
 
   /**
    * @param {Element} cell
    * @param {string} original The code that produced the output on the page.
    * @param {ShowView} showView
    * @param {boolean} isCodeHidden Whether the reader sees only the cell's output.
+   * @param {() => void} onErrorChange Is called when an error may have appeared or gone.
    */
-  constructor(cell, original, showView, isCodeHidden = false) {
+  constructor(cell, original, showView, isCodeHidden = false, onErrorChange = () => {}) {
+    this.#onErrorChange = onErrorChange;
     this.#isCodeHidden = isCodeHidden;
     this.#showView = showView;
     let area = cell.querySelector(".cell_output");
@@ -94,7 +97,12 @@ export class OutputArea {
 
   /** Whether a run has changed what the book displays here. */
   get isChanged() {
-    return this.#current !== this.#published || Boolean(this.#report.querySelector(".lab-error"));
+    return this.#current !== this.#published || this.hasFailed;
+  }
+
+  /** Whether an error is displayed. */
+  get hasFailed() {
+    return Boolean(this.#report.querySelector(".lab-error"));
   }
 
   /** Whether the reader has taken over one of the book's recordings here. */
@@ -110,6 +118,7 @@ export class OutputArea {
   begin(code, { quietly }) {
     this.#isQuiet = quietly;
     this.#report.replaceChildren();
+    this.#onErrorChange();
     this.#current.nodes = this.#displayed(); // a recording may have been taken over since
     this.#attempt = { nodes: [], views: [], code };
   }
@@ -119,7 +128,7 @@ export class OutputArea {
     const attempt = this.#attempt;
     if (!attempt) return;
     if (piece.kind === "error") {
-      this.showError(piece.title, piece.text);
+      this.showError(piece.title, this.#isCodeHidden ? "" : piece.text); // hidden code has the answers to questions
       return;
     }
     if (this.#isQuiet) return;
@@ -160,6 +169,7 @@ export class OutputArea {
     endViews(this.#attempt);
     this.#attempt = null;
     this.#report.replaceChildren();
+    this.#onErrorChange();
     this.#showPublished();
   }
 
@@ -178,6 +188,17 @@ export class OutputArea {
     if (this.#isCodeHidden) box.prepend(make("p", { className: "lab-error-context" }, HIDDEN_CODE_FAILED));
     box.setAttribute("role", "alert");
     this.#report.append(box);
+    this.#onErrorChange();
+  }
+
+  /**
+   * Say that an error may come from what an earlier run left behind.
+   * @param {() => void} startOver
+   */
+  offerToStartOver(startOver) {
+    this.#report.append(make("p", { className: "lab-note lab-start-over" },
+      tr("The edited cell has run before, and what that run changed may be the cause."), " ",
+      make("button", { type: "button", onclick: startOver }, tr("Start over with my edit"))));
   }
 
   /** Say why the cell did not run. */

@@ -1,4 +1,4 @@
-// Decides which cells have to run before a cell, given what Python has run so far.
+// Decides which cells have to run before a cell, given what Python has run so far, and what a failure outdates.
 //
 // Cells share one namespace and change the same labs, so a cell only gives the book's output if exactly
 // the cells above it have run, once each and in order. Whenever that can no longer be reached by running
@@ -38,4 +38,15 @@ export function plan(target, required, history) {
     cell.role === "answer" || cell.number >= target.number || history.get(cell) !== cell.code);
   const isOutOfOrder = missing.length > 0 && ran.some((cell) => cell.number > missing[0].number);
   return isSpoiled || isOutOfOrder ? { restart: true, before: required } : { restart: false, before: missing };
+}
+
+/**
+ * The hidden cells whose output an error has outdated: those that failed, and those that display a failed cell's results.
+ *
+ * @template {{isHidden?: boolean, followers?: Cell[]}} Cell
+ * @param {Cell[]} failed
+ * @returns {Set<Cell>}
+ */
+export function outdatedBy(failed) {
+  return new Set(failed.flatMap((cell) => [cell, ...cell.followers ?? []]).filter((cell) => cell.isHidden));
 }

@@ -97,8 +97,9 @@
   // The function that an exercise's starter code calls last.
   const checkerOf = (starter) => [...starter.matchAll(/^(\w+)\(/gm)].at(-1)?.[1] ?? "";
 
-  function staleText({ role, original }, source) {
+  function staleText({ role, original, code }, source) {
     if (role === "answer") return tr("You have changed your answer since this result. Check it again.");
+    if (source === code) return tr("The output below comes from an earlier run, not from the one that failed.");
     return source === original
       ? tr("The output below comes from the original code, not from your current code.")
       : tr("The output below comes from an earlier edit, not from your current code.");
@@ -120,7 +121,7 @@
       if (share !== undefined) bar.value = share;
     };
 
-    async function runIt() {
+    async function runIt({ isFromTheTop = false } = {}) {
       if (running) {
         if (running !== cell) say(tr("Another cell is still running."));
         return;
@@ -131,7 +132,8 @@
       say(tr("Starting Python"), 0);
       let result = "";
       try {
-        const failed = await (await begin(cells)).run(cell, say);
+        const module = await begin(cells);
+        const failed = await module.run(cell, say, isFromTheTop ? module.fromTheTop : undefined);
         if (isAnswer && element.querySelector('.cell_output .lab-feedback[data-outcome="right"]')) storeSolution(place, cell.output.code);
         if (failed && failed !== cell) {
           if (failed.number < cell.number) result = tr("An earlier step failed, so this cell did not run.");
@@ -173,7 +175,7 @@
       try {
         const box = make("div", { className: "lab-editor" });
         box.addEventListener("keydown", (event) => event.stopPropagation()); // the page has keys of its own, such as /
-        const editor = await (await begin(cells)).change(cell, box, changed, runIt);
+        const editor = await (await begin(cells)).change(cell, box, changed, () => runIt());
         element.querySelectorAll("details").forEach((one) => { one.open = true; });
         display(box);
         editor.focus();
@@ -216,11 +218,12 @@
     if (isAnswer) note.after(solved);
 
     cell.say = say;
+    cell.startOver = () => runIt({ isFromTheTop: true });
     cell.refresh = () => {
       const isEdited = cell.code !== original;
       const source = cell.output?.code ?? original;
       const hasResult = Boolean(element.querySelector(".cell_output > :not(.lab-cover)")) && !(isAnswer && source === original);
-      const isStale = source !== cell.code && hasResult;
+      const isStale = hasResult && (source !== cell.code || (!isAnswer && Boolean(cell.output?.hasFailed)));
       note.hidden = !isStale;
       note.textContent = staleText(cell, source);
       unchecked.hidden = cell.code.includes(checkerOf(original));

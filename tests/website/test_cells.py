@@ -158,8 +158,19 @@ def check_hidden_cell_follows_an_edit_above_it_and_explains_its_failure(page):
     assert "NameError" in failed["error"]
     assert page.browser.find_element("css selector", ".lab-error").is_displayed()
     assert failed["html"] == published[cell + 1]["html"]
+    assert "line " not in failed["error"]
+    is_shown = "return cells[arguments[0]].querySelector('.cell_output').checkVisibility()"
+    assert not page.run(is_shown, cell + 1)
+
+    page.edit(cell, "print(left_behind)")
+    assert "Start over" not in page.run_cell(cell)["report"]  # this run began at the top
+    assert not page.run(is_shown, cell + 1)
+    assert "Start over" in page.run_cell(cell)["report"]
+    page.run("cells[arguments[0]].querySelector('.lab-start-over button').click()", cell)
+    assert "Start over" not in page.finish(cell)["report"]
     page.press(cell, "Reset")
     assert page.cells()[cell + 1]["error"] == ""
+    assert page.run(is_shown, cell + 1)
 
     page.edit(cell, published[cell]["code"].replace("{user7}:name", "{user8}:name", 1))
     page.run_cell(cell)

@@ -50,3 +50,22 @@ def test_plan_chooses_the_restart_and_the_cells_to_run_first(case):
     module = (ROOT / "book/alive/plan.mjs").as_uri()
     command = ["node", "--input-type=module", "-e", PLAN_RUNNER_JS, module, given]
     assert json.loads(subprocess.run(command, capture_output=True, check=True).stdout) == expected
+
+
+OUTDATED_RUNNER_JS = """
+const { outdatedBy } = await import(process.argv[1]);
+const cells = [false, true, true, false, true].map((isHidden, number) => ({ number, isHidden }));
+[[1, 2], [2], [], [4]].forEach((all, at) => { cells[at].followers = all.map((x) => cells[x]); });
+const outdated = outdatedBy(JSON.parse(process.argv[2]).map((at) => cells[at]));
+console.log(JSON.stringify([...outdated].map(({ number }) => number)));
+"""
+
+
+@pytest.mark.node
+@pytest.mark.parametrize(
+    ("failed", "outdated"), [([], []), ([0], [1, 2]), ([1], [1, 2]), ([2], [2]), ([3, 4], [4])]
+)
+def test_error_outdates_the_hidden_cells_from_there_on(failed, outdated):
+    module = (ROOT / "book/alive/plan.mjs").as_uri()
+    command = ["node", "--input-type=module", "-e", OUTDATED_RUNNER_JS, module, json.dumps(failed)]
+    assert json.loads(subprocess.run(command, capture_output=True, check=True).stdout) == outdated
