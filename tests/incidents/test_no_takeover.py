@@ -67,7 +67,15 @@ def test_a_quorum_of_one_still_elects_nobody(game):
 
 def test_a_forced_failover_alone_fails_the_next_election(game):
     game.incident.only_force_failover(game)
-    assert "Nobody took over in 90 s. CKQUORUM: (error) NOQUORUM" in verdict(game)
+    a, b, c = game.incident.sentinels
+    assert f"in 90 s. CKQUORUM on {a}, {b} and {c}: (error) NOQUORUM" in verdict(game)
+
+
+def test_a_failed_takeover_quotes_the_sentinels_that_were_not_reset(game):
+    game.incident.only_force_failover(game)
+    reset, b, c = game.incident.sentinels
+    game.run(reset, "SENTINEL RESET mymaster")
+    assert f"in 90 s. CKQUORUM on {b} and {c}: (error) NOQUORUM" in verdict(game)
 
 
 def test_restarting_everything_changes_nothing(game):

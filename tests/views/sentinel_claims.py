@@ -2,8 +2,33 @@
 
 import re
 
+from redislab.labs.internals import Internals
 from redislab.worlds.base import CLIENT
 from tests.views.write_claims import CAUSES, NODE, WRITES, is_close
+
+
+def election_rules(f, name):
+    """Ask a Sentinel itself for its quorum, and for how many Sentinels it knows."""
+    client = Internals(f.lab).observer.client(name)
+    quorum = client.sentinel_master(f.lab.service)["quorum"]
+    return quorum, len(client.sentinel_sentinels(f.lab.service)) + 1
+
+
+def needs_votes(f, name, votes, voters):
+    quorum, known = election_rules(f, name)
+    return voters == known and votes == min(x for x in range(quorum, 99) if 2 * x > known)
+
+
+def away_from(f, side):
+    """Return the running Sentinels on a side, then the quorum and the voters that they count."""
+    names = [x.name for x in f.sentinels if f.watch.rounds[-1].sides[x.name] == side]
+    (rules,) = {election_rules(f, name) for name in names}
+    return len(names), *rules
+
+
+def has_replica(f, side):
+    return any(f.watch.rounds[-1].sides[x.name] == side for x in f.now.followers)
+
 
 SENTINEL = {
     **WRITES,
@@ -64,7 +89,13 @@ SENTINEL = {
         and count == min(len(down), down[0].quorum)
         and total == len(f.lab.sentinels)
     ),
-    "because the quorum is #": lambda f, count: f.sentinels[0].quorum == count,
+    "because the quorum is #": lambda f, count: any(
+        election_rules(f, each.name)[0] == count for each in f.sentinels if each.s_down
+    ),
+    "@ asks for votes, and needs # of #": needs_votes,
+    "votes of # of the # Sentinels(?: that it knows)?, and @": lambda f, votes, voters, name: (
+        needs_votes(f, name, votes, voters)
+    ),
     "@ (?:asks for votes|has started a)": lambda f, name: f.now.sentinel(name).failover,
     "@ (?:has won the vote|leads the failover)": lambda f, name: (
         f.now.sentinel(name).failover and f.has_logged(name, "+elected-leader")
@@ -108,6 +139,7 @@ DATA_LOSS = {  # tests/views/topologies/test_data_loss.py checks the numbers
 
 REPLICATION = {
     **DATA_LOSS,
+    "No server answers": lambda f: not f.servers,
     "No master answers": lambda f: not any(map(f.is_master, f.lab.nodes)) or not f.now.master,
     "@ answers each write at once, and streams it to #": lambda f, name, count: (
         f.is_master(name) and f.has_copies(name, count)
@@ -195,6 +227,9 @@ BY_HAND = {
         f.watch.incident.writer.acknowledged[-1].ended
         > max((each.ended for each in f.watch.incident.writer.failed), default=0)
     ),
+    "@ is still a replica, and the client's last write timed out": lambda f, _: (
+        f.watch.incident.writer.failed[-1].error == "timeout"
+    ),
     "No server is running": lambda f: not f.servers,
 }
 
@@ -206,24 +241,37 @@ SERVER = {
 }
 
 PARTITION = {
-    "# Sentinels, quorum #": lambda f, count, quorum: (
-        (count, quorum) == (len(f.lab.sentinels), f.watch.rules.quorum)
+    **{key: check for key, check in SENTINEL.items() if key not in {*WRITES, *CAUSES}},
+    "# Sentinels, quorum #": lambda f, count, quorum: all(
+        election_rules(f, each.name) == (quorum, count) for each in f.sentinels
     ),
     "network is healed": lambda f: not f.lab.cuts,
     "network is cut": lambda f: f.lab.cuts,
     "@ (?:is still the master|has replaced)": lambda f, name: f.now.master_name == name,
     "(?:promoted @|@ stays a master)": lambda f, a, b: f.is_master(a or b),
-    "has # of # Sentinels": lambda f, count, total: (
-        total == len(f.lab.sentinels)
-        and any(len(f.peers(each.name)) == count for each in f.sentinels)
+    "Side (.) has # of # Sentinels": lambda f, side, count, total: (
+        away_from(f, side)[::2] == (count, total)
+    ),
+    "Side (.) has # of # Sentinels, short of the quorum of #": lambda f, side, count, _, quorum: (
+        count < quorum == away_from(f, side)[1]
+    ),
+    "Side (.) has # of # Sentinels: a quorum, but not": lambda f, side, count, total: (
+        away_from(f, side)[1] <= count <= total / 2
+    ),
+    "Side (.) has # of # Sentinels, enough.*?(no|promotes a) replica": lambda f, side, n, m, word: (
+        away_from(f, side)[1] <= n > m / 2 and has_replica(f, side) == (word != "no")
+    ),
+    "@ (?:is only SDOWN there and stays|on side . doesn't know)": lambda f, name: f.is_master(name),
+    "@ doesn't answer on either side": lambda f, name: f.is_out(name),
+    "@ on side . is a master, but no Sentinel": lambda f, name: (
+        f.is_master(name) and all(each.master != name for each in f.sentinels)
     ),
     "(?:no reply from|lost sight of) @": lambda f, name: any(name in each for each in f.lab.cuts),
 }
 
 MEASUREMENTS = {
-    "# of # reads? from @": lambda f, stale, reads, name: (
-        (stale, reads, name)
-        == (f.view.runs[-1].reads.stale, f.view.runs[-1].reads.reads, f.view.replica.name)
+    "# of # reads? from the replica": lambda f, stale, reads: (
+        (stale, reads) == (f.view.runs[-1].reads.stale, f.view.runs[-1].reads.reads)
     ),
     "median stale value": lambda f: f.view.runs[-1].reads.stale,
     "came back with # of its #": lambda f, recovered, acknowledged: (

@@ -2,9 +2,9 @@
 
 import pytest
 
-from redislab import ReplicationLab
+from redislab import ReplicationLab, SentinelLab
 from redislab.labs.prompt.sessions import CliSessions
-from redislab.views import ManualFailoverView, ManualFailoverWatch
+from redislab.views import ManualFailoverView, ManualFailoverWatch, PartitionView
 from tests.tiers import sweep
 from tests.views.test_captions_under_faults import Reader, open_lab  # noqa: F401
 
@@ -116,3 +116,24 @@ def test_manual_failover_that_ends_with_several_masters_is_lost(captions, count)
         assert f"ended with {count} masters" in caption
         assert f"{old} with {lab.snapshot().node(old).keys} keys" in caption
         assert reader.verdict == "bad"
+
+
+PARTITIONS = [
+    (
+        "sentinel-2> SENTINEL SET mymaster quorum 3,sentinel-3> SENTINEL SET mymaster quorum 3",
+        "short of the quorum of 3",
+    ),
+    ("kill redis-1", "redis-1 doesn't answer on either side"),
+    (NO_PRIORITY, "replica-priority is 0"),
+    ("kill redis-1,kill redis-2,kill redis-3", "No server answers"),
+    ("kill sentinel-1,kill sentinel-2,kill sentinel-3", "No Sentinel answers"),
+]
+
+
+@pytest.mark.end_to_end
+@pytest.mark.parametrize(("steps", "expected"), sweep(PARTITIONS, always=PARTITIONS[:2]))
+def test_partition_caption_follows_a_second_change(captions, steps, expected):
+    with SentinelLab(seed=1, down_after_ms=1000) as lab:
+        reader = Reader(PartitionView(lab), captions)
+        lab.run_for(1)
+        assert expected in play(reader, f"start_split,{steps},5")

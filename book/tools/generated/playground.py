@@ -125,7 +125,8 @@ TOPOLOGIES = (
     Topology(
         tr_noop("Sentinel"),
         tr_noop(
-            "Sentinels replace a master that fails. Kill it, then raise the quorum and try again."
+            "Sentinels replace a master that fails. Kill it. "
+            "Then raise the quorum to 3, kill a Sentinel, and try again."
         ),
         "sentinel",
         _scenario("sentinel", _WRITER),

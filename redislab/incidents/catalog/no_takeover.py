@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from redislab.i18n import join_list, tr, tr_noop
+from redislab.i18n import join_list, join_sentences, tr, tr_noop
 from redislab.incidents.incident import Clue, DrillError, Incident, Report, drill, fix, shortcut
 from redislab.incidents.sentinels import move_master, sentinel_costs
 from redislab.labs.sentinel.lab import SentinelLab
@@ -152,9 +152,8 @@ class NoTakeover(Incident):
             raise DrillError(tr("{master} has no replica that could take over.", master=master))
         game.hosts.lose(master)
         if not game.wait_until(lambda: self._master(game) != master, TAKEOVER_SECONDS_MAX):
-            reply = game.lab.cli(f"SENTINEL CKQUORUM {SERVICE}", self._running(game)[0])
-            text = tr_noop("Nobody took over in {seconds} s. CKQUORUM: {reply}")
-            raise DrillError(tr(text, seconds=TAKEOVER_SECONDS_MAX, reply=reply))
+            failure = tr("Nobody took over in {seconds} s.", seconds=TAKEOVER_SECONDS_MAX)
+            raise DrillError(join_sentences([failure, *_quorum_errors(game, self._running(game))]))
 
     @drill
     def restart_sentinels(self, game: Game) -> None:
@@ -218,6 +217,19 @@ class NoTakeover(Incident):
         """Return the server that most Sentinels name, or the dead one if they name none."""
         named = [game.info(node).get("master0", {}).get("address") for node in self.sentinels]
         return max([self.dead, *self.servers], key=lambda x: named.count(_address(game, x, ":")))
+
+
+def _quorum_errors(game: Game, sentinels: list[str]) -> list[str]:
+    """Quote the Sentinels that can't win an election. Each counts the voters for itself."""
+    by_reply: dict[str, list[str]] = {}
+    for node in sentinels:
+        reply = game.lab.cli(f"SENTINEL CKQUORUM {SERVICE}", node)
+        if reply.startswith("(error)"):
+            by_reply.setdefault(reply, []).append(node)
+    return [
+        tr("CKQUORUM on {nodes}: {reply}.", nodes=join_list(nodes), reply=reply.rstrip("."))
+        for reply, nodes in by_reply.items()
+    ]
 
 
 def _address(game: Game, node: str, separator: str = " ") -> str:

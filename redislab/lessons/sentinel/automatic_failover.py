@@ -247,15 +247,19 @@ def quorum_filter_figure(seed: int) -> tuple[Figure, float]:
         )
 
     def draw(quorum: int) -> Outcome:
+        counts = tr(
+            "An alarm takes {quorum} of the 3 Sentinels. Link failures, which each hit one "
+            "Sentinel, cause {links} false alarms. Stalls, which hit all three, cause "
+            "{stalls}.",
+            quorum=quorum,
+            links=links[quorum - 1],
+            stalls=stalls[quorum - 1],
+        )
+        overlap = tr(
+            "One bad link isn't enough, but sometimes {quorum} are down at once.", quorum=quorum
+        )
         return Outcome(
-            tr(
-                "An alarm takes {quorum} of the 3 Sentinels. Link failures, which each hit one "
-                "Sentinel, cause {links} false alarms. Stalls, which hit all three, cause "
-                "{stalls}.",
-                quorum=quorum,
-                links=links[quorum - 1],
-                stalls=stalls[quorum - 1],
-            ),
+            join_sentences([counts, overlap if quorum > 1 and links[quorum - 1] else ""]),
             row(tr("{faults} link failures", faults=_FAULT_COUNT), links[quorum - 1]),
             row(tr("{faults} master stalls", faults=_FAULT_COUNT), stalls[quorum - 1]),
             _two_faults_network(quorum),

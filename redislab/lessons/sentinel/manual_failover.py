@@ -62,12 +62,7 @@ def opening_view(seed: int) -> tuple[ManualFailoverView, ManualFailoverResult]:
     operator.think(1)
     result = operator.finish()
     view = ManualFailoverView(operator)
-    view.suggest(
-        (best, "INFO replication"),
-        (lagging, "INFO replication"),
-        (best, "REPLICAOF NO ONE"),
-        (lagging, f"REPLICAOF {best.host} {best.port}"),
-    )
+    view.guide()
     view.open_at(incident.steps[2].time + 0.9)  # the whole outage, and what one replica lacks
     view.recorder.set_meta(opening={"prompt": True, "buttons": 3})
     return view, result

@@ -83,12 +83,16 @@ class Moment:
 def caption(moment: Moment) -> str:
     """Return one or two sentences that say what is happening, and why."""
     now = moment.snapshot
+    outages = []
+    if not any(each.up for each in now.nodes):
+        outages.append(tr("No server answers. Nobody can take over until you start or resume one."))
     if not now.master_name:
-        return moment.obstacle or tr(
+        no_sentinel = tr(
             "No Sentinel answers, so nobody can replace a master, or tell a client where it is."
         )
-    if not any(each.up for each in now.nodes):
-        return tr("No server answers. Nobody can take over until you start or resume one.")
+        outages.append(moment.obstacle or no_sentinel)
+    if outages:
+        return join_sentences(outages)
     if moment.obstacle:
         return moment.obstacle
     return _failover_caption(moment) or _two_masters_caption(moment) or _steady_caption(moment)

@@ -180,8 +180,8 @@ class IncidentView(LabView[Lab]):
     """
 
     watch: IncidentWatch
-    featured = ("check", "hint", "give up", "run 10 s")
     _may_repair = False
+    featured = ("status", "hint", "check", "run 10 s")
     hint = _CHECK_HINT
 
     def __init__(self, incident: str | type[Incident] | Game, seed: int | None = None) -> None:
@@ -208,7 +208,7 @@ class IncidentView(LabView[Lab]):
         return self.watch.game
 
     def rows(self) -> list[list[Control]]:
-        """Return the buttons that end a game and begin another. The prompt does the rest."""
+        """Return the buttons that look around, end a game and begin another."""
 
         def command(line: str, hint: str, caption: str = "") -> Control:
             return self.button(line, lambda: self._type_while_on(line), hint, caption=caption)
@@ -218,6 +218,12 @@ class IncidentView(LabView[Lab]):
 
         rows = [
             [
+                self.button(
+                    "status",
+                    lambda: self._enter(OPS, "status"),
+                    tr("Type status at the ops prompt"),
+                    caption=tr("Show the status"),
+                ),
                 command(tr_noop("check"), tr(_CHECK_HINT), tr("Check and end")),
                 command(tr_noop("hint"), tr("Get the next hint. The debrief counts them.")),
                 command(tr_noop("give up"), tr("End the game, and see the cause")),

@@ -19,8 +19,9 @@ from redislab.labs.replication.lab import ReplicationLab
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.lab_view import LabView
-from redislab.views.core.recording import Recording
+from redislab.views.core.recording import Json, Recording
 from redislab.views.core.script import lab_of, replay_script
+from redislab.views.lessons.manual_failover_steps import next_commands
 from redislab.views.lessons.manual_failover_watch import (
     AFTER_STEP_SECONDS,
     BEHIND_SECONDS,
@@ -62,6 +63,7 @@ class ManualFailoverView(LabView[ReplicationLab]):
     watch: ManualFailoverWatch
     featured = ("let the master die", "look", "count the losses")
     _may_repair = False
+    _is_guided = False
     hint = tr_noop(
         "Click a server to promote it or point the client at it, or type commands below."
     )
@@ -85,6 +87,22 @@ class ManualFailoverView(LabView[ReplicationLab]):
         view = cls(watch)
         view._is_just_staged = watch.in_incident and not watch.incidents[-1].steps
         return view
+
+    def guide(self) -> None:
+        """Keep suggesting the commands that the failover needs next, whichever server has died."""
+        self._is_guided = True
+        self._prompt.keep_suggesting(lambda frame: next_commands(self.lab, frame.state))
+        self._controls_changed()
+
+    def restore_controls(self, meta: Mapping[str, Any]) -> None:
+        """Apply a recording's featured controls and suggestions, including those of `guide`."""
+        super().restore_controls(meta)
+        if meta.get("controls", {}).get("guided"):
+            self.guide()
+
+    def _abilities(self, *, live: bool) -> dict[str, Json]:
+        abilities = super()._abilities(live=live)
+        return abilities | {"guided": True} if self._is_guided and not live else abilities
 
     def rows(self) -> list[list[Control]]:
         """Return the controls that start an incident and respond to it."""

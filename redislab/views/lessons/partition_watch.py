@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import asdict, dataclass, field
+from itertools import combinations
 from typing import Any
 
 import redis
@@ -31,6 +32,7 @@ from redislab.views.lessons.partition_rules import (
     side_choice,
 )
 from redislab.views.topologies.sentinel import SentinelWatch
+from redislab.views.topologies.sentinel_obstacles import is_cut, unmet_condition
 from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import OBSERVER
 
@@ -288,6 +290,8 @@ class PartitionWatch(ScriptedLabWatch):
                 "counted": self.rounds[-1].lost is not None,
                 "round": len(self.rounds),
                 "cut": self.is_cut,
+                "away": away_side(snapshot, self.rounds[-1]) if self.is_cut else None,
+                "unavailable": ["cut"] if self.is_cut else [],
                 "hosts": hosts,
             }
             last = self.recorder.last
@@ -393,6 +397,25 @@ class PartitionWatch(ScriptedLabWatch):
         fresh = [each for each in lost if each.key not in self._reported_lost]
         self._reported_lost |= {each.key for each in lost}
         return sorted(fresh, key=lambda each: each.acknowledged)
+
+
+def away_side(now: SentinelSnapshot, current: Round) -> dict[str, Json] | None:
+    """Return what the Sentinels across from the master count, and what they lack for a failover.
+
+    Returns None if the sides don't explain that, because the master or another link is broken too.
+    """
+    sides, master = current.sides, current.master
+    is_clean = all(is_cut(now, a, b) == (sides[a] != sides[b]) for a, b in combinations(sides, 2))
+    away = [x for x in now.sentinels if x.up and sides.get(x.name, sides[master]) != sides[master]]
+    is_suspected = all(each.master == master for each in away) and now.master_name == master
+    if not (away and is_clean and is_suspected and now.master.up):
+        return None
+    counts = {(each.others + 1, each.quorum) for each in away}
+    if len(counts) > 1:  # they disagree, after SENTINEL SET or RESET on one of them
+        return None
+    ((voters, quorum),) = counts
+    lacks = unmet_condition(away[0], now)
+    return {"count": len(away), "voters": voters, "quorum": quorum, "lacks": lacks}
 
 
 def server_status(name: str, snapshot: SentinelSnapshot) -> tuple[str, str]:

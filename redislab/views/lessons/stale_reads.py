@@ -77,7 +77,7 @@ class StaleReadMeter(ExperimentView):
         super().__init__(
             Recorder(
                 "stale",
-                tr("Stale reads from {replica}", replica=self.replica.name),
+                tr("Stale reads from a replica"),  # its port, and so its name, differs by world
                 now=lambda: self._began,
                 sample=dict,
                 meta={"replica": self.replica.name},
@@ -107,6 +107,7 @@ class StaleReadMeter(ExperimentView):
             lag: The added latency from the master to the replica, in seconds.
             rate: Writes per second to each key, at random times.
         """
+        self._move_sliders(lag, rate)
         master = self.lab.master
         self.lab.delay(master, self.replica, lag)
         self.lab.run_for(2 * lag + 0.05)
@@ -132,8 +133,7 @@ class StaleReadMeter(ExperimentView):
 
     def rows(self) -> list[list[Control]]:
         """Return the sliders for lag and write rate, and the measure button."""
-        lags = [(f"{lag} ms", lag / 1000) for lag in LAG_CHOICES_MS]
-        rates = [(tr("{rate} per second", rate=rate), float(rate)) for rate in WRITE_RATE_CHOICES]
+        lags, rates = _lag_options(), _rate_options()
         measure = self.button(self._button_name, self._measure)
         measure.label = tr("Measure {seconds:g} s", seconds=self.seconds)
         return [
@@ -149,6 +149,15 @@ class StaleReadMeter(ExperimentView):
             ],
             [measure],
         ]
+
+    def _move_sliders(self, lag: float, rate: float) -> None:
+        """Show a run's settings, which a cell may have chosen between two of a slider's stops."""
+        for name, options, value in (
+            ("lag", _lag_options(lag), lag),
+            ("writes to a key", _rate_options(rate), rate),
+        ):
+            self.panel[name].set_options(options)
+            self.panel[name].value = value
 
     def _measure(self) -> None:
         self.measure(self.panel["lag"].value, self.panel["writes to a key"].value)
@@ -175,6 +184,16 @@ class StaleReadMeter(ExperimentView):
             state["example"] = list(window.example)
         passed = sum(each.seconds for each in so_far)
         self.recorder.add(Frame(round(self._began + passed, 6), state))
+
+
+def _lag_options(*others: float) -> list[tuple[str, float]]:
+    lags = {*(each / 1000 for each in LAG_CHOICES_MS), *others}
+    return [(f"{lag * 1000:g} ms", lag) for lag in sorted(lags)]
+
+
+def _rate_options(*others: float) -> list[tuple[str, float]]:
+    rates = sorted({*WRITE_RATE_CHOICES, *others})
+    return [(tr("{rate} per second", rate=f"{rate:g}"), float(rate)) for rate in rates]
 
 
 @fallback_for("stale")

@@ -67,6 +67,7 @@ function outageCaption(state) {
     return trn("{promoted} is a master now, but writes fail until the client switches to it.",
       "{promoted} are masters now, but writes fail until the client switches to one.", promoted.length, { promoted: namesOf(promoted) });
   }
+  if (target?.state === "running" && error === "timeout") return tr("{server} is still a replica, and the client's last write timed out.", { server });
   if (target?.state === "running") return tr("{server} is still a replica, so it rejects every write with READONLY.", { server });
   const replicas = nodes.filter((each) => each.state === "running");
   if (!replicas.length) return tr("No server is running, so there is nothing to promote.");
@@ -111,7 +112,7 @@ function serverNode(server, state, now, boot, origin) {
     const isBooting = name === boot.name && !state.over && now < since + boot.seconds;
     return {
       name, role: name === boot.name ? "master" : role, state: "down", status: stateLabel(server.state), tone: "red",
-      timer: isBooting ? { since, seconds: boot.seconds, label: tr("host up in") } : undefined,
+      timer: isBooting ? { since, seconds: boot.seconds, label: tr("down, rebooting") } : undefined,
     };
   }
   const info = infoOf(server, state);

@@ -4,7 +4,7 @@
 import { drawingSize, html, useStyle } from "./dom.js";
 import { networkPicture } from "./network.js";
 import { cutCaption, partitionNetwork, partitionVerdict, twoSides } from "./partition-model.js";
-import { stateAt, writeCounts } from "./sentinel-model.js";
+import { stateAt, totalOutage, writeCounts } from "./sentinel-model.js";
 import { writesTimeline } from "./timeline.js";
 import { joinSentences, tr, trc } from "./translate.js";
 
@@ -191,7 +191,9 @@ export default {
     function narrate(state, nodes, index, wasCut) {
       const { voters, quorum, min_replicas } = recording.meta;
       const round = roundOf(state.round);
-      if (state.cut) return { caption: cutCaption(state, nodes, round, { voters, quorum, min_replicas }) };
+      const outage = state.sentinels && totalOutage(state);
+      if (outage) return { caption: outage };
+      if (state.cut) return { caption: cutCaption(state, nodes, round) };
       if (wasCut && round.lost && (state.counted ?? index >= lastFrame(state.round))) return partitionVerdict(round, state.master);
       if (wasCut) {
         const isSplit = nodes.filter(({ role }) => role === "master").length > 1;
@@ -202,7 +204,8 @@ export default {
       const rules = min_replicas
         ? tr("{voters} Sentinels, quorum {quorum}, min-replicas-to-write {replicas}.", { voters, quorum, replicas: min_replicas })
         : tr("{voters} Sentinels, quorum {quorum}.", { voters, quorum });
-      return { caption: joinSentences([rules, tr("The network is about to be cut between sides A and B. First predict below what each side will do.")]) };
+      const isReconfigured = state.sentinels?.some((each) => each.state === "running" && (each.quorum !== quorum || each.others !== voters - 1));
+      return { caption: joinSentences([!isReconfigured && rules, tr("The network is about to be cut between sides A and B. First predict below what each side will do.")]) };
     }
 
     /** @param {Recording["frames"][0]} current @param {number} index @param {number} time */

@@ -6,7 +6,7 @@ import { eventTitle, faultTone, isTableFault } from "./event-text.js";
 import { isCut } from "./network-layout.js";
 import { networkPicture } from "./network.js";
 import { faultLabel, replicaCount, withFaults } from "./node-labels.js";
-import { isLeading, sentinelNetwork, stateAt, writeCounts } from "./sentinel-model.js";
+import { isLeading, sentinelNetwork, stateAt, totalOutage, writeCounts } from "./sentinel-model.js";
 import { writesTimeline } from "./timeline.js";
 import { joinSentences, tr, trn } from "./translate.js";
 import { verdictOf } from "./write-result.js";
@@ -51,12 +51,11 @@ function failoverCaption(state) {
   const leader = watching.find(isLeading);
   if (leader) return tr("{leader} leads the failover. It promotes the best replica with REPLICAOF NO ONE, and tells the others.", { leader: leader.name });
   const candidate = watching.find(({ failover }) => failover);
-  // A Sentinel counts the others that it knows, which lags behind when one is added or removed.
-  const voters = candidate?.others === undefined ? state.sentinels.length : candidate.others + 1;
-  const majority = Math.floor(voters / 2) + 1;
-  if (candidate && !candidate.o_down) return tr("{sentinel} has started a failover. SENTINEL FAILOVER does that without a quorum or a vote.", { sentinel: candidate.name });
   if (candidate) {
-    const values = { master: state.master, candidate: candidate.name, needed: Math.max(majority, candidate.quorum ?? 0), voters };
+    const needed = state.votes_needed?.[candidate.name];
+    // Without ODOWN, the failover was either forced, or its master has come back during the election.
+    if (!candidate.o_down || !needed) return tr("{sentinel} has started a failover.", { sentinel: candidate.name });
+    const values = { master: state.master, candidate: candidate.name, needed, voters: (candidate.others ?? 0) + 1 };
     return tr("A quorum agrees that {master} is down (ODOWN). {candidate} asks for votes, and needs {needed} of {voters}.", values);
   }
   if (watching.some(({ o_down }) => o_down)) {
@@ -80,6 +79,8 @@ function failoverCaption(state) {
 /** @type {(state: State, recording: Recording, now: number) => Pick<import("./network.js").Model, "caption" | "verdict">} */
 function narrate(state, { events, meta }, now) {
   const { master } = state;
+  const outage = totalOutage(state);
+  if (outage) return { caption: outage };
   if (!master) return { caption: state.obstacle || tr("No Sentinel answers, so clients can't find out which server is the master.") };
   const masters = state.nodes.filter(({ role, state: process }) => role === "master" && process === "running");
   const stale = masters.find(({ name }) => name !== state.master);

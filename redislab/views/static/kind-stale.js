@@ -28,12 +28,12 @@ const percent = (share) => `${(share * 100).toFixed(share > 0 && share < 0.1 ? 1
 
 const { exact } = format;
 
-/** @type {(state: State, replica: string) => string} */
-function captionOf({ lag, rate, stale, reads, total, expected, age }, replica) {
+/** @type {(state: State) => string} */
+function captionOf({ lag, rate, stale, reads, total, expected, age }) {
   return joinSentences([
-    tr("With {lag} of lag and {writes} per second to each key, {stale} of {reads} from {replica} were stale: {measured}, where the formula predicts {predicted}.", {
+    tr("With {lag} of lag and {writes} per second to each key, {stale} of {reads} from the replica were stale: {measured}, where the formula predicts {predicted}.", {
       lag: format.seconds(lag), writes: trn("{count} write", "{count} writes", rate, { count: exact(rate) }), stale: exact(stale),
-      reads: trn("{count} read", "{count} reads", reads), replica, measured: percent(total), predicted: percent(expected),
+      reads: trn("{count} read", "{count} reads", reads), measured: percent(total), predicted: percent(expected),
     }),
     stale > 0 && tr("The median stale value was {age} out of date.", { age: format.seconds(age) }),
   ]);
@@ -70,13 +70,13 @@ function latestReads(recent, x, y) {
   ];
 }
 
-/** @type {(state: State, replica: string) => {label: string, tag: import("./key-tag.js").KeyTag}[]} */
-function exampleOf({ example }, replica) {
+/** @type {(state: State) => {label: string, tag: import("./key-tag.js").KeyTag}[]} */
+function exampleOf({ example }) {
   if (!example) return [];
   const [name, returned, acknowledged] = example;
   /** @type {(version: number) => import("./key-tag.js").KeyTag} */
   const tagOf = (version) => (version ? { name, value: String(version), state: version < acknowledged ? "stale" : "held" } : { name, state: "missing" });
-  return [{ label: tr("The master had"), tag: tagOf(acknowledged) }, { label: tr("GET at {replica}", { replica }), tag: tagOf(returned) }];
+  return [{ label: tr("The master had"), tag: tagOf(acknowledged) }, { label: tr("GET at the replica"), tag: tagOf(returned) }];
 }
 
 export default {
@@ -90,17 +90,17 @@ export default {
     let width = 640;
     return {
       /** @type {import("./player.js").Narrator} */
-      captionAt: ({ state }) => ({ caption: captionOf(state, player.recording.meta.replica) }),
+      captionAt: ({ state }) => ({ caption: captionOf(state) }),
       resize(/** @type {number} */ available) { width = Math.max(available, GAUGE_WIDTH); },
       /** @type {(frame: {state: State}, index: number) => void} */
       show({ state }, index) {
-        const { frames, events, meta } = player.recording;
+        const { frames, events } = player.recording;
         if (!canvas.isOutdated(state, frames.at(-1), width)) return;
-        const caption = captionOf(state, meta.replica);
+        const caption = captionOf(state);
         setCaption(caption);
         const isWide = width >= 560;
         const left = isWide ? 0 : (width - GAUGE_WIDTH) / 2;
-        const example = exampleOf(state, meta.replica);
+        const example = exampleOf(state);
         const top = frames.some((frame) => frame.state.example) ? EXAMPLE_HEIGHT : 0;
         const pitch = Math.min(width / 2, 170);
         const box = isWide ? { x: GAUGE_WIDTH + 20, y: top + 6, width: width - GAUGE_WIDTH - 20, height: HEIGHT - 6 } : { x: 0, y: top + HEIGHT + 4, width, height: 150 };

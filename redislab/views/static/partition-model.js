@@ -1,15 +1,16 @@
 // Turns a frame of the partition exercise into a network picture with sides A and B, and a caption.
 
 import { tiers } from "./network-layout.js";
-import { sentinelNetwork } from "./sentinel-model.js";
-import { tr, trn } from "./translate.js";
+import { isLeading, sentinelNetwork } from "./sentinel-model.js";
+import { joinSentences, tr, trn } from "./translate.js";
 
 /**
  * The frames of views/lessons/partition_watch.py. Recordings of the first release have only `round`,
  * `cut`, `master` and `hosts`.
  *
  * @typedef {{name: string, kind: string, word: string, tone: string}} Host
- * @typedef {import("./sentinel-model.js").State & {round: number, cut: boolean, counted?: boolean, hosts: Host[]}} State
+ * @typedef {{count: number, voters: number, quorum: number, lacks: string}} Away see `away_side`
+ * @typedef {import("./sentinel-model.js").State & {round: number, cut: boolean, counted?: boolean, away?: Away | null, hosts: Host[]}} State
  * @typedef {Record<string, string>} Answers by question
  * @typedef {object} Round
  * @property {Record<string, string>} sides "A" or "B", by host
@@ -44,15 +45,21 @@ function isWatching({ sentinels, hosts }, name) {
   return sentinel.state === "running" && !(sentinel.tilt || sentinel.failover || sentinel.s_down || sentinel.o_down);
 }
 
-/** @type {(state: State, nodes: NetworkNode[], round: Round, rules: Rules) => string} */
-export function cutCaption(state, nodes, { sides, master }, { voters, quorum }) {
+/** @type {(state: State, nodes: NetworkNode[], round: Round) => string} */
+export function cutCaption(state, nodes, { sides, master }) {
   const home = sides[master];
   const away = home === "A" ? "B" : "A";
   const across = nodes.filter((node) => sides[node.name] === away && node.state === "running");
   const sentinels = across.filter(({ role }) => role === "sentinel");
   const promoted = across.find(({ role }) => role === "master")?.name;
-  const values = { home, away, master, promoted, count: sentinels.length, voters, quorum };
+  const values = { home, away, master, promoted, ...state.away };
+  if (nodes.some((node) => node.name === master && node.state !== "running")) {
+    const successor = state.master && state.master !== master && tr("The Sentinels report {master} as the master.", { master: state.master });
+    return state.obstacle || joinSentences([tr("The network is cut, and {master} doesn't answer on either side.", values), successor]);
+  }
   if (promoted) {
+    const isChosen = state.sentinels?.some((each) => each.master === promoted || isLeading(each)) ?? true;
+    if (!isChosen) return tr("{promoted} on side {away} is a master, but no Sentinel reports it as one.", values);
     const isWritten = nodes.some(({ name, role, tone }) => role === "client" && sides[name] === home && tone !== "red" && tone !== "amber");
     return isWritten
       ? tr("Side {away} has promoted {promoted}, but {master} on side {home} doesn't know and keeps answering OK. That's a split brain.", values)
@@ -62,10 +69,12 @@ export function cutCaption(state, nodes, { sides, master }, { voters, quorum }) 
   if (sentinels.every(({ name }) => isWatching(state, name))) {
     return tr("The network is cut. The Sentinels on side {away} get no reply from {master}, and wait for down-after-milliseconds.", values);
   }
-  if (sentinels.length < quorum) return tr("Side {away} has {count} of {voters} Sentinels, short of the quorum of {quorum}, so {master} is only SDOWN there and stays the master.", values);
-  if (sentinels.length <= voters / 2) return tr("Side {away} has {count} of {voters} Sentinels: a quorum, but not the majority that it takes to elect a leader.", values);
-  if (!across.some(({ role }) => role === "replica")) return tr("Side {away} has {count} of {voters} Sentinels, enough to elect a leader, but it has no replica to promote.", values);
-  return tr("Side {away} has {count} of {voters} Sentinels, enough to agree that {master} is down and to elect a leader, which promotes a replica.", values);
+  if (!state.away) return state.obstacle || tr("The network is cut between sides A and B.");
+  const { lacks } = state.away;
+  if (lacks === "quorum") return tr("Side {away} has {count} of {voters} Sentinels, short of the quorum of {quorum}, so {master} is only SDOWN there and stays the master.", values);
+  if (lacks === "majority") return tr("Side {away} has {count} of {voters} Sentinels: a quorum, but not the majority that it takes to elect a leader.", values);
+  if (lacks === "replica") return tr("Side {away} has {count} of {voters} Sentinels, enough to elect a leader, but it has no replica to promote.", values);
+  return state.obstacle || tr("Side {away} has {count} of {voters} Sentinels, enough to agree that {master} is down and to elect a leader, which promotes a replica.", values);
 }
 
 /** @type {(state: State, round: Round, spans: import("./timeline.js").Span[], now: number) => Pick<import("./network.js").Model, "nodes" | "links" | "cuts">} */

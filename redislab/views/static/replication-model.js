@@ -248,6 +248,9 @@ export const withDamage = (state, { caption, verdict }) =>
 export function narrate(state, outages, now) {
   const replicas = state.nodes.filter(({ follows }) => follows);
   const { master } = state;
+  if (state.nodes.every(({ state: process }) => /^(killed|crashed|stopped|paused|silent)$/.test(process))) {
+    return { caption: tr("No server answers, so reads and writes fail until one is restarted or resumed.") };
+  }
   if (!master) return { caption: tr("No master answers, so writes fail. Running replicas still serve reads, but none of them takes over by itself.") };
   if (isCut(state.cuts, CLIENT, master)) return { caption: tr("The client is cut off from {master}, so its writes don't arrive.", { master }) };
   const masters = state.nodes.filter(({ role, state: process }) => role === "master" && process === "running");

@@ -8,7 +8,7 @@
 import { linkSet } from "./network-links.js";
 import { joinPhrases, keyCount, linkLabel, processOutage, stateLabel } from "./node-labels.js";
 import { OUTCOMES } from "./signs.js";
-import { tr } from "./translate.js";
+import { joinSentences, tr } from "./translate.js";
 import { lostCount } from "./write-result.js";
 
 /**
@@ -22,6 +22,7 @@ import { lostCount } from "./write-result.js";
  * @property {string} master the server that most Sentinels report
  * @property {Server[]} nodes
  * @property {Sentinel[]} sentinels
+ * @property {Record<string, number>} [votes_needed] by each running Sentinel, to become the leader
  * @property {string[][]} cuts
  * @property {[string, string, number][]} delays
  * @property {{acknowledged: number, failed: number, lost: number}} writes
@@ -61,6 +62,15 @@ export function stateAt({ time, state }, events, now) {
 
 /** @type {(sentinel: Sentinel) => boolean} Whether it has won an election and runs the failover. */
 export const isLeading = ({ failover, state }) => state === "running" && Boolean(failover) && failover !== "wait_start";
+
+/** @type {(state: State) => string} Says so if every server or every Sentinel is out; otherwise "". */
+export function totalOutage({ nodes, sentinels }) {
+  const isOut = (/** @type {{state: string}} */ { state }) => /^(killed|crashed|stopped|paused|silent)$/.test(state);
+  return joinSentences([
+    nodes.every(isOut) && tr("No server answers. Nobody can take over until you start or resume one."),
+    sentinels.every(isOut) && tr("No Sentinel answers, so clients can't find out which server is the master."),
+  ]);
+}
 
 /** @type {(state: State) => import("./timeline.js").Counts} */
 export const writeCounts = (state) => ({

@@ -33,7 +33,6 @@ from redislab.views.core.controls import Control
 from redislab.views.core.errors import describe
 from redislab.views.core.fallback import fallback_for, line_chart_svg, table_html
 from redislab.views.core.followed_keys import FollowedKeys
-from redislab.views.core.lab_view import LabView
 from redislab.views.core.prompt import owns_its_servers
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.views.core.scenarios import ScenarioWatch
@@ -51,6 +50,7 @@ from redislab.views.topologies.settings import (
     setting_controls,
     show_settings,
 )
+from redislab.views.topologies.stand_ins import StandInView
 from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import CLIENT
 
@@ -404,7 +404,7 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
             self.sample()
 
 
-class TopologyView(LabView[ReplicationLab]):
+class TopologyView(StandInView[ReplicationLab]):
     """A view of the replication topology, with each replica's lag and the network faults.
 
     Attributes:

@@ -25,7 +25,6 @@ from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.holdings import Holdings
-from redislab.views.core.lab_view import LabView
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.views.core.writers import WriterWatch, count_outcomes, write_refusal
 from redislab.views.topologies.node_rows import node_rows
@@ -33,13 +32,14 @@ from redislab.views.topologies.placements import sentinel_placement
 from redislab.views.topologies.replication import NodeState, node_states
 from redislab.views.topologies.sentinel_changes import SentinelChanges, discovery_note
 from redislab.views.topologies.sentinel_containers import ContainerControls, master_name, wipe_note
-from redislab.views.topologies.sentinel_obstacles import failover_obstacle
+from redislab.views.topologies.sentinel_obstacles import failover_obstacle, votes_needed
 from redislab.views.topologies.sentinel_timers import (
     DownAfterTimer,
     timer_from_poll,
     timer_from_query,
 )
 from redislab.views.topologies.settings import SENTINEL_SETTINGS, show_settings
+from redislab.views.topologies.stand_ins import StandInView
 from redislab.worlds.any_thread import any_thread
 
 FRAMES_MAX = 240  # a frame of three servers and three Sentinels is about 1,200 bytes of JSON
@@ -104,6 +104,9 @@ def _unavailable(now: SentinelSnapshot) -> Json:
     """Return the buttons that would do nothing now, or be refused."""
     is_useful = {
         KILL_MASTER_LABEL: now.master.state in {"running", "paused"},
+        "failover": any(each.up for each in now.sentinels)
+        and not any(each.failover for each in now.sentinels)
+        and bool(now.followers),
         "heal all": bool(now.cuts or now.delays),
     }
     return [name for name, useful in is_useful.items() if not useful]
@@ -155,6 +158,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
             "master": snapshot.master_name,
             "nodes": [asdict(each) for each in nodes],
             "sentinels": [asdict(each) for each in sentinels],
+            "votes_needed": {x.name: votes_needed(x) for x in snapshot.sentinels if x.up},
             "cuts": [list(pair) for pair in snapshot.cuts],
             "delays": [list(delay) for delay in snapshot.delays],
             "writes": {**count_outcomes(spans)},
@@ -231,7 +235,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
             super().replay_action(action)
 
 
-class SentinelView(LabView[SentinelLab]):
+class SentinelView(StandInView[SentinelLab]):
     """A view of servers and Sentinels, with a timeline of events.
 
     Attributes:

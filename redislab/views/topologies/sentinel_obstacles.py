@@ -64,6 +64,16 @@ def chosen_replica(now: SentinelSnapshot, events: Sequence[Event]) -> str:
     return names.get(last.detail.split(" ")[1], "") if last else ""
 
 
+def votes_needed(sentinel: SentinelStatus) -> int:
+    """Return the votes a Sentinel needs to lead: a majority of those it knows, and a quorum."""
+    return max(sentinel.quorum, (sentinel.others + 1) // 2 + 1)
+
+
+def unmet_condition(sentinel: SentinelStatus, now: SentinelSnapshot) -> str:
+    """Return the first of "quorum", "majority" and "replica" that a Sentinel lacks, or ""."""
+    return ("", "replica", "majority", "quorum")[_obstacle_for(sentinel, now)[0]]
+
+
 def is_cut(now: SentinelSnapshot, a: str, b: str) -> bool:
     """Return whether the link between two hosts is cut in either direction."""
     return (a, b) in now.cuts or (b, a) in now.cuts
@@ -98,7 +108,7 @@ def _obstacle_for(sentinel: SentinelStatus, now: SentinelSnapshot) -> tuple[int,
         if each.s_down or not now.master.up or is_cut(now, each.name, sentinel.master)
     ]
     voters = sentinel.others + 1
-    votes = max(sentinel.quorum, voters // 2 + 1)
+    votes = votes_needed(sentinel)
     if len(witnesses) < sentinel.quorum:
         return 3, tr(
             "It takes {quorum} Sentinels to agree that it's down, and {sentinel} can count on only"

@@ -29,9 +29,11 @@ const STAGES = [
   [{ sentinels: { s1: { s_down: true }, s3: { s_down: true, state: "paused" } } }, /least 1 of 3 Sentinels/],
   [{ sentinels: { s1: { s_down: true }, s2: { s_down: true }, s3: { s_down: true } } }, /least 2 of 3 Sentinels/],
   [{ sentinels: { s1: { o_down: true } } }, /no leader yet/],
-  [{ sentinels: { s1: { failover: "wait_start" } } }, /without a quorum or a vote/],
-  [{ sentinels: { s1: { failover: "wait_start", o_down: true, quorum: 1, others: 3 } } }, /s1 asks for votes, and needs 3 of 4/],
-  [{ sentinels: { s1: { failover: "wait_start", o_down: true, quorum: 3 } } }, /needs 3 of 3/],
+  [{ sentinels: { s1: { failover: "wait_start" } } }, /^s1 has started a failover\.$/],
+  [{ sentinels: { s1: { failover: "wait_start", o_down: true } } }, /^s1 has started a failover\.$/], // an older recording
+  [{ nodes: { ...DEAD, r1: { state: "paused" }, r2: { state: "killed" } }, obstacle: "Stuck." }, /^No server answers/],
+  [{ votes_needed: { s1: 3 }, sentinels: { s1: { failover: "wait_start", o_down: true, quorum: 1, others: 3 } } }, /s1 asks for votes, and needs 3 of 4/],
+  [{ votes_needed: { s1: 3 }, sentinels: { s1: { failover: "wait_start", o_down: true, quorum: 3 } } }, /needs 3 of 3/],
   [{ nodes: DEAD, sentinels: { s1: { failover: "select_slave" } } }, /^s1 leads the failover/],
   [{ nodes: { r2: { role: "master" } }, sentinels: { s1: { failover: "wait_promotion" } } }, /^s1 leads the failover/],
   [{ master: "r1", nodes: { r1: { role: "master" } } }, /report r1, so whatever m accepts/],
@@ -98,13 +100,14 @@ test("a partition's caption tells a quorum from a majority", async () => {
   const { cutCaption, partitionVerdict } = await load("partition-model.js");
   const state = stateOf({ sentinels: { s1: { s_down: true } } });
   const nodes = [...SERVERS, ...SENTINELS.map((each) => ({ ...each, role: "sentinel" }))];
-  const caption = (/** @type {string[]} */ away, /** @type {number} */ voters, /** @type {number} */ quorum) =>
-    cutCaption(state, nodes, { master: "m", sides: { m: "A", ...Object.fromEntries(away.map((name) => [name, "B"])) } }, { voters, quorum });
+  const caption = (/** @type {string[]} */ away, /** @type {number} */ voters, /** @type {number} */ quorum, /** @type {string | null} */ lacks = "") =>
+    cutCaption({ ...state, away: lacks === null ? undefined : { count: away.filter((name) => name[0] === "s").length, voters, quorum, lacks } }, nodes, { master: "m", sides: { m: "A", ...Object.fromEntries(away.map((name) => [name, "B"])) } });
   assert.match(caption(["r1"], 3, 2), /^No Sentinel is running on side B/);
   assert.match(caption(["s2"], 3, 2), /wait for down-after-milliseconds/);
-  assert.match(caption(["s1", "r1"], 3, 2), /1 of 3 Sentinels, short of the quorum of 2/);
-  assert.match(caption(["s1", "s2", "r1"], 4, 2), /a quorum, but not the majority/);
-  assert.match(caption(["s1", "s2"], 3, 2), /no replica to promote/);
+  assert.match(caption(["s1", "r1"], 3, 2, null), /^The network is cut between sides A and B\.$/);
+  assert.match(caption(["s1", "r1"], 3, 2, "quorum"), /1 of 3 Sentinels, short of the quorum of 2/);
+  assert.match(caption(["s1", "s2", "r1"], 4, 2, "majority"), /a quorum, but not the majority/);
+  assert.match(caption(["s1", "s2"], 3, 2, "replica"), /no replica to promote/);
   assert.match(caption(["s1", "s2", "r1"], 3, 2), /which promotes a replica/);
   assert.deepEqual(partitionVerdict({ total: 3, master: "m" }, "r1"), { caption: "The network is healed. r1 has replaced m, and 3 acknowledged writes were lost.", verdict: "bad" });
   assert.deepEqual(partitionVerdict({ total: 0, master: "m" }, "m"), { caption: "The network is healed. m is still the master, and no acknowledged write was lost.", verdict: "good" });

@@ -124,7 +124,7 @@ def test_handshake_diagram_shows_the_replicas_state_at_the_slider_time(show, rec
 def test_stale_read_meter_shows_the_lag_and_the_expected_share(show, recordings):
     driver = show(page_html(recordings["stale"]))
     assert "With 100 ms of lag" in caption(driver)
-    assert "reads from redis-6380 were stale" in caption(driver)
+    assert "reads from the replica were stale" in caption(driver)
     assert "the formula predicts 63%" in caption(driver)
 
 
