@@ -69,7 +69,7 @@ def opening_view(seed: int) -> SentinelView:
         view.watch.do(lambda: lab.partition([lab.master, "sentinel-1", "client"]))
         view.watch.run_for(6.0)
         view.open_at(lab.now)
-        view.feature("heal all", "run 10 s")
+        view.feature("heal all", "kill the master", "run 10 s")
         view.suggest(
             ("sentinel-1", "SENTINEL CKQUORUM mymaster"),
             ("sentinel-2", "SENTINEL CKQUORUM mymaster"),

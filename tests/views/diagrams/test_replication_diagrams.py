@@ -209,7 +209,7 @@ def test_meter_keeps_its_runs_and_shows_the_expected_share():
         button.click()
         assert "No master is running" in note.value
     assert run.expected == pytest.approx(0.632, abs=0.001)
-    assert [one.lag for one in meter.runs] == [0.0, 0.2, 0.05]
+    assert [one.lag for one in meter.runs] == [0.0, 0.2, 0.2]  # the sliders follow a run
     last = meter.recording.frames[-1].state
     assert last["stale"] == sum(meter.runs[-1].reads.recent)
     assert len(last["recent"]) <= 160
