@@ -61,7 +61,7 @@ if TYPE_CHECKING:
     from redislab.views.lessons.choosing import ChoosingView
     from redislab.views.lessons.durability import DurabilityView
     from redislab.views.lessons.eviction import EvictionView
-    from redislab.views.lessons.flash_sale import SaleView
+    from redislab.views.lessons.flash_sale import SaleOrdersView, SaleView
     from redislab.views.lessons.gossip import GossipView
     from redislab.views.lessons.hash_ring import RingView
     from redislab.views.lessons.incident import IncidentView
@@ -114,6 +114,7 @@ __all__ = [
     "Recording",
     "ReplicationWatch",
     "RingView",
+    "SaleOrdersView",
     "SaleView",
     "SentinelView",
     "SentinelWatch",

@@ -10,7 +10,8 @@ import redis
 
 from redislab.experiments import flash_sale
 from redislab.experiments.flash_sale import Scenario, explore, run_failover, sale, search
-from redislab.views import SaleView
+from redislab.views import SaleOrdersView, SaleView
+from redislab.views.resume import resume_recording
 
 ALONE = sale(stock=5, customers=("alice",))
 
@@ -232,3 +233,13 @@ def test_verdict_and_diagram_follow_from_the_data(taken, orders, answer, verdict
     assert verdict in last["caption"]
     assert (last["verdict"] == "bad") == (verdict != "Nothing went wrong")
     assert last["holds"]["Redis"][0] == f"stock: {5 - taken}"
+
+
+def test_the_opening_offers_other_orders_and_some_are_harmless():
+    view = resume_recording(SaleOrdersView(seed=1).recording.to_json())
+    verdicts = []
+    for _ in range(5):
+        view.take({"type": "press", "control": "try another order"})
+        verdicts.append(view.recorder.last.state["verdict"])
+    assert verdicts == ["", "", "", "", "bad"]
+    assert resume_recording(view.recording.to_json()).recording.frames == view.recording.frames

@@ -3,6 +3,9 @@
 Every sentence of these views needs a check, with or without a number (see `caption_claims.py`).
 """
 
+import re
+from itertools import combinations
+
 from redislab.experiments.on_call import RECOVERED_SECONDS, RECOVERED_SHARE
 from redislab.views.caching.sharded import SCHEMES
 
@@ -90,6 +93,34 @@ def last_fault_at(f):
     return max(x["at"] for x in f.watch.script.steps if x["do"] in FAULTS)
 
 
+def stalls(f):
+    """Return the commands that SLOWLOG GET shows with 100 ms or more."""
+    entries = f.lab.client(socket_timeout=30).slowlog_get(128)
+    return {each["command"].decode()[:40] for each in entries if each["duration"] >= 100_000}
+
+
+def is_blame_right(f, culprits, innocent):
+    named = set(re.findall(r"“(.*?)\N{HORIZONTAL ELLIPSIS}?”", culprits))
+    return named <= stalls(f) and innocent not in named
+
+
+def has_concurrent_queries(f):
+    """Return, for each expiry, whether the database then had two queries for the key at once."""
+    last = [x for x in f.watch.script.steps if x["do"] == "expire"]
+    key = [*last[-1]["with"], ""][0] or f"{f.app.workload.prefix}1"
+    found = []
+    for step in last:
+        reads = [x for x in f.app.report(step["at"]).queries if (x.kind, x.key) == ("read", key)]
+        found.append(any(b.sent < (a.ended or f.lab.now) for a, b in combinations(reads, 2)))
+    return found
+
+
+def overlaps_another_action(f):
+    """Whether the script has two steps, of which an earlier one can have outlasted the latest."""
+    quiet = {"say", "follow", "zero_clock"}
+    return sum(x["do"] not in quiet for x in f.watch.script.steps) > 1
+
+
 FAULTS = {"kill", "pause", "cut", "kill_master", "cut_for"}
 
 RESULTS = {
@@ -99,19 +130,24 @@ RESULTS = {
     "In the ([\\d.]+) s after (\\S+) expired, the database got #": lambda f, seconds, key, count: (
         is_count_after(f, {"expire"}, seconds, count, lambda report: reads_sent(report, key))
     ),
-    "Each request that missed sent its own": lambda f: f.watch.strategy != "single flight",
-    "Single flight made": lambda f: f.watch.strategy == "single flight",
+    "Each request that missed sent its own": lambda f: any(has_concurrent_queries(f)),
+    "Single flight made": lambda f: not all(has_concurrent_queries(f)),
     "slowest request took ([\\d.,]+) ms": is_latency,
-    "Nobody had to wait long|Redis runs only one command|found nothing to delete": lambda f: any(
-        x["do"] == "time_command" for x in f.watch.script.steps
+    "took ([\\d.,]+) ms\\. Nobody had to wait long": lambda _, ms: float(ms) <= 100,
+    "After “(.*?)”, .*? Redis runs only one command": lambda f, command: command in stalls(f),
+    "slow log blames (.*?”)(?:, not “(.*?)”)?\\.": is_blame_right,
+    "“(?:DEL|UNLINK) (\\S+)” found nothing to delete": lambda f, key: (
+        not f.lab.client().exists(key)
     ),
+    "This overlapped with another action": overlaps_another_action,
+    "No replica has taken over yet": lambda f: not any(map(f.is_master, f.lab.nodes)),
     "No request has failed": lambda f: not f.app.report(last_fault_at(f)).failures,
     "# requests? failed in ([\\d.]+) s": is_run_of_failures,
     "# updates? w\\w+ saved, but": lambda f, count: 0 < count <= failed_deletes(f),
     "The cache is back": lambda f: (
         not f.lab.cuts and all(f.state(name) == "running" for name in f.lab.nodes)
     ),
-    "No replica is left": lambda f: (
+    "Every server is down\\. No replica is left": lambda f: (
         not any(
             f.state(name) in {"running", "paused"}
             for name in f.lab.nodes
@@ -127,7 +163,7 @@ APPLICATION = {
     "Now #% of the keys map": lambda f, percent: abs(percent_remapped(f) - percent) <= 0.5,
     "cache was just flushed": lambda f: just_did(f, "flush"),
     "The key \\S+ has just expired": lambda f: just_did(f, "expire"),
-    "“.*” was just sent": lambda f: just_did(f, "cli", "command"),
+    "“.*” was just sent": lambda f: just_did(f, "cli", "command", "time_command"),
     "Every row was just loaded": lambda f: just_did(f, "warm"),
     "has switched to “(.*?)”": lambda f, name: f.watch.strategy == name,
     "Now all reads ask for rows that exist": lambda f: not f.app.workload.missing,

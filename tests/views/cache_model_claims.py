@@ -1,6 +1,31 @@
 """The claims of the stepper, and of the views of eviction and a cache's size."""
 
 import re
+from contextlib import closing
+from functools import cache
+
+from redislab.views import EvictionView
+
+
+@cache
+def dip_of_a_lone_scan(policy, room):
+    """Return the points of hit rate that a scan costs a warm cache, in a run with nothing else."""
+    with closing(EvictionView(policy, room)) as view:
+        view.run_for(10)
+        before = view.hit_rate
+        view.scan()
+        view.run_for(4)
+        return 100 * (before - view.hit_rate)
+
+
+def reference_dip(f, policy):
+    return dip_of_a_lone_scan(policy, f.view.panel["room"].value)
+
+
+def has_earlier_action(f):
+    steps = f.view.script.steps
+    return len(steps) > 1 or steps[0]["at"] < 4  # the cache is still filling
+
 
 STEPPER = {
     "The database has a price of (\\S+),": lambda f, price: f.view.stepper.stored == price,
@@ -8,6 +33,10 @@ STEPPER = {
     "The cache says (.*) and the database (\\S+),": lambda f, cached, stored: (
         f.view.stepper.cached().value[:40] == str(cached) != stored == f.view.stepper.stored
     ),
+    "The order of the commands: (.*?)\\.": lambda f, order: (
+        order.split(", ") == [each.actor for each in f.view.run.steps if each.target]
+    ),
+    "Oversold: the stock was #": lambda f, stock: len(f.view.run.data["orders"]) > stock,
     "The cache agrees": lambda f: f.view.stepper.cached().value == f.view.stepper.stored,
     "(?:caches|finds) (\\S+)(?:\\.| in the cache)": lambda f, value: (
         f.view.stepper.cached().value == value
@@ -34,6 +63,9 @@ EVICTION = {
     "Nothing has been evicted": lambda f: not f.now.node.info["evicted_keys"],
     "(?:Memory is full and) ([a-z-]+)": lambda f, name: f.now.node.info["maxmemory_policy"] == name,
     "reads # other keys": lambda f, count: 0 < f.view._scan_end - f.view._scanned <= count,
+    "Under ([a-z-]+), keys that nobody": lambda f, policy: reference_dip(f, policy) > 0,
+    "Under ([a-z-]+), the hit rate was": lambda f, policy: reference_dip(f, policy) < 25,
+    "still recovering from an earlier action": has_earlier_action,
     "hit rate (?:fell from|was) #%.*? #%": lambda f, before, lowest: (
         f.view._scanned and before >= lowest
     ),

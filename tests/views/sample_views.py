@@ -24,7 +24,7 @@ from redislab.views.lessons.choosing import ChoosingView
 from redislab.views.lessons.durability import DurabilityView
 from redislab.views.lessons.eviction import EvictionView
 from redislab.views.lessons.failover_demo import FailoverView
-from redislab.views.lessons.flash_sale import SaleView
+from redislab.views.lessons.flash_sale import SaleOrdersView, SaleView
 from redislab.views.lessons.gossip import GossipView
 from redislab.views.lessons.hash_ring import RingView
 from redislab.views.lessons.incident import IncidentView
@@ -184,6 +184,7 @@ VIEW_FACTORIES = {
     LockView: lock_view,
     TwoLevelView: two_level_view,
     SaleView: sale_view,
+    SaleOrdersView: lambda _, seed: SaleOrdersView(seed),
     EvictionView: lambda _, seed: EvictionView(room=25, seed=seed),
     CacheSizeView: lambda *_: with_facts(CacheSizeView([1, 2, 1]), given_keys=[1, 2, 1]),
     ChoosingView: lambda *_: ChoosingView(),

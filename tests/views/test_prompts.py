@@ -21,6 +21,7 @@ FIGURES = {
     views.ChoosingView: "It computes plans from requirements, and starts nothing.",
     views.Prediction: "It is a quiz question.",
     views.SpaceTimeView: "It charts the messages of a run that is over.",
+    views.SaleOrdersView: "It draws the steps of requests that have ended.",
     views.SaleView: "It draws the steps of requests that have ended.",
     OrderView: "It draws the steps of requests that have ended.",
     SequenceView: "It draws the steps of requests that have ended.",

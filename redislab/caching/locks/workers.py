@@ -51,6 +51,8 @@ class Workers:
         row: The protected row.
         holds: Every stay in the critical section so far.
         events: What the workers did.
+        losses: For each "overwrite" event, its time and the increments that it lost. The count is
+            negative for a write that undid part of an earlier loss.
         may_start: Whether workers start new jobs.
         on_step: Called before a worker reads, works, or sends a Redis command. Faults hook in here.
         calls: Calls the strategy's functions.
@@ -66,6 +68,7 @@ class Workers:
         self.row = Row()
         self.holds: list[Hold] = []
         self.events: list[Event] = []
+        self.losses: list[tuple[float, int]] = []
         self.may_start = True
         self.on_step: Callable[[Worker, Step], None] | None = None
         self.lock_ttl = 0.0
@@ -271,6 +274,7 @@ class Worker:
             else:  # a stale holder wrote during this job
                 detail = tr("writes {value}, but the counter had gone back to {counter}", **values)
             self._note("overwrite", detail)
+            group.losses.append((group.events[-1].time, row.value - value))
         row.value = value + 1
         return "written"
 

@@ -44,6 +44,8 @@ def run_trial(
         TypeError: A function is not `async`, or has the wrong parameters.
         ApplicationError: A function never returns, or raises anything but a connection error.
     """
+    if not hasattr(design, "update"):
+        raise TypeError("run_trial takes a Design, such as Design(get, update, worker=relay)")
     scenarios = _SCENARIOS | _WORKER_SCENARIOS
     require(fault in scenarios, f"no fault {fault!r}; available: {', '.join(scenarios)}")
     require(len(updates) > 0, "a trial needs at least one update")

@@ -27,6 +27,7 @@ from redislab.caching.wording import TIMED_OUT
 from redislab.experiments.cache_tuning import run_double_delete
 from redislab.i18n import join_sentences, tr, trc
 from redislab.labs.core.arguments import WorldName
+from redislab.lessons.caching._checking import exercise
 from redislab.lessons.caching._interruptions import (
     ROWS_MAX,
     Interruption,
@@ -34,7 +35,7 @@ from redislab.lessons.caching._interruptions import (
     interrupted_runs,
     story,
 )
-from redislab.views import Bar, Figure, Limit, Outcome, Slider, Table, exercise, expect, require
+from redislab.views import Bar, Figure, Limit, Outcome, Slider, Table, expect, require
 
 __all__ = [
     "check_delay",

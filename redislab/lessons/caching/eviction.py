@@ -9,7 +9,8 @@ from redislab import SingleLab
 from redislab.caching import lru_hits, miss_ratio_curve, replay_trace, zipf_trace
 from redislab.caching.interception import Call, intercept_calls
 from redislab.i18n import tr, trc
-from redislab.views import Curve, EvictionView, Figure, Outcome, Slider, exercise, expect, require
+from redislab.lessons.caching._checking import exercise
+from redislab.views import Curve, EvictionView, Figure, Outcome, Slider, expect, require
 
 __all__ = [
     "check_carts",

@@ -14,6 +14,7 @@ from redislab.experiments.failed_delete import WORKER_FAULTS, Design, Store, Tri
 from redislab.i18n import join_sentences, tr, tr_noop, trc
 from redislab.labs.core.arguments import WorldName
 from redislab.lessons.caching import _change_deliveries
+from redislab.lessons.caching._checking import exercise
 from redislab.lessons.caching._killed_consumers import kill_consumers
 from redislab.views import (
     ApplicationView,
@@ -22,7 +23,6 @@ from redislab.views import (
     Outcome,
     Slider,
     Ticks,
-    exercise,
     expect,
     require,
 )
@@ -149,19 +149,23 @@ def repeat_trials(
 def check_relay(relay: Function) -> str:
     """Check a relay that deletes all the keys of an outbox with one command."""
 
-    async def update(_cache: Any, db: Store, key: str, value: str) -> None:
+    async def write_with_outbox(_cache: Any, db: Store, key: str, value: str) -> None:
         async with db.transaction() as transaction:
             transaction.write(key, value)
             transaction.add_to_outbox(key)
 
-    async def update_and_delete(cache: Any, db: Store, key: str, value: str) -> None:
-        await update(cache, db, key, value)
+    async def write_and_delete(cache: Any, db: Store, key: str, value: str) -> None:
+        await write_with_outbox(cache, db, key, value)
         await cache.delete(key)
 
     def commands_after(writer: Function) -> list[str]:
-        return [call.text for call in _try_worker(writer, relay, "none") if call.target == "cache"]
+        return [
+            call.text
+            for call in _try_worker(writer, relay, "none", can_replay=writer is write_with_outbox)
+            if call.target == "cache"
+        ]
 
-    sent = commands_after(update)
+    sent = commands_after(write_with_outbox)
     require(
         len(sent) == 1,
         tr(
@@ -172,14 +176,14 @@ def check_relay(relay: Function) -> str:
     )
     require("FLUSH" not in sent[0], tr("Delete only the keys that have changed."))
     require(
-        len(commands_after(update_and_delete)) == 1,
+        len(commands_after(write_and_delete)) == 1,
         tr(
             "When none of the keys were cached, their rows stayed in the outbox. A DEL that "
             "returns 0 has succeeded too."
         ),
     )
     for fault in ("long outage", "worker crash", "two writers", *WORKER_FAULTS):
-        _try_worker(update, relay, fault)
+        _try_worker(write_with_outbox, relay, fault)
     return tr("One command was enough, and no fault lost a delete.")
 
 
@@ -197,20 +201,20 @@ def check_apply(apply: Function) -> str:
 def check_flush(flush: Function) -> str:
     """Check a write-behind worker that loses no update."""
 
-    async def update(cache: Any, _db: Store, key: str, value: str) -> None:
+    async def write_to_cache(cache: Any, _db: Store, key: str, value: str) -> None:
         async with cache.pipeline(transaction=True) as pipe:
             pipe.set(key, value).rpush("pending", f"{key}={value}")
             await pipe.execute()
 
-    calls = _try_worker(update, flush, "none")
+    calls = _try_worker(write_to_cache, flush, "none")
     require(
         sum("jam" in call.text for call in calls if call.target == "database") == 1,
         tr("An update was saved again in the next round. Do you remove its entry from the list?"),
     )
     # A price can change back, so equal entries aren't duplicates.
-    _try_worker(update, flush, "none", (*_BACKLOG, ("tea", "$11")))
+    _try_worker(write_to_cache, flush, "none", (*_BACKLOG, ("tea", "$11")))
     for fault in ("worker crash", "two writers"):
-        _try_worker(update, flush, fault)
+        _try_worker(write_to_cache, flush, fault)
     # Each entry adds points to try, and two entries show all of these.
     one_row, two_rows = _BACKLOG[1:], _BACKLOG[:2]
     for fault in (
@@ -220,9 +224,9 @@ def check_flush(flush: Function) -> str:
         "frozen Redis",
         "update after a crash",
     ):
-        _try_worker(update, flush, fault, one_row)
-    _try_worker(update, flush, "second crash", two_rows)
-    _check_failed_write(update, flush)
+        _try_worker(write_to_cache, flush, fault, one_row)
+    _try_worker(write_to_cache, flush, "second crash", two_rows)
+    _check_failed_write(write_to_cache, flush)
     return tr("Every update was saved, wherever the worker crashed or stalled.")
 
 
@@ -247,27 +251,34 @@ def _check_failed_write(update: Function, flush: Function) -> None:
 
 
 def _try_worker(
-    update: Function, worker: Function, fault: str, updates: Sequence[tuple[str, str]] = _BACKLOG
+    update: Function,
+    worker: Function,
+    fault: str,
+    updates: Sequence[tuple[str, str]] = _BACKLOG,
+    *,
+    can_replay: bool = True,
 ) -> list[Call]:
     """Return the worker's calls in a trial that must end well."""
     try:
         trial = run_trial(Design(invalidation.get, update, worker), fault, updates=updates)
     except ApplicationError as error:
         require(False, str(error))
-    require(trial.outcome == "ok", _explain(trial, fault, list(updates)))
+    # The checkers name their writers as the lesson does, so that the reader can run this call.
+    design = f"Design(get, {update.__name__}, worker={getattr(worker, '__name__', 'worker')})"
+    call = f'run_trial({design}, "{fault}", updates={list(updates)})'
+    replay = tr("To see the calls, run {call}", call=call) if can_replay else ""
+    require(trial.outcome == "ok", join_sentences([_explain(trial, fault), replay]))
     return [call for call in trial.calls if call.actor == "worker"]
 
 
-def _explain(trial: Trial, fault: str, updates: list[tuple[str, str]]) -> str:
+def _explain(trial: Trial, fault: str) -> str:
     if fault not in WORKER_FAULTS:
         return tr(
-            "{case}, it went wrong. {summary} To see the calls, give your worker to run_trial, "
-            "with updates={updates}.",
+            "{case}, it went wrong. {summary}",
             case=tr("Without a fault")
             if fault == "none"
             else tr('With "{fault}"', fault=fault_label(fault)),
             summary=trial.summary,
-            updates=updates,
         )
     situations = {
         "slow call": tr(
@@ -292,9 +303,4 @@ def _explain(trial: Trial, fault: str, updates: list[tuple[str, str]]) -> str:
         ),
         "very long outage": tr("Redis was unreachable for longer than the worker kept trying."),
     }
-    replay = tr(
-        'To see the calls, give your worker to run_trial, with "{fault}" and updates={updates}.',
-        fault=fault,
-        updates=updates,
-    )
-    return join_sentences([situations[fault], trial.summary, replay])
+    return join_sentences([situations[fault], trial.summary])

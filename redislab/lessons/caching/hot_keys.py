@@ -13,6 +13,7 @@ from redislab.caching import Workload
 from redislab.experiments.cache_tuning import time_hash_scan
 from redislab.i18n import tr
 from redislab.labs.core.arguments import WorldName
+from redislab.lessons.caching._checking import exercise
 from redislab.lessons.caching._restarts import after_restart
 from redislab.lessons.caching.new_process import new_process
 from redislab.views import (
@@ -21,7 +22,6 @@ from redislab.views import (
     Figure,
     Outcome,
     Slider,
-    exercise,
     expect,
     require,
 )

@@ -10,8 +10,9 @@ from redislab.caching.locks.strategy import Fence
 from redislab.experiments.cache_tuning import run_handover
 from redislab.experiments.flash_sale import Run, Scenario
 from redislab.i18n import join_list, join_sentences, tr
+from redislab.lessons.caching._checking import exercise
 from redislab.lessons.caching.searching import Function, dispatch, require_correct_runs
-from redislab.views import Bar, Figure, Limit, LockView, Outcome, Slider, exercise, expect, require
+from redislab.views import Bar, Figure, Limit, LockView, Outcome, Slider, expect, require
 
 __all__ = ["check_read_fence", "check_replicated", "check_watchdog", "opening_view", "ttl_figure"]
 
@@ -34,7 +35,6 @@ def opening_view(seed: int) -> LockView:
     overwrites = [event.time for event in view.watch.workers.events if event.kind == "overwrite"]
     expect(overwrites)
     view.open_at(next(each.time for each in view.recording.frames if each.time >= overwrites[0]))
-    view.suggest(*(("redis-6379", f"{command} lock") for command in ("GET", "PTTL", "DEL")))
     return view
 
 

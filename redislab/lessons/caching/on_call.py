@@ -12,7 +12,8 @@ from redislab.caching.plans import row_key
 from redislab.experiments.on_call import KEYS, QUERY_SECONDS, Site
 from redislab.i18n import tr, trc
 from redislab.labs.core.arguments import WorldName
-from redislab.views import Boxes, Curve, Figure, Limit, Outcome, Slider, Table, exercise, require
+from redislab.lessons.caching._checking import exercise
+from redislab.views import Boxes, Curve, Figure, Limit, Outcome, Slider, Table, require
 
 if TYPE_CHECKING:
     import plotly.graph_objects as go

@@ -7,11 +7,11 @@ from typing import Any
 from redislab import SingleLab
 from redislab.experiments.cache_tuning import count_attempts
 from redislab.experiments.flash_sale import Run, Scenario, explore, limiter, run_failover, sale
-from redislab.experiments.flash_sale.runs import Step
 from redislab.i18n import join_sentences, tr
 from redislab.labs.core.arguments import WorldName
+from redislab.lessons.caching._checking import exercise
 from redislab.lessons.caching.searching import Function, dispatch, require_correct_runs
-from redislab.views import Boxes, Figure, Outcome, SaleView, Slider, exercise, require
+from redislab.views import Boxes, Figure, Outcome, SaleOrdersView, SaleView, Slider, require
 
 __all__ = [
     "check_bundle",
@@ -54,23 +54,7 @@ _REPEATED_REQUESTS = [
 
 def opening_view(seed: int) -> SaleView:
     """Animate the shortest run in which two customers buy the last item."""
-
-    async def buy(cache: Any, order: str) -> bool:
-        if int(await cache.get("stock")) < 1:
-            return False
-        await cache.decr("stock")
-        await cache.rpush("orders", order)
-        return True
-
-    def narrate(step: Step) -> str:
-        if step.text.startswith("GET"):
-            return tr("Each customer checks the stock first, and sees one item left.")
-        if step.shown.endswith("-1"):
-            return tr("The other has passed the check too, and takes the stock below zero.")
-        return tr("The faster one takes the item, and places an order.")
-
-    failure = explore(buy, sale(), seed=seed).failure
-    return SaleView(failure, tr("Two customers, and one item left"), narrate=narrate)
+    return SaleOrdersView(seed)
 
 
 def conflicts_figure(buy: Function, seed: int) -> Figure:

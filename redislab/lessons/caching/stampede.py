@@ -26,6 +26,7 @@ from redislab.caching.schedules import STEPS_MAX
 from redislab.experiments import overload
 from redislab.experiments.overload import Function
 from redislab.i18n import join_sentences, tr, tr_noop, trc
+from redislab.lessons.caching._checking import exercise
 from redislab.views import (
     ApplicationView,
     Bar,
@@ -36,7 +37,6 @@ from redislab.views import (
     Outcome,
     Slider,
     Table,
-    exercise,
     require,
 )
 

@@ -16,9 +16,10 @@ from redislab.caching.plans import row_key
 from redislab.caching.strategies import write_then_delete
 from redislab.caching.wording import WRONG_VALUE
 from redislab.i18n import join_sentences, tr, tr_noop, trc
+from redislab.lessons.caching._checking import exercise
 from redislab.lessons.caching._price_outages import PriceTrial
 from redislab.testing.mistakes import missing_await
-from redislab.views import ApplicationView, Curve, Figure, Outcome, Slider, exercise, require
+from redislab.views import ApplicationView, Curve, Figure, Outcome, Slider, require
 
 if TYPE_CHECKING:
     from redislab.testing.notebook import PytestRun
@@ -57,7 +58,7 @@ def opening_lab(seed: int) -> ApplicationView:
     # The first frame in which the new master serves an old price.
     view.open_at(next(x.time for x in view.recording.frames if _has_served_stale(x.state)))
     view.feature(action, "flush the cache", "traffic")
-    view.suggest(("redis-2", "ROLE"), ("redis-2", "GET product:1"))
+    view.suggest_on_master("ROLE", "GET product:1")
     return view
 
 

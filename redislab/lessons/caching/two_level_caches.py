@@ -20,6 +20,7 @@ from redislab.experiments.two_level.trials import (
     steady_changes,
 )
 from redislab.i18n import join_list, join_sentences, tr, tr_noop, trc
+from redislab.lessons.caching._checking import exercise
 from redislab.lessons.caching.local_cache_results import results_table
 from redislab.views import (
     Bar,
@@ -29,7 +30,6 @@ from redislab.views import (
     Outcome,
     Slider,
     Ticks,
-    exercise,
     expect,
     require,
 )
@@ -111,8 +111,6 @@ def opening_view(seed: int) -> TwoLevelView:
     watch.advance_time(RECONNECT_SECONDS - 0.5)
     # The lesson's text names the process that is left behind.
     expect([watch.copy_of(each) for each in watch.shop.processes] == ["12", "12", "11"])
-    lines = (f"GET {PRICE_KEY}", f"SET {PRICE_KEY} 99", "PUBSUB NUMSUB invalidations")
-    view.suggest(*((watch.master, line) for line in lines))
     return view
 
 

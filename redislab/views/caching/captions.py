@@ -87,9 +87,10 @@ def describe_outage(nodes: Sequence[Mapping[str, Any]], cuts: Sequence[tuple[str
     masters = running_masters(nodes)
     # An old master is old news once its successor has failed too.
     outdated = {node.get("replaces") for node in nodes if node["name"] not in masters}
-    is_stuck = any(node["role"] == "sentinel" for node in nodes) and all(
-        node["state"] == "down" for node in nodes if node["role"] in {"master", "replica"}
-    )
+    has_sentinels = any(node["role"] == "sentinel" for node in nodes)
+    servers = [node for node in nodes if node["role"] in {"master", "replica"}]
+    if has_sentinels and all(node["state"] == "down" for node in servers):
+        return tr("Every server is down. No replica is left to take over, so the cache is gone.")
     for node in sorted(nodes, key=lambda node: node["name"] in outdated):
         name = node["name"]
         if node["state"] in _NODE_PROBLEMS:
@@ -100,8 +101,8 @@ def describe_outage(nodes: Sequence[Mapping[str, Any]], cuts: Sequence[tuple[str
             ]
             if not news and node.get("replaces") in masters:
                 news = [tr("{master} still acts as a master.", master=node["replaces"])]
-            if is_stuck:
-                news = [tr("No replica is left to take over.")]
+            if has_sentinels and not masters:
+                news = [tr("No replica has taken over yet, so the application has no master.")]
             return join_sentences([tr(_NODE_PROBLEMS[node["state"]], node=name), *news])
         if (CLIENT, name) in cuts:
             return tr("The application is cut off from {node}.", node=name)
@@ -151,6 +152,12 @@ def running_masters(nodes: Sequence[Mapping[str, Any]]) -> dict[str, str]:
         for node in nodes
         if (node["role"], node["state"]) == ("master", "running")
     }
+
+
+def newest_master(nodes: Sequence[Mapping[str, Any]]) -> str:
+    """Return the name of a running master, of two the one that replaced the other, or ""."""
+    masters = running_masters(nodes)
+    return max(masters, key=lambda name: masters[name] in masters, default="")
 
 
 def _shortened(text: str, length: int) -> str:

@@ -40,6 +40,7 @@ FRAME_SECONDS = 0.1
 FRAMES_MAX = 300
 HOLDS_SHOWN = 60
 EVENTS_SHOWN = 300
+_SUGGESTIONS = ("GET lock", "PTTL lock", "DEL lock")
 _POLL_SECONDS = 0.05
 _HOLDER_WAIT_SECONDS = 3.0
 # For each action on a worker, the states in which it applies.
@@ -172,7 +173,8 @@ class LockWatch(ScriptedLabWatch):
             holds=[
                 [each.worker, round(each.start, 3), each.end and round(each.end, 3), each in shared]
                 for each in holds
-            ]
+            ],
+            losses=[[round(at, 3), count] for at, count in self.workers.losses[-EVENTS_SHOWN:]],
         )
         self.add(self.recorder, Frame(round(self.lab.now, 6), self._frame_state()))
 
@@ -181,6 +183,11 @@ class LockWatch(ScriptedLabWatch):
         can_freeze = self.lab.backend.state(self.workers.servers[0]) == "running" and any(
             each.state == "running" for each in self.workers.members.values()
         )
+        (replica,) = (name for name in self.lab.nodes if name != self.workers.servers[0])
+        can_press = {
+            "freeze the holder": can_freeze,
+            "fail over": self.lab.backend.state(replica) == "running",
+        }
         return {
             "workers": [_worker_state(each) for each in self.workers.members.values()],
             "servers": [
@@ -195,7 +202,7 @@ class LockWatch(ScriptedLabWatch):
             "cuts": [list(pair) for pair in self.lab.cuts],
             "delays": [list(delay) for delay in self.lab.delays],
             "control_values": {"fencing tokens": "on" if self.is_fenced else "off"},
-            "unavailable": [] if can_freeze else ["freeze the holder"],
+            "unavailable": [name for name, can in can_press.items() if not can],
         }
 
     def _events(self) -> list[Event]:
@@ -245,6 +252,9 @@ class LockView(LabView[Lab]):
     def __init__(self, seed: int = 0) -> None:
         watch = LockWatch(seed)
         super().__init__(watch)
+        self._prompt.keep_suggesting(
+            lambda frame: [(str(frame.state["master"]), line) for line in _SUGGESTIONS]
+        )
 
     @classmethod
     def from_script(cls, script_data: Mapping[str, Any], time: float) -> LockView:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import redis
 from redis.asyncio.retry import Retry
@@ -22,6 +22,9 @@ from redislab.views.core.recording import Json
 from redislab.views.topologies.server import keys_in
 from redislab.worlds.base import OBSERVER
 from redislab.worlds.tasks import cancel_task
+
+if TYPE_CHECKING:
+    from redislab.server.slowlog import SlowCommand
 
 POLL_SECONDS = 0.125
 POLL_TIMEOUT_SECONDS = 0.5
@@ -57,21 +60,53 @@ def counter_increase(before: int, now: int) -> int:
 
 
 def running_command(lab: Lab, name: str) -> str:
-    """Return the slow command that a simulated server is busy with, or "".
+    """Return the slow command that a simulated server is busy with, or ""."""
+    entry = _running_entry(lab, name, _STALL_SECONDS)
+    return _text_of(entry) if entry else ""
+
+
+class SlowLogTail:
+    """The commands that a simulated server logs as slow from now on, and the one that it's running.
+
+    Reading them sends nothing. Other servers would have to be asked, so their tail stays empty.
+    """
+
+    def __init__(self, lab: Lab, name: str) -> None:
+        self._lab, self._name = lab, name
+        running = _running_entry(lab, name, 0)
+        self._earlier = [each for each in _slow_log(lab, name) if each is not running]
+
+    def read(self) -> list[tuple[str, float]]:
+        """Return each command and its seconds, the oldest first."""
+        entries = (each for each in _slow_log(self._lab, self._name) if each not in self._earlier)
+        return [(_text_of(each), each.microseconds / 1e6) for each in entries][::-1]
+
+
+def _slow_log(lab: Lab, name: str) -> list[SlowCommand]:
+    """Return the slow log of a running simulated server, the newest entry first."""
+    world: Any = lab.backend
+    is_readable = lab.world == "sim" and world.state(name) == "running" and world.server_of(name)
+    return list(world.running(name).slowlog.entries) if is_readable else []
+
+
+def _running_entry(lab: Lab, name: str, seconds_left_min: float) -> SlowCommand | None:
+    """Return the slow log's entry for the command that a server is busy with.
 
     A simulated command is in the slow log from its start. A real server can't be asked meanwhile.
     """
     world: Any = lab.backend
     seconds_left = world.busy_seconds(name) if lab.world == "sim" else 0
-    if seconds_left < _STALL_SECONDS:
-        return ""
-    node = world.running(name)
-    latest = next(iter(node.slowlog.entries), None)
+    if seconds_left <= seconds_left_min or not (entries := _slow_log(lab, name)):
+        return None
     # With a higher threshold, the latest entry may be that of an earlier command.
-    threshold = node.config.slowlog_log_slower_than
-    if latest is None or not 0 <= threshold <= 1e6 * seconds_left <= latest.microseconds + 1:
-        return ""
-    return b" ".join(latest.words).decode(errors="replace")
+    threshold = world.running(name).config.slowlog_log_slower_than
+    return (
+        entries[0] if 0 <= threshold <= 1e6 * seconds_left <= entries[0].microseconds + 1 else None
+    )
+
+
+def _text_of(entry: SlowCommand) -> str:
+    return b" ".join(entry.words).decode(errors="replace")
 
 
 class CacheBox:

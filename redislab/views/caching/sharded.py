@@ -128,7 +128,7 @@ class ShardedWatch(ApplicationWatch):
             name = self.lab.add_cache().name
         news = self._reshard(self._router.scheme, [*self.caches, name])
         self.mark("add", name)
-        self._announce(news)
+        self._announce(news, disturbs=True)
 
     @scripted
     def remove_cache(self, name: str) -> None:
@@ -141,14 +141,14 @@ class ShardedWatch(ApplicationWatch):
         self.mark("remove", name)
         if self.lab.backend.state(name) in {"running", "paused"}:
             self.kill(name)
-        self._announce(news)
+        self._announce(news, disturbs=True)
 
     @scripted
     def shard_by(self, scheme: str) -> None:
         """Switch to "ring" or "modulo", which sends most keys to other caches."""
         news = self._reshard(scheme, self.caches)
         self.mark("deploy", tr_label(scheme))
-        self._announce(news)
+        self._announce(news, disturbs=True)
 
     @scripted
     def warm(self) -> None:

@@ -58,6 +58,7 @@ DESIGNS = {
 RECONNECT_SECONDS = 3.0
 FRAME_SECONDS = 0.1
 FRAMES_MAX = 300
+_SUGGESTIONS = (f"GET {PRICE_KEY}", f"SET {PRICE_KEY} 99", "PUBSUB NUMSUB invalidations")
 _POLL_SECONDS = 0.2
 _NEWS_SECONDS = 2.0
 # The picture shows a write and then its invalidation in slow motion, so a copy has to last until
@@ -227,6 +228,10 @@ class TwoLevelWatch(ScriptedLabWatch):
             if self.copy_of(each) not in {None, price}
         }
         caption, verdict = self._caption()
+        can_press = {
+            "kill the master": self.lab.backend.state(self.master) in {"running", "paused"},
+            "disconnect app-3": self.shop.processes[-1].server is not None,
+        }
         state: dict[str, Json] = {
             "processes": [self._process_state(each) for each in self.shop.processes],
             "nodes": [
@@ -234,6 +239,7 @@ class TwoLevelWatch(ScriptedLabWatch):
                 for name in self.lab.nodes
             ],
             "master": self.master,
+            "unavailable": [name for name, can in can_press.items() if not can],
             "caption": caption,
             "verdict": verdict,
             "cuts": [list(pair) for pair in self.lab.cuts],
@@ -342,6 +348,9 @@ class TwoLevelView(LabView[Lab]):
 
     def __init__(self, seed: int = 0) -> None:
         super().__init__(TwoLevelWatch(seed))
+        self._prompt.keep_suggesting(
+            lambda frame: [(str(frame.state["master"]), line) for line in _SUGGESTIONS]
+        )
 
     @classmethod
     def from_script(cls, script_data: Mapping[str, Any], time: float) -> TwoLevelView:

@@ -52,6 +52,7 @@ from redislab.caching.workload import Workload
 from redislab.i18n import tr, tr_noop, trc
 from redislab.labs.lab import Lab
 from redislab.labs.scenarios.validation import require
+from redislab.views.caching.captions import newest_master
 from redislab.views.caching.watch import ApplicationWatch
 from redislab.views.core.controls import Control, ControlKind, Option, Value
 from redislab.views.core.fallback import fallback_for, line_chart_svg, table_html
@@ -152,6 +153,24 @@ class ApplicationView(LabView[Lab]):
             ValueError: The watch has no such step, or the label is taken.
         """
         self._add_button({"label": label, "do": step, "with": args, "named": kwargs, "hint": hint})
+
+    def suggest_on_master(self, *lines: str) -> None:
+        """Offer commands under the prompt, for whichever server is the master at each moment."""
+
+        def on_master(frame: Frame) -> list[tuple[str, str]]:
+            nodes: Any = frame.state["nodes"]
+            master = newest_master(nodes)
+            return [(master, line) for line in lines if master]
+
+        self.recorder.set_meta(suggested_on_master=list(lines))  # for a page that takes over
+        self._prompt.keep_suggesting(on_master)
+        self._controls_changed()
+
+    def restore_controls(self, meta: Mapping[str, Any]) -> None:
+        """Apply a recording's choices, including those of `suggest_on_master`."""
+        super().restore_controls(meta)
+        if lines := meta.get("suggested_on_master"):
+            self.suggest_on_master(*lines)
 
     def own_controls(self) -> list[Control]:
         """Return the controls that a subclass adds."""

@@ -33,6 +33,7 @@ from redislab.views.caching.captions import (
     describe_second_master,
     is_calm,
     narrate,
+    newest_master,
     running_masters,
     short_command,
     with_result,
@@ -46,8 +47,8 @@ from redislab.views.caching.impacts import (
     summarize_flush,
 )
 from redislab.views.caching.meter import WINDOW_SECONDS, Meter, Reading
-from redislab.views.caching.nodes import CacheBox, NodeMonitor, running_command
-from redislab.views.core.prompt import owns_its_servers
+from redislab.views.caching.nodes import CacheBox, NodeMonitor, SlowLogTail, running_command
+from redislab.views.core.prompt import only_reads, owns_its_servers
 from redislab.views.core.recording import Frame, Json, Recorder
 from redislab.views.core.script import Script, lab_of, scripted
 from redislab.views.core.scripted_lab import ScriptedLabWatch
@@ -108,6 +109,8 @@ class ApplicationWatch(ScriptedLabWatch):
         self._action, self._action_until = "", -math.inf
         self._announcements: list[Caption] = []  # the captions so far that name that action
         self._impact: Impact | None = None
+        self._is_calm = True  # in the latest frame
+        self._disturbed_until = -math.inf  # before then, a step's effect may be yet to show
         self._cuts_end: dict[str, float] = {}  # for each node, when `cut_for` heals its link
         self._problem, self._problem_since = "", -math.inf
         self._stale_until = -math.inf
@@ -195,30 +198,33 @@ class ApplicationWatch(ScriptedLabWatch):
         masters = running_masters(self._node_states())
         if not masters:
             raise translated_refusal(ValueError, tr_noop("The cache was down at that moment."))
-        began = self.lab.now
+        impact = Impact("flush", self.lab.now, summarize_flush, overlaps=self._is_disturbed)
         self.mark("flush")
         for name in masters:
             with self.app._guarded():
                 super().cli(name, "FLUSHALL")
         news = tr("The cache was just flushed and has to refill.")
-        self._announce(news, Impact("flush", began, summarize_flush))
+        self._announce(news, impact, disturbs=True)
 
     @scripted
     def expire(self, key: str = "") -> None:
         """Make a key expire now. The default is the most popular one."""
         key = key or f"{self.app.workload.prefix}1"
-        began, impact = self.lab.now, self._impact
+        began, impact, overlaps = self.lab.now, self._impact, self._is_disturbed
         if impact and (impact.key != key or impact.result):
             impact = None
         was_cached = self._execute(["PEXPIRE", key, "1"])
         self.mark("expire", key)
         # A stampede that is under way goes on, so its result covers both expiries.
         if was_cached and not (impact and self._is_loading(key, impact.began)):
-            impact = Impact("expiry", began, partial(summarize_expiry, key, self.strategy), key=key)
+            summarize = partial(summarize_expiry, key, self.strategy)
+            impact = Impact("expiry", began, summarize, key=key, overlaps=overlaps)
+        elif was_cached and impact:
+            impact.overlaps = True
         news = tr_noop("The key {key} has just expired.")
         if not was_cached:
             news = tr_noop("The key {key} wasn't cached, so it couldn't expire.")
-        self._announce(tr(news, key=key), impact)
+        self._announce(tr(news, key=key), impact, disturbs=bool(was_cached))
 
     @scripted
     def kill_master(self) -> None:
@@ -227,10 +233,10 @@ class ApplicationWatch(ScriptedLabWatch):
         Raises:
             ValueError: No master is running.
         """
-        masters = running_masters(self._node_states())
-        if not masters:
+        master = newest_master(self._node_states())
+        if not master:
             raise translated_refusal(ValueError, tr_noop("No master is running right now."))
-        self.kill(max(masters, key=lambda name: masters[name] in masters))  # of two, the newer
+        self.kill(master)
 
     @scripted
     def cut_for(self, node: str, seconds: float) -> None:
@@ -250,7 +256,7 @@ class ApplicationWatch(ScriptedLabWatch):
         require(bool(words), f"not a command: {line!r}")
         self._execute([word.decode(errors="replace") for word in words or ()])
         self.mark("command", line)
-        self._announce(describe_command(line))
+        self._announce(describe_command(line), disturbs=not only_reads(line))
 
     @scripted
     def change(self, **settings: Any) -> None:
@@ -329,15 +335,17 @@ class ApplicationWatch(ScriptedLabWatch):
         # The whole transcript names no key after a SELECT.
         if self._row and key and typed_key(CliSessions.of(self.lab).entries):
             self._row.prefer(key.name)
-        self._announce(describe_command(line))
+        self._announce(describe_command(line), disturbs=not only_reads(line))
         return entry
 
     @scripted
     def time_command(self, node: str, line: str) -> None:
         """Send a command as `cli` does, and then report the slowest request since it was sent."""
-        began = self.lab.now
+        began, overlaps, slow_log = self.lab.now, self._is_disturbed, SlowLogTail(self.lab, node)
         entry = self.cli(node, line)
-        self._impact = Impact("command", began, partial(summarize_command, entry), entry=entry)
+        summarize = partial(summarize_command, entry, slow_log.read)
+        impact = Impact("command", began, summarize, entry=entry, overlaps=overlaps)
+        self._impact = self._open_fault or impact
 
     def _end_cut(self, node: str, end: float) -> None:
         if self._cuts_end[node] == end and (CLIENT, node) in self._cuts:
@@ -349,8 +357,15 @@ class ApplicationWatch(ScriptedLabWatch):
         queries = (each for each in self.app.report(since).queries if each.key == key)
         return any(each.ended is None and not each.is_refused for each in queries)
 
-    def _announce(self, action: str, impact: Impact | None = None) -> None:
-        """Begin the next captions with a sentence about a step, and end them with its impact."""
+    def _announce(
+        self, action: str, impact: Impact | None = None, *, disturbs: bool = False
+    ) -> None:
+        """Begin the next captions with a sentence about a step, and end them with its impact.
+
+        A step `disturbs` if it can cause misses or waits, which other results would then include.
+        """
+        if disturbs:
+            self._disturb()
         if impact and self.strategy == "no cache":
             action, impact = tr("That changes nothing, because the cache is not in use."), None
         self._action, self._action_until = action, self.lab.now + _ACTION_SECONDS
@@ -358,6 +373,16 @@ class ApplicationWatch(ScriptedLabWatch):
         self._said_until = -math.inf
         self._impact = self._open_fault or impact
         self.sample()
+
+    def _disturb(self) -> None:
+        self._disturbed_until = self.lab.now + _ACTION_SECONDS
+        if fault := self._open_fault:
+            fault.overlaps = True
+
+    @property
+    def _is_disturbed(self) -> bool:
+        """Whether an earlier step may still be affecting the requests."""
+        return not self._is_calm or self.lab.now < self._disturbed_until
 
     def mark(self, kind: str, detail: str = "") -> None:
         """Add a line to the event log, and a mark to the charts."""
@@ -369,11 +394,14 @@ class ApplicationWatch(ScriptedLabWatch):
         """Run an action between two frames. Requests proceed meanwhile, on the lab's clock."""
         self._said_until = self._action_until = -math.inf
         self._impact = self._open_fault
-        began, faults = self.lab.now, self._faults()
+        began, faults, overlaps = self.lab.now, self._faults(), self._is_disturbed
         with self.app._guarded():
             super().do(action)
-        if self._impact is None and self._faults() - faults:
-            self._impact = Impact("fault", began, summarize_fault)
+        if self._faults() - faults:
+            self._disturb()
+            self._impact = self._impact or Impact(
+                "fault", began, summarize_fault, overlaps=overlaps
+            )
 
     @property
     def _open_fault(self) -> Impact | None:
@@ -490,15 +518,16 @@ class ApplicationWatch(ScriptedLabWatch):
     def _update_impact(self, reading: Reading) -> None:
         """Sum up the latest step once the application is calm, and forget it at new trouble."""
         impact, now = self._impact, self.lab.now
+        is_waiting = any(each.started < now - WINDOW_SECONDS for each in self.app.pending)
+        self._is_calm = not is_waiting and (is_calm(reading) or reading.failure_rate is None)
         if impact is None:
             return
         if not is_calm(reading):
             self._impact = None if impact.result else impact
             return
         is_early = now < max(impact.began + _ACTION_SECONDS, self._action_until)
-        is_waiting = any(each.started < now - WINDOW_SECONDS for each in self.app.pending)
         if not (impact.result or is_early or is_waiting or impact.is_running):
-            impact.result = impact.summarize(self.app.report(impact.began))
+            impact.result = impact.summarize(self.app.report(impact.began), impact.overlaps)
 
     def _unavailable(self, nodes: Sequence[Mapping[str, Any]]) -> list[str]:
         """Return the names of the buttons that would be refused now, or would show nothing."""

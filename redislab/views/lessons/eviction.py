@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Mapping
+from dataclasses import asdict, dataclass
 from itertools import cycle, islice
 from typing import Any, Self
 
@@ -44,11 +45,25 @@ _SCAN_READS_PER_STEP = 20
 _STEPS_PER_FRAME = 2
 _WINDOW_STEPS = 20  # over which the hit rate is averaged
 _WARMUP_SECONDS = 4  # until the cache has enough keys for a scan to push out
+_RECOVERY_SECONDS = 4  # of the hit rate, after the cache has lost keys or changed its size
 _TRAFFIC_PERIOD = 20_000  # requests, after which the traffic repeats
 _ZIPF = 1.1
 _VALUE = b"x" * 4000  # large, so that connections and buffers displace few keys
 _BYTES_PER_KEY = 4170
 _TIMEOUT_SECONDS = 0.05
+
+
+@dataclass
+class _ScanResult:
+    """The hit rate, in percent, before a scan and at its lowest during it.
+
+    Attributes:
+        overlaps: Whether an earlier action was still affecting the hit rate when the scan began.
+    """
+
+    before: float | None
+    lowest: float | None
+    overlaps: bool
 
 
 class EvictionView(View):
@@ -82,6 +97,9 @@ class EvictionView(View):
         self._pending_seconds = 0.0
         self._recent_hits: deque[int] = deque(maxlen=_WINDOW_STEPS)
         self._missed: set[str] = set()
+        self._result: _ScanResult | None = None  # until something else changes the cache
+        self._scan_ended = self._recovers_at = 0.0
+        self._limit = 0  # `maxmemory`, as the latest frame found it
         recorder = Recorder(
             "eviction",
             tr("Which keys does a full cache keep?"),
@@ -144,6 +162,9 @@ class EvictionView(View):
         if self._scanned < self._scan_end:
             raise translated_refusal(ValueError, tr_noop("A scan is already running."))
         self._scan_end += SCAN_KEYS
+        # Scans that follow each other closely are judged as one.
+        if self._result is None or self.now > self._scan_ended + _RECOVERY_SECONDS:
+            self._result = _ScanResult(self._percent, self._percent, self.now < self._recovers_at)
         self.recorder.note(
             tr_record("job"), "scan", tr("reads {count} keys once each", count=SCAN_KEYS)
         )
@@ -168,12 +189,16 @@ class EvictionView(View):
         self.lab.restart(wipe=True)
         self._client.connection_pool.disconnect()
         self.recorder.note(str(self.lab.node), "restart")
+        self._disturb()
         self._configure(self._policy, self._room)
 
     @scripted
     def cli(self, node: str, line: str) -> None:
         """Type a command at the server's prompt."""
+        before = self._sample()
         send_command(self.lab, node, line)
+        if self._sample()["useful"] != before["useful"]:
+            self._disturb()
         self.recorder.sample()
         self._sync_controls()
 
@@ -225,6 +250,14 @@ class EvictionView(View):
         self._room = room
         self.recorder.sample()
 
+    @property
+    def _percent(self) -> float | None:
+        return None if self.hit_rate is None else round(100 * self.hit_rate, 1)
+
+    def _disturb(self) -> None:
+        """Note that something other than a scan is changing the hit rate."""
+        self._result, self._recovers_at = None, self.now + _RECOVERY_SECONDS
+
     def _sync_controls(self) -> None:
         self.panel["policy"].value, self.panel["room"].value = self._policy, self._room
 
@@ -243,6 +276,8 @@ class EvictionView(View):
             missed = keys
         self._missed.update(missed)
         self._recent_hits.append(len(keys) - len(missed))
+        if rows:
+            self._scan_ended = self.now
         if self._steps % _STEPS_PER_FRAME == 0:
             self.recorder.sample()
             self._missed, self._rejected = set(), 0
@@ -264,20 +299,34 @@ class EvictionView(View):
             cached = {key.decode(errors="replace") for key in self._client.keys("*")}
         except redis.RedisError:
             info, cached = {}, set()
-        self._policy = info.get("maxmemory_policy", self._policy)
+        policy, limit = info.get("maxmemory_policy", self._policy), info.get("maxmemory", -1)
+        if not info or limit != self._limit:
+            self._disturb()
+        elif policy != self._policy:
+            self._result = None
+        self._policy, self._limit = policy, limit
         names = [f"key:{rank}" for rank in range(1, KEYS + 1)]
         letters = ("m" if key in self._missed else "c" if key in cached else "." for key in names)
         useful = len(cached.intersection(names))
+        if len(cached) > 2 * useful:  # mostly the keys of a scan
+            self._recovers_at = self.now + _RECOVERY_SECONDS
+        if (
+            (result := self._result)
+            and result.lowest
+            and self.now <= self._scan_ended + 1.5 * STEP_SECONDS
+        ):
+            result.lowest = min(result.lowest, self._percent or 0)
         can_scan = self._scanned == self._scan_end and self.now >= _WARMUP_SECONDS
         return {
             "up": bool(info),
             "keys": "".join(letters),
             "useful": useful,
             "other": len(cached) - useful,
-            "hit_rate": None if self.hit_rate is None else round(100 * self.hit_rate, 1),
+            "hit_rate": self._percent,
             "evicted": info.get("evicted_keys", 0),
             "rejected": self._rejected,
             "scan_left": self._scan_end - self._scanned,
+            "scan_result": asdict(result) if result else None,
             "control_values": {"policy": self._policy, "room": self._room},
             "unavailable": [] if can_scan else ["run a scan"],
         }

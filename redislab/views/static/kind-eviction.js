@@ -12,37 +12,33 @@ import { joinSentences, tr, trc, trn } from "./translate.js";
  * "c" if it is cached, "m" if it has just missed, and otherwise ".".
  *
  * @typedef {{up: boolean, keys: string, useful: number, other: number, hit_rate: number | null, evicted: number,
- *   rejected: number, scan_left: number, control_values: {policy: string, room: number}}} State
+ *   rejected: number, scan_left: number, control_values: {policy: string, room: number},
+ *   scan_result?: {before: number | null, lowest: number, overlaps: boolean} | null}} State
  * @typedef {import("./run-chart.js").Recording} Recording
  */
 
 const WIDE_WIDTH_MIN = 560;
 const CHART_HEIGHT = 132;
-const RECOVERY_SECONDS = 4; // of the hit rate; scans that are closer together are judged as one
 const DIP_POINTS_MIN = 15; // less is within the noise of the hit rate
 
 const { exact } = format;
 
-/** @type {(past: Recording["frames"]) => [string, string] | null} The result of the latest scan, until a setting changes. */
-function scanVerdict(past) {
-  const { policy, room } = past[past.length - 1].state.control_values;
-  const changed = past.findLastIndex(({ state: { up, control_values: then } }) => !up || then.policy !== policy || then.room !== room);
-  const scans = past.filter(({ state }, at) => at > changed && (state.scan_left || past[at - 1]?.state.scan_left));
-  const start = scans.findLastIndex(({ time }, at) => !at || time - scans[at - 1].time > RECOVERY_SECONDS);
-  if (start < 0 || (!start && past[changed]?.state.scan_left)) return null;
-  const before = scans[start].state.hit_rate;
+/** @type {(state: State) => [string, string] | null} The result of the latest scan, until something else changes the cache. */
+function scanVerdict({ scan_result: result, control_values: { policy } }) {
+  if (!result) return null;
+  const { before, lowest, overlaps } = result;
   if (before === null) return [tr("The scan began with an empty cache, so it had no popular keys to push out."), ""];
-  const lowest = Math.min(...scans.slice(start).map(({ state }) => state.hit_rate));
   const values = { policy, before: exact(before), lowest: exact(lowest) };
+  if (overlaps) {
+    return [tr("The hit rate was {before}% before the scan, and {lowest}% at its lowest. But the cache was still recovering from an earlier action, so that says little about {policy}. Let the hit rate level off, and scan again.", values), ""];
+  }
   return before - lowest >= DIP_POINTS_MIN
     ? [tr("Under {policy}, keys that nobody will read again pushed out popular ones. The hit rate fell from {before}% to {lowest}%, and recovers as they return.", values), "bad"]
     : [tr("Under {policy}, the hit rate was {before}% before the scan, and never fell below {lowest}% during it.", values), "good"];
 }
 
-/** @type {(past: Recording["frames"], scanKeys: number) => [string, string]} The caption and its verdict. */
-function narrate(past, scanKeys) {
-  /** @type {State} */
-  const state = past[past.length - 1].state;
+/** @type {(state: State, scanKeys: number) => [string, string]} The caption and its verdict. */
+function narrate(state, scanKeys) {
   const { policy } = state.control_values;
   if (!state.up) return [tr("The server isn't serving the application, so every read goes to the database. Restart it under Explore."), "bad"];
   if (state.rejected && state.scan_left) {
@@ -55,8 +51,8 @@ function narrate(past, scanKeys) {
     return [caption, "bad"];
   }
   if (state.scan_left) return [tr("A batch job reads {total} other keys through the cache, once each.", { total: exact(scanKeys) }), ""];
-  if (!state.evicted) return scanVerdict(past) ?? [tr("Every miss stores its key, so the cache fills up. Nothing has been evicted yet."), ""];
-  return scanVerdict(past) ?? [tr("Once memory is full, every new key pushes out another one."), ""];
+  if (!state.evicted) return scanVerdict(state) ?? [tr("Every miss stores its key, so the cache fills up. Nothing has been evicted yet."), ""];
+  return scanVerdict(state) ?? [tr("Once memory is full, every new key pushes out another one."), ""];
 }
 
 /** @type {(state: State, width: number) => {parts: SVGElement[], bottom: number}} */
@@ -104,14 +100,14 @@ export default {
     const size = drawingSize();
     return {
       /** @type {import("./player.js").Narrator} */
-      captionAt: (_, index) => ({ caption: narrate(player.recording.frames.slice(0, index + 1), player.recording.meta.scan_keys)[0] }),
+      captionAt: (_, index) => ({ caption: narrate(player.recording.frames[index].state, player.recording.meta.scan_keys)[0] }),
       resize: size.resize,
       /** @type {(frame: {state: State}, index: number) => void} */
       show({ state }, index) {
         const { frames, events, meta } = player.recording;
         const { width } = size;
         if (!canvas.isOutdated(state, frames.at(-1), width)) return;
-        const [caption, verdict] = narrate(frames.slice(0, index + 1), meta.scan_keys);
+        const [caption, verdict] = narrate(state, meta.scan_keys);
         setCaption(caption, verdict);
         const { parts, bottom } = keyGrid(state, width);
         const y = bottom + 48;

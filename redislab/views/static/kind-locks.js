@@ -1,8 +1,9 @@
 // Workers that share a lock, above a timeline of who believed they held it. The frames are described
-// in locks-model.js. `meta.holds` has a row [worker, start, end or null, whether it overlaps another] for each job.
+// in locks-model.js. `meta.holds` has a row [worker, start, end or null, whether it overlaps another] for each job,
+// and `meta.losses` a row [time, increments lost] for each overwrite.
 
 import { drawingSize, html, setText, svg, useStyle } from "./dom.js";
-import { holdSpans, lockCaption, lockLayout, lockNetwork, overwriterAt, withNewestKey } from "./locks-model.js";
+import { holdSpans, lockCaption, lockLayout, lockNetwork, lossMark, overwriterAt, withNewestKey } from "./locks-model.js";
 import { networkPicture } from "./network.js";
 import { OUTCOMES, outcomeKey } from "./signs.js";
 import { writesTimeline } from "./timeline.js";
@@ -25,7 +26,7 @@ const markStyles = () => ({
   resume: { label: trc("lock mark", "wake up"), tone: "amber" },
   kill: { label: trc("lock mark", "crash"), tone: "red" },
   failover: { label: trc("lock mark", "failover"), tone: "violet" },
-  overwrite: { label: trc("lock mark", "lost update"), tone: OUTCOMES.lost.tone },
+  overwrite: { label: trc("lock mark", "overwrite"), tone: OUTCOMES.lost.tone },
   refused: { label: trc("lock mark", "refused"), tone: OUTCOMES.failed.tone },
 });
 
@@ -78,7 +79,7 @@ export default {
       // A long run keeps only its latest holds, so the axis begins with them.
       const start = Math.max(frames[0].time, (holds[0]?.[1] ?? 0) - 1);
       const marks = events.filter(({ time, kind }) => time >= start && kind in styles)
-        .map(({ time, node, kind, detail }) => ({ time, ...styles[kind], title: `${node} ${detail}` }));
+        .map(({ time, node, kind, detail }) => ({ time, ...styles[kind], ...(kind === "overwrite" && lossMark(meta.losses, time)), title: `${node} ${detail}` }));
       const chart = lanes.chart(frames[0].state.workers.map(({ name }) => name), holds, start);
       timeline.update({ start, end: frames[frames.length - 1].time, marks, spans: [], chart });
     }

@@ -22,6 +22,7 @@ const NEWS_SECONDS = 2; // for which a failover, or a damaging or refused write,
 const OVERWRITE_SECONDS = 1; // for which the picture shows a write that has lost an update
 const POLL_LAG_SECONDS = 0.15; // a frame can show a new holder before it shows the key
 const POLL_SECONDS = 0.052; // as in locks.py, plus a round trip
+const TIME_ROUNDING = 0.0015;
 const NARROW_WIDTH = 560;
 
 /** @type {(state: string) => NetworkNode["state"]} */
@@ -88,6 +89,18 @@ function serverNode(server, ttl, now) {
   const detail = server.is_master ? trc("cache node", "master") : trc("cache node", "replica");
   const lock = owner ? tr("{owner}, no TTL", { owner }) : tr("no lock");
   return { name: server.name, role, state, timer, detail, status: state === "down" ? trc("cache node", "down") : lock };
+}
+
+/**
+ * The mark of an overwrite, whose counts add up to the total. Null in a recording without the counts.
+ * @type {(losses: [number, number][] | undefined, time: number) => {label: string, tone: string} | null}
+ */
+export function lossMark(losses, time) {
+  const [, count] = losses?.find(([at]) => Math.abs(at - time) < TIME_ROUNDING) ?? [];
+  if (!count) return null;
+  return count > 0
+    ? { label: tr("{count} lost", { count }), tone: OUTCOMES.lost.tone }
+    : { label: tr("{count} restored", { count: -count }), tone: "amber" };
 }
 
 /** @type {(events: LabEvent[], now: number) => string} The worker that has just overwritten another's work, or "". */

@@ -4,6 +4,7 @@ import pytest
 
 from redislab import SentinelLab, SingleLab
 from redislab.caching import Database, Workload
+from redislab.lessons.caching import hot_keys
 from redislab.views import ApplicationView
 from redislab.views.resume import resume_recording
 from tests.views.caption_claims import false_claims
@@ -90,16 +91,52 @@ def test_the_master_can_be_killed_until_no_replica_is_left():
     with SentinelLab(seed=1, replicas=2, down_after_ms=500, failover_timeout_ms=1500) as lab:
         view = start(lab)
         view.add_button("kill", "kill_master")
+        view.suggest_on_master("ROLE")
         view.watch.kill("sentinel-3")
         assert caption_after(view, 2) == "sentinel-3 is down. No request has failed."
         for _ in range(2):
             view.watch.kill_master()
             assert "kill" in last(view)["unavailable"]
+            assert "the application has no master" in last(view)["caption"]
             result = caption_after(view, 6)
-            assert "is the new master" in result
+            ((master, _),) = view.describe_controls()["cli"]["suggestions"]
+            assert f"{master} is the new master" in result
             assert "requests failed in" in result
             assert not last(view)["unavailable"]
         view.watch.kill_master()
         assert "No replica is left" in caption_after(view, 1)
         with pytest.raises(ValueError, match="No master is running"):
             view.watch.kill_master()
+
+
+def test_a_result_says_whether_another_action_overlapped_it():
+    with SingleLab(seed=1) as lab:
+        view = start(lab)
+        view.watch.expire()
+        view.watch.flush()
+        assert "This overlapped" in caption_after(view, 4)
+        view.watch.flush()
+        assert "overlapped" not in caption_after(view, 4)
+        view.watch.cut_for(lab.node.name, 1.5)
+        view.watch.cli(lab.node.name, "FLUSHALL")
+        assert "This overlapped" in caption_after(view, 6)
+
+
+@pytest.mark.end_to_end
+def test_a_stall_is_blamed_on_the_command_in_the_slow_log():
+    opening = hot_keys.opening_view(seed=1)
+    with opening.watch.lab:
+        recording = opening.recording
+    view = resume_recording(recording, recording.frames[recording.meta["open"]].time)
+
+    def result_of(*buttons):
+        for name in buttons:
+            view.take({"type": "press", "control": name})
+        return caption_after(view, 4)
+
+    with view.watch.lab:
+        blame = "The slow log blames “KEYS session:123*”, not “UNLINK wishlists”."
+        assert result_of("UNLINK wishlists").endswith(blame)
+        assert result_of("KEYS").endswith("Redis runs only one command at a time.")
+        assert result_of("KEYS", "DEL carts").endswith("“KEYS session:123*” and “DEL carts”.")
+        assert result_of("SCAN").endswith("Nobody had to wait long.")

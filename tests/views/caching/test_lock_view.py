@@ -95,3 +95,17 @@ def test_resumed_recording_continues_exactly_like_the_original(view):
 def test_signal_that_cannot_apply_is_refused(view):
     with pytest.raises(ValueError, match="Can't resume worker-1: it is running"):
         view.watch.signal("worker-1", "resume")
+
+
+def test_the_losses_of_the_overwrites_add_up_to_the_total(view):
+    for _ in range(3):
+        view.watch.freeze_holder()
+        view.watch.advance_time(6)
+    counts = [count for _, count in view.recording.meta["losses"]]
+    assert min(counts) < 0 < sum(counts) == state_of(view)["acknowledged"] - state_of(view)["value"]
+
+
+def test_suggestions_follow_the_master_after_a_takeover(view):
+    with closing(resume_recording(view.recording.to_json())) as resumed:
+        resumed.watch.fail_over()
+        assert resumed.describe_controls()["cli"]["suggestions"][0] == ["redis-6380", "GET lock"]

@@ -76,3 +76,29 @@ def test_empty_upload_is_refused():
     view = CacheSizeView([1])
     upload(view, b"")
     assert view.panel.last_error[1] == "The trace has no requests."
+
+
+@pytest.mark.end_to_end
+def test_a_scan_knows_whether_the_cache_had_recovered_from_earlier_actions():
+    def scan():
+        view.scan()
+        view.run_for(4)
+        return state_of(view)["scan_result"]
+
+    with closing(EvictionView(seed=1)) as view:
+        view.run_for(7)
+        first = scan()
+        assert not first["overlaps"]
+        assert scan()["before"] == first["before"]
+        view.configure("allkeys-random", 100)
+        assert state_of(view)["scan_result"] is None
+        assert scan()["overlaps"]
+        view.run_for(10)
+        warm = scan()
+        assert not warm["overlaps"]
+        assert warm["before"] - warm["lowest"] > 15
+        view.cli(str(view.lab.node), "CONFIG GET maxmemory")
+        assert state_of(view)["scan_result"]
+        view.run_for(10)
+        view.cli(str(view.lab.node), "FLUSHALL")
+        assert scan()["overlaps"]

@@ -22,19 +22,15 @@ test("stale reads are shown beside the prediction", async () => {
   assert.deepEqual(texts.slice(1, 3), ["9.5% stale", "10% predicted"]);
 });
 
-test("a scan is judged by the hit rate's lowest point, until a setting changes", async () => {
+test("a scan is judged by the hit rate's lowest point, unless it overlaps an earlier action", async () => {
   const cache = { up: true, keys: "cm.", useful: 1, other: 0, evicted: 4, scan_left: 0, hit_rate: 80, control_values: { policy: "allkeys-lru", room: 3 } };
-  const after = (/** @type {number} */ lowest, /** @type {number} */ seconds) => draw("eviction", {
-    frames: framesOf({ ...cache, hit_rate: 5 }, { ...cache, scan_left: 9 }, { ...cache, scan_left: 1, hit_rate: lowest }, ...Array(seconds).fill(cache)),
-  });
-  assert.match((await after(65, 1)).caption, /fell from 80% to 65%/);
-  assert.deepEqual([(await after(65, 6)).verdict, (await after(66, 6)).verdict, (await after(65, 7)).verdict], ["bad", "good", "bad"]);
-  const twice = await draw("eviction", { frames: framesOf(cache, ...[[9, 80], [0, 35], [9, 35], [0, 35]].map(([left, rate]) => ({ ...cache, scan_left: left, hit_rate: rate }))) });
-  assert.match(twice.caption, /fell from 80% to 35%/);
-  const later = await draw("eviction", { frames: framesOf(cache, { ...cache, scan_left: 9 }, cache, { ...cache, hit_rate: 71 }) });
-  assert.match(later.caption, /never fell below 80% during it/);
-  const switched = await draw("eviction", { frames: framesOf(cache, { ...cache, scan_left: 9 }, { ...cache, control_values: { policy: "allkeys-random" } }) });
-  assert.doesNotMatch(switched.caption, /^Under /);
+  const after = (/** @type {number} */ lowest, overlaps = false) => draw("eviction", { frames: framesOf({ ...cache, scan_result: { before: 80, lowest, overlaps } }) });
+  assert.match((await after(65)).caption, /fell from 80% to 65%/);
+  assert.deepEqual([(await after(65)).verdict, (await after(66)).verdict], ["bad", "good"]);
+  assert.match((await after(79, true)).caption, /still recovering from an earlier action/);
+  assert.ok(!(await after(79, true)).verdict);
+  const old = await draw("eviction", { frames: framesOf(cache, { ...cache, scan_left: 9 }, cache) });
+  assert.match(old.caption, /^Once memory is full/);
   const events = [event(0, "m", "config", "noeviction"), event(0, "job", "scan")];
   const full = await draw("eviction", { frames: framesOf({ ...cache, scan_left: 9, rejected: 1 }), events, meta: { scan_keys: 800 } });
   assert.match(full.caption, /^A batch job reads 800 .* OOM/);
