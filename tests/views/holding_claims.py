@@ -67,9 +67,11 @@ def false_histories(view):
         info = facts.servers[name].info if name in facts.servers else None
         if info is None or facts.linked_too_late(name):
             continue
+        # Before its first sync, a replica reports 1 as its own offset, and 0 as its master's.
+        offset = info.get("slave_repl_offset", info["master_repl_offset"])
         if not str(info["master_replid"]).startswith(history):
             problems.append(f"{name} is drawn in the history {history}")
-        elif not 0 <= info["master_repl_offset"] - offsets[name] <= IN_FLIGHT_BYTES:
+        elif not 0 <= offset - offsets[name] <= IN_FLIGHT_BYTES:
             problems.append(f"{name} is drawn at the offset {offsets[name]}")
     return problems
 

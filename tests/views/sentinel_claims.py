@@ -4,6 +4,7 @@ import re
 
 from redislab.labs.internals import Internals
 from redislab.worlds.base import CLIENT
+from tests.views.lab_facts import SAMPLING_SECONDS
 from tests.views.write_claims import CAUSES, NODE, WRITES, is_close
 
 
@@ -137,6 +138,13 @@ DATA_LOSS = {  # tests/views/topologies/test_data_loss.py checks the numbers
     ),
 }
 
+
+def lost_link_while_asked(f, name):
+    """Whether a replica's link broke during the last frame's queries, as in `has_copies`."""
+    lines = f.lab.backend.log_lines(name) if f.lab.world == "sim" else ()
+    return any(x.time > f.shown_at - SAMPLING_SECONDS and "master lost" in x.text for x in lines)
+
+
 REPLICATION = {
     **DATA_LOSS,
     "No server answers": lambda f: not f.servers,
@@ -165,7 +173,7 @@ REPLICATION = {
     "@ is disconnected": lambda f, name: name not in f.copying(f.now.master),
     "@ is getting a full resync": lambda f, name: f.now.follower(name).syncing,
     "@ (?:has caught up|can be reached again)": lambda f, name: (
-        name in f.copying(f.now.follower(name).master)
+        name in f.copying(f.now.follower(name).master) or lost_link_while_asked(f, name)
     ),
     "Every write reaches @": lambda f, name: any(name in each for each in f.lab.delays),
     "It was up to [\\d.,]+ \\w+ behind": lambda f: f.now.node(f.now.master).info[
