@@ -21,6 +21,7 @@ from redislab.caching.locks.workers import Worker, Workers
 from redislab.i18n import tr, tr_label, tr_noop, trc
 from redislab.i18n.records import tr_record
 from redislab.labs.core.refusals import refusal, translated_refusal
+from redislab.labs.internals import Internals
 from redislab.labs.lab import Lab
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.views.core.controls import Control
@@ -84,6 +85,7 @@ class LockWatch(ScriptedLabWatch):
         self._traffic = Traffic(self.lab)
         self._seen: dict[str, dict[str, Json]] = {name: {} for name in self.lab.nodes}
         self._pollers: list[asyncio.Task[None]] = []
+        self._failover: dict[str, Json] = {}  # what the latest one did to the lock
         self.lab.run(self._start_polling())
         self.lab.run_for(_POLL_SECONDS)
         self.workers.start()
@@ -119,8 +121,20 @@ class LockWatch(ScriptedLabWatch):
             raise translated_refusal(
                 ValueError, tr_noop("{node} is not running, so it can't take over."), node=new
             )
-        self.do(lambda: promote_replica(self.workers, self.lab))
+        self.do(lambda: self._promote(old, new))
         self.do(lambda: rejoin(self.lab, old, new))
+
+    def _promote(self, old: str, new: str) -> None:
+        """Promote the replica, and note whether it has the latest holder's key."""
+        read = Internals(self.lab).observer.stored_keys
+        holds = [each.hold for each in self.workers.holders if each.hold]
+        holder = max(holds, key=lambda hold: hold.start).worker if holds else ""
+        (original,), (before,) = read(old, ["lock"]), read(new, ["lock"])
+        promote_replica(self.workers, self.lab)
+        copies = {each.value for each in (before, *read(new, ["lock"])) if each and each.value}
+        own = {each for each in copies if each.startswith(f"{holder}:")}
+        has_copy = bool(own) and (original is None or original.value in own)
+        self._failover = {"holder": holder, "has_copy": has_copy}
 
     @scripted
     def set_fencing(self, setting: str) -> None:
@@ -203,6 +217,7 @@ class LockWatch(ScriptedLabWatch):
             "delays": [list(delay) for delay in self.lab.delays],
             "control_values": {"fencing tokens": "on" if self.is_fenced else "off"},
             "unavailable": [name for name, can in can_press.items() if not can],
+            **({"failover": self._failover} if self._failover else {}),
         }
 
     def _events(self) -> list[Event]:

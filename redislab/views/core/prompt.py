@@ -183,7 +183,7 @@ class Prompt:
                 raise ValueError(
                     f"there is no node {node!r}; available: {', '.join(self._nodes())}"
                 )
-        self.suggestions = pairs
+        self.suggestions, self._rule, self.timeline = pairs, None, []
 
     def keep_suggesting(self, rule: Callable[[Frame], Iterable[Suggestion]]) -> None:
         """Derive the suggestions from each frame, also the earlier ones, instead of `suggest`."""

@@ -10,7 +10,7 @@ import { joinList, joinSentences, tr, trc } from "./translate.js";
  * @typedef {{name: string, state: string, holds: boolean, since?: number, token?: number, read?: number | null}} Worker
  * @typedef {{name: string, state: string, is_master?: boolean, owner?: string | null, expires?: number | null}} Server
  * @typedef {{workers: Worker[], servers: Server[], master: string, value: number, token: number | null,
- *   acknowledged: number, refused: number, cuts: string[][], delays: any[][]}} State
+ *   acknowledged: number, refused: number, cuts: string[][], delays: any[][], failover?: {holder: string, has_copy: boolean}}} State
  * @typedef {{time: number, state: State}} Frame
  * @typedef {{time: number, node: string, kind: string, detail: string}} LabEvent
  * @typedef {import("./network-nodes.js").NetworkNode} NetworkNode
@@ -158,19 +158,13 @@ function trouble({ workers, servers, master }, past, now) {
     : "";
 }
 
-/** @type {(failover: LabEvent, frames: Frame[]) => string} What a failover did to the lock. */
-function failoverOutcome({ time, node }, frames) {
-  const states = frames.filter((frame) => frame.time >= time).map(({ state }) => state);
-  const holders = states[0].workers.filter(({ holds, since = 0 }) => holds && since <= time);
-  const [holder] = holders.toSorted((a, b) => (b.since ?? 0) - (a.since ?? 0));
-  if (!holder) return tr("No worker held the lock just then, so none could lose it.");
-  // The key can be newer than the last poll before the failover, or gone by the first one after it.
-  const polls = states.map(({ servers }) => servers.find(({ name }) => name === node));
-  const copy = [polls[0], polls.find((poll) => poll?.is_master)].findLast((poll) => ownerOn(poll, time) === holder.name);
-  const original = states[0].servers.find(({ name, owner }) => name !== node && owner?.startsWith(holder.name));
-  return copy && copy.owner === (original ?? copy).owner
-    ? tr("It already had a copy of {worker}'s key, so the lock survived.", { worker: holder.name })
-    : tr("It had no copy of {worker}'s key, so that lock was lost.", { worker: holder.name });
+/** @type {(state: State) => string} What the latest failover did to the lock; "" if the recording doesn't say. */
+function failoverOutcome({ failover }) {
+  if (!failover) return "";
+  if (!failover.holder) return tr("No worker held the lock just then, so none could lose it.");
+  return failover.has_copy
+    ? tr("It already had a copy of {worker}'s key, so the lock survived.", { worker: failover.holder })
+    : tr("It had no copy of {worker}'s key, so that lock was lost.", { worker: failover.holder });
 }
 
 /** @type {(state: State, events: LabEvent[], now: number, frames: Frame[]) => Pick<import("./network.js").Model, "caption" | "verdict">} */
@@ -180,13 +174,13 @@ export function lockCaption(state, events, now, frames) {
     node === state.master && state.servers.some((each) => each.name === node && each.is_master && each.state === "running");
   const problem = trouble(state, past, now);
   const latest = past.findLast(({ node, kind }) => ["overwrite", "refused", "freeze"].includes(kind) || (kind === "failover" && isMaster(node)));
-  // A write's outcome stays, as the result. That of a failover is read from frames, which are thinned out later.
+  // A write's outcome stays, as the result.
   const news = latest && latest.kind !== "freeze" && (latest.time > now - NEWS_SECONDS || (!problem && latest.kind !== "failover")) && latest;
   const failover = past.findLast(({ time, kind }) => kind === "failover" && time > now - POLL_LAG_SECONDS);
   if (failover && !isMaster(failover.node) && !problem) return { caption: tr("The replica is taking over.") };
   if (!news) return { caption: problem || tr("The workers take turns. Whoever gets the lock with SET NX adds one to the counter, and releases it.") };
   if (news.kind === "failover") {
-    return { caption: joinSentences([tr("{master} is the new master.", { master: news.node }), problem || failoverOutcome(news, frames)]) };
+    return { caption: joinSentences([tr("{master} is the new master.", { master: news.node }), problem || failoverOutcome(state)]) };
   }
   const values = { worker: news.node, action: news.detail };
   if (news.kind === "refused") return { caption: tr("{worker} {action}. There were two holders, but the database turned the old one away.", values), verdict: "good" };

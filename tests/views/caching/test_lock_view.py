@@ -109,3 +109,18 @@ def test_suggestions_follow_the_master_after_a_takeover(view):
     with closing(resume_recording(view.recording.to_json())) as resumed:
         resumed.watch.fail_over()
         assert resumed.describe_controls()["cli"]["suggestions"][0] == ["redis-6380", "GET lock"]
+
+
+@pytest.mark.parametrize("is_cut", [False, True])
+def test_a_failover_says_whether_the_replica_had_the_holders_key(view, is_cut):
+    watch = view.watch
+    if is_cut:
+        watch.cut(*watch.lab.nodes)
+        watch.advance_time(2.5)  # until the replica's last copy has expired
+    watch.freeze_holder()
+    watch.advance_time(0.1)
+    (holder,) = watch.workers.holders
+    watch.fail_over()
+    assert state_of(view)["failover"] == {"holder": holder.name, "has_copy": not is_cut}
+    watch.advance_time(0.5)
+    assert (watch.workers.holds[-1].worker != holder.name) == is_cut

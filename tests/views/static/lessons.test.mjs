@@ -133,15 +133,16 @@ test("the master shows a new holder's key before the next poll", () => {
 });
 
 test("a failover's caption names the new master, and says what became of the lock", () => {
-  /** @type {(owner: string | null, holds?: boolean) => string} */
-  function captionWith(owner, holds = true) {
-    const state = { ...lockOf({ "worker-1": { holds } }), master: "r" };
-    Object.assign(state.servers[1], { is_master: true, owner, expires: 5 });
+  /** @type {(failover?: object) => string} */
+  function captionWith(failover) {
+    const state = { ...lockOf(), master: "r", failover };
+    Object.assign(state.servers[1], { is_master: true, owner: "worker-1:42", expires: 5 });
     return lockCaption(state, [event(1, "r", "failover")], 2, [{ time: 1, state }]).caption;
   }
-  assert.match(captionWith("worker-1:42"), /^r is the new master.* worker-1's key, so the lock survived/);
-  for (const owner of [null, "worker-1:41"]) assert.match(captionWith(owner), /that lock was lost/);
-  assert.match(captionWith(null, false), /No worker held the lock/);
+  assert.match(captionWith({ holder: "worker-1", has_copy: true }), /^r is the new master.* worker-1's key, so the lock survived/);
+  assert.match(captionWith({ holder: "worker-1", has_copy: false }), /that lock was lost/);
+  assert.match(captionWith({ holder: "", has_copy: false }), /No worker held the lock/);
+  assert.equal(captionWith(), "r is the new master.");
 });
 
 test("a failover has a caption before the next poll shows it", () => {
