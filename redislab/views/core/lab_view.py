@@ -51,6 +51,7 @@ class LabView(View, Generic[AnyLab]):
     kind = ""
     hint: ClassVar[str] = ""
     _prompt: Prompt
+    _prompt_class: ClassVar[type[Prompt]] = Prompt
     _may_fork = True  # it also takes a `ScenarioWatch`
     _may_repair = True  # unless repairing the lab is the reader's task
 
@@ -62,7 +63,7 @@ class LabView(View, Generic[AnyLab]):
         self._closed = Flag()
         self._steps_time = watch.lab.world == "sim" if steps_time is None else steps_time
         self.cell_thread_only = self._steps_time
-        self._prompt = Prompt(self, lambda: self.watch.lab, self._node_choices)
+        self._prompt = self._prompt_class(self, lambda: self.watch.lab, self._node_choices)
         self._playback = Playback(
             self, has_outcome=lambda: self._has_outcome, steps_time=self._steps_time
         )

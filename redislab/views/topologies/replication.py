@@ -33,6 +33,7 @@ from redislab.views.core.controls import Control
 from redislab.views.core.errors import describe
 from redislab.views.core.fallback import fallback_for, line_chart_svg, table_html
 from redislab.views.core.followed_keys import FollowedKeys
+from redislab.views.core.lab_view import LabView
 from redislab.views.core.prompt import owns_its_servers
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.views.core.scenarios import ScenarioWatch
@@ -50,7 +51,7 @@ from redislab.views.topologies.settings import (
     setting_controls,
     show_settings,
 )
-from redislab.views.topologies.stand_ins import StandInView
+from redislab.views.topologies.stand_ins import StandInPrompt
 from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import CLIENT
 
@@ -404,7 +405,7 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
             self.sample()
 
 
-class TopologyView(StandInView[ReplicationLab]):
+class TopologyView(LabView[ReplicationLab]):
     """A view of the replication topology, with each replica's lag and the network faults.
 
     Attributes:
@@ -413,6 +414,7 @@ class TopologyView(StandInView[ReplicationLab]):
 
     watch: ReplicationWatch
     watch_class = ReplicationWatch
+    _prompt_class = StandInPrompt
     kind = "replication"
     featured: tuple[str, ...] = ("write 1,000 keys", WRITE_SLIDER_LABEL, "heal all")
 

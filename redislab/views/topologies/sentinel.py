@@ -25,6 +25,7 @@ from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.holdings import Holdings
+from redislab.views.core.lab_view import LabView
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.views.core.writers import WriterWatch, count_outcomes, write_refusal
 from redislab.views.topologies.node_rows import node_rows
@@ -39,7 +40,7 @@ from redislab.views.topologies.sentinel_timers import (
     timer_from_query,
 )
 from redislab.views.topologies.settings import SENTINEL_SETTINGS, show_settings
-from redislab.views.topologies.stand_ins import StandInView
+from redislab.views.topologies.stand_ins import StandInPrompt
 from redislab.worlds.any_thread import any_thread
 
 FRAMES_MAX = 240  # a frame of three servers and three Sentinels is about 1,200 bytes of JSON
@@ -235,7 +236,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
             super().replay_action(action)
 
 
-class SentinelView(StandInView[SentinelLab]):
+class SentinelView(LabView[SentinelLab]):
     """A view of servers and Sentinels, with a timeline of events.
 
     Attributes:
@@ -244,6 +245,7 @@ class SentinelView(StandInView[SentinelLab]):
 
     watch: SentinelWatch
     watch_class = SentinelWatch
+    _prompt_class = StandInPrompt
     featured = (KILL_MASTER_LABEL, "heal all", "find lost writes")
 
     def rows(self) -> list[list[Control]]:

@@ -5,12 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from redislab.views.core.lab_view import LabView
 from redislab.views.core.prompt import Prompt, owns_its_servers
-from redislab.views.core.recording import Recorder
-from redislab.views.core.scenarios import AnyLab
 from redislab.views.core.suggestions import Suggestion, is_possible
-from redislab.views.core.watch import LabWatch
 
 
 def stand_in(name: str, state: Mapping[str, Any]) -> str:
@@ -47,13 +43,3 @@ class StandInPrompt(Prompt):
         last = self._view.recorder.last
         state: Any = last.state if last else {"nodes": ()}
         return list(dict.fromkeys((stand_in(node, state), line) for node, line in self.suggestions))
-
-
-class StandInView(LabView[AnyLab]):
-    """A `LabView` with a `StandInPrompt`."""
-
-    def __init__(
-        self, watch: LabWatch, recorder: Recorder | None = None, *, steps_time: bool | None = None
-    ) -> None:
-        super().__init__(watch, recorder, steps_time=steps_time)
-        self._prompt = StandInPrompt(self, lambda: self.watch.lab, self._node_choices)

@@ -18,7 +18,7 @@ test("durability says what each kind of failure would lose", async () => {
 test("stale reads are shown beside the prediction", async () => {
   const state = { lag: 0.05, rate: 2, stale: 19, reads: 200, total: 0.095, expected: 0.1, age: 0.02, share: 0, recent: "01" };
   const { caption, texts } = await draw("stale", { frames: framesOf(state), meta: { replica: "r" } });
-  assert.match(caption, /^With 50 ms of lag and 2 writes .* 19 of 200 reads from r were stale: 9\.5%, where the formula predicts 10%\. .* 20 ms out/);
+  assert.match(caption, /^With 50 ms of lag and 2 writes .* 19 of 200 reads from the replica were stale: 9\.5%, where the formula predicts 10%\. .* 20 ms out/);
   assert.deepEqual(texts.slice(1, 3), ["9.5% stale", "10% predicted"]);
 });
 
