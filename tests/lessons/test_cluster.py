@@ -72,9 +72,9 @@ def test_opening_of_finding_a_key_stands_still_on_a_stale_map_and_keeps_its_clie
 
 
 @pytest.mark.end_to_end
-def test_opening_of_maintenance_stands_still_in_the_drain_and_fails_no_request():
+def test_opening_of_maintenance_stands_still_while_the_new_server_fills_and_fails_no_request():
     still, last = still_and_last(maintenance.opening_view(1))
-    assert [move[1:] for move in still["moving"]] == [["redis-4", "redis-1"]]
+    assert [move[1:] for move in still["moving"]] == [["redis-1", "redis-4"]]
     assert (len(last["nodes"]), last["client"]["failed"], last["result"]["lost"]) == (3, 0, 0)
     assert "redis-4" not in {owner for _, _, owner in last["client"]["table"]}
 
