@@ -11,9 +11,8 @@ def failover_time(f):
 
 
 def hold_at_failover(f, name):
-    return [x for x in f.watch.workers.holds if x.worker == name and x.start <= failover_time(f)][
-        -1
-    ]
+    own = [x for x in f.watch.workers.holds if x.worker == name]
+    return [x for x in own if x.start <= failover_time(f)][-1]
 
 
 def lock_on_master(f):

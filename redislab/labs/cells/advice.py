@@ -154,8 +154,8 @@ class _Adviser:
         return min(others, key=lambda origin: order.index(origin.cell), default=None)
 
     def _advice(self, cell: str, run: _Run, error: BaseException) -> str | None:
-        if isinstance(error, ImportError | AttributeError) and (advice := shadowing_advice(error)):
-            return advice
+        if isinstance(error, ImportError | AttributeError) and (found := shadowing_advice(error)):
+            return found
         if type(error).__name__ == "UsageError" and f"{_MAGIC}` not found" in str(error):
             return self._advice_for_name(cell, _MAGIC)
         if isinstance(error, NameError):

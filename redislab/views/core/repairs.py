@@ -40,7 +40,7 @@ def damage_of(lab: Lab) -> Damage:
     roles = lab.roles
     down = [name for name in roles.named() if not roles.is_running(name)]
     ends = ((f"end {name}", hosts) for name, hosts in dict.fromkeys(lab.faults.active))
-    pairs = [(a, b) for a, b, *_ in (*lab.cuts, *lab.delays)]
+    pairs = [*lab.cuts, *((a, b) for a, b, _ in lab.delays)]
     return Damage(
         tuple(("restart" if roles.is_dead(name) else "resume", name) for name in down),
         tuple((end, x) for end, hosts in ends if end in fault_menu.MENU_ACTIONS for x in hosts),

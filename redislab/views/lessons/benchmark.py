@@ -307,7 +307,8 @@ class BenchmarkDashboard(ExperimentView):
         """Start a run with `payload` in bytes; raise ValueError if a run is in progress."""
         if self._thread is not None and self._thread.is_alive():
             raise translated_refusal(ValueError, tr_noop("a run is in progress: stop it first"))
-        shown = {"test": test, "clients": clients, "payload (bytes)": payload, "pipeline": pipeline}
+        shown: dict[str, str | int] = {"test": test, "clients": clients, "pipeline": pipeline}
+        shown["payload (bytes)"] = payload
         for name, value in shown.items():
             if value in self.panel[name].values:  # so that the controls describe the latest run
                 self.panel[name].value = value

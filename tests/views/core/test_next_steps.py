@@ -53,14 +53,14 @@ def test_the_repair_undoes_every_kind_of_damage_and_a_fork_repeats_it(kind):
             assert not damage_of(fork)
 
 
-def test_a_suggestion_that_involves_a_dead_server_is_withdrawn():
+def test_a_suggestion_moves_away_from_a_dead_server_or_is_withdrawn():
     with ReplicationLab(replicas=2) as lab:
         view = lab.view()
         master, first, second = lab.nodes.values()
         follow = (second.name, f"REPLICAOF {first.host} {first.port}")
         view.suggest((first, "ROLE"), follow, (master, "ROLE"))
         view.watch.kill(first.name)
-        assert [*offered(view)] == [(master.name, "ROLE")]
+        assert [*offered(view)] == [(second.name, "ROLE"), (master.name, "ROLE")]
         enter(view, *follow)  # which answers OK
         view.watch.restart(first.name)
         assert offered(view)[follow] is False
