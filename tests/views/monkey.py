@@ -187,7 +187,10 @@ class Monkey(logging.Handler):
     # -- moves -----------------------------------------------------------------------------------
 
     def play(self, count):
-        """Make `count` random moves, then check the clock and the recording."""
+        """Make `count` random moves, then check the clock and the recording.
+
+        The moves that provoke a false explanation are made only if the captions are checked.
+        """
         controls = [each for row in self.view.panel.rows for each in row if each.kind != "progress"]
         moves = [partial(self.use_control, each) for each in controls]
         moves += {
@@ -205,9 +208,9 @@ class Monkey(logging.Handler):
             moves += [self.use_menu if hasattr(self.view, "watch") else self.use_model_menu] * 3
         if "cli" in abilities:
             moves += [self.use_prompt] * 3
-        if "actions" in abilities and hasattr(self.view, "watch"):
+        if self.captions and "actions" in abilities and hasattr(self.view, "watch"):
             moves += [self.take_next_step]
-        if any(each.kind == "button" for each in controls):
+        if self.captions and any(each.kind == "button" for each in controls):
             moves += [self.press_in_quick_succession] * 3
         if self.has_forks:
             moves += [self.fork, self.import_scenario]
