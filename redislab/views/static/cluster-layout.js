@@ -32,9 +32,10 @@ const SINGLE_ROW_MAX = 4;
  * Group the nodes into shards. A shard's first node stands on top, so nothing moves when roles change.
  *
  * @param {Member[]} members
+ * @param {Record<string, string>} [successors] who has replaced a master that still claims its slots
  * @returns {Column[]}
  */
-export function columnsOf(members) {
+export function columnsOf(members, successors = {}) {
   const names = members.map(({ name }) => name);
   const heads = members.filter(({ role, master }) => role !== "replica" || !members.some((other) => other.name === master && other.role !== "replica"));
   const shards = heads.map((head) => {
@@ -43,7 +44,7 @@ export function columnsOf(members) {
   });
   // A replaced master still claims its slots, and waits under its successor until it rejoins.
   for (const shard of [...shards]) {
-    const successor = shards.find(({ head }) => head === heads.find(({ name }) => name === shard.head)?.successor);
+    const successor = shards.find(({ head }) => head === successors[shard.head]);
     if (!successor) continue;
     successor.below.push(shard.head, ...shard.below);
     successor.rank = Math.min(successor.rank, shard.rank);

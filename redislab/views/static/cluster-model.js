@@ -119,7 +119,7 @@ export function clusterNetwork(state, { isFailing, hasPrompt }, { toneOf, ...roo
     ...state.nodes.map((node) => ({ ...memberNode(node, state), bodyTone: shardTone(node) })),
   ];
   const sides = sidesOf(nodes, state.cuts).map((names) => ({
-    columns: columnsOf(state.nodes.filter(({ name }) => names.includes(name))), clients: clients.filter((name) => names.includes(name)),
+    columns: columnsOf(state.nodes.filter(({ name }) => names.includes(name)), state.successors), clients: clients.filter((name) => names.includes(name)),
   }));
   const rows = sides.flatMap((side) => [side.columns.map(({ head }) => head), side.columns.flatMap(({ below }) => below)]);
   // Links are gray, so that a color on one is always a message's.

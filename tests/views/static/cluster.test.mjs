@@ -118,6 +118,7 @@ test("replicas stand below their masters, and keep their place in a failover", a
   const { columnsOf, clusterLayout } = await load("cluster-layout.js");
   const columns = columnsOf(changed(NODES, { a: { role: "replica", master: "a2" }, a2: { role: "master", master: "" } }));
   const { places } = clusterLayout([{ columns, clients: [] }], 900);
+  assert.deepEqual(columnsOf(changed(NODES, { a2: { role: "master", master: "", slots: 100 } }), { a: "a2" }), columns);
   assert.deepEqual(NODES.map(({ name }) => [places.get(name).x, places.get(name).y]), [[150, 62], [450, 62], [750, 62], [150, 188], [450, 188], [750, 188]]);
   assert.equal(clusterLayout([{ columns: columnsOf(NODES.slice(0, 3)), clients: [] }], 900).height, 124);
 });
