@@ -82,13 +82,12 @@ def report_downtime(
     Returns:
         The seconds by which the downtime exceeded the Sentinel's `down-after-milliseconds`.
     """
-    lab.wait_until(
-        lambda _: (
-            _logged(lab, "+failover-end", killed_at) and writer.acknowledged[-1].node != "redis-1"
-        ),
-        timeout=120,
-        every=0.5,
-    )
+
+    def a_failover_has_ended(_: object) -> bool:  # a timeout shows this name to the reader
+        has_moved = writer.acknowledged[-1].node != "redis-1"
+        return bool(_logged(lab, "+failover-end", killed_at)) and has_moved
+
+    lab.wait_until(a_failover_has_ended, timeout=120, every=0.5)
     resumed_at = min(
         write.ended for write in writer.acknowledged if write.ended and write.node != "redis-1"
     )
