@@ -157,6 +157,7 @@ class View(metaclass=HidesOldNames):
     def describe_controls(self) -> dict[str, Json]:
         """Return everything that `static/shell.js` draws around a live picture, as plain data."""
         featured: list[Json] = [*self._featured_names()]
+        self._sent_state = self._control_state()
         plain = {**self.panel.to_plain(), "featured": featured, **self._abilities(live=True)}
         return plain | ({"next_step": step} if (step := self.next_step()) else {})
 
@@ -376,7 +377,7 @@ class View(metaclass=HidesOldNames):
         previous.forget(self._send)
         self._keep_presentation(previous.recording.meta)
         recorder.listen(self._send)
-        self._displayed_revision, self._sent_state = -1, None
+        self._displayed_revision = -1
         for channel in list(self.channels):
             channel.replace()
 
