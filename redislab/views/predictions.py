@@ -44,8 +44,8 @@ Answer: TypeAlias = str | float
 Outcome = Literal["right", "wrong", "not answered"]
 
 DEFAULT_MISMATCH_NOTE = tr_noop(
-    "A single run can be off, on a busy machine or after you went back to an earlier cell, so run "
-    "the lesson again from the top."
+    "That can come from a value that you changed, a cell that ran twice, or a busy machine. To get "
+    "the result in the text, undo any edits and run the lesson again from the top."
 )
 """The default explanation for a run that differs from the rule."""
 

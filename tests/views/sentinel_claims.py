@@ -121,7 +121,9 @@ SENTINEL = {
     ),
     "[Tt]here are two masters": lambda f: len(f.now.masters) > 1,
     "Sentinels (?:report|name|have chosen|that chose) @": lambda f, name: f.now.master_name == name,
-    "doesn't act as one": lambda f: not f.is_master(f.now.master_name),
+    "doesn't act as one\\. Unless that changes, .* plus 20 to 30 seconds": lambda f: (
+        not f.is_master(f.now.master_name)
+    ),
     "@ (?:thinks it's a master|accepts now)": lambda f, name: f.is_master(name),
     "@ (?:still says|doesn't know about .*? keeps saying) OK": lambda f, name: f.writes_to == name,
     "network has healed": lambda f: not f.lab.cuts and f.has_logged("", "heal"),

@@ -99,6 +99,7 @@ class _Adviser:
         self._succeeded: dict[str, _Run] = {}
         self._first: dict[str, str] = {}  # the source of each cell's first run
         self._repeated: set[str] = set()
+        self._failed = ""  # the source of the latest visible cell, if it failed
         self._origins: dict[str, _Origin] = {}  # by variable
         self._captured: dict[str, set[str]] = {}  # the globals of each function
         self._known_labs: weakref.WeakSet[Lab] = weakref.WeakSet()
@@ -122,6 +123,15 @@ class _Adviser:
             advice = self._advice_for_rerun(cell, run, previous)
         else:
             self._succeeded[cell] = run
+        has_failed = result.error_in_exec is not None
+        if not is_hidden(source, self._shell.user_ns):
+            self._failed = source if has_failed else ""
+        elif self._failed and not has_failed:
+            advice = tr(
+                "This may describe an earlier run, because the cell that begins with “{line}” has"
+                " just failed. Deal with that cell's error first.",
+                line=_first_line(self._failed),
+            )
         if advice:
             _display(advice)
 

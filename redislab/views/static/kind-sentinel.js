@@ -95,7 +95,8 @@ function narrate(state, { events, meta }, now) {
     };
   }
   if (state.nodes.some(({ name, role }) => name === master && role === "replica")) {
-    return { caption: tr("The Sentinels name {master} as the master, but it doesn't act as one.", { master }) };
+    const outlook = tr("Unless that changes, they'll count it as down after down-after-milliseconds plus 20 to 30 seconds.");
+    return { caption: joinSentences([tr("The Sentinels name {master} as the master, but it doesn't act as one.", { master }), outlook]) };
   }
   const isMaster = tr("{master} is the master.", { master });
   if (state.refusal) return { caption: joinSentences([isMaster, state.refusal]) };

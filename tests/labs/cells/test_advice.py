@@ -228,6 +228,15 @@ def test_timeout_is_one_line_with_its_condition(lesson, capsys):
     assert "last seen: Snapshot" in capsys.readouterr().out
 
 
+def test_hidden_cell_after_a_failed_one_warns_that_its_result_may_be_old(lesson):
+    assert lesson.run("new", "assert client.get('n') is None")[0]
+    error, (*_, note) = lesson.run("answer", LESSON["answer"])
+    assert error is None
+    assert note.startswith("This may describe an earlier run")
+    lesson.run("new", "client.get('n')")
+    assert not any("earlier run" in each for each in lesson.run("answer", LESSON["answer"])[1])
+
+
 def test_error_in_a_hidden_cell_does_not_show_its_code(lesson, capsys):
     lesson.run("count", LESSON["count"])
     capsys.readouterr()
