@@ -145,7 +145,8 @@ def test_failing_shard_opens_while_it_is_ejected_and_ends_with_the_stranded_writ
     )
     result = recording.frames[-1].state["result"]
     assert result["text"].endswith(
-        f"{result['lost']} went to a shard where the proxy no longer looks."
+        f"{result['lost']} acknowledged writes were lost."
+        " They went to a shard where the proxy no longer looks."
     )
 
 

@@ -66,5 +66,5 @@ def test_both_blame_an_empty_restart_on_the_restarted_master(captions, kind):
     """Chaos testing requires an append-only file, so it reports this loss as a violation."""
     report, caption = report_and_caption(kind, "empty restart", captions)
     assert report.failures[0].what.startswith("redis-1 restarts without")
-    assert f"{len(report.lost)} acknowledged writes were lost. They vanished" in caption
+    assert f"{len(report.lost)} acknowledged writes were missing. They vanished" in caption
     assert "vanished when the master, redis-1, restarted" in caption
