@@ -184,7 +184,8 @@ def test_vote_can_be_read_by_keyboard_and_nodes_persist(show, crash):
 @pytest.mark.browser
 @needs_browser
 def test_picture_fits_and_partition_has_the_client_on_the_old_masters_side(show, partition):
-    for width, height_max in ((900, 380), (760, 380), (390, 660)):
+    lanes = 50  # px for the three servers' lanes, which a laptop's first screen has room for
+    for width, height_max in ((900, 380 + lanes), (760, 380 + lanes), (390, 660)):
         driver = show(page_html(partition), width=width)
         seek(driver, 7)
         assert driver.find_element("css selector", ".rl-stage").size["height"] <= height_max
@@ -235,7 +236,7 @@ def test_slider_lies_on_the_band_of_writes(show, crash):
         driver = show(page_html(crash), width=width)
         is_aligned = partial(
             driver.execute_script,
-            """const [axis, slider] = ['.rl-strip-track', '.rl-slider'].map(
+            """const [axis, slider] = ['svg > .rl-strip-track', '.rl-slider'].map(
               (name) => document.querySelector(name).getBoundingClientRect());
             return Math.abs(axis.left - slider.left - 14) < 1
               && Math.abs(slider.right - axis.right - 14) < 1
