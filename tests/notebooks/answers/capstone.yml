@@ -1,7 +1,7 @@
 proxy_guess: never
 host_guess: 3.6
 master_guess: errors for about a third of its writes
-racks_guess: all 320 writes or more, but no errors
+racks_guess: lost writes, but no errors
 brain_guess: after the link is repaired
 alone_guess: a replica
 sentinel_guess: about the same
