@@ -35,6 +35,7 @@ def opening_view(seed: int) -> ClusterView:
             view.watch.run_for(1)
         view.watch.run_for(2)
         view.feature("start a client")
+        view.recorder.set_meta(opening={"prompt": True})  # the reader builds the cluster there
         view.guide()
         view.open_at(stage.now)
     return view

@@ -132,8 +132,7 @@ export class Shell {
 
   /** @returns {import("./opening.js").Needs} */
   get needs() { return { ...this.kind.opening, ...this.player.recording.meta.opening }; }
-  /** A guided prompt, which suggests each next command, never waits for "Explore". */
-  get isPromptHidden() { return Boolean(this.opening?.isSimple && !this.needs.prompt && !this.panel.cli?.timeline?.length); }
+  get isPromptHidden() { return Boolean(this.opening?.isSimple && !this.needs.prompt); }
   get nextStep() { return (this.player.index === this.player.last || this.player.following) && this.panel.next_step; }
   get caption() { return this.view.querySelector(".rl-caption")?.textContent ?? ""; }
 
