@@ -7,6 +7,7 @@ parts:
       - file: notebooks/01-measure/meet-redis
       - file: notebooks/01-measure/first-server
       - file: notebooks/01-measure/benchmark
+      - file: notebooks/01-measure/inside-a-key
       - file: book/review-measure
   - caption: 2 · Replicate
     chapters:
@@ -20,6 +21,7 @@ parts:
       - file: notebooks/03-sentinel/automatic-failover
       - file: notebooks/03-sentinel/how-sentinels-agree
       - file: notebooks/03-sentinel/clients-and-passwords
+      - file: notebooks/03-sentinel/passwords
       - file: book/review-sentinel
   - caption: 4 · Cluster
     chapters:
@@ -53,6 +55,7 @@ parts:
       - file: notebooks/07-caching/test-your-code
       - file: notebooks/07-caching/on-call
       - file: notebooks/07-caching/two-level-caches
+      - file: notebooks/07-caching/queues
       - file: book/review-cache
   - caption: 8 · On call
     chapters:
