@@ -10,7 +10,9 @@ lesson measures performance, so nothing else may run at the same time. Readers s
 set in the cell tagged `parameters`. Parameters named `seconds`, `requests` and `trials` set the
 length and the number of the lesson's measurements.
 
-`minutes` is the reading time, which the lesson also states in its first lines.
+`minutes` is the reading time, which the lesson also states in its first lines. `optional` marks a
+lesson that the welcome page's routes skip. `split_from` names the lesson that this one's sections
+came from, so that old links and a reader's stored work follow them.
 
 An instructor's lesson needs none of this. One that sets no `world` runs once, as it is written.
 """
@@ -71,6 +73,9 @@ class Lesson:
         brief: The parameters that shorten its measurements, for runs whose figures don't matter.
         minutes: The reading time, or None if the lesson does not state it.
         cells: The number of code cells.
+        exercises: The number of exercises.
+        optional: Whether the welcome page's routes skip the lesson.
+        split_from: The name of the lesson that this one was split from, if any.
     """
 
     name: str
@@ -82,6 +87,9 @@ class Lesson:
     brief: dict[str, float]
     minutes: int | None = None
     cells: int = 1
+    exercises: int = 0
+    optional: bool = False
+    split_from: str | None = None
 
     @property
     def link(self) -> str:
@@ -187,6 +195,9 @@ def _parse_lesson(path: Path, name: str, text: str) -> Lesson:
         brief={key: _shorten(settings[key]) for key in MEASUREMENT_PARAMETERS if key in settings},
         minutes=metadata.get("minutes"),
         cells=sum(cell.cell_type == "code" for cell in notebook.cells),
+        exercises=sum("exercise" in cell.metadata.get("tags", []) for cell in notebook.cells),
+        optional=bool(metadata.get("optional", False)),
+        split_from=metadata.get("split_from"),
     )
 
 

@@ -45,7 +45,7 @@ EXERCISES = [
         marks=pytest.mark.exhaustive if is_sweep else (),
     )
     for lesson in lessons(ROOT)
-    for number in (1, 2, 3)
+    for number in range(1, lesson.exercises + 1)
     for is_sweep in (False, True)
 ]
 
@@ -152,7 +152,7 @@ def test_exercise_accepts_its_solution_and_explains_mistakes(lesson, number, is_
 @pytest.mark.parametrize("lesson", lessons(ROOT), ids=lambda lesson: lesson.path.stem)
 def test_every_exercise_is_tried_with_three_wrong_answers_and_another_right_one(lesson):
     by_exercise = other_answers(lesson)
-    assert list(by_exercise) == [1, 2, 3]
+    assert list(by_exercise) == list(range(1, lesson.exercises + 1))
     for answers in by_exercise.values():
         verdicts = [each.get("right", False) for each in answers]
         assert verdicts.count(False) >= 3

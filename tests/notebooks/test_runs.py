@@ -41,11 +41,17 @@ def test_runs_from_top_to_bottom_and_gives_the_right_answers(lesson, world):
     answers = expected_answers(lesson.name)
     results = check_results(executed_path(ROOT, lesson.name, world))
     assert {name: check["answer"] for name, check in results.items()} == answers
-    assert solution_outcomes(executed_path(ROOT, lesson.name, world)) == [["right"]] * 3
+    outcomes = solution_outcomes(executed_path(ROOT, lesson.name, world))
+    assert outcomes == [["right"]] * lesson.exercises
     # Stored answers are migrated by variable name and position. If a lesson drops a question on
     # purpose, remove it from the released ones.
-    for name, released in RELEASED.get(lesson.name, {}).items():
-        assert len(results[name]["choices"]) == len(released["choices"]), name
+    origin = lesson.split_from or lesson.name
+    halves = [each for each in LESSONS if origin in (each.name, each.split_from)]
+    for name, released in RELEASED.get(origin, {}).items():
+        if name in results:
+            assert len(results[name]["choices"]) == len(released["choices"]), name
+        else:
+            assert any(name in expected_answers(each.name) for each in halves), name
     if world == "sim":  # a simulation has no noise, so its runs must agree with the rules
         assert {name: check["run"] for name, check in results.items() if not check["agrees"]} == {}
 

@@ -74,7 +74,7 @@ def test_translation_runs_and_gives_the_same_results(name, language):
     assert translated.error is None
     assert answers(folder, lesson) == answers(ROOT, lesson)
     assert exercise_outcomes(folder, lesson) == exercise_outcomes(ROOT, lesson)
-    assert exercise_outcomes(folder, lesson).count("right") >= 3
+    assert exercise_outcomes(folder, lesson).count("right") >= lesson.exercises
     if lesson.world == "sim" and translated.brief == english.brief:
         # A translation may add digits for numbers that the English spells out.
         shown = printed_numbers(folder, lesson)

@@ -111,9 +111,8 @@ def check_screen(reader, notebook):
     shows_code = reader.run(has_code + "'.cell_input, .lab-cell-bar') !== null)")
     assert shows_code == [not each & HIDDEN_CODE_TAGS for each in tags]
     assert count_visible(reader, ".lab-hidden-code:not(:has(.cell_output))") == 0
-    assert (
-        count_visible(reader, "#exercises details") == count_visible(reader, ".lab-solution") == 3
-    )
+    for selector in ("#exercises details", ".lab-solution"):
+        assert count_visible(reader, selector) == sum("exercise" in each for each in tags)
 
     lab = reader.run("return visible('.cell_output')[0].getBoundingClientRect()")
     assert lab["width"] == reader.run("return visible('h1')[0].getBoundingClientRect().width")

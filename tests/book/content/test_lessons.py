@@ -47,11 +47,10 @@ def test_lesson_opens_with_a_question_and_has_all_sections_in_order(lesson):
 
 @pytest.mark.parametrize("lesson", LESSON_PARAMS)
 def test_lesson_states_its_reading_time_and_prerequisites(lesson):
-    if lesson.minutes is None:
-        pytest.xfail("this lesson does not state its reading time yet")
     line = markdown_text(lesson).splitlines()[4]
     pattern = rf"\*About {lesson.minutes} minutes, plus exercises\. \S.+\*"
     assert re.fullmatch(pattern, line), line
+    assert ("This lesson is optional." in line) == lesson.optional
     estimate = reading_effort(read_notebook(lesson.path)).minutes
     assert abs(lesson.minutes - estimate) <= 7, "run `python -m book.tools.minutes --write`"
     assert lesson.minutes <= 30  # plus 15 minutes for the three exercises
@@ -59,8 +58,6 @@ def test_lesson_states_its_reading_time_and_prerequisites(lesson):
 
 @pytest.mark.parametrize("lesson", LESSON_PARAMS)
 def test_prediction_cells_hide_their_code(lesson):
-    if lesson.minutes is None:
-        pytest.xfail("this lesson is not shortened yet")
     for cell in cells_of_kind(lesson, "code"):
         if re.search(r"(?m)^\w+ = predict\(", cell.source):
             assert "hide-input" in cell.metadata.get("tags", []), cell.source
@@ -93,9 +90,18 @@ def test_check_cells_hide_their_code(lesson):
 
 
 @pytest.mark.parametrize("lesson", LESSON_PARAMS)
-def test_lesson_has_three_exercises_with_collapsed_solutions(lesson):
+def test_lesson_has_three_exercises_or_shares_them_with_its_other_half(lesson):
+    origin = lesson.split_from or lesson.name
+    halves = [each for each in lessons(ROOT) if origin in (each.name, each.split_from)]
+    assert lesson.exercises >= 1
+    assert sum(each.exercises for each in halves) == 3
+
+
+@pytest.mark.parametrize("lesson", LESSON_PARAMS)
+def test_exercises_are_numbered_and_have_collapsed_solutions(lesson):
     exercises = markdown_text(lesson).split("## Exercises\n")[1]
-    assert re.findall(r"(?m)^### (\d)\. ", exercises) == ["1", "2", "3"]
+    numbers = re.findall(r"(?m)^### (\d)\. ", exercises)
+    assert numbers == [str(at + 1) for at in range(lesson.exercises)]
     for exercise in re.split(r"(?m)^### \d\. ", exercises)[1:]:
         solution = re.search(
             r"(?s)<details>\n<summary>Solution.*?</summary>\n\n(.+?)</details>", exercise
@@ -107,7 +113,7 @@ def test_lesson_has_three_exercises_with_collapsed_solutions(lesson):
         for cell in cells_of_kind(lesson, "code")
         if "hide-cell" in cell.metadata.get("tags", [])
     ]
-    assert len(folded) == 3
+    assert len(folded) == lesson.exercises
 
 
 def configuration_files():
