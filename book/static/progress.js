@@ -30,6 +30,20 @@
     }
   }
 
+  const store = (name, entry) => localStorage.setItem(PREFIX + name, JSON.stringify(entry));
+
+  // Parts of some lessons have moved to others (moves.js).
+  const { newAddress, moveStoredWork, markRead } = window.redislabMoves;
+  try {
+    moveStoredWork(load, store);
+  } catch { /* storage is refused or full, so the work stays where it is */ }
+  function followMovedAnchor() {
+    const address = newAddress(here, location.hash);
+    if (address) location.replace(Object.assign(new URL(address, root), { search: location.search }));
+  }
+  followMovedAnchor();
+  window.addEventListener("hashchange", followMovedAnchor);
+
   const page = load(here);
   let keeps = true;
 
@@ -42,7 +56,7 @@
       entry.at = Date.now();
     }
     try {
-      localStorage.setItem(PREFIX + here, JSON.stringify(stored));
+      store(here, stored);
     } catch {
       keeps = false;
     }
@@ -142,7 +156,7 @@
     const watcher = new IntersectionObserver((seen) => {
       if (!seen.some((one) => one.isIntersecting)) return;
       watcher.disconnect();
-      save((entry) => { entry.read = true; });
+      save((entry) => markRead(here, entry));
     });
     watcher.observe(end);
   }
@@ -183,19 +197,20 @@
   const where = () => (keeps ? tr("Your answers are saved in this browser only.")
     : tr("This browser blocks site storage, so your answers will be lost when you leave."));
 
-  // The lesson to go on with: the last one that was worked on, or the next one that is not read.
+  // The lesson to go on with: the last one that was worked on, or the next one that is still to be read.
+  const isToBeRead = ({ name, about }) => !about.read && (about.at || !window.redislabEdition.optional?.includes(name));
   function goOn(lessons) {
     const last = lessons.reduce((one, other) => (other.about.at > (one?.about.at ?? 0) ? other : one), null);
-    return last && lessons.slice(lessons.indexOf(last)).find(({ about }) => !about.read);
+    return last && lessons.slice(lessons.indexOf(last)).find(isToBeRead);
   }
 
   function showProgress() {
     const lessons = lessonLinks().map((one) => ({ ...one, about: one.name === here ? page : load(one.name) }));
     for (const { link, about } of lessons) mark(link, about.read ? "read" : about.at ? "begun" : "");
     for (const chapter of document.querySelectorAll(".bd-links .toctree-l0")) { // a closed one hides its lessons' marks
-      const own = lessons.filter(({ link }) => chapter.contains(link)).map(({ about }) => about);
-      const state = own.every(({ read }) => read) ? "read" : "begun";
-      mark(chapter.querySelector(".caption"), own.some(({ at }) => at) ? state : "");
+      const own = lessons.filter(({ link }) => chapter.contains(link));
+      const state = own.some(isToBeRead) ? "begun" : "read";
+      mark(chapter.querySelector(".caption"), own.some(({ about }) => about.at) ? state : "");
     }
     const begun = lessons.filter(({ about }) => about.at);
     summary.hidden = !begun.length;

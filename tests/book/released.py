@@ -6,16 +6,14 @@
 edits. `test_released.py` checks that they all still exist.
 """
 
+import json
 import re
 from collections.abc import Iterator
 from hashlib import sha256
 from pathlib import Path
 
-from docutils.nodes import make_id
-
 from book.tools.lessons import Lesson, lessons
-from book.tools.solutions import read_notebook
-from redislab.i18n.myst import headings
+from book.tools.website import splits
 
 LINKS = Path(__file__).with_name("links.txt")
 STORED = Path(__file__).with_name("stored.txt")
@@ -49,23 +47,34 @@ def links(site: Path, name: str) -> list[str]:
 
 def stored_keys(lesson: Lesson) -> Iterator[str]:
     """Yield the keys that `progress.js` and `cells.js` use for a lesson, with code as a digest."""
-    section: list[str] = []
-    for cell in read_notebook(lesson.path).cells:
-        tags = set(cell.metadata.get("tags", []))
-        if cell.cell_type == "markdown":
-            start = 0
-            for heading in headings(cell.source):
-                section, start = [make_id(heading.title)], heading.start
-            section += re.findall(r'<a id="([^"]+)"', cell.source[start:])
-        elif "exercise" in tags:
-            yield from (f"{lesson.name} answer {anchor}" for anchor in section)
-        elif tags & {"hide-input", "parameters"}:
-            for name in re.findall(r"(?m)^(\w+) = predict\(", cell.source):
-                yield f"{lesson.name} prediction {name}"
-        else:
-            code = cell.metadata.get("redislab", {}).get("released_source", cell.source)
-            digest = sha256(code.removesuffix("\n").encode()).hexdigest()[:8]
-            yield f"{lesson.name} edit {digest} {code.splitlines()[0][:30]}".rstrip()
+    for kind, key in splits.stored_keys(lesson.path):
+        yield stored_line(lesson.name, kind, key)
+
+
+def stored_line(lesson: str, kind: str, key: str) -> str:
+    """Return the line of `stored.txt` for one key."""
+    if kind == "edit":
+        key = f"{sha256(key.encode()).hexdigest()[:8]} {key.splitlines()[0][:30]}"
+    return f"{lesson} {kind} {key}".rstrip()
+
+
+def forwarded_links(site: Path) -> set[str]:
+    """Return the links that an edition's pages forward to an anchor that exists."""
+    script = (site / "_static" / "edition.js").read_text(encoding="utf-8")
+    found = set()
+    for split in json.loads(script.rpartition("window.redislabSplits = ")[2].rstrip(";\n")):
+        there = {link.partition("#")[2] for link in links(site, f"{split['to']}.html")}
+        found |= {f"{split['from']}.html#{each}" for each in split["anchors"] if each in there}
+    return found
+
+
+def moved_keys(root: Path) -> Iterator[str]:
+    """Yield the keys that `moves.js` takes to a cell of another lesson, under their old lesson."""
+    for split in splits.splits(root):
+        for kind, key in splits.stored_keys(root / f"{split['to']}.ipynb"):
+            place = f"answer {key}" if kind == "answer" else key
+            if place in split["questions" if kind == "prediction" else "places"]:
+                yield stored_line(split["from"], kind, key)
 
 
 def read_list(path: Path) -> list[str]:

@@ -4,7 +4,15 @@ import pytest
 
 from book.tools.lessons import lessons
 from tests.book.conftest import ROOT
-from tests.book.released import LINKS, STORED, links, read_list, stored_keys
+from tests.book.released import (
+    LINKS,
+    STORED,
+    forwarded_links,
+    links,
+    moved_keys,
+    read_list,
+    stored_keys,
+)
 
 
 @pytest.mark.site
@@ -16,14 +24,14 @@ def test_released_links_still_resolve(site, edition):
     released = {link for link in listed if not link.startswith("zh/")}
     pages = {link.partition("#")[0] for link in released}
     current = {link for page in pages for link in links(site / edition, page)}
-    assert sorted(released - current) == [], (
+    assert sorted(released - current - forwarded_links(site / edition)) == [], (
         'Keep an old anchor as <a id="..."></a>, and add glossary terms after the released ones.'
     )
 
 
 def test_stored_answers_and_edits_still_find_their_cells():
     current = {key for lesson in lessons(ROOT) for key in stored_keys(lesson)}
-    assert sorted(set(read_list(STORED)) - current) == [], (
+    assert sorted(set(read_list(STORED)) - current - set(moved_keys(ROOT))) == [], (
         "Give a changed cell its released_source. If a cell is gone on purpose, remove its line "
         "from stored.txt; the page then shows the reader's edit at its end."
     )

@@ -116,7 +116,8 @@ def _lessons_table(lessons: Sequence[Lesson], _folder: Path) -> str:
     rows = [tr("| lesson | minutes | you need |"), "| --- | --: | --- |"]
     for lesson in lessons:
         minutes = "" if lesson.minutes is None else str(lesson.minutes)
-        rows.append(f"| {lesson.link} | {minutes} | {_prerequisites(lesson)} |")
+        link = tr("{lesson} (optional)", lesson=lesson.link) if lesson.optional else lesson.link
+        rows.append(f"| {link} | {minutes} | {_prerequisites(lesson)} |")
     return "\n".join(rows)
 
 

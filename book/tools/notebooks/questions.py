@@ -23,18 +23,26 @@ _PREDICTION_NAME = re.compile(r"(?m)^(\w+) = predict\(")
 _INTRODUCTION = re.compile(r"<script>window\.redislabQuestion\?\.\((.*?)\)</script>")
 
 
-def add_rewordings(root: Path, name: str, notebook: Any) -> None:
-    """Add a script to the output of each prediction of an executed lesson, in place."""
+def released_wordings(root: Path, name: str) -> dict[str, list[dict[str, Any]]]:
+    """Return the released wordings of a lesson's predictions by variable, the latest first."""
     path = root / RELEASED_QUESTIONS
     released = json.loads(path.read_text(encoding="utf-8")).get(name, {}) if path.exists() else {}
+    return {
+        variable: [_wording(each) for each in (latest, *latest.get("earlier", []))]
+        for variable, latest in released.items()
+    }
+
+
+def add_rewordings(root: Path, name: str, notebook: Any) -> None:
+    """Add a script to the output of each prediction of an executed lesson, in place."""
+    origin = notebook.metadata.get("redislab", {}).get("split_from", name)
+    released = released_wordings(root, origin)
     for cell in notebook.cells:
         if cell.cell_type != "code":
             continue
         questions = [each["meta"] for each in cell_recordings(cell) if each["kind"] == "predict"]
         for variable, now in zip(_PREDICTION_NAME.findall(cell.source), questions, strict=False):
-            latest = released.get(variable)
-            wordings = [latest, *latest.get("earlier", [])] if latest else []
-            about = {"name": variable, **_wording(now), "released": list(map(_wording, wordings))}
+            about = {"name": variable, **_wording(now), "released": released.get(variable, [])}
             text = json.dumps(about, ensure_ascii=False).replace("<", "\\u003c")
             # An output of its own would be an empty box with a margin.
             data = next(each.data for each in cell.outputs if "text/html" in each.get("data", {}))

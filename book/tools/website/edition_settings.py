@@ -12,7 +12,7 @@ from babel.messages import Catalog
 from babel.messages.mofile import write_mo
 
 from book.tools.editions import Edition
-from book.tools.lessons import pages, read_contents
+from book.tools.lessons import Lesson, page_name, pages, read_contents
 from book.tools.website.dropped import dropped_script_targets
 from redislab.i18n import ENGLISH, tr, tr_label, tr_noop, use_language
 from redislab.i18n.messages import read_catalog
@@ -40,10 +40,14 @@ THEME_LABELS = (
 )
 """The theme's texts that its own catalogs lack or get wrong."""
 
+EDITION_SCRIPT = "_extra/_static/edition.js"
+
 _NO_DATE = datetime.fromtimestamp(0, UTC)  # a file that differs would cause a full build
 
 
-def settings_files(edition: Edition, published: Sequence[Edition]) -> dict[str, bytes]:
+def settings_files(
+    edition: Edition, published: Sequence[Edition], lessons: Sequence[Lesson] = ()
+) -> dict[str, bytes]:
     """Return the files by their paths among Jupyter Book's sources."""
     config, contents = _read_yaml(edition, "_config.yml"), read_contents(edition.root)
     _set_repository(config, repository_url(edition.root))
@@ -71,6 +75,10 @@ def settings_files(edition: Edition, published: Sequence[Edition]) -> dict[str, 
     }
     sphinx["html_context"]["edition"] = dict(about)
     about["dropped"] = dropped_script_targets(edition.root)
+    optional = {lesson.name: lesson.title for lesson in lessons if lesson.optional}
+    about["optional"] = list(optional)
+    with use_language(edition.language):
+        _label_optional(contents, optional)
     files: dict[str, bytes] = {}
     script = ""
     if not is_english:
@@ -99,7 +107,7 @@ def settings_files(edition: Edition, published: Sequence[Edition]) -> dict[str, 
     return files | {
         "_config.yml": yaml.safe_dump(config, sort_keys=False).encode(),
         "_toc.yml": yaml.safe_dump(contents, sort_keys=False).encode(),
-        "_extra/_static/edition.js": script.encode(),
+        EDITION_SCRIPT: script.encode(),
     }
 
 
@@ -107,6 +115,14 @@ def book_title(edition: Edition) -> str:
     """Return the title in `_config.yml`, translated if the edition has a translation of it."""
     with use_language(edition.language):
         return tr_label(str(_read_yaml(edition, "_config.yml")["title"]))
+
+
+def _label_optional(contents: dict[str, Any], titles: dict[str, str]) -> None:
+    """Give these lessons a title in the table of contents that says that they are optional."""
+    for part in contents.get("parts", [contents]):
+        for entry in part.get("chapters", []):
+            if title := titles.get(page_name(str(entry.get("file")))):
+                entry.setdefault("title", tr("{lesson} (optional)", lesson=title))
 
 
 def _set_repository(config: dict[str, Any], url: str | None) -> None:

@@ -49,10 +49,11 @@ from book.tools.running.inputs import python_environment
 from book.tools.runtime import alive
 from book.tools.solutions import read_notebook
 from book.tools.website import manifest
-from book.tools.website.edition_settings import book_title, settings_files
+from book.tools.website.edition_settings import EDITION_SCRIPT, book_title, settings_files
 from book.tools.website.pages import SphinxProcess
 from book.tools.website.parser_race import retry_on_parser_race
 from book.tools.website.redirects import redirect_pages
+from book.tools.website.splits import splits_script
 from redislab.i18n import ENGLISH, use_language
 from redislab.i18n.myst import headings
 from redislab.sheets.handout.repository import repository_url
@@ -230,7 +231,9 @@ class Site:
     def _assets(self) -> dict[str, bytes]:
         """Return the sources that are not pages: settings, scripts, images and downloads."""
         root = self._root
-        files = settings_files(self.edition, self._published)
+        files = settings_files(self.edition, self._published, self.lessons)
+        # These follow the lessons' code. As a setting, they would make an edit rebuild all pages.
+        files[EDITION_SCRIPT] += splits_script(root)
         # Jupyter Book adds every script under _static to every page, which is right only for
         # book/static. Scripts that pages load on demand go under _extra.
         for folder, patterns, destination in (
@@ -356,7 +359,9 @@ class Site:
     def _config_digest(self) -> str:
         """Return a digest of the inputs that affect all pages and force a full rebuild."""
         root, digest = self._root, hashlib.sha256()
-        digest.update(b"".join(settings_files(self.edition, self._published).values()))
+        digest.update(
+            b"".join(settings_files(self.edition, self._published, self.lessons).values())
+        )
         for path in (
             *matching_files(root / "book" / "extensions", EXTENSION_FILES),
             *matching_files(root / "book" / "static", WEB_FILES),
