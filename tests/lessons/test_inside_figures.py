@@ -1,11 +1,11 @@
-"""What the figures of lesson 1.1 show about encodings, skip lists and rehashing."""
+"""What the figures of lessons 1.1 and 1.3 show about the memory and the structure of a key."""
 
 from itertools import pairwise
 
 import pytest
 
 from redislab import SingleLab
-from redislab.lessons.measure import first_server
+from redislab.lessons.measure import first_server, inside_a_key
 
 
 @pytest.mark.parametrize("world", ["sim", pytest.param("redis", marks=pytest.mark.redis)])
@@ -18,13 +18,13 @@ def test_opening_draws_the_bytes_that_the_key_takes(world):
 
 
 def test_growth_figure_names_the_encodings_and_the_cost_per_element():
-    outcomes = first_server.growth_figure().outcomes
+    outcomes = inside_a_key.growth_figure().outcomes
     assert "listpack with 14 bytes per field" in outcomes[512,].sentence
     assert "hashtable with 64 bytes per field" in outcomes[513,].sentence
 
 
 def test_skip_list_search_ends_on_every_score_within_a_few_steps():
-    for (target,), outcome in first_server.skip_list_figure().outcomes.items():
+    for (target,), outcome in inside_a_key.skip_list_figure().outcomes.items():
         (drawn,) = outcome.marks
         assert drawn.visited[0] == (0, 3)
         for (column, level), stop in pairwise(drawn.visited):
@@ -42,7 +42,7 @@ def test_skip_list_search_ends_on_every_score_within_a_few_steps():
 
 
 def test_rehash_empties_one_bucket_per_lookup_and_keeps_every_key():
-    for (lookups,), outcome in first_server.rehash_figure().outcomes.items():
+    for (lookups,), outcome in inside_a_key.rehash_figure().outcomes.items():
         old, new = ([x for x, color in row.boxes if color != "gray"] for row in outcome.marks)
         assert len(old) == 3 - lookups
         assert sorted(" ".join(old + new).split()) == list("abcde")

@@ -4,7 +4,7 @@ import pytest
 
 from redislab import SingleLab
 from redislab.experiments.memory_release import RECORDED_STEPS
-from redislab.lessons.measure import benchmark, first_server, meet_redis
+from redislab.lessons.measure import benchmark, first_server, inside_a_key, meet_redis
 from redislab.views.resume import resume_recording
 from redislab.worlds.programs import own_server
 
@@ -79,25 +79,25 @@ def test_info_table_has_the_servers_own_values():
     with SingleLab("sim") as lab:
         client, other = lab.client(), lab.client()
         other.ping()
-        values = {name: value for name, value, _ in first_server.info_table(client).rows}
+        values = {name: value for name, value, _ in inside_a_key.info_table(client).rows}
         assert values["connected_clients"] == str(client.info()["connected_clients"])
     assert int(values["used_memory_peak"]) >= int(values["used_memory"]) > 0
 
 
 @pytest.mark.end_to_end
 def test_memory_animation_fills_the_server_and_empties_it():
-    view = first_server.memory_view(SEED)
+    view = inside_a_key.memory_view(SEED)
     with view.watch.lab:
         keys = [frame.state["keys"] for frame in view.recording.frames]
     assert (keys[0], max(keys), keys[-1]) == (0, 10_000, 0)
 
 
 def test_memory_table_says_whether_it_was_measured_here():
-    recorded = first_server.memory_release_table(RECORDED_STEPS, None)
+    recorded = inside_a_key.memory_release_table(RECORDED_STEPS, None)
     assert recorded.caption.startswith("Recorded earlier")
     assert recorded.rows[1] == ("100,000 keys", 19.7, 31.3, 1.6)
     server = own_server()
-    measured = first_server.memory_release_table(RECORDED_STEPS, server)
+    measured = inside_a_key.memory_release_table(RECORDED_STEPS, server)
     assert measured.caption == f"Measured on {server}"
 
 

@@ -10,7 +10,7 @@ from book.tools.solutions import read_notebook
 from redislab import SingleLab
 from redislab.experiments.memory_release import measure_memory_release
 from redislab.labs.prompt.magic import run_command
-from redislab.lessons.measure.first_server import RECORDED_GROWTH
+from redislab.lessons.measure.inside_a_key import RECORDED_GROWTH
 from tests.book.conftest import ROOT
 from tests.versions.advice import REDIS_7, REDIS_8, VALKEY, on_every_server
 from tests.waiting import until
@@ -64,7 +64,7 @@ def test_figure_of_a_keys_bytes_matches_memory_usage_at_every_length(lab):
 
 
 def grow(lab, sizes):
-    """Yield the encoding and the bytes of lesson 1.1's hash and sorted set at each size."""
+    """Yield the encoding and the bytes of lesson 1.3's hash and sorted set at each size."""
     client = lab.client(decode_responses=True)
     for size in sizes:
         items = {f"item:{n}": n for n in range(1, size + 1)}
@@ -136,10 +136,30 @@ def test_bitmap_and_hyperloglog_are_small_strings_and_geo_is_a_sorted_set(lab):
     client.setbit("today", 999_999, 1)
     client.pfadd("visitors", *range(20_000))
     client.geoadd("shops", (2.35, 48.86, "Paris"))
-    assert client.strlen("today") == 125_000
-    assert 12_000 < client.strlen("visitors") < 12_500
+    for user in (500_000, 999_999):
+        client.setbit("grown", user, 1)
+    assert client.memory_usage("today") // 1000 == 131
+    assert client.memory_usage("grown") // 1000 == 2 * 131
+    assert client.memory_usage("visitors") // 1000 == 14
     assert client.pfcount("visitors") == pytest.approx(20_000, rel=3 * 0.0081)
     assert client.type("shops") == "zset"
+
+
+def test_integer_needs_no_memory_beyond_its_header(lab):
+    client = lab.client()
+    usages = []
+    for value in (1, 1234567890, "abcdefghij"):
+        client.set("code", value)
+        usages.append(client.memory_usage("code"))
+    assert usages[0] == usages[1] < usages[2]
+
+
+def test_del_takes_no_pattern_so_scan_has_to_find_the_keys(lab):
+    client = lab.client()
+    client.mset({"user:1": 1, "user:2": 2, "cart:1": 3})
+    assert client.delete("user:*") == 0
+    client.unlink(*client.scan_iter("user:*"))
+    assert client.keys() == [b"cart:1"]
 
 
 def test_large_hash_loses_most_of_the_saving_but_not_all(lab):

@@ -1,33 +1,4 @@
 1:
-  - code: |
-      check_store(lambda r, user_id, value: r.set(f"user:{user_id}", value))
-    says: DBSIZE is 2,000
-  - code: |
-      check_store(lambda r, user_id, value: r.hset("users", user_id, value))
-    says: OBJECT ENCODING says hashtable
-  - code: |
-      check_store(lambda r, user_id, value: r.hset(f"users:{user_id // 100}", "value", value))
-    says: Only 20 of the 2,000
-  - code: |
-      check_store(lambda r, user_id, value: r.hset(f"users:{user_id // 100}", user_id % 100, value[:4]))
-    says: Only 0 of
-    exhaustive: true
-  - code: |
-      check_store(lambda r, user_id, value: r.hset(f"user:{user_id}", "value", value))
-    says: DBSIZE is 2,000
-    exhaustive: true
-  - code: |
-      check_store(lambda r, user_id, value: r.hset(f"users:{user_id // 1000}", user_id, value))
-    says: OBJECT ENCODING says hashtable
-    exhaustive: true
-  - code: |
-      check_store(lambda r, user_id, value: r.hset(f"u:{user_id % 32}", mapping={user_id: value}))
-    right: true
-    exhaustive: true
-  - code: |
-      check_store(lambda r, user_id, value: r.hset(f"u:{user_id // 100}", value[-4:] + value[:1], value))
-    says: didn't replace
-2:
   - code: check_pipeline(b"INCR n\r\n" * 3)
     says: starts with *
   - code: check_pipeline((b"*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n" * 3)[:-2])
@@ -50,7 +21,7 @@
   - code: |
       check_pipeline(b"*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n" * 3 + b"*2\r\n")
     says: aren't exactly three
-3:
+2:
   - code: check_allowed(["AUTH", "PING"])
     says: answered PING with NOAUTH
   - code: check_allowed(["AUTH"])
