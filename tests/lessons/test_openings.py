@@ -22,7 +22,7 @@ WAITS_MAX = 15  # seconds for which a scan or a reconnection may hide every butt
 OPENINGS = ["welcome", *(lesson.name for lesson in lessons(ROOT))]
 IN_CI = ("welcome", "failure-and-consistency", "limits-of-gossip", "eviction", "test-your-code")
 # These have a prompt, a slider, a form or only a player.
-WITHOUT_BUTTON = ("first-server", "benchmark", "persistence", "clients-and-passwords", "which-mode")
+WITHOUT_BUTTON = ("first-server", "benchmark", "persistence", "passwords", "which-mode")
 
 
 @cache
@@ -80,7 +80,7 @@ def offered_button(monkey, action):
 def test_there_is_a_next_step_after_each_of_five_presses_of_the_action(name):
     recording = recording_of(name)
     action = action_of(recording)
-    assert (action is None) == name.endswith(WITHOUT_BUTTON)
+    assert (action is None) == (name.rpartition("/")[2] in WITHOUT_BUTTON)
     if action is None:
         return
     with taken_over(recording, recording.frames[-1]) as view:

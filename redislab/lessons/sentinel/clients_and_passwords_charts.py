@@ -1,4 +1,4 @@
-"""The plotly charts of lesson 3.4: who sends which password, and three clients in a failover.
+"""The plotly chart of lesson 3.4: three clients in a failover.
 
 plotly and the Node.js runner are imported on use, so that the lesson's checkers need neither.
 """
@@ -23,58 +23,6 @@ if TYPE_CHECKING:
 
     _Writer = SentinelWriter | ExternalWriter
     _Writers = dict[str, _Writer]
-
-# Dark enough for white text.
-_SERVER_FILL, _SENTINEL_FILL, _CLIENT_FILL = "#2563ad", "#7048b8", "#56616d"
-
-
-def connections_chart() -> go.Figure:
-    """Draw a deployment's five kinds of connections, in the color of the password they need."""
-    from redislab.views.diagrams.figures import COLORS, styled_figure
-
-    figure = styled_figure(
-        tr("Five connections, two passwords"),
-        x="",
-        y="",
-        height=320,
-        alt=tr(
-            "Five nodes and five numbered arrows. With the servers' password: 1, the client "
-            "connects to the master; 2, the replica connects to the master; 3, a Sentinel connects "
-            "to the servers. With the Sentinels' password: 4, a Sentinel connects to a Sentinel; "
-            "5, the client connects to a Sentinel."
-        ),
-    )
-    blue, violet = COLORS[0], COLORS[3]
-    for color, label in ((blue, tr("server password")), (violet, tr("Sentinel password"))):
-        figure.add_scatter(
-            x=[None], y=[None], mode="lines", name=label, line={"color": color, "width": 3}
-        )
-    client, sentinel, peer, master, replica = (0, 1), (1.5, 2), (3, 2), (1.5, 0), (3, 0)
-    _add_arrow(figure, 1, client, master, blue)
-    _add_arrow(figure, 2, replica, master, blue)
-    _add_arrow(figure, 3, sentinel, master, blue)
-    _add_arrow(figure, 4, sentinel, peer, violet)
-    _add_arrow(figure, 5, client, sentinel, violet)
-    for (x, y), label, fill in (
-        (client, trc("node", "client"), _CLIENT_FILL),
-        (sentinel, trc("node", "Sentinel"), _SENTINEL_FILL),
-        (peer, trc("node", "Sentinel"), _SENTINEL_FILL),
-        (master, trc("node", "master"), _SERVER_FILL),
-        (replica, trc("node", "replica"), _SERVER_FILL),
-    ):
-        figure.add_annotation(
-            x=x,
-            y=y,
-            text=f"<b>{label}</b>",
-            showarrow=False,
-            borderpad=7,
-            bgcolor=fill,
-            font={"color": "white"},
-        )
-    figure.update_xaxes(visible=False, range=[-0.45, 3.5], fixedrange=True)
-    figure.update_yaxes(visible=False, range=[-0.3, 2.3], fixedrange=True)
-    figure.update_layout(margin={"l": 4, "r": 4, "b": 8})
-    return figure
 
 
 def compare_clients(
@@ -107,35 +55,6 @@ def compare_clients(
     writers, killed_at, hung_at = _run_clients(script, world, seed)
     errors = sum(killed_at <= write.sent < hung_at - 0.2 for write in writers["ioredis"].failed)
     return _writes_chart(writers, killed_at, hung_at), errors
-
-
-def _add_arrow(
-    figure: go.Figure, number: int, start: tuple[float, float], end: tuple[float, float], color: str
-) -> None:
-    """Draw a numbered arrow that stops short of the label at its end."""
-    (x0, y0), (x1, y1) = start, end
-    figure.add_annotation(
-        x=x1,
-        y=y1,
-        ax=x0,
-        ay=y0,
-        axref="x",
-        ayref="y",
-        text="",
-        arrowhead=2,
-        arrowwidth=2.5,
-        standoff=19 if x0 == x1 else 38,
-        arrowcolor=color,
-    )
-    figure.add_annotation(
-        x=0.55 * x0 + 0.45 * x1,
-        y=0.55 * y0 + 0.45 * y1,
-        showarrow=False,
-        text=f"<b>{number}</b>",
-        xshift=0 if y0 == y1 else 12,
-        yshift=12 if y0 == y1 else 12 * (y0 - y1) * (x0 != x1),
-        font={"size": 15},
-    )
 
 
 def _run_clients(script: Path, world: WorldName, seed: int) -> tuple[_Writers, float, float]:

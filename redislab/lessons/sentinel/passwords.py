@@ -1,0 +1,370 @@
+"""The checker and figures of lesson 3.5, Passwords and Permissions."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
+
+from redislab import SentinelLab
+from redislab.i18n import tr, trc
+from redislab.lessons.sentinel.common import PASSWORD, SENTINEL_PASSWORD
+from redislab.views import Boxes, Figure, Outcome, Slider, exercise, require
+from redislab.views.lessons.logins import LoginsView
+from redislab.worlds.base import NodeHandle
+
+if TYPE_CHECKING:
+    import plotly.graph_objects as go  # imported on use, so that the checker doesn't need it
+
+__all__ = [
+    "bind_helpers",
+    "check_finder",
+    "compare_logs",
+    "connections_chart",
+    "count_rejections",
+    "opening_view",
+    "permission_figure",
+    "print_reaction",
+    "wait_for_city",
+    "wait_for_recovery",
+]
+
+_SENTINEL_RULES = (
+    "allchannels +multi +slaveof +ping +exec +subscribe +config|rewrite +role +publish +info "
+    "+client|setname +client|kill +script|kill"
+)
+_HARMFUL_REQUESTS = (
+    "SENTINEL FAILOVER mymaster",
+    "SENTINEL SET mymaster quorum 1",
+    "SENTINEL REMOVE mymaster",
+    "SENTINEL MONITOR other 127.0.0.1 6380 1",
+    "SENTINEL RESET mymaster",
+    "SENTINEL CONFIG SET announce-port 0",
+    "SENTINEL SIMULATE-FAILURE crash-after-election",
+    "SENTINEL DEBUG ping-period 60000",
+    "SENTINEL FLUSHCONFIG",
+    "SENTINEL IS-MASTER-DOWN-BY-ADDR 127.0.0.1 6379 1 candidate",
+    "ACL SETUSER finder +@all",
+    "ACL DELUSER other",
+    "ACL LOAD",
+    "SHUTDOWN",
+    "CLIENT PAUSE 60000",
+    "CLIENT KILL TYPE normal",
+    "PUBLISH __sentinel__:hello another-master",
+)
+# Dark enough for white text.
+_SERVER_FILL, _SENTINEL_FILL, _CLIENT_FILL = "#2563ad", "#7048b8", "#56616d"
+
+
+def opening_view(seed: int) -> LoginsView:
+    """Draw the five kinds of connections, while a replica gets the wrong password."""
+    with _quick_lab(seed=seed, password=PASSWORD, sentinel_password=SENTINEL_PASSWORD) as lab:
+        view = LoginsView(lab)
+    view.open_at(view.recording.frames[-1].time)
+    return view
+
+
+def connections_chart() -> go.Figure:
+    """Draw a deployment's five kinds of connections, in the color of the password they need."""
+    from redislab.views.diagrams.figures import COLORS, styled_figure
+
+    figure = styled_figure(
+        tr("Five connections, two passwords"),
+        x="",
+        y="",
+        height=320,
+        alt=tr(
+            "Five nodes and five numbered arrows. With the servers' password: 1, the client "
+            "connects to the master; 2, the replica connects to the master; 3, a Sentinel connects "
+            "to the servers. With the Sentinels' password: 4, a Sentinel connects to a Sentinel; "
+            "5, the client connects to a Sentinel."
+        ),
+    )
+    blue, violet = COLORS[0], COLORS[3]
+    for color, label in ((blue, tr("server password")), (violet, tr("Sentinel password"))):
+        figure.add_scatter(
+            x=[None], y=[None], mode="lines", name=label, line={"color": color, "width": 3}
+        )
+    client, sentinel, peer, master, replica = (0, 1), (1.5, 2), (3, 2), (1.5, 0), (3, 0)
+    _add_arrow(figure, 1, client, master, blue)
+    _add_arrow(figure, 2, replica, master, blue)
+    _add_arrow(figure, 3, sentinel, master, blue)
+    _add_arrow(figure, 4, sentinel, peer, violet)
+    _add_arrow(figure, 5, client, sentinel, violet)
+    for (x, y), label, fill in (
+        (client, trc("node", "client"), _CLIENT_FILL),
+        (sentinel, trc("node", "Sentinel"), _SENTINEL_FILL),
+        (peer, trc("node", "Sentinel"), _SENTINEL_FILL),
+        (master, trc("node", "master"), _SERVER_FILL),
+        (replica, trc("node", "replica"), _SERVER_FILL),
+    ):
+        figure.add_annotation(
+            x=x,
+            y=y,
+            text=f"<b>{label}</b>",
+            showarrow=False,
+            borderpad=7,
+            bgcolor=fill,
+            font={"color": "white"},
+        )
+    figure.update_xaxes(visible=False, range=[-0.45, 3.5], fixedrange=True)
+    figure.update_yaxes(visible=False, range=[-0.3, 2.3], fixedrange=True)
+    figure.update_layout(margin={"l": 4, "r": 4, "b": 8})
+    return figure
+
+
+def print_reaction(lab: SentinelLab, broken_at: float) -> None:
+    """Wait until Sentinels with a wrong `auth-pass` give up a failover, and print their steps."""
+    gave_up = "-failover-abort-no-good-slave"
+
+    def logged() -> set[str]:
+        return {event.kind for event in lab.log_events() if event.time >= broken_at}
+
+    _reconnect_old_sentinels(lab)
+    lab.wait_until(lambda _: gave_up in logged(), timeout=60)
+    steps = [kind for kind in ("+sdown", "+odown", "+elected-leader", gave_up) if kind in logged()]
+    print(tr("The Sentinels logged:"), *steps, sep="\n  ")
+
+
+def wait_for_recovery(lab: SentinelLab) -> None:
+    """Run the lab until it has settled, after its Sentinels got the right `auth-pass` again."""
+    _reconnect_old_sentinels(lab)
+    lab.wait_until(lambda state: state.settled, timeout=60, every=0.25)
+
+
+def permission_figure(seed: int) -> tuple[Figure, bool]:
+    """Show how far a failover gets with all of a Sentinel's permissions, and without one.
+
+    Returns:
+        The figure, and whether a replica was promoted without `+config|rewrite`.
+    """
+    full, missing = tr("the full list"), tr("without +config|rewrite")
+    events = {
+        full: _failover_events(_SENTINEL_RULES, seed),
+        missing: _failover_events(_SENTINEL_RULES.replace("+config|rewrite ", ""), seed),
+    }
+    steps = {
+        "+odown": tr("they agree that the master is down"),
+        "+elected-leader": tr("they elect a leader"),
+        "+promoted-slave": tr("the leader promotes a replica"),
+    }
+
+    def draw(rules: str) -> Outcome:
+        is_promoted = "+promoted-slave" in events[rules]
+        return Outcome(
+            tr("Everything looks healthy until the master dies, and then a replica takes over.")
+            if is_promoted
+            else tr("Everything looks healthy until the master dies, but no replica takes over."),
+            *(
+                Boxes(label, [("", "teal")], tr("logged {event}", event=kind))
+                if kind in events[rules]
+                else Boxes(label, [("", "red")], tr("never logged {event}", event=kind))
+                for kind, label in steps.items()
+            ),
+            good=is_promoted,
+        )
+
+    figure = Figure(
+        tr("How far do the Sentinels get?"),
+        draw,
+        Slider(tr("their permissions"), [full, missing], start=missing),
+        source=tr("Simulated: the master is killed once for each list."),
+    )
+    return figure, "+promoted-slave" in events[missing]
+
+
+def try_permissions(seed: int) -> bool:
+    """Print whether a failover succeeds with all of a Sentinel's permissions, and without one.
+
+    Returns:
+        Whether it succeeded without `+config|rewrite`.
+    """
+    for label, rules in (
+        (tr("With the full list"), _SENTINEL_RULES),
+        (tr("Without +config|rewrite"), _SENTINEL_RULES.replace("+config|rewrite ", "")),
+    ):
+        is_replaced = "+promoted-slave" in _failover_events(rules, seed)
+        print(
+            tr("{rules}: looks healthy, and the failover succeeds.", rules=label)
+            if is_replaced
+            else tr("{rules}: looks healthy, and the failover fails.", rules=label)
+        )
+    return is_replaced
+
+
+def count_rejections(lab: SentinelLab, password: str, *, reconnect: bool) -> int:
+    """Count the logins that the servers reject during 1.5 s.
+
+    Args:
+        lab: The lab whose servers to watch.
+        password: A password that the servers accept.
+        reconnect: Whether to kill all their connections first.
+    """
+    for server in lab.servers:
+        lab.cli("ACL LOG RESET", server, password=password)
+    if reconnect:
+        for server in lab.servers:
+            for kind in ("replica", "normal", "pubsub"):
+                lab.cli(f"CLIENT KILL TYPE {kind}", server, password=password)
+    lab.run_for(1.5)
+    logs: list[Any] = [
+        lab.client(server, password=password, decode_responses=True).acl_log()
+        for server in lab.servers
+    ]
+    return sum(entry["count"] for log in logs for entry in log if entry["reason"] == "auth")
+
+
+def compare_logs() -> None:
+    """Print what Redis and our own programs log about a wrong password. Needs Redis installed."""
+    with _quick_lab(
+        world="live",
+        sentinels=2,
+        ready=False,
+        real_servers={0, 1},
+        real_sentinels={0},
+        config={"requirepass": PASSWORD, "masterauth": "654321"},
+        sentinel_config={"sentinel": ("auth-pass mymaster 654321",)},
+    ) as lab:
+        lab.run_for(2.5)
+        for label, replica, sentinel in (
+            (tr("Real Redis"), "redis-2", "sentinel-1"),
+            (tr("Python implementation"), "redis-3", "sentinel-2"),
+        ):
+            line = re.findall(r"Unable to AUTH.*?: \S+", lab.log(replica))[0]
+            sdown = next(
+                event
+                for event in lab.log_events()
+                if event.node == sentinel and event.kind == "+sdown"
+            )
+            print(label)
+            print(" ", tr("replica:  {line} ...", line=line))
+            print(" ", tr("Sentinel: {event} {detail}", event=sdown.kind, detail=sdown.detail))
+
+
+def bind_helpers(
+    current_lab: Callable[[], SentinelLab], passwords: Callable[[], tuple[str, str]]
+) -> tuple[Callable[..., None], ...]:
+    """Return the notebook's three helpers, which follow it from one lab to the next.
+
+    Args:
+        current_lab: Returns the notebook's lab.
+        passwords: Returns the password of its servers and that of its Sentinels.
+    """
+
+    def admin(command: str, *nodes: NodeHandle) -> None:
+        """Send a command to each node, logged in with its password."""
+        lab = current_lab()
+        for_servers, for_sentinels = passwords()
+        for node in nodes:
+            password = for_sentinels if node in lab.sentinels else for_servers
+            reply = lab.cli(command, node, password=password)
+            if reply.startswith("(error)"):
+                print(tr("{node}: {reply}", node=node, reply=reply))
+
+    def wait_for_link(node: NodeHandle, status: str) -> None:
+        """Run the lab until a replica's link is "up" or "down"."""
+        current_lab().wait_until(
+            lambda state: any(
+                follower.name == node.name and follower.link == status
+                for follower in state.followers
+            ),
+            timeout=20,
+        )
+
+    def print_log(node: NodeHandle, text: str) -> None:
+        """Print the first log line that contains a text, from there on."""
+        for line in current_lab().log(node).splitlines():
+            if text in line:
+                print(tr("log:"), line[line.index(text) :].split(" or user")[0], "...")
+                break
+
+    return admin, wait_for_link, print_log
+
+
+def wait_for_city(lab: SentinelLab, password: str) -> None:
+    """Run the lab until every server has the lesson's first write."""
+    lab.wait_until(
+        lambda _: all(
+            "Paris" in lab.cli("GET city", node, password=password) for node in lab.servers
+        ),
+        timeout=20,
+    )
+
+
+@exercise
+def check_finder(acl_rules: str) -> str:
+    """Check ACL rules with which a user of a Sentinel can find the master, and do no harm."""
+    with SentinelLab(replicas=1, sentinels=1, quorum=1) as trial:
+        reply = trial.cli(f"ACL SETUSER finder on >f1nd {acl_rules}", "sentinel-1")
+        require(not reply.startswith("(error)"), tr("Sentinel said: {reply}", reply=reply))
+        replies = trial.exchange(b"AUTH finder f1nd\r\nSENTINEL MASTERS\r\n", "sentinel-1")
+        require(replies.startswith(b"+OK"), tr("finder can't log in anymore."))
+        require(
+            b"-NOPERM" not in replies,
+            tr(
+                "redis-py's discovery request got NOPERM. Which command does it send in the "
+                "picture at the top of the page?"
+            ),
+        )
+        for request in _HARMFUL_REQUESTS:
+            reply = trial.cli(f"ACL DRYRUN finder {request}", "sentinel-1")
+            require(reply.strip() != "OK", tr("This user can also run {request}.", request=request))
+    return tr("finder can look up the master, but can't reconfigure Sentinel.")
+
+
+def _quick_lab(**options: Any) -> SentinelLab:
+    """Start a lab with the lesson's short timeouts."""
+    return SentinelLab(down_after_ms=1000, failover_timeout_ms=4000, **options)
+
+
+def _reconnect_old_sentinels(lab: SentinelLab) -> None:
+    """Reconnect Sentinels older than 7.0, which may keep their links when `auth-pass` changes."""
+    if lab.server.version < (7, 0):
+        for sentinel in lab.sentinels:
+            for server in lab.servers:
+                lab.drop(sentinel, server)
+
+
+def _failover_events(rules: str, seed: int) -> set[str]:
+    """Return the kinds of events that Sentinels with these ACL rules log about a dead master."""
+    users = ("replica-user on >r3plica +psync +replconf +ping", f"sentinel-user on >s3ntry {rules}")
+    login = ("auth-user mymaster sentinel-user", "auth-pass mymaster s3ntry")
+    # Starting the lab raises unless everything looks healthy.
+    with _quick_lab(
+        seed=seed,
+        password=PASSWORD,
+        config={"user": users, "masteruser": "replica-user", "masterauth": "r3plica"},
+        sentinel_config={"sentinel": login},
+    ) as lab:
+        lab.kill(lab.master)
+        lab.run_for(5)
+        return {event.kind for event in lab.log_events()}
+
+
+def _add_arrow(
+    figure: go.Figure, number: int, start: tuple[float, float], end: tuple[float, float], color: str
+) -> None:
+    """Draw a numbered arrow that stops short of the label at its end."""
+    (x0, y0), (x1, y1) = start, end
+    figure.add_annotation(
+        x=x1,
+        y=y1,
+        ax=x0,
+        ay=y0,
+        axref="x",
+        ayref="y",
+        text="",
+        arrowhead=2,
+        arrowwidth=2.5,
+        standoff=19 if x0 == x1 else 38,
+        arrowcolor=color,
+    )
+    figure.add_annotation(
+        x=0.55 * x0 + 0.45 * x1,
+        y=0.55 * y0 + 0.45 * y1,
+        showarrow=False,
+        text=f"<b>{number}</b>",
+        xshift=0 if y0 == y1 else 12,
+        yshift=12 if y0 == y1 else 12 * (y0 - y1) * (x0 != x1),
+        font={"size": 15},
+    )

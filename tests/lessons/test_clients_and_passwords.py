@@ -1,0 +1,78 @@
+"""The figures and recordings of lessons 3.4 and 3.5 show what the lessons say about them."""
+
+import pytest
+
+from redislab import SentinelLab
+from redislab.lessons.sentinel import clients_and_passwords, passwords
+from tests.lessons.openings import closed_afterward
+
+plays_a_simulation = pytest.mark.end_to_end
+
+
+def test_opening_shows_that_only_the_replicas_login_is_refused():
+    first, *_, last = passwords.opening_view(seed=1).recording.frames
+    assert first.state["up"] == [True] * 5
+    assert last.state["up"] == [True, False, True, True, True]
+    assert last.state["refused"] > 0
+
+
+def test_three_connections_use_one_password_and_two_the_other():
+    chart = passwords.connections_chart()
+    server, sentinel = (trace.line.color for trace in chart.data)
+    arrows = [note.arrowcolor for note in chart.layout.annotations if note.arrowcolor]
+    assert arrows == [server] * 3 + [sentinel] * 2
+
+
+@plays_a_simulation
+def test_wrong_auth_pass_is_rejected_until_it_is_corrected(capsys):
+    with SentinelLab(sentinels=1, quorum=1, password="right", down_after_ms=1000) as lab:
+        assert passwords.count_rejections(lab, "right", reconnect=True) == 0
+        lab.cli("SENTINEL SET mymaster auth-pass wrong", "sentinel-1")
+        passwords.print_reaction(lab, lab.now)
+        assert passwords.count_rejections(lab, "right", reconnect=True) > 0
+        lab.cli("SENTINEL SET mymaster auth-pass right", "sentinel-1")
+        passwords.wait_for_recovery(lab)
+        assert lab.snapshot().settled
+    steps = capsys.readouterr().out.split()[3:]
+    assert steps == ["+sdown", "+odown", "+elected-leader", "-failover-abort-no-good-slave"]
+
+
+@plays_a_simulation
+def test_failover_needs_the_permission_to_rewrite_the_config(capsys):
+    assert not passwords.try_permissions(seed=1)
+    verdicts = [line.split()[-1] for line in capsys.readouterr().out.splitlines()]
+    assert verdicts == ["succeeds.", "fails."]
+
+
+@plays_a_simulation
+def test_permission_figure_stops_at_the_promotion():
+    figure, is_promoted = passwords.permission_figure(seed=1)
+    full, missing = figure.outcomes.values()
+    assert not is_promoted
+    assert [row.text.startswith("logged") for row in full.marks] == [True, True, True]
+    assert [row.text.startswith("logged") for row in missing.marks] == [True, True, False]
+
+
+@plays_a_simulation
+def test_opening_shows_a_client_that_waits_long_after_the_failover():
+    view = clients_and_passwords.hang_view(seed=1)
+    with closed_afterward(view):
+        (writer,) = view.watch.lab.writers
+        (stuck,) = writer.failed
+        assert stuck.sent < view.watch.lab.master_history()[-1].since < stuck.ended - 2
+
+
+@plays_a_simulation
+def test_hung_master_blocks_a_client_for_its_timeout():
+    figure, delay = clients_and_passwords.timeout_figure(seed=1)
+    assert delay is None
+    assert figure.outcomes[(10,)].sentence.startswith("The client writes again after 10.")
+    assert figure.outcomes[(None,)].sentence.startswith("The client is still waiting")
+
+
+def test_ioredis_demo_in_an_empty_folder_says_what_it_needs(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    assert clients_and_passwords.compare_clients("ioredis/writer.cjs", "live", 1) == (None, None)
+    assert capsys.readouterr().out == (
+        "This needs ioredis/writer.cjs, which is beside this lesson in the repository.\n"
+    )
