@@ -55,7 +55,7 @@ def test_the_suggested_trial_shows_the_failure():
 
     message = failed_delete.check_flush(flush).message
     assert "await" not in message
-    names = {"run_trial": run_trial, "Design": Design, "get": invalidation.get}
+    names = {"run_trial": run_trial, "Design": Design, "price": invalidation.get}
     names |= {"write_to_cache": write_to_cache, "flush": flush}
     assert eval(message.partition("To see the calls, run ")[2], names).outcome == "lost"
     with pytest.raises(TypeError, match="takes a Design"):

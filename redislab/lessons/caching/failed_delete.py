@@ -2,6 +2,7 @@
 
 import inspect
 from collections.abc import Sequence
+from functools import partial
 from typing import Any
 from unittest.mock import patch
 
@@ -30,12 +31,10 @@ from redislab.views.sliders import Color
 
 __all__ = [
     "check_apply",
-    "check_flush",
     "check_relay",
     "fault_label",
-    "kill_consumers",
     "opening_lab",
-    "repeat_trials",
+    "repeat_outbox_trials",
     "retries_figure",
 ]
 
@@ -125,6 +124,18 @@ def retries_figure(get: Function, seed: int) -> Figure:
     )
 
 
+def print_trial(name: str, design: Design, fault: str, world: WorldName, seed: int) -> None:
+    """Run a trial, and print its summary under the names of the design and the fault."""
+    print(tr("{name}, {fault}", name=name, fault=fault_label(fault)))
+    print("  " + run_trial(design, fault, world, seed=seed).summary)
+
+
+def repeat_outbox_trials(outbox: Design, world: WorldName, seed: int) -> None:
+    """Run two of the lesson's trials again, and print the results."""
+    for fault in ("short outage", "failover"):
+        print_trial("outbox", outbox, fault, world, seed)
+
+
 def repeat_trials(
     outbox: Design,
     write_behind: Design,
@@ -133,14 +144,9 @@ def repeat_trials(
     world: WorldName,
     seed: int,
 ) -> None:
-    """Run three of the lesson's trials and its two queues again, and print the results."""
-    for name, design, fault in (
-        ("outbox", outbox, "short outage"),
-        ("outbox", outbox, "failover"),
-        ("write_behind", write_behind, "failover"),
-    ):
-        print(tr("{name}, {fault}", name=name, fault=fault_label(fault)))
-        print("  " + run_trial(design, fault, world, seed=seed).summary)
+    """Run three trials and two queues again, for the notebook of release 1.0."""
+    repeat_outbox_trials(outbox, world, seed)
+    print_trial("write_behind", write_behind, "failover", world, seed)
     print("list:", kill_consumers(from_list, "list", world, seed=seed))
     print("stream:", kill_consumers(from_stream, "stream", world, seed=seed))
 
@@ -206,15 +212,16 @@ def check_flush(flush: Function) -> str:
             pipe.set(key, value).rpush("pending", f"{key}={value}")
             await pipe.execute()
 
-    calls = _try_worker(write_to_cache, flush, "none")
+    try_flush = partial(_try_worker, write_to_cache, flush, get_name="price")
+    calls = try_flush("none")
     require(
         sum("jam" in call.text for call in calls if call.target == "database") == 1,
         tr("An update was saved again in the next round. Do you remove its entry from the list?"),
     )
     # A price can change back, so equal entries aren't duplicates.
-    _try_worker(write_to_cache, flush, "none", (*_BACKLOG, ("tea", "$11")))
+    try_flush("none", (*_BACKLOG, ("tea", "$11")))
     for fault in ("worker crash", "two writers"):
-        _try_worker(write_to_cache, flush, fault)
+        try_flush(fault)
     # Each entry adds points to try, and two entries show all of these.
     one_row, two_rows = _BACKLOG[1:], _BACKLOG[:2]
     for fault in (
@@ -224,8 +231,8 @@ def check_flush(flush: Function) -> str:
         "frozen Redis",
         "update after a crash",
     ):
-        _try_worker(write_to_cache, flush, fault, one_row)
-    _try_worker(write_to_cache, flush, "second crash", two_rows)
+        try_flush(fault, one_row)
+    try_flush("second crash", two_rows)
     _check_failed_write(write_to_cache, flush)
     return tr("Every update was saved, wherever the worker crashed or stalled.")
 
@@ -257,14 +264,16 @@ def _try_worker(
     updates: Sequence[tuple[str, str]] = _BACKLOG,
     *,
     can_replay: bool = True,
+    get_name: str = "get",
 ) -> list[Call]:
     """Return the worker's calls in a trial that must end well."""
     try:
         trial = run_trial(Design(invalidation.get, update, worker), fault, updates=updates)
     except ApplicationError as error:
         require(False, str(error))
-    # The checkers name their writers as the lesson does, so that the reader can run this call.
-    design = f"Design(get, {update.__name__}, worker={getattr(worker, '__name__', 'worker')})"
+    # The checkers name their functions as the lessons do, so that the reader can run this call.
+    worker_name = getattr(worker, "__name__", "worker")
+    design = f"Design({get_name}, {update.__name__}, worker={worker_name})"
     call = f'run_trial({design}, "{fault}", updates={list(updates)})'
     replay = tr("To see the calls, run {call}", call=call) if can_replay else ""
     require(trial.outcome == "ok", join_sentences([_explain(trial, fault), replay]))

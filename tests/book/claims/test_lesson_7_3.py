@@ -1,4 +1,4 @@
-"""The designs of lesson 7.3, taken from its notebook: its table, its advice, and real Redis."""
+"""The designs and queues of lessons 7.3 and 7.11, taken from their notebooks, and real Redis."""
 
 import ast
 import asyncio
@@ -8,21 +8,22 @@ from dataclasses import replace
 
 import pytest
 import redis
-from redis.asyncio.retry import Retry
-from redis.backoff import NoBackoff
 
 from book.tools.solutions import read_notebook
 from redislab import ReplicationLab, SingleLab
 from redislab.caching.invalidation import get_with_lease
-from redislab.experiments.failed_delete import FAULTS, Change, Design, run_trial
+from redislab.experiments.failed_delete import Change, Design, run_trial
 from redislab.lessons.caching._killed_consumers import JOBS, KILLS, JobCounts
-from redislab.lessons.caching.failed_delete import kill_consumers
+from redislab.lessons.caching.queues import claim_figure, kill_consumers
 from tests.book.conftest import ROOT
 from tests.tiers import sweep
 
-CELLS = read_notebook(ROOT / "notebooks/07-caching/failed-delete.ipynb").cells
+CELLS = [
+    cell
+    for stem in ("failed-delete", "queues")
+    for cell in read_notebook(ROOT / f"notebooks/07-caching/{stem}.ipynb").cells
+]
 TEXT = "\n".join(cell.source for cell in CELLS)
-NO_WORKER = "\N{EN DASH}"
 
 
 def read_table():
@@ -40,7 +41,16 @@ def read_table():
 
 
 TABLE = read_table()
-TRIALS = [case for case, entry in TABLE.items() if entry != NO_WORKER]
+# The outcomes that only the text, a cell or an answer states.
+OUTCOMES = TABLE | {
+    ("outbox", "worker crash"): "ok",
+    ("cdc", "worker crash"): "ok",
+    ("read_through", "short outage"): "stale",
+    ("write_through", "short outage"): "stale",
+    ("write_behind", "worker crash"): "lost",
+    ("write_behind", "failover"): "lost",
+}
+TRIALS = list(OUTCOMES)
 
 
 @pytest.fixture(scope="module")
@@ -54,7 +64,7 @@ def lesson():
             module.body = [
                 node
                 for node in module.body
-                if not isinstance(node, ast.Expr)
+                if not isinstance(node, ast.Expr | ast.With)
                 and not re.search(r"(run_trial|kill_consumers)\(", ast.unparse(node))
             ]
             exec(compile(module, "lesson", "exec"), names)
@@ -65,39 +75,23 @@ def outcome(design, fault):
     return run_trial(design, fault).outcome
 
 
-def test_table_has_every_design_and_every_fault(lesson):
-    designs = [name for name, value in lesson.items() if isinstance(value, Design)]
-    assert set(TABLE) == {(name, fault) for name in designs for fault in FAULTS if fault != "none"}
-    assert set(TABLE) - set(TRIALS) == {
-        (name, "worker crash") for name in designs if lesson[name].worker is None
-    }
+def test_every_design_is_tried_and_the_table_has_every_fault_of_the_text(lesson):
+    designs = {name for name, value in lesson.items() if isinstance(value, Design)}
+    assert {name for name, _ in OUTCOMES} == designs
+    tried = set(re.findall(r'run_trial\(\w+, "([\w ]+)"', TEXT))
+    assert tried - {fault for _, fault in TABLE} == {"worker crash"}  # only two have a worker
 
 
-def test_table_has_the_bad_outcomes_in_bold():
+def test_table_has_the_good_outcomes_in_bold():
     [text] = [cell.source for cell in CELLS if "| design |" in cell.source]
-    bad = [entry for entry in TABLE.values() if entry not in {"ok", NO_WORKER}]
-    assert re.findall(r"\| \*\*(\w+)\*\*", text) == bad
-
-
-@pytest.mark.redis
-def test_write_behind_update_that_times_out_on_a_frozen_server_is_applied(lesson):
-    with SingleLab("redis") as lab:
-        cache = lab.async_client(socket_timeout=1, retry=Retry(NoBackoff(), 0))
-        lab.run(cache.set("tea", "$10"))
-        lab.pause(lab.node)
-        with pytest.raises(redis.TimeoutError):
-            lab.run(lesson["write_to_cache"](cache, None, "tea", "$12"))
-        lab.resume(lab.node)
-        client = lab.client(decode_responses=True)
-        lab.wait_until(lambda _: client.exists("pending"), 30)
-        assert (client.get("tea"), client.lrange("pending", 0, -1)) == ("$12", ["tea=$12"])
+    assert re.findall(r"\| \*\*(\w+)\*\*", text) == [x for x in TABLE.values() if x == "ok"]
 
 
 @pytest.mark.end_to_end
 @pytest.mark.parametrize("seed", sweep(range(3), always=[1]))
 def test_table_matches_the_simulation(lesson, seed):
     found = {case: run_trial(lesson[case[0]], case[1], seed=seed).outcome for case in TRIALS}
-    assert found == {case: TABLE[case] for case in TRIALS}
+    assert found == OUTCOMES
 
 
 @pytest.mark.redis
@@ -110,7 +104,7 @@ def test_table_matches_the_simulation(lesson, seed):
 )
 def test_table_matches_real_redis(lesson, name, fault):
     trial = run_trial(lesson[name], fault, "redis")
-    assert trial.outcome == TABLE[name, fault], trial
+    assert trial.outcome == OUTCOMES[name, fault], trial
 
 
 def test_last_retry_begins_after_about_one_and_a_half_seconds(lesson):
@@ -283,6 +277,47 @@ def test_slow_consumers_job_is_claimed_and_trimming_drops_it_unfinished():
         client.xadd("jobs", {"job": "later"})
         client.xtrim("jobs", maxlen=1, approximate=False)
         assert client.xautoclaim("jobs", "workers", "other", 0)[1:] == [[], [job_id]]
+
+
+@pytest.mark.redis
+def test_claim_looks_at_ten_pending_entries_for_each_job_and_continues_at_its_cursor():
+    with SingleLab("redis") as lab:
+        client = lab.client()
+        *_, abandoned = add_job(client), *(client.xadd("jobs", {"job": n}) for n in range(10))
+        client.xreadgroup("workers", "busy", {"jobs": ">"})
+        client.xclaim("jobs", "workers", "crashed", 0, [abandoned], idle=120_000)
+        cursor, jobs, *_ = client.xautoclaim("jobs", "workers", "other", 60_000, count=1)
+        assert (cursor, jobs) == (abandoned, [])
+        for options in ({"count": 2}, {"count": 1, "start_id": cursor}):
+            [(job_id, _)] = client.xautoclaim("jobs", "workers", "other", 60_000, **options)[1]
+            assert job_id == abandoned
+            client.xclaim("jobs", "workers", "crashed", 0, [abandoned], idle=120_000)
+
+
+@pytest.mark.parametrize(("min_idle", "first_worker"), claim_figure().outcomes)
+def test_claim_figure_sends_the_emails_that_two_workers_send(min_idle, first_worker):
+    async def work(job_id, *, crashes=False):
+        if not crashes:
+            await asyncio.sleep(4)
+            sent.append(lab.now - start)
+            await queue.xack("jobs", "workers", job_id)
+
+    async def claim():
+        while (await queue.xpending("jobs", "workers"))["pending"]:
+            for job_id, _ in (await queue.xautoclaim("jobs", "workers", "2", min_idle * 1000))[1]:
+                await work(job_id)
+            await asyncio.sleep(0.1)
+
+    async def run_both(job_id):
+        await queue.xreadgroup("workers", "1", {"jobs": ">"})
+        await asyncio.gather(work(job_id, crashes=first_worker == "crashes"), claim())
+
+    assert "a job takes 4 seconds" in TEXT
+    with SingleLab() as lab:
+        queue, sent, start = lab.async_client(), [], lab.now
+        lab.run(run_both(add_job(lab.client())))
+    emails = claim_figure().outcomes[min_idle, first_worker].marks[-1]
+    assert sent == pytest.approx([at for at, _ in emails.ticks], abs=0.2)
 
 
 @pytest.mark.redis
