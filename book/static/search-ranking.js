@@ -6,7 +6,8 @@
   /** @type {Record<string, string[]>} The terms that each lesson or guide teaches, in lowercase. */
   const TOPICS = {
     "01-measure/meet-redis": ["data type", "sorted set"],
-    "01-measure/first-server": ["resp", "activedefrag", "listpack", "quicklist", "sds", "skip list", "skiplist", "sorted set a skip list", "rehash", "rehashing", "string or hash", "string or a hash", "bitmap", "hyperloglog", "geo", "memcached"],
+    "01-measure/first-server": ["resp", "activedefrag"],
+    "01-measure/inside-a-key": ["listpack", "quicklist", "sds", "skip list", "skiplist", "sorted set a skip list", "rehash", "rehashing", "string or hash", "string or a hash", "bitmap", "hyperloglog", "geo", "memcached"],
     "01-measure/benchmark": ["redis-benchmark", "latency", "throughput", "pipeline", "redis fast", "redis so fast", "redis is fast", "event loop", "multiplexing", "epoll", "i/o thread", "io-threads"],
     "02-replication/read-write-split": ["replicaof", "stale read", "wait", "expire on a replica", "expire on replica"],
     "02-replication/how-replicas-sync": ["psync", "backlog"],
@@ -30,7 +31,8 @@
     "07-caching/on-call": ["metastable failure", "load shedding", "cold cache", "goodput"],
     "07-caching/two-level-caches": ["two-level cache", "local cache", "near cache"],
     "07-caching/test-your-code": ["pytest", "fakeredis", "fixture", "fixtures"],
-    "07-caching/failed-delete": ["outbox", "change data capture", "cdc", "canal", "debezium", "dual write", "read-through", "write-through", "write-behind", "job queue", "list or stream", "list or a stream", "consumer group", "delayed job", "delay queue", "delayed queue", "message queue"],
+    "07-caching/failed-delete": ["outbox", "change data capture", "cdc", "canal", "debezium", "dual write", "read-through", "write-through", "write-behind"],
+    "07-caching/queues": ["job queue", "list or stream", "list or a stream", "consumer group", "delayed job", "delay queue", "delayed queue", "message queue"],
     "07-caching/sold-twice": ["transaction", "rollback", "optimistic locking", "rate limiter", "flash sale", "idempotency key", "evalsha", "token bucket"],
     "08-on-call/what-to-watch": ["monitoring", "alert", "alerts", "prometheus", "promtool", "redis_exporter", "errorstats"],
     "08-on-call/changing-a-running-system": ["upgrade", "rdb version", "nat", "announce-ip", "managed service"],

@@ -16,7 +16,7 @@ import sys
 from dataclasses import dataclass
 
 from redislab.i18n import tr, tr_label
-from redislab.views.predictions import DEFAULT_MISMATCH_NOTE
+from redislab.views.predictions import DEFAULT_MISMATCH_NOTE, TICK, tick_html
 
 STRICT_VARIABLE = "REDISLAB_STRICT_CLAIMS"
 """The environment variable that makes `expect` raise in a notebook, too. The build sets it."""
@@ -64,7 +64,7 @@ class Finding:
 
     def __str__(self) -> str:
         if self.holds:
-            return f"✓ {self.claim}"
+            return f"{TICK} {self.claim}"
         if not self.claim:
             return tr("This run differs from the text. {advice}", advice=tr_label(self.otherwise))
         return tr(
@@ -75,9 +75,9 @@ class Finding:
 
     def _repr_html_(self) -> str:
         if self.holds:
-            title = html.escape(tr("Confirmed by this run"))
-            mark = f'<span role="img" aria-label="{title}" title="{title}">✓</span>'
-            return f'<p class="lab-finding lab-confirmed">{mark} {html.escape(self.claim)}</p>'
+            return (
+                f'<p class="lab-finding lab-confirmed">{tick_html()} {html.escape(self.claim)}</p>'
+            )
         # Inline, because notebooks lack the site's stylesheet.
         style = "border-left: 4px solid #c98a1b; padding: 0.4rem 0.7rem"
         return f'<p class="lab-finding" style="{style}">{html.escape(str(self))}</p>'

@@ -49,6 +49,9 @@ DEFAULT_MISMATCH_NOTE = tr_noop(
 )
 """The default explanation for a run that differs from the rule."""
 
+TICK = "✓"
+"""Stands beside an answer or a claim that the run confirms."""
+
 # What an input method types in place of ASCII characters; its period is also a decimal point.
 _ASCII_FORMS = {0xFEE0 + code: code for code in range(0x21, 0x7F)} | {0x3002: ord(".")}
 
@@ -157,14 +160,14 @@ class Verdict:
 
     @property
     def run(self) -> str:
-        """A sentence about the run's result; "" if no result was given."""
+        """A sentence about the run's result, a tick if that is the answer, or "" without one."""
         if self.seen is None:
             return ""
         shown = self.question.show(self.seen)
         if self._is_approximate:
             return tr("This run came close: {result}.", result=shown)
         if self.agrees:
-            return tr("This run confirms it.")
+            return TICK
         return tr(
             "This run gave a different result: {result}. {note}",
             result=shown,
@@ -179,7 +182,9 @@ class Verdict:
             feedback = tr("You said {guess}: right.", guess=self.question.show(self.guess))
         else:
             feedback = tr("You said {guess}: not quite.", guess=self.question.show(self.guess))
-        return join_sentences([feedback, head, self.why, self.run])
+        # The tick follows the answer, so that it isn't taken for a verdict on the guess.
+        rest = [TICK, self.why] if self.run == TICK else [self.why, self.run]
+        return join_sentences([feedback, head, *rest])
 
     @property
     def recording(self) -> Recording:
@@ -325,6 +330,12 @@ def _question_metadata(question: Question, guess: Answer | None, *texts: str) ->
     }
 
 
+def tick_html() -> str:
+    """Return the tick with its accessible name."""
+    name = html.escape(tr("Confirmed by this run"))
+    return f'<span role="img" aria-label="{name}" title="{name}">{TICK}</span>'
+
+
 def _html(text: object) -> str:
     parts = enumerate(map(html.escape, split_code(str(text))))
     return "".join(f"<code>{part}</code>" if at % 2 else part for at, part in parts)
@@ -342,9 +353,10 @@ def _predict_fallback(recording: Recording) -> str:
 @fallback_for("check")
 def _check_fallback(recording: Recording) -> str:
     meta = recording.meta
+    run = meta.get("run", "")
+    tick, note = (f" {tick_html()}", "") if run == TICK else ("", f"<p>{_html(run)}</p>")
     return (
         f"<details><summary>{_html(meta['question'])}</summary>"
-        f"<p><b>{_html(meta['shown'])}</b></p>"
-        f"<p>{_html(meta['why'])}</p>"
-        f"<p>{_html(meta.get('run', ''))}</p></details>"
+        f"<p><b>{_html(meta['shown'])}</b>{tick}</p>"
+        f"<p>{_html(meta['why'])}</p>{note}</details>"
     )

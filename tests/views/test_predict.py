@@ -134,7 +134,9 @@ def test_verdict_shows_the_runs_result_beside_the_answer():
     question = predict("How many times as much?", ["as much", "twice", "ten times"])
     same = check(question, "twice", "There are two.", seen="twice")
     assert same.agrees
-    assert str(same).endswith("There are two. This run confirms it.")
+    assert str(same).endswith("The answer is twice. ✓ There are two.")
+    page = same._repr_mimebundle_()["text/html"]
+    assert '<b>twice</b> <span role="img" aria-label="Confirmed by this run"' in page
     other = check(question, "twice", seen="as much", apart="This machine has one processor.")
     assert not other.agrees
     assert other.recording.meta["run"] == (

@@ -10,7 +10,10 @@ import pytest
 from selenium.webdriver.common.action_chains import ActionChains
 from selenium.webdriver.common.keys import Keys
 
-from tests.book.conftest import LAPTOP_SIZE
+from book.tools.lessons import lessons
+from book.tools.website.splits import splits
+from tests.book.conftest import LAPTOP_SIZE, ROOT
+from tests.tiers import sweep
 from tests.website.lesson_page import LessonPage
 
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(300)]
@@ -19,6 +22,8 @@ LESSON = "notebooks/04-cluster/slots-and-redirection"
 STORAGE_KEY = f"redislab:/:{LESSON}"
 GET_CELL_CODE = "GET city"  # identifies the cell that sends a GET to each node
 OLD_RELEASE_STORAGE_FILE = Path(__file__).with_name("storage-c9c7d44.json")
+UNSPLIT_STORAGE_FILE = Path(__file__).with_name("storage-1bdae3a8.json")
+SPLITS = {split["to"]: split for split in splits(ROOT)}
 
 
 @pytest.fixture
@@ -361,3 +366,30 @@ def test_progress_and_edits_of_the_released_site_survive(reader):
     for field in ("answers", "shown", "uncovered"):
         assert set(new[field]) >= set(old[field]) != set()
     assert new["read"] is old["read"] is True
+
+
+@pytest.mark.usefixtures("labs")
+@pytest.mark.parametrize("name", sweep(SPLITS, always=["notebooks/03-sentinel/passwords"]))
+def test_old_link_and_stored_work_follow_a_split(reader, name):
+    """The file is what a browser stored on the site of commit 1bdae3a8, with everything done."""
+    split, key = SPLITS[name], f"redislab:/:{SPLITS[name]['from']}"
+    old = json.loads(UNSPLIT_STORAGE_FILE.read_text(encoding="utf-8"))[key]
+    reader.browser.get(f"{reader.address}/_static/edition.js")  # any file will do
+    reader.run("localStorage.setItem(...arguments)", key, json.dumps(old))
+    anchor = split["anchors"][-1]
+    reader.browser.get(f"{reader.address}/{split['from']}.html#{anchor}")
+    reader.wait(f"return location.href.endsWith('/{name}.html#{anchor}')")
+    count = "return document.querySelectorAll(arguments[0]).length"
+    edits, answered = [], 0
+    for lesson in (each for each in lessons(ROOT) if each.name in (name, split["from"])):
+        reader.browser.get(f"{reader.address}/{lesson.name}.html")
+        page = LessonPage(reader.browser)
+        edits += [cell["code"] for cell in page.cells() if cell["code"] in old["code"].values()]
+        answered += page.run(count, ".rl-locked")
+        assert page.run(count, ".lab-solved:not([hidden])") == lesson.exercises
+        assert page.run(count, ".lab-orphans") == 0
+        assert page.run(count, "a.current .lab-mark-read") == 1
+        label = page.run("return document.querySelector('.bd-links a.current').textContent")
+        assert ("(optional)" in label) == lesson.optional
+    assert sorted(edits) == sorted(old["code"].values())
+    assert answered == len(old["answers"])

@@ -3,7 +3,7 @@
 # The terms for which a lesson comes first, as in book/static/search-ranking.js.
 topics:
   01-measure/meet-redis: [数据类型, 有序集合]
-  01-measure/first-server: [跳表, 渐进式rehash, 字符串还是哈希, 位图]
+  01-measure/inside-a-key: [跳表, 渐进式rehash, 字符串还是哈希, 位图]
   01-measure/benchmark: [事件循环, 多路复用, i/o线程, 性能测试, 吞吐量, 管道, 协调遗漏, 响应时间, 每秒查询数]
   02-replication/read-write-split: [读写分离, 主从复制, 复制延迟, 从节点 过期]
   02-replication/how-replicas-sync: [全量同步, 增量同步, 复制积压缓冲区]
@@ -11,7 +11,7 @@ topics:
   03-sentinel/manual-failover: [高可用, 手动故障转移]
   03-sentinel/automatic-failover: [哨兵, 哨兵 新主节点, 故障转移, 主观下线, 客观下线]
   03-sentinel/how-sentinels-agree: [脑裂, 多数派, 法定人数]
-  03-sentinel/clients-and-passwords: [密码]
+  03-sentinel/passwords: [密码]
   04-cluster/build-a-cluster: [集群]
   04-cluster/slots-and-redirection: [哈希槽, 哈希标签, 重定向]
   04-cluster/failure-and-consistency: [疑似下线, 集群 写入丢失]
@@ -22,7 +22,7 @@ topics:
   05-sharding/failing-shards: [摘除]
   06-choosing/which-mode: [选型]
   07-caching/cache-aside: [旁路缓存, 延迟双删]
-  07-caching/failed-delete: [任务队列, 延迟任务]
+  07-caching/queues: [任务队列, 延迟任务]
   07-caching/stampede: [缓存击穿, 缓存穿透, 缓存雪崩, 击穿, 雪崩, 布隆过滤器, 逻辑过期, 缓存空值, 请求合并, 互斥锁]
   07-caching/hot-keys: [热key, 大key, 慢查询日志]
   07-caching/locks: [锁, 分布式锁, 看门狗]

@@ -28,7 +28,7 @@ def splits_script(root: Path) -> bytes:
 
 
 def splits(root: Path) -> list[dict[str, Any]]:
-    """Return a `Split` of `moves.js` for each new lesson. Raises LessonError for an unknown origin."""
+    """Return a `Split` of `moves.js` for each new lesson. Raises LessonError if invalid."""
     listed = lessons(root)
     found = []
     for lesson in listed:

@@ -34,10 +34,12 @@ export default {
 
     verdict.dataset.question = meta.question; // for slides, where the form is on another one
 
-    // A run that gave exactly the answer gets a small mark; any other needs a sentence.
+    // A run that gave exactly the answer gets a tick; any other needs a sentence. The tick is gray and follows the
+    // answer, so that it isn't taken for a verdict on the guess.
+    const confirmed = tr("Confirmed by this run");
     const answer = () => [
       html("p", { class: "rl-why" }, around(tr("The answer: {answer}", { answer: "<0>" }), html("b", {}, withCode(meta, meta.shown))), " ",
-        meta.run && meta.agrees && !meta.approximate ? html("small", { class: "rl-quiet rl-observed", title: tr("Confirmed by this run") }, tr("✓ observed")) : null),
+        meta.run && meta.agrees && !meta.approximate ? html("small", { class: "rl-quiet rl-observed", role: "img", "aria-label": confirmed, title: confirmed }, "✓") : null),
       meta.approximate ? html("p", { class: "rl-why" }, meta.run) : null,
       meta.why ? html("p", { class: "rl-why" }, withCode(meta, meta.why)) : null,
       meta.run && !meta.agrees ? html("p", { class: "rl-why rl-apart" }, withCode(meta, meta.run)) : null,

@@ -25,7 +25,8 @@ PAGE_TEMPLATE = """<!doctype html>
 <link rel="icon" href="data:,"><link rel="stylesheet" href="{root}_static/book.css">
 <script src="{root}_static/edition.js"></script>
 <script src="{root}_static/redislab/i18n.js"></script>
-<script src="{root}_static/book.js"></script><script src="{root}_static/progress.js"></script>
+<script src="{root}_static/book.js"></script><script src="{root}_static/moves.js"></script>
+<script src="{root}_static/progress.js"></script>
 </head><body><nav class="bd-links">
 <a class="internal" href="{root}book/welcome.html">Welcome</a>
 <a class="internal" href="{root}notebooks/one.html">The First</a>
