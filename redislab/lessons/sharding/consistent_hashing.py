@@ -293,7 +293,7 @@ def measures_table(keys: Sequence[str], seed: int) -> Table:
             {
                 trc("column", "scheme"): label,
                 trc("sharding measure", "balance"): f"{peak:.2f}",
-                tr("monotonicity"): monotonicity(without, full, few).between_old,
+                tr("monotonicity violations"): monotonicity(without, full, few).between_old,
                 trc("sharding measure", "spread"): f"{spread(views, few).mean:.1f}",
                 trc("sharding measure", "load"): f"{load(views, few).ratio:.1f}",
             }

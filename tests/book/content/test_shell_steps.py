@@ -96,17 +96,24 @@ def test_shell_steps_work_in_order_in_one_folder(terminal, record_property):
 
 @on_every_server()
 def test_cluster_nodes_start_on_loopback_with_an_imitation_of_the_protected_bus(terminal):
-    """The test above has the servers that reject the waiver, and the rest of each block."""
+    """Follow lesson 4.1's advice for such a server. The test above runs the blocks as printed."""
     program = terminal.root / "bin/redis-server"
     program.unlink()
     imitate_protected_bus(program, shutil.which("redis-server"))
     (problem,) = terminal.run("redis-server --port 6390 --cluster-enabled yes\n")
     assert "protected-mode is enabled" in problem
 
+    texts = {lesson.path.stem: markdown_text(lesson) for lesson in lessons(ROOT)}
+    ((waiver, bind),) = re.findall(r"add `(--.*?)` after `(--.*?)`", texts["build-a-cluster"])
     names = dict.fromkeys(name for name, _, text in code_blocks() if "--cluster-enabled" in text)
     assert names
     for name in names:
-        blocks = [block for block in blocks_to_run(name) if "cluster-enabled" in block]
+        assert "If Redis refuses to start these nodes" in texts[name], name
+        blocks = [
+            block.replace(bind, f"{bind} {waiver}")
+            for block in blocks_to_run(name)
+            if "cluster-enabled" in block
+        ]
         starts = [re.split(r"(?m)^.*redis-cli", block)[0] for block in blocks]
         assert "".join(starts).count("cluster-enabled") == "".join(blocks).count("cluster-enabled")
         assert terminal.run("".join(start + STOP_NODES for start in starts), name) == []
