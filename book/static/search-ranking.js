@@ -6,8 +6,8 @@
   /** @type {Record<string, string[]>} The terms that each lesson or guide teaches, in lowercase. */
   const TOPICS = {
     "01-measure/meet-redis": ["data type", "sorted set"],
-    "01-measure/first-server": ["resp", "activedefrag"],
-    "01-measure/inside-a-key": ["listpack", "quicklist", "sds", "skip list", "skiplist", "sorted set a skip list", "rehash", "rehashing", "string or hash", "string or a hash", "bitmap", "hyperloglog", "geo", "memcached"],
+    "01-measure/first-server": ["resp"],
+    "01-measure/inside-a-key": ["activedefrag", "listpack", "quicklist", "sds", "skip list", "skiplist", "sorted set a skip list", "rehash", "rehashing", "string or hash", "string or a hash", "bitmap", "hyperloglog", "geo", "memcached"],
     "01-measure/benchmark": ["redis-benchmark", "latency", "throughput", "pipeline", "redis fast", "redis so fast", "redis is fast", "event loop", "multiplexing", "epoll", "i/o thread", "io-threads"],
     "02-replication/read-write-split": ["replicaof", "stale read", "wait", "expire on a replica", "expire on replica"],
     "02-replication/how-replicas-sync": ["psync", "backlog"],

@@ -28,7 +28,9 @@ from redislab.i18n import tr
 from redislab.i18n.myst import headings
 
 EARLIER_SECTIONS = {
+    "inside-a-key": {"encoding_guess": ["what-is-inside"]},
     "how-sentinels-agree": {"closed_guess": ["the-split-brain"]},
+    "passwords": {"lines_guess": ["five-connections-two-passwords"]},
     "limits-of-gossip": {"growth_guess": ["what-s-in-a-heartbeat", "how-often-nodes-ping"]},
     "failing-shards": {
         "stale_guess": ["ejection-and-retry"],
@@ -69,6 +71,7 @@ EARLIER_SECTIONS = {
         "hung_guess": ["invalidate-instead", "an-invalidation-that-overtakes-the-fill"],
         "bound_guess": ["a-hung-master"],
     },
+    "queues": {"queue_guess": ["a-stream-remembers-unfinished-jobs"]},
     "sentinel-in-containers": {"ips_guess": ["back-before-anyone-notices"]},
 }
 """The anchors of other sections that a prediction builds on, by its lesson's stem and its name.
