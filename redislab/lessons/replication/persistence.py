@@ -31,7 +31,6 @@ from redislab.views import (
 from redislab.views.sliders import Color
 
 __all__ = [
-    "aof_size",
     "check_refused",
     "check_repair",
     "check_restore",

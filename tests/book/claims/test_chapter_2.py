@@ -211,7 +211,7 @@ def test_plain_redis_py_reads_from_replicas_and_falls_back_to_the_master(caplog)
             for replica in replicas:
                 fault(replica)
             assert_fallback(error)
-        for client in (program["primary"], *program["replicas"]):
+        for client in (program["master"], *program["replicas"]):
             client.close()
 
 
