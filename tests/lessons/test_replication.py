@@ -4,8 +4,10 @@ import re
 
 import pytest
 
+from book.tools.solutions import read_notebook
 from redislab import ReplicationLab, SingleLab
 from redislab.lessons.replication import how_replicas_sync, persistence, read_write_split
+from tests.conventions.source_files import ROOT
 
 SEED = 2
 RESYNC_NAMES = {"not noticed": "no resync", "partial": "a partial one", "full": "a full one"}
@@ -43,6 +45,18 @@ def test_replicas_help_until_the_writes_saturate_the_master():
     assert "65,000 requests per second. Reads are the bottleneck" in outcomes[1, 20].sentence
     for replicas in (4, 8):
         assert "260,000 requests per second. Writes saturate" in outcomes[replicas, 20].sentence
+
+
+def test_offsets_reveal_the_delayed_replica_and_the_lag_field_does_not(capsys):
+    cells = read_notebook(ROOT / "notebooks/02-replication/read-write-split.ipynb").cells
+    with ReplicationLab("sim", replicas=2, seed=SEED) as lab:
+        names = {"lab": lab, **dict(zip(("master", "first", "second"), lab.nodes, strict=True))}
+        for text in ("master_client = ", "slave_repl_offset"):
+            exec(next(cell.source for cell in cells if text in cell.source), names)
+    first, second, *lags = map(int, re.findall(r"\d+", capsys.readouterr().out.replace(",", "")))
+    assert 5000 < first <= 10_000
+    assert second == 0
+    assert max(lags) <= 1
 
 
 def test_first_copy_and_its_handshake_are_shown():

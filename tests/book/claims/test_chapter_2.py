@@ -105,6 +105,20 @@ def test_after_a_failover_only_the_emptied_old_master_needs_a_full_resync():
 
 
 @on_every_server()
+def test_aof_shrinks_only_when_the_rewrite_has_ended():
+    with SingleLab("redis", config={"appendonly": "yes"}) as lab:
+        client = lab.client()
+        for _ in range(100):
+            client.incr("visits")
+        until(lambda: client.info()["aof_buffer_length"] == 0)
+        before = client.info()["aof_current_size"]
+        _, during = client.pipeline(transaction=False).bgrewriteaof().info().execute()
+        assert (during["aof_rewrite_in_progress"], during["aof_current_size"]) == (1, before)
+        until(lambda: not client.info()["aof_rewrite_in_progress"])
+        assert client.info()["aof_current_size"] < before / 2
+
+
+@on_every_server()
 def test_flushall_overwrites_the_snapshot():
     with SingleLab(world="redis", config={"save": "3600 1"}) as lab:
         lab.cli("SET city Paris")
