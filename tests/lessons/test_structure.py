@@ -55,7 +55,7 @@ def test_module_exports_exactly_what_its_notebook_imports(lesson):
         for alias in node.names
     }
     name = module_name(lesson)
-    assert imported == {(name, each) for each in import_module(name).__all__}
+    assert imported == {(name, each) for each in vars(import_module(name))["__all__"]}
 
 
 @each_lesson

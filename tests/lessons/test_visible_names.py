@@ -53,6 +53,9 @@ def hidden_names(cells):
         if is_python(cell) and is_visible(cell):
             tree = ast.parse(to_python(cell.source))
             usage = name_usage(tree)
+            # This counts a name as read if the cell binds it only in a block, such as a loop.
+            targets = [node for node in ast.walk(tree) if isinstance(node, ast.Name)]
+            known |= {node.id for node in targets if isinstance(node.ctx, ast.Store)}
             for name in sorted(set(usage.read) - known):
                 if not KNOWN.fullmatch(name):
                     yield name, position

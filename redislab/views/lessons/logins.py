@@ -26,7 +26,7 @@ def read_logins(lab: SentinelLab) -> dict[str, Json]:
     """Return the state of the five connections, with the first replica and the first Sentinel.
 
     Returns:
-        "up": Whether each connection works, in the order of lesson 3.4: client to server, replica
+        "up": Whether each connection works, in the order of lesson 3.5: client to server, replica
         to master, Sentinel to server, Sentinel to Sentinel, and client to Sentinel.
         "typo": Whether the replica's `masterauth` differs from the master's `requirepass`.
         "refused": The logins that the master has refused.

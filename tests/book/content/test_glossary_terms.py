@@ -1,7 +1,7 @@
 """Along each route through the book, a glossary term's first use explains it or links to it.
 
-A paragraph explains a term by setting it in bold. Headings, a lesson's opening question and its list
-of goals only announce a term, so they don't count as a use.
+A paragraph explains a term by setting it in bold. Headings, a lesson's opening question and its
+list of goals only announce a term, so they don't count as a use.
 """
 
 import json
