@@ -1,14 +1,9 @@
-"""The figures, tables and recordings of chapter 3 show what the lessons say about them."""
+"""The figures, tables and recordings of lessons 3.1 to 3.3 show what the lessons say."""
 
 import pytest
 
 from redislab import FixedWriter, ReplicationLab, SentinelLab
-from redislab.lessons.sentinel import (
-    automatic_failover,
-    clients_and_passwords,
-    how_sentinels_agree,
-    manual_failover,
-)
+from redislab.lessons.sentinel import automatic_failover, how_sentinels_agree, manual_failover
 
 plays_a_simulation = pytest.mark.end_to_end
 
@@ -189,57 +184,3 @@ def test_isolated_master_and_its_sentinel_both_refuse(capsys):
     assert minority.startswith("sentinel-1: NOQUORUM")
     assert majority.startswith("sentinel-2: OK")
     assert "NOREPLICAS" in write
-
-
-# -- 3.4 -----------------------------------------------------------------------------------------
-
-
-def test_opening_shows_that_only_the_replicas_login_is_refused():
-    first, *_, last = clients_and_passwords.opening_view(seed=1).recording.frames
-    assert first.state["up"] == [True] * 5
-    assert last.state["up"] == [True, False, True, True, True]
-    assert last.state["refused"] > 0
-
-
-def test_three_connections_use_one_password_and_two_the_other():
-    chart = clients_and_passwords.connections_chart()
-    server, sentinel = (trace.line.color for trace in chart.data)
-    arrows = [note.arrowcolor for note in chart.layout.annotations if note.arrowcolor]
-    assert arrows == [server] * 3 + [sentinel] * 2
-
-
-@plays_a_simulation
-def test_wrong_auth_pass_is_rejected_until_it_is_corrected(capsys):
-    with SentinelLab(sentinels=1, quorum=1, password="right", down_after_ms=1000) as lab:
-        assert clients_and_passwords.count_rejections(lab, "right", reconnect=True) == 0
-        lab.cli("SENTINEL SET mymaster auth-pass wrong", "sentinel-1")
-        clients_and_passwords.print_reaction(lab, lab.now)
-        assert clients_and_passwords.count_rejections(lab, "right", reconnect=True) > 0
-        lab.cli("SENTINEL SET mymaster auth-pass right", "sentinel-1")
-        clients_and_passwords.wait_for_recovery(lab)
-        assert lab.snapshot().settled
-    steps = capsys.readouterr().out.split()[3:]
-    assert steps == ["+sdown", "+odown", "+elected-leader", "-failover-abort-no-good-slave"]
-
-
-@plays_a_simulation
-def test_failover_needs_the_permission_to_rewrite_the_config(capsys):
-    assert not clients_and_passwords.try_permissions(seed=1)
-    verdicts = [line.split()[-1] for line in capsys.readouterr().out.splitlines()]
-    assert verdicts == ["succeeds.", "fails."]
-
-
-@plays_a_simulation
-def test_hung_master_blocks_a_client_for_its_timeout():
-    figure, delay = clients_and_passwords.timeout_figure(seed=1)
-    assert delay is None
-    assert sentence(figure, 10).startswith("The client writes again after 10.")
-    assert sentence(figure, None).startswith("The client is still waiting")
-
-
-def test_ioredis_demo_in_an_empty_folder_says_what_it_needs(tmp_path, monkeypatch, capsys):
-    monkeypatch.chdir(tmp_path)
-    assert clients_and_passwords.compare_clients("ioredis/writer.cjs", "live", 1) == (None, None)
-    assert capsys.readouterr().out == (
-        "This needs ioredis/writer.cjs, which is beside this lesson in the repository.\n"
-    )

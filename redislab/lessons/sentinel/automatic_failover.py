@@ -1,6 +1,7 @@
 """The checkers and figures of lesson 3.2, Automatic Failover."""
 
 import re
+from collections.abc import Iterable
 from decimal import Decimal
 from math import comb, exp
 from pathlib import Path
@@ -343,11 +344,15 @@ def time_failover(world: WorldName, seed: int) -> None:
 
 
 @exercise
-def check_planned_failover(command: str) -> str:
-    """Check a command for the master, after which `SENTINEL FAILOVER` loses no writes."""
-    for hesitation in (30, 1):
-        _check_switchover(command, hesitation)
-    return tr("The client switched masters, and no write was lost either time.")
+def check_planned_failover(command: str, undo: Iterable[str] = ()) -> str:
+    """Check a command after which `SENTINEL FAILOVER` loses no writes, and those that undo it."""
+    require(not isinstance(undo, str), tr("Give a list of commands."))
+    with SentinelLab(down_after_ms=5000) as trial:
+        _check_switchover(trial, command, hesitation=30)
+    with SentinelLab(down_after_ms=5000) as trial:
+        _check_switchover(trial, command, hesitation=1)
+        _check_undo(trial, undo)
+    return tr("No write was lost either time, and the old master can be promoted again.")
 
 
 @exercise
@@ -484,29 +489,28 @@ def _two_faults_network(quorum: int) -> Network:
     return Network(label, nodes, links)
 
 
-def _check_switchover(command: str, hesitation: int) -> None:
+def _check_switchover(trial: SentinelLab, command: str, hesitation: int) -> None:
     """Send the command, fail over `hesitation` seconds later, and require that nothing is lost."""
-    with SentinelLab(down_after_ms=5000) as trial:
-        for replica in trial.replicas:
-            trial.delay("redis-1", replica, 0.5)
-        writer = trial.writer(rate=5)
-        trial.run_for(1)
-        reply = trial.cli(command, "redis-1")
-        require(not reply.startswith("(error)"), tr("The master said: {reply}", reply=reply))
-        trial.run_for(hesitation)
-        require(
-            trial.master.name == "redis-1",
-            tr(
-                "You hesitated for {seconds} s. The Sentinels got no reply from the master and "
-                "replaced it, so SENTINEL FAILOVER would now hit the new master, which accepts "
-                "writes.",
-                seconds=hesitation,
-            ),
-        )
-        trial.failover()
-        trial.run_for(22)  # until Sentinel has demoted the old master
-        writer.stop()
-        total, lost = len(writer.acknowledged), len(writer.lost())
+    for replica in trial.replicas:
+        trial.delay("redis-1", replica, 0.5)
+    writer = trial.writer(rate=5)
+    trial.run_for(1)
+    reply = trial.cli(command, "redis-1")
+    require(not reply.startswith("(error)"), tr("The master said: {reply}", reply=reply))
+    trial.run_for(hesitation)
+    require(
+        trial.master.name == "redis-1",
+        tr(
+            "You hesitated for {seconds} s. The Sentinels got no reply from the master and "
+            "replaced it, so SENTINEL FAILOVER would now hit the new master, which accepts "
+            "writes.",
+            seconds=hesitation,
+        ),
+    )
+    trial.failover()
+    trial.run_for(22)  # until Sentinel has demoted the old master
+    writer.stop()
+    total, lost = len(writer.acknowledged), len(writer.lost())
     require(
         not lost,
         tr(
@@ -519,4 +523,38 @@ def _check_switchover(command: str, hesitation: int) -> None:
     require(
         writer.acknowledged[-1].node != "redis-1",
         tr("Nothing was lost, but the client never reached the new master."),
+    )
+
+
+def _check_undo(trial: SentinelLab, undo: Iterable[str]) -> None:
+    """Send commands to the demoted redis-1, and require that it can be a master again."""
+
+    def write_as_master() -> str:
+        trial.cli("REPLICAOF NO ONE", "redis-1")
+        return trial.cli("SET probe 1", "redis-1").strip()
+
+    for command in undo:
+        send_answer(trial, command, "redis-1")
+    reply = write_as_master()
+    require(
+        reply == "OK",
+        # This spells out the call, because an answer from release 1.0 has no `undo`.
+        tr(
+            "No write was lost, but when the old master was promoted again, it said: {reply} "
+            "List the commands that undo your change, and call "
+            "check_planned_failover(command, undo).",
+            reply=reply,
+        ),
+    )
+    trial.kill("redis-1")
+    trial.restart("redis-1")
+    trial.run_for(1)
+    reply = write_as_master()
+    require(
+        reply == "OK",
+        tr(
+            "Your change came back when the old master restarted. Once promoted, it said: {reply} "
+            "What did Sentinel save when it demoted that server?",
+            reply=reply,
+        ),
     )

@@ -8,7 +8,7 @@ from redislab.redis_adapter import sentinel_master
 from redislab.views import require
 from redislab.worlds.base import Event
 
-# The passwords of lesson 3.4's labs.
+# The passwords of the labs in lessons 3.4 and 3.5.
 PASSWORD, SENTINEL_PASSWORD = "123456", "sentry"
 
 

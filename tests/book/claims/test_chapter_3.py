@@ -131,6 +131,27 @@ def test_write_pause_causes_a_failover_but_rejecting_writes_does_not():
 
 
 @on_every_server()
+def test_sentinel_saves_a_temporary_setting_until_the_next_config_rewrite():
+    with SentinelLab("redis", replicas=1, sentinels=1, quorum=1) as lab:
+        # Sentinel sends a replica the same CONFIG REWRITE as a demoted master, but 8 s sooner.
+        server = lab.client("redis-2")
+        path = Path(server.info()["config_file"])
+
+        def is_saved(_=None):
+            return "min-replicas-to-write 99" in path.read_text(encoding="utf-8")
+
+        server.config_set("min-replicas-to-write", 99)
+        assert not is_saved()
+        lab.failover()
+        lab.wait_until(is_saved, timeout=30)
+        assert "NOREPLICAS" in lab.cli("SET city Paris", "redis-2")
+        assert lab.cli("CONFIG SET min-replicas-to-write 0", "redis-2").strip() == "OK"
+        assert is_saved()
+        lab.cli("CONFIG REWRITE", "redis-2")
+        assert not is_saved()
+
+
+@on_every_server()
 def test_sentinel_keeps_a_master_that_restarts_empty_and_its_replica_copies_it():
     with SentinelLab("redis", replicas=1, sentinels=1, quorum=1, config={"save": '""'}) as lab:
         master, replica = lab.servers
@@ -187,7 +208,7 @@ def test_server_starts_empty_if_appendonly_is_only_added_to_its_file():
 
 @on_every_server(in_ci=[VALKEY])
 def test_the_lessons_acl_rules_are_enough_for_a_failover():
-    path = ROOT / "notebooks/03-sentinel/clients-and-passwords.ipynb"
+    path = ROOT / "notebooks/03-sentinel/passwords.ipynb"
     cells = json.loads(path.read_text(encoding="utf-8"))["cells"]
     text = "".join(line for cell in cells for line in cell["source"])
     replica, sentinel = re.search(r"(?s)```text\nreplica (.*?)\nSentinel (.*?)```", text).groups()

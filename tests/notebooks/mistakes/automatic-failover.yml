@@ -13,7 +13,18 @@
   - code: check_planned_failover("CONFIG SET maxmemory 1")
     says: never reached the new master
     exhaustive: true
-  - code: check_planned_failover("config set min-slaves-to-write 3")
+  - code: check_planned_failover("CONFIG SET min-replicas-to-write 99")
+    says: when the old master was promoted again
+    misjudged: true
+  - code: check_planned_failover("CONFIG SET min-replicas-to-write 99", ["CONFIG SET min-replicas-to-write 0"])
+    says: came back when the old master restarted
+  - code: check_planned_failover("CONFIG SET min-replicas-to-write 99", ["CONFIG REWRITE", "CONFIG SET min-replicas-to-write 0"])
+    says: came back when the old master restarted
+    exhaustive: true
+  - code: check_planned_failover("CONFIG SET min-replicas-to-write 99", "CONFIG SET min-replicas-to-write 0")
+    says: Give a list of commands
+    exhaustive: true
+  - code: check_planned_failover("config set min-slaves-to-write 3", ("config set min-slaves-to-write 0", "config rewrite"))
     right: true
     exhaustive: true
   - code: check_planned_failover("CONFIG SET min-replicas-to-write 2")
