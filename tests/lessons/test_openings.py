@@ -22,7 +22,7 @@ WAITS_MAX = 15  # seconds for which a scan or a reconnection may hide every butt
 OPENINGS = ["welcome", *(lesson.name for lesson in lessons(ROOT))]
 IN_CI = ("welcome", "failure-and-consistency", "limits-of-gossip", "eviction", "test-your-code")
 # These have a prompt, a slider, a form or only a player.
-WITHOUT_BUTTON = ("first-server", "benchmark", "persistence", "passwords", "which-mode")
+WITHOUT_BUTTON = ("first-server", "benchmark", "persistence", "passwords", "which-mode", "queues")
 
 
 @cache
