@@ -122,12 +122,15 @@ def _lessons_table(lessons: Sequence[Lesson], _folder: Path) -> str:
 
 
 def _prerequisites(lesson: Lesson) -> str:
-    """Return the second sentence of a lesson's first paragraph in italics, or ""."""
+    """Return the second sentence of a lesson's first paragraph in italics, or "".
+
+    The sentence that calls a lesson optional doesn't count.
+    """
     notebook = nbformat.read(lesson.path, as_version=4)  # type: ignore[no-untyped-call]
     prose = (cell.source for cell in notebook.cells if cell.cell_type == "markdown")
     for parts in (block.children for source in prose for block in MarkdownIt().parse(source)):
         if parts and parts[0].type == "em_open":
-            text = "".join(map(_plain_text, parts))
+            text = "".join(map(_plain_text, parts)).replace(" This lesson is optional.", "")
             for sentence in _SENTENCE_END.split(text)[1:-1]:
                 return sentence.removeprefix(trc("before prerequisites", "You need")).strip()
     return ""

@@ -1,12 +1,14 @@
 """Links and stored work follow what moves to a new lesson. `moves.js` runs in Node."""
 
 import json
+import re
 import subprocess
 
 import nbformat
 import pytest
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook
 
+from book.tools.generated.inserts import expand_inserts
 from book.tools.lessons import LessonError, lessons
 from book.tools.notebooks.questions import RELEASED_QUESTIONS
 from book.tools.website.splits import splits, stored_keys
@@ -145,3 +147,13 @@ def test_everything_that_release_1_0_stored_finds_a_cell():
             assert {*entry["answers"], *entry["uncovered"], *entry["code"]} - known == set()
             assert len(entry["solved"]) == lesson.exercises
             assert entry["read"]
+
+
+def test_table_labels_optional_lessons_and_lists_what_they_need(tmp_path):
+    listed = lessons(ROOT)
+    rows = expand_inserts("<!-- insert: lessons -->", "page", listed, tmp_path).splitlines()[2:]
+    assert any(lesson.optional for lesson in listed)
+    for lesson, row in zip(listed, rows, strict=True):
+        title, _, needs = row.strip("|").split("|")
+        assert ("(optional)" in title) == lesson.optional
+        assert not lesson.optional or re.search(r"lessons? \d", needs), needs
