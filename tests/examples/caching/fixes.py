@@ -20,16 +20,21 @@ SHOWS_A_BUG = {
     "test-your-code": ["def set_price", "def test_cold_cache"],
     "failed-delete": ["def write_then_delete", "def write_both"],
     "sold-twice": ["def buy(", "def allow("],
+    "queues": ["def price"],
 }
 DRIVES_A_LAB = {
     "eviction": ['"3mb"', "Keys were evicted", "'freq'"],
-    "hot-keys": ["HLEN", "slower-than", "del_wait", "LATENCY", "--hotkeys", "sold out"],
+    "hot-keys": [
+        *("HLEN", "slower-than", "del_wait", "LATENCY"),
+        *("--hotkeys", "noeviction", "sold out"),
+    ],
     "on-call": ["lose_cache", "restart {part}"],
     "test-your-code": [
         *("def test_new_price", "def test_failover", "def test_partition"),
         *("seeds=6", "def test_coupon"),
     ],
     "sold-twice": ["left = {}"],
+    "queues": ["queue.xgroup_create"],
 }
 
 

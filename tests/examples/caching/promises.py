@@ -349,7 +349,10 @@ async def newest_change_wins(t, apply):
     assert int(await t.admin.hget(t.key, "value")) >= 100 - min(answers)
 
 
-@fix("failed-delete", "write_to_cache", fails_with=CROSS_SLOT)
+# -- 7.11: job queues ------------------------------------------------------------------------------
+
+
+@fix("queues", "write_to_cache", fails_with=CROSS_SLOT)
 async def acknowledged_writes_reach_the_database(t, update):
     answers = await t.calls(lambda n: update(t.cache, t.db, t.key, n))
     await t.code.flush(t.cache, t.db)
@@ -357,7 +360,7 @@ async def acknowledged_writes_reach_the_database(t, update):
     assert await t.admin.get(t.key) == t.db.rows[t.key]
 
 
-@fix("failed-delete", "safe_flush", key="{}pending")
+@fix("queues", "safe_flush", key="{}pending")
 async def every_entry_is_saved(t, flush):
     one_worker = asyncio.Lock()
 
