@@ -253,6 +253,10 @@ def check_phone_opens_the_election_at_its_result_with_whole_labels(reader):
 
 def test_phone_shows_the_current_state_of_a_tall_state_diagram(reader):
     reader.open("notebooks/02-replication/how-replicas-sync.html", SHORT_PHONE_SIZE)
+    reader.browser.execute_async_script(  # the diagram is drawn again once it has a width
+        """document.querySelectorAll('.lab-output-fold').forEach((one) => { one.open = true; });
+        requestAnimationFrame(() => requestAnimationFrame(arguments[0]))"""
+    )
     script = """
     document.querySelectorAll('.lab-cover button').forEach((one) => one.click());
     const find = (selector) => document.querySelector(`.rl-kind-states ${selector}`);

@@ -19,8 +19,13 @@ pytestmark = pytest.mark.node
 RELEASED_STORAGE = ROOT / "tests" / "website" / "storage-1bdae3a8.json"
 OLD, NEW, REVIEW = "notebooks/01-measure/old", "notebooks/01-measure/new", "book/review-measure"
 EMPTY = {
-    "answers": {}, "shown": [], "uncovered": [], "code": {}, "solved": {},
-    "read": False, "at": 0,
+    "answers": {},
+    "shown": [],
+    "uncovered": [],
+    "code": {},
+    "solved": {},
+    "read": False,
+    "at": 0,
 }
 PRELUDE = """
 const { splits, stored, empty } = JSON.parse(require("node:fs").readFileSync(0, "utf8"));
