@@ -12,7 +12,7 @@ from book.alive.syntax import to_python
 from book.tools.lessons import lessons
 from tests.conventions.source_files import ROOT
 
-HIDDEN_LINES_MAX = 4000
+HIDDEN_LINES_PER_LESSON_MAX = 110
 LESSONS = lessons(ROOT)
 each_lesson = pytest.mark.parametrize("lesson", LESSONS, ids=lambda lesson: lesson.path.stem)
 
@@ -110,4 +110,5 @@ def test_no_cell_polls_without_a_limit(lesson):
 
 def test_notebooks_hide_little_code():
     cells = [cell for lesson in LESSONS for cell in collapsed_cells(lesson)]
-    assert sum(len(cell.source.splitlines()) for cell in cells) < HIDDEN_LINES_MAX
+    lines = sum(len(cell.source.splitlines()) for cell in cells)
+    assert lines / len(LESSONS) < HIDDEN_LINES_PER_LESSON_MAX
