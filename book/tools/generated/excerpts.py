@@ -55,7 +55,6 @@ EARLIER_SECTIONS = {
         "limit_guess": ["a-crash-breaks-a-rate-limiter"],
     },
     "failed-delete": {"second_guess": ["an-outbox"]},
-    "queues": {"queue_guess": ["a-stream-remembers-unfinished-jobs"]},
     "locks": {"redlock_guess": ["a-lock-in-one-command"], "token_guess": ["fencing-tokens"]},
     "stampede": {
         "size_guess": ["stampede-penetration-avalanche"],
