@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from docutils.nodes import make_id
+from docutils.nodes import make_id  # type: ignore[import-untyped]
 
 from book.tools.lessons import REVIEWS, Lesson, LessonError, lessons
 from book.tools.notebooks.questions import released_wordings

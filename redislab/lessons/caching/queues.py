@@ -31,11 +31,11 @@ def opening_lab(seed: int) -> SaleView:
         queue = lab.client(decode_responses=True)
 
         def add(actor: str, target: str, text: str, caption: str) -> None:
-            jobs = ", ".join(queue.lrange("jobs", 0, -1))
+            jobs = ", ".join(map(str, queue.lrange("jobs", 0, -1)))
             captions[Step(actor, target, text, f"[{jobs}]")] = caption
 
         def send(actor: str, command: str, caption: str) -> None:
-            reply = queue.execute_command(*command.split())
+            reply = queue.execute_command(*command.split())  # type: ignore[no-untyped-call]
             add(actor, SERVER, f"{command} -> {reply or 'nil'}", caption)
 
         send(tr("shop"), "RPUSH jobs ann bob", tr("The shop queues emails to Ann and Bob."))
