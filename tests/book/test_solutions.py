@@ -71,8 +71,8 @@ def test_solution_with_a_fence_in_it_survives_folding(tmp_path):
 
 
 @pytest.mark.parametrize("lesson", lessons(ROOT), ids=lambda lesson: lesson.path.stem)
-def test_lesson_has_three_solutions_that_fold_back(lesson):
+def test_each_exercise_has_a_solution_that_folds_back(lesson):
     notebook, stored = read_notebook(lesson.path), nbformat.read(lesson.path, as_version=4)
-    assert len(notebook.cells) == len(stored.cells) + 3
+    assert len(notebook.cells) == len(stored.cells) + lesson.exercises
     fold_solutions(notebook)
     assert notebook == stored

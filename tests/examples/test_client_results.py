@@ -3,6 +3,7 @@
 import re
 import runpy
 
+import nbformat
 import pytest
 
 from benchmarks.clients import programs, trial
@@ -20,7 +21,6 @@ from benchmarks.clients.schedules import (
 from book.tools.generated import client_results
 from redislab.deployment.control import COMMANDS
 from tests.conventions.source_files import ROOT
-from tests.conventions.test_quotes import BLOCKS
 
 PAGE = (ROOT / "book" / "your-client.md").read_text(encoding="utf-8")
 
@@ -203,12 +203,12 @@ def test_the_table_of_batches_has_every_run():
 
 
 def test_the_sentinel_lessons_snippet_has_the_recommended_settings():
-    [snippet] = [
-        code for _, _, _, code in BLOCKS if "sentinel = Sentinel(" in code and "10.0.0.1" in code
-    ]
+    lesson = nbformat.read(ROOT / "notebooks/03-sentinel/clients-and-passwords.ipynb", as_version=4)
+    [cell] = [cell.source for cell in lesson.cells if "sentinel = Sentinel(" in cell.source]
+    imports, _lab, settings, _use = cell.split("\n\n")
     program = programs.SOURCES / "python" / "counter.py"
     recommended = runpy.run_path(str(program))["RECOMMENDED"]
-    namespace = {}
-    exec(re.sub(r"(?m)^master\b.*", "", snippet), namespace)
+    namespace = {"addresses": []}
+    exec(f"{imports}\n{settings}", namespace)
     assert recommended.items() <= namespace["sentinel"].connection_kwargs.items()
     assert recommended.items() <= namespace["sentinel"].sentinel_kwargs.items()

@@ -25,7 +25,7 @@ from markdown_it import MarkdownIt
 from nbformat.v4 import new_markdown_cell
 
 from book.tools.generated.excerpts import Section, excerpt, sections
-from book.tools.lessons import REVIEWS, Lesson, LessonError, pages
+from book.tools.lessons import REVIEWS, Lesson, LessonError, pages, read_lesson
 from book.tools.notebooks.outputs import cell_recordings
 from book.tools.notebooks.questions import introductions
 from redislab.i18n import tr
@@ -59,9 +59,15 @@ def expand_review(text: str, page: str, chapter: Chapter) -> str:
 
 
 def add_review_link(root: Path, name: str, notebook: Any) -> None:
-    """End a chapter's last lesson with a link to its review, if the book has that, in place."""
+    """End a chapter's last lesson with a link to its review, if the book has that, in place.
+
+    A lesson that only optional ones follow is the last one for some readers.
+    """
     listed, folder = pages(root), posixpath.dirname(name)
-    if [page for page in listed if posixpath.dirname(page) == folder][-1:] != [name]:
+    later = [page for page in listed[listed.index(name) + 1 :] if posixpath.dirname(page) == folder]
+    if not all(
+        (root / f"{page}.ipynb").exists() and read_lesson(root, page).optional for page in later
+    ):
         return
     for page in listed:
         if REVIEWS.get(page) == folder:

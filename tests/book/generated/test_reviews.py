@@ -180,6 +180,15 @@ def test_course_keeps_a_review_only_with_its_chapter_and_links_from_its_last_les
     assert links == [(last, ["/book/review-cluster"])]
 
 
+def test_reader_who_skips_an_optional_lesson_still_gets_the_review_link():
+    linked = []
+    for lesson in lessons(ROOT):
+        add_review_link(ROOT, lesson.name, notebook := new_notebook())
+        if notebook.cells and not lesson.optional:
+            linked.append(lesson.path.parent)
+    assert linked == sorted({lesson.path.parent for lesson in lessons(ROOT)})
+
+
 def test_proxy_defaults_are_those_of_our_proxy():
     actual = {field.name: str(field.default).lower() for field in fields(PoolConfig)}
     stated = defaults("nutcracker.yml")
