@@ -50,7 +50,7 @@ def hang_view(seed: int) -> SentinelView:
     view.watch.run_for(1.0)
     view.watch.pause(lab.master.name)
     view.watch.run_for(5.5)
-    view.open_at(lab.now)  # there is a new master, and the client still waits for the old one
+    view.open_at(lab.now)  # there is a new master, and the client notices for the old one
     view.watch.run_for(1.5)
     expect(writer.acknowledged[-1].node == lab.master.name != "redis-1")
     view.feature("kill the master")
@@ -114,7 +114,7 @@ def timeout_figure(seed: int) -> tuple[Figure, float | None]:
             Bar(tr("redis-1 is frozen"), watched, f"{watched:.0f} s", "gray"),
             Bar(tr("Sentinel fails over"), replaced_after, f"{replaced_after:.1f} s", "amber"),
             Bar(
-                tr("the client catches on"),
+                tr("the client notices"),
                 extra,
                 trc("delay", "never") if delay is None else f"+{extra:.1f} s",
                 "red",
