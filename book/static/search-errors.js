@@ -1,12 +1,15 @@
-// Recognize a pasted error message. Sphinx requires every word of a query, so a client's prefix or another address
-// would find nothing. This compares runs of words with the messages of book/errors.md instead.
+// Recognize a pasted error message. Different messages share most of their words, so this compares runs of words with
+// the messages of book/errors.md, and prefers no entry to a wrong one.
 
 {
   /** @typedef {{title: string, messages: string[], isLog: boolean, isSetup: boolean}} Section */
+  /** @typedef {{text: string, clauses: string[][], isQuestion: boolean}} Query */
 
   const CODE = /^[A-Z]{3,}(?= )/;
   const PLACEHOLDER = /<[^<>]+>/;
-  const RUN_MIN = 4; // words in a row that identify a message, even if the rest differs
+  const RUN_MIN = 7; // words in a row that identify a message, even if the rest differs
+  const PIECE_MIN = 4; // words that identify a message, if the query says nothing else
+  const QUESTION_MIN = 5; // words of a message that a question doesn't contain by chance
   const CODE_SCORE = 100; // a server's code says more than the client's exception around it
   const LOG_SCORE = 200; // a whole log line says more than the reply or the reason in it
   const HEADING_SCORE = 300; // the heading of a configuration error says more than the warnings before it
@@ -14,6 +17,19 @@
   const CONFIG_HEADING = /FATAL CONFIG FILE ERROR/;
   /** @type {Record<string, string>} redis-py's classes that aren't named after their codes. */
   const CLASS_CODES = { Response: "ERR", OutOfMemory: "OOM", BusyLoading: "LOADING", NoPermission: "NOPERM", ClusterCrossSlot: "CROSSSLOT" };
+  const QUESTION = /^(how|why|what|what's|when|which|where|who|can|could(?! not)|should|is|are|do|does|will|i|my)\s/i;
+  /** What ends a clause: punctuation, a value such as an address or a path, a stack trace, or another script. */
+  const CLAUSE_END = /(?<!\S)(?:\/|\S*(?:\d|\w\.\w))\S*|\bat (?=\S+\.\w)|Caused by|Redis |Valkey |[^\w\s'/-]|\B'|'\B/;
+  /** What programs print around a message. */
+  const FRAMES = [
+    /\w(Error|Exception)(:|\(["'])|\w\.\w+(Error|Exception)\b|Traceback \(/,
+    /\(error\)|\[(ERR|ERROR|WARNING|Errno \d+)\]|\*\*\* |\bERR \S+ \S/,
+    /^(error|fatal|panic|warning|bash|zsh|redis|nutcracker): \S/i,
+    /\d\d:\d\d:\d\d\S* /,
+    /^[+-][a-z-]+ (master|slave|sentinel) \S+ \S*\d/,
+  ];
+  /** How a message without a frame begins: with a server's code, or with a failure. */
+  const OPENING = /^(-[A-Z]{3,}|(NO|WRONG|BUSY)[A-Z]{4,}|WARNING|Can't|Cannot|Could not|Error|Failed|Fatal|Invalid|Unable to|Unexpected|Unknown|Unrecognized)( \S+){3}/;
 
   /** @param {string} text Redis's mark before a line of its configuration counts as a word. */
   const wordsOf = (text) => [...text.toLowerCase().match(/[a-z]+|>>>(?= ')/g) ?? []];
@@ -24,7 +40,7 @@
    */
   const withCodes = (query) => query
     .replace(/(^|ResponseError\W+)(?=\d+ \S+:\d+)/, "MOVED ")
-    .replace(/\b([A-Z][A-Za-z]+)Error\b/g, (_, name) => CLASS_CODES[name] ?? name.toUpperCase());
+    .replace(/\b([A-Z][A-Za-z]+)Error\b/g, (_, name) => ` ${CLASS_CODES[name] ?? name.toUpperCase()}`);
 
   /**
    * Return the longest run of these words that a text contains.
@@ -41,26 +57,62 @@
     return run;
   }
 
+  /** @param {string[]} words */
+  const spaced = (words) => ` ${words.join(" ")} `;
+
+  /** @param {string} message Returns the words between its placeholders. */
+  const partsOf = (message) => message.split(PLACEHOLDER).map(wordsOf);
+
   /**
-   * Return the words of a message that a text quotes, or none if they could be a coincidence.
-   * @param {string} message
-   * @param {string} text
+   * Tell whether a query has all parts of a message, in their order.
+   * @param {string[][]} parts
+   * @param {Query} query
    */
-  function quoted(message, text) {
-    const [whole, bare] = [message, message.replace(CODE, "")].map((form) => form.split(PLACEHOLDER).map(wordsOf));
-    if (!bare.flat().length) return [];
-    const runs = whole.map((part) => longestRun(part, text));
-    const has = (/** @type {string[][]} */ parts) => parts.every((part) => longestRun(part, text).length === part.length);
-    // A shorter run counts together with a phrase from the other side of a name that varies.
-    const runMin = runs.filter((run) => run.length > 1).length > 1 ? RUN_MIN - 1 : RUN_MIN;
-    const isQuoted = has(whole) || (bare.flat().length > 1 && has(bare)) || runs.some((run) => run.length >= runMin);
-    // A query may also be nothing but a piece of the message, such as ECONNRESET.
-    const isPiece = runs.some((run) => (run.length > 2 || /^e(conn|timed)/.test(run[0])) && text === ` ${run.join(" ")} `);
-    return isQuoted || isPiece ? runs.flat() : [];
+  function hasAll(parts, { text, clauses }) {
+    const words = parts.flat();
+    // Other messages use such short ones in passing, as in "Unexpected EOF reading RDB file".
+    if (words.length === 1) return clauses.some((clause) => spaced(clause) === spaced(words));
+    if (words.length === 2 && parts.length === 1) return clauses.some((clause) => spaced(clause).endsWith(spaced(words)));
+    return new RegExp(parts.filter((part) => part.length).map((part) => ` ${part.join(" ")}(?= )`).join(".*")).test(text);
   }
 
-  /** @type {(message: string, text: string) => boolean} */
-  const isWhole = (message, text) => quoted(message, text).length === message.split(PLACEHOLDER).flatMap(wordsOf).length;
+  /**
+   * Tell whether a query is nothing but a piece of a message, such as its first half or ECONNRESET.
+   * @param {string[][]} parts
+   * @param {Query} query
+   */
+  function isPiece(parts, { text, clauses }) {
+    const isInside = (/** @type {string} */ piece) => parts.some((part) => spaced(part).includes(piece));
+    if (/^ e(conn|timed)\w+ $/.test(text)) return isInside(text);
+    if (parts.some((part) => part.length === PIECE_MIN - 1 && spaced(part) === text)) return true;
+    return clauses.flat().length >= PIECE_MIN && clauses.every((clause) => !clause.length || isInside(spaced(clause)));
+  }
+
+  /**
+   * Return the words of a message that a query quotes, or none if they could be a coincidence.
+   * @param {string} message
+   * @param {Query} query
+   */
+  function quoted(message, query) {
+    const [whole, bare] = [message, message.replace(CODE, "")].map(partsOf);
+    if (!bare.flat().length) return [];
+    const runs = whole.map((part) => longestRun(part, query.text));
+    const isQuoted = hasAll(whole, query) || (bare.flat().length > 1 && hasAll(bare, query))
+      || runs.some((run) => run.length >= RUN_MIN) || isPiece(whole, query);
+    return isQuoted && (!query.isQuestion || runs.flat().length >= QUESTION_MIN) ? runs.flat() : [];
+  }
+
+  /** @type {(message: string, query: Query) => boolean} */
+  const isWhole = (message, query) => quoted(message, query).length === partsOf(message).flat().length;
+
+  /**
+   * Tell whether a query looks like a pasted message or log line, rather than a question or a term.
+   * @param {string} pasted
+   */
+  function looksLikeError(pasted) {
+    const query = pasted.normalize("NFKC").trim();
+    return FRAMES.some((frame) => frame.test(query)) || (OPENING.test(query) && !/\?$|\b(I|my)\b/.test(query));
+  }
 
   /**
    * Return what a section scores if a text has one of its lines in full.
@@ -79,23 +131,29 @@
    * @param {string} pasted
    */
   function findErrors(sections, pasted) {
-    const query = withCodes(pasted.normalize("NFKC").trim());
-    const text = ` ${wordsOf(query).join(" ")} `;
-    const capitals = new Set(query.match(/\b[A-Z]{3,}\b/g));
-    const subject = text.replace(/ redis|error| /g, "");
+    const typed = withCodes(pasted.normalize("NFKC").trim());
+    const isError = looksLikeError(pasted);
+    const clauses = typed.split(CLAUSE_END);
+    const query = { text: spaced(wordsOf(typed)), clauses: clauses.map(wordsOf), isQuestion: !isError && QUESTION.test(typed) };
+    // A reply begins with its code. Elsewhere in a message, it's just a word, as in "Short read or OOM loading DB".
+    const codes = new Set(clauses.map((clause) => clause.match(/^[\s-]*([A-Z]{3,})\b/)?.[1]));
+    const capitals = isError ? codes : new Set(typed.match(/\b[A-Z]{3,}\b/g));
+    const subject = query.text.replace(/ redis|error| /g, "");
     const found = sections.map((section) => {
-      const { title, messages } = section;
-      const [quote] = messages.map((message) => quoted(message, text)).sort((a, b) => b.length - a.length);
+      const { title } = section;
+      const messages = section.messages.map(withCodes);
+      const [quote] = messages.map((message) => quoted(message, query)).sort((a, b) => b.length - a.length);
       const hasCode = title !== "ERR" && messages[0].startsWith(`${title} `);
-      const isNamed = capitals.has(title) || subject === title.toLowerCase();
-      const isPasted = quote.length > 0 || (hasCode && isNamed && /\d|error/i.test(pasted));
+      const isNamed = (hasCode && capitals.has(title)) || subject === title.toLowerCase();
+      const isReply = codes.has(title) && !query.isQuestion && /\d|error/i.test(pasted);
+      const isPasted = quote.length > 0 || (hasCode && isReply);
       const words = hasCode ? title : quote.filter((word) => word.length > 2).join(" ");
       const bonus = hasCode ? CODE_SCORE : 0.5;
-      const hasWholeLine = quote.length > 0 && messages.some((line) => isWhole(line, text));
+      const hasWholeLine = quote.length > 0 && messages.some((line) => isWhole(line, query));
       return { ...section, score: quote.length + (isNamed ? bonus : 0) + (hasWholeLine ? wholeLineScore(section) : 0), words: isPasted ? words : "" };
     });
     return found.filter(({ score }) => score).sort((a, b) => b.score - a.score);
   }
 
-  Object.assign(globalThis, { redislabFindErrors: findErrors });
+  Object.assign(globalThis, { redislabFindErrors: findErrors, redislabLooksLikeError: looksLikeError });
 }

@@ -95,6 +95,12 @@ def wrong_first_results(expected, translations=None):
         expected: The English title of a section for each query.
         translations: The titles of another edition, by their English.
     """
+    found = run_search("redislabFindErrors(sections, query)[0]?.english", expected, translations)
+    return {query: title for query, title in found.items() if title != expected[query]}
+
+
+def run_search(expression, queries, translations=None):
+    """Return the value of a JavaScript expression of `sections` and `query`, for each query."""
     sections = [
         {
             "english": title,
@@ -105,17 +111,15 @@ def wrong_first_results(expected, translations=None):
         }
         for title, (messages, _) in (SETUP_SECTIONS | SECTIONS | LOG_SECTIONS).items()
     ]
-    script = """
+    script = f"""
         const [sections, queries] = JSON.parse(require("fs").readFileSync(0, "utf8"));
-        const titles = queries.map((query) => redislabFindErrors(sections, query)[0]?.english);
-        console.log(JSON.stringify(titles));
+        console.log(JSON.stringify(queries.map((query) => {expression})));
     """
     source = (ROOT / "book/static/search-errors.js").read_text(encoding="utf-8")
     found = subprocess.check_output(
-        ["node", "-e", source + script], input=json.dumps([sections, list(expected)]), text=True
+        ["node", "-e", source + script], input=json.dumps([sections, list(queries)]), text=True
     )
-    first = zip(expected, json.loads(found), strict=True)
-    return {query: title for query, title in first if title != expected[query]}
+    return dict(zip(queries, json.loads(found), strict=True))
 
 
 def _filled(message, values):

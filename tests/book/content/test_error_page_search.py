@@ -1,0 +1,148 @@
+"""The search gives a pasted message its entry or none, and tells messages from questions."""
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+from tests.book.content.error_page import (
+    PLACEHOLDER,
+    SECTIONS,
+    pasted_messages,
+    run_search,
+    wrong_first_results,
+)
+from tests.versions.advice import REDIS_7
+
+pytestmark = pytest.mark.node
+
+# Redis 7.0's replies and log lines that have no entry. Most share words with one that has.
+OTHER_REPLIES = """
+increment or decrement would overflow
+value is out of range, must be positive
+hash value is not an integer
+timeout is not a float or out of range
+offset is out of range
+min or max is not a float
+MOVE is not allowed in cluster mode
+FAILOVER not allowed in cluster mode.
+WATCH inside MULTI is not allowed
+EXEC without MULTI
+Background save already in progress
+Number of keys can't be greater than number of args
+The ID specified in XADD is equal or smaller than the target stream top item
+DUMP payload version or checksum are wrong
+To set a master the node must be empty and without assigned slots.
+Master is down or failed, please use CLUSTER FAILOVER FORCE
+This Redis command is not allowed from script
+Invalid or out of range slot
+Errors trying to SHUTDOWN. Check logs.
+Client names cannot contain spaces, newlines or special characters.
+""".strip().splitlines()
+OTHER_LOG_LINES = """
+Short read or OOM loading DB. Unrecoverable error, aborting now.
+Unexpected EOF reading RDB file
+Unexpected end of file reading the append only file <appendonly.aof>
+Error accepting a client connection: <Too many open files>
+Error moving temp DB file <temp-7.rdb> on the final destination <dump.rdb>
+Can't open the append-only file <appendonly.aof>: <No such file or directory>
+Can't persist AOF for fsync error when the AOF fsync policy is 'always': <I/O error>. Exiting...
+Error trying to save the DB, can't exit.
+Partial resynchronization not possible (no cached master)
+Server can't set maximum open files to <10032> because of OS error: <Operation not permitted>.
+Wrong signature trying to load DB from file
+Failed to configure TLS. Check logs for more info.
+Manual failover timed out.
+Error loading the extension. Please check the server logs.
+""".strip().splitlines()
+OTHER_PROGRAMS = [
+    "FileNotFoundError: [Errno 2] No such file or directory: 'data.csv'",
+    "bash: syntax error near unexpected token `newline'",
+    "TypeError: 'coroutine' object is not subscriptable",
+    "-failover-abort-slave-timeout master mymaster 10.0.0.7 6379",
+    "PermissionError: [Errno 13] Permission denied: 'dump.rdb'",
+]
+QUESTIONS = [
+    "how many sentinels do i need",
+    "can i write to a read only replica",
+    "what happens when the cluster is down",
+    "how do i avoid too many connections",
+    "which commands are not allowed in cluster mode",
+    "why does a cluster need at least 3 master nodes",
+    "how do i avoid an OOM error in Redis 7",
+    "What is the difference between MOVED and ASK in Redis 7?",
+    "Can't I just use one Sentinel?",
+    "Could a replica lose writes?",
+    "is there a max number of clients",
+    "Error handling",
+    "RDB vs AOF in production",
+    "TTL of a key",
+    "CLUSTER FAILOVER TAKEOVER",
+    "SET key value EX 10",
+    "append only file",
+    "read only replica",
+    "connection pool",
+    "hash slot",
+    "min-replicas-to-write",
+    "哨兵需要几个",
+]
+# Pieces of the page's messages, and the forms that other versions and clients give them.
+VARIANTS = {
+    "MISCONF Redis is configured to save RDB snapshots, but is currently not able to": "MISCONF",
+    "stop-writes-on-bgsave-error": "MISCONF",
+    "You can't write against a read only slave.": "READONLY",
+    "redis.exceptions.ReadOnlyError": "READONLY",
+    "server:OutOfMemoryError": "OOM",
+    "12182 10.1.2.3:7002": "MOVED",
+    "ERR Error running script (call to f_1): @user_script:1: -OOM command not allowed": "OOM",
+    "ERR Target instance replied with error: BUSYKEY Target key name already exists.": "BUSYKEY",
+    "Unable to connect to Redis\nCaused by: NOAUTH Authentication required.": "NOAUTH",
+    "QueryTimeoutException: Redis command timed out": "Timed out",
+    "RedisCommandTimeoutException: Command timed out after 1 minute(s)": "Timed out",
+    "ERR bit offset is not an integer or out of range": "Not a number",
+    "i/o timeout": "Timed out",
+    "ECONNRESET": "Connection closed",
+    "Error: read ECONNRESET at TCP.onStreamRead (node:internal:217:20)": "Connection closed",
+    "why do i get Error 111 connecting to localhost:6379. Connection refused": "Connection refused",
+}
+
+
+def messages_without_an_entry():
+    replies = ("ERR {}", "(error) ERR {}", "redis.exceptions.ResponseError: {}")
+    lines = [PLACEHOLDER.sub(r"\1", line) for line in OTHER_LOG_LINES]
+    return [
+        *(form.format(reply) for reply in OTHER_REPLIES for form in replies),
+        *(f"4711:M 03 Jan 2027 01:31:19.042 # {line}" for line in lines),
+        *OTHER_PROGRAMS,
+    ]
+
+
+def test_every_message_finds_its_section_first():
+    codes = {title: title for title in SECTIONS if title.isupper()}
+    assert wrong_first_results(pasted_messages() | VARIANTS | codes) == {}
+
+
+def test_a_message_without_an_entry_finds_none():
+    assert wrong_first_results(dict.fromkeys(messages_without_an_entry())) == {}
+
+
+@pytest.mark.redis
+@pytest.mark.parametrize("advice_server", [REDIS_7], indirect=True)
+def test_the_messages_without_an_entry_are_real(advice_server):
+    program = Path(shutil.which("redis-server")).read_bytes().decode("latin-1")
+    parts = [
+        part for each in OTHER_REPLIES + OTHER_LOG_LINES for part in PLACEHOLDER.split(each)[::2]
+    ]
+    assert [part for part in parts if part not in program] == []
+
+
+def test_a_question_is_not_a_pasted_message():
+    found = run_search("redislabFindErrors(sections, query).some(({ words }) => words)", QUESTIONS)
+    assert [query for query in QUESTIONS if found[query]] == []
+
+
+def test_messages_look_like_errors_and_questions_do_not():
+    messages = messages_without_an_entry()
+    found = run_search("redislabLooksLikeError(query)", messages + QUESTIONS)
+    assert [query for query in messages if not found[query]] == []
+    assert [query for query in QUESTIONS if found[query]] == []
