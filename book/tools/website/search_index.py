@@ -1,0 +1,189 @@
+"""Collect the sections of the built pages for `book/alive/search-engine.mjs`.
+
+Reading the HTML, not the sources, covers the translations and the generated pages too. Whatever a
+page holds back until the reader has answered stays out, so that no excerpt can show it.
+"""
+
+import gzip
+import hashlib
+import json
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from html.parser import HTMLParser
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+BOOK = Path(__file__).resolve().parents[2]
+
+_SKIPPED_TAGS = {"script", "style", "svg", "math", "template", "noscript", "button", "select"}
+_SKIPPED_CLASSES = {
+    # Answers. An output may be a check, or be covered until the reader has made a prediction.
+    *("cell_output", "lab-answer", "lab-hidden-code", "lab-solution", "tag_hide-cell"),
+    *("lab-review-predictions", "lab-review-picture", "redislab-view", "incident-game"),
+    # Text that repeats other pages, or says nothing about this one.
+    *("lab-review-exercises", "lab-review-summaries", "toctree-wrapper"),
+    *("headerlink", "lab-feedback", "lab-time", "lab-translation", "sig-param", "sig-paren"),
+}
+_INLINE_TAGS = {"a", "abbr", "b", "code", "em", "i", "kbd", "span", "strong", "sub", "sup"}
+_VOID_TAGS = {"br", "col", "hr", "img", "input", "link", "meta", "source", "wbr"}
+_HEADINGS = {"h1", "h2", "h3", "h4", "h5", "h6"}
+_BLOCK_END = "\0"
+_ENDS_BLOCK = {"p", "li", "tr", "dd", "pre", "summary"}
+_PARTS = ("title", "text", "terms", "code")
+
+_cache: dict[Path, tuple[bytes, list[dict[str, str]]]] = {}
+
+
+def search_index(pages: Path, names: Sequence[str], language: str) -> bytes:
+    """Return the gzipped JSON of the pages' sections and of the language's word lists.
+
+    Args:
+        pages: The folder of an edition's HTML. A page that isn't built yet is left out.
+        names: The pages, as `_toc.yml` names them.
+        language: The edition's language, such as "en" or "zh".
+    """
+    files = {name: pages / f"{name}.html" for name in names}
+    sections = [
+        {"page": name, **section}
+        for name, file in files.items()
+        if file.exists()
+        for section in _cached_sections(file)
+    ]
+    data = {"language": language, **word_lists(language), "sections": sections}
+    text = json.dumps(data, ensure_ascii=False, separators=(",", ":"))
+    return gzip.compress(text.encode(), mtime=0)
+
+
+def word_lists(language: str) -> dict[str, Any]:
+    """Return the stop words, synonyms and English terms. Every edition has English words too."""
+    files = [BOOK / "search.yml", BOOK / "locale" / language / "search.yml"]
+    lists = [yaml.safe_load(file.read_text(encoding="utf-8")) for file in files if file.exists()]
+    return {
+        "stopWords": [word for each in lists for word in each.get("stop_words", "").split()],
+        "synonyms": [group for each in lists for group in each.get("synonyms", [])],
+        "english": {term: to for each in lists for term, to in each.get("english", {}).items()},
+    }
+
+
+def page_sections(html: str) -> list[dict[str, str]]:
+    """Return a page's sections, each without its subsections.
+
+    A glossary entry, an API name and a folded question count as sections. `text` has a line for
+    each paragraph, `terms` repeats what is bold, and `code` has the listings.
+    """
+    reader = _SectionReader()
+    reader.feed(_article(html))
+    reader.close()
+    found = [
+        {"anchor": section.anchor} | {part: _tidy(section.parts[part]) for part in _PARTS}
+        for section in reader.sections
+    ]
+    return [
+        {"pageTitle": found[0]["title"], **section}
+        for section in found
+        if section is found[0] or section["text"] or section["code"]
+    ]
+
+
+def _cached_sections(file: Path) -> list[dict[str, str]]:
+    html = file.read_text(encoding="utf-8")
+    digest = hashlib.sha256(_article(html).encode()).digest()
+    if file not in _cache or _cache[file][0] != digest:
+        _cache[file] = digest, page_sections(html)
+    return _cache[file][1]
+
+
+def _article(html: str) -> str:
+    start = html.find("<article")
+    return html[start : html.rfind("</article>")] if start >= 0 else ""
+
+
+def _tidy(pieces: list[str]) -> str:
+    blocks = (" ".join(block.split()) for block in "".join(pieces).split(_BLOCK_END))
+    return "\n".join(filter(None, (re.sub(r"^· | ·$|^·$", "", block) for block in blocks)))
+
+
+@dataclass
+class _Section:
+    anchor: str
+    parts: dict[str, list[str]] = field(default_factory=lambda: {part: [] for part in _PARTS})
+    has_asked: bool = False  # whether a prediction or an exercise has come up
+
+
+@dataclass
+class _Element:
+    """An open element, and where its text goes. Without a section, the text is left out."""
+
+    tag: str
+    section: _Section | None
+    part: str = "text"
+    is_bold: bool = False
+
+
+class _SectionReader(HTMLParser):
+    def __init__(self) -> None:
+        super().__init__()
+        self.sections: list[_Section] = []
+        self._open = [_Element("", _Section(""))]
+
+    def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
+        if tag in _VOID_TAGS:
+            self.handle_data(" ")
+            return
+        parent = self._open[-1]
+        element = _Element(tag, parent.section, parent.part, parent.is_bold or tag == "strong")
+        self._open.append(element)
+        if parent.section is None:
+            return
+        attributes = dict(attrs)
+        classes = set((attributes.get("class") or "").split())
+        anchor = attributes.get("id") or ""
+        if classes & {"tag_asks", "lab-answer"}:
+            parent.section.has_asked = True
+        # A fold after a question may discuss its answer.
+        may_answer = tag == "details" and parent.section.has_asked
+        if tag in _SKIPPED_TAGS or classes & _SKIPPED_CLASSES or may_answer:
+            element.section = None
+        elif tag == "section":
+            element.section = self._begin(anchor if self.sections else "")
+        elif tag == "details":
+            element.section = self._begin(anchor or parent.section.anchor)
+        elif tag == "dt" and anchor:
+            # The definition follows the term, so the rest of the list belongs to the new section.
+            element.section = parent.section = self._begin(anchor)
+            element.part = "title"
+        elif tag in _HEADINGS or tag == "summary":
+            element.part = "text" if parent.section.parts["title"] else "title"
+        elif tag == "pre":
+            element.part = "code"
+        elif tag in {"td", "th"}:
+            self.handle_data(" · ")
+
+    def handle_endtag(self, tag: str) -> None:
+        if tag in _VOID_TAGS or not any(each.tag == tag for each in reversed(self._open)):
+            return
+        while self._open[-1].tag != tag:
+            self._open.pop()
+        element = self._open.pop()
+        if element.section is None:
+            return
+        if tag == "strong":
+            element.section.parts["terms"].append(_BLOCK_END)
+        elif tag not in _INLINE_TAGS:
+            in_cell = any(each.tag == "tr" for each in self._open)
+            ends_block = tag in _ENDS_BLOCK and not in_cell and element.part != "title"
+            element.section.parts[element.part].append(_BLOCK_END if ends_block else " ")
+
+    def handle_data(self, data: str) -> None:
+        element = self._open[-1]
+        if element.section is not None:
+            element.section.parts[element.part].append(data)
+            if element.is_bold:
+                element.section.parts["terms"].append(data)
+
+    def _begin(self, anchor: str) -> _Section:
+        self.sections.append(_Section(anchor))
+        return self.sections[-1]
