@@ -24,6 +24,8 @@ SETUP_SECTIONS, SECTIONS, LOG_SECTIONS = (
 MESSAGES = {message: title for title, (messages, _) in SECTIONS.items() for message in messages}
 LOG_LINES = {line: title for title, (lines, _) in LOG_SECTIONS.items() for line in lines}
 SETUP_LINES = {line: title for title, (lines, _) in SETUP_SECTIONS.items() for line in lines}
+STALE_REPLICA = "A replica is too stale to take over"
+UNRUN_CELL = "A cell hasn't run"
 
 _VALUES = (
     {"Redis": "Redis", "slot": "3999", "host": "127.0.0.1", "port": "6381", "": "10.0.0.7:6379"},

@@ -11,6 +11,7 @@ from tests.book.content.error_page import (
     LOG_LINES,
     LOG_SECTIONS,
     SECTIONS,
+    STALE_REPLICA,
     pasted_log_lines,
     pattern_of,
     wrong_first_results,
@@ -58,6 +59,7 @@ def provoke_failed_starts(host):
 
 def provoke_failed_logins(host):
     master = host.server()
+    subprocess.run(["redis-cli", "-p", str(master.port), "PING"], check=False)  # without TLS
     host.replica(master, "masterauth wrong")
     host.replica(master, 'masterauth ""')
     host.replica(master, f"tls-ca-cert-file {host.folder}/etc/redis/stranger.crt")
@@ -86,6 +88,7 @@ def test_every_log_line_is_logged_or_is_a_format_string_of_the_real_program(advi
     program = Path(shutil.which("redis-server")).read_bytes().decode("latin-1")
     formats = "\n".join(re.findall(r"[ -~]{20,}", program))
     must_be_logged = [line for line in LOG_LINES if not re.search(pattern_of(line), formats)]
+    must_be_logged.remove(*LOG_SECTIONS[STALE_REPLICA][0])  # test_error_page_causes.py logs it
     cheap = ("A damaged AOF", "A damaged nodes.conf", "An unknown RDB version")
     must_be_logged += [line for title in cheap for line in LOG_SECTIONS[title][0]]
     must_be_logged += LOG_SECTIONS["A certificate is rejected"][0]

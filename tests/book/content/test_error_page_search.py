@@ -8,6 +8,7 @@ import pytest
 from tests.book.content.error_page import (
     PLACEHOLDER,
     SECTIONS,
+    STALE_REPLICA,
     pasted_messages,
     run_search,
     wrong_first_results,
@@ -53,6 +54,7 @@ Server can't set maximum open files to <10032> because of OS error: <Operation n
 Wrong signature trying to load DB from file
 Failed to configure TLS. Check logs for more info.
 Manual failover timed out.
+Currently unable to failover: <Failover attempt expired.>
 Error loading the extension. Please check the server logs.
 """.strip().splitlines()
 OTHER_PROGRAMS = [
@@ -100,6 +102,11 @@ VARIANTS = {
     "QueryTimeoutException: Redis command timed out": "Timed out",
     "RedisCommandTimeoutException: Command timed out after 1 minute(s)": "Timed out",
     "ERR bit offset is not an integer or out of range": "Not a number",
+    "Nodes don't agree about configuration!": "The nodes disagree",
+    "The following slots are open: 7": "A slot is open",
+    "Please fix your cluster problems before resharding": "A slot is open",
+    "Currently unable to failover: Disconnected from master for longer than allowed": STALE_REPLICA,
+    "ClusterError: TTL exhausted.": "The client gives up on the cluster",
     "i/o timeout": "Timed out",
     "ECONNRESET": "Connection closed",
     "Error: read ECONNRESET at TCP.onStreamRead (node:internal:217:20)": "Connection closed",

@@ -8,6 +8,7 @@ import pytest
 from book.tools.lessons import lessons
 from tests.book.content.error_page import (
     SETUP_LINES,
+    UNRUN_CELL,
     pasted_log_lines,
     pattern_of,
     wrong_first_results,
@@ -87,7 +88,8 @@ def test_real_mistakes_print_every_line_and_their_output_finds_its_section(advic
     def source_of(line):
         return next((ONLY_FROM[start] for start in ONLY_FROM if line.startswith(start)), REDIS_7)
 
-    assert {line for line in SETUP_LINES if source_of(line) == advice_server} - printed == set()
+    from_shell = [line for line, title in SETUP_LINES.items() if title != UNRUN_CELL]
+    assert {line for line in from_shell if source_of(line) == advice_server} - printed == set()
 
 
 def test_every_lesson_that_starts_servers_links_to_the_setup_errors():
