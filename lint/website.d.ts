@@ -6,13 +6,3 @@ declare var redislabEdition: {
   root: string;
   editions: { language: string; name: string; path: string }[];
 };
-
-/** Sphinx's searchtools.js, which only the search page loads. */
-declare const Search: {
-  query(text: string): void;
-  performTermsSearch(required: Set<string>, excluded: Set<string>): unknown[][];
-  makeSearchSummary(html: string, stems: Set<string>, anchor: string): HTMLElement;
-};
-
-/** Sphinx's doctools.js. */
-declare const Documentation: { gettext(text: string): string };

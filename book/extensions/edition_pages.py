@@ -6,7 +6,6 @@
 from typing import Any
 
 from english_anchors import EnglishAnchors
-from search_language import SearchChinese
 from sphinx.application import Sphinx
 from sphinx.config import Config
 from sphinx.locale import get_translation
@@ -26,7 +25,6 @@ def set_up_edition(app: Sphinx) -> None:
     app.add_js_file("edition.js", priority=FIRST)
     app.add_js_file("redislab/i18n.js", priority=FIRST)
     app.add_transform(EnglishAnchors)
-    app.add_search_language(SearchChinese)
     app.connect("config-inited", _set_language)
     app.connect("html-page-context", _add_texts, priority=LAST)
 

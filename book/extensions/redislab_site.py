@@ -10,11 +10,11 @@ from docutils import nodes
 from docutils.utils.math.latex2mathml import tex2mathml
 from dropped_links import set_up_dropped_links
 from edition_pages import set_up_edition
-from error_search import add_errors, add_words
 from icon_subset import embed_icons
 from image_names import ImageNames
 from lesson_layout import arrange
 from link_previews import add_preview
+from search_page import set_up_search
 from sphinx.application import Sphinx
 from view_preloads import add_view_preloads
 
@@ -29,9 +29,10 @@ def setup(app: Sphinx) -> dict[str, bool]:
     """Register the book's transforms, its event handlers and the MathML renderer."""
     set_up_edition(app)
     set_up_dropped_links(app)
+    set_up_search(app)
     app.add_transform(ImageNames)
     app.connect("doctree-read", arrange)
-    for handler in (add_titles, add_preview, add_errors, add_words):
+    for handler in (add_titles, add_preview):
         app.connect("html-page-context", handler)
     app.connect("html-page-context", add_view_preloads)
     app.connect("html-page-context", drop_unused_files, priority=900)  # after additions

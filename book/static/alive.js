@@ -62,7 +62,7 @@
   const addressesOf = (found) => [found.page, found.worker, ...partsOf(found)].map((name) => new URL(name, ALIVE).href);
   const sizeOf = (found) => partsOf(found).reduce((sum, name) => sum + found.sizes[name], 0);
 
-  window.redislabLabs = { address: ALIVE, whatThereIs, load }; // for cells.js
+  window.redislabLabs = { address: ALIVE, whatThereIs, load }; // for cells.js and search.js
 
   // A lab that has run once also runs offline, even if its page was loaded before the service worker existed.
   async function storeForOffline(found) {

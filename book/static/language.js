@@ -93,8 +93,9 @@
   /** Return the address's query string, with a search in English terms. */
   function queryString() {
     const parameters = new URLSearchParams(location.search);
-    if (!parameters.has("q")) return location.search;
-    parameters.set("q", /** @type {any} */ (window).redislabQueryInEnglish(parameters.get("q")));
+    const query = parameters.get("q");
+    if (query === null) return location.search;
+    parameters.set("q", /** @type {any} */ (window).redislabQueryInEnglish?.(query) ?? query); // from search.js
     return `?${parameters}`;
   }
 

@@ -141,14 +141,4 @@ def assert_matches_clean_build(root):
         path.relative_to(site.html) for path in site.html.rglob("*") if path.is_file()
     )
     _, different, missing = filecmp.cmpfiles(incremental, site.html, names, shallow=False)
-    assert (list(map(str, different)), missing) == (["searchindex.js"], [])
-    assert search_index(incremental) == search_index(site.html)
-
-
-def search_index(site):
-    """Return the search index, without terms that no page contains anymore."""
-    text = (site / "searchindex.js").read_text(encoding="utf-8")
-    index = json.loads(text.removeprefix("Search.setIndex(").removesuffix(")"))
-    for kind in ("terms", "titleterms"):
-        index[kind] = {word: places for word, places in index[kind].items() if places != []}
-    return index
+    assert (different, missing) == ([], [])

@@ -51,6 +51,8 @@ def axe_source():
 @pytest.mark.parametrize("page", sweep(PAGES, always=ONE_PAGE_OF_EACH_KIND))
 def test_page_has_no_accessibility_violations(reader, axe_source, page):
     reader.open(page)
+    if page.startswith("search.html"):
+        reader.wait("return document.querySelector('.search li')")
     reader.run(axe_source)
     reader.run(UNFOLD_SCRIPT)
     reader.browser.set_script_timeout(120)

@@ -1,9 +1,8 @@
-"""The Chinese edition's pages: their text, their addresses, the language switch and the search."""
+"""The Chinese edition's pages: their text, their addresses and the language switch."""
 
 import re
 
 import pytest
-import yaml
 
 from book.tools.editions import Edition, write_for_reader
 from book.tools.lessons import lessons, pages
@@ -13,7 +12,6 @@ from tests.book.conftest import PHONE_SIZE, ROOT
 from tests.tiers import sweep
 from tests.website.english_text import OBSERVE_SCRIPT, STAYS_ENGLISH, english_in
 from tests.website.lesson_page import RUN_SECONDS, LessonPage
-from tests.website.test_reading_modes import search
 
 pytestmark = pytest.mark.integration
 
@@ -236,50 +234,3 @@ def test_every_binder_link_opens_a_notebook_of_its_edition(site, tmp_path):
             expected = {path} if "source-repository-button" in page else set()
             assert set(re.findall(r'urlpath=lab/tree/([^"]*)', page)) == expected
             assert (root / path).is_file()
-
-
-@pytest.mark.translated
-def test_search_finds_every_topic_and_its_other_names(reader):
-    terms = yaml.safe_load((ROOT / "book/locale/zh/search.yml").read_text(encoding="utf-8"))
-    expected = {
-        term: f"notebooks/{page}" for page, all_ in terms["topics"].items() for term in all_
-    }
-    assert {"缓存击穿", "故障转移", "主观下线"} <= set(expected)
-    reader.open("zh/search.html")
-    assert {term: search(reader, term)[:1] for term in expected} == {
-        term: [page] for term, page in expected.items()
-    }
-    for term, others in terms["synonyms"].items():
-        found = set(search(reader, term))
-        assert found, term
-        for other in others:
-            assert set(search(reader, other)) == found, other
-    assert search(reader, "什么是 Redis 缓存击穿？")[0] == STAMPEDE
-    assert search(reader, "redis雪崩")[0] == STAMPEDE
-    assert set(search(reader, "redis 雪崩")) <= set(search(reader, "雪崩"))
-    assert search(reader, "哨兵模式")[0] == expected["哨兵"]
-    assert search(reader, "热点 Key")[0] == expected["热key"]
-    assert search(reader, "ＰＳＹＮＣ")[0].endswith("how-replicas-sync")  # noqa: RUF001
-    for words in (
-        "集群 故障转移",
-        "哨兵 选举",
-        "集群 扩容",
-        "哨兵 脑裂",
-        "如何防止 超卖",
-        "磁盘 密码",
-    ):
-        assert set(search(reader, words.replace(" ", ""))) == set(search(reader, words)) != set()
-    assert "本页由模型翻译" in reader.run("return document.body.innerText")
-    assert search(reader, "麻婆豆腐") == []
-
-
-def test_switch_translates_a_search_for_any_topic(reader):
-    reader.open("zh/search.html?q=什么是缓存击穿？")
-    queries = reader.run(
-        "return Object.entries(redislabEdition.search.topics).flatMap("
-        "([page, topics]) => topics.map((topic) => [page, redislabQueryInEnglish(topic)]))"
-    )
-    reader.run("document.querySelector('.lab-language').click()")
-    reader.wait("return !location.href.includes('/zh/') && document.querySelector('.search li')")
-    assert reader.browser.current_url.endswith("/search.html?q=stampede")
-    assert [x for page, x in queries if f"notebooks/{page}" not in search(reader, x)] == []

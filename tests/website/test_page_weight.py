@@ -13,7 +13,6 @@ from selenium.webdriver import ActionChains, Keys
 from benchmarks.metered_server import Meter, metered_site
 from book.extensions.icon_subset import ICONS, STYLESHEET
 from book.tools.lessons import lessons
-from redislab.i18n import languages
 from tests.book.conftest import ROOT
 from tests.tiers import sweep
 from tests.views.link_samples import STORED
@@ -117,10 +116,11 @@ def test_the_stylesheet_draws_every_icon_without_a_font(site):
     assert [name for name in ICONS if f".fa-{name}:before" not in text] == []
 
 
-def test_only_the_search_page_loads_the_search_scripts(site):
-    script = re.compile(r'<script src="[^"]*(searchindex|searchtools|language_data)\.js')
+def test_no_page_loads_a_search_engine_or_an_index_by_itself(site):
+    script = re.compile(r'src="[^"]*(search(index|tools|-\w+)|language_data)\.js')
     pages = [page.name for page in site.rglob("*.html") if script.search(page.read_text("utf-8"))]
-    assert pages == ["search.html"] * len(languages())
+    assert pages == []
+    assert list(site.rglob("searchindex.js")) == []
 
 
 def test_every_icon_in_use_is_kept(site):

@@ -1,4 +1,4 @@
-"""Every lesson on the first screen, as slides and on paper, and the ranking of search results."""
+"""Every lesson on the first screen, as slides and on paper."""
 
 import nbformat
 import pytest
@@ -227,39 +227,3 @@ def test_slides_keep_labs_and_predictions_working_and_return_to_the_page(reader,
     reader.wait("return document.activeElement.matches('.lab-present') && scrollY === 20")
     assert count_visible(reader, ".rl-locked") == 1
     assert reader.browser_errors() == []
-
-
-def search(reader, query):
-    """Return the pages that a search finds, best first."""
-    return reader.run(
-        "redislabSearch.phrase = arguments[0];"
-        "redislabSearch.errors = redislabFindErrors(redislabErrors, arguments[0]);"
-        "return Search._performSearch(...Search._parseQuery(arguments[0]))"
-        ".map(([page]) => page).reverse()",
-        query,
-    )
-
-
-def test_search_ranks_its_results(reader):
-    reader.open("search.html?q=MOVED")
-    check_search_puts_the_lesson_that_teaches_a_term_first(reader)
-    check_search_lists_the_api_reference_last_and_ignores_hidden_code(reader)
-
-
-def check_search_puts_the_lesson_that_teaches_a_term_first(reader):
-    first = reader.wait("return document.querySelector('#search-results li a')")
-    assert first.get_attribute("pathname").endswith(CLUSTER_LESSON)
-    topics = reader.run("return redislabTopics")
-    expected = {term: page for page, terms in topics.items() for term in terms}
-    assert {"moved", "wait", "quorum", "psync", "hash slot", "twemproxy", "rdb"} <= set(expected)
-    assert {
-        term: search(reader, term)[0].removeprefix("notebooks/") for term in expected
-    } == expected
-
-
-def check_search_lists_the_api_reference_last_and_ignores_hidden_code(reader):
-    is_api = [page.startswith("book/api") for page in search(reader, "failover")]
-    assert is_api == sorted(is_api)
-    assert set(is_api) == {False, True}
-    assert "share_guess" in (ROOT / CLUSTER_LESSON).with_suffix(".ipynb").read_text("utf-8")
-    assert search(reader, "share_guess") == []

@@ -1,12 +1,12 @@
-"""Searching for pasted errors and for the course's words, and the excerpts of results."""
+"""The search in a browser: typing, the keyboard, highlights, pasted errors, and failures."""
 
 from urllib.parse import quote
 
 import pytest
 from docutils.nodes import make_id
+from selenium.webdriver import ActionChains, Keys
 
 from tests.book.content.error_page import SECTIONS, pasted_messages
-from tests.tiers import sweep
 from tests.waiting import TIMEOUT_SCALE
 
 pytestmark = [pytest.mark.browser, pytest.mark.site]
@@ -32,140 +32,123 @@ OTHER_MESSAGES = {
     "ECONNREFUSED": "Connection refused",
     "ECONNRESET": "Connection closed",
 }
-COURSE_WORDS = {
-    "benchmark": "Redis性能测试 响应时间 吞吐量TPS 每秒查询率QPS",
-    "read-write-split": "Redis读写分离",
-    "how-replicas-sync": "Redis同步原理 完整重同步 部分重同步",
-    "persistence": "冷备 冷备和热备",
-    "manual-failover": "高可用介绍 手动主从切换",
-    "automatic-failover": "故障迁移 自动故障迁移 Sentinel介绍 Sentinel实现高可用",
-    "passwords": "设置Redis密码",
-    "appendix-spring-boot": "整合SpringBoot Sentinel整合SpringBoot SpringDataRedis",
-    "build-a-cluster": "Redis内置集群 搭建集群 集群原理",
-    "slots-and-redirection": "集群的数据分配 哈希槽的使用",
-    "failure-and-consistency": "Redis一致性保证",
-    "maintenance": "集群维护 分片重哈希 移除节点 添加节点",
-    "limits-of-gossip": "Gossip的缺陷",
-    "consistent-hashing": "一致性哈希算法 传统哈希方案 虚拟节点",
-    "ring-proxy": "twemproxy介绍 twemproxy实现hash分片 twemproxy安装",
-}
-# The lesson that answers a common question, and the question in English and in Chinese.
-QUESTIONS = [
-    ("benchmark", "Why is Redis fast?", "Redis 为什么快"),
-    ("benchmark", "I/O multiplexing", "I/O 多路复用"),
-    ("benchmark", "Redis 6.0 I/O threads", "Redis 6.0 多线程"),
-    ("inside-a-key", "SDS, listpack and quicklist", "SDS、listpack 和 quicklist"),
-    ("inside-a-key", "Why is a sorted set a skip list?", "有序集合为什么用跳表"),
-    ("inside-a-key", "incremental rehashing", "渐进式 rehash"),
-    ("inside-a-key", "string or hash for an object", "对象用 String 还是 Hash"),
-    ("inside-a-key", "bitmap, HyperLogLog and GEO", "位图、HyperLogLog 和 GEO"),
-    ("inside-a-key", "Redis vs Memcached", "Redis 和 Memcached 的区别"),
-    ("queues", "message queue: list or stream?", "Redis 如何实现消息队列"),
-    ("queues", "delayed jobs", "延迟队列"),
-    ("limits-of-gossip", "Why 16384 slots?", "为什么是 16384 个槽"),
-    ("persistence", "What is hybrid persistence?", "什么是混合持久化"),
-    ("read-write-split", "How do keys expire on a replica?", "从节点如何处理过期 key"),
-]
+UNKNOWN_ERROR = "redis.exceptions.DataError: Invalid flavor of the replica's timeout"
+
+LINKS = "return [...document.querySelectorAll('.search li > a')].map((link) => link.href)"
+STATUS = "return document.querySelector('#search-results [role=status]').textContent"
+MARKS = "return [...document.querySelectorAll('.search mark')].map((mark) => mark.textContent)"
+DOWNLOADS = "return performance.getEntriesByType('resource').map(({name}) => name).join(' ')"
+# Each highlighted word of the page, with the character before it and the one after it.
+HIGHLIGHTS = """
+return [...CSS.highlights.get('search') ?? []].map(({startContainer: {data}, startOffset: start,
+  endOffset: end}) => [data[start - 1] ?? '', data.slice(start, end), data[end] ?? '']);
+"""
+SUBMIT_EACH = """
+const field = document.querySelector('main input[name=q]');
+return (async () => {
+  const found = [];
+  for (const query of arguments[0]) {
+    field.value = query.replaceAll('\\n', ' ');
+    field.form.requestSubmit();
+    await new Promise((resolve) => setTimeout(resolve));
+    found.push(document.querySelector('.search a')?.hash ?? '');
+  }
+  return found;
+})();
+"""
+WITHOUT_LABS = """{
+  const { fetch } = window;
+  window.fetch = async (address, options) =>
+    String(address).endsWith('/alive.json') ? new Response('{}') : fetch(address, options);
+}"""
 
 
-def first_results(reader, edition, queries):
-    """Return the address of each query's first result, which Sphinx displays synchronously."""
-    reader.open(f"{edition}search.html?q=zzzz")
-    script = """
-        DOCUMENTATION_OPTIONS.SHOW_SEARCH_SUMMARY = false;
-        window.setTimeout = () => {};  // which would display the other results
-        return arguments[0].map((query) => {
-          Search.output.replaceChildren();
-          Search.query(query);
-          return Search.output.querySelector('a')?.getAttribute('href') ?? '';
-        });
-    """
+def press(reader, *keys):
+    ActionChains(reader.browser).send_keys(*keys).perform()
+
+
+def search(reader, query, edition=""):
+    """Open a link to a search, and return the addresses of its results."""
+    reader.open(f"{edition}search.html?q={quote(query)}")
+    return reader.wait(LINKS)
+
+
+def test_a_reader_searches_with_the_keyboard(reader):
+    reader.open("search.html")
+    assert "search.bin" not in reader.run(DOWNLOADS)
+    press(reader, "how do i promote a replica")
+    reader.wait("return location.search === '?q=how+do+i+promote+a+replica'")
+    links = reader.wait(LINKS)
+    assert reader.run(STATUS) == f"{len(set(links))} results."
+    assert {"replica"} == {"replica", "i", "a"} & set(map(str.lower, reader.run(MARKS)))
+    press(reader, Keys.DOWN, Keys.DOWN, Keys.DOWN, Keys.UP, Keys.ENTER)
+    highlights = reader.wait(HIGHLIGHTS)
+    assert reader.browser.current_url == links[1]
+    assert [each for each in highlights if (each[0] + each[2]).strip().isalpha()] == []
+    press(reader, Keys.ESCAPE)
+    assert reader.run(HIGHLIGHTS) == []
+
+    # Every other page has the search in a dialog.
+    assert "search.bin" not in reader.run(DOWNLOADS)
+    reader.run("document.querySelector('.search-button__button').click()")
+    press(reader, "how do i promote a replica")
+    reader.wait(f"{LINKS}.join() === '{','.join(links)}'")
+    press(reader, Keys.DOWN, Keys.DOWN, Keys.ENTER)
+    assert reader.wait(HIGHLIGHTS)
+    assert reader.run("return document.querySelector('dialog[open]')") is None
+    assert reader.browser_errors() == []
+
+
+def test_a_pasted_error_finds_its_entry_first_or_none(reader):
+    links = search(reader, UNKNOWN_ERROR)
+    assert reader.run(STATUS).startswith("Redis Errors has no entry for this message.")
+    assert {make_id(title) for title in SECTIONS}.isdisjoint(
+        link.partition("errors.html#")[2] for link in links
+    )
+    titles = pasted_messages() | OTHER_MESSAGES
     reader.browser.set_script_timeout(120 * TIMEOUT_SCALE)
-    return dict(zip(queries, reader.run(script, list(queries)), strict=True))
-
-
-@pytest.mark.parametrize("edition", sweep(["", "zh/"], always=["zh/"]))
-def test_every_pasted_error_finds_its_section_first(reader, edition):
-    taught = {"MOVED", "ASK", "CROSSSLOT"}  # alone, these words find their lesson first
-    codes = {title: title for title in SECTIONS if title.isupper() and title not in taught}
-    titles = pasted_messages() | OTHER_MESSAGES | codes
-    found = first_results(reader, edition, titles)
-    expected = {query: f"book/errors.html#{make_id(title)}" for query, title in titles.items()}
-    assert {query: page for query, page in found.items() if page != expected[query]} == {}
-
-
-def test_ordinary_words_are_not_taken_for_errors(reader):
-    queries = ["failover", "timeout", "slots moved", "hash slot", "connection pool", "MOVED"]
-    found = first_results(reader, "", queries)
-    assert [query for query in queries if not found[query].startswith("notebooks/")] == []
-
-
-def test_a_typo_is_corrected_and_a_comparison_finds_its_lesson(reader):
-    expected = {
-        "redlok": "locks",
-        "Twemproxxy": "ring-proxy",
-        "qourum": "how-sentinels-agree",
-        "consistent hasjing": "consistent-hashing",
-        "Sentinel vs. Cluster": "which-mode",
-        "sentinel vs clustr": "which-mode",
-    }
-    found = first_results(reader, "", expected)
-    assert {word: page for word, page in found.items() if f"/{expected[word]}." not in page} == {}
-    shown = "return document.querySelector('#search-results').innerText"
-    assert "Showing results for “sentinel vs cluster”." in reader.run(shown)
-    reader.run("Search.query('zzzz')")
-    assert "No page has all of these words." in reader.run(shown)
-    assert "Showing results" not in reader.run(shown)
+    found = dict(zip(titles, reader.run(SUBMIT_EACH, list(titles)), strict=True))
+    assert found == {query: f"#{make_id(title)}" for query, title in titles.items()}
 
 
 @pytest.mark.translated
-def test_the_words_of_the_course_find_their_lessons(reader):
-    expected = {word: page for page, words in COURSE_WORDS.items() for word in words.split()}
-    found = first_results(reader, "zh/", expected)
-    assert {word: page for word, page in found.items() if f"/{expected[word]}." not in page} == {}
-
-
-@pytest.mark.parametrize("edition", ["", pytest.param("zh/", marks=pytest.mark.translated)])
-def test_common_questions_find_their_lessons(reader, edition):
-    expected = {chinese if edition else english: page for page, english, chinese in QUESTIONS}
-    if edition:
-        expected |= dict.fromkeys(["多级缓存", "二级缓存"], "two-level-caches")
-    found = first_results(reader, edition, expected)
-    assert {word: page for word, page in found.items() if f"/{expected[word]}." not in page} == {}
+def test_a_chinese_query_is_composed_and_then_carried_to_the_english_edition(reader):
+    search(reader, "lock", "zh/")
+    reader.run("document.querySelector('main input[name=q]').select()")
+    composing = {"text": "nao'lie", "selectionStart": 7, "selectionEnd": 7}
+    reader.browser.execute_cdp_cmd("Input.imeSetComposition", composing)
+    press(reader, Keys.DOWN)  # which chooses a candidate
+    assert reader.run("return document.activeElement.name") == "q"
+    reader.browser.execute_cdp_cmd("Input.insertText", {"text": "脑裂"})
+    reader.wait(f"{MARKS}.includes('脑裂')")
+    assert all("/zh/" in link for link in reader.run(LINKS))
+    reader.run("document.querySelector('.lab-language').click()")
+    reader.wait("return !location.href.includes('/zh/') && document.querySelector('.search li')")
+    assert reader.browser.current_url.endswith("/search.html?q=split+brain")
 
 
 @pytest.mark.parametrize(
     ("edition", "query", "word"),
-    [("", "ReplyError: MISCONF Errors writing", "misconf"), ("zh/", "脑裂", "脑裂")],
+    [
+        ("", "what is a quorum", "quorum"),
+        pytest.param("zh/", "什么是脑裂", "脑裂", marks=pytest.mark.translated),
+    ],
 )
-def test_each_excerpt_shows_the_word_and_leads_to_its_section(reader, edition, query, word):
-    reader.open(f"{edition}search.html?q={quote(query)}")
-    reader.wait(
-        "return document.querySelector('.search-summary').textContent"
-        " && !document.querySelector('.search li:not(:has(.context))')"
-    )
-    icon, field = reader.browser.find_elements("css selector", "main .bd-search > :is(i, input)")
-    assert icon.rect["x"] + icon.rect["width"] <= field.rect["x"]
-    results = reader.run("""
-        return Promise.all([...document.querySelectorAll('.search li')].map(async (item) => {
-          const {href, hash} = item.querySelector('a');
-          const html = await (await fetch(href)).text();
-          const page = new DOMParser().parseFromString(html, 'text/html');
-          const target = page.getElementById(hash.slice(1)) ?? page.querySelector('article');
-          if (!hash) target.querySelectorAll('section section').forEach((each) => each.remove());
-          return [href, item.querySelector('.highlighted')?.textContent ?? '', target.textContent];
-        }));
-    """)
-    assert len({href for href, *_ in results}) == len(results) > 2
-    assert [href for href, *texts in results if not all(word in x.lower() for x in texts)] == []
+def test_a_build_without_node_has_a_search(reader, edition, query, word):
+    script = {"source": WITHOUT_LABS}
+    reader.browser.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", script)
+    search(reader, query, edition)
+    assert word in reader.run("return document.querySelector('.search li').innerText").lower()
+    assert "/alive/" not in reader.run(DOWNLOADS)
+    assert search(reader, "ReplyError: MISCONF Errors writing", edition)[0].endswith("#misconf")
     assert reader.browser_errors() == []
 
 
-@pytest.mark.parametrize(("link", "count"), [(".search li a", 1), (".bd-links a.internal", 0)])
-def test_only_a_result_highlights_the_query(reader, link, count):
+def test_a_failed_load_is_reported_and_the_next_query_tries_again(reader):
+    reader.browser.execute_cdp_cmd("Network.setBypassServiceWorker", {"bypass": True})
+    reader.browser.execute_cdp_cmd("Network.setBlockedURLs", {"urls": ["*/search.bin"]})
     reader.open("search.html?q=replica")
-    reader.wait("return document.querySelector('.search li a')")
-    reader.run("document.querySelector(arguments[0]).click()", link)
-    reader.wait("return !location.pathname.endsWith('search.html')")
-    reader.wait_until_drawn()
-    assert reader.run("return document.querySelectorAll('.highlight-link').length") == count
+    reader.wait(f"{STATUS}.includes('be loaded')")
+    reader.browser.execute_cdp_cmd("Network.setBlockedURLs", {"urls": []})
+    press(reader, Keys.ENTER)
+    reader.wait(LINKS)

@@ -99,6 +99,7 @@ def sections(root: Path) -> list[Section]:
     lua = packages.pop(LUA_PACKAGE)
     plotly = packages.pop(PLOTLY_PACKAGE)
     markdown = [packages.pop(name) for name in ("marked", "dompurify")]
+    search = [packages.pop(name) for name in ("minisearch", "stemmer")]
     bundled = distributions()
     theme = [name for name in catalog.known["theme"] if name not in bundled]
     return [
@@ -131,6 +132,9 @@ def sections(root: Path) -> list[Section]:
             "Exercise sheets",
             "These packages render the text of a sheet that you open, and keep scripts out of it.",
             markdown,
+        ),
+        Section(
+            "Search", "These packages rank results and match word forms.", search
         ),
         Section(
             "Pages and charts",

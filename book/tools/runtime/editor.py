@@ -11,7 +11,7 @@ from pathlib import Path
 WriteFile = Callable[[str, bytes, str], str]
 
 BUNDLER = "esbuild"
-ENTRY_POINTS = ("cells", "editor", "incidents", "playground", "run", "sheet")
+ENTRY_POINTS = ("cells", "editor", "incidents", "playground", "run", "search-engine", "sheet")
 # Splitting keeps one instance of a module that several entry points import.
 _OPTIONS = ("--bundle", "--splitting", "--format=esm", "--minify", "--log-level=error")
 

@@ -100,7 +100,6 @@ def settings_files(
             "reader_folder": edition.reader_folder.as_posix(),
         }
         files[f"locales/{edition.locale}/LC_MESSAGES/sphinx.mo"] = _compiled(labels)
-        about["search"] = _read_yaml(edition, f"book/locale/{edition.language}/search.yml")
         messages = read_catalog(edition.language, "javascript").to_plain()
         script = f"globalThis.redislabMessages = {json.dumps(messages, ensure_ascii=False)};\n"
     script += f"window.redislabEdition = {json.dumps(about, ensure_ascii=False)};\n"

@@ -10,7 +10,6 @@ as `../alive/...`. No list has another edition's pages or translations.
 
 import hashlib
 import json
-import math
 import re
 from pathlib import Path
 
@@ -30,13 +29,10 @@ _NOT_NEEDED_OFFLINE = re.compile(
     | ^_static/[^/]+\.html$  # templates, likewise
     | \.map$                 # for debuggers
     | /webfonts/             # the icons are in the stylesheet instead
+    | ^_static/(searchtools|language_data)\.js$  # Sphinx's search, which no page loads
     """,
     re.VERBOSE,
 )
-
-_SEARCH_INDEX = "searchindex.js"
-# The search index's size is rounded up to a multiple of this many bytes.
-_SEARCH_INDEX_ROUNDING = 100_000
 
 
 def manifest(site: Path) -> bytes:
@@ -76,12 +72,9 @@ def _needed_files(site: Path) -> list[str]:
     return needed(site, site) + [f"../{name}" for name in shared]
 
 
-def _size_and_checksum(site: Path, name: str) -> tuple[int, str | None]:
+def _size_and_checksum(site: Path, name: str) -> tuple[int, str]:
     """Return a file's size and checksum."""
     content = (site / name).read_bytes()
-    if name == _SEARCH_INDEX:
-        # Its bytes depend on the order in which the pages were built, and the version must not.
-        return math.ceil(len(content) / _SEARCH_INDEX_ROUNDING) * _SEARCH_INDEX_ROUNDING, None
     return len(content), _checksum(content)
 
 

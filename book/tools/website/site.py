@@ -28,6 +28,7 @@ from urllib.parse import quote
 
 import nbformat
 import plotly
+from book.tools.website.search_index import search_index
 from nbformat.v4 import new_markdown_cell, new_notebook
 
 from book.tools.api import command_reference, reference
@@ -62,6 +63,8 @@ from redislab.views.core.static_html import STATIC_PATH
 STATUS_PAGE = "book/status"
 MANIFEST_FILE = manifest.MANIFEST_NAME
 """The list of the book's files, for readers who save it for offline use."""
+SEARCH_FILE = "search.bin"
+"""The index that `book/static/search.js` loads. A server might unpack a file that ends in .gz."""
 
 _GENERATED_TITLES = {
     **{page: title for page, (title, _) in reference.PAGES.items()},
@@ -324,6 +327,7 @@ class Site:
         """Copy changed files to the served folder, each atomically, and delete obsolete ones."""
         # Without .nojekyll, GitHub Pages leaves out every folder whose name starts with "_".
         extras = {".nojekyll": b"", **index_pages(self.edition, folder)}
+        extras[SEARCH_FILE] = search_index(folder, pages(self._root), self.edition.language)
         built = [name for name in _files(folder) if name not in extras]
         for name in built:
             page, target = folder / name, self.html / name
