@@ -160,6 +160,7 @@
       update();
     });
     field.value = new URLSearchParams(location.search).get("q") ?? field.value;
+    field.focus(); // the theme tries to, but finds the field of its closed dialog
     update();
   }
 
