@@ -51,10 +51,12 @@
     return (query) => {
       /** @type {Entry[]} */
       const found = site.redislabFindErrors(entries, query);
-      const [pasted, named] = [found.filter(({ words }) => words), found.filter(({ words }) => !words)];
-      const isUnknownError = entries.length > 0 && !found.length && site.redislabLooksLikeError(query);
+      const isError = site.redislabLooksLikeError(query);
+      const pasted = found.filter(({ words }) => words || isError);
+      const named = found.filter((entry) => !pasted.includes(entry));
+      const isUnknownError = isError && entries.length > 0 && !found.length;
       // An entry that only shares some words with an unknown message would be taken for its explanation.
-      const ordinary = search(pasted[0]?.words ?? query)
+      const ordinary = search(pasted[0]?.words || query)
         .filter(({ page, anchor }) => !isUnknownError || !entries.some((/** @type {Entry} */ entry) => entry.page === page && entry.id === anchor));
       const all = [...pasted.map(asResult), ...ordinary.slice(0, 1), ...named.map(asResult), ...ordinary.slice(1)];
       const addresses = all.map(addressOf);

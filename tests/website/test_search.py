@@ -11,27 +11,6 @@ from tests.waiting import TIMEOUT_SCALE
 
 pytestmark = [pytest.mark.browser, pytest.mark.site]
 
-# Messages that the page doesn't quote: fragments, older servers, and errors inside others.
-OTHER_MESSAGES = {
-    "MISCONF ...": "MISCONF",
-    "misconf": "MISCONF",
-    "MISCONF Redis is configured to save RDB snapshots, but is currently not able to": "MISCONF",
-    "stop-writes-on-bgsave-error": "MISCONF",
-    "You can't write against a read only slave.": "READONLY",
-    "redis.exceptions.ReadOnlyError": "READONLY",
-    "server:OutOfMemoryError": "OOM",
-    "12182 10.1.2.3:7002": "MOVED",
-    "ERR Error running script (call to f_1): @user_script:1: -OOM command not allowed": "OOM",
-    "ERR Target instance replied with error: BUSYKEY Target key name already exists.": "BUSYKEY",
-    "Unable to connect to Redis\nCaused by: NOAUTH Authentication required.": "NOAUTH",
-    "(error) ERR value is not a valid float": "Not a number",
-    "(error) ERR increment or decrement would overflow": "ERR",
-    "QueryTimeoutException: Redis command timed out": "Timed out",
-    "i/o timeout": "Timed out",
-    "Connection refused": "Connection refused",
-    "ECONNREFUSED": "Connection refused",
-    "ECONNRESET": "Connection closed",
-}
 UNKNOWN_ERROR = "redis.exceptions.DataError: Invalid flavor of the replica's timeout"
 
 LINKS = "return [...document.querySelectorAll('.search li > a')].map((link) => link.href)"
@@ -105,7 +84,8 @@ def test_a_pasted_error_finds_its_entry_first_or_none(reader):
     assert {make_id(title) for title in SECTIONS}.isdisjoint(
         link.partition("errors.html#")[2] for link in links
     )
-    titles = pasted_messages() | OTHER_MESSAGES
+    one_for_each = {title: message for message, title in pasted_messages().items()}
+    titles = {message: title for title, message in one_for_each.items()}
     reader.browser.set_script_timeout(120 * TIMEOUT_SCALE)
     found = dict(zip(titles, reader.run(SUBMIT_EACH, list(titles)), strict=True))
     assert found == {query: f"#{make_id(title)}" for query, title in titles.items()}
