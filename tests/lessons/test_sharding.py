@@ -105,7 +105,7 @@ def test_deviation_falls_with_the_square_root_of_the_points():
 @pytest.mark.end_to_end
 def test_only_modulo_and_jump_move_keys_between_old_nodes():
     table = consistent_hashing.measures_table([f"key:{number}" for number in range(10_000)], 7)
-    moves = table.head.index("monotonicity")
+    moves = table.head.index("monotonicity violations")
     assert [row[0] for row in table.rows if row[moves]] == ["modulo", "jump"]
 
 

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from book.tools.editions import Edition, write_for_reader
-from book.tools.lessons import lessons, pages
+from book.tools.lessons import lessons, pages, read_lesson
 from redislab.i18n import UNTRANSLATED_MARK
 from redislab.incidents.catalog import incidents
 from tests.book.conftest import PHONE_SIZE, ROOT
@@ -152,7 +152,8 @@ def test_lesson_runs_to_its_last_cell_and_its_labs_stay_in_chinese(watcher, less
     page.wait("return button(cells[arguments[0]], '运行')", last, seconds=RUN_SECONDS)
     cells = [cell for cell in page.cells()[: last + 1] if not cell["answer"]]
     assert [(cell["code"], cell["error"]) for cell in cells if cell["error"]] == []
-    assert [cell["outcome"] for cell in cells if cell["solution"]] == ["right"] * 3
+    outcomes = [cell["outcome"] for cell in cells if cell["solution"]]
+    assert outcomes == ["right"] * read_lesson(ROOT, lesson).exercises
     press_every_control(watcher)
     assert english_in(watcher.run("return [...seenTexts]"), "zh") == []
     assert watcher.browser_errors() == []

@@ -180,7 +180,7 @@ def test_every_cell_runs_and_prints_what_cpython_prints(lesson, site, open_lesso
     cells = [cell for cell in page.cells()[: last + 1] if not cell["answer"]]
     assert [(cell["code"], cell["error"]) for cell in cells if cell["error"]] == []
     assert cells[-1]["status"] == ""
-    assert [cell["outcome"] for cell in cells if cell["solution"]] == ["right"] * 3
+    assert [cell["outcome"] for cell in cells if cell["solution"]] == ["right"] * lesson.exercises
     progress = page.run("return [...progress]")
     assert f"Running cell {len(cells)} of {len(cells)}" in progress
 
@@ -211,7 +211,7 @@ def check_exercises(page, lesson):
     """Check each exercise's starter code, a typical mistake and the solution, as a reader does."""
     cells = page.cells()
     answers = [index for index, cell in enumerate(cells) if cell["answer"]]
-    assert len(answers) == 3
+    assert len(answers) == lesson.exercises
     mistakes = yaml.safe_load((MISTAKES_FOLDER / f"{lesson.path.stem}.yml").read_text("utf-8"))
     for number, answer in enumerate(answers, start=1):
         assert cells[answer]["outcome"] == "not answered"

@@ -174,7 +174,8 @@ def check_paper(reader):
     controls = "button:not(.rl-byte), select, input[type=range], .lab-cover, .rl-events"
     assert reader.run("return visible(arguments[0]).map((e) => e.outerHTML)", controls) == []
     assert count_visible(reader, "h1") == 1
-    assert count_visible(reader, ".lab-solution .cell_input") == 3
+    exercises = reader.run("return document.querySelectorAll('#exercises > section').length")
+    assert count_visible(reader, ".lab-solution .cell_input") == exercises > 0
     verdicts = reader.run("return visible('.rl-kind-check').map((one) => one.textContent)")
     assert len(verdicts) >= 3
     assert all("The answer:" in verdict for verdict in verdicts)

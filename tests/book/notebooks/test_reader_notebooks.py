@@ -254,7 +254,7 @@ def test_edition_for_jupyter_has_every_linked_file_and_no_solution_cell(language
         cells = nbformat.read(path, as_version=4).cells
         assert not [cell for cell in cells if "hide-cell" in cell.metadata.get("tags", [])]
         text = "\n".join(cell.source for cell in cells if cell.cell_type == "markdown")
-        assert text.count("</summary>\n\n```python\n") >= 3
+        assert text.count("</summary>\n\n```python\n") >= lesson.exercises > 0
         links = map(unquote, RELATIVE_LINK.findall(text))
         assert [link for link in links if not (path.parent / link).exists()] == [], path
     assert (folder / "notebooks/03-sentinel/ioredis/package-lock.json").exists()
