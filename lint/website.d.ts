@@ -6,3 +6,8 @@ declare var redislabEdition: {
   root: string;
   editions: { language: string; name: string; path: string }[];
 };
+
+// jslint.py finds packages by their paths, so tsc doesn't read their `exports`.
+declare module "minisearch/SearchableMap" {
+  export { default } from "minisearch/dist/es/SearchableMap.js";
+}

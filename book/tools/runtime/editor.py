@@ -40,7 +40,8 @@ def publish_modules(
             text = Path(folder, output).read_text(encoding="utf-8")
             for chunk in meta["outputs"][output]["imports"]:
                 text = text.replace(Path(chunk["path"]).name, publish(chunk["path"]))
-            return write_file(Path(output).stem.partition("-")[0], text.encode(), "js")
+            stem = Path(output).stem
+            return write_file(stem if stem in ENTRY_POINTS else "chunk", text.encode(), "js")
 
         published = {name: publish(f"out/{name}.js") for name in ENTRY_POINTS}
     paths = [path.rpartition("node_modules/")[2].split("/") for path in meta["inputs"]]
