@@ -133,9 +133,7 @@ def sections(root: Path) -> list[Section]:
             "These packages render the text of a sheet that you open, and keep scripts out of it.",
             markdown,
         ),
-        Section(
-            "Search", "These packages rank results and match word forms.", search
-        ),
+        Section("Search", "These packages rank results and match word forms.", search),
         Section(
             "Pages and charts",
             "[Jupyter Book](https://jupyterbook.org/) builds the pages. Their charts, scripts,"

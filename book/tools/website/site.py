@@ -28,7 +28,6 @@ from urllib.parse import quote
 
 import nbformat
 import plotly
-from book.tools.website.search_index import search_index
 from nbformat.v4 import new_markdown_cell, new_notebook
 
 from book.tools.api import command_reference, reference
@@ -54,6 +53,7 @@ from book.tools.website.edition_settings import EDITION_SCRIPT, book_title, sett
 from book.tools.website.pages import SphinxProcess
 from book.tools.website.parser_race import retry_on_parser_race
 from book.tools.website.redirects import redirect_pages
+from book.tools.website.search_index import search_index, word_lists
 from book.tools.website.splits import splits_script
 from redislab.i18n import ENGLISH, use_language
 from redislab.i18n.myst import headings
@@ -378,8 +378,9 @@ class Site:
         return digest.hexdigest()[:32]
 
     def _source_digest(self) -> str:
-        """Return a digest of all assembled source files."""
-        digest = hashlib.sha256()
+        """Return a digest of all assembled source files, and of the search index's other inputs."""
+        digest = hashlib.sha256(Path(__file__).with_name("search_index.py").read_bytes())
+        digest.update(repr(word_lists(self.edition.language)).encode())
         for name in _files(self._source):
             digest.update(name.encode() + b"\0" + (self._source / name).read_bytes())
         return digest.hexdigest()[:32]
