@@ -30,6 +30,7 @@ synonyms:
   - [job queue, message queue, task queue]
   - [benchmark, load test, stress test]
   - [password, credentials]
+  - [rollback, roll back]
   - [tls, ssl]
   - [kubernetes, k8s]
   - [macos, mac]

@@ -3,6 +3,7 @@
 // the rest of the page says on the subject.
 
 import MiniSearch from "minisearch";
+// @ts-ignore The type check finds packages by their path, so it misses what `exports` declares.
 import SearchableMap from "minisearch/SearchableMap";
 import { stemmer } from "stemmer";
 
@@ -15,11 +16,13 @@ import { stemmer } from "stemmer";
 /** @typedef {{terms: string[], weight: number}} Form One way to write something. A section needs all of its terms. */
 /** @typedef {{forms: Form[], weight: number}} Concept A part of a query. */
 
-const BOOSTS = { title: 2.5, pageTitle: 1, terms: 1.5, text: 1, code: 0.4 };
+const BOOSTS = { title: 2, pageTitle: 1, terms: 1.5, text: 1, code: 0.4 };
 const BM25 = { k: 1.2, b: 0.5, d: 0.5 };
-const LESSON_WEIGHT = 1.2;
-const PAGE_EVIDENCE = 0.5;
+const LESSON_WEIGHT = 1.3;
+const PAGE_BM25 = { k: 8, b: 0.75 };
+const PAGE_EVIDENCE = 7;
 const PHRASE_BONUS = 0.5;
+const PHRASE_GAP = 8; // characters between two English words, which leaves room for "to the"
 const SYNONYM_WEIGHT = 0.7;
 const PREFIX_WEIGHT = 0.6;
 const MINOR_WEIGHT = 0.3;
@@ -211,13 +214,24 @@ export function createSearch(data) {
     if (term === undefined) bookWords.set(word, term = stops.has(plain(word)) && !isCapitals(word) ? "" : termOf(word));
     return term;
   };
+  /** @type {Map<string, {counts: Map<string, number>, length: number}>} The same for each page. */
+  const wholePages = new Map(sections.map(({ page }) => [page, { counts: new Map(), length: 0 }]));
+  let [current] = wholePages.values();
   const index = new MiniSearch({
     fields: Object.keys(BOOSTS),
     tokenize: (text) => tokenize(text, termOfWord).map(({ term }) => term).filter(Boolean),
-    processTerm: (term) => (counts.set(term, (counts.get(term) ?? 0) + 1), term),
+    processTerm: (term) => {
+      for (const each of [counts, current.counts]) each.set(term, (each.get(term) ?? 0) + 1);
+      current.length++;
+      return term;
+    },
     searchOptions: { boost: BOOSTS, bm25: BM25, combineWith: "AND", tokenize: (text) => text.split(" "), processTerm: (term) => term },
   });
-  index.addAll(sections.map((section, id) => ({ ...section, id })));
+  sections.forEach((section, id) => {
+    current = wholePages.get(section.page) ?? current;
+    index.add({ ...section, id });
+  });
+  const meanLength = sum([...wholePages.values()].map(({ length }) => length)) / wholePages.size;
   /** @type {SearchableMap<string>} The same words in lowercase, for typos and completions. */
   const spellings = new SearchableMap();
   for (const [word, term] of bookWords) if (term) spellings.set(plain(word), term);
@@ -292,11 +306,12 @@ export function createSearch(data) {
       if (isStop && !(isCapitals(text) && count(text))) {
         return isLast && !at && text.length > 1 ? [{ forms: [...knownForms(text), ...completions(plain(text))], weight: 1 }] : [];
       }
-      const synonyms = isCapitals(text) && count(termOf(plain(text))) > count(text) ? [] : names.map((name) => ({ terms: termsOf(name), weight: SYNONYM_WEIGHT }));
+      // A command such as SYNC or EXPIRE doesn't have the ordinary word's synonyms.
+      const synonyms = isCapitals(text) && count(text) && count(termOf(plain(text))) > count(text) ? [] : names.map((name) => ({ terms: termsOf(name), weight: SYNONYM_WEIGHT }));
       if (HAN.test(text) && !names.length) return hanConcepts(text);
       if (HAN.test(text) || text.includes(" ")) {
         const terms = termsOf(text);
-        const words = terms.length > 1 ? unitsOf(text).length > 2 && HAN.test(text) ? terms : text.includes(" ") ? terms : [] : [];
+        const words = terms.length > 1 ? terms : []; // a section with only some of them still counts a little
         return [{ forms: [{ terms, weight: 1 }, ...synonyms], weight: Math.sqrt(terms.length) }, ...words.map((term) => ({ forms: [form(term)], weight: MINOR_WEIGHT / 2 }))];
       }
       const forms = [...knownForms(text), ...synonyms];
@@ -307,8 +322,9 @@ export function createSearch(data) {
         const joined = left && right && plain(left.text + right.text);
         if (joined && spellings.has(joined)) forms.push(...knownForms(joined));
       }
-      const pieces = /[-_]/.test(text) ? text.split(/[-_]/).filter((piece) => !stops.has(piece)).map(knownForms) : [];
-      if (!pieces.length) return [{ forms, weight: 1 }];
+      // An unknown name in camel case is read as words only if nothing else was typed.
+      const pieces = text.split(forms.length || parts.length > 1 ? /[-_]/ : /[-_]|(?<=[a-z])(?=[A-Z])/).filter((piece) => !stops.has(piece)).map(knownForms);
+      if (pieces.length < 2) return [{ forms, weight: 1 }];
       if (forms.length) return [{ forms: [...forms, { terms: pieces.flatMap((each) => each[0]?.terms ?? []), weight: MINOR_WEIGHT }], weight: 1 }];
       // The parts of an unknown identifier say nothing about it, but "read-replica" is two words.
       return text.includes("_") ? [] : pieces.map((each) => ({ forms: each, weight: 1 }));
@@ -329,7 +345,18 @@ export function createSearch(data) {
       const scale = (importance * each.weight) / rarity(each.hits.length) / new Set(each.terms).size ** 2;
       for (const { id, score } of each.hits) scores.set(id, Math.max(scores.get(id) ?? 0, score * scale));
     }
-    return { scores, importance, terms: forms.flatMap(({ terms }) => terms) };
+    return { scores, importance, forms: found, terms: forms.flatMap(({ terms }) => terms) };
+  }
+
+  /**
+   * Return how much a page is about a concept, from 0 to 1. This is BM25's term frequency, for the page as a whole.
+   * @param {string} name
+   * @param {Form[]} forms
+   */
+  function pageShare(name, forms) {
+    const page = wholePages.get(name) ?? current;
+    const mentions = sum(forms.map(({ terms, weight }) => weight * Math.min(...terms.map((term) => page.counts.get(term) ?? 0))));
+    return mentions / (mentions + PAGE_BM25.k * (1 - PAGE_BM25.b + (PAGE_BM25.b * page.length) / meanLength));
   }
 
   /**
@@ -339,18 +366,23 @@ export function createSearch(data) {
    */
   function phraseShare(section, concepts) {
     if (concepts.length < 2) return 0;
-    const tokens = tokenize(`${section.title}\n\n\n${section.text}`, termOfWord);
+    const tokens = tokenize(section.title + " ".repeat(PHRASE_GAP + 1) + section.text, termOfWord);
+    /** @type {(a: Token, b: Token) => boolean} */
+    const follows = (a, b) => b.start >= a.start && b.start - a.end <= (a.term.startsWith("#") ? 1 : PHRASE_GAP);
     const places = concepts.map(({ terms }) => tokens.filter(({ term }) => terms.includes(term)));
-    return places.slice(1).filter((next, at) => places[at].some((a) => next.some((b) => b.start >= a.start && b.start - a.end <= 1))).length / (concepts.length - 1);
+    return places.slice(1).filter((next, at) => places[at].some((a) => next.some((b) => follows(a, b)))).length / (concepts.length - 1);
   }
 
   return (query) => {
-    const all = parse(normalize(query)).map(lookUp);
+    const typed = normalize(query);
+    // Unlike "failover", a name such as SentinelLab or wait_until asks for its entry in the API reference.
+    const apiName = /[a-z][A-Z]|\w[._]\w/.test(typed) ? `.${typed.trim()}` : undefined;
+    const all = parse(typed).map(lookUp);
     const concepts = all.filter(({ scores }) => scores.size);
     if (2 * concepts.length < all.length) return [];
     const total = sum(concepts.map(({ importance }) => importance));
     /** @param {number[]} scores One for each concept. Having most of them beats repeating one. */
-    const combine = (scores) => sum(scores) * (sum(concepts.map(({ importance }, at) => (scores[at] ? importance : 0))) / total);
+    const combine = (scores) => sum(scores) * Math.sqrt(sum(concepts.map(({ importance }, at) => (scores[at] ? importance : 0))) / total);
 
     /** @type {Map<string, {id: number, scores: number[], score: number}[]>} */
     const pages = new Map();
@@ -361,10 +393,12 @@ export function createSearch(data) {
     }
     const byScore = (/** @type {{score: number}} */ a, /** @type {{score: number}} */ b) => b.score - a.score;
     const ranked = [...pages].map(([page, hits]) => {
-      const [best] = hits.sort(byScore).slice(0, 3)
+      hits.sort(byScore);
+      const entry = apiName && isReference(page) && hits.find(({ id }) => sections[id].anchor.endsWith(apiName));
+      if (entry) return { section: sections[entry.id], score: Number.MAX_VALUE };
+      const [best] = hits.slice(0, 3)
         .map((hit) => ({ ...hit, score: hit.score * (1 + PHRASE_BONUS * phraseShare(sections[hit.id], concepts)) })).sort(byScore);
-      // Each further section with a concept adds less than the one before.
-      const evidence = combine(concepts.map((_, at) => sum(hits.map(({ scores }) => scores[at]).sort((a, b) => b - a).slice(0, 6).map((score, rank) => score / (rank + 1)))));
+      const evidence = combine(concepts.map(({ forms, importance }, at) => (hits.some(({ scores }) => scores[at]) ? importance * pageShare(page, forms) : 0)));
       const weight = isReference(page) ? MINOR_WEIGHT : page.startsWith("notebooks/") ? LESSON_WEIGHT : 1;
       return { section: sections[best.id], score: weight * (best.score + PAGE_EVIDENCE * evidence) };
     });

@@ -25,8 +25,10 @@ _SKIPPED_CLASSES = {
     *("lab-review-predictions", "lab-review-picture", "redislab-view", "incident-game"),
     # Text that repeats other pages, or says nothing about this one.
     *("lab-review-exercises", "lab-review-summaries", "toctree-wrapper"),
-    *("headerlink", "lab-feedback", "lab-time", "lab-translation", "sig-param", "sig-paren"),
+    *("headerlink", "lab-feedback", "lab-time", "lab-translation"),
 }
+# Each box on this page is a sheet's question with its answer.
+_PAGE_OF_WORKED_EXAMPLES = "book/exercise-sheets"
 _INLINE_TAGS = {"a", "abbr", "b", "code", "em", "i", "kbd", "span", "strong", "sub", "sup"}
 _VOID_TAGS = {"br", "col", "hr", "img", "input", "link", "meta", "source", "wbr"}
 _HEADINGS = {"h1", "h2", "h3", "h4", "h5", "h6"}
@@ -50,7 +52,7 @@ def search_index(pages: Path, names: Sequence[str], language: str) -> bytes:
         {"page": name, **section}
         for name, file in files.items()
         if file.exists()
-        for section in _cached_sections(file)
+        for section in _cached_sections(file, name)
     ]
     data = {"language": language, **word_lists(language), "sections": sections}
     text = json.dumps(data, ensure_ascii=False, separators=(",", ":"))
@@ -68,13 +70,13 @@ def word_lists(language: str) -> dict[str, Any]:
     }
 
 
-def page_sections(html: str) -> list[dict[str, str]]:
+def page_sections(html: str, name: str) -> list[dict[str, str]]:
     """Return a page's sections, each without its subsections.
 
     A glossary entry, an API name and a folded question count as sections. `text` has a line for
     each paragraph, `terms` repeats what is bold, and `code` has the listings.
     """
-    reader = _SectionReader()
+    reader = _SectionReader({"admonition"} if name == _PAGE_OF_WORKED_EXAMPLES else set())
     reader.feed(_article(html))
     reader.close()
     found = [
@@ -88,11 +90,11 @@ def page_sections(html: str) -> list[dict[str, str]]:
     ]
 
 
-def _cached_sections(file: Path) -> list[dict[str, str]]:
+def _cached_sections(file: Path, name: str) -> list[dict[str, str]]:
     html = file.read_text(encoding="utf-8")
     digest = hashlib.sha256(_article(html).encode()).digest()
     if file not in _cache or _cache[file][0] != digest:
-        _cache[file] = digest, page_sections(html)
+        _cache[file] = digest, page_sections(html, name)
     return _cache[file][1]
 
 
@@ -124,8 +126,9 @@ class _Element:
 
 
 class _SectionReader(HTMLParser):
-    def __init__(self) -> None:
+    def __init__(self, also_skipped: set[str]) -> None:
         super().__init__()
+        self._skipped = _SKIPPED_CLASSES | also_skipped
         self.sections: list[_Section] = []
         self._open = [_Element("", _Section(""))]
 
@@ -145,7 +148,7 @@ class _SectionReader(HTMLParser):
             parent.section.has_asked = True
         # A fold after a question may discuss its answer.
         may_answer = tag == "details" and parent.section.has_asked
-        if tag in _SKIPPED_TAGS or classes & _SKIPPED_CLASSES or may_answer:
+        if tag in _SKIPPED_TAGS or classes & self._skipped or may_answer:
             element.section = None
         elif tag == "section":
             element.section = self._begin(anchor if self.sections else "")
@@ -155,6 +158,9 @@ class _SectionReader(HTMLParser):
             # The definition follows the term, so the rest of the list belongs to the new section.
             element.section = parent.section = self._begin(anchor)
             element.part = "title"
+            if "sig" in classes:  # an API name, which needs its class but not its parameters
+                parent.section.parts["title"].append(anchor.removeprefix("redislab."))
+                element.section = None
         elif tag in _HEADINGS or tag == "summary":
             element.part = "text" if parent.section.parts["title"] else "title"
         elif tag == "pre":
