@@ -131,4 +131,4 @@ def test_a_failed_load_is_reported_and_the_next_query_tries_again(reader):
     reader.wait(f"{STATUS}.includes('be loaded')")
     reader.browser.execute_cdp_cmd("Network.setBlockedURLs", {"urls": []})
     press(reader, Keys.ENTER)
-    reader.wait(LINKS)
+    assert reader.wait(LINKS)

@@ -2,8 +2,8 @@
 
 `pages.py` keeps Sphinx running between lessons, and `parser_race.py` works around a bug of Python
 3.11 in the steps that run in parallel. `edition_settings.py` writes an edition's settings,
-`redirects.py` the pages at old URLs, `splits.py` what has moved between lessons, and `manifest.py`
-the list of files for offline use.
+`redirects.py` the pages at old URLs, `splits.py` what has moved between lessons, `manifest.py` the
+list of files for offline use, and `search_index.py` the sections that the search ranks.
 
 For an instructor's own course, `dropped.py` finds the pages that it leaves out, and
 `course_notices.py` reports what may be a mistake.
