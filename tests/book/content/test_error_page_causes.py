@@ -33,6 +33,8 @@ from tests.servers import HOST, Wire, real_server, started
 from tests.versions.advice import REDIS_7, on_every_server
 from tests.waiting import until
 
+pytestmark = pytest.mark.integration
+
 SLOT = 15495
 """The slot of the key `a`, which the last of three masters owns."""
 
