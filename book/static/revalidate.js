@@ -10,8 +10,8 @@
 
   const ROOT = new URL("../", /** @type {HTMLScriptElement} */ (document.currentScript).src).href;
   const STORAGE_KEY = `redislab-checked ${ROOT}`;
-  // Addresses with a checksum, and the two manifests, which are always revalidated.
-  const NEVER_STALE = /[?&](v|digest)=|\/alive\/|\/book\.json$/;
+  // Addresses with a checksum, the two manifests and the search's data, which are always revalidated.
+  const NEVER_STALE = /[?&](v|digest)=|\/alive\/|\/(book\.json|search\.bin|search-errors\.json)$/;
 
   /** @param {PerformanceEntry} entry */
   const addressOf = ({ name }) => name.split("#")[0];

@@ -86,8 +86,8 @@
     for (const type of ["click", "auxclick"]) {
       link.addEventListener(type, () => {
         link.closest("dialog")?.close();
-        if (link.pathname === location.pathname) highlight(link.hash, words);
-        else withStorage(() => localStorage.setItem(HIGHLIGHT_KEY, JSON.stringify({ href: link.href, words })));
+        if (link.pathname === location.pathname) highlight(link.hash, result);
+        else withStorage(() => localStorage.setItem(HIGHLIGHT_KEY, JSON.stringify({ href: link.href, title, words })));
       });
     }
     const parts = excerpt.map(({ text, isMatch }) => (isMatch ? create("mark", {}, text) : text));
@@ -167,13 +167,21 @@
   }
 
   /**
-   * Highlight these words in a section, until the next click or Escape. The page's elements stay as they are, because
+   * Highlight a result's words in its section, until the next click or Escape. The page's elements stay as they are, because
    * cells and labs own theirs.
    * @param {string} hash
-   * @param {string[]} words
+   * @param {Pick<Result, "title" | "words">} result
    */
-  async function highlight(hash, words) {
+  async function highlight(hash, { title, words }) {
     const scope = document.getElementById(decodeURIComponent(hash.slice(1)))?.closest("section") ?? document.querySelector("article");
+    // A fold, such as a review's question, has only its section's anchor.
+    const summary = [...scope?.querySelectorAll("summary") ?? []].find((each) => each.textContent?.replace(/\s+/g, " ").trim() === title);
+    if (summary) {
+      summary.parentElement?.setAttribute("open", "");
+      const reveal = () => setTimeout(() => summary.scrollIntoView({ block: "center" })); // after the jump to the anchor
+      if (document.readyState === "complete") reveal();
+      else addEventListener("load", reveal);
+    }
     if (!scope || !CSS.highlights) return;
     const { wholeWords } = await import(new URL("_static/search-plain.js", EDITION).href);
     const [pattern, ranges] = [wholeWords(words, "g"), new Highlight()];
@@ -203,7 +211,7 @@
     withStorage(() => {
       const saved = JSON.parse(localStorage.getItem(HIGHLIGHT_KEY) ?? "null");
       localStorage.removeItem(HIGHLIGHT_KEY);
-      if (saved?.href === location.href) highlight(location.hash, saved.words);
+      if (saved?.href === location.href) highlight(location.hash, saved);
     });
   });
 }

@@ -76,6 +76,16 @@ def test_ordinary_questions_find_their_answers(search):
 
 
 @pytest.mark.parametrize("language", EDITIONS)
+def test_most_held_out_questions_find_their_answers(search, language, record_property):
+    file = Path(__file__).with_name("search_held_out.yml")
+    questions = yaml.safe_load(file.read_text("utf-8"))[language]
+    found = search(language, questions)
+    missed = [each for each in questions if not first_three(found[each]) & {*questions[each]}]
+    record_property("missed", missed)
+    assert len(missed) <= len(questions) * 0.15, missed
+
+
+@pytest.mark.parametrize("language", EDITIONS)
 def test_the_terms_of_the_course_find_their_lessons(search, language):
     expected = {query: page for page, queries in EXPECTED[language].items() for query in queries}
     found = {query: first_three(results) for query, results in search(language, expected).items()}

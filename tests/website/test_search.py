@@ -78,6 +78,17 @@ def test_a_reader_searches_with_the_keyboard(reader):
     assert reader.browser_errors() == []
 
 
+def test_a_result_opens_its_folded_question(reader):
+    question = "How does a hash table grow without blocking the server?"
+    search(reader, question)
+    reader.run("document.querySelector('.search a[href*=review-measure]').click()")
+    top = "document.querySelector('article details[open] summary')?.getBoundingClientRect().top"
+    reader.wait(f"return {top} > 0 && {top} < innerHeight")
+    assert (
+        reader.run("return document.querySelector('article [open] summary').innerText") == question
+    )
+
+
 def test_a_pasted_error_finds_its_entry_first_or_none(reader):
     links = search(reader, UNKNOWN_ERROR)
     assert reader.run(STATUS).startswith("Redis Errors has no entry for this message.")
