@@ -15,7 +15,7 @@ triage() {
   for node in "${examined[@]}"; do require_address "$node" || return; done
   facts=$(triage_nodes "${examined[@]}")
   fact_lines node
-  facts+=$'\n'$(triage_together; triage_deployment)
+  facts+=$'\n'$(triage_together; triage_deployment; triage_settings)
   problems=$(awk '/^PROBLEM/ && !seen[$0]++' <<< "$facts" | grep -vFf <(fact_lines explains)) || true
   checked=$(fact_lines checked | awk '!seen[$0]++ { printf "; %s", $0 }')
   checked="which nodes answer ($(fact_lines id | wc -l) of $(fact_lines node | wc -l))$checked."
@@ -79,6 +79,16 @@ triage_deployment() {
     [ -z "$replies" ] || problem_line "a write to the Cluster failed ($replies)" "Rejected commands"
   fi
 } 2> /dev/null
+
+# triage_settings: report temporary settings of the nodes in `facts`. triage drops the lines that it has already.
+triage_settings() {
+  local nodes
+  mapfile -t nodes < <(fact_lines node | awk '$2 ~ /^(master|replica)/ { print $1 }')
+  leftover_settings "${nodes[@]}"
+  ((${#nodes[@]} == 0)) || echo "checked the settings that runbooks change temporarily"
+  mapfile -t nodes < <(fact_lines node | awk '$2 ~ /^sentinel/ { print $1 }')
+  leftover_sentinel_settings "${nodes[@]}"
+}
 
 # triage_node NODE server|sentinel: print one node's problems, and the facts that the other steps need.
 triage_node() {
