@@ -107,14 +107,17 @@ sentinel_problems() {
     reply=$(cli "$node" CONFIG GET replica-priority 2> /dev/null | tail -n 1)
     [[ $reply != [01] || ($reply == 0 && $node == "${NEVER_PROMOTE-}") ]] ||
       problem_line "$node has priority $reply; if that is left over, run: reset_priority $node" "Planned switchover"
+    ! is_protected "$node" || problem_line "$node refuses to sync replicas until step 4" "Lost quorum"
   done
+  # shellcheck disable=SC2086  # each is a list of addresses
+  { leftover_settings $SERVERS; leftover_sentinel_settings $SENTINELS; }
 }
 
 # check_sentinel: judge the Sentinels and their servers.
 check_sentinel() {
   local problems
   problems=$(sentinel_problems) || return
-  echo "${problems:-OK: the Sentinels $SENTINELS have a quorum, see every node, and agree on the master $(master). It accepted a write, the other servers follow it with their links up, and no priority is left over. Their data was not compared.}"
+  echo "${problems:-OK: the Sentinels $SENTINELS have a quorum, see every node, and agree on the master $(master). It accepted a write, the other servers follow it with their links up, and no temporary setting is left over. Their data was not compared.}"
   [ -z "$problems" ]
 }
 
@@ -146,10 +149,71 @@ require_other_master() {
     refuse "no server other than $1 is a working master. Wait for the failover, or see \"Lost quorum\"."
 }
 
-# require_lost_master: refuse unless the Sentinel S sees the master as down.
+# describe_server NODE: print how much data a server has.
+describe_server() {
+  echo "$1 has $(count_keys "$1") keys, at offset $(info_field "$1" slave_repl_offset || info_field "$1" master_repl_offset)."
+}
+
+# require_lost_master: show the replicas that S could promote. Refuse unless it sees the master as down, and they have synced.
 require_lost_master() {
-  CLI_LIMIT=5 sentinel "${S:?}" INFO sentinel | grep 'status=[so]down' ||
-    refuse "the Sentinel $S doesn't report the master as down."
+  local CLI_LIMIT=5 node
+  sentinel "${S:?}" INFO sentinel | grep 'status=[so]down' ||
+    refuse "the Sentinel $S doesn't report the master as down." || return
+  for node in ${SERVERS-}; do
+    is_replica "$node" &> /dev/null || continue
+    describe_server "$node"
+    # A restarted replica reports -1 too, but has its keys.
+    [ "$(count_keys "$node")" != 0 ] || ! has_field "$node" master_link_down_since_seconds -1 > /dev/null ||
+      refuse "$node has never finished a sync, so promoting it would erase the data. Start another host, or restore a backup." || return
+  done
+}
+
+# field_of NAME: print a field of the first entry in a Sentinel's reply.
+field_of() { paste - - | awk -v name="$1" '$1 == name && !seen++ { print $2 }' | grep .; }
+
+# outrank_sentinels MASTER: give the Sentinel S an epoch that no absent Sentinel can match, so that they adopt its master.
+# No command sets the epoch, so S gets the hello message that a peer would send. The time exceeds any count of elections.
+outrank_sentinels() {
+  local CLI_LIMIT=5 peers peer epoch now
+  peers=$(sentinel "${S:?}" -e SENTINEL SENTINELS mymaster) &&
+    peer=$(field_of ip <<< "$peers"),$(field_of port <<< "$peers"),$(field_of runid <<< "$peers") &&
+    epoch=$(sentinel "$S" -e SENTINEL MASTER mymaster | field_of config-epoch) ||
+    refuse "$S must be up, and know another Sentinel." || return
+  now=$(date +%s) epoch=$((epoch < now ? now : epoch + 1))
+  sentinel "$S" -e PUBLISH __sentinel__:hello "$peer,$epoch,mymaster,${1%:*},${1##*:},$epoch" > /dev/null &&
+    sentinel "$S" -e SENTINEL FLUSHCONFIG > /dev/null &&
+    [ "$(sentinel "$S" -e SENTINEL MASTER mymaster | field_of config-epoch)" = "$epoch" ] ||
+    refuse "$S has not taken the epoch $epoch." || return
+  echo "$S names $1 with epoch $epoch."
+}
+
+# is_protected NODE: protect_survivor has run on this server, and release_survivor hasn't.
+is_protected() { CLI_LIMIT=5 cli "$1" ACL GETUSER default 2> /dev/null | grep -e ' -psync' > /dev/null; }
+
+# protect_survivor: keep the master in its role when dead hosts return, and keep their data until release_survivor.
+# This can't wait for their return, because their services start when they boot.
+protect_survivor() {
+  local CLI_LIMIT=5 node
+  node=$(master "${S:?}") && is_master "$node" || refuse "the Sentinel $S must be up, and name a running master." || return
+  ! { sentinel "$S" -e SENTINEL CKQUORUM mymaster && accepts_writes "$node"; } &> /dev/null ||
+    refuse "the Sentinels have a quorum, and $node accepts writes. Nothing has changed." || return
+  describe_server "$node"
+  cli "$node" -e ACL SETUSER default -sync -psync -replicaof -slaveof > /dev/null &&
+    cli "$node" -e CONFIG REWRITE > /dev/null && outrank_sentinels "$node"
+}
+
+# has_one_master: the Sentinels agree on a master, and every other server is a replica.
+has_one_master() {
+  local node master
+  master_is_up && master=$(master) || return
+  for node in ${SERVERS:?}; do [ "$node" = "$master" ] || is_replica "$node" || return; done
+}
+
+# release_survivor: copy every server, and then let the others sync from the master.
+release_survivor() {
+  # shellcheck disable=SC2086  # a list of addresses
+  require_all_nodes && wait_until has_one_master && safety_copy $SERVERS &&
+    servers ACL SETUSER default +sync +psync +replicaof +slaveof > /dev/null
 }
 
 # preferred SENTINEL: print the healthy replicas that have priority 1 in this Sentinel's view.
@@ -214,8 +278,15 @@ forget_dead_nodes() {
 }
 
 # require_master NODE: refuse unless the Sentinels agree that this server is the master.
+# It may be stopped, as after an interrupted restore, if they have no other server to promote.
 require_master() {
-  sentinels_name "${1:?}" || refuse "$1 is not the Sentinels' working master. They name $(master)."
+  local named
+  sentinels_name "${1:?}" > /dev/null && return
+  named=$(master) || refuse "no Sentinel answers." || return
+  [ "$named" = "$1" ] || refuse "$1 is not the Sentinels' working master. They name $named." || return
+  sentinels_adopted "$1" || refuse "the Sentinels disagree about the master. Wait, and try again." || return
+  require_stopped_replicas "$1" 2> /dev/null ||
+    refuse "the Sentinels can't reach their master $1, or are replacing it. See \"A crash\"."
 }
 
 # require_stopped_replicas MASTER: refuse while the Sentinels have another server to promote.
