@@ -67,7 +67,10 @@ def lab_shell(lab, pause):
         subprocess.Popen(
             ["bash", "-c", SHELL],
             cwd=folder,
-            env=os.environ | {"CHANNEL": str(theirs.fileno()), "TMPDIR": folder},
+            env=os.environ
+            | {"CHANNEL": str(theirs.fileno()), "TMPDIR": folder, "SAFETY_DIR": f"{folder}/copies"}
+            # A simulated server has no files to copy.
+            | {"SKIP_SAFETY_COPY": "yes" if lab.world == "sim" else ""},
             pass_fds=[theirs.fileno()],
         ) as process,
         ours,

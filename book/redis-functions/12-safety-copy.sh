@@ -1,0 +1,142 @@
+# ---- Safety copies ----
+
+# safety_copy NODE...: copy each server into a new dated folder under SAFETY_DIR, and set SAFETY_COPY to that folder.
+# A server's snapshot is $SAFETY_COPY/HOST-PORT/dump.rdb. A stopped server must be on this host, and its files go into files/ there.
+safety_copy() {
+  local node folder root=${SAFETY_DIR:-/var/backups/redis} CLI_LIMIT=5
+  SAFETY_COPY=''
+  for node in "${@-}"; do require_address "$node" || return; done
+  if [ "${SKIP_SAFETY_COPY-}" = yes ]; then echo "No safety copy of $*, because SKIP_SAFETY_COPY=yes."; return; fi
+  mkdir -p "$root" && folder=$(mktemp -d "$(realpath "$root")/$(date -u +%FT%H%M%SZ)-XXXX") ||
+    cannot_copy "$*" "$root is not writable. Set SAFETY_DIR to another folder" || return
+  for node; do
+    mkdir "$folder/${node/:/-}" 2> /dev/null || [ ! -d "$folder/${node/:/-}" ] || continue   # named twice
+    if server_answers "$node"; then
+      copy_running "$node" "$folder/${node/:/-}"
+    else
+      copy_stopped "$node" "$folder/${node/:/-}"
+    fi || { rm -rf "${folder:?}/${node/:/-}"; rmdir "$folder" 2> /dev/null; return 1; }
+  done
+  find "$folder" -exec sync {} + && SAFETY_COPY=$folder || cannot_copy "$*" "$folder can't be written to disk" || return
+  echo "The safety copy is in SAFETY_COPY=$SAFETY_COPY"
+}
+
+# read_copy FILE [COMMAND]: open redis-cli on a snapshot, in a server that has no port. The file doesn't change.
+read_copy() (
+  require_backup "${1:?}" && folder=$(mktemp -d) && ln -s "$(realpath "$1")" "$folder/dump.rdb" &&
+    with_spare "$folder" no "$CLI" -s "$folder/socket" "${@:2}" && rm -r "$folder"
+)
+
+cannot_copy() { refuse "no safety copy of $1: $2. To go on without a copy, set SKIP_SAFETY_COPY=yes."; }
+
+# report_copy NODE FILE: verify a snapshot, and print its number of keys and how to read it.
+report_copy() {
+  local description
+  description=$(describe_backup "$2") && echo "Copied $1: $description." && echo "  To read them: read_copy $(printf %q "$2")"
+}
+
+# has_room FOLDER BYTES: the folder's disk has that much free space.
+has_room() { (($(df -Pk "$1" | awk 'NR == 2 { print $4 }') * 1024 > $2)); }
+require_room() {   # NODE FOLDER BYTES
+  has_room "$2" "$3" || cannot_copy "$1" "there is no room for $(($3 / 1048576 + 1)) MB in ${2%/*/*}. Free some, or set SAFETY_DIR"
+}
+
+# is_local_address NODE: its address is one of this host's.
+is_local_address() { [[ $1 = 127.* || " localhost ${ME-} $(hostname -I 2> /dev/null) " = *" ${1%:*} "* ]]; }
+
+# copy_running NODE FOLDER: write FOLDER/dump.rdb in the first of three ways that the server allows.
+copy_running() {
+  local bytes
+  wait_until is_loaded "$1" && bytes=$(info_field "$1" used_memory) || cannot_copy "$1" "it has stopped answering" || return
+  # The server's own snapshot may need the same disk.
+  require_room "$1" "$2" $((2 * bytes)) || return
+  copy_by_bgsave "$1" "$2" "$bytes" || copy_by_sync "$1" "$2" || (cd "$2" && with_spare . no copy_by_dump "$1" && rm -f log socket) ||
+    cannot_copy "$1" "it gave no snapshot. Run this on its host" || return
+  report_copy "$1" "$2/dump.rdb" || cannot_copy "$1" "${CLI%cli}check-rdb rejects its snapshot"
+}
+
+# copy_by_bgsave NODE FOLDER BYTES: on the server's host, this works in any role and state.
+copy_by_bgsave() {
+  local data file
+  is_local_address "$1" && data=$(cli "$1" -e CONFIG GET dir | tail -n 1) && [[ -d $data && -r $data ]] && has_room "$data" "$3" &&
+    file=$data/$(cli "$1" -e CONFIG GET dbfilename | tail -n 1) && wait_until has_no_fork "$1" || return
+  # A server that has come back empty may have its only data in the snapshot that BGSAVE replaces.
+  [ ! -e "$file" ] || ln "$file" "$2/earlier.rdb" 2> /dev/null || cp -p "$file" "$2/earlier.rdb" || return
+  cli "$1" -e BGSAVE > /dev/null && WAIT_INTERVAL=0.2 wait_until has_field "$1" rdb_bgsave_in_progress 0 &&
+    has_field "$1" rdb_last_bgsave_status ok || return
+  # Behind a tunnel or in a container, the server has written another file than the one at this path.
+  [[ -e $file && ! $file -ef $2/earlier.rdb ]] && { [ ! -e "$2/earlier.rdb" ] || [ "$file" -nt "$2/earlier.rdb" ]; } &&
+    cp "$file" "$2/dump.rdb" || return
+  find "$data" -maxdepth 1 -name 'nodes*.conf' -exec cp -t "$2" {} +
+  # A server that keeps no snapshots must not find this one at its next start.
+  [[ -e $2/earlier.rdb || $(cli "$1" -e CONFIG GET save | tr -d '\n') != save ]] || rm "$file"
+}
+
+# copy_by_sync NODE FOLDER: a replica refuses this while its link is down, and a master's Sentinels would count us as a replica.
+copy_by_sync() {
+  { has_field "$1" master_link_status up || { has_field "$1" cluster_enabled 1 && is_master "$1"; }; } > /dev/null &&
+    { CLI_LIMIT=${WAIT_LIMIT:-180} cli "$1" --rdb "$2/dump.rdb" &> /dev/null || { rm -f "$2/dump.rdb"; false; }; }
+}
+
+# copy_by_dump NODE: copy key after key into the spare server of the current folder. A Cluster node would hide some.
+copy_by_dump() (
+  set -o pipefail
+  script='local page = redis.call("SCAN", ARGV[1], "COUNT", 1000)
+    local out = {page[1], "\n"}
+    for _, key in ipairs(page[2]) do
+      local value, ttl = redis.call("DUMP", key), redis.call("PTTL", key)
+      if value then
+        out[#out + 1] = "*5\r\n"
+        for _, word in ipairs({"RESTORE", key, string.format("%.0f", ttl < 0 and 0 or ttl + 1), value, "REPLACE"}) do
+          out[#out + 1] = "$" .. #word .. "\r\n" .. word .. "\r\n"
+        end
+      end
+    end
+    return table.concat(out)'
+  has_field "$1" cluster_enabled 0 > /dev/null && databases=$(cli "$1" -e INFO keyspace | sed -n 's/^db\([0-9]*\):.*/\1/p') || exit
+  for db in $databases; do
+    cursor=''
+    echo "SELECT $db"
+    while [ "$cursor" != 0 ]; do
+      CLI_LIMIT=60 cli "$1" -e -n "$db" --raw EVAL_RO "$script" 0 "${cursor:-0}" > page && read -r cursor < page && tail -n +2 page || exit
+    done
+  done | "$CLI" -s socket --pipe > /dev/null && rm -f page && save_spare . > /dev/null
+)
+
+# config_value FILE NAME: print a setting of a configuration file.
+config_value() { sed -n "s/^$2 \+\"\?\([^\"]*\).*/\1/p" "$1" | tail -n 1 | grep .; }
+
+# config_of NODE: print the path of a server's configuration file on this host: CONF, the guide's, or the stack's.
+config_of() {
+  local file=/etc/redis/${1##*:}.conf
+  if [[ $1 = "$(own_server)" && -f ${CONF-} ]]; then echo "$CONF"; return; fi
+  if is_local_address "$1" && [ -f "$file" ]; then echo "$file"; return; fi
+  file=/etc/redis/redis.conf
+  [ -f "$file" ] && { is_local_address "$1" || stack_is_here "$1"; } &&
+    [ "$(config_value "$file" port || echo 6379)" = "${1##*:}" ] && echo "$file"
+}
+
+# copy_stopped NODE FOLDER: copy its files as they are, and make a snapshot of them if they load.
+copy_stopped() {
+  local config data file reply snapshot data_files=()
+  reply=$(cli "$1" -e PING 2>&1) || true
+  [[ ! $reply =~ PONG|NOAUTH|WRONGPASS|NOPERM|BUSY ]] || cannot_copy "$1" "it runs, but refuses INFO (${reply//$'\n'/ })" || return
+  config=$(config_of "$1") || cannot_copy "$1" "it doesn't answer, and isn't on this host. Run this on its host" || return
+  data=$(config_value "$config" dir | grep ^/) || data=${DIR-}
+  [[ -d $data && -r $data ]] || cannot_copy "$1" "its folder \"$data\" can't be read" || return
+  snapshot=$(config_value "$config" dbfilename) || snapshot=dump.rdb
+  for file in "$data"/{appendonly*,nodes*.conf,"$snapshot"}; do [ ! -e "$file" ] || data_files+=("$file"); done
+  if file=$(config_value "$config" appenddirname) && [[ $file != appendonly* && -e $data/$file ]]; then data_files+=("$data/$file"); fi
+  if ((${#data_files[@]} == 0)); then echo "Copied $1: 0 keys, because $data has no data files."; return; fi
+  # Loading can cut an AOF short, so it gets a second copy, and the snapshot is the third.
+  require_room "$1" "$2" $((3 * 1024 * $(du -ck "${data_files[@]}" | awk 'END { print $1 }'))) || return
+  mkdir "$2/files" && cp -RLp "${data_files[@]}" "$2/files" || cannot_copy "$1" "its files can't be copied" || return
+  if grep -q '^appendonly yes' "$config" && compgen -G "$2/files/appendonly*" > /dev/null; then
+    (cd "$2" && cp -R files/appendonly* . && with_spare . yes save_spare .) &> /dev/null || true
+    rm -rf "$2"/appendonly* "$2/socket"
+  elif [ -e "$2/files/$snapshot" ]; then
+    cp "$2/files/$snapshot" "$2/dump.rdb" || rm -f "$2/dump.rdb"
+  fi
+  report_copy "$1" "$2/dump.rdb" ||
+    echo "Copied $1: its files, to $2/files. Their keys were not counted, because they didn't load. See \"Repair the AOF\"."
+}
