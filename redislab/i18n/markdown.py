@@ -167,7 +167,9 @@ class _Translator:
 
     def _comments(self, language: str, lines: Sequence[Line]) -> None:
         if sign := _COMMENT_SIGNS.get(language):
-            self._matches(re.compile(rf"(?:^\s*|\s\s|; ){sign} (.*)"), lines, COMMENT)
+            # A comment with a prompt, such as `# replica> REPLICAOF NO ONE`, is code.
+            comment = re.compile(rf"(?:^\s*|\s\s|; ){sign} (?![\w-]+> )(.*)")
+            self._matches(comment, lines, COMMENT)
 
     def _matches(self, pattern: re.Pattern[str], lines: Sequence[Line], context: str = "") -> None:
         """Translate the group of each match of a pattern."""
