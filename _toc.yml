@@ -117,6 +117,7 @@ parts:
       - file: book/api-benchmark
       - file: book/api-choosing
       - file: book/command-line
+      - file: book/runbook-functions
       - file: book/upgrading
       - file: book/about
       - file: book/credits

@@ -15,6 +15,7 @@ from image_names import ImageNames
 from lesson_layout import arrange
 from link_previews import add_preview
 from search_page import set_up_search
+from shell_blocks import set_up_shell_blocks
 from sphinx.application import Sphinx
 from view_preloads import add_view_preloads
 
@@ -30,6 +31,7 @@ def setup(app: Sphinx) -> dict[str, bool]:
     set_up_edition(app)
     set_up_dropped_links(app)
     set_up_search(app)
+    set_up_shell_blocks(app)
     app.add_transform(ImageNames)
     app.connect("doctree-read", arrange)
     for handler in (add_titles, add_preview):

@@ -153,6 +153,7 @@ GENERATED_PAGES = (
     "book/api-benchmark",
     "book/api-choosing",
     "book/command-line",
+    "book/runbook-functions",
     "book/credits",
     "book/status",
 )

@@ -38,17 +38,17 @@ def _without_text(code: str) -> str:
         code = code[: found.start(2)] + re.sub(".", "~", found[2]) + code[found.end(2) :]
     result: list[str] = []
     closers = [""]
-    for token in re.findall(r"(?s)\\.|\$\(|.", code):
+    for piece in re.findall(r"(?s)\\.|\$\(|.", code):
         closer = closers[-1]
         is_text = closer in {"'", '"', "\n"}
-        if token == closer:
+        if piece == closer:
             closers.pop()
-        elif token == "$(" and closer not in {"'", "\n"}:
+        elif piece == "$(" and closer not in {"'", "\n"}:
             closers.append(")")
             is_text = False
-        elif not is_text and token in {"'", '"', "(", "#"}:
+        elif not is_text and piece in {"'", '"', "(", "#"}:
             starts_word = not result or result[-1].isspace()
-            if token != "#" or starts_word:
-                closers.append({"(": ")", "#": "\n"}.get(token, token))
-        result.append("~" * len(token) if is_text and token != "\n" else token)
+            if piece != "#" or starts_word:
+                closers.append({"(": ")", "#": "\n"}.get(piece, piece))
+        result.append("~" * len(piece) if is_text and piece != "\n" else piece)
     return "".join(result)

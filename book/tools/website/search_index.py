@@ -16,6 +16,8 @@ from typing import Any
 
 import yaml
 
+from book.tools.generated.function_sources import FUNCTIONS_PAGE
+
 BOOK = Path(__file__).resolve().parents[2]
 
 _SKIPPED_TAGS = {"script", "style", "svg", "math", "template", "noscript", "button", "select"}
@@ -79,6 +81,8 @@ def page_sections(html: str, name: str) -> list[dict[str, str]]:
     reader = _SectionReader({"admonition"} if name == _PAGE_OF_WORKED_EXAMPLES else set())
     reader.feed(_article(html))
     reader.close()
+    if name == FUNCTIONS_PAGE:  # whose code would match most searches for a runbook
+        del reader.sections[1:]
     found = [
         {"anchor": section.anchor} | {part: _tidy(section.parts[part]) for part in _PARTS}
         for section in reader.sections

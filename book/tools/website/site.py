@@ -35,6 +35,7 @@ from book.tools.editions import LINKED_FILES, Edition
 from book.tools.generated.credits import CREDITS_PAGE as CREDITS
 from book.tools.generated.credits import CREDITS_TITLE, credits_page, license_files
 from book.tools.generated.credits import FOLDER as LICENSES
+from book.tools.generated.function_sources import FUNCTIONS_PAGE, FUNCTIONS_TITLE, functions_page
 from book.tools.generated.inserts import expand_inserts
 from book.tools.generated.reviews import add_review_link, expand_review
 from book.tools.generated.status import STATUS_TITLE, status_page
@@ -70,6 +71,7 @@ _GENERATED_TITLES = {
     **{page: title for page, (title, _) in reference.PAGES.items()},
     command_reference.PAGE: command_reference.TITLE,
     CREDITS: CREDITS_TITLE,
+    FUNCTIONS_PAGE: FUNCTIONS_TITLE,
     STATUS_PAGE: STATUS_TITLE,
 }
 
@@ -407,6 +409,8 @@ def _generated_page(root: Path, page: str) -> str:
     with _GENERATING, use_language(ENGLISH):
         if page == CREDITS:
             return credits_page(root)
+        if page == FUNCTIONS_PAGE:
+            return functions_page()
         if page == command_reference.PAGE:
             return command_reference.command_page()
         return reference.reference_pages()[page]
