@@ -25,6 +25,7 @@ from tests.waiting import until
 
 ROOT = Path(__file__).parents[2]
 FIRST_SERVER_LESSON = "01-measure/first-server.ipynb"
+INSIDE_A_KEY_LESSON = "01-measure/inside-a-key.ipynb"
 BENCHMARK_LESSON = "01-measure/benchmark.ipynb"
 READ_WRITE_SPLIT_LESSON = "02-replication/read-write-split.ipynb"
 CONTROLS_NOTEBOOK = "controls.ipynb"
@@ -51,6 +52,7 @@ def jupyterlab(tmp_path_factory):
         ignore=shutil.ignore_patterns(".ipynb_checkpoints"),
     )
     set_parameters(folder / "notebooks" / FIRST_SERVER_LESSON, world="sim")
+    set_parameters(folder / "notebooks" / INSIDE_A_KEY_LESSON, world="sim")
     set_parameters(folder / "notebooks" / READ_WRITE_SPLIT_LESSON, world="sim")
     set_parameters(folder / "notebooks" / BENCHMARK_LESSON, requests=1000, seconds=0.5)
     cells = [
@@ -137,6 +139,12 @@ def test_lesson_1_runs_and_its_widgets_respond(workbench):
     slider.send_keys("\ue014")
     workbench.wait_for_text(wire_view_cell, ".rl-clock", "step 2 of")
 
+    # Lesson 1.3 runs only down to its last widget, which spares the slow measurement after it.
+    workbench.open(INSIDE_A_KEY_LESSON)
+    workbench.choose("steps = measure_memory_release")
+    workbench.command("notebook:run-all-above")
+    assert [output for output in workbench.outputs() if output[1] == "error"] == []
+
     # Choose by keyboard: the arrow selects the next option, not the next cell; Enter submits.
     choice = workbench.choose("freed_guess = predict")
     workbench.run("arguments[0].focus()", workbench.within(choice, "input[type=radio]"))
@@ -148,10 +156,9 @@ def test_lesson_1_runs_and_its_widgets_respond(workbench):
     assert workbench.run("return book.content.activeCellIndex") == choice
 
     # The server view: each button has its labeled effect.
-    view = workbench.choose("view = memory_view")
-    before = workbench.python("view.watch.lab.client().dbsize()")
+    view = workbench.choose("memory_view(seed)")  # its recording ends with FLUSHDB
     workbench.control(view, "write 1,000 keys").click()
-    workbench.wait_for_text(view, ".rl-stage", f"{int(before) + 1000:,} keys")
+    workbench.wait_for_text(view, ".rl-stage", "holds 1,000 keys")
     workbench.control(view, "kill -9").click()
     workbench.wait_for_text(view, ".rl-stage", "is down")
     workbench.control(view, "write 1,000 keys").click()
