@@ -49,8 +49,9 @@ def test_permission_figure_stops_at_the_promotion():
     figure, is_promoted = passwords.permission_figure(seed=1)
     full, missing = figure.outcomes.values()
     assert not is_promoted
-    assert [row.text.startswith("logged") for row in full.marks] == [True, True, True]
-    assert [row.text.startswith("logged") for row in missing.marks] == [True, True, False]
+    assert [row.text.startswith("logged") for row in full.marks[1:]] == [True, True, True]
+    assert [row.text.startswith("logged") for row in missing.marks[1:]] == [True, True, False]
+    assert [each.marks[0].nodes[1].role for each in (full, missing)] == ["master", "replica"]
 
 
 @plays_a_simulation

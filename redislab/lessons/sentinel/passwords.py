@@ -11,6 +11,7 @@ from redislab.i18n import tr, trc
 from redislab.lessons.sentinel.common import PASSWORD, SENTINEL_PASSWORD
 from redislab.views import Boxes, Figure, Outcome, Slider, exercise, require
 from redislab.views.lessons.logins import LoginsView
+from redislab.views.sliders import Link, Network, Node
 from redislab.worlds.base import NodeHandle
 
 if TYPE_CHECKING:
@@ -155,6 +156,7 @@ def permission_figure(seed: int) -> tuple[Figure, bool]:
             tr("Everything looks healthy until the master dies, and then a replica takes over.")
             if is_promoted
             else tr("Everything looks healthy until the master dies, but no replica takes over."),
+            _promotion_network(is_promoted=is_promoted),
             *(
                 Boxes(label, [("", "teal")], tr("logged {event}", event=kind))
                 if kind in events[rules]
@@ -339,6 +341,24 @@ def _failover_events(rules: str, seed: int) -> set[str]:
         lab.kill(lab.master)
         lab.run_for(5)
         return {event.kind for event in lab.log_events()}
+
+
+def _promotion_network(*, is_promoted: bool) -> Network:
+    """Draw the dead master, the Sentinels, and the replica that their leader tries to promote."""
+    master = Node(trc("node", "master"), "master", 0.25, 0, tr("dead"), "red")
+    name = trc("node", "replica")
+    leader = Node("S3", "sentinel", 0.75, 1, tr("the leader"))
+    sentinels = [Node("S1", "sentinel", 0.25, 1), Node("S2", "sentinel", 0.5, 1), leader]
+    if is_promoted:
+        replica = Node(name, "master", 0.75, 0, tr("now the master"))
+        promotion = Link(leader, replica, "teal", "arrow")
+        label = tr("The master is dead, and the leader of three Sentinels promotes a replica.")
+    else:
+        replica = Node(name, "replica", 0.75, 0, tr("not promoted"))
+        promotion = Link(leader, replica, "red", "arrow")
+        label = tr("The master is dead, and the replica refuses the leader of three Sentinels.")
+    links = [Link(each, master, "gray", "broken") for each in sentinels]
+    return Network(label, [master, replica, *sentinels], [*links, promotion])
 
 
 def _add_arrow(
