@@ -189,17 +189,18 @@ def memory_view(seed: int) -> ServerView:
     client.ping()
     view = lab.view()
     view.watch.run_for(0.5)
-    for start in range(0, 10_000, 1000):
+    # Few batches, so that each one's numbers stay in the caption long enough to be read.
+    for start in range(0, 10_000, 2500):
         batch = client.pipeline(transaction=False)
-        for number in range(start, start + 1000):
+        for number in range(start, start + 2500):
             batch.set(f"user:{number:07d}", "x" * 100)
         batch.execute()
-        lab.run_for(0.5)
+        lab.run_for(1.25)
         view.watch.sample()
     view.watch.run_for(1.0)
     client.flushdb()
     view.watch.run_for(1.5)
-    view.open_at(view.recording.frames[0].time + 1.6)
+    view.open_at(view.recording.frames[0].time + 2)
     commands = ("INFO memory", f"MEMORY USAGE {_SAMPLE_KEY}", "FLUSHDB")
     view.suggest(*((lab.node, command) for command in commands))
     return view
