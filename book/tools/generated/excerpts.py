@@ -2,7 +2,8 @@
 
 An excerpt is the question's section down to the question: prose, visible code, tables and printed
 output. The lesson shows all of that before it asks, so none of it gives the answer away. Earlier
-questions are left out, with the runs that answer them, because the review may ask those too.
+questions are left out, with the runs that answer them, because the review may ask those too. So are
+the lesson's folds, which hold asides and solutions.
 """
 
 import re
@@ -82,6 +83,7 @@ Its excerpt begins with these sections, folded.
 _ENGLISH_TITLE = re.compile(r"<!-- (.*) -->")
 _ROLE = re.compile(r"\{[\w:]+\}`([^`<]+?)(?: *<[^`]*>)?`")
 _ANCHOR = re.compile(r'<a id="([^"]+)"></a>')
+_FOLD = re.compile(r"<details>.*?</details>", re.DOTALL)
 _HIDDEN_CODE_TAGS = {"parameters", "injected-parameters", "hide-input", "hide-cell"}
 _LANGUAGES = {"python", "bash", "yaml", "lua"}
 
@@ -152,7 +154,8 @@ def _prose(text: str) -> str:
     markdown = MarkdownIt().enable("table").use(dollarmath_plugin)
     for kind in ("fence", "math_inline", "math_block", "image", "link_open", "link_close"):
         markdown.add_render_rule(kind, lambda _, tokens, at, *__: _token(tokens[at]))
-    return str(markdown.render(_ROLE.sub(r"\1", _ANCHOR.sub("", admonitions_as_quotes(text)))))
+    text = admonitions_as_quotes(_FOLD.sub("", text))
+    return str(markdown.render(_ROLE.sub(r"\1", _ANCHOR.sub("", text))))
 
 
 def _token(token: Token) -> str:

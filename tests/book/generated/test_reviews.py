@@ -95,8 +95,7 @@ def test_every_prediction_comes_with_what_it_refers_to(lesson):
     earlier = dict(EARLIER_SECTIONS.get(lesson.path.stem, {}))
     for name, question, above in questions(nbformat.read(lesson.path, 4).cells):
         html = BeautifulSoup(excerpt(lesson, above, name), "html.parser")
-        folds = [each for each in html.find_all("summary") if each.text.startswith("Earlier in")]
-        assert len(folds) == len(earlier.pop(name, [])), name
+        assert len(html.find_all("details")) == len(earlier.pop(name, [])), name
         setup = html.find_all("p", recursive=False)[-1]
         visible = [each for each in above if "hide-input" not in each.metadata.get("tags", [])]
         code = [each.source for each in visible if each.cell_type == "code"]
