@@ -6,7 +6,7 @@ of a cell decide what happens to it:
 - `parameters`, `hide-input`: the code becomes an attribute, from which `cells.js` runs it.
 - `exercise`: the cell is the reader's answer.
 - `hide-cell`: the cell and the `<details>` after it become one "Solution" fold.
-- `hide-output`: the output is folded.
+- `hide-output`: the output is folded. If the code is hidden, its opening comment labels the fold.
 
 A translated cell also carries its English code, under which `cells.js` stores a reader's edit.
 """
@@ -22,6 +22,7 @@ from redislab.i18n import tr
 HIDDEN_CODE_CLASSES = {"tag_parameters", "tag_injected-parameters", "tag_hide-input"}
 
 _DETAILS_OPENING = re.compile(r"\s*<details>\s*<summary>.*?</summary>", re.DOTALL)
+_OPENING_COMMENT = re.compile(r"# (.+)")
 
 
 def arrange(_app: Sphinx, doctree: nodes.document) -> None:
@@ -45,13 +46,16 @@ def _arrange_cell(cell: nodes.container) -> None:
     if "tag_hide-cell" in classes:
         _fold_solution(cell)
         return
+    label = tr("Output")
     if "tag_exercise" in classes:
         cell["classes"].append("lab-answer")
     elif classes & HIDDEN_CODE_CLASSES and (source := parts.get("cell_code_source")):
         cell.replace(source, _code_holder("lab-source", source.astext()))
         cell["classes"].append("lab-hidden-code")
+        if comment := _OPENING_COMMENT.match(source.astext()):
+            label = comment[1]
     if "tag_hide-output" in classes and (output := parts.get("cell_code_output")):
-        opening = _fold_opening("lab-output-fold", tr("Output"))
+        opening = _fold_opening("lab-output-fold", label)
         cell.replace(output, [opening, output, _raw("</details>")])
 
 
