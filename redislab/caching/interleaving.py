@@ -61,18 +61,18 @@ class Interleaving:
         read, missed, age = self.stale.read, self.stale.missed, _duration_text(self.stale.age)
         if read.version is None:
             return tr(
-                "A read returned {value!r} {age} after the update that cached it failed.",
+                "A read returned {value!r}, {age} after the update that cached it failed.",
                 value=read.value,
                 age=age,
             )
         values = {"value": read.value, "age": age, "newer": missed.value}
         if missed.failure:
             return tr(
-                "A read returned {value!r} {age} after an update failed, having written {newer!r}.",
+                "A read returned {value!r}, {age} after an update wrote {newer!r} and failed.",
                 **values,
             )
         return tr(
-            "A read returned {value!r} {age} after an update had finished writing {newer!r}.",
+            "A read returned {value!r}, {age} after an update had finished writing {newer!r}.",
             **values,
         )
 
