@@ -315,10 +315,10 @@ stop_loser() {
   [[ -d $dir && $(fact_lines snapshot) = dump.rdb && -f $(fact_lines config_file) ]] ||
     refuse "$1 must have its folder and its configuration file on this host, and save to dump.rdb." || return
   ! server_answers "$2" || require_winner "$2" || return
-  copy=$dir-loser-$(date +%s)
+  copy=$dir-loser-$(date -u +%FT%H%M%SZ)
   echo "Stopping $1, and copying $dir."
   cli "$1" -e SHUTDOWN SAVE && systemctl stop "redis-${1##*:}" && cp -aT "$dir" "$copy" &&
-    { check_rdb "$copy/dump.rdb" > /dev/null || refuse "$copy/dump.rdb can't be read."; } &&
+    { report_copy "$1" "$copy/dump.rdb" || refuse "$copy/dump.rdb can't be read."; } &&
     echo "$facts" > "$copy/loser.txt" || return
   # shellcheck disable=SC2034  # the runbook's next blocks use it
   LOSER_COPY=$copy
@@ -336,7 +336,8 @@ rejoin_loser() {
   dir=$(fact_lines dir) keys=$(fact_lines keys | awk '{ sum += $1 } END { print sum + 0 }')
   [ -f "$3/dump.rdb" ] && ! { diff -rq "$dir" "$3" 2>&1 || true; } | grep -vF "Only in $3" ||
     refuse "$3 differs from $dir, so it may lack writes. Start $1 while it's cut off, and repeat step 2." || return
-  require_winner "$2" || return
+  # The loser's Sentinels may still elect one of its replicas, which would replace the winner's keys too.
+  require_winner "$2" && safety_copy "$2" || return
   echo "Replacing the $keys keys of $1 with those of $2. The old ones stay in $3."
   [ "$(fact_lines epoch)" ] || printf '\nreplicaof %s %s\n' "${2%:*}" "${2##*:}" >> "$(fact_lines config_file)" || return
   systemctl start "redis-${1##*:}" && wait_until is_synced "$1" &&

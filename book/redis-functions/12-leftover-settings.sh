@@ -9,7 +9,7 @@ leftover_settings() {
   # sentinel_problems reports replica-priority.
   local temporary='min-replicas-to-write 0 0 Lost quorum
     min-replicas-to-write 99 1 Planned switchover
-    repl-ping-replica-period 3600 10 Planned switchover
+    repl-ping-replica-period 1000000000 10 Planned switchover
     auto-aof-rewrite-percentage 0 100 Undo an accident
     cluster-replica-no-failover yes no Rolling upgrade
     cluster-require-full-coverage no yes Back up and restore
@@ -38,16 +38,18 @@ usual_value() {
   value=$(running_value "$1" "$2")
   case $2:$value in
     # These would stop all writes, or break an idle link, so nobody chooses them.
-    min-replicas-to-write:99 | repl-ping-replica-period:3600)
+    min-replicas-to-write:99 | repl-ping-replica-period:1000000000)
       usual=$(value_of_others "$1" "$2") && [ "$usual" != "$value" ] || usual=$3 ;;
     # A Sentinel saves the settings of each server that it reconfigures, so a saved 0 proves nothing.
     min-replicas-to-write:0) usual=$(value_of_others "$1" "$2" || saved_value "$1" "$2" "$3") ;;
-    # The runbook raises it on all nodes, so only this host's files have the usual value.
-    cluster-node-timeout:*)
+    # A runbook changes these on all nodes, so any file on this host knows better than the others.
+    cluster-node-timeout:* | cluster-require-full-coverage:*)
       for node in "$1" $(cut -d' ' -f1 <<< "$settings" | uniq); do ! usual=$(saved_value "$node" "$2" "$3") || break; done
-      [ "$usual" ] && ((value > usual)) && was_reconfigured "$1" || return ;;
+      [ "$usual" ] || usual=$(value_of_others "$1" "$2") || return
+      { [ "$value" = no ] || ((value > usual)); } && was_reconfigured "$1" || return ;;
     # No runbook saves the others, so a value from the server's file was chosen.
-    *) was_reconfigured "$1" && usual=$(saved_value "$1" "$2" "$3" || value_of_others "$1" "$2") ;;
+    *) [[ $2 != cluster-replica-no-failover || $1 != "${NEVER_PROMOTE-}" ]] &&
+      was_reconfigured "$1" && usual=$(saved_value "$1" "$2" "$3" || value_of_others "$1" "$2") ;;
   esac
   [[ $usual && $usual != "$value" ]] && echo "$usual"
 }

@@ -17,6 +17,7 @@ from tests.hosts.guide import (
     administer,
     wait_for_writes,
 )
+from tests.procedures.shown_commands import check_shown, parse_log, recording_cli
 from tests.tiers import sweep
 from tests.versions.advice import REDIS_8, VALKEY
 from tests.versions.packages import ADVICE_SERVERS
@@ -99,7 +100,8 @@ def renew(deployment):
     """Follow steps 2 and 3, and check that every node then presents its new certificate."""
     for host in deployment.hosts:
         hand_out(deployment.workstation, host)
-        host.run(RECOGNIZE + LOAD)
+        host.run(f"{RECOGNIZE}{recording_cli('sent')}{LOAD}")
+        check_shown(LOAD, parse_log(host.run("cat sent; rm sent")))
     for host in deployment.hosts:
         if isinstance(deployment, Sentinel):
             host.run(RECOGNIZE + RESTART)

@@ -304,7 +304,7 @@ def fix_sync(host, replica, fix):
 
 
 def check_that_sync_finishes(host, master, replica):
-    host.run(block('\nwait_until is_synced "$FAULTY_NODE"'), FAULTY_NODE=replica)
+    host.run(inline("wait_until is_synced"), FAULTY_NODE=replica)
     host.wait_for_triage()
     assert replica.client.dbsize() == master.client.dbsize() > 0
 
@@ -551,15 +551,17 @@ def resolve(host, winner, loser, repair=lambda: None, **variables):
     assert loser.config.read_text() == config
 
     repair()
-    assert f"OK: {loser} is in sync with {winner}" in host.run(REJOIN, **nodes, LOSER_COPY=saved)
+    refused = host.run(REJOIN, **nodes, LOSER_COPY=saved, SAFETY_DIR=loser.config, status=1)
+    assert "Stopped: no safety copy" in refused
+    host.run(f"server_answers {loser}", status=1)
+    rejoined = host.run(REJOIN, **nodes, LOSER_COPY=saved)
+    assert f"OK: {loser} is in sync with {winner}" in rejoined
     host.wait_for_triage()
     assert host.run(f"cli {loser} KEYS '*'").split() == ["kept"]
     assert "replicaof" not in winner.config.read_text()
 
-    host.run(block("--unixsocket"), LOSER_COPY=saved)
-    read = inline("$LOSER_COPY/socket")
-    until(lambda: host.run(f"{read} GET lost", LOSER_COPY=saved, status=None) == "yes\n")
-    host.run(f"{read} SHUTDOWN", LOSER_COPY=saved)
+    assert host.run(f"echo GET lost | {block('read_copy')}", LOSER_COPY=saved) == "yes\n"
+    assert host.run(re.search("read_copy .*", rejoined)[0] + " GET kept") == "yes\n"
 
 
 @on_every_server()

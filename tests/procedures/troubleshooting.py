@@ -23,6 +23,7 @@ from redislab.worlds.real.ports import free_port
 from tests.book.content.error_page import log_section_of
 from tests.conventions.source_files import ROOT
 from tests.procedures.functions import FUNCTIONS
+from tests.procedures.shown_commands import check_shown, recording_cli, take_log
 from tests.servers import HOST
 from tests.waiting import TIMEOUT_SCALE, until
 
@@ -35,6 +36,7 @@ TIMEOUT_S = round(60 * TIMEOUT_SCALE)
 _SHELL = f"""
 ME={HOST} HOST1={HOST} ADMIN_PASSWORD={PASSWORD} SENTINEL_PASSWORD={SENTINEL_PASSWORD}
 CLI_LIMIT={TIMEOUT_S} WAIT_LIMIT={TIMEOUT_S} WAIT_INTERVAL=0.2
+SAFETY_DIR=/var/lib/redis/copies
 SLOW_MS=1000000   # a busy machine can make any command slow
 systemctl() {{ [ "$1" = stop ] || "$SERVER" "/etc/redis/${{2#redis-}}.conf" --daemonize yes; }}
 """
@@ -163,7 +165,9 @@ class Host:
 
     def run(self, script, *, status=0, **variables):
         """Run a script after the page's variables, and return all that it prints."""
-        lines = [FUNCTIONS, _SHELL, *(f"{name}='{value}'" for name, value in variables.items())]
+        log = self.folder / "sent"
+        lines = [FUNCTIONS, _SHELL, recording_cli(log)]
+        lines += [f"{name}='{value}'" for name, value in variables.items()]
         text = "\n".join([*lines, block("FAULTY_PORT="), script]).replace("< 26379", "< 20000")
         text = re.sub(r"(?<!\w)/(etc|var/log|var/lib)/redis\b", rf"{self.folder}\g<0>", text)
         done = subprocess.run(
@@ -175,6 +179,9 @@ class Host:
             check=False,
         )
         assert status in (None, done.returncode), done.stdout
+        sent = take_log(log)
+        if script in BLOCKS and done.returncode == 0:
+            check_shown(script, sent)
         return done.stdout
 
     def triage(self, *nodes, **variables):

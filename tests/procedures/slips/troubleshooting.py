@@ -4,8 +4,7 @@ from contextlib import contextmanager
 from subprocess import CompletedProcess
 
 from tests.procedures.slips.drill import Drill
-from tests.procedures.troubleshooting import block, inline, new_host
-from tests.waiting import until
+from tests.procedures.troubleshooting import block, new_host
 
 
 def contents(node):
@@ -47,9 +46,7 @@ class TwoMasters:
             if found.get(key) != self.expected.get(key)
         ]
         copy = {"LOSER_COPY": self.right["LOSER_COPY"]}
-        self.host.run(block("--unixsocket"), **copy)
-        read = inline("$LOSER_COPY/socket")
-        until(lambda: "PONG" in self.host.run(f"{read} PING", status=None, **copy))
+        read = block("read_copy").strip()
         if self.host.run(f"{read} MGET ours:both ours:own", **copy).split() != ["old", "loser"]:
             wrong.append("the loser's keys")
         return wrong
