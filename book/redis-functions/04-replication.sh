@@ -98,8 +98,21 @@ has_writes_of() {
     { has_field "$1" master_replid2 "$history" > /dev/null && ((offset < $(info_field "$1" second_repl_offset))); }
 }
 
+# describe_replica NODE: print its number of keys and its offset.
+describe_replica() {
+  local keys
+  keys=$(count_keys "${1:?}") && echo "$1 has $keys keys, at offset $(CLI_LIMIT=5 info_field "$1" master_repl_offset)"
+}
+
+# require_replica_data NODE: describe a replica, and refuse one that is empty because it never finished a sync.
+require_replica_data() {
+  require_address "${1-}" && describe_replica "$1" || return
+  [ "$(count_keys "$1")" != 0 ] || ! has_field "$1" master_link_down_since_seconds -1 > /dev/null ||
+    refuse "$1 never finished a sync. Promote another replica, or restore a backup. Nothing has changed."
+}
+
 # repoint REPLICA MASTER [discard]: make a replica follow another server, also after a restart.
-# Destroys: the replica's data, in a full sync. There is no way back, so the master must have all its writes, unless you say discard.
+# Destroys: the replica's data, in a full sync. The master must have all its writes, unless you say discard, which takes a safety copy.
 repoint() {
   local CLI_LIMIT=5 keys master_keys
   require_servers "${1-}" "${2-}" || return
@@ -109,27 +122,28 @@ repoint() {
   if ((keys == 0)) || has_writes_of "$2" "$1"; then
     echo "$2 ($master_keys keys) has every write of $1 ($keys keys)."
   elif [ "${3-}" = discard ]; then
-    echo "Replacing the $keys keys of $1 with the $master_keys of $2. There is no way back."
+    safety_copy "$1" || return
+    echo "Replacing the $keys keys of $1 with the $master_keys of $2."
+    [ "$SAFETY_COPY" ] || echo "There is no way back."
   else
     refuse "$1 ($keys keys) may have writes that $2 ($master_keys keys) lacks. Nothing has changed." \
-      "To give them up for good, run: repoint $1 $2 discard" || return
+      "To keep them only in a safety copy, run: repoint $1 $2 discard" || return
   fi
   cli "$1" -e REPLICAOF "${2%:*}" "${2##*:}" > /dev/null && cli "$1" -e CONFIG REWRITE > /dev/null &&
     echo "$1 follows $2 now, also after a restart."
 }
 
 # rejoin_as_replica MASTER: start this host's stopped server as a replica.
-# Destroys: this host's data, in a full sync. BEFORE gets a copy of its files.
+# Destroys: this host's data, in a full sync. BEFORE is its safety copy.
 rejoin_as_replica() {
   local CLI_LIMIT=5 node
   node=$(own_server) && require_servers "${1-}" && require_own_files || return
   ! server_answers "$node" || refuse "$node is running. Go to the old master's host, and fence it first." || return
   is_master "$1" || refuse "$1 must be a running master. Nothing has changed." || return
-  echo "Replacing the data of $node with the $(count_keys "$1") keys of $1."
-  BEFORE=$(mktemp -d "$DIR/before-rejoin-XXXX") &&
-    find "$DIR" -maxdepth 1 \( -name 'appendonly*' -o -name dump.rdb \) -exec cp -Rt "$BEFORE" {} + &&
+  safety_copy "$node" && BEFORE=${SAFETY_COPY:+$SAFETY_COPY/${node/:/-}} &&
+    echo "Replacing the data of $node with the $(count_keys "$1") keys of $1." &&
     printf '\nreplicaof %s %s\n' "${1%:*}" "${1##*:}" >> "$CONF" && systemctl enable --now redis-6379 &&
-    echo "$node has started as a replica of $1. Its old data is in BEFORE=$BEFORE"
+    echo "$node has started as a replica of $1.${BEFORE:+ Its old data is in BEFORE=$BEFORE}"
 }
 
 # swap_roles MASTER REPLICA [TIMEOUT_MS]: pause writes until the replica has caught up, and make it the master.

@@ -50,34 +50,69 @@ describe_backup() {
     "from $(date -d "@$(sed -n "s/.*AUX FIELD ctime = '\([0-9]*\)'/\1/p" <<< "$report")" '+%F %T %Z')"
 }
 
+# warn_of_other_history NODE FILE: a snapshot's replication ID is the only hint of where it is from.
+warn_of_other_history() {
+  local history
+  history=$(check_rdb "$2" | sed -n "s/.*AUX FIELD repl-id = '\(.*\)'/\1/p")
+  [[ $(cli "$1" INFO replication) = *"$history"* ]] ||
+    echo "Warning: $2 is from another deployment, or $1 has changed its replication ID since, as at a restart."
+}
+
 # replace_data FILE: stop this host's server, and give it a snapshot.
-# Destroys: this server's data, and its replicas' when it starts. BEFORE gets its old files.
+# Destroys: this server's data, and its replicas' when it starts. It takes a safety copy, which choose_undo finds.
 replace_data() {
-  local node target=dump.rdb old='the files of the stopped server' is_running=''
+  local node other sum target=dump.rdb old='the files of the stopped server' is_running='' bytes=0 also_replaced=()
   node=$(own_server) && require_own_files && require_backup "${1:?}" || return
   if server_answers "$node"; then
     can_restore "$node" "$1" && old="the $(count_keys "$node") keys of" is_running=yes || return
+    warn_of_other_history "$node" "$1"
+    bytes=$(info_field "$node" used_memory)
   fi
   if [ "${SENTINELS-}" ] && [ "$(live_sentinels)" ]; then
     require_master "$node" && require_stopped_replicas "$node" || return
   fi
+  for other in $SERVERS; do
+    [ "$other" = "$node" ] || ! server_answers "$other" || has_writes_of "$node" "$other" 2> /dev/null || also_replaced+=("$other")
+  done
+  # The copy comes after the stop, so that it has the last write. A lack of room should show before.
+  can_copy "$node" $((3 * (bytes + $(size_of "$DIR"/appendonly*)))) || return
   echo "Replacing $old $node with the $(describe_backup "$1")."
   # With an AOF, Redis ignores dump.rdb, so the snapshot has to become the AOF.
   if grep -q '^appendonly yes' "$CONF"; then target=appendonly.aof; fi
-  install -m 600 -o redis -g redis "$1" "$DIR/restoring" &&
-    # Without an AOF, the way back needs a last snapshot.
-    { [[ -z $is_running || $target != dump.rdb ]] || cli "$node" -e SHUTDOWN SAVE; } &&
-    systemctl stop redis-6379 &&
-    BEFORE=$(mktemp -d "$DIR/before-restore-XXXX") &&
-    find "$DIR" -maxdepth 1 \( -name 'appendonly*' -o -name dump.rdb \) -exec mv -t "$BEFORE" {} + &&
-    mv "$DIR/restoring" "$DIR/$target" &&
-    echo "$node is stopped, and has the snapshot. The old data is in BEFORE=$BEFORE"
+  install -m 600 -o redis -g redis "$1" "$DIR/restoring" && sum=$(sha256sum < "$DIR/restoring" | cut -c 1-16) &&
+    { [ -z "$is_running" ] || cli "$node" -e SHUTDOWN SAVE; } && systemctl stop redis-6379 || return
+  safety_copy "$node" "${also_replaced[@]}" || refuse "$node is stopped, and still has its data. Repeat this step, or start it." || return
+  echo "$(date +%s) $sum ${SAFETY_COPY:+$SAFETY_COPY/${node/:/-}}" >> "$DIR/restores.log" && BEFORE=$(copy_to_undo) &&
+    rm -rf "$DIR"/appendonly* "$DIR/dump.rdb" && mv "$DIR/restoring" "$DIR/$target" &&
+    echo "$node is stopped, and has the snapshot.${BEFORE:+ The old data is in BEFORE=$BEFORE}"
+}
+
+# copy_to_undo: print the folder of the copy from before the last restore. If that only repeated
+# a restore of the same day, its copy holds the backup, so this is the copy from before the first.
+copy_to_undo() {
+  awk '$2 "" != sum || $1 > began + 86400 { began = $1; sum = $2 ""; sub(/^[^ ]* [^ ]* /, ""); folder = $0 }
+    END { print folder }' "$DIR/restores.log"
+}
+
+# choose_undo: list the copies that restores have taken on this host, and set BACKUP_FILE to the one that undoes the last.
+choose_undo() {
+  local folder file
+  BACKUP_FILE=''   # so that the next step can't restore the backup once more
+  [ -s "${DIR:?}/restores.log" ] || refuse "this host has restored nothing. Run this where you replaced the data." || return
+  while read -r _ _ folder; do
+    for file in ${folder:+"${folder%/*}"/*/dump.rdb}; do [ ! -e "$file" ] || echo "Kept: $(describe_backup "$file")"; done
+  done < "$DIR/restores.log"
+  folder=$(copy_to_undo)
+  [ "$folder" ] || refuse "the last restore took no safety copy." || return
+  [ -e "$folder/dump.rdb" ] || refuse "$folder has no snapshot. Look at its files, or set BACKUP_FILE to another copy." || return
+  require_backup "$folder/dump.rdb" && BACKUP_FILE=$folder/dump.rdb &&
+    echo "The undo will restore the $(describe_backup "$BACKUP_FILE"). For another copy, set BACKUP_FILE."
 }
 
 # repair_aof: cut the newest AOF file of this host's server at its first damage.
-# Destroys: every command after the damage. BEFORE gets a copy of the AOF.
+# Destroys: every command after the damage. BEFORE is a safety copy of its files.
 repair_aof() {
-  local node other keys file
+  local node other keys file bytes
   node=$(own_server) && require_own_files || return
   ! server_answers "$node" || refuse "$node is running, so its AOF needs no repair." || return
   for other in $SERVERS; do
@@ -86,10 +121,9 @@ repair_aof() {
   done
   file=$(printf '%s\n' "$DIR"/appendonlydir/*.incr.aof | sort -V | tail -n 1)
   [ -f "$file" ] || refuse "$DIR has no AOF." || return
-  systemctl stop redis-6379 && BEFORE=$(mktemp -d "$DIR/before-repair-XXXX") && cp -R "$DIR/appendonlydir" "$BEFORE" &&
-    echo "Repairing $file of $node. The damaged AOF is in BEFORE=$BEFORE" &&
-    "${CLI%cli}check-aof" --fix "$file" &&
-    echo "Kept $(wc -c < "$file") of $(wc -c < "$BEFORE/appendonlydir/${file##*/}") bytes."
+  systemctl stop redis-6379 && safety_copy "$node" && BEFORE=${SAFETY_COPY:+$SAFETY_COPY/${node/:/-}/files} &&
+    echo "Repairing $file of $node.${BEFORE:+ The damaged AOF is in BEFORE=$BEFORE}" &&
+    bytes=$(wc -c < "$file") && "${CLI%cli}check-aof" --fix "$file" && echo "Kept $(wc -c < "$file") of $bytes bytes."
 }
 
 # digest_script: print a read-only script that scans for 50 ms from the cursor ARGV[1]. It returns the next cursor,
@@ -272,7 +306,7 @@ upgrade_server() {
 }
 
 # roll_back: put back what save_for_rollback kept on this host.
-# Destroys: this host's writes and settings since the upgrade. BEFORE gets the data; the settings have no way back.
+# Destroys: this host's writes and settings since the upgrade. The data gets a safety copy; the settings have no way back.
 roll_back() {
   local saved=${DIR:?}-before-upgrade node old installed
   require_own_files || return
@@ -287,6 +321,7 @@ roll_back() {
     require_address "$node" || return
     ! sentinel_answers "$node" || refuse "stop the Sentinel $node first." || return
   done
+  can_copy "$(own_server)" $((3 * $(size_of "$DIR"/{appendonly*,dump.rdb}))) || return
   echo "Putting back, for $old: $(tar -tPf "$saved/files.tar" | paste -sd' ')"
   tar -xPf "$saved/files.tar" && systemctl daemon-reload && replace_data "$saved/dump.rdb"
 }

@@ -3,12 +3,11 @@
 # safety_copy NODE...: copy each server into a new dated folder under SAFETY_DIR, and set SAFETY_COPY to that folder.
 # A server's snapshot is $SAFETY_COPY/HOST-PORT/dump.rdb. A stopped server must be on this host, and its files go into files/ there.
 safety_copy() {
-  local node folder root=${SAFETY_DIR:-/var/backups/redis} CLI_LIMIT=5
+  local node folder CLI_LIMIT=5
   SAFETY_COPY=''
   for node in "${@-}"; do require_address "$node" || return; done
   if [ "${SKIP_SAFETY_COPY-}" = yes ]; then echo "No safety copy of $*, because SKIP_SAFETY_COPY=yes."; return; fi
-  mkdir -p "$root" && folder=$(mktemp -d "$(realpath "$root")/$(date -u +%FT%H%M%SZ)-XXXX") ||
-    cannot_copy "$*" "$root is not writable. Set SAFETY_DIR to another folder" || return
+  can_copy "$*" 0 && folder=$(mktemp -d "$(realpath "$(safety_dir)")/$(date -u +%FT%H%M%SZ)-XXXX") || return
   for node; do
     mkdir "$folder/${node/:/-}" 2> /dev/null || [ ! -d "$folder/${node/:/-}" ] || continue   # named twice
     if server_answers "$node"; then
@@ -37,8 +36,18 @@ report_copy() {
 
 # has_room FOLDER BYTES: the folder's disk has that much free space.
 has_room() { (($(df -Pk "$1" | awk 'NR == 2 { print $4 }') * 1024 > $2)); }
-require_room() {   # NODE FOLDER BYTES
-  has_room "$2" "$3" || cannot_copy "$1" "there is no room for $(($3 / 1048576 + 1)) MB in ${2%/*/*}. Free some, or set SAFETY_DIR"
+
+safety_dir() { echo "${SAFETY_DIR:-/var/backups/redis}"; }
+
+# size_of PATH...: print the bytes that those of these files and folders take which exist.
+size_of() { echo $((1024 * $({ du -ckL "$@" 2> /dev/null || true; } | awk 'END { print $1 + 0 }'))); }
+
+# can_copy NODE BYTES: refuse unless there is room for a safety copy, or it will be skipped.
+can_copy() {
+  [ "${SKIP_SAFETY_COPY-}" != yes ] || return 0
+  mkdir -p "$(safety_dir)" && [ -w "$(safety_dir)" ] || cannot_copy "$1" "$(safety_dir) is not writable. Set SAFETY_DIR" || return
+  has_room "$(safety_dir)" "$2" ||
+    cannot_copy "$1" "there is no room for $(($2 / 1048576 + 1)) MB in $(safety_dir). Free some, or set SAFETY_DIR"
 }
 
 # is_local_address NODE: its address is one of this host's.
@@ -49,7 +58,7 @@ copy_running() {
   local bytes
   wait_until is_loaded "$1" && bytes=$(info_field "$1" used_memory) || cannot_copy "$1" "it has stopped answering" || return
   # The server's own snapshot may need the same disk.
-  require_room "$1" "$2" $((2 * bytes)) || return
+  can_copy "$1" $((2 * bytes)) || return
   copy_by_bgsave "$1" "$2" "$bytes" || copy_by_sync "$1" "$2" || (cd "$2" && with_spare . no copy_by_dump "$1" && rm -f log socket) ||
     cannot_copy "$1" "it gave no snapshot. Run this on its host" || return
   report_copy "$1" "$2/dump.rdb" || cannot_copy "$1" "${CLI%cli}check-rdb rejects its snapshot"
@@ -125,11 +134,12 @@ copy_stopped() {
   data=$(config_value "$config" dir | grep ^/) || data=${DIR-}
   [[ -d $data && -r $data ]] || cannot_copy "$1" "its folder \"$data\" can't be read" || return
   snapshot=$(config_value "$config" dbfilename) || snapshot=dump.rdb
-  for file in "$data"/{appendonly*,nodes*.conf,"$snapshot"}; do [ ! -e "$file" ] || data_files+=("$file"); done
+  for file in "$data"/{appendonly*,nodes*.conf,dump.rdb}; do [ ! -e "$file" ] || data_files+=("$file"); done
+  [[ $snapshot = dump.rdb || ! -e $data/$snapshot ]] || data_files+=("$data/$snapshot")
   if file=$(config_value "$config" appenddirname) && [[ $file != appendonly* && -e $data/$file ]]; then data_files+=("$data/$file"); fi
   if ((${#data_files[@]} == 0)); then echo "Copied $1: 0 keys, because $data has no data files."; return; fi
   # Loading can cut an AOF short, so it gets a second copy, and the snapshot is the third.
-  require_room "$1" "$2" $((3 * 1024 * $(du -ck "${data_files[@]}" | awk 'END { print $1 }'))) || return
+  can_copy "$1" $((3 * $(size_of "${data_files[@]}"))) || return
   mkdir "$2/files" && cp -RLp "${data_files[@]}" "$2/files" || cannot_copy "$1" "its files can't be copied" || return
   if grep -q '^appendonly yes' "$config" && compgen -G "$2/files/appendonly*" > /dev/null; then
     (cd "$2" && cp -R files/appendonly* . && with_spare . yes save_spare .) &> /dev/null || true
@@ -138,5 +148,5 @@ copy_stopped() {
     cp "$2/files/$snapshot" "$2/dump.rdb" || rm -f "$2/dump.rdb"
   fi
   report_copy "$1" "$2/dump.rdb" ||
-    echo "Copied $1: its files, to $2/files. Their keys were not counted, because they didn't load. See \"Repair the AOF\"."
+    echo "Copied $1: its files, to $2/files. Their keys were not counted, because $SERVER didn't load them."
 }

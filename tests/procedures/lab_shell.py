@@ -18,6 +18,7 @@ import redis
 from tests.book.sections import section_blocks
 from tests.conventions.source_files import ROOT
 from tests.procedures.functions import FUNCTIONS
+from tests.procedures.shown_commands import check_shown
 
 TIMEOUT = 400  # a slow operator's writer adds keys, and each key slows the snapshots down
 POLLS = {"INFO", "ROLE"}
@@ -121,16 +122,21 @@ class Shell:
             text = " ".join(address(each) if hasattr(each, "port") else str(each) for each in items)
             self.run(f"{name}={shlex.quote(text)}")
 
-    def step(self, block, on=None):
+    def step(self, block, on=None, **shown):
         """Run a block that must succeed, pause, and return its output."""
-        ok, output = self.run(block, on)
+        ok, output = self.run(block, on, **shown)
         assert ok, (block, output)
         self.lab.run_for(self.pause)
         return output
 
-    def run(self, block, on=None):
-        """Run a block on the host of the server `on`. Return whether it succeeded, and its text."""
-        self._host, deadline = on, self.lab.now + TIMEOUT
+    def run(self, block, on=None, *, may_skip=(), is_idle=False):
+        """Run a block on the host of the server `on`. Return whether it succeeded, and its text.
+
+        A block that succeeds must have sent the commands that it shows; see `check_shown`.
+        """
+        self._host, deadline, sent = on, self.lab.now + TIMEOUT, []
+        if self.lab.world == "sim" and "safety_copy" in block:
+            may_skip = [*may_skip, "BGSAVE"]
         if on:
             block = f"{self._paths[on.name]}\n{block.replace('$ME:6379', address(on))}"
         if self.lab.world == "sim":  # which needs no installed programs
@@ -141,9 +147,13 @@ class Shell:
             name, *arguments = self._channel.readline().removesuffix("\n").split("\t")
             output = (self._folder / "output").read_text(encoding="utf-8", errors="replace")
             if name == "done":
+                if arguments == ["0"]:
+                    check_shown(block, sent, may_skip=may_skip, is_idle=is_idle)
                 return arguments == ["0"], output
             assert name, f"the shell has exited: {output}"
             assert self.lab.now < deadline, (block, output[-500:])
+            if name == "cli":
+                sent.append(arguments[3:])
             ok, reply = handlers[name](*arguments)
             self._send(f"{int(not ok)}{reply}")
 

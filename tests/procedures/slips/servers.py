@@ -78,7 +78,7 @@ class Servers:
                 (self.values(x), self.lab.client(x).info().get("master_port"))
                 for x in self.running()
             ],
-            [sorted(folder.glob("before-*")) for folder in self.folders],
+            [sorted(folder.glob("restor*")) for folder in self.folders],
             [config.read_text() for config in self.configs],
         )
 
@@ -115,7 +115,6 @@ class Restore(Servers):
         ok, _ = self.shell.run(start, on=self.host)
         assert ok == (str(self.file) in self.output)
         if not ok:
-            self.shell.set(BEFORE=self.output.partition("BEFORE=")[2].strip())
             for block in (undo, replace, start):
                 self.shell.step(block, on=self.host)
             self.expected["late"] = "1"
