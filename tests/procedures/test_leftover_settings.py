@@ -42,7 +42,10 @@ def changes_in(text):
 
 
 SOURCES = [*ROOT.glob("book/runbooks*.md"), ROOT / "notebooks/06-choosing/stack/stack-admin.sh"]
-CHANGES = changes_in("\n".join([FUNCTIONS, *(each.read_text("utf-8") for each in SOURCES)]))
+TEXT = "\n".join([FUNCTIONS, *(each.read_text("utf-8") for each in SOURCES)])
+CHANGES = changes_in(TEXT)
+DENIALS = sorted(set(re.findall(r"ACL SETUSER \w+(?: -[a-z]+)+", TEXT)))
+"""The commands that a runbook forbids. One that the reader chooses to forbid is their policy."""
 LASTING_NAMES = set(" ".join(LASTING.values()).split())
 TEMPORARY = sorted(
     (name, value) for name, value in CHANGES if name not in LASTING_NAMES and value[0] not in "$<"
@@ -113,6 +116,13 @@ def test_check_sentinel_and_triage_report_each_temporary_setting(host):
 
     others = [each for each in TEMPORARY if each not in own and not each[0].startswith("cluster-")]
     try_on_server(host, master, others, "check_sentinel", **nodes)
+
+    assert DENIALS
+    for denial in DENIALS:
+        master.call(denial)
+        for check in ("check_sentinel", "triage"):
+            assert host.run(check, status=1, **nodes).count(f"PROBLEM: {master} ") == 1, denial
+        master.call(denial.replace(" -", " +"))
     host.run("wait_until check_sentinel", **nodes)
 
 
