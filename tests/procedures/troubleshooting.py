@@ -170,8 +170,10 @@ class Host:
         lines += [f"{name}='{value}'" for name, value in variables.items()]
         text = "\n".join([*lines, block("FAULTY_PORT="), script]).replace("< 26379", "< 20000")
         text = re.sub(r"(?<!\w)/(etc|var/log|var/lib)/redis\b", rf"{self.folder}\g<0>", text)
+        file = self.folder / "script.sh"  # the functions are too long for an argument
+        file.write_text(text, encoding="utf-8")
         done = subprocess.run(
-            ["bash", "-c", text],
+            ["bash", str(file)],
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
