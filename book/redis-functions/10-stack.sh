@@ -10,10 +10,20 @@ stack_has_master() {
   return 1
 }
 
+# stack_address [FILE]: print the address of this host's server, or the one in another configuration file.
+stack_address() {
+  awk '$1 == "bind" { host = $2 } $1 == "port" { port = $2 }
+    END { print host ":" (port ? port : 6379) }' "${1:-/etc/redis/redis.conf}"
+}
+
 # stack_is_here NODE: this host runs that server.
-stack_is_here() {
-  awk -v node="${1-}" '$1 == "bind" { host = $2 } $1 == "port" { port = $2 }
-    END { exit host ":" (port ? port : 6379) != node }' /etc/redis/redis.conf
+stack_is_here() { [ "$(stack_address)" = "${1-}" ]; }
+
+# stack_require_ip NODE: refuse a host name, with which the stack's Sentinels don't start.
+stack_require_ip() {
+  local byte='(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])'
+  [[ ${1-} =~ ^($byte\.){3}$byte:[1-9][0-9]{0,4}$ ]] && ((${1##*:} <= 65535)) ||
+    refuse "\"${1-}\" is not an IPv4 address with a port. Nothing has changed."
 }
 
 # stack_has_stopped: this host's server has stopped. If it hasn't, ask it again.
@@ -28,19 +38,25 @@ stack_has_stopped() {
 # the only signal that systemd sends, and a plain `systemctl stop` would wait forever.
 stack_stop_server() { systemctl stop redis-server --no-block && wait_until stack_has_stopped; }
 
-# stack_stop_replica MASTER: stop this host's server, unless it's that master, or not among REPLICAS.
+# stack_copy_server: take a safety copy of this host's server. If it runs, that needs CLIENTS_PASSWORD.
+stack_copy_server() { ADMIN_PASSWORD=${CLIENTS_PASSWORD:-${ADMIN_PASSWORD-}} safety_copy "$(stack_address)"; }
+
+# stack_rejoin: copy this host's server and start it, because a full sync will replace its data.
+stack_rejoin() { stack_copy_server && systemctl start redis-server; }
+
+# stack_stop_replica MASTER: stop and copy this host's server, unless it's that master, or not among REPLICAS.
 stack_stop_replica() {
   local node is_listed=''
   require_address "${1-}" || return
   ! stack_is_here "$1" || refuse "this host is the master. Run this on its replicas." || return
   for node in ${REPLICAS-}; do ! stack_is_here "$node" || is_listed=yes; done
   [[ -z ${REPLICAS-} || $is_listed ]] || refuse "this host is none of $1's replicas, $REPLICAS." || return
-  stack_stop_server
+  stack_stop_server && stack_copy_server
 }
 
 # stack_can_restore FILE MASTER REPLICAS SUM: refuse unless this is the shard's master, alone, with its own data.
 stack_can_restore() {
-  local node replicas CLI_LIMIT=5
+  local node replicas folder CLI_LIMIT=5
   require_address "$2" || return
   stack_is_here "$2" && ! grep -q '^replicaof ' /etc/redis/redis.conf ||
     refuse "this host isn't the master. Step 1 names it." || return
@@ -53,7 +69,9 @@ stack_can_restore() {
     echo "Not checked: whether $2 has other replicas than $3, because it is down or CLIENTS_PASSWORD is missing."
   [ "${replicas:-0}" = 0 ] || refuse "$2 still has $replicas replicas. Stop them first." || return
   if [ -d "$1" ]; then
-    [[ $(realpath "$1") = "$(realpath /var/lib/redis)"/before-restore-* && -e $1/appendonly.aof.manifest ]] ||
+    folder=$(realpath "$1")
+    [[ $folder = */"${2/:/-}"/files/appendonlydir || $folder = "$(realpath /var/lib/redis)"/before-restore-* ]] &&
+      [ -e "$1/appendonly.aof.manifest" ] ||
       refuse "$1 isn't a folder that a restore has kept on this host."
   elif ! check_rdb "$1" > /dev/null; then
     refuse "$1 is missing or damaged. Copy it again."
@@ -65,16 +83,33 @@ stack_can_restore() {
   fi
 }
 
+# stack_data_date FILE: print when a snapshot was saved, or when an AOF's folder was last written.
+stack_data_date() {
+  local seconds
+  if [ -d "$1" ]; then
+    seconds=$(stat -c %Y "$1"/* | sort -n | tail -n 1)
+  else
+    seconds=$(check_rdb "$1" | sed -n "s/.*AUX FIELD ctime = '\([0-9]*\)'.*/\1/p")
+  fi
+  date -u -d "@$seconds" '+%F %T UTC'
+}
+
 # stack_restore FILE MASTER REPLICAS [SUM]: replace this master's data with a snapshot, or with an AOF's folder.
-# Destroys: all keys of this host's server. Its AOF is kept in a folder, which this can restore too.
+# Destroys: all keys of this host's server. It takes a safety copy first, which this can restore too.
 stack_restore() {
-  local file=${1:?} aof=/var/lib/redis/appendonlydir old ADMIN_PASSWORD=${CLIENTS_PASSWORD:-${ADMIN_PASSWORD-}}
+  local file=${1:?} aof=/var/lib/redis/appendonlydir old copy ADMIN_PASSWORD=${CLIENTS_PASSWORD:-${ADMIN_PASSWORD-}}
   old=/var/lib/redis/before-restore-$(date +%s%N)
   [ $# -lt 4 ] || [ "$4" ] || refuse "SNAPSHOT_SUM is empty. Paste the line from step 1." || return
   stack_can_restore "$file" "${2-}" "${3:?}" "${4-${SNAPSHOT_SUM-}}" || return
-  echo "Replacing all keys of $2 ($(CLI_LIMIT=5 info_field "$2" db0 2> /dev/null || echo none counted)) with $file"
-  stack_stop_server || return
-  if [ -e "$aof" ]; then mv "$aof" "$old" && echo "The old data is in $old" || return; fi
+  echo "Replacing all keys of $2 ($(CLI_LIMIT=5 info_field "$2" db0 2> /dev/null || echo none counted)) with $file," \
+    "from $(stack_data_date "$file")"
+  stack_stop_server && stack_copy_server || return
+  if [ -e "$aof" ]; then
+    # With SKIP_SAFETY_COPY, the AOF is moved aside, which needs no room.
+    copy=$SAFETY_COPY/${2/:/-}/files/appendonlydir
+    if [[ $SAFETY_COPY && -d $copy ]]; then old=$copy && rm -r "$aof"; else mv "$aof" "$old"; fi &&
+      echo "The old data is in $old" || return
+  fi
   if [ -d "$file" ]; then
     cp -a "$file" "$aof"
   else
@@ -91,12 +126,25 @@ stack_restore() {
   fi
 }
 
+# stack_sentinel_starts: start this host's Sentinel, and give it ten seconds to answer.
+stack_sentinel_starts() {
+  local node _
+  node=$(stack_address /etc/redis/sentinel.conf)
+  systemctl start redis-sentinel || return
+  for _ in {1..50}; do
+    [[ $(ADMIN_PASSWORD='' CLI_LIMIT=5 cli "$node" PING 2>&1) =~ PONG|NOAUTH ]] && return
+    sleep 0.2
+  done
+  return 1
+}
+
 # stack_monitor NAME MASTER: add a shard to this host's Sentinel, with the settings of its first shard.
 # SENTINEL SET can't do that, because it refuses to set a script.
 stack_monitor() {
-  local file=/etc/redis/sentinel.conf lines
+  local file=/etc/redis/sentinel.conf lines before
+  pool_warn_withdrawn
   [[ ${1-} =~ ^[A-Za-z0-9._-]+$ ]] || refuse "\"${1-}\" is not a name for a shard." || return
-  require_address "${2-}" || return
+  stack_require_ip "${2-}" || return
   lines=$(awk -v name="$1" -v at="${2%:*} ${2##*:}" '
     $1 != "sentinel" { next }
     $3 == name || $4 " " $5 == at { exit 1 }
@@ -104,6 +152,11 @@ stack_monitor() {
     $3 == first && $2 ~ /^(auth-user|auth-pass|down-after-milliseconds|failover-timeout|client-reconfig-script)$/ {
       $3 = name; print
     }' "$file") || refuse "this Sentinel already knows $1 or $2. Nothing has changed." || return
-  systemctl stop redis-sentinel && printf '\n%s\n' "$lines" >> "$file" && systemctl start redis-sentinel &&
+  systemctl stop redis-sentinel && before=$(cat "$file") && printf '\n%s\n' "$lines" >> "$file" || return
+  if stack_sentinel_starts; then
     echo "This Sentinel has restarted with $1 at $2"
+  else
+    systemctl stop redis-sentinel && echo "$before" > "$file" && systemctl start redis-sentinel
+    refuse "this Sentinel didn't start with $1, so it has its old file again. Its log says why."
+  fi
 }

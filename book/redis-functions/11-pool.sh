@@ -104,12 +104,18 @@ pool_without() { LC_ALL=C sort -u | LC_ALL=C comm -23 - <(LC_ALL=C sort -u "$1")
 # pool_none LIST REASON: refuse unless a list is empty, and show how it begins.
 pool_none() { [ -z "$1" ] || refuse "$2 ($(wc -l <<< "$1") keys, such as $(head -n 1 <<< "$1"))"; }
 
-# ---- Add a shard to a pool, and delete stray keys ----
+# ---- Withdrawn: add a shard to a pool. These remain for those who copied that runbook. ----
+
+# pool_warn_withdrawn: say that the runbook of the calling function is withdrawn.
+pool_warn_withdrawn() {
+  echo 'WARNING: this procedure is withdrawn, because it can lose keys. See "Add a shard to a data store".' >&2
+}
 
 # pool_can_grow NEW [PROXIES]: every shard accepts writes and has only its own keys, and the new one is empty.
 # The file "proxies" tells the later steps whom to ask.
 pool_can_grow() (
   set -o pipefail
+  pool_warn_withdrawn
   require_address "${1-}" && pool_never_ejects && shards=$(pool_old_shards "$1") || exit
   # Its keys would look like strays on the old shards, which may have their only copies.
   [ "$shards" = "$(pool_shards)" ] ||
@@ -150,6 +156,7 @@ pool_is_stopped() {
 # pool_copy_keys NEW: copy the keys that the proxy's file now sends to the new shard. It overwrites none.
 pool_copy_keys() {
   local result
+  pool_warn_withdrawn
   pool_has_shard "${1-}" && pool_is_stopped || return
   [ ! -e copied-keys ] || [ "$(CLI_LIMIT=5 pool_server "$1" DBSIZE)" = 0 ] ||
     refuse "this step has succeeded before, so go on with step 4." \
@@ -216,6 +223,7 @@ pool_unlink() (
 # Destroys: the old shards' copies of the keys that pool_copy_keys copied. pool_unlink saves them first.
 pool_delete_orphans() (
   set -o pipefail
+  pool_warn_withdrawn
   pool_has_shard "${1-}" && shards=$(pool_old_shards "$1") || exit
   [ -e copied-keys ] || refuse "this folder has no file copied-keys. Use the folder of step 3." || exit
   keys=$(sed -E 's/,"[0-9a-f]{40}"$//' copied-keys)
@@ -238,6 +246,8 @@ pool_delete_orphans() (
       echo "Kept $(wc -l <<< "$kept") keys on $node that $1 no longer has, listed in strays-$node"; } || exit
   done
 )
+
+# ---- Let a cache server rejoin ----
 
 # pool_flush NODES: empty cache servers. Unless the pool uses modula, no proxy may be reading from them.
 # Destroys: every key on these servers. There is no way back.

@@ -64,7 +64,7 @@ def name_existing_shards(world, pause):
         return finish(lab, writer)
 
 
-@procedure("restart-a-shard-without-ejection")
+@procedure("restart-a-shard-without-ejection", in_ci=[REDIS_7])
 def restart_a_shard_without_ejection(world, pause):
     with data_store(world) as lab:
         writer = start_writer(lab)
@@ -72,33 +72,6 @@ def restart_a_shard_without_ejection(world, pause):
         lab.kill("redis-2")
         lab.run_for(pause)
         lab.restart("redis-2")
-        return finish(lab, writer)
-
-
-@procedure("add-a-shard-to-a-store", in_ci=[REDIS_7])
-def add_a_shard_to_a_store(world, pause):
-    with data_store(world) as lab:
-        old_shards = [lab.client(node) for node in lab.shards]
-        writer = start_writer(lab)
-        lab.run_for(5)
-        lab.kill("proxy-1")
-        new = lab.add_shard()
-        assert not lab.snapshot().proxies[0].up
-        lab.run_for(pause)
-
-        def remapped(shard):
-            return [key for key in shard.scan_iter() if lab.owner(key) == new]
-
-        for shard in old_shards:
-            for key in remapped(shard):
-                shard.migrate(new.host, new.port, key, 0, 5000, copy=True, replace=True)
-        assert lab.client(new).dbsize() > 0
-        lab.run_for(pause)
-        lab.restart("proxy-1")
-        lab.run_for(pause)
-        for shard in old_shards:
-            for key in remapped(shard):
-                shard.unlink(key)
         return finish(lab, writer)
 
 

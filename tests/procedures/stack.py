@@ -17,6 +17,7 @@ from tests.book.stack.deployment import (
 )
 from tests.book.stack.runbooks import (
     blocks,
+    copied_keys,
     operated_stack,
     printed_variables,
     skip_without_nutcracker,
@@ -74,17 +75,22 @@ def crash(_world, pause):
     worlds=REAL,
 )
 def lost_quorum(_world, pause):
-    force, move, start_sentinel, start_server = blocks("Lost quorum")
+    copy, force, move, start_sentinel, start_server = blocks("Lost quorum")
     with operated_stack(pause) as operator:
+        stack = operator.stack
         crashed = operator.crash(31, 32, MASTER)
+        for host in REPLICAS:
+            copied = operator.step(copy, host, CLIENTS_PASSWORD=PASSWORD).output
+            assert copied_keys(stack, host, copied) >= {*stack.ask(host, "KEYS", "write:*")}
         printed = operator.retry(force, SHARD=SHARD).output
         operator.wait()
         operator.step(move, *PROXY_HOSTS, **printed_variables(printed))
         operator.expect_writes()
         # Without a pause, all three return at once.
         operator.step(start_sentinel, 31, 32)
-        operator.step(start_server, MASTER)
+        copied = operator.step(start_server, MASTER).output
         writes = operator.finish()
+        assert copied_keys(stack, MASTER, copied) >= set(operator.lost)
         assert operator.master(SHARD) in REPLICAS
         assert all(crashed - 1 < at < crashed + 1 for at in operator.lost.values())
         return writes

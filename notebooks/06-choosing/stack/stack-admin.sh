@@ -30,9 +30,9 @@ master_of() { # <shard>, according to a majority of the Sentinels
   for each in $SENTINELS; do named_by "$each" "$1"; done | sort | uniq -c |
     while read -r votes address; do is_majority "$votes" && echo "$address"; done | grep .
 }
-sees_down() { # <sentinel> <shard>
-  sentinel "$1" "SENTINEL MASTER $2" | sed -n '/^flags$/{n;p;}' | grep -q s_down
-}
+values() { sed -n "/^$1\$/{n;p;}"; } # <name>, from a Sentinel's reply on stdin
+sees_down() { sentinel "$1" "SENTINEL MASTER $2" | values flags | grep -q s_down; } # <sentinel> <shard>
+down_after() { sentinel "$1" "SENTINEL MASTER $2" | values down-after-milliseconds; }
 within() { # <seconds> <command>...: repeats the command until it succeeds
   deadline=$(($(date +%s) + $1))
   shift
@@ -53,10 +53,11 @@ proxy_writes() { # <proxy>: with 20 keys per shard, the hash misses no shard
   reply=$(echo "$replies" | grep -vx -m 1 OK)
   [ "$(echo "$replies" | grep -cx OK)" = "$keys" ]
 }
-routes() { # <proxy>: the ID of the server behind each of many keys
-  lookup="EVAL \"return redis.call('INFO', 'server'):match('run_id:(%x+)')\" 1 stack-admin:probe:"
-  proxy "$1" "$(seq $((20 * $(echo "$SHARDS" | wc -w))) | sed "s/^/$lookup/")"
+servers_behind() { # <proxy>: the ID of the server behind each key on stdin
+  proxy "$1" "$(sed "s/^/EVAL \"return redis.call('INFO', 'server'):match('run_id:(%x+)')\" 1 /")"
 }
+routes() { seq -f 'stack-admin:probe:%g' $((20 * $(echo "$SHARDS" | wc -w))) | servers_behind "$1"; }
+field() { tr -d '\r' | sed -n "s/^$1://p"; } # <name>, from the INFO on stdin
 # A full server still accepts a write whenever a buffer has just been freed.
 is_full() {
   server "$1" 'INFO memory' | awk -F: '{ info[$1] = $2 + 0 } /policy:noeviction/ { strict = 1 }
@@ -100,6 +101,37 @@ refuses_writes() { # <node>, with the reason in $reply
   problem "$1 refuses writes: ${reply%.}" "$runbook"
 }
 
+# A failover reaches a proxy only if its pool has the Sentinels' name for the shard.
+# A proxy doesn't tell its names, but ketama puts shard-1 on the ring at the MD5 of
+# "shard-1-0", "shard-1-1" and so on. With `hash: md5`, those keys go to that shard.
+check_names() { # <proxy>
+  ids='' right='' wrong=''
+  for shard in $SHARDS; do
+    id=$(server "$(echo "$masters" | sed -n "s/^$shard //p")" 'INFO server' | field run_id)
+    [ -n "$id" ] || return 0 # a shard without a master has been reported
+    ids="$ids $id"
+    if [ "$(seq -f "$shard-%g" 0 15 | servers_behind "$1" | sort -u)" = "$id" ]; then
+      right="$right $shard"
+    else
+      wrong="$wrong $shard"
+    fi
+  done
+  if routes "$1" | grep -qvxF "$(echo "${ids# }" | tr ' ' '\n')"; then
+    problem "proxy $1 sends keys to a server that is the master of none of $SHARDS" 'Check the stack'
+  elif [ -z "$wrong" ]; then
+    echo "ok proxy $1 has the Sentinels' names for its shards"
+  elif [ -n "$right" ] || [ "${RING:-}" = 'md5 ketama' ]; then
+    problem "proxy $1 doesn't have the Sentinels' name for$wrong" 'Check the stack'
+  else
+    echo "ok proxy $1: names not checked, because admin.env doesn't say RING='md5 ketama'"
+  fi
+}
+check_passwords() { # server|sentinel <node>
+  for user in $("$1" "$2" 'ACL LIST' | awk '/ #.* #/ { print $2 }'); do
+    problem "$1 $2 still has two passwords for $user" 'Change a password'
+  done
+}
+
 # Prints a line for each Sentinel, server and proxy, and fails unless all is well.
 status() {
   masters=$(for shard in $SHARDS; do echo "$shard $(master_of "$shard")"; done)
@@ -112,7 +144,14 @@ status() {
           if [ "$view" = "$masters" ]; then echo "ok $line"; else problem "$line" 'Lost quorum'; fi ;;
         *) problem "Sentinel $node is down, or refuses the password"; continue ;;
       esac
+      for name in $(sentinel "$node" 'SENTINEL MASTERS' | values name); do
+        echo "$masters" | cut -d' ' -f1 | grep -qxF "$name" ||
+          problem "Sentinel $node monitors $name, which SHARDS in admin.env lacks" 'Check the stack'
+      done
+      check_passwords sentinel "$node"
       for shard in $SHARDS; do
+        [ "$(down_after "$node" "$shard")" != 86400000 ] ||
+          problem "Sentinel $node still has down-after-milliseconds 86400000 for $shard" 'Lost quorum'
         sees_down "$node" "$shard" &&
           problem "Sentinel $node can't reach the master of $shard, or can't log in to it"
         can_promote "$node" "$shard" || problem "Sentinel $node has no replica to promote in $shard"
@@ -139,11 +178,15 @@ status() {
       fi
       needs=$(setting "$node" min-replicas-to-write)
       [ "$needs" = 1 ] || problem "server $node has min-replicas-to-write $needs" 'Planned switchover'
+      [ "$(setting "$node" repl-ping-replica-period)" != 1000000000 ] ||
+        problem "server $node still has repl-ping-replica-period 1000000000" 'Planned switchover'
+      check_passwords server "$node"
     done
     first=''
     for node in ${PROXIES:-}; do
       if ! proxy_writes "$node"; then
         refuses_writes "proxy $node"
+        continue
       elif [ -z "$first" ]; then
         first=$node expected=$(routes "$node")
         echo "ok proxy $node accepts writes"
@@ -152,6 +195,7 @@ status() {
       else
         problem "proxies $first and $node send the same keys to different servers" 'Check the stack'
       fi
+      check_names "$node"
     done
   } | awk '{ print } $1 != "ok" { bad = 1 } END { exit bad }'
 }
@@ -270,7 +314,13 @@ force_failover() {
     { [ -n "$option" ] && [ "$(master_of "$shard")" = "$old" ] && sees_down "$survivor" "$shard"; } ||
       fail "a majority of Sentinels is up, and fails over by itself"
   fi
-  if [ "$(role "$old")" != master ]; then
+  epoch=$(date +%s)
+  if [ "$(role "$old")" = master ]; then
+    is_majority "$alive" || announce "$epoch"
+  else
+    check_candidates
+    # The failover takes the next epoch. If it fails, the other Sentinels' view still counts.
+    announce 0
     [ -z "$option" ] || accept_any_replica
     reply=$(sentinel "$survivor" "SENTINEL FAILOVER $shard")
     [ "$reply" = OK ] || fail "$survivor replied: $reply"
@@ -280,15 +330,45 @@ force_failover() {
     old=$named
     [ -z "$option" ] || set_down_after "$usual"
   fi
+  is_majority "$alive" || [ "$(sentinel "$survivor" "SENTINEL MASTER $shard" | values config-epoch)" -ge "$epoch" ] ||
+    fail "$survivor didn't take a new epoch, so a returning Sentinel could overrule it. Repeat this step"
   echo "SHARD=$shard IP=${old%:*} PORT=${old#*:}"
   wait_for_writes "$old" 1
+}
+
+# The survivor may have missed failovers, and a returning Sentinel with a higher epoch
+# would overrule it. The time in seconds beats any number of elections. No command
+# sets an epoch, so this sends the hello message of one of the survivor's peers.
+announce() { # <the shard's config epoch>
+  peer=$(sentinel "$survivor" "SENTINEL SENTINELS $shard" | values '\(ip\|port\|runid\)' | head -n 3 | paste -sd,)
+  sentinel "$survivor" "PUBLISH __sentinel__:hello $peer,$epoch,$shard,${old%:*},${old#*:},$1
+SENTINEL FLUSHCONFIG" >/dev/null
+}
+
+# Sentinel would promote a replica that never finished a sync, and the servers that
+# return would then copy its empty data set.
+check_candidates() {
+  empty=''
+  for node in $(sentinel "$survivor" "SENTINEL REPLICAS $shard" | values name); do
+    info=$(server "$node" INFO)
+    offset=$(echo "$info" | field slave_repl_offset)
+    [ -n "$offset" ] || continue
+    keys=$(echo "$info" | awk -F'[=,]' '/^db[0-9]+:/ { keys += $2 } END { print keys + 0 }')
+    echo "# candidate $node has $keys keys, and offset $offset" >&2
+    [ "$(echo "$info" | field loading)" = 0 ] || fail "$node is still loading its data; try again"
+    # -1 means no link since it started. If it has keys, they are from an earlier sync.
+    [ "$keys $(echo "$info" | field master_link_down_since_seconds)" != '0 -1' ] || empty="$empty $node"
+  done
+  [ -z "$empty" ] || [ "${PROMOTE_EMPTY:-}" = yes ] ||
+    fail "never finished a sync:$empty. Nothing has changed. Stop that server if another has the data,
+  or start the old master. If no server has the data any more, set PROMOTE_EMPTY=yes"
 }
 
 # Sentinel skips a replica that lost its master more than ten times
 # down-after-milliseconds before Sentinel did. Raise that for this failover.
 accept_any_replica() {
   set_down_after() { sentinel "$survivor" "SENTINEL SET $shard down-after-milliseconds $1" >/dev/null; }
-  usual=$(sentinel "$survivor" "SENTINEL MASTER $shard" | sed -n '/^down-after-milliseconds$/{n;p;}')
+  usual=$(down_after "$survivor" "$shard")
   [ -n "$usual" ] || fail "$survivor doesn't answer"
   trap 'set_down_after "$usual"' EXIT
   trap 'exit 1' HUP INT TERM
@@ -297,6 +377,7 @@ accept_any_replica() {
 
 backup() {
   mkdir "$1" || exit 1 # never overwrite an earlier backup
+  echo "$SHARDS" >"$1/SHARDS" || exit 1
   for shard in $SHARDS; do
     master=$(master_of "$shard") || fail "$shard: no majority of Sentinels names a master"
     # A file gets its final name only when it is complete.
@@ -309,9 +390,21 @@ backup() {
   done
 }
 
+shards_of_backup() { # <folder>; older backups have no file SHARDS
+  cat "$1/SHARDS" 2>/dev/null || (cd "$1" && { cut -d' ' -f3 SHA256SUMS 2>/dev/null; ls -- *.rdb; }) |
+    sed 's/\.rdb$//' | sort -u
+}
+
 # Checks a snapshot, and prints the shard's servers in today's roles. Changes nothing.
 plan_restore() { # <shard> <folder>
   log=$(redis-check-rdb "$2/$1.rdb" 2>&1) || fail "$2/$1.rdb is missing or damaged: $log"
+  saved=$(echo "$log" | sed -n "s/.*AUX FIELD ctime = '\([0-9]*\)'.*/\1/p")
+  echo "# $2/$1.rdb was saved on $(date -u -d "@$saved" '+%F %T UTC')" >&2
+  # With other shards, the proxies would look for some of its keys elsewhere.
+  shards=$(shards_of_backup "$2" | xargs -n 1 | sort | xargs)
+  [ "$shards" = "$(echo "$SHARDS" | xargs -n 1 | sort | xargs)" ] ||
+    fail "$2 is a backup of $shards, but the stack has $SHARDS. Restore it into a stack with the same shards.
+  If the folder is only incomplete, list all shards of that day in $2/SHARDS"
   sum=$(sha256sum <"$2/$1.rdb" | cut -d' ' -f1)
   if [ -e "$2/SHA256SUMS" ]; then
     grep -qxF "$sum  $1.rdb" "$2/SHA256SUMS" || fail "$2/$1.rdb isn't the file that the backup saved for $1"

@@ -7,17 +7,24 @@ from contextlib import contextmanager, suppress
 from hashlib import sha256
 
 from redislab.worlds.real.ports import free_port
-from tests.book.stack.deployment import PASSWORD, PROXY_HOSTS, Deployment, Result
-from tests.book.stack.runbooks import blocks, skip_without_nutcracker, spawn_block
+from tests.book.stack.deployment import PASSWORD, PROXY_HOSTS, Deployment
+from tests.book.stack.runbooks import run_block, skip_without_nutcracker
 from tests.procedures.harness import EXISTING_KEYS
 
 PROXY, OTHER_PROXY = PROXY_HOSTS
 OLD, NEW = (21, 22, 23), 24
 AWKWARD_KEYS = [b'%d ",1,"a\'\\ & $b\n\x00\xff' % number for number in range(30)]
 DATA = EXISTING_KEYS | dict.fromkeys([*AWKWARD_KEYS, "NULL"], "x")
-MONITOR, STOP_TIMER, CHECK, STOP, COPY, START, START_TIMER, CLEAN_UP = blocks(
-    "Add a shard to a data store"
-)
+
+# The blocks of the withdrawn "Add a shard to a data store", as release 1.0 printed them.
+MONITOR = 'stack_monitor "$NEW_NAME" "$NEW_SHARD"'
+STOP_TIMER = "systemctl stop sync-shards.timer"
+CHECK = 'pool_can_grow "$NEW_SHARD" "$PROXIES"'
+STOP = "systemctl stop nutcracker"
+COPY = 'pool_copy_keys "$NEW_SHARD"'
+START = 'pool_has_shard "$NEW_SHARD" && pool_restart'
+START_TIMER = "systemctl start sync-shards.timer"
+CLEAN_UP = 'pool_delete_orphans "$NEW_SHARD"'
 
 
 @contextmanager
@@ -46,7 +53,7 @@ def run(pool, *steps, host=PROXY, **variables):
         "NEW_SHARD": addresses(pool, NEW),
         "WAIT_INTERVAL": 0.1,
     }
-    return Result(spawn_block(pool, host, text, ports, **defaults | variables), seconds=60)
+    return run_block(pool, host, text, ports, seconds=60, **defaults | variables)
 
 
 def run_on_proxies(pool, *steps):

@@ -33,6 +33,7 @@ from tests.procedures.harness import (
     slow_snapshots,
     store_existing_keys,
 )
+from tests.procedures.shown_commands import check_shown, recording_program, shown_commands, take_log
 from tests.waiting import TIMEOUT_SCALE, until
 
 RUNBOOKS = (ROOT / "book/runbooks-stack.md").read_text(encoding="utf-8")
@@ -64,6 +65,14 @@ def printed_variables(output):
     return dict(word.split("=") for word in shlex.split(line))
 
 
+def copied_keys(stack, host, output):
+    """Return the keys in a server's safety copy, read in the way that a step has printed."""
+    [command] = re.findall(r"To read them: (.*)", output)
+    result = Result(spawn_block(stack, host, f"{command} KEYS '*'"))
+    assert result.ok, result
+    return set(result.output.split())
+
+
 def spawn_block(stack, host, block, ports=None, **variables):
     """Start a block on a host, after the page's first block. `ports` replaces a proxy's ports."""
     # The tests' servers don't run as the user redis.
@@ -77,6 +86,33 @@ def spawn_block(stack, host, block, ports=None, **variables):
     commands = stack.with_local_paths(host, load + block)
     variables = {"WAIT_LIMIT": int(120 * TIMEOUT_SCALE)} | variables
     return stack.spawn(host, Path(shutil.which("bash")), "-c", commands, **variables)
+
+
+def run_block(stack, host, block, ports=None, *, seconds, may_skip=(), **variables):
+    """Run a block until it exits. If it succeeds, it must have sent the commands that it shows."""
+    if not shown_commands(block):
+        return Result(spawn_block(stack, host, block, ports, **variables), seconds)
+    folder = Path(tempfile.mkdtemp(dir=stack.folder))
+    recorder, log = folder / "redis-cli", folder / "sent"
+    recorder.write_text(recording_program(shutil.which("redis-cli"), log), encoding="utf-8")
+    recorder.chmod(0o755)
+    recorded = f"PATH={folder}:$PATH\n{block}"
+    result = Result(spawn_block(stack, host, recorded, ports, **variables), seconds)
+    if result.ok:
+        check_shown(block, take_log(log), may_skip=may_skip)
+    return result
+
+
+def for_other_accounts(nodes, user):
+    """Return the shown commands of "Change a password" that one row of its table doesn't need."""
+    needed = {
+        "CONFIG REWRITE": nodes == "servers",
+        "SENTINEL FLUSHCONFIG": nodes == "sentinels",
+        "CONFIG SET masterauth": user == "replication",
+        "SENTINEL SET": user == "sentinel",
+        "SENTINEL CONFIG SET": (nodes, user) == ("sentinels", "default"),
+    }
+    return [command for command, is_needed in needed.items() if not is_needed]
 
 
 def skip_without_nutcracker(world="redis"):
@@ -121,7 +157,7 @@ class Operator:
         return spawn_block(self.stack, host, block, **variables)
 
     def run(self, block, host=ADMIN_HOST, **variables):
-        return Result(self.spawn(block, host, **variables), seconds=120)
+        return run_block(self.stack, host, block, seconds=120, **variables)
 
     def step(self, block, *hosts, **variables):
         """Run a block that must succeed on each host, and then pause."""
@@ -150,8 +186,11 @@ class Operator:
         }
         clients = changes["servers", "default"]
         assert "add it first" in self.run(switch, **clients).output
-        for change in changes.values():
-            assert (result := self.run(add, **change)).ok, result
+        for row, change in changes.items():
+            result = self.run(add, may_skip=for_other_accounts(*row), **change)
+            assert result.ok, result
+        report = self.status().output
+        assert report.count("two passwords for exporter") == len(SERVER_HOSTS + SENTINEL_HOSTS)
         self.wait()
         assert "doesn't accept this password yet" in self.run(switch, **clients).output
         for host in PROXY_HOSTS:
@@ -159,8 +198,9 @@ class Operator:
             self.stack.logins[host] = (None, clients["NEW"])
             assert self.run(for_lookup, host, **changes["sentinels", "proxy"]).ok
         self.wait()
-        for change in changes.values():
-            assert (result := self.run(switch, **change)).ok, result
+        for row, change in changes.items():
+            result = self.run(switch, may_skip=for_other_accounts(*row), **change)
+            assert result.ok, result
         self.stack.logins |= dict.fromkeys(SERVER_HOSTS, ("admin", "new-servers-admin"))
         self.stack.logins |= dict.fromkeys(SENTINEL_HOSTS, (None, "new-sentinels-default"))
 

@@ -4,6 +4,7 @@ tests/procedures/stack.py follows each runbook from start to end.
 """
 
 import re
+import shutil
 import time
 
 import pytest
@@ -17,7 +18,13 @@ from tests.book.stack.deployment import (
     Result,
     kill_process_group,
 )
-from tests.book.stack.runbooks import ADMIN_HOST, blocks, operated_stack, printed_variables
+from tests.book.stack.runbooks import (
+    ADMIN_HOST,
+    blocks,
+    copied_keys,
+    operated_stack,
+    printed_variables,
+)
 from tests.versions.advice import VALKEY, on_every_server
 from tests.waiting import until
 
@@ -25,7 +32,7 @@ pytestmark = [pytest.mark.integration, *NEEDS_PROGRAMS, pytest.mark.timeout(600)
 
 SHARD, MASTER, REPLICAS = "shard-1", 21, (24, 27)
 SWITCHOVER, _, _, RESET = blocks("Planned switchover")
-FORCE_FAILOVER, MOVE, _, _ = blocks("Lost quorum")
+_, FORCE_FAILOVER, MOVE, _, REJOIN = blocks("Lost quorum")
 ANY_REPLICA = f"{FORCE_FAILOVER.rstrip()} --any-replica"
 BACK_UP, PLAN_RESTORE, *_ = blocks("Back up and restore")
 
@@ -97,6 +104,21 @@ def test_the_check_fails_if_a_shard_refuses_writes_or_cannot_fail_over(operator)
     file.write_text(re.sub(".* shard-3\n", "", text))
     stack.start(12)
     expect_problems("send the same keys to different servers")
+    file.write_text(text.replace(" shard-3\n", " shard3\n"))
+    stack.start(12)
+    stack.ask(31, "SENTINEL", "MONITOR", "shard-4", *stack.address(23), 2)
+    stack.ask(32, "SENTINEL", "SET", SHARD, "down-after-milliseconds", 86400000)
+    stack.ask(24, "CONFIG", "SET", "repl-ping-replica-period", 1000000000)
+    stack.ask(24, "ACL", "SETUSER", "exporter", ">second")
+    expect_problems(
+        f":{stack.ports[11]} has the Sentinels' names",
+        f":{stack.ports[12]} doesn't have the Sentinels' name for shard-3.",
+        "monitors shard-4, which",
+        "still has down-after-milliseconds",
+        "still has repl-ping-replica-period",
+        "two passwords for exporter",
+    )
+    stack.ask(31, "SENTINEL", "REMOVE", "shard-4")
     file.write_text(text)
     stack.start(12)
 
@@ -142,6 +164,15 @@ class TestSecondFault:
         assert not operator.run(BACK_UP, FOLDER=folder).ok, "the folder exists"
         operator.step(BACK_UP, FOLDER=folder / "backup")
         file = folder / "backup" / f"{SHARD}.rdb"
+        settings = stack.path(ADMIN_HOST, "admin.env")
+        grown = folder / "grown.env"
+        grown.write_text(settings.read_text().replace("shard-3'", "shard-3 shard-4'"))
+        for _ in ("today's backup", "one of release 1.0"):
+            planned = operator.step(PLAN_RESTORE, SHARD=SHARD, FOLDER=file.parent)
+            assert re.search(r"was saved on 2\d{3}-", planned.output), planned
+            planned = operator.run(PLAN_RESTORE, SHARD=SHARD, FOLDER=file.parent, SETTINGS=grown)
+            assert "is a backup of shard-1 shard-2 shard-3, but" in planned.output
+            (file.parent / "SHARDS").unlink(missing_ok=True)
         file.write_bytes(file.with_stem("shard-2").read_bytes())
         planned = operator.run(PLAN_RESTORE, SHARD=SHARD, FOLDER=file.parent)
         assert "isn't the file that the backup saved" in planned.output
@@ -153,7 +184,8 @@ class TestSecondFault:
         assert not is_fenced(stack)
         stack.kill(24, 31, 32)
         assert "no majority" in operator.run(SWITCHOVER, SHARD=SHARD).output
-        assert "IP=127.0.0.21 " in operator.step(FORCE_FAILOVER, SHARD=SHARD).output
+        kept = operator.step(FORCE_FAILOVER, SHARD=SHARD, may_skip=["SENTINEL FAILOVER"])
+        assert "IP=127.0.0.21 " in kept.output
         stack.start(24, 31, 32)
         assert (operator.finish().lost, operator.master(SHARD)) == (0, MASTER)
 
@@ -195,6 +227,47 @@ class TestSecondFault:
         operator.stack.start(MASTER, 24, 31, 32)
         operator.finish()
         assert all(at < crashed + 1 for at in operator.lost.values())
+
+    @pytest.mark.exhaustive(repeats="test_steps_that_would_do_harm_are_refused")
+    @on_every_server(in_ci=[])
+    @pytest.mark.parametrize("dead", [(), (MASTER,)], ids=["kept", "promoted"])
+    def test_sentinels_that_know_a_later_failover_do_not_overrule_the_survivor(
+        self, operator, dead
+    ):
+        stack = operator.stack
+        crashed = operator.crash(31, 32, *dead)
+        # They return with the state of a failover to 27 that the survivor has missed.
+        for host in (31, 32):
+            file = stack.path(host, "sentinel.conf")
+            text = re.sub(rf"(config-epoch {SHARD}|current-epoch) \d+", r"\1 5", file.read_text())
+            old, new = ("{} {}".format(*stack.address(server)) for server in (MASTER, 27))
+            text = text.replace(f"known-replica {SHARD} {new}", f"known-replica {SHARD} {old}")
+            file.write_text(text.replace(f"monitor {SHARD} {old}", f"monitor {SHARD} {new}"))
+        stack.ask(27, "CONFIG", "SET", "replica-priority", 200)
+        with stack.client(33) as sentinel:
+            until(lambda: 200 in [x["slave-priority"] for x in sentinel.sentinel_slaves(SHARD)])
+        skipped = [] if dead else ["SENTINEL FAILOVER"]
+        move_proxies(operator, operator.retry(FORCE_FAILOVER, SHARD=SHARD, may_skip=skipped).output)
+        stack.start(31, 32)
+        copies = [copied_keys(stack, host, operator.step(REJOIN, host).output) for host in dead]
+        operator.finish()
+        assert operator.master(SHARD) == (24 if dead else MASTER)
+        assert set(operator.lost) <= set().union(*copies)
+        assert all(at < crashed + 1 for at in operator.lost.values())
+
+    @pytest.mark.exhaustive(repeats="test_steps_that_would_do_harm_are_refused")
+    @on_every_server(in_ci=[])
+    def test_a_replica_that_never_finished_a_sync_is_not_promoted(self, operator):
+        stack = operator.stack
+        operator.crash(31, 32, 24, 27, MASTER)
+        shutil.rmtree(stack.root(24) / "var/lib/redis/appendonlydir")
+        stack.start(24)
+        refused = operator.run(FORCE_FAILOVER, SHARD=SHARD)
+        assert f":{stack.ports[24]} has 0 keys, and offset" in refused.output
+        assert "never finished a sync" in refused.output
+        assert stack.is_replica(24)
+        stack.start(MASTER, 27, 31, 32)
+        operator.settle()
 
     def test_a_last_sentinel_that_has_restarted_needs_any_replica(self, operator):
         stack = operator.stack

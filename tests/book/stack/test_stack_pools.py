@@ -2,6 +2,7 @@
 
 import contextlib
 import re
+import shutil
 
 import pytest
 import redis
@@ -11,29 +12,23 @@ from tests.book.stack.pools import (
     AWKWARD_KEYS,
     CHECK,
     CLEAN_UP,
-    COPY,
     DATA,
     MONITOR,
     NEW,
     OLD,
-    OTHER_PROXY,
     PROXY,
-    START,
-    STOP,
     addresses,
-    contents,
     edit_pool,
     fill,
     grow,
-    list_new_shard,
     run,
     run_on_proxies,
     started_pool,
     take_snapshot,
     wrong_keys,
 )
-from tests.book.stack.runbooks import RUNBOOKS, blocks
-from tests.versions.advice import REDIS_8, VALKEY, on_every_server
+from tests.book.stack.runbooks import blocks, copied_keys
+from tests.versions.advice import VALKEY, on_every_server
 from tests.waiting import until
 
 pytestmark = [pytest.mark.integration, *NEEDS_PROGRAMS]
@@ -51,26 +46,6 @@ def has_all_data(pool):
     return wrong_keys(pool) == []
 
 
-def add_a_shard(pool):
-    """Follow the runbook up to the first step that fails."""
-    return run(pool, CLEAN_UP) if (result := grow(pool)).ok else result
-
-
-def expect_refusal(pool, reason, servers=(*OLD, NEW)):
-    """Assert that adding a shard stops with this reason, before it has changed anything."""
-
-    def state():
-        changes = [pool.ask(host, "INFO")["rdb_changes_since_last_save"] for host in servers]
-        files = (pool.path(PROXY, "nutcracker.yml"), pool.root(PROXY) / "systemctl.log")
-        return changes, [file.read_text() for file in files]
-
-    before = state()
-    result = add_a_shard(pool)
-    assert not result.ok
-    assert re.search(f"Stopped: .*{reason}", result.output), result
-    assert state() == before
-
-
 @on_every_server()
 def test_named_shards_keep_their_keys_at_a_new_address(pool):
     edit_pool(pool, r" shard-\d", "")
@@ -78,6 +53,17 @@ def test_named_shards_keep_their_keys_at_a_new_address(pool):
     assert run(pool, *blocks("Name the shards")).ok
     edit_pool(pool, r"- 127\.0\.0\.\d+", "- 127.0.0.1")
     pool.start(PROXY)
+    assert has_all_data(pool)
+
+    # Move a whole shard to another host.
+    assert run(pool, "systemctl stop redis-server", host=22).ok
+    pool.kill(NEW)
+    old, new = (pool.root(host) / "var/lib/redis" for host in (22, NEW))
+    shutil.rmtree(new)
+    shutil.copytree(old, new)
+    pool.start(NEW)
+    edit_pool(pool, rf":{pool.ports[22]}:1", f":{pool.ports[NEW]}:1")
+    run_on_proxies(pool, blocks("Name the shards")[1])
     assert has_all_data(pool)
 
 
@@ -96,18 +82,22 @@ def test_a_restarted_shard_keeps_its_keys_and_ejection_fails_the_check(pool):
 
 
 @on_every_server(in_ci=[VALKEY])
-def test_a_new_shard_gets_its_keys_with_their_ttls_and_leaves_no_orphans(pool):
+def test_the_released_blocks_still_add_a_shard_and_warn_that_they_are_withdrawn(pool):
     fill(pool)
     writes = ["HSET a 1", "SADD a", "RPUSH a", "ZADD 0.1 a inf b", "XADD * a 1"]
     others = {f"{write}:{n}": write.split() for write in writes for n in range(20)}
     for key, (command, *values) in others.items():
         script = "redis.call(ARGV[1], KEYS[1], unpack(ARGV, 2))"
         pool.ask(PROXY, "EVAL", script, 1, key, command, *values)
-    result = add_a_shard(pool)
+    copied, result = grow(pool), run(pool, CLEAN_UP)
+    assert copied.ok, copied
     assert result.ok, result
+    warnings = [run(pool, f"{step} > /dev/null").output for step in (MONITOR, CHECK)]
+    for output in (copied.output, result.output, *warnings):
+        assert "WARNING: this procedure is withdrawn" in output
     assert "Not checked" not in result.output
     assert {pool.ask(PROXY, "TTL", key) for key in others} == {-1}
-    assert "WARNING" not in result.output
+    assert "only copy" not in result.output
     assert not any((pool.root(proxy) / "timer-stopped").exists() for proxy in PROXY_HOSTS)
     assert has_all_data(pool)
     assert pool.ask(NEW, "EXISTS", *AWKWARD_KEYS)
@@ -119,78 +109,23 @@ def test_a_new_shard_gets_its_keys_with_their_ttls_and_leaves_no_orphans(pool):
 
 
 @on_every_server()
-def test_a_forgotten_second_proxy_stops_every_step_that_depends_on_it(pool):
-    fill(pool)
-    assert run(pool, CHECK, STOP).ok
-    list_new_shard(pool, [PROXY])
-    before, other = contents(pool), f"127.0.0.1:{pool.ports[OTHER_PROXY]}"
-    # Step 1 has noted the proxies, so a new shell still asks both.
-    assert f"{other} is running" in run(pool, COPY, PROXIES="").output
-    assert run(pool, STOP, host=OTHER_PROXY).ok
-    assert "would lose keys" in run(pool, COPY, NEW_SHARD=addresses(pool, 21)).output
-    assert contents(pool) == before
-    assert run(pool, COPY, START).ok
-    assert "has no server" in run(pool, START, host=OTHER_PROXY).output
-
-    before = contents(pool)
-    assert f"through the proxy {other}" in run(pool, CLEAN_UP).output
-    pool.start(OTHER_PROXY)
-    assert f"{other} doesn't read the copied keys" in run(pool, CLEAN_UP).output
-    assert contents(pool) == before
-
-    written, deleted, *_ = pool.ask(NEW, "KEYS", "existing:*")
-    pool.ask(OTHER_PROXY, "SET", written, "newer")
-    list_new_shard(pool, [OTHER_PROXY])
-    pool.start(OTHER_PROXY)
-    before = contents(pool)
-    assert "got writes after the copy" in run(pool, CLEAN_UP).output
-    assert contents(pool) == before
-    for host in OLD:
-        pool.ask(host, "DEL", written)
-    pool.ask(PROXY, "DEL", deleted)
-    assert "Kept 1 keys" in run(pool, CLEAN_UP).output
-    assert sum(pool.ask(host, "EXISTS", deleted) for host in OLD) == 1
-    assert set(wrong_keys(pool)) == {repr(deleted)}
-
-
-@on_every_server()
-def test_a_skipped_or_repeated_copy_loses_and_revives_no_key(pool):
-    fill(pool)
-    assert run(pool, CHECK).ok
-    list_new_shard(pool)
-    run_on_proxies(pool, START)
-    assert "already has" in run(pool, CHECK).output
-    run_on_proxies(pool, STOP)
-    assert run(pool, COPY).ok
-    run_on_proxies(pool, START)
-    assert has_all_data(pool)
-
-    deleted, *_ = pool.ask(NEW, "KEYS", "existing:*")
-    pool.ask(PROXY, "DEL", deleted)
-    run_on_proxies(pool, STOP)
-    assert "has succeeded before" in run(pool, COPY).output
-    assert not pool.ask(NEW, "EXISTS", deleted)
-
-
-@on_every_server()
-def test_copied_blocks_add_a_shard_and_say_that_they_asked_only_one_proxy(pool):
-    fill(pool)
-    old = ADMIN | {"NODE": addresses(pool, NEW), "PROXIES": ""}
-    assert run(pool, 'pool_can_grow "$NODE"', STOP, **old).ok
-    list_new_shard(pool)
-    steps = ('pool_copy_keys "$NODE"', "pool_restart", 'pool_delete_orphans "$NODE"')
-    result = run(pool, *steps, **old)
-    assert (result.ok, result.output.count("Not checked: any proxy")) == (True, 2), result
-    pool.start(OTHER_PROXY)
-    assert has_all_data(pool)
-
-
-@on_every_server()
 def test_a_sentinel_monitors_a_new_shard_like_the_others(pool):
     pool.start(31)
     for name, host in (("shard-1", NEW), ("shard-4", 22)):
         wrong = run(pool, MONITOR, host=31, NEW_NAME=name, NEW_SHARD=addresses(pool, host))
         assert "already knows" in wrong.output
+    file = pool.path(31, "sentinel.conf")
+    named = run(pool, MONITOR, host=31, NEW_NAME="shard-4", NEW_SHARD="localhost:1")
+    assert (named.ok, "not an IPv4 address" in named.output) == (False, True), named
+    assert pool.ask(31, "PING")
+
+    # Sentinel doesn't start without its script.
+    script = pool.path(31, "reconfigure-proxies.sh")
+    script.chmod(0o644)
+    failed = run(pool, MONITOR, host=31, NEW_NAME="shard-4")
+    assert (failed.ok, "has restarted" in failed.output) == (False, False), failed
+    assert "shard-4" not in file.read_text()
+    script.chmod(0o755)
     assert run(pool, MONITOR, host=31, NEW_NAME="shard-4").ok
 
     def shards():
@@ -221,50 +156,6 @@ def test_a_replica_stops_although_it_is_writing_its_first_aof(pool):
         pool.ask(NEW, "PING")
 
 
-@on_every_server(in_ci=[REDIS_8])
-def test_adding_a_shard_stops_in_time_if_keys_move_between_the_old_shards(pool):
-    edit_pool(pool, "ketama", "modula")
-    fill(pool)
-    result = add_a_shard(pool)
-    assert not result.ok
-    assert "would lose keys" in result.output, result
-    assert not run(pool, CLEAN_UP).ok
-    assert pool.ask(NEW, "DBSIZE") == 0
-    # The way back. After a copy, it leaves keys on the new server that will go stale.
-    pool.ask(NEW, "SET", "copy", 1)
-    edit_pool(pool, ".* shard-4\n", "")
-    run_on_proxies(pool, "systemctl start nutcracker")
-    assert has_all_data(pool)
-    expect_refusal(pool, "isn't empty")
-
-
-@on_every_server(in_ci=[REDIS_8])
-def test_stray_keys_never_replace_current_values_on_a_new_shard(pool):
-    fill(pool)
-    # The first shard is copied first, so its stale values would win.
-    strays = [key for key in DATA if not pool.ask(21, "EXISTS", key)]
-    for key in strays:
-        pool.ask(21, "SET", key, "stale")
-    node = addresses(pool, 21)
-    expect_refusal(pool, f"listed in strays-{node}")
-    [delete] = re.findall(r"`(pool_unlink .*?)`", RUNBOOKS)
-    assert run(pool, delete.replace("HOST:PORT", node) + "\n").ok
-    assert (result := add_a_shard(pool)).ok, result
-    assert pool.ask(NEW, "EXISTS", *strays)
-    assert has_all_data(pool)
-
-
-@pytest.mark.exhaustive(repeats="test_stray_keys_never_replace_current_values_on_a_new_shard")
-@on_every_server(in_ci=[])
-def test_a_dead_shard_stops_the_addition_of_another(pool):
-    fill(pool)
-    pool.kill(22)
-    expect_refusal(pool, f"{addresses(pool, 22)} accepts no writes", servers=(21, 23, NEW))
-    pool.start(22)
-    assert (result := add_a_shard(pool)).ok, result
-    assert has_all_data(pool)
-
-
 @on_every_server(in_ci=[VALKEY])
 def test_a_restore_stops_on_the_wrong_host_and_can_be_undone(pool):
     _, _, stop, restore, *_ = blocks("Back up and restore")
@@ -282,14 +173,23 @@ def test_a_restore_stops_on_the_wrong_host_and_can_be_undone(pool):
     assert "this host is the master" in run(pool, stop, host=21, **roles).output
     assert "isn't the master" in run(pool, restore, host=22, SNAPSHOT=file, **roles).output
     assert "still running" in run(pool, restore, host=21, SNAPSHOT=file, **roles).output
-    assert run(pool, stop, host=NEW, **roles).ok
+    pool.ask(NEW, "SET", "only-here", 1)
+    assert copied_keys(pool, NEW, run(pool, stop, host=NEW, **roles).output) == {"only-here"}
     assert "damaged. Copy" in run(pool, restore, host=21, SNAPSHOT=damaged, **roles).output
     assert version() == "latest"
     printed = run(pool, restore, host=21, SNAPSHOT=file, **roles).output
     assert "\nOK: " in printed
     assert until(version) == "backup"
     [old] = re.findall(r"The old data is in (.*)", printed)
-    assert run(pool, restore, host=21, SNAPSHOT=old, **roles).ok
+    assert copied_keys(pool, 21, printed) == {"version"}
+    # A second run, here without a copy, leaves the first one's alone.
+    again = run(pool, restore, host=21, SNAPSHOT=file, SKIP_SAFETY_COPY="yes", **roles).output
+    [moved] = re.findall(r"The old data is in (.*/before-restore-.*)", again)
+    assert run(pool, restore, host=21, SNAPSHOT=moved, **roles).ok
+    undone = run(pool, restore, host=21, SNAPSHOT=old, **roles)
+    assert undone.ok, undone
+    for source, output in ((file, printed), (old, undone.output)):
+        assert re.search(rf"with {source}, from 2\d{{3}}-\S+ \S+ UTC", output), output
     assert until(version) == "latest"
     copied = f'stack_restore {file} "{roles["MASTER"]}" "{roles["REPLICAS"]}"'
     result = run(pool, copied, host=21, CLIENTS_PASSWORD="")
