@@ -22,7 +22,7 @@ stack_is_here() { [ "$(stack_address)" = "${1-}" ]; }
 # stack_require_ip NODE: refuse a host name, with which the stack's Sentinels don't start.
 stack_require_ip() {
   local byte='(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])'
-  [[ ${1-} =~ ^($byte\.){3}$byte:[1-9][0-9]{0,4}$ ]] && ((${1##*:} <= 65535)) ||
+  [[ ${1-} =~ ^($byte\.){3}$byte:[1-9][0-9]{0,4}$ && ${1##*:} -le 65535 ]] ||
     refuse "\"${1-}\" is not an IPv4 address with a port. Nothing has changed."
 }
 
@@ -70,8 +70,8 @@ stack_can_restore() {
   [ "${replicas:-0}" = 0 ] || refuse "$2 still has $replicas replicas. Stop them first." || return
   if [ -d "$1" ]; then
     folder=$(realpath "$1")
-    [[ $folder = */"${2/:/-}"/files/appendonlydir || $folder = "$(realpath /var/lib/redis)"/before-restore-* ]] &&
-      [ -e "$1/appendonly.aof.manifest" ] ||
+    [[ -e $1/appendonly.aof.manifest &&
+      ($folder = */"${2/:/-}"/files/appendonlydir || $folder = "$(realpath /var/lib/redis)"/before-restore-*) ]] ||
       refuse "$1 isn't a folder that a restore has kept on this host."
   elif ! check_rdb "$1" > /dev/null; then
     refuse "$1 is missing or damaged. Copy it again."
