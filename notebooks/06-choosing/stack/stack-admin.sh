@@ -74,7 +74,7 @@ can_promote() { # <sentinel> <shard>
 }
 # PUBLISH is replicated, which gives WAIT something to wait for.
 caught_up() { # <master> <number of replicas>
-  copies=$(server "$1" "$(printf 'PUBLISH stack-admin now\nWAIT %s 3000' "$2")" | sed -n 2p)
+  copies=$(server "$1" "$(printf '%s\n' 'PUBLISH stack-admin now' "WAIT $2 3000")" | sed -n 2p)
   [ "${copies:-0}" -ge "$2" ] 2>/dev/null
 }
 is_ready() { master_writes "$1" && reply='a replica has not caught up' && caught_up "$@"; }
