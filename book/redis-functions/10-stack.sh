@@ -39,7 +39,13 @@ stack_has_stopped() {
 stack_stop_server() { systemctl stop redis-server --no-block && wait_until stack_has_stopped; }
 
 # stack_copy_server: take a safety copy of this host's server. If it runs, that needs CLIENTS_PASSWORD.
-stack_copy_server() { ADMIN_PASSWORD=${CLIENTS_PASSWORD:-${ADMIN_PASSWORD-}} safety_copy "$(stack_address)"; }
+stack_copy_server() {
+  local node ADMIN_PASSWORD=${CLIENTS_PASSWORD:-${ADMIN_PASSWORD-}}
+  node=$(stack_address)
+  [[ ${SKIP_SAFETY_COPY-} = yes || $(CLI_LIMIT=5 cli "$node" PING 2>&1) != *NOAUTH* ]] ||
+    refuse "$node is running. To copy it, set CLIENTS_PASSWORD to the pool's redis_auth." || return
+  safety_copy "$node"
+}
 
 # stack_rejoin: copy this host's server and start it, because a full sync will replace its data.
 stack_rejoin() { stack_copy_server && systemctl start redis-server; }

@@ -51,7 +51,7 @@ def switchover(_world, pause):
 
 @procedure(
     "stack-crash",
-    warning="A crash loses the writes that had not reached that replica yet",
+    warning="crash loses the writes that had not reached the promoted replica",
     worlds=REAL,
 )
 def crash(_world, pause):

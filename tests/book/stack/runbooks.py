@@ -68,7 +68,7 @@ def printed_variables(output):
 def copied_keys(stack, host, output):
     """Return the keys in a server's safety copy, read in the way that a step has printed."""
     [command] = re.findall(r"To read them: (.*)", output)
-    result = Result(spawn_block(stack, host, f"{command} KEYS '*'"))
+    result = Result(spawn_block(stack, host, "$READ KEYS '*'", READ=command))
     assert result.ok, result
     return set(result.output.split())
 

@@ -50,7 +50,7 @@ def has_all_data(pool):
 def test_named_shards_keep_their_keys_at_a_new_address(pool):
     edit_pool(pool, r" shard-\d", "")
     fill(pool)
-    assert run(pool, *blocks("Name the shards")).ok
+    run_on_proxies(pool, *blocks("Name the shards"))
     edit_pool(pool, r"- 127\.0\.0\.\d+", "- 127.0.0.1")
     pool.start(PROXY)
     assert has_all_data(pool)
