@@ -24,6 +24,11 @@ SCRIPTS = {
     for path in ROOT.glob("notebooks/06-choosing/stack/*.sh")
 }
 LIBRARY = definitions(FUNCTIONS)
+NOTHING_TO_SHOW = {
+    "safety_copy": "it changes no server's keys, role or settings",
+    "roll_back": "it refuses while a server runs, so `replace_data` has none to shut down",
+}
+"""Functions whose source has a changing command that their callers needn't show, and why."""
 NOT_SENT = re.compile(
     r"""(?mx) (?:^|\s)\#\ .*                                         # a comment
     | \b(?:refuse|fail|problem|problem_line)\ (?:"[^"]*"|'[^']*')    # a message
@@ -50,9 +55,10 @@ def with_callees(code: str, functions: dict[str, str]) -> str:
 
 
 @cache
-def source_of(block: str) -> str:
+def source_of(block: str, left_out: tuple[str, ...] = ()) -> str:
     """Return the code that a block can run, in the library and in the stack's scripts."""
-    texts = [NOT_SENT.sub("", with_callees(block, LIBRARY))]
+    functions = {name: code for name, code in LIBRARY.items() if name not in left_out}
+    texts = [NOT_SENT.sub("", with_callees(block, functions))]
     for name, action in re.findall(r"([\w-]+\.sh) +([\w-]*)", texts[0]):
         script = SCRIPTS.get(name, "")
         arms = re.findall(rf"(?ms)^  '\d {action}'\)(.*?);;", script)
@@ -61,19 +67,23 @@ def source_of(block: str) -> str:
     return "\n".join(texts)
 
 
+def changes_of(block: str) -> list[str]:
+    return sorted(set(CHANGING.findall(source_of(block, tuple(NOTHING_TO_SHOW)))))
+
+
 def kind_of(block: str) -> str:
     if any(CHANGING.search(" ".join(words)) for words in shown_commands(block)):
         return "shows"
     if CHANGING.search(NOT_SENT.sub("", block)):
         return "spells out"
-    return "hides" if CHANGING.search(source_of(block)) else "sends no change"
+    return "hides" if changes_of(block) else "sends no change"
 
 
 def problems_of(block: str, page_text: str = "") -> Iterator[str]:
     """Yield what a block hides or invents. An argument may also come from its page's variables."""
     source = source_of(block)
     if kind_of(block) == "hides":
-        yield f"shows none of {sorted(set(CHANGING.findall(source)))}"
+        yield f"shows none of {changes_of(block)}"
     everything = source + SHOWN.sub("", page_text)
     for words in shown_commands(block):
         line = " ".join(words)
@@ -115,6 +125,8 @@ def test_blocks_show_what_their_functions_send(page: Path) -> None:
         ("# master> FAILOVER TO 10.0.0.2 6379 TIMEOUT 1234\nhand_over a b", "no `1234`"),
         ("# server> ACL SETUSER <user>\nstack-admin.sh switchover a", "no `ACL SETUSER`"),
         ("# master> FAILOVER TO 10.0.0.2 6379 TIMEOUT 3000\nhand_over a b", ""),
+        ("safety_copy a && hand_over a b", "shows none"),
+        ("safety_copy a", ""),
         ("servers CONFIG SET maxmemory 1gb", ""),
         ("stack-admin.sh status && echo 'now run hand_over'", ""),
     ],
