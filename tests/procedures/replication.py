@@ -196,7 +196,7 @@ def manual_failover(world, pause):
         lab.heal()
         shell.step(fence, on=old)
         shell.set(REPLICAS=replicas)
-        offsets = dict(re.findall(r"(\S+) (\d+)", shell.step(compare)))
+        offsets = dict(re.findall(r"(\S+) has \d+ keys, at offset (\d+)", shell.step(compare)))
         other, new = sorted(replicas, key=lambda node: int(offsets[address(node)]))
         unreplicated = len(writer.missing(replicas[-1])) + len(forgotten.missing(replicas[-1]))
         shell.set(NEW_MASTER=new, OTHER_REPLICA=other)
