@@ -107,6 +107,50 @@ all_up() {
   return $status
 }
 
+# cluster_members: print the ID, address, flags, master's ID, config epoch and slots of every node, as SEED_NODE sees them.
+cluster_members() {
+  CLI_LIMIT=5 cli "${NODE:-${SEED_NODE:?}}" CLUSTER NODES |
+    awk 'NF >= 8 && $3 !~ /handshake/ { sub(/@.*/, "", $2); $5 = $6 = $8 = ""; $0 = $0; $1 = $1; print }'
+}
+
+# answers_as ID NODE: the node with this ID is running at this address.
+answers_as() { [ "$(CLI_LIMIT=5 id_of "$2" 2> /dev/null)" = "$1" ]; }
+
+# live_replicas ID: print the addresses of a master's replicas that answer.
+live_replicas() {
+  local id address master
+  while read -r id address _ master _; do
+    if [ "$master" = "$1" ] && answers_as "$id" "$address"; then echo "$address"; fi
+  done <<< "$(cluster_members)"
+}
+
+# dead_masters: print the ID and address of each master that has slots and doesn't answer.
+dead_masters() {
+  local id address ranges
+  while read -r id address _ _ _ ranges; do
+    [[ $ranges != [0-9]* ]] || answers_as "$id" "$address" || echo "$id $address"
+  done <<< "$(cluster_members)"
+}
+
+# masters_have_quorum: enough masters answer to elect a replica.
+masters_have_quorum() {
+  local dead all
+  dead=$(dead_masters | wc -l) all=$(cluster_members | awk '$6 ~ /^[0-9]/' | wc -l)
+  ((dead == 0 || dead * 2 < all)) && return
+  problem_line "$dead of $all masters are down, so no replica can be elected" "Lost quorum"
+  return 1
+}
+
+# shards_have_nodes: every dead master has a replica that answers.
+shards_have_nodes() {
+  local id address status=0
+  while read -r id address; do
+    [[ -z $id || $(live_replicas "$id") ]] ||
+      { problem_line "the shard of $address has no node left" "Lost quorum"; status=1; }
+  done <<< "$(dead_masters)"
+  return $status
+}
+
 # no_migration_runs: no atomic slot migration is under way.
 no_migration_runs() {
   local CLI_LIMIT=5 node running
@@ -202,10 +246,20 @@ try_writes() {
 
 # check_cluster: print each problem with the runbook that helps, or else what was checked.
 check_cluster() {
-  cluster_is_whole && nodes_agree || return
+  local status=0 up
+  if cluster_is_whole; then
+    nodes_agree || status=1
+  else
+    status=1
+    CLI_LIMIT=5 id_of "${NODE:-${SEED_NODE:?}}" &> /dev/null || return 1
+    masters_have_quorum
+    shards_have_nodes
+  fi
+  mapfile -t up < <(CLI_LIMIT=5 nodes)
+  ! leftover_settings "${up[@]}" | grep . && ((status == 0)) || return 1
   try_writes || { problem_line "writes fail. Unless the error is CLUSTERDOWN, look it up" "Lost quorum"; return 1; }
   echo "OK: all $(nodes | wc -l) nodes answer and agree, each slot has one master and isn't moving," \
-    "each master has a connected replica, and 50 writes succeeded. Your keys and the placement weren't checked."
+    "each master has a connected replica, no temporary setting is left, and 50 writes succeeded. Your keys and the placement weren't checked."
 }
 
 # check_version VERSION: every node is up, and runs this version, as version_of prints it.

@@ -16,7 +16,66 @@ on_all() {
 # forget_node ID: have the nodes that are up forget a dead one.
 forget_node() {
   local node
+  node=$(cluster_members | awk -v id="${1:?}" '$1 == id { print $2 }')
+  # A dead replica's line of CLUSTER NODES also has the ID of its master.
+  [ -z "$node" ] || ! answers_as "$1" "$node" ||
+    refuse "that is the ID of $node, which is running. check_cluster prints the dead node's. Nothing has changed." || return
   for node in $(nodes); do CLI_LIMIT=5 cli "$node" CLUSTER FORGET "${1:?}"; done
+}
+
+# describe_replica NODE: print how much data a replica has.
+describe_replica() {
+  local CLI_LIMIT=5
+  echo "$1 has $(cli "$1" DBSIZE) keys, at replication offset $(info_field "$1" slave_repl_offset)."
+}
+
+# take_over REPLICA: promote a dead master's replica without an election, after copying the master's other replicas.
+take_over() {
+  local flags master address other others
+  require_address "${1-}" || return
+  read -r _ _ flags master _ <<< "$(CLI_LIMIT=5 own_line "$1")"
+  [[ $flags != *master* ]] || { echo "$1 is already a master."; return; }
+  { [ "$flags" ] && is_loaded "$1"; } || refuse "$1 is down, or still loading. Nothing has changed." || return
+  address=$(NODE=$1 cluster_members | awk -v id="$master" '$1 == id { print $2 }')
+  ! answers_as "$master" "$address" || refuse "its master $address is running. See \"Planned switchover\". Nothing has changed." || return
+  mapfile -t others < <(NODE=$1 live_replicas "$master" | grep -vxF "$1")
+  for other in "$1" "${others[@]}"; do describe_replica "$other"; done
+  # -1 means no sync since the node started. If it has keys all the same, they are from an earlier one.
+  if has_field "$1" master_link_down_since_seconds -1 > /dev/null; then
+    [ "$(cli "$1" DBSIZE)" != 0 ] ||
+      refuse "$1 has never finished a sync, so its shard would be empty. Start $address, or promote another replica. Nothing has changed." || return
+    echo "$1 hasn't synced since it started, so its keys are as old as its files."
+  fi
+  # Without its master, a replica gives no snapshot to another host.
+  ((${#others[@]} == 0)) || safety_copy "${others[@]}" ||
+    refuse "first run safety_copy for each of ${others[*]} on its own host. Nothing has changed." || return
+  cli "$1" -e CLUSTER FAILOVER TAKEOVER &&
+    echo "Keep $address from starting by itself. rejoin_node copies the writes that only it has, and then starts it."
+}
+
+# overruled_by NODE: on a stopped node's host, print the running nodes that could take its data in place of their own.
+# They are its replicas, and the masters that have any of its slots without a higher config epoch.
+overruled_by() {
+  local own_id own_epoch own_ranges id address epoch ranges
+  read -r own_id _ _ _ _ _ own_epoch _ own_ranges <<< "$(grep -s myself "/var/lib/redis/${1##*:}/nodes.conf")"
+  [ "$own_ranges" ] || return 0
+  live_replicas "$own_id"
+  while read -r id address _ _ epoch ranges; do
+    [[ $ranges && $epoch -le $own_epoch ]] || continue
+    if grep -qxFf <(each_slot <<< "$own_ranges") <(each_slot <<< "$ranges") && answers_as "$id" "$address"; then echo "$address"; fi
+  done <<< "$(cluster_members)"
+}
+
+# rejoin_node NODE: on its host, start a dead node, after copying it and every node whose data it could replace.
+rejoin_node() {
+  local others
+  is_on_this_host "${1-}" || return
+  ! server_answers "$1" || { echo "$1 is already running, so it's too late to copy its files."; return; }
+  [ "$(cluster_members)" ] || refuse "${NODE:-$SEED_NODE} doesn't list its cluster. Set SEED_NODE to a node that is up. Nothing has changed." || return
+  systemctl stop "redis-${1##*:}" || return   # or systemd could start it during the copy
+  mapfile -t others < <(overruled_by "$1")
+  ((${#others[@]} == 0)) || echo "$1 may return as a master, and replace the data of ${others[*]}."
+  safety_copy "$1" "${others[@]}" && systemctl start "redis-${1##*:}"
 }
 
 # is_on_this_host NODE: refuse to touch the files of another host's node.
@@ -57,11 +116,13 @@ empty_node() {
     [ "$(role_in_copies "$node" "$folder")" = spare ] || refuse "$folder doesn't show that $node can go. Nothing has changed." || return
     reason="$folder shows that other nodes are the masters"
   else
-    check_backup "$folder" > /dev/null || return
+    check_backup "$folder" || return
+    # A stopped node has nothing but its files, which are kept below.
+    ! server_answers "$node" || safety_copy "$node" || return
     reason="$folder is a complete backup"
   fi
   echo "Emptying $node, which $held, because $reason."
-  systemctl stop "redis-${node##*:}" && mkdir -p "$data" && old=$(mktemp -d /var/lib/redis/old-XXXXXX) &&
+  systemctl stop "redis-${node##*:}" && mkdir -p "$data" && old=$(mktemp -d "/var/lib/redis/old-$(date +%F-%H%M%S)-XXXX") &&
     mv "$data" "$old" && install -d -m 750 -o redis -g redis "$data" &&
     echo "$node is stopped and empty. To undo that before it starts: mv -T $old/${node##*:} $data"
 }

@@ -25,11 +25,11 @@ saved_slots() { awk -v saved="$2" '$1 == saved' "$1/slots" | each_slot | grep .;
 
 # check_backup FOLDER: the backup is complete, and the installed version can read it.
 check_backup() {
-  local saved keys
+  local saved
   { [ -f "${1:?}/slots" ] && covers_each_slot_once < "$1/slots"; } || refuse "$1 has no complete slot map. Use another backup." || return
   while read -r saved _; do
-    keys=$(keys_in_rdb "$1/$saved.rdb") || refuse "this version can't read $1/$saved.rdb. Use another backup." || return
-    echo "$saved: $keys keys"
+    keys_in_rdb "$1/$saved.rdb" > /dev/null || refuse "this version can't read $1/$saved.rdb. Use another backup." || return
+    echo "$saved: $(describe_backup "$1/$saved.rdb")"
   done < "$1/slots"
   require_checksums "$1" || return
   echo 'backup complete'
@@ -74,13 +74,14 @@ drop_stray_slots() {
 # restore_master NODE FOLDER SAVED: on its host, give an emptied node the keys and slots that SAVED had.
 # Destroys: the stray keys that the node loads, and no file. The backup's snapshot still has them.
 restore_master() {
-  local FOLDER=${2-} SAVED=${3-} data saved keys claimed stray missing
+  local FOLDER=${2-} SAVED=${3-} data saved backup claimed stray missing
   is_on_this_host "${1-}" && require_address "$SAVED" || return
   data=/var/lib/redis/${1##*:}
   { [ -f "$FOLDER/$SAVED.rdb" ] && saved=$(saved_slots "$FOLDER" "$SAVED"); } || refuse "\"$FOLDER\" has no backup of $SAVED." || return
   { [[ -d $data && -z $(ls -A "$data") ]] && ! server_answers "$1"; } || refuse "$1 has files, or is running. Run empty_node first." || return
-  require_checksums "$FOLDER" && keys=$(keys_in_rdb "$FOLDER/$SAVED.rdb") || return
-  echo "Giving $1, which is empty, the $keys keys and $(wc -l <<< "$saved") slots that $SAVED had."
+  require_checksums "$FOLDER" && backup=$(describe_backup "$FOLDER/$SAVED.rdb") ||
+    refuse "$FOLDER/$SAVED.rdb can't be restored. Run check_backup." || return
+  echo "Giving $1, which is empty, the $(wc -l <<< "$saved") slots that $SAVED had, and the $backup."
   # A server reads only one of the two names, and with an AOF it moves that file into appendonlydir.
   install -m 600 -o redis -g redis "$FOLDER/$SAVED.rdb" "$data/appendonly.aof" && ln "$data/appendonly.aof" "$data/dump.rdb" &&
     systemctl start "redis-${1##*:}" && wait_until is_loaded "$1" && rm -f "$data/appendonly.aof" || return
@@ -108,6 +109,9 @@ join_restored() {
     map+=" $(own_line "$node" | cut -d' ' -f9-)"
   done
   covers_each_slot_once <<< "$map" || refuse "each snapshot needs exactly one master." || return
+  # This comes first, because Ctrl-C, a lost connection and a wait that gives up all skip the end of the function.
+  echo "Pausing writes. If this is interrupted, they stay paused for up to $((pause_ms / 1000)) s. Repeat it, or resume them with:"
+  echo "  for node in ${*:2}; do cli \$node CLIENT UNPAUSE; done"
   for node in "${@:2}"; do cli "$node" -e CLIENT PAUSE "$pause_ms" WRITE || return; done > /dev/null   # a write would look like a loss
   for node in "${@:3}"; do cli "$2" -e CLUSTER MEET "${node%:*}" "${node##*:}" || return; done > /dev/null
   for node in "${@:2}"; do wait_until has_state_ok "$node"; done
@@ -117,6 +121,7 @@ join_restored() {
     claimed_by "$node" > "$own" && compare_with_backup "$node" "${files[$node]}" "$own" || status=1
   done
   for node in "${@:2}"; do cli "$node" CLIENT UNPAUSE; done > /dev/null
+  echo 'Writes have resumed.'
   rm "$own"
   return $status
 }

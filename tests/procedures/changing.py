@@ -93,9 +93,10 @@ def packages(*names):
 def prepare_upgrade(operator):
     """Follow step 1, with `etc` linked to the real servers' configuration files."""
     lab = operator.lab
-    (operator.folder / "etc").mkdir()
+    (operator.folder / "etc").mkdir(exist_ok=True)
     for node in lab.nodes.values():
         path = operator.folder / f"etc/{node.port}.conf"
+        path.unlink(missing_ok=True)  # the stand-in of a node that has crashed
         if lab.world == "sim":
             path.touch()
         else:
@@ -144,7 +145,9 @@ def restore(operator, saved_by_master, old_nodes):
         output += operator.follow(
             title, 4, RESTORED_MASTER=master, SAVED_MASTER=saved, SEED_NODE=master
         )
-    return output + operator.follow(title, 5, RESTORED_MASTERS=" ".join(saved_by_master))
+    masters = " ".join(saved_by_master)
+    unneeded = ["CLUSTER MEET"] if len(saved_by_master) == 1 else []
+    return output + operator.follow(title, 5, RESTORED_MASTERS=masters, may_skip=unneeded)
 
 
 def swap_addresses(operator, new_by_old):

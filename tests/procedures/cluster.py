@@ -68,12 +68,12 @@ class Operator(Shell):
         super().__init__(lab, folder)
         self.pause, self.writers = pause, []
 
-    def follow(self, title, *numbers, **variables):
+    def follow(self, title, *numbers, may_skip=(), **variables):
         """Run the blocks of a section that have these numbers, or all, and return their output."""
         output = ""
         for number, block in enumerate(blocks(title), 1):
             if number in numbers or not numbers:
-                output += self.run(block, **variables)
+                output += self.run(block, may_skip=may_skip, **variables)
                 self.lab.run_for(self.pause)
         return output
 
@@ -134,7 +134,7 @@ def crash_and_recover(operator, masters, recover):
     lab.cut("redis-1", "redis-4")
     operator.wait_for_writes()
     for master in masters:
-        lab.kill(master)
+        operator.crash(master)
     crashed = lab.now
     lab.drop("redis-1", "redis-4")
     lab.heal()

@@ -45,7 +45,7 @@ def assert_intact(operator):
 def replace_master(operator):
     """Crash redis-1, and promote redis-3. Two masters are too few for an election."""
     operator.crash("redis-1")
-    operator.follow("Lost quorum", REPLICA="redis-3")
+    operator.follow("Lost quorum", 1, 2, REPLICA="redis-3")
     wait(operator.lab, lambda _: "master,fail " in operator.lab.cli("CLUSTER NODES", "redis-2"))
 
 

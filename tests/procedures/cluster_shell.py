@@ -12,6 +12,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import tempfile
 from pathlib import Path
 
 from redislab.wire.rdb.reader import RdbReader
@@ -20,6 +21,7 @@ from redislab.worlds.real.datafiles import read_files
 from tests.book.sections import section_blocks
 from tests.conventions.source_files import ROOT
 from tests.procedures.functions import FUNCTIONS
+from tests.procedures.shown_commands import check_shown, recording_cli, take_log
 from tests.waiting import TIMEOUT_SCALE
 from tests.wire.rdb.handmade import Recorder
 
@@ -42,8 +44,9 @@ cli() {
 }
 redis-check-rdb() { lab check-rdb "$@"; }
 compare_with_backup() { :; }   # which needs a real server to load the snapshot
+SKIP_SAFETY_COPY=yes           # and so does a copy
 """
-ON_ITS_HOST = re.compile(r'(?:empty_node|empty_unless_master|restore_master) "\$(\w+)"')
+ON_ITS_HOST = re.compile(r'(?:empty_node|empty_unless_master|restore_master|rejoin_node) "\$(\w+)"')
 
 
 def blocks(title):
@@ -72,14 +75,28 @@ class Shell:
         """Functions that change the nodes' program, and that the next `daemon-reload` calls."""
         self._directories = {}
 
-    def run(self, commands, **variables):
-        """Run commands that must succeed, and return their output. The variables stay set."""
+    def run(self, commands, *, may_skip=(), **variables):
+        """Run commands that must succeed, and return their output. The variables stay set.
+
+        They must send what their comments show, except for what begins as in `may_skip`.
+        """
         self.variables |= variables
+        with tempfile.TemporaryDirectory() as scratch:
+            log = Path(scratch, "sent")
+            text = self._run_bash(commands, Path(scratch, "script"), log)
+            sent = take_log(log)
+        # A replica can be elected just before its takeover.
+        check_shown(commands, sent, may_skip=may_skip, is_idle="is already a master." in text)
+        return text
+
+    def _run_bash(self, commands, script_file, log):
         if host := ON_ITS_HOST.search(commands):  # log in where the page says
             commands = f"ME=${{{host[1]}%:*}}\n{commands}"
         cli = SIMULATED_CLI if self.lab.world == "sim" else ""
-        script = (FUNCTIONS + BRIDGE + cli + commands).replace(" -o redis -g redis", "")
+        script = FUNCTIONS + BRIDGE + cli + recording_cli(log) + "SAFETY_DIR=copies\n" + commands
+        script = script.replace(" -o redis -g redis", "")
         script = script.replace("/var/lib/redis", ".").replace("/etc/redis", "./etc")
+        script_file.write_text(script, encoding="utf-8")  # It is too long for an argument.
         values = {
             name: re.sub(r"redis-\d+(?![\d.])", lambda found: self.address(found[0]), str(value))
             for name, value in self.variables.items()
@@ -88,7 +105,7 @@ class Shell:
         path = self.folder / "output"
         with ours, theirs, path.open("wb") as output:
             bash = subprocess.Popen(
-                ["bash", "-c", script],
+                ["bash", script_file],
                 cwd=self.folder,
                 env=os.environ | values | {"LAB": str(theirs.fileno())},
                 stdin=subprocess.DEVNULL,
@@ -133,6 +150,10 @@ class Shell:
         self._find_directory(node)
         self.lab.kill(node)
         self._copy_files(node)
+        config = self.folder / f"etc/{self.lab.find(node).port}.conf"
+        if not config.exists():
+            config.parent.mkdir(exist_ok=True)
+            config.write_text(f"dir {self.data_folder(node)}\nappendonly yes\n", encoding="utf-8")
 
     def start(self, node):
         lab, folder = self.lab, self.data_folder(node)

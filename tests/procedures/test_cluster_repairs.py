@@ -76,6 +76,7 @@ def test_a_restore_waits_for_a_rewrite_allows_for_stray_keys_and_compares_values
             client.config_set("appendonly", "yes")
         output = restore(operator, {node: node for node in lab.nodes}, lab.nodes)
         assert f"stray keys in slot {SLOT}: 1\n" in output
+        assert len(list(operator.folder.glob("copies/*/*/dump.rdb"))) == len(lab.nodes)
         assert sum(map(int, re.findall(r"OK: \S+ has all (\d+) keys", output))) >= len(DATA)
         assert_intact(operator)
         lab.client("redis-1").set(SLOT_KEYS[0], "changed")

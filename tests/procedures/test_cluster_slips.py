@@ -3,11 +3,12 @@
 import re
 
 import pytest
+import redis
 
-from tests.procedures.changing import swap_addresses
+from tests.procedures.changing import restore, swap_addresses
 from tests.procedures.cluster import SLOT, SLOT_KEYS, TAG, interrupt_migration, operated, send
 from tests.procedures.cluster_events import STRAY_KEY, strand_a_key
-from tests.procedures.cluster_shell import PAGE
+from tests.procedures.cluster_shell import PAGE, BlockError, blocks
 from tests.procedures.functions import FUNCTIONS
 
 pytestmark = pytest.mark.end_to_end
@@ -34,7 +35,13 @@ def test_a_move_that_missed_its_last_command_is_finished():
         send(lab, "redis-1", f"CLUSTER SETSLOT {SLOT} MIGRATING <redis-2>")
         send(lab, "redis-2", f"CLUSTER SETSLOT {SLOT} NODE <redis-2>")
         lab.run_for(5)
-        operator.follow("Move one slot", SLOT=SLOT, TARGET_MASTER="redis-2")
+        done = [
+            "CLUSTER GETKEYSINSLOT",
+            "MIGRATE",
+            "CLUSTER SETSLOT 741 IM",
+            "CLUSTER SETSLOT 741 MI",
+        ]
+        operator.follow("Move one slot", SLOT=SLOT, TARGET_MASTER="redis-2", may_skip=done)
         assert "[" not in operator.run("slots")
 
 
@@ -47,7 +54,7 @@ def test_a_rebalance_stops_for_stray_keys_until_their_move_is_finished():
         assert "a restore drops stray keys" in operator.follow(
             "Back up and restore", 1, BACKUP_FOLDER="b"
         )
-        operator.follow("Move one slot", SLOT=SLOT, TARGET_MASTER="redis-2")
+        operator.follow("Move one slot", SLOT=SLOT, TARGET_MASTER="redis-2", may_skip=["MIGRATE"])
         assert lab.client("redis-2").get(STRAY_KEY) == b"1"
 
 
@@ -84,13 +91,49 @@ def test_the_check_names_a_runbook_for_each_problem():
         lab.kill("redis-3")
         assert [title for _, title in advice()] == ["A crash", "Add a node"]
         lab.kill("redis-1")
-        assert ("some", "A crash") in advice()
+        assert {("some", "A crash"), ("1", "Lost quorum"), ("the", "Lost quorum")} <= {*advice()}
         lab.kill("redis-2")  # which is the node that the check asks
         assert [title for _, title in advice()] == ["A crash"]
     assert "PROBLEM" not in CLUSTER_FUNCTIONS
     titles = re.findall(r'problem_line .*" "([A-Z][a-z ]+)"', CLUSTER_FUNCTIONS)
     assert titles
     assert [title for title in titles if f"\n## {title}\n" not in PAGE] == []
+
+
+def test_the_check_reports_a_setting_that_an_upgrade_has_left():
+    with operated("sim", 0, masters=1, replicas=2) as (lab, operator):
+        operator.variables["SEED_NODE"] = "redis-1"
+        operator.follow("Rolling upgrade", 3, MASTER="redis-1", REPLICA="redis-2")
+        operator.run("wait_until is_ready_replica $MASTER && wait_until cluster_is_whole")
+        output = operator.refuses("Check the deployment")
+        assert f"{operator.address('redis-1')} has cluster-replica-no-failover yes" in output
+        send(lab, "redis-1", "CONFIG SET cluster-replica-no-failover no")
+        operator.run("wait_until check_cluster")
+
+
+def test_a_running_master_is_neither_forgotten_nor_taken_over():
+    with operated("sim", 0, masters=2, replicas=1) as (lab, operator):
+        assert "is running" in operator.refuses("Lost quorum", 1, REPLICA="redis-3")
+        master, replica = lab.id_of("redis-1"), lab.id_of("redis-3")
+        lab.kill("redis-3")
+        assert "which is running" in operator.refuses("A crash", 3, DEAD_ID=master)
+        assert f"\n{master} " in "\n" + operator.run("cluster_members")
+        operator.follow("A crash", 3, DEAD_ID=replica)
+        assert replica not in operator.run("cluster_members")
+
+
+def test_an_interrupted_restore_has_said_how_to_resume_writes():
+    title, masters = "Back up and restore", {"redis-1": "redis-1", "redis-2": "redis-2"}
+    with operated("sim", 0, masters=2) as (lab, operator):
+        operator.follow(title, 1, BACKUP_FOLDER="backup")
+        output = restore(operator, masters, masters)
+        assert len(re.findall(r"Giving .* from \d{4}-\d\d-\d\d ", output)) == len(masters)
+        with pytest.raises(BlockError) as interrupted:
+            operator.run("compare_with_backup() { kill -INT $$; }\n" + blocks(title)[4])
+        with pytest.raises(redis.TimeoutError):
+            lab.client("redis-1", socket_timeout=1).set(SLOT_KEYS[0], 1)
+        operator.run(re.search(r"resume them with:\n(.*)", interrupted.value.output)[1])
+        assert lab.client("redis-1", socket_timeout=1).set(SLOT_KEYS[0], 1)
 
 
 def test_a_restore_stops_for_a_wrong_backup_or_master():
