@@ -98,15 +98,15 @@ has_writes_of() {
     { has_field "$1" master_replid2 "$history" > /dev/null && ((offset < $(info_field "$1" second_repl_offset))); }
 }
 
-# describe_replica NODE: print its number of keys and its offset.
-describe_replica() {
+# describe_server NODE: print its number of keys and its offset.
+describe_server() {
   local keys
   keys=$(count_keys "${1:?}") && echo "$1 has $keys keys, at offset $(CLI_LIMIT=5 info_field "$1" master_repl_offset)"
 }
 
 # require_replica_data NODE: describe a replica, and refuse one that is empty because it never finished a sync.
 require_replica_data() {
-  require_address "${1-}" && describe_replica "$1" || return
+  require_address "${1-}" && describe_server "$1" || return
   [ "$(count_keys "$1")" != 0 ] || ! has_field "$1" master_link_down_since_seconds -1 > /dev/null ||
     refuse "$1 never finished a sync. Promote another replica, or restore a backup. Nothing has changed."
 }
