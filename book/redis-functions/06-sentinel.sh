@@ -107,7 +107,7 @@ sentinel_problems() {
     reply=$(cli "$node" CONFIG GET replica-priority 2> /dev/null | tail -n 1)
     [[ $reply != [01] || ($reply == 0 && $node == "${NEVER_PROMOTE-}") ]] ||
       problem_line "$node has priority $reply; if that is left over, run: reset_priority $node" "Planned switchover"
-    ! is_protected "$node" || problem_line "$node refuses to sync replicas until step 4" "Lost quorum"
+    ! is_protected "$node" || problem_line "$node refuses to sync replicas; when the hosts are back, run: release_survivor" "Lost quorum"
   done
   # shellcheck disable=SC2086  # each is a list of addresses
   { leftover_settings $SERVERS; leftover_sentinel_settings $SENTINELS; }
@@ -149,22 +149,13 @@ require_other_master() {
     refuse "no server other than $1 is a working master. Wait for the failover, or see \"Lost quorum\"."
 }
 
-# describe_server NODE: print how much data a server has.
-describe_server() {
-  echo "$1 has $(count_keys "$1") keys, at offset $(info_field "$1" slave_repl_offset || info_field "$1" master_repl_offset)."
-}
-
 # require_lost_master: show the replicas that S could promote. Refuse unless it sees the master as down, and they have synced.
 require_lost_master() {
   local CLI_LIMIT=5 node
   sentinel "${S:?}" INFO sentinel | grep 'status=[so]down' ||
     refuse "the Sentinel $S doesn't report the master as down." || return
   for node in ${SERVERS-}; do
-    is_replica "$node" &> /dev/null || continue
-    describe_server "$node"
-    # A restarted replica reports -1 too, but has its keys.
-    [ "$(count_keys "$node")" != 0 ] || ! has_field "$node" master_link_down_since_seconds -1 > /dev/null ||
-      refuse "$node has never finished a sync, so promoting it would erase the data. Start another host, or restore a backup." || return
+    ! is_replica "$node" &> /dev/null || require_replica_data "$node" || return
   done
 }
 
@@ -197,7 +188,7 @@ protect_survivor() {
   node=$(master "${S:?}") && is_master "$node" || refuse "the Sentinel $S must be up, and name a running master." || return
   ! { sentinel "$S" -e SENTINEL CKQUORUM mymaster && accepts_writes "$node"; } &> /dev/null ||
     refuse "the Sentinels have a quorum, and $node accepts writes. Nothing has changed." || return
-  describe_server "$node"
+  describe_replica "$node"
   cli "$node" -e ACL SETUSER default -sync -psync -replicaof -slaveof > /dev/null &&
     cli "$node" -e CONFIG REWRITE > /dev/null && outrank_sentinels "$node"
 }
@@ -208,6 +199,9 @@ has_one_master() {
   master_is_up && master=$(master) || return
   for node in ${SERVERS:?}; do [ "$node" = "$master" ] || is_replica "$node" || return; done
 }
+
+# has_replica: a replica has synced from the master, so requiring one won't stop the writes.
+has_replica() { cli "$(master)" INFO replication | grep state=online > /dev/null; }
 
 # release_survivor: copy every server, and then let the others sync from the master.
 release_survivor() {

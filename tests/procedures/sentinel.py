@@ -34,9 +34,9 @@ section = partial(blocks, "sentinel")
 
 
 @contextmanager
-def operated(world, pause, **options):
+def operated(world, pause, config=None, **options):
     """Yield a healthy lab that has data, and a shell with the page's variables and functions."""
-    config = GUARDED | slow_snapshots(world)
+    config = GUARDED | (slow_snapshots(world) if config is None else config)
     with (
         SentinelLab(world, config=config, **(LESSON_TIMES | options)) as lab,
         lab_shell(lab, pause) as shell,

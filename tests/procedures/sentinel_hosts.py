@@ -15,6 +15,7 @@ from tests.namespaces import Switch, missing_requirement
 from tests.procedures.functions import FUNCTIONS
 from tests.procedures.harness import EXISTING_KEYS
 from tests.procedures.lab_shell import blocks
+from tests.procedures.shown_commands import check_shown, parse_log, recording_cli, shown_commands
 from tests.procedures.upgrade import redis_7
 from tests.versions.advice import VALKEY
 from tests.versions.packages import programs_folder
@@ -22,6 +23,7 @@ from tests.waiting import TIMEOUT_SCALE
 
 PROGRAMS = "SERVER=redis-server CLI=redis-cli"
 SHELL = f"WAIT_LIMIT={int(guide.WAIT_S * TIMEOUT_SCALE)}\n"
+SENT_LOG = "/run/sent-commands"
 STATE = """
 cat /etc/redis/*.conf /etc/redis-admin.sh /etc/systemd/system/redis-*.service
 ls -d /var/lib/redis/* "$DIR"/{before-*,restoring,appendonly.aof} 2> /dev/null
@@ -73,12 +75,15 @@ class Operator:
 
     # -- running blocks ---------------------------------------------------------------------------
 
-    def run(self, host, block, **variables):
-        """Return whether a block succeeded, and what it printed."""
+    def run(self, host, block, *, may_skip=(), **variables):
+        """Return whether a block succeeded, and what it printed. Check the commands it shows."""
         first = self.section("Check the deployment" if self.has_sentinels else "Before you start")
         values = "".join(f"{name}='{value}'\n" for name, value in variables.items())
-        script = f"(\n{SHELL}{first[0]}{values}{block}\n) 2>&1; printf '\\n%s' $?"
+        record = f": > {SENT_LOG}{recording_cli(SENT_LOG)}" if shown_commands(block) else ""
+        script = f"(\n{SHELL}{first[0]}{values}{record}{block}\n) 2>&1; printf '\\n%s' $?"
         output, _, status = host.run(script, check=False).rpartition("\n")
+        if record and status == "0":
+            check_shown(block, parse_log(host.run(f"cat {SENT_LOG}")), may_skip=may_skip)
         return status == "0", output
 
     def step(self, host, block, **variables):

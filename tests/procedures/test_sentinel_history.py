@@ -151,11 +151,11 @@ def test_an_upgrade_and_a_restore_can_be_undone(page, advice_server, tmp_path, r
             (operator.roles()[1].home / "backup.rdb").read_bytes()
         )
         operator.step(master, "cli $ME:6379 -e SET later 1")
-        old_data = operator.restore("old.rdb").partition("BEFORE=")[2].split()[0]
+        operator.restore("old.rdb")
         assert operator.keys(master) == before
         operator.wait_until_healthy()
         undo = operator.section("Back up and restore")[-1]
-        file = operator.step(master, f"{undo}echo $BACKUP_FILE", BEFORE=old_data).split()[-1]
+        file = operator.step(master, f"{undo}echo $BACKUP_FILE").split()[-1]
         operator.restore(file)
         assert operator.keys(master) == before | {"later"}
         operator.wait_until_healthy()
