@@ -23,8 +23,8 @@ forget_node() {
   for node in $(nodes); do CLI_LIMIT=5 cli "$node" CLUSTER FORGET "${1:?}"; done
 }
 
-# describe_replica NODE: print how much data a replica has.
-describe_replica() {
+# describe_candidate NODE: print how much data a replica has.
+describe_candidate() {
   local CLI_LIMIT=5
   echo "$1 has $(cli "$1" DBSIZE) keys, at replication offset $(info_field "$1" slave_repl_offset)."
 }
@@ -39,7 +39,7 @@ take_over() {
   address=$(NODE=$1 cluster_members | awk -v id="$master" '$1 == id { print $2 }')
   ! answers_as "$master" "$address" || refuse "its master $address is running. See \"Planned switchover\". Nothing has changed." || return
   mapfile -t others < <(NODE=$1 live_replicas "$master" | grep -vxF "$1")
-  for other in "$1" "${others[@]}"; do describe_replica "$other"; done
+  for other in "$1" "${others[@]}"; do describe_candidate "$other"; done
   # -1 means no sync since the node started. If it has keys all the same, they are from an earlier one.
   if has_field "$1" master_link_down_since_seconds -1 > /dev/null; then
     [ "$(cli "$1" DBSIZE)" != 0 ] ||
