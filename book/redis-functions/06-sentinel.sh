@@ -188,7 +188,7 @@ protect_survivor() {
   node=$(master "${S:?}") && is_master "$node" || refuse "the Sentinel $S must be up, and name a running master." || return
   ! { sentinel "$S" -e SENTINEL CKQUORUM mymaster && accepts_writes "$node"; } &> /dev/null ||
     refuse "the Sentinels have a quorum, and $node accepts writes. Nothing has changed." || return
-  describe_replica "$node"
+  describe_server "$node"
   cli "$node" -e ACL SETUSER default -sync -psync -replicaof -slaveof > /dev/null &&
     cli "$node" -e CONFIG REWRITE > /dev/null && outrank_sentinels "$node"
 }

@@ -107,7 +107,8 @@ def refuse_an_empty_replica(world):
         power_off(lab, *dead)
         wait(lab, lambda _: shell.run("require_lost_master")[0])
         shown = shell.step("require_lost_master")
-        assert re.search(rf"{address(survivor)} has 20[01] keys, at offset [1-9]\d+", shown)
+        keys = lab.client(survivor).dbsize()
+        assert re.search(rf"{address(survivor)} has {keys} keys, at offset [1-9]\d+", shown)
         lab.kill(survivor)
         lab.restart(survivor, wipe=True)
         for block in (promote, promote_anyway):
