@@ -117,8 +117,14 @@ empty_node() {
     reason="$folder shows that other nodes are the masters"
   else
     check_backup "$folder" || return
-    # A stopped node has nothing but its files, which are kept below.
-    ! server_answers "$node" || safety_copy "$node" || return
+    if ! server_answers "$node"; then
+      :   # It has nothing but its files, which are kept below.
+    elif has_field "$node" aof_enabled 1 > /dev/null && [ "$(running_version "$node")" != "$(installed_version)" ]; then
+      # After going back from an upgrade, the installed version couldn't verify a snapshot.
+      echo "$node runs another version than $SERVER, so its AOF, which is kept below, serves as its copy."
+    else
+      safety_copy "$node" || return
+    fi
     reason="$folder is a complete backup"
   fi
   echo "Emptying $node, which $held, because $reason."

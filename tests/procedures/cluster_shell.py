@@ -45,6 +45,7 @@ cli() {
 redis-check-rdb() { lab check-rdb "$@"; }
 compare_with_backup() { :; }   # which needs a real server to load the snapshot
 SKIP_SAFETY_COPY=yes           # and so does a copy
+installed_version() { running_version "$node"; }   # The simulation has only one.
 """
 ON_ITS_HOST = re.compile(r'(?:empty_node|empty_unless_master|restore_master|rejoin_node) "\$(\w+)"')
 

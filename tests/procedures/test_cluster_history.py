@@ -255,6 +255,8 @@ def test_going_back_to_redis_7_restores_the_backup(newer, monkeypatch):
         assert "not redis-7.0." in operator.refuses("Rolling upgrade", 7, BACKUP_FOLDER="backup")
         operator.follow("Rolling upgrade", 6)
         restore(operator, {"redis-1": "redis-1"}, lab.nodes)
+        kept = operator.folder.glob(f"old-*/{lab.find('redis-2').port}/appendonlydir/*")
+        assert any(b"later" in path.read_bytes() for path in kept)
         add_replica(operator, "redis-2", "redis-1")
         operator.follow("Check the deployment")
         assert "OK: all 2 nodes run redis-7.0." in operator.follow("Rolling upgrade", 7)
