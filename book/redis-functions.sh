@@ -5,7 +5,7 @@
 # A `# Destroys:` line marks a function that deletes or overwrites data.
 # It is generated from book/redis-functions/ by `python -m book.tools.shell_functions`.
 
-export REDIS_FUNCTIONS_VERSION=1.0.0+2a2e2aef
+export REDIS_FUNCTIONS_VERSION=1.0.0+1ec1fca6
 
 # ---- Reach a node ----
 
@@ -215,7 +215,7 @@ triage() {
   for node in "${examined[@]}"; do require_address "$node" || return; done
   facts=$(triage_nodes "${examined[@]}")
   fact_lines node
-  facts+=$'\n'$(triage_together; triage_deployment)
+  facts+=$'\n'$(triage_together; triage_deployment; triage_settings)
   problems=$(awk '/^PROBLEM/ && !seen[$0]++' <<< "$facts" | grep -vFf <(fact_lines explains)) || true
   checked=$(fact_lines checked | awk '!seen[$0]++ { printf "; %s", $0 }')
   checked="which nodes answer ($(fact_lines id | wc -l) of $(fact_lines node | wc -l))$checked."
@@ -279,6 +279,16 @@ triage_deployment() {
     [ -z "$replies" ] || problem_line "a write to the Cluster failed ($replies)" "Rejected commands"
   fi
 } 2> /dev/null
+
+# triage_settings: report temporary settings of the nodes in `facts`. triage drops the lines that it has already.
+triage_settings() {
+  local nodes
+  mapfile -t nodes < <(fact_lines node | awk '$2 ~ /^(master|replica)/ { print $1 }')
+  leftover_settings "${nodes[@]}"
+  ((${#nodes[@]} == 0)) || echo "checked the settings that runbooks change temporarily"
+  mapfile -t nodes < <(fact_lines node | awk '$2 ~ /^sentinel/ { print $1 }')
+  leftover_sentinel_settings "${nodes[@]}"
+}
 
 # triage_node NODE server|sentinel: print one node's problems, and the facts that the other steps need.
 triage_node() {
@@ -505,10 +515,10 @@ stop_loser() {
   [[ -d $dir && $(fact_lines snapshot) = dump.rdb && -f $(fact_lines config_file) ]] ||
     refuse "$1 must have its folder and its configuration file on this host, and save to dump.rdb." || return
   ! server_answers "$2" || require_winner "$2" || return
-  copy=$dir-loser-$(date +%s)
+  copy=$dir-loser-$(date -u +%FT%H%M%SZ)
   echo "Stopping $1, and copying $dir."
   cli "$1" -e SHUTDOWN SAVE && systemctl stop "redis-${1##*:}" && cp -aT "$dir" "$copy" &&
-    { check_rdb "$copy/dump.rdb" > /dev/null || refuse "$copy/dump.rdb can't be read."; } &&
+    { report_copy "$1" "$copy/dump.rdb" || refuse "$copy/dump.rdb can't be read."; } &&
     echo "$facts" > "$copy/loser.txt" || return
   # shellcheck disable=SC2034  # the runbook's next blocks use it
   LOSER_COPY=$copy
@@ -526,7 +536,8 @@ rejoin_loser() {
   dir=$(fact_lines dir) keys=$(fact_lines keys | awk '{ sum += $1 } END { print sum + 0 }')
   [ -f "$3/dump.rdb" ] && ! { diff -rq "$dir" "$3" 2>&1 || true; } | grep -vF "Only in $3" ||
     refuse "$3 differs from $dir, so it may lack writes. Start $1 while it's cut off, and repeat step 2." || return
-  require_winner "$2" || return
+  # The loser's Sentinels may still elect one of its replicas, which would replace the winner's keys too.
+  require_winner "$2" && safety_copy "$2" || return
   echo "Replacing the $keys keys of $1 with those of $2. The old ones stay in $3."
   [ "$(fact_lines epoch)" ] || printf '\nreplicaof %s %s\n' "${2%:*}" "${2##*:}" >> "$(fact_lines config_file)" || return
   systemctl start "redis-${1##*:}" && wait_until is_synced "$1" &&
@@ -634,8 +645,21 @@ has_writes_of() {
     { has_field "$1" master_replid2 "$history" > /dev/null && ((offset < $(info_field "$1" second_repl_offset))); }
 }
 
+# describe_server NODE: print its number of keys and its offset.
+describe_server() {
+  local keys
+  keys=$(count_keys "${1:?}") && echo "$1 has $keys keys, at offset $(CLI_LIMIT=5 info_field "$1" master_repl_offset)"
+}
+
+# require_replica_data NODE: describe a replica, and refuse one that is empty because it never finished a sync.
+require_replica_data() {
+  require_address "${1-}" && describe_server "$1" || return
+  [ "$(count_keys "$1")" != 0 ] || ! has_field "$1" master_link_down_since_seconds -1 > /dev/null ||
+    refuse "$1 never finished a sync. Promote another replica, or restore a backup. Nothing has changed."
+}
+
 # repoint REPLICA MASTER [discard]: make a replica follow another server, also after a restart.
-# Destroys: the replica's data, in a full sync. There is no way back, so the master must have all its writes, unless you say discard.
+# Destroys: the replica's data, in a full sync. The master must have all its writes, unless you say discard, which takes a safety copy.
 repoint() {
   local CLI_LIMIT=5 keys master_keys
   require_servers "${1-}" "${2-}" || return
@@ -645,27 +669,28 @@ repoint() {
   if ((keys == 0)) || has_writes_of "$2" "$1"; then
     echo "$2 ($master_keys keys) has every write of $1 ($keys keys)."
   elif [ "${3-}" = discard ]; then
-    echo "Replacing the $keys keys of $1 with the $master_keys of $2. There is no way back."
+    safety_copy "$1" || return
+    echo "Replacing the $keys keys of $1 with the $master_keys of $2."
+    [ "$SAFETY_COPY" ] || echo "There is no way back."
   else
     refuse "$1 ($keys keys) may have writes that $2 ($master_keys keys) lacks. Nothing has changed." \
-      "To give them up for good, run: repoint $1 $2 discard" || return
+      "To keep them only in a safety copy, run: repoint $1 $2 discard" || return
   fi
   cli "$1" -e REPLICAOF "${2%:*}" "${2##*:}" > /dev/null && cli "$1" -e CONFIG REWRITE > /dev/null &&
     echo "$1 follows $2 now, also after a restart."
 }
 
 # rejoin_as_replica MASTER: start this host's stopped server as a replica.
-# Destroys: this host's data, in a full sync. BEFORE gets a copy of its files.
+# Destroys: this host's data, in a full sync. BEFORE is its safety copy.
 rejoin_as_replica() {
   local CLI_LIMIT=5 node
   node=$(own_server) && require_servers "${1-}" && require_own_files || return
   ! server_answers "$node" || refuse "$node is running. Go to the old master's host, and fence it first." || return
   is_master "$1" || refuse "$1 must be a running master. Nothing has changed." || return
-  echo "Replacing the data of $node with the $(count_keys "$1") keys of $1."
-  BEFORE=$(mktemp -d "$DIR/before-rejoin-XXXX") &&
-    find "$DIR" -maxdepth 1 \( -name 'appendonly*' -o -name dump.rdb \) -exec cp -Rt "$BEFORE" {} + &&
+  safety_copy "$node" && BEFORE=${SAFETY_COPY:+$SAFETY_COPY/${node/:/-}} &&
+    echo "Replacing the data of $node with the $(count_keys "$1") keys of $1." &&
     printf '\nreplicaof %s %s\n' "${1%:*}" "${1##*:}" >> "$CONF" && systemctl enable --now redis-6379 &&
-    echo "$node has started as a replica of $1. Its old data is in BEFORE=$BEFORE"
+    echo "$node has started as a replica of $1.${BEFORE:+ Its old data is in BEFORE=$BEFORE}"
 }
 
 # swap_roles MASTER REPLICA [TIMEOUT_MS]: pause writes until the replica has caught up, and make it the master.
@@ -727,34 +752,69 @@ describe_backup() {
     "from $(date -d "@$(sed -n "s/.*AUX FIELD ctime = '\([0-9]*\)'/\1/p" <<< "$report")" '+%F %T %Z')"
 }
 
+# warn_of_other_history NODE FILE: a snapshot's replication ID is the only hint of where it is from.
+warn_of_other_history() {
+  local history
+  history=$(check_rdb "$2" | sed -n "s/.*AUX FIELD repl-id = '\(.*\)'/\1/p")
+  [[ $(cli "$1" INFO replication) = *"$history"* ]] ||
+    echo "Warning: $2 is from another deployment, or $1 has changed its replication ID since, as at a restart."
+}
+
 # replace_data FILE: stop this host's server, and give it a snapshot.
-# Destroys: this server's data, and its replicas' when it starts. BEFORE gets its old files.
+# Destroys: this server's data, and its replicas' when it starts. It takes a safety copy, which choose_undo finds.
 replace_data() {
-  local node target=dump.rdb old='the files of the stopped server' is_running=''
+  local node other sum target=dump.rdb old='the files of the stopped server' is_running='' bytes=0 also_replaced=()
   node=$(own_server) && require_own_files && require_backup "${1:?}" || return
   if server_answers "$node"; then
     can_restore "$node" "$1" && old="the $(count_keys "$node") keys of" is_running=yes || return
+    warn_of_other_history "$node" "$1"
+    bytes=$(info_field "$node" used_memory)
   fi
   if [ "${SENTINELS-}" ] && [ "$(live_sentinels)" ]; then
     require_master "$node" && require_stopped_replicas "$node" || return
   fi
+  for other in $SERVERS; do
+    [ "$other" = "$node" ] || ! server_answers "$other" || has_writes_of "$node" "$other" 2> /dev/null || also_replaced+=("$other")
+  done
+  # The copy comes after the stop, so that it has the last write. A lack of room should show before.
+  can_copy "$node" $((3 * (bytes + $(size_of "$DIR"/appendonly*)))) || return
   echo "Replacing $old $node with the $(describe_backup "$1")."
   # With an AOF, Redis ignores dump.rdb, so the snapshot has to become the AOF.
   if grep -q '^appendonly yes' "$CONF"; then target=appendonly.aof; fi
-  install -m 600 -o redis -g redis "$1" "$DIR/restoring" &&
-    # Without an AOF, the way back needs a last snapshot.
-    { [[ -z $is_running || $target != dump.rdb ]] || cli "$node" -e SHUTDOWN SAVE; } &&
-    systemctl stop redis-6379 &&
-    BEFORE=$(mktemp -d "$DIR/before-restore-XXXX") &&
-    find "$DIR" -maxdepth 1 \( -name 'appendonly*' -o -name dump.rdb \) -exec mv -t "$BEFORE" {} + &&
-    mv "$DIR/restoring" "$DIR/$target" &&
-    echo "$node is stopped, and has the snapshot. The old data is in BEFORE=$BEFORE"
+  install -m 600 -o redis -g redis "$1" "$DIR/restoring" && sum=$(sha256sum < "$DIR/restoring" | cut -c 1-16) &&
+    { [ -z "$is_running" ] || cli "$node" -e SHUTDOWN SAVE; } && systemctl stop redis-6379 || return
+  safety_copy "$node" "${also_replaced[@]}" || refuse "$node is stopped, and still has its data. Repeat this step, or start it." || return
+  echo "$(date +%s) $sum ${SAFETY_COPY:+$SAFETY_COPY/${node/:/-}}" >> "$DIR/restores.log" && BEFORE=$(copy_to_undo) &&
+    rm -rf "$DIR"/appendonly* "$DIR/dump.rdb" && mv "$DIR/restoring" "$DIR/$target" &&
+    echo "$node is stopped, and has the snapshot.${BEFORE:+ The old data is in BEFORE=$BEFORE}"
+}
+
+# copy_to_undo: print the folder of the copy from before the last restore. If that only repeated
+# a restore of the same day, its copy holds the backup, so this is the copy from before the first.
+copy_to_undo() {
+  awk '$2 "" != sum || $1 > began + 86400 { began = $1; sum = $2 ""; sub(/^[^ ]* [^ ]* /, ""); folder = $0 }
+    END { print folder }' "$DIR/restores.log"
+}
+
+# choose_undo: list the copies that restores have taken on this host, and set BACKUP_FILE to the one that undoes the last.
+choose_undo() {
+  local folder file
+  BACKUP_FILE=''   # so that the next step can't restore the backup once more
+  [ -s "${DIR:?}/restores.log" ] || refuse "this host has restored nothing. Run this where you replaced the data." || return
+  while read -r _ _ folder; do
+    for file in ${folder:+"${folder%/*}"/*/dump.rdb}; do [ ! -e "$file" ] || echo "Kept: $(describe_backup "$file")"; done
+  done < "$DIR/restores.log"
+  folder=$(copy_to_undo)
+  [ "$folder" ] || refuse "the last restore took no safety copy." || return
+  [ -e "$folder/dump.rdb" ] || refuse "$folder has no snapshot. Look at its files, or set BACKUP_FILE to another copy." || return
+  require_backup "$folder/dump.rdb" && BACKUP_FILE=$folder/dump.rdb &&
+    echo "The undo will restore the $(describe_backup "$BACKUP_FILE"). For another copy, set BACKUP_FILE."
 }
 
 # repair_aof: cut the newest AOF file of this host's server at its first damage.
-# Destroys: every command after the damage. BEFORE gets a copy of the AOF.
+# Destroys: every command after the damage. BEFORE is a safety copy of its files.
 repair_aof() {
-  local node other keys file
+  local node other keys file bytes
   node=$(own_server) && require_own_files || return
   ! server_answers "$node" || refuse "$node is running, so its AOF needs no repair." || return
   for other in $SERVERS; do
@@ -763,10 +823,9 @@ repair_aof() {
   done
   file=$(printf '%s\n' "$DIR"/appendonlydir/*.incr.aof | sort -V | tail -n 1)
   [ -f "$file" ] || refuse "$DIR has no AOF." || return
-  systemctl stop redis-6379 && BEFORE=$(mktemp -d "$DIR/before-repair-XXXX") && cp -R "$DIR/appendonlydir" "$BEFORE" &&
-    echo "Repairing $file of $node. The damaged AOF is in BEFORE=$BEFORE" &&
-    "${CLI%cli}check-aof" --fix "$file" &&
-    echo "Kept $(wc -c < "$file") of $(wc -c < "$BEFORE/appendonlydir/${file##*/}") bytes."
+  systemctl stop redis-6379 && safety_copy "$node" && BEFORE=${SAFETY_COPY:+$SAFETY_COPY/${node/:/-}/files} &&
+    echo "Repairing $file of $node.${BEFORE:+ The damaged AOF is in BEFORE=$BEFORE}" &&
+    bytes=$(wc -c < "$file") && "${CLI%cli}check-aof" --fix "$file" && echo "Kept $(wc -c < "$file") of $bytes bytes."
 }
 
 # digest_script: print a read-only script that scans for 50 ms from the cursor ARGV[1]. It returns the next cursor,
@@ -949,7 +1008,7 @@ upgrade_server() {
 }
 
 # roll_back: put back what save_for_rollback kept on this host.
-# Destroys: this host's writes and settings since the upgrade. BEFORE gets the data; the settings have no way back.
+# Destroys: this host's writes and settings since the upgrade. The data gets a safety copy; the settings have no way back.
 roll_back() {
   local saved=${DIR:?}-before-upgrade node old installed
   require_own_files || return
@@ -964,6 +1023,7 @@ roll_back() {
     require_address "$node" || return
     ! sentinel_answers "$node" || refuse "stop the Sentinel $node first." || return
   done
+  can_copy "$(own_server)" $((3 * $(size_of "$DIR"/{appendonly*,dump.rdb}))) || return
   echo "Putting back, for $old: $(tar -tPf "$saved/files.tar" | paste -sd' ')"
   tar -xPf "$saved/files.tar" && systemctl daemon-reload && replace_data "$saved/dump.rdb"
 }
@@ -1077,14 +1137,17 @@ sentinel_problems() {
     reply=$(cli "$node" CONFIG GET replica-priority 2> /dev/null | tail -n 1)
     [[ $reply != [01] || ($reply == 0 && $node == "${NEVER_PROMOTE-}") ]] ||
       problem_line "$node has priority $reply; if that is left over, run: reset_priority $node" "Planned switchover"
+    ! is_protected "$node" || problem_line "$node refuses to sync replicas; when the hosts are back, run: release_survivor" "Lost quorum"
   done
+  # shellcheck disable=SC2086  # each is a list of addresses
+  { leftover_settings $SERVERS; leftover_sentinel_settings $SENTINELS; }
 }
 
 # check_sentinel: judge the Sentinels and their servers.
 check_sentinel() {
   local problems
   problems=$(sentinel_problems) || return
-  echo "${problems:-OK: the Sentinels $SENTINELS have a quorum, see every node, and agree on the master $(master). It accepted a write, the other servers follow it with their links up, and no priority is left over. Their data was not compared.}"
+  echo "${problems:-OK: the Sentinels $SENTINELS have a quorum, see every node, and agree on the master $(master). It accepted a write, the other servers follow it with their links up, and no temporary setting is left over. Their data was not compared.}"
   [ -z "$problems" ]
 }
 
@@ -1116,10 +1179,65 @@ require_other_master() {
     refuse "no server other than $1 is a working master. Wait for the failover, or see \"Lost quorum\"."
 }
 
-# require_lost_master: refuse unless the Sentinel S sees the master as down.
+# require_lost_master: show the replicas that S could promote. Refuse unless it sees the master as down, and they have synced.
 require_lost_master() {
-  CLI_LIMIT=5 sentinel "${S:?}" INFO sentinel | grep 'status=[so]down' ||
-    refuse "the Sentinel $S doesn't report the master as down."
+  local CLI_LIMIT=5 node
+  sentinel "${S:?}" INFO sentinel | grep 'status=[so]down' ||
+    refuse "the Sentinel $S doesn't report the master as down." || return
+  for node in ${SERVERS-}; do
+    ! is_replica "$node" &> /dev/null || require_replica_data "$node" || return
+  done
+}
+
+# field_of NAME: print a field of the first entry in a Sentinel's reply.
+field_of() { paste - - | awk -v name="$1" '$1 == name && !seen++ { print $2 }' | grep .; }
+
+# outrank_sentinels MASTER: give the Sentinel S an epoch that no absent Sentinel can match, so that they adopt its master.
+# No command sets the epoch, so S gets the hello message that a peer would send. The time exceeds any count of elections.
+outrank_sentinels() {
+  local CLI_LIMIT=5 peers peer epoch now
+  peers=$(sentinel "${S:?}" -e SENTINEL SENTINELS mymaster) &&
+    peer=$(field_of ip <<< "$peers"),$(field_of port <<< "$peers"),$(field_of runid <<< "$peers") &&
+    epoch=$(sentinel "$S" -e SENTINEL MASTER mymaster | field_of config-epoch) ||
+    refuse "$S must be up, and know another Sentinel." || return
+  now=$(date +%s) epoch=$((epoch < now ? now : epoch + 1))
+  sentinel "$S" -e PUBLISH __sentinel__:hello "$peer,$epoch,mymaster,${1%:*},${1##*:},$epoch" > /dev/null &&
+    sentinel "$S" -e SENTINEL FLUSHCONFIG > /dev/null &&
+    [ "$(sentinel "$S" -e SENTINEL MASTER mymaster | field_of config-epoch)" = "$epoch" ] ||
+    refuse "$S has not taken the epoch $epoch." || return
+  echo "$S names $1 with epoch $epoch."
+}
+
+# is_protected NODE: protect_survivor has run on this server, and release_survivor hasn't.
+is_protected() { CLI_LIMIT=5 cli "$1" ACL GETUSER default 2> /dev/null | grep -e ' -psync' > /dev/null; }
+
+# protect_survivor: keep the master in its role when dead hosts return, and keep their data until release_survivor.
+# This can't wait for their return, because their services start when they boot.
+protect_survivor() {
+  local CLI_LIMIT=5 node
+  node=$(master "${S:?}") && is_master "$node" || refuse "the Sentinel $S must be up, and name a running master." || return
+  ! { sentinel "$S" -e SENTINEL CKQUORUM mymaster && accepts_writes "$node"; } &> /dev/null ||
+    refuse "the Sentinels have a quorum, and $node accepts writes. Nothing has changed." || return
+  describe_server "$node"
+  cli "$node" -e ACL SETUSER default -sync -psync -replicaof -slaveof > /dev/null &&
+    cli "$node" -e CONFIG REWRITE > /dev/null && outrank_sentinels "$node"
+}
+
+# has_one_master: the Sentinels agree on a master, and every other server is a replica.
+has_one_master() {
+  local node master
+  master_is_up && master=$(master) || return
+  for node in ${SERVERS:?}; do [ "$node" = "$master" ] || is_replica "$node" || return; done
+}
+
+# has_replica: a replica has synced from the master, so requiring one won't stop the writes.
+has_replica() { cli "$(master)" INFO replication | grep state=online > /dev/null; }
+
+# release_survivor: copy every server, and then let the others sync from the master.
+release_survivor() {
+  # shellcheck disable=SC2086  # a list of addresses
+  require_all_nodes && wait_until has_one_master && safety_copy $SERVERS &&
+    servers ACL SETUSER default +sync +psync +replicaof +slaveof > /dev/null
 }
 
 # preferred SENTINEL: print the healthy replicas that have priority 1 in this Sentinel's view.
@@ -1184,8 +1302,15 @@ forget_dead_nodes() {
 }
 
 # require_master NODE: refuse unless the Sentinels agree that this server is the master.
+# It may be stopped, as after an interrupted restore, if they have no other server to promote.
 require_master() {
-  sentinels_name "${1:?}" || refuse "$1 is not the Sentinels' working master. They name $(master)."
+  local named
+  sentinels_name "${1:?}" > /dev/null && return
+  named=$(master) || refuse "no Sentinel answers." || return
+  [ "$named" = "$1" ] || refuse "$1 is not the Sentinels' working master. They name $named." || return
+  sentinels_adopted "$1" || refuse "the Sentinels disagree about the master. Wait, and try again." || return
+  require_stopped_replicas "$1" 2> /dev/null ||
+    refuse "the Sentinels can't reach their master $1, or are replacing it. See \"A crash\"."
 }
 
 # require_stopped_replicas MASTER: refuse while the Sentinels have another server to promote.
@@ -1314,6 +1439,50 @@ all_up() {
   return $status
 }
 
+# cluster_members: print the ID, address, flags, master's ID, config epoch and slots of every node, as SEED_NODE sees them.
+cluster_members() {
+  CLI_LIMIT=5 cli "${NODE:-${SEED_NODE:?}}" CLUSTER NODES |
+    awk 'NF >= 8 && $3 !~ /handshake/ { sub(/@.*/, "", $2); $5 = $6 = $8 = ""; $0 = $0; $1 = $1; print }'
+}
+
+# answers_as ID NODE: the node with this ID is running at this address.
+answers_as() { [ "$(CLI_LIMIT=5 id_of "$2" 2> /dev/null)" = "$1" ]; }
+
+# live_replicas ID: print the addresses of a master's replicas that answer.
+live_replicas() {
+  local id address master
+  while read -r id address _ master _; do
+    if [ "$master" = "$1" ] && answers_as "$id" "$address"; then echo "$address"; fi
+  done <<< "$(cluster_members)"
+}
+
+# dead_masters: print the ID and address of each master that has slots and doesn't answer.
+dead_masters() {
+  local id address ranges
+  while read -r id address _ _ _ ranges; do
+    [[ $ranges != [0-9]* ]] || answers_as "$id" "$address" || echo "$id $address"
+  done <<< "$(cluster_members)"
+}
+
+# masters_have_quorum: enough masters answer to elect a replica.
+masters_have_quorum() {
+  local dead all
+  dead=$(dead_masters | wc -l) all=$(cluster_members | awk '$6 ~ /^[0-9]/' | wc -l)
+  ((dead == 0 || dead * 2 < all)) && return
+  problem_line "$dead of $all masters are down, so no replica can be elected" "Lost quorum"
+  return 1
+}
+
+# shards_have_nodes: every dead master has a replica that answers.
+shards_have_nodes() {
+  local id address status=0
+  while read -r id address; do
+    [[ -z $id || $(live_replicas "$id") ]] ||
+      { problem_line "the shard of $address has no node left" "Lost quorum"; status=1; }
+  done <<< "$(dead_masters)"
+  return $status
+}
+
 # no_migration_runs: no atomic slot migration is under way.
 no_migration_runs() {
   local CLI_LIMIT=5 node running
@@ -1409,10 +1578,20 @@ try_writes() {
 
 # check_cluster: print each problem with the runbook that helps, or else what was checked.
 check_cluster() {
-  cluster_is_whole && nodes_agree || return
+  local status=0 up
+  if cluster_is_whole; then
+    nodes_agree || status=1
+  else
+    status=1
+    CLI_LIMIT=5 id_of "${NODE:-${SEED_NODE:?}}" &> /dev/null || return 1
+    masters_have_quorum
+    shards_have_nodes
+  fi
+  mapfile -t up < <(CLI_LIMIT=5 nodes)
+  ! leftover_settings "${up[@]}" | grep . && ((status == 0)) || return 1
   try_writes || { problem_line "writes fail. Unless the error is CLUSTERDOWN, look it up" "Lost quorum"; return 1; }
   echo "OK: all $(nodes | wc -l) nodes answer and agree, each slot has one master and isn't moving," \
-    "each master has a connected replica, and 50 writes succeeded. Your keys and the placement weren't checked."
+    "each master has a connected replica, no temporary setting is left, and 50 writes succeeded. Your keys and the placement weren't checked."
 }
 
 # check_version VERSION: every node is up, and runs this version, as version_of prints it.
@@ -1446,7 +1625,66 @@ on_all() {
 # forget_node ID: have the nodes that are up forget a dead one.
 forget_node() {
   local node
+  node=$(cluster_members | awk -v id="${1:?}" '$1 == id { print $2 }')
+  # A dead replica's line of CLUSTER NODES also has the ID of its master.
+  [ -z "$node" ] || ! answers_as "$1" "$node" ||
+    refuse "that is the ID of $node, which is running. check_cluster prints the dead node's. Nothing has changed." || return
   for node in $(nodes); do CLI_LIMIT=5 cli "$node" CLUSTER FORGET "${1:?}"; done
+}
+
+# describe_candidate NODE: print how much data a replica has.
+describe_candidate() {
+  local CLI_LIMIT=5
+  echo "$1 has $(cli "$1" DBSIZE) keys, at replication offset $(info_field "$1" slave_repl_offset)."
+}
+
+# take_over REPLICA: promote a dead master's replica without an election, after copying the master's other replicas.
+take_over() {
+  local flags master address other others
+  require_address "${1-}" || return
+  read -r _ _ flags master _ <<< "$(CLI_LIMIT=5 own_line "$1")"
+  [[ $flags != *master* ]] || { echo "$1 is already a master."; return; }
+  { [ "$flags" ] && is_loaded "$1"; } || refuse "$1 is down, or still loading. Nothing has changed." || return
+  address=$(NODE=$1 cluster_members | awk -v id="$master" '$1 == id { print $2 }')
+  ! answers_as "$master" "$address" || refuse "its master $address is running. See \"Planned switchover\". Nothing has changed." || return
+  mapfile -t others < <(NODE=$1 live_replicas "$master" | grep -vxF "$1")
+  for other in "$1" "${others[@]}"; do describe_candidate "$other"; done
+  # -1 means no sync since the node started. If it has keys all the same, they are from an earlier one.
+  if has_field "$1" master_link_down_since_seconds -1 > /dev/null; then
+    [ "$(cli "$1" DBSIZE)" != 0 ] ||
+      refuse "$1 has never finished a sync, so its shard would be empty. Start $address, or promote another replica. Nothing has changed." || return
+    echo "$1 hasn't synced since it started, so its keys are as old as its files."
+  fi
+  # Without its master, a replica gives no snapshot to another host.
+  ((${#others[@]} == 0)) || safety_copy "${others[@]}" ||
+    refuse "first run safety_copy for each of ${others[*]} on its own host. Nothing has changed." || return
+  cli "$1" -e CLUSTER FAILOVER TAKEOVER &&
+    echo "Keep $address from starting by itself. rejoin_node copies the writes that only it has, and then starts it."
+}
+
+# overruled_by NODE: on a stopped node's host, print the running nodes that could take its data in place of their own.
+# They are its replicas, and the masters that have any of its slots without a higher config epoch.
+overruled_by() {
+  local own_id own_epoch own_ranges id address epoch ranges
+  read -r own_id _ _ _ _ _ own_epoch _ own_ranges <<< "$(grep -s myself "/var/lib/redis/${1##*:}/nodes.conf")"
+  [ "$own_ranges" ] || return 0
+  live_replicas "$own_id"
+  while read -r id address _ _ epoch ranges; do
+    [[ $ranges && $epoch -le $own_epoch ]] || continue
+    if grep -qxFf <(each_slot <<< "$own_ranges") <(each_slot <<< "$ranges") && answers_as "$id" "$address"; then echo "$address"; fi
+  done <<< "$(cluster_members)"
+}
+
+# rejoin_node NODE: on its host, start a dead node, after copying it and every node whose data it could replace.
+rejoin_node() {
+  local others
+  is_on_this_host "${1-}" || return
+  ! server_answers "$1" || { echo "$1 is already running, so it's too late to copy its files."; return; }
+  [ "$(cluster_members)" ] || refuse "${NODE:-$SEED_NODE} doesn't list its cluster. Set SEED_NODE to a node that is up. Nothing has changed." || return
+  systemctl stop "redis-${1##*:}" || return   # or systemd could start it during the copy
+  mapfile -t others < <(overruled_by "$1")
+  ((${#others[@]} == 0)) || echo "$1 may return as a master, and replace the data of ${others[*]}."
+  safety_copy "$1" "${others[@]}" && systemctl start "redis-${1##*:}"
 }
 
 # is_on_this_host NODE: refuse to touch the files of another host's node.
@@ -1487,11 +1725,19 @@ empty_node() {
     [ "$(role_in_copies "$node" "$folder")" = spare ] || refuse "$folder doesn't show that $node can go. Nothing has changed." || return
     reason="$folder shows that other nodes are the masters"
   else
-    check_backup "$folder" > /dev/null || return
+    check_backup "$folder" || return
+    if ! server_answers "$node"; then
+      :   # It has nothing but its files, which are kept below.
+    elif has_field "$node" aof_enabled 1 > /dev/null && [ "$(running_version "$node")" != "$(installed_version)" ]; then
+      # After going back from an upgrade, the installed version couldn't verify a snapshot.
+      echo "$node runs another version than $SERVER, so its AOF, which is kept below, serves as its copy."
+    else
+      safety_copy "$node" || return
+    fi
     reason="$folder is a complete backup"
   fi
   echo "Emptying $node, which $held, because $reason."
-  systemctl stop "redis-${node##*:}" && mkdir -p "$data" && old=$(mktemp -d /var/lib/redis/old-XXXXXX) &&
+  systemctl stop "redis-${node##*:}" && mkdir -p "$data" && old=$(mktemp -d "/var/lib/redis/old-$(date +%F-%H%M%S)-XXXX") &&
     mv "$data" "$old" && install -d -m 750 -o redis -g redis "$data" &&
     echo "$node is stopped and empty. To undo that before it starts: mv -T $old/${node##*:} $data"
 }
@@ -1630,11 +1876,11 @@ saved_slots() { awk -v saved="$2" '$1 == saved' "$1/slots" | each_slot | grep .;
 
 # check_backup FOLDER: the backup is complete, and the installed version can read it.
 check_backup() {
-  local saved keys
+  local saved
   { [ -f "${1:?}/slots" ] && covers_each_slot_once < "$1/slots"; } || refuse "$1 has no complete slot map. Use another backup." || return
   while read -r saved _; do
-    keys=$(keys_in_rdb "$1/$saved.rdb") || refuse "this version can't read $1/$saved.rdb. Use another backup." || return
-    echo "$saved: $keys keys"
+    keys_in_rdb "$1/$saved.rdb" > /dev/null || refuse "this version can't read $1/$saved.rdb. Use another backup." || return
+    echo "$saved: $(describe_backup "$1/$saved.rdb")"
   done < "$1/slots"
   require_checksums "$1" || return
   echo 'backup complete'
@@ -1679,13 +1925,14 @@ drop_stray_slots() {
 # restore_master NODE FOLDER SAVED: on its host, give an emptied node the keys and slots that SAVED had.
 # Destroys: the stray keys that the node loads, and no file. The backup's snapshot still has them.
 restore_master() {
-  local FOLDER=${2-} SAVED=${3-} data saved keys claimed stray missing
+  local FOLDER=${2-} SAVED=${3-} data saved backup claimed stray missing
   is_on_this_host "${1-}" && require_address "$SAVED" || return
   data=/var/lib/redis/${1##*:}
   { [ -f "$FOLDER/$SAVED.rdb" ] && saved=$(saved_slots "$FOLDER" "$SAVED"); } || refuse "\"$FOLDER\" has no backup of $SAVED." || return
   { [[ -d $data && -z $(ls -A "$data") ]] && ! server_answers "$1"; } || refuse "$1 has files, or is running. Run empty_node first." || return
-  require_checksums "$FOLDER" && keys=$(keys_in_rdb "$FOLDER/$SAVED.rdb") || return
-  echo "Giving $1, which is empty, the $keys keys and $(wc -l <<< "$saved") slots that $SAVED had."
+  require_checksums "$FOLDER" && backup=$(describe_backup "$FOLDER/$SAVED.rdb") ||
+    refuse "$FOLDER/$SAVED.rdb can't be restored. Run check_backup." || return
+  echo "Giving $1, which is empty, the $(wc -l <<< "$saved") slots that $SAVED had, and the $backup."
   # A server reads only one of the two names, and with an AOF it moves that file into appendonlydir.
   install -m 600 -o redis -g redis "$FOLDER/$SAVED.rdb" "$data/appendonly.aof" && ln "$data/appendonly.aof" "$data/dump.rdb" &&
     systemctl start "redis-${1##*:}" && wait_until is_loaded "$1" && rm -f "$data/appendonly.aof" || return
@@ -1713,6 +1960,9 @@ join_restored() {
     map+=" $(own_line "$node" | cut -d' ' -f9-)"
   done
   covers_each_slot_once <<< "$map" || refuse "each snapshot needs exactly one master." || return
+  # This comes first, because Ctrl-C, a lost connection and a wait that gives up all skip the end of the function.
+  echo "Pausing writes. If this is interrupted, they stay paused for up to $((pause_ms / 1000)) s. Repeat it, or resume them with:"
+  echo "  for node in ${*:2}; do cli \$node CLIENT UNPAUSE; done"
   for node in "${@:2}"; do cli "$node" -e CLIENT PAUSE "$pause_ms" WRITE || return; done > /dev/null   # a write would look like a loss
   for node in "${@:3}"; do cli "$2" -e CLUSTER MEET "${node%:*}" "${node##*:}" || return; done > /dev/null
   for node in "${@:2}"; do wait_until has_state_ok "$node"; done
@@ -1722,6 +1972,7 @@ join_restored() {
     claimed_by "$node" > "$own" && compare_with_backup "$node" "${files[$node]}" "$own" || status=1
   done
   for node in "${@:2}"; do cli "$node" CLIENT UNPAUSE; done > /dev/null
+  echo 'Writes have resumed.'
   rm "$own"
   return $status
 }
@@ -1792,10 +2043,20 @@ stack_has_master() {
   return 1
 }
 
+# stack_address [FILE]: print the address of this host's server, or the one in another configuration file.
+stack_address() {
+  awk '$1 == "bind" { host = $2 } $1 == "port" { port = $2 }
+    END { print host ":" (port ? port : 6379) }' "${1:-/etc/redis/redis.conf}"
+}
+
 # stack_is_here NODE: this host runs that server.
-stack_is_here() {
-  awk -v node="${1-}" '$1 == "bind" { host = $2 } $1 == "port" { port = $2 }
-    END { exit host ":" (port ? port : 6379) != node }' /etc/redis/redis.conf
+stack_is_here() { [ "$(stack_address)" = "${1-}" ]; }
+
+# stack_require_ip NODE: refuse a host name, with which the stack's Sentinels don't start.
+stack_require_ip() {
+  local byte='(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])'
+  [[ ${1-} =~ ^($byte\.){3}$byte:[1-9][0-9]{0,4}$ && ${1##*:} -le 65535 ]] ||
+    refuse "\"${1-}\" is not an IPv4 address with a port. Nothing has changed."
 }
 
 # stack_has_stopped: this host's server has stopped. If it hasn't, ask it again.
@@ -1810,19 +2071,31 @@ stack_has_stopped() {
 # the only signal that systemd sends, and a plain `systemctl stop` would wait forever.
 stack_stop_server() { systemctl stop redis-server --no-block && wait_until stack_has_stopped; }
 
-# stack_stop_replica MASTER: stop this host's server, unless it's that master, or not among REPLICAS.
+# stack_copy_server: take a safety copy of this host's server. If it runs, that needs CLIENTS_PASSWORD.
+stack_copy_server() {
+  local node ADMIN_PASSWORD=${CLIENTS_PASSWORD:-${ADMIN_PASSWORD-}}
+  node=$(stack_address)
+  [[ ${SKIP_SAFETY_COPY-} = yes || $(CLI_LIMIT=5 cli "$node" PING 2>&1) != *NOAUTH* ]] ||
+    refuse "$node is running. To copy it, set CLIENTS_PASSWORD to the pool's redis_auth." || return
+  safety_copy "$node"
+}
+
+# stack_rejoin: copy this host's server and start it, because a full sync will replace its data.
+stack_rejoin() { stack_copy_server && systemctl start redis-server; }
+
+# stack_stop_replica MASTER: stop and copy this host's server, unless it's that master, or not among REPLICAS.
 stack_stop_replica() {
   local node is_listed=''
   require_address "${1-}" || return
   ! stack_is_here "$1" || refuse "this host is the master. Run this on its replicas." || return
   for node in ${REPLICAS-}; do ! stack_is_here "$node" || is_listed=yes; done
   [[ -z ${REPLICAS-} || $is_listed ]] || refuse "this host is none of $1's replicas, $REPLICAS." || return
-  stack_stop_server
+  stack_stop_server && stack_copy_server
 }
 
 # stack_can_restore FILE MASTER REPLICAS SUM: refuse unless this is the shard's master, alone, with its own data.
 stack_can_restore() {
-  local node replicas CLI_LIMIT=5
+  local node replicas folder CLI_LIMIT=5
   require_address "$2" || return
   stack_is_here "$2" && ! grep -q '^replicaof ' /etc/redis/redis.conf ||
     refuse "this host isn't the master. Step 1 names it." || return
@@ -1835,7 +2108,9 @@ stack_can_restore() {
     echo "Not checked: whether $2 has other replicas than $3, because it is down or CLIENTS_PASSWORD is missing."
   [ "${replicas:-0}" = 0 ] || refuse "$2 still has $replicas replicas. Stop them first." || return
   if [ -d "$1" ]; then
-    [[ $(realpath "$1") = "$(realpath /var/lib/redis)"/before-restore-* && -e $1/appendonly.aof.manifest ]] ||
+    folder=$(realpath "$1")
+    [[ -e $1/appendonly.aof.manifest &&
+      ($folder = */"${2/:/-}"/files/appendonlydir || $folder = "$(realpath /var/lib/redis)"/before-restore-*) ]] ||
       refuse "$1 isn't a folder that a restore has kept on this host."
   elif ! check_rdb "$1" > /dev/null; then
     refuse "$1 is missing or damaged. Copy it again."
@@ -1847,16 +2122,33 @@ stack_can_restore() {
   fi
 }
 
+# stack_data_date FILE: print when a snapshot was saved, or when an AOF's folder was last written.
+stack_data_date() {
+  local seconds
+  if [ -d "$1" ]; then
+    seconds=$(stat -c %Y "$1"/* | sort -n | tail -n 1)
+  else
+    seconds=$(check_rdb "$1" | sed -n "s/.*AUX FIELD ctime = '\([0-9]*\)'.*/\1/p")
+  fi
+  date -u -d "@$seconds" '+%F %T UTC'
+}
+
 # stack_restore FILE MASTER REPLICAS [SUM]: replace this master's data with a snapshot, or with an AOF's folder.
-# Destroys: all keys of this host's server. Its AOF is kept in a folder, which this can restore too.
+# Destroys: all keys of this host's server. It takes a safety copy first, which this can restore too.
 stack_restore() {
-  local file=${1:?} aof=/var/lib/redis/appendonlydir old ADMIN_PASSWORD=${CLIENTS_PASSWORD:-${ADMIN_PASSWORD-}}
+  local file=${1:?} aof=/var/lib/redis/appendonlydir old copy ADMIN_PASSWORD=${CLIENTS_PASSWORD:-${ADMIN_PASSWORD-}}
   old=/var/lib/redis/before-restore-$(date +%s%N)
   [ $# -lt 4 ] || [ "$4" ] || refuse "SNAPSHOT_SUM is empty. Paste the line from step 1." || return
   stack_can_restore "$file" "${2-}" "${3:?}" "${4-${SNAPSHOT_SUM-}}" || return
-  echo "Replacing all keys of $2 ($(CLI_LIMIT=5 info_field "$2" db0 2> /dev/null || echo none counted)) with $file"
-  stack_stop_server || return
-  if [ -e "$aof" ]; then mv "$aof" "$old" && echo "The old data is in $old" || return; fi
+  echo "Replacing all keys of $2 ($(CLI_LIMIT=5 info_field "$2" db0 2> /dev/null || echo none counted)) with $file," \
+    "from $(stack_data_date "$file")"
+  stack_stop_server && stack_copy_server || return
+  if [ -e "$aof" ]; then
+    # With SKIP_SAFETY_COPY, the AOF is moved aside, which needs no room.
+    copy=$SAFETY_COPY/${2/:/-}/files/appendonlydir
+    if [[ $SAFETY_COPY && -d $copy ]]; then old=$copy && rm -r "$aof"; else mv "$aof" "$old"; fi &&
+      echo "The old data is in $old" || return
+  fi
   if [ -d "$file" ]; then
     cp -a "$file" "$aof"
   else
@@ -1873,12 +2165,25 @@ stack_restore() {
   fi
 }
 
+# stack_sentinel_starts: start this host's Sentinel, and give it ten seconds to answer.
+stack_sentinel_starts() {
+  local node _
+  node=$(stack_address /etc/redis/sentinel.conf)
+  systemctl start redis-sentinel || return
+  for _ in {1..50}; do
+    [[ $(ADMIN_PASSWORD='' CLI_LIMIT=5 cli "$node" PING 2>&1) =~ PONG|NOAUTH ]] && return
+    sleep 0.2
+  done
+  return 1
+}
+
 # stack_monitor NAME MASTER: add a shard to this host's Sentinel, with the settings of its first shard.
 # SENTINEL SET can't do that, because it refuses to set a script.
 stack_monitor() {
-  local file=/etc/redis/sentinel.conf lines
+  local file=/etc/redis/sentinel.conf lines before
+  pool_warn_withdrawn
   [[ ${1-} =~ ^[A-Za-z0-9._-]+$ ]] || refuse "\"${1-}\" is not a name for a shard." || return
-  require_address "${2-}" || return
+  stack_require_ip "${2-}" || return
   lines=$(awk -v name="$1" -v at="${2%:*} ${2##*:}" '
     $1 != "sentinel" { next }
     $3 == name || $4 " " $5 == at { exit 1 }
@@ -1886,8 +2191,13 @@ stack_monitor() {
     $3 == first && $2 ~ /^(auth-user|auth-pass|down-after-milliseconds|failover-timeout|client-reconfig-script)$/ {
       $3 = name; print
     }' "$file") || refuse "this Sentinel already knows $1 or $2. Nothing has changed." || return
-  systemctl stop redis-sentinel && printf '\n%s\n' "$lines" >> "$file" && systemctl start redis-sentinel &&
+  systemctl stop redis-sentinel && before=$(cat "$file") && printf '\n%s\n' "$lines" >> "$file" || return
+  if stack_sentinel_starts; then
     echo "This Sentinel has restarted with $1 at $2"
+  else
+    systemctl stop redis-sentinel && echo "$before" > "$file" && systemctl start redis-sentinel
+    refuse "this Sentinel didn't start with $1, so it has its old file again. Its log says why."
+  fi
 }
 
 # ---- Any twemproxy pool ----
@@ -1996,12 +2306,18 @@ pool_without() { LC_ALL=C sort -u | LC_ALL=C comm -23 - <(LC_ALL=C sort -u "$1")
 # pool_none LIST REASON: refuse unless a list is empty, and show how it begins.
 pool_none() { [ -z "$1" ] || refuse "$2 ($(wc -l <<< "$1") keys, such as $(head -n 1 <<< "$1"))"; }
 
-# ---- Add a shard to a pool, and delete stray keys ----
+# ---- Withdrawn: add a shard to a pool. These remain for those who copied that runbook. ----
+
+# pool_warn_withdrawn: say that the runbook of the calling function is withdrawn.
+pool_warn_withdrawn() {
+  echo 'WARNING: this procedure is withdrawn, because it can lose keys. See "Add a shard to a data store".' >&2
+}
 
 # pool_can_grow NEW [PROXIES]: every shard accepts writes and has only its own keys, and the new one is empty.
 # The file "proxies" tells the later steps whom to ask.
 pool_can_grow() (
   set -o pipefail
+  pool_warn_withdrawn
   require_address "${1-}" && pool_never_ejects && shards=$(pool_old_shards "$1") || exit
   # Its keys would look like strays on the old shards, which may have their only copies.
   [ "$shards" = "$(pool_shards)" ] ||
@@ -2042,6 +2358,7 @@ pool_is_stopped() {
 # pool_copy_keys NEW: copy the keys that the proxy's file now sends to the new shard. It overwrites none.
 pool_copy_keys() {
   local result
+  pool_warn_withdrawn
   pool_has_shard "${1-}" && pool_is_stopped || return
   [ ! -e copied-keys ] || [ "$(CLI_LIMIT=5 pool_server "$1" DBSIZE)" = 0 ] ||
     refuse "this step has succeeded before, so go on with step 4." \
@@ -2108,6 +2425,7 @@ pool_unlink() (
 # Destroys: the old shards' copies of the keys that pool_copy_keys copied. pool_unlink saves them first.
 pool_delete_orphans() (
   set -o pipefail
+  pool_warn_withdrawn
   pool_has_shard "${1-}" && shards=$(pool_old_shards "$1") || exit
   [ -e copied-keys ] || refuse "this folder has no file copied-keys. Use the folder of step 3." || exit
   keys=$(sed -E 's/,"[0-9a-f]{40}"$//' copied-keys)
@@ -2131,6 +2449,8 @@ pool_delete_orphans() (
   done
 )
 
+# ---- Let a cache server rejoin ----
+
 # pool_flush NODES: empty cache servers. Unless the pool uses modula, no proxy may be reading from them.
 # Destroys: every key on these servers. There is no way back.
 pool_flush() (
@@ -2150,3 +2470,247 @@ pool_flush() (
   [ "$proxies" ] || { echo "OK: flushed $1. With modula, no proxy was asked."; exit; }
   pool_ok "flushed $1, which no proxy reads from"
 )
+
+# ---- Settings that a runbook has left changed ----
+# To accept a value that you chose, add the setting's name to KEEP_SETTINGS in /etc/redis-admin.sh.
+
+# leftover_settings NODE...: print a problem for each temporary setting that these servers still have.
+# Name all servers of one deployment, because they show each other's usual values. Silent ones are skipped.
+leftover_settings() {
+  local CLI_LIMIT=5 node name value running usual default title settings=''
+  # Each row has a setting, the value that a runbook gives it, its default, and that runbook.
+  # sentinel_problems reports replica-priority.
+  local temporary='min-replicas-to-write 0 0 Lost quorum
+    min-replicas-to-write 99 1 Planned switchover
+    repl-ping-replica-period 1000000000 10 Planned switchover
+    auto-aof-rewrite-percentage 0 100 Undo an accident
+    cluster-replica-no-failover yes no Rolling upgrade
+    cluster-require-full-coverage no yes Back up and restore
+    cluster-node-timeout higher 15000 Move one slot' names
+  mapfile -t names < <(awk '!seen[$1]++ { print $1 }' <<< "$temporary")
+  for node; do
+    settings+=$(cli "$node" CONFIG GET "${names[@]}" 2> /dev/null | paste - - | sed "s/^/$node /" || true)$'\n'
+  done
+  while read -r name value default title; do
+    [[ " ${KEEP_SETTINGS-} " != *" $name "* ]] || continue
+    for node; do
+      running=$(running_value "$node" "$name")
+      [[ $running && ($value = "$running" || $value = higher) ]] || continue
+      usual=$(usual_value "$node" "$name" "$default" 2> /dev/null < /dev/null) || continue
+      problem_line "$node has $name $running; if that is left over, run: save_setting $node $name $usual" "$title"
+    done
+  done <<< "$temporary"
+}
+
+# running_value NODE NAME: print a server's value in `settings`.
+running_value() { awk -v node="$1" -v name="$2" '$1 == node && $2 == name { print $3 }' <<< "$settings"; }
+
+# usual_value NODE NAME DEFAULT: print the value that a server in `settings` should have, or fail if it may be right as it is.
+usual_value() {
+  local value usual='' node
+  value=$(running_value "$1" "$2")
+  case $2:$value in
+    # These would stop all writes, or break an idle link, so nobody chooses them.
+    min-replicas-to-write:99 | repl-ping-replica-period:1000000000)
+      usual=$(value_of_others "$1" "$2") && [ "$usual" != "$value" ] || usual=$3 ;;
+    # A Sentinel saves the settings of each server that it reconfigures, so a saved 0 proves nothing.
+    min-replicas-to-write:0) usual=$(value_of_others "$1" "$2" || saved_value "$1" "$2" "$3") ;;
+    # A runbook changes these on all nodes, so any file on this host knows better than the others.
+    cluster-node-timeout:* | cluster-require-full-coverage:*)
+      for node in "$1" $(cut -d' ' -f1 <<< "$settings" | uniq); do ! usual=$(saved_value "$node" "$2" "$3") || break; done
+      [ "$usual" ] || usual=$(value_of_others "$1" "$2") || return
+      { [ "$value" = no ] || ((value > usual)); } && was_reconfigured "$1" || return ;;
+    # No runbook saves the others, so a value from the server's file was chosen.
+    *) [[ $2 != cluster-replica-no-failover || $1 != "${NEVER_PROMOTE-}" ]] &&
+      was_reconfigured "$1" && usual=$(saved_value "$1" "$2" "$3" || value_of_others "$1" "$2") ;;
+  esac
+  [[ $usual && $usual != "$value" ]] && echo "$usual"
+}
+
+# value_of_others NODE NAME: print the value that most other servers in `settings` have.
+# A lone replica may differ from its master on purpose.
+value_of_others() {
+  local count value
+  read -r count value < <(awk -v node="$1" -v name="$2" '$1 != node && $2 == name { others++; votes[$3]++ }
+    END { for (value in votes) if (votes[value] * 2 > others) print others, value }' <<< "$settings") &&
+    { ((count > 1)) || is_master "$1" > /dev/null; } && echo "$value"
+}
+
+# saved_value NODE NAME DEFAULT: print the value in a server's file, if that is on this host.
+saved_value() {
+  local file
+  [ "${1%:*}" = "${ME-}" ] && file=$(info_field "$1" config_file) && [ -r "$file" ] &&
+    awk -v name="$2" -v value="$3" '$1 == name { value = $2 } $1 == "include" { value = "" }
+      END { print value }' "$file" | tr -d '"\r' | grep .
+}
+
+# was_reconfigured NODE: the server may have had a CONFIG SET since it started.
+was_reconfigured() { cli "$1" INFO commandstats | grep -E '^cmdstat_config\|(set|resetstat):' > /dev/null; }
+
+# leftover_sentinel_settings SENTINEL...: the same for Sentinels. "Lost quorum" sets a timeout of a day.
+leftover_sentinel_settings() {
+  local CLI_LIMIT=5 node name value usual timeouts=''
+  [[ " ${KEEP_SETTINGS-} " != *" down-after-milliseconds "* ]] || return 0
+  for node; do
+    timeouts+=$(sentinel "$node" SENTINEL MASTERS 2> /dev/null | awk -v node="$node" '
+      last == "name" { name = $0 } last == "down-after-milliseconds" { print node, name, $0 } { last = $0 }' || true)$'\n'
+  done
+  while read -r node name value; do
+    [ "$value" = 86400000 ] || continue
+    usual=$(awk -v name="$name" -v value="$value" '$2 == name && $3 != value { print $3; exit }' <<< "$timeouts")
+    problem_line "the Sentinel $node has down-after-milliseconds $value; if that is left over, run: sentinel $node SENTINEL SET $name down-after-milliseconds ${usual:-5000}" "Lost quorum"
+  done <<< "$timeouts"
+}
+
+# ---- Safety copies ----
+
+# safety_copy NODE...: copy each server into a new dated folder under SAFETY_DIR, and set SAFETY_COPY to that folder.
+# A server's snapshot is $SAFETY_COPY/HOST-PORT/dump.rdb. A stopped server must be on this host, and its files go into files/ there.
+safety_copy() {
+  local node folder CLI_LIMIT=5
+  SAFETY_COPY=''
+  for node in "${@-}"; do require_address "$node" || return; done
+  if [ "${SKIP_SAFETY_COPY-}" = yes ]; then echo "No safety copy of $*, because SKIP_SAFETY_COPY=yes."; return; fi
+  can_copy "$*" 0 && folder=$(mktemp -d "$(realpath "$(safety_dir)")/$(date -u +%FT%H%M%SZ)-XXXX") || return
+  for node; do
+    mkdir "$folder/${node/:/-}" 2> /dev/null || [ ! -d "$folder/${node/:/-}" ] || continue   # named twice
+    if server_answers "$node"; then
+      copy_running "$node" "$folder/${node/:/-}"
+    else
+      copy_stopped "$node" "$folder/${node/:/-}"
+    fi || { rm -rf "${folder:?}/${node/:/-}"; rmdir "$folder" 2> /dev/null; return 1; }
+  done
+  find "$folder" -exec sync {} + && SAFETY_COPY=$folder || cannot_copy "$*" "$folder can't be written to disk" || return
+  echo "The safety copy is in SAFETY_COPY=$SAFETY_COPY"
+}
+
+# read_copy FILE [COMMAND]: open redis-cli on a snapshot, in a server that has no port. The file doesn't change.
+read_copy() (
+  require_backup "${1:?}" && folder=$(mktemp -d) && ln -s "$(realpath "$1")" "$folder/dump.rdb" &&
+    with_spare "$folder" no "$CLI" -s "$folder/socket" "${@:2}" && rm -r "$folder"
+)
+
+cannot_copy() { refuse "no safety copy of $1: $2. To go on without a copy, set SKIP_SAFETY_COPY=yes."; }
+
+# report_copy NODE FILE: verify a snapshot, and print its number of keys and how to read it.
+report_copy() {
+  local description
+  description=$(describe_backup "$2") && echo "Copied $1: $description." && echo "  To read them: read_copy $(printf %q "$2")"
+}
+
+# has_room FOLDER BYTES: the folder's disk has that much free space.
+has_room() { (($(df -Pk "$1" | awk 'NR == 2 { print $4 }') * 1024 > $2)); }
+
+safety_dir() { echo "${SAFETY_DIR:-/var/backups/redis}"; }
+
+# size_of PATH...: print the bytes that those of these files and folders take which exist.
+size_of() { echo $((1024 * $({ du -ckL "$@" 2> /dev/null || true; } | awk 'END { print $1 + 0 }'))); }
+
+# can_copy NODE BYTES: refuse unless there is room for a safety copy, or it will be skipped.
+can_copy() {
+  [ "${SKIP_SAFETY_COPY-}" != yes ] || return 0
+  mkdir -p "$(safety_dir)" && [ -w "$(safety_dir)" ] || cannot_copy "$1" "$(safety_dir) is not writable. Set SAFETY_DIR" || return
+  has_room "$(safety_dir)" "$2" ||
+    cannot_copy "$1" "there is no room for $(($2 / 1048576 + 1)) MB in $(safety_dir). Free some, or set SAFETY_DIR"
+}
+
+# is_local_address NODE: its address is one of this host's.
+is_local_address() { [[ $1 = 127.* || " localhost ${ME-} $(hostname -I 2> /dev/null) " = *" ${1%:*} "* ]]; }
+
+# copy_running NODE FOLDER: write FOLDER/dump.rdb in the first of three ways that the server allows.
+copy_running() {
+  local bytes
+  wait_until is_loaded "$1" && bytes=$(info_field "$1" used_memory) || cannot_copy "$1" "it has stopped answering" || return
+  # The server's own snapshot may need the same disk.
+  can_copy "$1" $((2 * bytes)) || return
+  copy_by_bgsave "$1" "$2" "$bytes" || copy_by_sync "$1" "$2" || (cd "$2" && with_spare . no copy_by_dump "$1" && rm -f log socket) ||
+    cannot_copy "$1" "it gave no snapshot. Run this on its host" || return
+  report_copy "$1" "$2/dump.rdb" || cannot_copy "$1" "${CLI%cli}check-rdb rejects its snapshot"
+}
+
+# copy_by_bgsave NODE FOLDER BYTES: on the server's host, this works in any role and state.
+copy_by_bgsave() {
+  local data file
+  is_local_address "$1" && data=$(cli "$1" -e CONFIG GET dir | tail -n 1) && [[ -d $data && -r $data ]] && has_room "$data" "$3" &&
+    file=$data/$(cli "$1" -e CONFIG GET dbfilename | tail -n 1) && wait_until has_no_fork "$1" || return
+  # A server that has come back empty may have its only data in the snapshot that BGSAVE replaces.
+  [ ! -e "$file" ] || ln "$file" "$2/earlier.rdb" 2> /dev/null || cp -p "$file" "$2/earlier.rdb" || return
+  cli "$1" -e BGSAVE > /dev/null && WAIT_INTERVAL=0.2 wait_until has_field "$1" rdb_bgsave_in_progress 0 &&
+    has_field "$1" rdb_last_bgsave_status ok || return
+  # Behind a tunnel or in a container, the server has written another file than the one at this path.
+  [[ -e $file && ! $file -ef $2/earlier.rdb ]] && { [ ! -e "$2/earlier.rdb" ] || [ "$file" -nt "$2/earlier.rdb" ]; } &&
+    cp "$file" "$2/dump.rdb" || return
+  find "$data" -maxdepth 1 -name 'nodes*.conf' -exec cp -t "$2" {} +
+  # A server that keeps no snapshots must not find this one at its next start.
+  [[ -e $2/earlier.rdb || $(cli "$1" -e CONFIG GET save | tr -d '\n') != save ]] || rm "$file"
+}
+
+# copy_by_sync NODE FOLDER: a replica refuses this while its link is down, and a master's Sentinels would count us as a replica.
+copy_by_sync() {
+  { has_field "$1" master_link_status up || { has_field "$1" cluster_enabled 1 && is_master "$1"; }; } > /dev/null &&
+    { CLI_LIMIT=${WAIT_LIMIT:-180} cli "$1" --rdb "$2/dump.rdb" &> /dev/null || { rm -f "$2/dump.rdb"; false; }; }
+}
+
+# copy_by_dump NODE: copy key after key into the spare server of the current folder. A Cluster node would hide some.
+copy_by_dump() (
+  set -o pipefail
+  script='local page = redis.call("SCAN", ARGV[1], "COUNT", 1000)
+    local out = {page[1], "\n"}
+    for _, key in ipairs(page[2]) do
+      local value, ttl = redis.call("DUMP", key), redis.call("PTTL", key)
+      if value then
+        out[#out + 1] = "*5\r\n"
+        for _, word in ipairs({"RESTORE", key, string.format("%.0f", ttl < 0 and 0 or ttl + 1), value, "REPLACE"}) do
+          out[#out + 1] = "$" .. #word .. "\r\n" .. word .. "\r\n"
+        end
+      end
+    end
+    return table.concat(out)'
+  has_field "$1" cluster_enabled 0 > /dev/null && databases=$(cli "$1" -e INFO keyspace | sed -n 's/^db\([0-9]*\):.*/\1/p') || exit
+  for db in $databases; do
+    cursor=''
+    echo "SELECT $db"
+    while [ "$cursor" != 0 ]; do
+      CLI_LIMIT=60 cli "$1" -e -n "$db" --raw EVAL_RO "$script" 0 "${cursor:-0}" > page && read -r cursor < page && tail -n +2 page || exit
+    done
+  done | "$CLI" -s socket --pipe > /dev/null && rm -f page && save_spare . > /dev/null
+)
+
+# config_value FILE NAME: print a setting of a configuration file.
+config_value() { sed -n "s/^$2 \+\"\?\([^\"]*\).*/\1/p" "$1" | tail -n 1 | grep .; }
+
+# config_of NODE: print the path of a server's configuration file on this host: CONF, the guide's, or the stack's.
+config_of() {
+  local file=/etc/redis/${1##*:}.conf
+  if [[ $1 = "$(own_server)" && -f ${CONF-} ]]; then echo "$CONF"; return; fi
+  if is_local_address "$1" && [ -f "$file" ]; then echo "$file"; return; fi
+  file=/etc/redis/redis.conf
+  [ -f "$file" ] && { is_local_address "$1" || stack_is_here "$1"; } &&
+    [ "$(config_value "$file" port || echo 6379)" = "${1##*:}" ] && echo "$file"
+}
+
+# copy_stopped NODE FOLDER: copy its files as they are, and make a snapshot of them if they load.
+copy_stopped() {
+  local config data file reply snapshot data_files=()
+  reply=$(cli "$1" -e PING 2>&1) || true
+  [[ ! $reply =~ PONG|NOAUTH|WRONGPASS|NOPERM|BUSY ]] || cannot_copy "$1" "it runs, but refuses INFO (${reply//$'\n'/ })" || return
+  config=$(config_of "$1") || cannot_copy "$1" "it doesn't answer, and isn't on this host. Run this on its host" || return
+  data=$(config_value "$config" dir | grep ^/) || data=${DIR-}
+  [[ -d $data && -r $data ]] || cannot_copy "$1" "its folder \"$data\" can't be read" || return
+  snapshot=$(config_value "$config" dbfilename) || snapshot=dump.rdb
+  for file in "$data"/{appendonly*,nodes*.conf,dump.rdb}; do [ ! -e "$file" ] || data_files+=("$file"); done
+  [[ $snapshot = dump.rdb || ! -e $data/$snapshot ]] || data_files+=("$data/$snapshot")
+  if file=$(config_value "$config" appenddirname) && [[ $file != appendonly* && -e $data/$file ]]; then data_files+=("$data/$file"); fi
+  if ((${#data_files[@]} == 0)); then echo "Copied $1: 0 keys, because $data has no data files."; return; fi
+  # Loading can cut an AOF short, so it gets a second copy, and the snapshot is the third.
+  can_copy "$1" $((3 * $(size_of "${data_files[@]}"))) || return
+  mkdir "$2/files" && cp -RLp "${data_files[@]}" "$2/files" || cannot_copy "$1" "its files can't be copied" || return
+  if grep -q '^appendonly yes' "$config" && compgen -G "$2/files/appendonly*" > /dev/null; then
+    (cd "$2" && cp -R files/appendonly* . && with_spare . yes save_spare .) &> /dev/null || true
+    rm -rf "$2"/appendonly* "$2/socket"
+  elif [ -e "$2/files/$snapshot" ]; then
+    cp "$2/files/$snapshot" "$2/dump.rdb" || rm -f "$2/dump.rdb"
+  fi
+  report_copy "$1" "$2/dump.rdb" ||
+    echo "Copied $1: its files, to $2/files. Their keys were not counted, because $SERVER didn't load them."
+}

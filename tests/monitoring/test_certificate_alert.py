@@ -30,7 +30,9 @@ def test_the_rule_links_to_its_runbook():
 def server_with_certificate(stack, days):
     server = Program(stack)
     script = f"{FUNCTIONS}\ncertificate host -days {days}"
-    subprocess.run(["bash", "-c", script], cwd=server.folder, check=True, capture_output=True)
+    subprocess.run(
+        ["bash"], input=script.encode(), cwd=server.folder, check=True, capture_output=True
+    )
     options = "--tls-cert-file host.crt --tls-key-file host.key --tls-auth-clients no"
     server.command = (
         f"redis-server --bind {HOST} --port 0 --tls-port {server.port} {options}".split()
