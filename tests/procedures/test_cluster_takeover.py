@@ -54,7 +54,7 @@ def in_copies(operator, output, keys):
     return found
 
 
-def lose_the_master_of_an_empty_replica(world):
+def check_that_an_empty_replica_is_refused(world):
     with two_shards(world) as (lab, operator):
         send(lab, "redis-1", "CONFIG SET repl-diskless-sync yes repl-diskless-sync-delay 3600")
         operator.follow("Add a node", 1, NEW_NODE=lab.start_node())
@@ -74,14 +74,14 @@ def lose_the_master_of_an_empty_replica(world):
 
 @pytest.mark.end_to_end
 def test_a_replica_that_never_synced_is_refused():
-    lose_the_master_of_an_empty_replica("sim")
+    check_that_an_empty_replica_is_refused("sim")
 
 
 @pytest.mark.redis
 @pytest.mark.exhaustive(repeats=REFUSAL)
 @on_every_server()
 def test_an_empty_replica_costs_no_write():
-    lose_the_master_of_an_empty_replica("redis")
+    check_that_an_empty_replica_is_refused("redis")
 
 
 @pytest.mark.redis

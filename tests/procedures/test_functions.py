@@ -3,6 +3,7 @@
 import re
 import shutil
 import subprocess
+from functools import cache
 
 import pytest
 
@@ -44,6 +45,7 @@ def code_of(text):
     return re.sub(r"""(?m)'[^']*'|"(?:\\.|[^"\\])*"|(?:^|\s)#.*""", "", text)
 
 
+@cache
 def waiting_call():
     """Return a pattern for a call of `wait_until`, or of any function that leads to one."""
     pattern, wider = "", "wait_until"

@@ -83,7 +83,7 @@ def assert_reported(host, node, change, check, **variables):
     host.run(command)
 
 
-def try_on_server(host, node, changes, check, **variables):
+def assert_each_reported(host, node, changes, check, **variables):
     for name, value in changes:
         usual = node.client.config_get(name)
         assert usual, f"{name} is no server's setting"
@@ -115,7 +115,7 @@ def test_check_sentinel_and_triage_report_each_temporary_setting(host):
             sentinel.call(f"SENTINEL SET mymaster {name} {RAISED}")  # for a busy machine
 
     others = [each for each in TEMPORARY if each not in own and not each[0].startswith("cluster-")]
-    try_on_server(host, master, others, "check_sentinel", **nodes)
+    assert_each_reported(host, master, others, "check_sentinel", **nodes)
 
     assert DENIALS
     for denial in DENIALS:
@@ -137,7 +137,7 @@ def test_check_cluster_and_triage_report_each_temporary_setting(host):
     host.run("wait_until check_cluster", SEED_NODE=master)
 
     changes = [each for each in TEMPORARY if each[0].startswith(("cluster-", "auto-aof-"))]
-    try_on_server(host, master, changes, "check_cluster", SEED_NODE=master)
+    assert_each_reported(host, master, changes, "check_cluster", SEED_NODE=master)
     host.run("wait_until check_cluster", SEED_NODE=master)
 
 

@@ -100,7 +100,7 @@ def test_a_stale_survivor_stays_the_master_and_the_others_are_copied(history):
         assert copied_keys(output, shell.step) >= MISSED
 
 
-def refuse_an_empty_replica(world):
+def check_that_an_empty_replica_is_refused(world):
     promote, promote_anyway, *_ = section("Lost quorum")
     with operated(world, 0, {}) as (lab, shell):
         *dead, survivor = lab.servers
@@ -118,14 +118,14 @@ def refuse_an_empty_replica(world):
 
 @pytest.mark.end_to_end
 def test_a_replica_that_never_synced_is_not_promoted():
-    refuse_an_empty_replica("sim")
+    check_that_an_empty_replica_is_refused("sim")
 
 
 @pytest.mark.redis
 @pytest.mark.exhaustive(repeats="test_a_replica_that_never_synced_is_not_promoted")
 @on_every_server()
 def test_a_real_replica_that_never_synced_is_not_promoted():
-    refuse_an_empty_replica("redis")
+    check_that_an_empty_replica_is_refused("redis")
 
 
 @pytest.mark.exhaustive(repeats="test_a_stale_survivor_stays_the_master_and_the_others_are_copied")

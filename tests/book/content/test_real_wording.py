@@ -17,7 +17,7 @@ REAL_PROGRAM = re.compile(
     r"|proxy|proxies|nutcracker|twemproxy|one)"
 )
 # Without Redis, the cell below this text shows figures that were recorded on Redis.
-TRUE_IN_EVERY_BUILD = ("Suppose a real Redis server holds",)
+TRUE_IN_EVERY_BUILD = ("Suppose a real Redis server holds", "Sizes are rounded up to a block")
 
 
 def names_in(node):
