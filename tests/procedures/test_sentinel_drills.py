@@ -1,6 +1,7 @@
 """Every write from before a step is afterwards in the deployment, or in a copy that it printed."""
 
 import re
+from functools import partial
 
 import pytest
 
@@ -151,6 +152,25 @@ def test_hosts_that_boot_by_themselves_keep_their_data_until_it_is_copied(advice
         for host in operator.hosts:
             assert operator.keys(host) == {*EXISTING_KEYS, *NEW}
         assert copied_keys(output, lambda line: operator.step(survivor, line)) >= MISSED
+
+
+@pytest.mark.exhaustive(repeats="test_a_stale_survivor_stays_the_master_and_the_others_are_copied")
+@on_new_servers
+def test_a_host_that_is_started_before_the_survivor_is_protected_is_copied(advice_server, tmp_path):
+    with deployed("sentinel", advice_server, tmp_path) as operator:
+        *_, start, _ = operator.section("Lost quorum")
+        survivor, *others = operator.hosts
+        operator.power_off(survivor)
+        operator.step(others[0], operator.section("A crash")[0])
+        operator.step(others[0], f'cli "$(master)" -e {mset(MISSED)}')
+        for host in others:
+            operator.step(host, f"wait_until cli $ME:6379 -e OBJECT ENCODING {min(MISSED)}")
+        for host in others:
+            operator.step(host, "systemctl stop redis-26379 redis-6379")
+        operator.boot(survivor)
+        for host in others:
+            _, output = operator.run(host, start, WAIT_LIMIT="10")
+            assert copied_keys(output, partial(operator.step, host)) >= MISSED
 
 
 @pytest.mark.exhaustive(
