@@ -1,24 +1,21 @@
-"""Run the `*.test.mjs` files beside this one, which test the views' JavaScript without a browser.
+"""Run the `*.test.mjs` files, which test the views' and the website's JavaScript without a browser.
 
-Each also runs by itself: `node tests/views/static/player.test.mjs`.
+Each also runs by itself after `make lint`: `node tests/views/static/player.test.mjs`.
 """
 
-import shutil
 import subprocess
-from pathlib import Path
 
 import pytest
 
-pytestmark = [
-    pytest.mark.node,
-    pytest.mark.skipif(shutil.which("node") is None, reason="there is no node"),
-]
+from book.tools.jslint import LINT_FOLDER
+from book.tools.node import ROOT, install
+
+pytestmark = pytest.mark.node
 
 
-@pytest.mark.parametrize(
-    "path", sorted(Path(__file__).parent.glob("*.test.mjs")), ids=lambda path: path.name
-)
+@pytest.mark.parametrize("path", sorted(ROOT.glob("tests/**/*.test.mjs")), ids=lambda x: x.name)
 def test_script_passes(path):
+    assert install(LINT_FOLDER) == ""  # which has the document for `tests/dom.mjs`
     command = ["node", "--test-reporter=spec", path]
-    done = subprocess.run(command, capture_output=True, encoding="utf-8", check=False, timeout=60)
+    done = subprocess.run(command, capture_output=True, encoding="utf-8", check=False)
     assert done.returncode == 0, done.stdout + done.stderr
