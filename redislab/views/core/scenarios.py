@@ -93,6 +93,10 @@ class ScenarioWatch(LabWatch, Generic[AnyLab]):
         state = {**frame.state, **record_faults(self.lab, recorder)}
         super().add(recorder, Frame(frame.time, state))
 
+    def set_meta(self, **meta: Json) -> None:
+        """Update the data that applies to the whole recording."""
+        self.recorder.set_meta(**meta)
+
     def replay_until(
         self, scenario: Scenario, until: float | None = None, seen: Recording | None = None
     ) -> None:

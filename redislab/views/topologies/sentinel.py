@@ -118,12 +118,14 @@ class SentinelWatch(WriterWatch[SentinelLab]):
 
     Args:
         lab: The lab to watch.
+        writers: Ignored, because the watch shows all of the lab's writers.
 
     Attributes:
         traffic: The messages that the drawing shows.
     """
 
-    def __init__(self, lab: SentinelLab) -> None:
+    def __init__(self, lab: SentinelLab, writers: object = ()) -> None:
+        del writers
         super().__init__(lab)
         self._nodes: dict[str, NodeState] = {}
         self._sentinels: dict[str, SentinelState] = {}

@@ -122,9 +122,9 @@ def state_from_info(
 def _on_the_server(fault: Callable[..., None], *other_hosts: str) -> Callable[..., None]:
     """Return a fault method of `LabWatch` that acts on the only server if it gets no arguments."""
 
-    def method(watch: ServerWatch, *hosts: str, **named: str) -> None:
-        defaults = () if named else (*other_hosts, str(watch.lab.node))
-        fault(watch, *(hosts or defaults), **named)
+    def method(self: ServerWatch, *hosts: str, **named: str) -> None:
+        defaults = () if named else (*other_hosts, str(self.lab.node))
+        fault(self, *(hosts or defaults), **named)
 
     method.__doc__ = fault.__doc__
     return method
