@@ -1,4 +1,4 @@
-"""Time `make book` from a clean state: its address, the welcome page's lab, and the whole site.
+"""Time `make book` from a clean state (address, first lab and whole site), and `make test`.
 
 The build starts as it does after the installation in a fresh clone: without `_build`, without the
 project's bytecode, and without the lessons' npm packages. Only npm's download cache may be warm.
@@ -13,6 +13,7 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Iterator
@@ -40,7 +41,7 @@ RECORDING_JS = "document.querySelector('[data-act=crash] .rl-stage svg')"
 
 
 def build_rows(_plan: Plan) -> Iterator[Row]:
-    """Measure one build. Raises MissingError if it fails."""
+    """Measure one build, and then `make test`. Raises MissingError if it fails."""
     subprocess.run(["make", "--silent", "venv"], cwd=ROOT, check=True)
     loop = f"5 million additions here: {additions():.2f} s"
     with _clean_checkout(), ThreadPoolExecutor(1) as reader, ExitStack() as browsing:
@@ -71,6 +72,17 @@ def build_rows(_plan: Plan) -> Iterator[Row]:
             used = _children_cpu_seconds()
         detail = f"{_children_cpu_seconds() - used:.0f} s of CPU time; {loop}"
         yield Row("make book, the whole site", done, 180, "at most", "s", detail)
+    yield Row("make test", _time_of_tests(), 300, "at most", "s")
+
+
+def _time_of_tests() -> float:
+    """Time `make test` without the checkers' caches. Raises CalledProcessError if it fails."""
+    subprocess.run(["make", "--silent", "venv-test"], cwd=ROOT, check=True)
+    for cache in (".mypy_cache", ".ruff_cache", ".import_linter_cache"):
+        shutil.rmtree(ROOT / cache, ignore_errors=True)
+    began = time.monotonic()
+    subprocess.run(["make", "test"], cwd=ROOT, check=True, stdout=sys.stderr)
+    return time.monotonic() - began
 
 
 @contextmanager

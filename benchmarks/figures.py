@@ -61,6 +61,7 @@ ROW_NAMES = {
     "page, first visit: click to live frame": "Starting a lab, first visit",
     "page, second visit: click to live frame": "Starting a lab, second visit",
     "page, the worker's CPU time": "Python's processor time",
+    "page, virtual seconds per second": "Virtual time against real time",
     "page, kill click to redraw": "Redrawing after a kill",
     "page, download for the first lab": "First lab, download",
     "page, the first lab at 20 Mbit/s": "First lab, at 20 Mbit/s",
@@ -71,6 +72,7 @@ ROW_NAMES = {
     "page, overhead without starting a lab": "Overhead of unstarted labs",
     "make book, address and welcome page": "The first page",
     "make book, the welcome page's lab runs": "Its lab runs",
+    "make test": "`make test`",
 }
 # The start of a stored name that only repeats the heading of its table.
 GROUP_PREFIX = re.compile(r"^(server|proxy|generator|cache-aside|page|make book), ")
@@ -81,11 +83,11 @@ CALIBRATION = re.compile(r"(?:; )?5 million additions here: ([\d.]+ s)")
 SIGNS = {"at least": "\N{GREATER-THAN OR EQUAL TO}", "at most": "\N{LESS-THAN OR EQUAL TO}"}
 # The rows that a reader waits for, with their descriptions in the English and the Chinese README.
 HEADLINES = {
-    "make book, address and welcome page": (
-        "`make book` until the first page, after the installation",
-        "安装完成后，从 `make book` 到可以打开首页",
+    "make book, the whole site": (
+        "The first `make book`, after the installation",
+        "安装完成后首次运行 `make book`",
     ),
-    "make book, the whole site": ("The whole first build", "首次构建全书"),
+    "make test": ("The first `make test`, after the installation", "安装完成后首次运行 `make test`"),
     "page, the first lab at 20 Mbit/s": (
         "Starting a lab in the browser, with a download of {download} at 20 Mbit/s",
         "在浏览器中启动实验台，含以 20 Mbit/s 下载 {download} 的时间",

@@ -85,7 +85,7 @@ def page_rows(plan: Plan) -> Iterator[Row]:
         "page, second visit: click to live frame", median_of("second"), 2.5, "at most", "s", loop
     )
     yield Row("page, kill click to redraw", median_of("kill"), 150, "at most", "ms", loop)
-    yield Row("page, virtual seconds per second", median_of("speed"), 5, "at least", "s", loop)
+    yield Row("page, virtual seconds per second", median_of("speed"), 5, "at least", "x", loop)
     yield from download_rows(plan)
     extra = [SITE / "_static/alive.js", SITE / "_static/alive.css", SITE / "alive/alive.json"]
     more = sum(file.stat().st_size for file in extra) / 1000
