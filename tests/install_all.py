@@ -3,8 +3,7 @@
     python -m tests.install_all [tests/examples ...]
 
 With files or folders, this installs only what their tests need. Tests that lack something are
-skipped. With CI=1 a missing package is an error instead, and with TESTS_REQUIRE_SERVERS=1 so is a
-missing version of Redis or Valkey.
+skipped. With CI=1 that is an error instead, apart from what `prerequisites.py` exempts.
 """
 
 import os
@@ -23,6 +22,7 @@ from tests.clients.conftest import IOREDIS_WRITER
 from tests.conventions.source_files import ROOT
 from tests.examples import packages as examples
 from tests.installs import Installation
+from tests.prerequisites import is_required
 from tests.programs import node_problem
 from tests.sheets.nbgrader_course import NBGRADER
 from tests.versions import packages as servers
@@ -37,13 +37,11 @@ class Step(NamedTuple):
     Attributes:
         needed_by: The folder or file whose tests need it.
         install: Returns an error message, or "".
-        required_with: The environment variable that makes a failure fatal.
     """
 
     name: str
     needed_by: str
     install: Callable[[], str]
-    required_with: str = "CI"
 
 
 def steps() -> Iterator[Step]:
@@ -57,7 +55,7 @@ def steps() -> Iterator[Step]:
     for example in examples.EXAMPLES.values():
         yield step("tests/examples", examples.installation(example))
     for name in servers.CI_SERVERS if os.environ.get("CI") else [servers.REFERENCE]:
-        yield Step(name, "tests", partial(servers.install, name), "TESTS_REQUIRE_SERVERS")
+        yield Step(name, "tests", partial(servers.install, name))
     for release in redis_py.RELEASES:
         yield step("tests/versions", redis_py.installation(release))
     yield step("tests/versions", OLD_KERNEL)
@@ -83,7 +81,7 @@ def run(chosen: Sequence[Step]) -> int:
     with ThreadPoolExecutor(3) as pool:
         for step, problem in zip(chosen, pool.map(lambda x: x.install(), chosen), strict=True):
             if problem:
-                is_fatal = bool(os.environ.get(step.required_with))
+                is_fatal = is_required(step.name)
                 outcome = "" if is_fatal else ", so its tests will be skipped"
                 sys.stderr.write(f"Cannot install {step.name}{outcome}: {problem}\n")
                 exit_code |= is_fatal

@@ -1,25 +1,24 @@
 """Hosts on a switch, each in a network namespace of its own, with no route to anything else."""
 
 import os
-import shutil
 import socket
 import subprocess
 
+from tests.prerequisites import needs, skip_or_fail
 
-def missing_requirement(**package_by_program: str) -> str:
-    """Return why this machine cannot run these programs in namespaces, or "" if it can."""
+
+def needs_namespaces(*programs: str) -> None:
+    """End the test unless this machine can run these programs in network namespaces."""
     if os.geteuid():
-        return "network namespaces need root"
-    for program, package in {**package_by_program, "ip": "iproute2"}.items():
-        if shutil.which(program) is None:
-            return f"{program} is not installed (apt install {package})"
+        skip_or_fail("no network namespaces for this user", "namespaces")
+    for program in (*programs, "ip"):
+        needs(program)
     name = f"redislab-{os.getpid()}-try"
     try:
         _ip(f"netns add {name}")
     except subprocess.CalledProcessError as failure:
-        return f"no network namespaces here: {failure.stderr.strip()}"
+        skip_or_fail(f"no network namespaces here: {failure.stderr.strip()}", "namespaces")
     _ip(f"netns del {name}")
-    return ""
 
 
 class Switch:

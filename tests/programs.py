@@ -1,4 +1,4 @@
-"""Pytest plugin that gives tests the versions of Node.js and Redis that they need, or skips them.
+"""Pytest plugin that gives tests the programs that their marks name (`prerequisites.py`).
 
 The scripts use features of Node.js 20, and our programs answer as Redis 7.0 does. With another
 version, a test with the mark `node` or `redis` would fail although nothing is wrong.
@@ -17,16 +17,26 @@ from pathlib import Path
 import pytest
 
 from book.tools import node
-from tests.prerequisites import skip_or_fail
+from tests.prerequisites import needs, skip_or_fail
 from tests.versions import packages
 
 # The tests in this folder choose their servers themselves.
 OTHER_VERSIONS_FOLDER = Path(packages.__file__).parent
+PROGRAMS_OF_MARK = {
+    "redis": ("redis-server",),
+    "nutcracker": ("nutcracker",),
+    "browser": ("chromium", "chromedriver"),
+}
+# Debian installs nutcracker, keepalived and nginx here, and only root has it on the PATH.
+SYSTEM_PROGRAMS_FOLDER = "/usr/sbin"
 
 
 @pytest.hookimpl(tryfirst=True)  # a deterministic tier puts its refusals in front of this
 def pytest_configure(config: pytest.Config) -> None:
-    """Put a Redis 7.0 that was installed for the tests on the PATH, which workers inherit."""
+    """Put the system's programs and the tests' own Redis 7.0 on the PATH, which workers inherit."""
+    config.addinivalue_line("markers", "needs(*programs): is skipped without them, or fails in CI")
+    if SYSTEM_PROGRAMS_FOLDER not in os.get_exec_path():
+        os.environ["PATH"] = os.pathsep.join([*os.get_exec_path(), SYSTEM_PROGRAMS_FOLDER])
     path = None if hasattr(config, "workerinput") else packages.server_path(packages.REFERENCE)
     if path and path.is_relative_to(packages.INSTALL_FOLDER):
         os.environ["PATH"] = os.pathsep.join([str(path.parent / "conda/bin"), *os.get_exec_path()])
@@ -34,11 +44,14 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
+    for mark in item.iter_markers():
+        for name in mark.args if mark.name == "needs" else PROGRAMS_OF_MARK.get(mark.name, ()):
+            needs(name)
     if item.get_closest_marker("node") and (problem := node_problem()):
         skip_or_fail(problem)
     needs_reference = item.get_closest_marker("redis") and item.path.parent != OTHER_VERSIONS_FOLDER
     if needs_reference and (problem := redis_problem()):
-        pytest.skip(problem)
+        skip_or_fail(problem, packages.REFERENCE)
 
 
 @cache
@@ -57,7 +70,4 @@ def redis_problem() -> str:
     found = packages.server_on_path()
     if found and packages.is_reference(found):
         return ""
-    return (
-        f"this test needs Redis 7.0, but redis-server is {found or 'not installed'}."
-        " With micromamba, `make programs` installs it for the tests."
-    )
+    return f"this test needs Redis 7.0, but redis-server is {found or 'broken'}"

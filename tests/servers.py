@@ -6,7 +6,6 @@ Tests reach both by host and port over plain sockets, so no client library hides
 from __future__ import annotations
 
 import contextlib
-import shutil
 import socket
 import subprocess
 import sys
@@ -21,6 +20,7 @@ import pytest
 
 from redislab.wire.replies import Reply, ReplyParser
 from redislab.worlds.real.ports import free_port
+from tests.prerequisites import needs
 from tests.waiting import TIMEOUT_SCALE
 
 HOST = "127.0.0.1"
@@ -30,12 +30,7 @@ WORLDS = [
     "live",
     pytest.param(
         "redis",
-        marks=[
-            pytest.mark.redis,
-            pytest.mark.skipif(
-                not shutil.which("redis-server"), reason="redis-server is not installed"
-            ),
-        ],
+        marks=pytest.mark.redis,
     ),
 ]
 # A server that cannot start exits immediately, so this only matters on a busy machine.
@@ -84,9 +79,7 @@ def _await_port(process: subprocess.Popen[bytes], port: int, log: Path) -> None:
 @contextlib.contextmanager
 def real_server(*options: str) -> Iterator[Address]:
     """Run a real redis-server 7.0 without persistence."""
-    program = shutil.which("redis-server")
-    if program is None:
-        pytest.skip("redis-server is not installed (Debian package redis-server)")
+    program = needs("redis-server")
     port = free_port()
     argv = [program, "--port", str(port), "--save", "", "--enable-debug-command", "yes", *options]
     with started(argv, port) as address:

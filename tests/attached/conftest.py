@@ -1,7 +1,6 @@
 """Shared Redis deployments for tests of `redislab.attach`, and a local-only DNS resolver."""
 
 import re
-import shutil
 import socket
 from contextlib import ExitStack, closing
 from types import SimpleNamespace
@@ -15,6 +14,7 @@ from tests.attached.servers import (
     Server,
     wait_until_replicas_online,
 )
+from tests.prerequisites import needs
 from tests.waiting import until
 
 FAKE_DNS_RECORDS = {
@@ -46,8 +46,7 @@ def lookups(monkeypatch):
 
 def server_factory(stack, directory):
     """Return a function that starts a `Server` and closes it with `stack`; skip without Redis."""
-    if not shutil.which("redis-server"):
-        pytest.skip("no redis-server here")
+    needs("redis-server")
     return lambda *lines, **more: stack.enter_context(closing(Server(directory, *lines, **more)))
 
 

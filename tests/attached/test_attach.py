@@ -4,7 +4,6 @@ The servers come from labs that these tests start: ours, and real Redis.
 """
 
 import json
-import shutil
 import socket
 import subprocess
 import time
@@ -20,12 +19,10 @@ from redislab.attached.probing import _explain
 from redislab.attached.views import sample_interval
 from redislab.choosing import choose
 from redislab.worlds.base import WorldError
-from redislab.worlds.programs import server_here
 from redislab.worlds.real.ports import free_port
 
-needs_redis = pytest.mark.skipif(not server_here(), reason="no real server here")
 both_worlds = pytest.mark.parametrize(
-    "world", ["live", pytest.param("redis", marks=[pytest.mark.redis, needs_redis])]
+    "world", ["live", pytest.param("redis", marks=pytest.mark.redis)]
 )
 
 
@@ -272,10 +269,7 @@ def tls_cluster_node(directory):
 
 
 @pytest.mark.redis
-@pytest.mark.skipif(
-    not (shutil.which("redis-server") and shutil.which("openssl")),
-    reason="no redis-server, or no openssl",
-)
+@pytest.mark.needs("openssl")
 def test_attach_over_tls_as_an_acl_user_needs_a_trusted_certificate(tmp_path):
     with tls_cluster_node(tmp_path) as port:
         address, trust = f"rediss://ops:p%40ss@127.0.0.1:{port}", str(tmp_path / "crt.pem")

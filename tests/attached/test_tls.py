@@ -1,7 +1,6 @@
 """Every connection of an attached lab verifies a server's TLS certificate in the same way."""
 
 import os
-import shutil
 import ssl
 import subprocess
 from types import SimpleNamespace
@@ -21,7 +20,7 @@ from tests.attached.servers import (
 
 pytestmark = [
     pytest.mark.redis,
-    pytest.mark.skipif(not shutil.which("openssl"), reason="no openssl here"),
+    pytest.mark.needs("openssl"),
 ]
 KEY_PASSWORD = "key-Secret"
 

@@ -1,7 +1,5 @@
 """Views of attached labs do not draw an unpolled node as down, and offer nothing harmful."""
 
-import shutil
-
 import pytest
 
 from redislab import attach
@@ -74,7 +72,6 @@ def test_an_application_sees_attached_servers_as_one_box_that_it_cannot_flush(de
         assert lab.client().delete(*workload.all_keys()) == 1
 
 
-@pytest.mark.skipif(not shutil.which("chromedriver"), reason="needs chromium")
 def test_a_healthy_cluster_is_drawn_without_alarm(cluster, show):  # noqa: F811
     with attach(cluster.entry.url, follow=False) as lab:
         assert write_some(lab, 20).failed

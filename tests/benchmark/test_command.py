@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import shutil
 import subprocess
 import sys
 
@@ -14,6 +13,7 @@ from redislab import benchmark
 from redislab.benchmark.histogram import Histogram
 from redislab.benchmark.report import ReportContext, report_4
 from redislab.benchmark.settings import settings_for
+from tests.prerequisites import needs
 
 NUMBER_PATTERN = re.compile(r"\d+(\.\d+)?")
 
@@ -24,9 +24,7 @@ def _run_redislab_benchmark(*words: str, stdin: str = "") -> subprocess.Complete
 
 
 def _run_redis_benchmark(*words: str) -> str:
-    program = shutil.which("redis-benchmark")
-    if program is None:
-        pytest.skip("redis-benchmark is not installed (Debian package redis-tools)")
+    program = needs("redis-benchmark")
     result = subprocess.run([program, *words], check=True, capture_output=True)
     # Text overwritten by a carriage return is not part of the report.
     return "\n".join(line.rsplit("\r", 1)[-1] for line in result.stdout.decode().split("\n"))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 import subprocess
 from typing import Any
 
@@ -12,6 +11,7 @@ from redislab.benchmark.command import main
 from redislab.benchmark.options import UsageError, parse
 from redislab.benchmark.settings import settings_for
 from redislab.benchmark.workload import TESTS
+from tests.prerequisites import needs
 from tests.servers import real_server
 
 
@@ -48,7 +48,7 @@ def test_lone_word_in_uri_is_the_password_as_in_redis_benchmark(
 ) -> None:
     with real_server("--requirepass", "word") as server:
         words = ["-u", f"redis://word@127.0.0.1:{server.port}/2", "-n", "5", "-c", "1", "-t", "set"]
-        program = shutil.which("redis-benchmark") or pytest.skip("redis-benchmark is not installed")
+        program = needs("redis-benchmark")
         subprocess.run([program, *words, "-q"], check=True, capture_output=True)
         assert main([*words, "--csv"]) == 0
     shown = capsys.readouterr()

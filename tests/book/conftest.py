@@ -18,9 +18,9 @@ from pathlib import Path
 
 import pytest
 
-from book.tools.chromium import ChromiumMissingError, launch_chromium
+from book.tools.chromium import launch_chromium
 from book.tools.serve import open_server
-from tests.prerequisites import skip_or_fail
+from tests.prerequisites import needs, skip_or_fail
 from tests.waiting import TIMEOUT_SCALE, until
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -104,10 +104,9 @@ def start_chromium(*, full=False, newcomer=False, autoplay=False):
     Opening labs show all their controls, as after "Explore", unless it is a newcomer's. Those of
     lessons wait at their still frame, unless `autoplay` is true.
     """
-    try:
-        browser = launch_chromium(full=full, local_hosts=(SECURE_HOST, INSECURE_HOST))
-    except ChromiumMissingError as problem:
-        skip_or_fail(str(problem))
+    needs("chromium")
+    needs("chromedriver")
+    browser = launch_chromium(full=full, local_hosts=(SECURE_HOST, INSECURE_HOST))
     browser.set_page_load_timeout(90 * TIMEOUT_SCALE)
     scripts = {SLOW_ANIMATIONS_SCRIPT: full, EXPLORED_SCRIPT: newcomer, STILL_SCRIPT: autoplay}
     for script, is_left_out in scripts.items():

@@ -122,11 +122,8 @@ def dry_run(*arguments, path=None):
     ).stdout
 
 
-needs_make = pytest.mark.skipif(shutil.which("make") is None, reason="make is not installed")
-
-
 @pytest.mark.integration
-@needs_make
+@pytest.mark.needs("make")
 @pytest.mark.parametrize(
     ("pythons", "chosen"),
     [
@@ -171,7 +168,7 @@ def test_an_unoptimized_python_is_replaced_by_the_systems(
 
 
 @pytest.mark.integration
-@needs_make
+@pytest.mark.needs("make")
 def test_make_uses_the_optimized_python(tmp_path):
     python = tmp_path / "python3"
     python.write_text('#!/bin/sh\n[ "$1" = -c ] || echo /fast/python\n', encoding="utf-8")
@@ -179,7 +176,7 @@ def test_make_uses_the_optimized_python(tmp_path):
     assert "/fast/python -m venv" in dry_run("venv", f"VENV={tmp_path}/new", path=tmp_path)
 
 
-@needs_make
+@pytest.mark.needs("make")
 def test_make_test_runs_the_unit_tier_and_builds_no_website():
     commands = dry_run("test", "PYTHON=python3")
     assert re.findall(r"pytest .*--tier (\w+)", commands) == ["unit"]
@@ -187,7 +184,7 @@ def test_make_test_runs_the_unit_tier_and_builds_no_website():
     assert "book.tools.build" not in dry_run("test", "PYTHON=python3", "TESTS=tests/wire")
 
 
-@needs_make
+@pytest.mark.needs("make")
 def test_make_test_runs_all_tests_that_are_named():
     commands = dry_run("test", "PYTHON=python3", "TESTS=tests/website")
     assert "book.tools.build" in commands
@@ -201,7 +198,7 @@ def nightly_stages():
     ]
 
 
-@needs_make
+@pytest.mark.needs("make")
 @pytest.mark.parametrize("stages", [[["test-all"]], nightly_stages()], ids=["test-all", "nightly"])
 def test_each_tier_of_each_file_runs_exactly_once(stages):
     commands = "".join(dry_run(*stage, "PYTHON=python3") for stage in stages)
@@ -228,7 +225,7 @@ def test_the_nightly_workflow_has_every_stage_of_test_all():
     assert stages == set(shlex.split(listed.replace("\\\n", "")))
 
 
-@needs_make
+@pytest.mark.needs("make")
 def test_test_all_runs_the_stages_after_a_failed_one_and_still_fails():
     stages = "STAGES=no-such-target help"
     done = subprocess.run(

@@ -14,6 +14,7 @@ import pytest
 from book.tools import node
 from tests.book.minimal_book import notebook, write_book
 from tests.conventions.source_files import ROOT
+from tests.prerequisites import skip_or_fail
 
 SHOW_VERSIONS_COMMAND = "node --version && npm --version && command -v node"
 
@@ -81,8 +82,8 @@ def test_a_missing_or_unusable_node_is_replaced_by_the_pinned_one(tmp_path):
     python = make_venv(tmp_path / "venv")
     pin = node._pinned_version()
     first = run_with_provided_node(python, fake_node_path(tmp_path / "none"))
-    if "pip could not install" in first.stderr and not os.environ.get("CI"):
-        pytest.skip(first.stderr.splitlines()[-1])
+    if "pip could not install" in first.stderr:
+        skip_or_fail(first.stderr.splitlines()[-1])
     assert first.stdout.startswith(f"Node.js is not installed. Installing Node.js {pin} into ")
     for path, reason in {
         fake_node_path(

@@ -131,7 +131,6 @@ def cases(pytestconfig):
 @pytest.fixture(scope="module")
 def in_pyodide(tmp_path_factory, cases):
     """Run PROGRAM with the packages that the website's lock file pins, and return its findings."""
-    pytest.importorskip("lupa")
     source, modules = ROOT / "book" / "alive", RUNTIME.require() / "node_modules"
     files = bundle.own_files(ROOT) | bundle.installed_files(bundle.library_distributions())
     files["lua.bin"] = lua_archive(source, modules)

@@ -9,7 +9,6 @@ import os
 import pty
 import re
 import select
-import shutil
 import signal
 import struct
 import termios
@@ -18,6 +17,7 @@ from typing import Self
 
 import pytest
 
+from tests.prerequisites import needs
 from tests.servers import Address
 from tests.waiting import TIMEOUT_SCALE
 
@@ -27,10 +27,7 @@ CONTROL_C, CONTROL_D, ENTER = b"\x03", b"\x04", b"\r"
 
 
 def redis_cli_path() -> str:
-    found = shutil.which("redis-cli")
-    if found is None:
-        pytest.skip("redis-cli is not installed (Debian package redis-tools)")
-    return found
+    return needs("redis-cli")
 
 
 class Terminal:

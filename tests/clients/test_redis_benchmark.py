@@ -2,20 +2,18 @@
 
 from __future__ import annotations
 
-import shutil
 import subprocess
 
 import pytest
 
+from tests.prerequisites import needs
 from tests.servers import our_server
 
 pytestmark = pytest.mark.redis
 
 
 def test_every_default_test_runs() -> None:
-    program = shutil.which("redis-benchmark")
-    if program is None:
-        pytest.skip("redis-benchmark is not installed (Debian package redis-tools)")
+    program = needs("redis-benchmark")
     with our_server() as ours:
         argv = [program, "-p", str(ours.port), "-n", "200", "-c", "5", "--csv"]
         result = subprocess.run(argv, capture_output=True, text=True, check=True)

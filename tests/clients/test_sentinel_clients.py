@@ -33,14 +33,11 @@ TIMEOUT_SECONDS = 90
 # With these options, ioredis waits for a new master indefinitely.
 IOREDIS_OPTIONS = {"password": "data", "sentinelPassword": "watch", "maxRetriesPerRequest": None}
 
-needs_redis = pytest.mark.skipif(
-    not (shutil.which("redis-server") and shutil.which("redis-sentinel")),
-    reason="no redis-server or no redis-sentinel",
-)
-
 
 def real_redis_param(lab_options, name):
-    return pytest.param(lab_options, id=name, marks=[pytest.mark.redis, needs_redis])
+    return pytest.param(
+        lab_options, id=name, marks=[pytest.mark.redis, pytest.mark.needs("redis-sentinel")]
+    )
 
 
 # Lab options for redislab nodes, real Redis, and a mix of both.
@@ -277,7 +274,7 @@ class AsyncCaller(Caller):
 
 
 @pytest.mark.redis
-@needs_redis
+@pytest.mark.needs("redis-sentinel")
 def test_retries_go_to_the_old_master_address():
     """Retries go to the dead server, and only the next command asks the Sentinels."""
     with SentinelLab(world="redis", seed=7, **SENTINEL_TIMEOUTS, **PASSWORDS) as lab:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shutil
 import subprocess
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -11,10 +10,9 @@ from contextlib import ExitStack, contextmanager
 from itertools import count
 from pathlib import Path
 
-import pytest
-
 from redislab.cluster.slots import key_slot
 from redislab.worlds.real.ports import free_port
+from tests.prerequisites import needs
 from tests.servers import HOST, Address, started
 from tests.tcl.suite import OUR_PROGRAM
 from tests.waiting import TIMEOUT_SCALE
@@ -127,8 +125,8 @@ def cluster_processes(
         options: Options for all nodes.
         certificates: The directory from `make_certificates`, for a TLS-only cluster.
     """
-    if shutil.which("redis-cli") is None or shutil.which("redis-server") is None:
-        pytest.skip("redis-server and redis-cli are not installed")
+    needs("redis-cli")
+    needs("redis-server")
     common = ["--cluster-enabled", "yes", "--save", "", "--repl-diskless-sync-delay", "0", *options]
     cli_tls_options: tuple[str, ...] = ()
     if certificates is not None:
@@ -155,8 +153,7 @@ def key_of(slot: int) -> str:
 
 def make_certificates(folder: Path) -> Path:
     """Create a CA and a certificate signed by it: `ca.crt`, `node.crt` and `node.key`."""
-    if shutil.which("openssl") is None:
-        pytest.skip("openssl is not installed")
+    needs("openssl")
     key = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2")
     signed = ("-CA", "ca.crt", "-CAkey", "ca.key", "-CAcreateserial", "-days", "2")
     # Python 3.13 and newer verify strictly: the CA needs a key usage, and the certificate must name

@@ -48,8 +48,6 @@ def test_low_hz_slows_the_cron(server, tmp_path):
 
 @for_both_servers
 def test_busy_script_stops_the_cron_but_pings_are_answered(server, tmp_path):
-    pytest.importorskip("lupa")
-    pytest.importorskip("greenlet")
     with (
         node_with_peers(server, tmp_path, "--busy-reply-threshold", "1") as node,
         Wire(node.address) as wire,

@@ -201,7 +201,6 @@ def test_restarted_replica_resyncs_partially():
 
 
 def test_replica_redirects_scripts_not_flagged_no_writes():
-    pytest.importorskip("lupa")
     with SimCluster() as lab:
         key = keys_of(0, 1)[0]
         lab.clients["cache-1"].set(key, 1)

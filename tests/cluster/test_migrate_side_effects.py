@@ -40,6 +40,5 @@ def side_effects(server, target):
 
 
 def test_migrate_side_effects_match_redis():
-    pytest.importorskip("greenlet")
     with real_server() as target:
         assert side_effects(our_server, target) == side_effects(real_server, target)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 import subprocess
 from pathlib import Path
 
@@ -10,6 +9,7 @@ import pytest
 
 from redislab.server.configuration.rewrite import rewritten
 from redislab.worlds.real.ports import free_port
+from tests.prerequisites import needs
 from tests.server.configs import config_from
 from tests.servers import Wire, our_server, real_server
 from tests.tcl.suite import OUR_PROGRAM
@@ -32,11 +32,7 @@ def running(kind: str, folder: Path, *options: str):
 
 def failed_start_output(kind: str, folder: Path) -> str:
     """Return the output of a node that refuses to start with the files in a directory."""
-    program = (
-        OUR_PROGRAM
-        if kind == OUR_KIND
-        else (shutil.which(REAL_KIND) or pytest.skip("no real one"),)
-    )
+    program = OUR_PROGRAM if kind == OUR_KIND else (needs(REAL_KIND),)
     options = ("--port", str(free_port(with_bus=True)), "--cluster-enabled", "yes")
     result = subprocess.run(
         [*program, *options, "--dir", str(folder)],

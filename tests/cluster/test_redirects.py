@@ -215,7 +215,6 @@ SCENARIOS = {
 @pytest.fixture(scope="module")
 def node(start_server, tmp_path_factory):
     """Yield a real Redis node and a redislab node in turn."""
-    pytest.importorskip("lupa")
     with node_with_peers(start_server, tmp_path_factory.mktemp("node")) as running:
         running.wait_until_ok()
         yield running

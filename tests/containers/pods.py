@@ -14,9 +14,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
-import pytest
-
-from tests.namespaces import Switch, missing_requirement
+from tests.namespaces import Switch, needs_namespaces
 from tests.waiting import until
 
 SERVER, SENTINEL = 6379, 26379
@@ -151,7 +149,6 @@ class Pod:
 @contextmanager
 def open_network(folder: Path) -> Iterator[Network]:
     """Open a network, or skip the test if this machine can't."""
-    if reason := missing_requirement(nsenter="util-linux", unshare="util-linux", nft="nftables"):
-        pytest.skip(reason)
+    needs_namespaces("nsenter", "unshare", "nft")
     with ExitStack() as cleanup:
         yield Network(folder, cleanup)

@@ -18,6 +18,7 @@ from tests.containers.stateful_set import (
     restart_sentinel,
     sentinel_id,
 )
+from tests.prerequisites import needs
 from tests.versions.advice import REDIS_8, on_every_server
 from tests.waiting import until
 
@@ -64,8 +65,7 @@ def last_written(pod):
 
 
 def test_the_script_passes_shellcheck():
-    if not shutil.which("shellcheck"):
-        pytest.skip("shellcheck is not installed")
+    needs("shellcheck")
     assert subprocess.run(["shellcheck", SCRIPT], check=False).returncode == 0
 
 

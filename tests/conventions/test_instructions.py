@@ -10,6 +10,7 @@ from functools import cache
 import pytest
 
 from tests.conventions.source_files import ROOT
+from tests.prerequisites import skip_or_fail
 
 # The project is not on PyPI, where its name finds nothing or a stranger's package.
 INSTALL_BY_NAME = re.compile(
@@ -29,7 +30,7 @@ REPOSITORY_URL = re.compile(r"git clone (https:|git@)|git(hub|lab)\.com[/:]redis
 def tracked_files():
     """Return the text of every file in Git by its path, except this one."""
     if not (ROOT / ".git").exists():
-        pytest.skip("this is not a Git checkout")
+        skip_or_fail("this is not a Git checkout")
     listed = subprocess.run(
         ["git", "ls-files", "-z"], cwd=ROOT, capture_output=True, text=True, check=True
     )

@@ -2,9 +2,10 @@
 
 import re
 
+import pytest
 import yaml
 
-from tests.book.test_install import dry_run, needs_make
+from tests.book.test_install import dry_run
 from tests.conventions.source_files import ROOT
 from tests.tiers import TIERS
 
@@ -19,7 +20,7 @@ def triggers(workflow):
     return workflow[True]  # YAML reads the key `on` as a boolean
 
 
-@needs_make
+@pytest.mark.needs("make")
 def test_every_tier_but_the_exhaustive_one_has_a_job_of_its_own():
     job = WORKFLOWS["ci.yml"]["jobs"]["test"]
     assert job["steps"][-1]["run"] == ".ci/run ${{ matrix.target }}"

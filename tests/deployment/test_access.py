@@ -1,7 +1,5 @@
 """TLS, an ACL user, the reader URL and other hosts, with faults through all of them."""
 
-import os
-import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -15,6 +13,7 @@ from redis.sentinel import Sentinel
 from redislab.deployment import Deployment
 from redislab.labs.core.faults.table import COMMAND_FAULTS
 from tests.conventions.source_files import ROOT
+from tests.namespaces import needs_namespaces
 from tests.tiers import sweep
 from tests.waiting import TIMEOUT_SCALE
 
@@ -163,10 +162,7 @@ container.communicate()
 
 @pytest.mark.redis
 def test_a_container_reaches_the_url_only_with_the_option_and_the_password():
-    if not all(map(shutil.which, ["unshare", "nsenter", "ip"])) or os.geteuid():
-        pytest.skip("needs root on Linux, with unshare, nsenter and ip")
-    if subprocess.run(["unshare", "--net", "true"], check=False).returncode:
-        pytest.skip("this machine allows no network namespaces")
+    needs_namespaces("unshare", "nsenter")
     command = ["unshare", "--net", sys.executable, "-c", IN_NAMESPACES]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr

@@ -1,7 +1,6 @@
 """What an ordinary client sees of each fault at the URL, on our servers and on real Redis."""
 
 import socket
-import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from itertools import product
@@ -228,7 +227,9 @@ def test_nothing_arrives_from_a_connection_that_began_and_ended_in_a_partition(
     assert connect().get("n") is None
 
 
-needs_syn_filter = pytest.mark.skipif(sys.platform != "linux", reason="only Linux drops handshakes")
+needs_syn_filter = pytest.mark.skipif(
+    not syn_filter.can_drop_handshakes(), reason="this system cannot drop handshakes"
+)
 
 
 @needs_syn_filter

@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 import contextlib
-import shutil
 import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-import pytest
-
 from redislab.wire.replies import Reply
+from tests.prerequisites import needs
 from tests.servers import Address, free_port, started
 
 OUR_PROGRAM = [sys.executable, "-m", "redislab", "server"]
@@ -19,10 +17,7 @@ HOST_DIRECTIVES = {"port", "bind", "dir"}
 
 
 def real_program() -> str:
-    program = shutil.which("redis-server")
-    if program is None:
-        pytest.skip("redis-server is not installed (Debian package redis-server)")
-    return program
+    return needs("redis-server")
 
 
 @contextlib.contextmanager

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -13,6 +12,7 @@ import pytest
 
 from redislab.engine.keyspace import Engine
 from redislab.engine.rdbload import RdbLoader
+from tests.prerequisites import needs
 from tests.servers import Address, Wire, real_server
 
 NOW_MS = 1_700_000_000_000
@@ -160,9 +160,7 @@ def load(data: bytes, chunk_size: int = 1 << 16) -> tuple[Engine, RdbLoader]:
 
 def run_check_rdb(folder: Path, data: bytes) -> tuple[int, list[str]]:
     """Run `redis-check-rdb` on the data, and return its exit code and output lines."""
-    program = shutil.which("redis-check-rdb")
-    if program is None:
-        pytest.skip("redis-check-rdb is not installed (Debian package redis-tools)")
+    program = needs("redis-check-rdb")
     (folder / "checked.rdb").write_bytes(data)
     done = subprocess.run([program, "checked.rdb"], cwd=folder, capture_output=True, check=False)
     lines = done.stdout.decode("utf-8", "surrogateescape").splitlines()

@@ -6,12 +6,12 @@ import os
 import pty
 import re
 import select
-import shutil
 import subprocess
 import termios
 
 import pytest
 
+from tests.prerequisites import needs
 from tests.servers import Address, Wire
 
 pytestmark = pytest.mark.redis
@@ -21,10 +21,7 @@ _ANSI_COLORS = re.compile(rb"\x1b\[[0-9;]*m")
 
 
 def redis_cli_path() -> str:
-    found = shutil.which("redis-cli")
-    if found is None:
-        pytest.skip("redis-cli is not installed (Debian package redis-tools)")
-    return found
+    return needs("redis-cli")
 
 
 def help_of(address: Address, names: list[str]) -> list[str]:

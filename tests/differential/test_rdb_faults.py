@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shutil
 import subprocess
 from pathlib import Path
 from random import Random
@@ -18,6 +17,7 @@ from redislab.wire.rdb.streams import GroupData, StreamData, write_node, write_s
 from redislab.wire.rdb.strings import length, string
 from redislab.wire.rdb.writer import aux
 from tests.differential.rdb_files import LUA_LIBRARY_TEMPLATE, run_check_rdb
+from tests.prerequisites import needs
 from tests.servers import free_port
 from tests.tiers import sweep
 from tests.wire.rdb.handmade import Recorder, blob, file_of, key_of
@@ -145,9 +145,7 @@ def test_check_report_matches_redis_for_each_fault(name, tmp_path):
 
 def logged_by_real(folder: Path, data: bytes) -> list[str]:
     """Start a real server on a file, and return what it logs until it exits."""
-    program = shutil.which("redis-server")
-    if program is None:
-        pytest.skip("redis-server is not installed (Debian package redis-server)")
+    program = needs("redis-server")
     (folder / "bad.rdb").write_bytes(data)
     argv = [program, "--port", str(free_port()), "--dbfilename", "bad.rdb", "--save", ""]
     done = subprocess.run([*argv, "--dir", str(folder)], capture_output=True, check=False)

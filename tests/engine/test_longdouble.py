@@ -8,6 +8,7 @@ from __future__ import annotations
 from fractions import Fraction
 from random import Random
 
+import numpy as np
 import pytest
 
 from redislab.engine import longdouble
@@ -56,8 +57,7 @@ def test_the_largest_numbers_have_thousands_of_digits() -> None:
 
 
 def test_addition_rounds_like_the_hardware_long_double() -> None:
-    numpy = pytest.importorskip("numpy")
-    if numpy.finfo(numpy.longdouble).nmant != 63:
+    if np.finfo(np.longdouble).nmant != 63:
         pytest.skip("the machine's long double is not the x87 type")
     random = Random(4)
     for _ in range(2000):
@@ -66,7 +66,7 @@ def test_addition_rounds_like_the_hardware_long_double() -> None:
         our_values = [longdouble.parse(text.encode()) for text in (left, right)]
         assert our_values[0] is not None
         assert our_values[1] is not None
-        numpy_values = [numpy.longdouble(text) for text in (left, right)]
+        numpy_values = [np.longdouble(text) for text in (left, right)]
         assert longdouble.add(our_values[0], our_values[1]) == exact(
             numpy_values[0] + numpy_values[1]
         )

@@ -19,6 +19,7 @@ from redislab.deployment import Deployment
 from tests.conventions.source_files import ROOT
 from tests.examples.packages import JAVA_LINT_GOALS, JAVA_LINTERS
 from tests.installs import not_installed
+from tests.prerequisites import skip_or_fail
 from tests.tiers import sweep
 
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(600)]
@@ -49,7 +50,7 @@ def test_recommended_settings_recover(case, world):
         assert not result["applied_twice"], (name, result)
         assert not result["leak"], (name, result)
     if problem:
-        pytest.skip(f"only the other clients ran: {problem}")
+        skip_or_fail(f"only the other clients ran: {problem}", "go")
 
 
 @pytest.mark.node
@@ -111,7 +112,7 @@ def test_java_passes_google_java_format_and_checkstyle():
 
 def test_go_passes_gofmt_and_vet():
     if problem := programs.go_problem():
-        pytest.skip(problem)
+        skip_or_fail(problem, "go")
     folder = programs.SOURCES / "go"
     assert subprocess.check_output(["gofmt", "-d", "."], cwd=folder, text=True) == ""
     assert programs.run_tool(folder, "go", "vet", ".") == ""

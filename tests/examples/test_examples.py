@@ -99,8 +99,6 @@ def test_every_installed_package_is_pinned(name):
 @pytest.mark.parametrize("world", ["live", ON_REAL_REDIS])
 @pytest.mark.parametrize("name", EXAMPLES)
 def test_the_bug_shows_and_the_fix_holds(name, world, tmp_path):
-    if world == "redis" and not shutil.which("redis-server"):
-        pytest.skip("redis-server is not installed")
     folder = shutil.copytree(EXAMPLES[name], tmp_path / name, ignore=LEFTOVERS)
     command = shlex.split(commands(name)[-1])
     if name in NODE_EXAMPLES:

@@ -1,7 +1,5 @@
 """The durability experiment: how lost writes are counted, and each mode's guarantee."""
 
-import shutil
-
 import pytest
 
 from redislab import SingleLab
@@ -17,8 +15,7 @@ from redislab.views.lessons.durability import DurabilityView
 from redislab.worlds.base import WorldError
 from tests.tiers import sweep
 
-needs_redis = pytest.mark.skipif(not shutil.which("redis-server"), reason="no redis-server here")
-REAL_WORLDS = ["live", pytest.param("redis", marks=[pytest.mark.redis, needs_redis])]
+REAL_WORLDS = ["live", pytest.param("redis", marks=pytest.mark.redis)]
 PERSISTENCE_MODES = {mode.name: mode for mode in persistence_modes()}
 
 

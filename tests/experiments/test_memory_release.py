@@ -3,13 +3,12 @@
 import pytest
 
 from redislab.experiments import memory_release
-from redislab.worlds.programs import server_here
+from tests.prerequisites import needs
 
 
 @pytest.mark.redis
 def test_resident_memory_drops_only_after_all_keys_are_deleted():
-    if server_here() is None:
-        pytest.skip("redis-server is not installed (apt install redis-server)")
+    needs("redis-server")
     for empty, full, thinned, flushed in (
         memory_release.measure_memory_release(keys=50_000),
         memory_release.RECORDED_STEPS,

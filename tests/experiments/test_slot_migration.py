@@ -11,6 +11,7 @@ from redislab.experiments.slot_migration import (
 )
 from redislab.worlds.base import WorldError
 from redislab.worlds.programs import Server, server_here
+from tests.prerequisites import needs
 
 SAVED_RESULTS = "notebooks/04-cluster/two-ways-to-move.json"
 
@@ -35,9 +36,8 @@ def test_measurement_needs_valkey_9():
     assert not supports_atomic_migration(Server("Valkey", (8, 1, 8), (7, 2, 4)))
     assert not supports_atomic_migration(Server("Redis", (7, 0, 15), (7, 0, 15)))
     assert not supports_atomic_migration(None)
+    needs("redis-server")
     server = server_here()
-    if server is None:
-        pytest.skip("no real server")
     if not supports_atomic_migration(server):
         with pytest.raises(WorldError, match=f"{server} has no CLUSTER MIGRATESLOTS"):
             measure()

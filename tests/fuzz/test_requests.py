@@ -25,7 +25,6 @@ def parsed(parser: RequestParser, sent: list[bytes]) -> tuple[list[list[bytes]],
     return commands, None
 
 
-@pytest.mark.skipif(requests.Reader is None, reason="hiredis is not installed")
 @pytest.mark.parametrize("part", sweep(range(5), always=[0]))
 def test_hiredis_and_python_parsers_agree(part: int, monkeypatch: pytest.MonkeyPatch) -> None:
     for seed in range(part * SEEDS_PER_BATCH, (part + 1) * SEEDS_PER_BATCH):

@@ -8,17 +8,14 @@ from contextlib import ExitStack
 import pytest
 
 from tests.hosts.host import Host
-from tests.namespaces import Switch, missing_requirement
+from tests.namespaces import Switch, needs_namespaces
 from tests.versions.packages import programs_folder
 
 
 @pytest.fixture
 def new_host(advice_server, tmp_path):
     """Return a function that boots a host at an address."""
-    if reason := missing_requirement(
-        nft="nftables", openssl="openssl", systemctl="systemd", sysctl="procps"
-    ):
-        pytest.skip(reason)
+    needs_namespaces("nft", "openssl", "systemctl", "sysctl")
     switch = Switch()
 
     def boot(address):

@@ -1,7 +1,5 @@
 """A lab of two toy servers, two real Redis servers or one of each, to test faults between nodes."""
 
-import shutil
-
 import pytest
 import redis
 
@@ -10,12 +8,10 @@ from redislab.worlds.base import NodeSpec
 from tests.waiting import TIMEOUT_SCALE
 from tests.worlds.toy_server import ToyServer
 
-needs_redis = pytest.mark.skipif(shutil.which("redis-server") is None, reason="no redis-server")
-
 
 def real_param(kind):
     """Return a pytest parameter for a lab kind that needs a real redis-server."""
-    return pytest.param(kind, marks=[pytest.mark.redis, needs_redis])
+    return pytest.param(kind, marks=pytest.mark.redis)
 
 
 REAL_REDIS_KINDS = [real_param("redis"), real_param("redis-shared")]

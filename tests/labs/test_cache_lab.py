@@ -1,7 +1,5 @@
 """`CacheLab`: the servers share no data and fail independently."""
 
-import shutil
-
 import pytest
 import redis
 
@@ -12,8 +10,6 @@ WORLDS = ["sim", "live", pytest.param("redis", marks=pytest.mark.redis)]
 
 @pytest.fixture(params=WORLDS)
 def lab(request):
-    if request.param == "redis" and shutil.which("redis-server") is None:
-        pytest.skip("no redis-server here")
     with CacheLab(world=request.param, caches=3, seed=7) as lab:
         yield lab
 

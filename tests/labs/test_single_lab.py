@@ -1,7 +1,6 @@
 """`SingleLab` behaves the same in the `sim`, `live` and `redis` worlds."""
 
 import asyncio
-import shutil
 
 import pytest
 import redis
@@ -15,8 +14,6 @@ WORLDS = ["sim", "live", pytest.param("redis", marks=pytest.mark.redis)]
 
 @pytest.fixture(params=WORLDS)
 def lab(request):
-    if request.param == "redis" and shutil.which("redis-server") is None:
-        pytest.skip("no redis-server here")
     with SingleLab(world=request.param, seed=7) as lab:
         yield lab
 

@@ -38,10 +38,7 @@ SETTINGS = dict(
 INFO_LABELS = {"job", "instance", "usage", "role", "run_id", "maxmemory_policy"}
 _OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
-needs_programs = pytest.mark.skipif(
-    not all(map(shutil.which, (EXPORTER, "prometheus", "redis-server"))),
-    reason="needs apt install redis-server prometheus prometheus-redis-exporter",
-)
+needs_programs = pytest.mark.needs(EXPORTER, "prometheus")
 
 
 class Program:

@@ -1,6 +1,5 @@
 """The real Prometheus warns of a certificate that a real server presents, as the page says."""
 
-import shutil
 import subprocess
 from contextlib import ExitStack
 
@@ -42,10 +41,7 @@ def server_with_certificate(stack, days):
 
 
 @pytest.mark.integration
-@pytest.mark.skipif(
-    not all(map(shutil.which, (PROBER, "prometheus", "redis-server", "openssl"))),
-    reason=f"needs apt install redis-server prometheus {PROBER}",
-)
+@pytest.mark.needs(PROBER, "prometheus", "openssl")
 def test_a_certificate_that_expires_within_30_days_or_a_dead_prober_raises_the_alert():
     with ExitStack() as stack:
         expiring, valid = (server_with_certificate(stack, days) for days in (29, 31))

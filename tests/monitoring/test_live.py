@@ -1,7 +1,6 @@
 """The shipped users, flags and rules work with real servers, exporters and Prometheus."""
 
 import re
-import shutil
 import signal
 import subprocess
 
@@ -62,7 +61,7 @@ def test_the_exporters_user_cannot_read_secrets_or_change_anything():
                         client.execute_command(*line.split())
 
 
-@pytest.mark.skipif(not shutil.which("openssl"), reason="needs apt install openssl")
+@pytest.mark.needs("openssl")
 @on_every_server()
 def test_the_pages_flags_connect_with_tls(tmp_path):
     command = "openssl req -x509 -newkey rsa:2048 -nodes -keyout tls.key -out tls.crt -subj /CN=a"

@@ -1,6 +1,5 @@
 """promtool judges the alert rules on what the real exporter and Prometheus have recorded."""
 
-import shutil
 import subprocess
 
 import pytest
@@ -21,8 +20,7 @@ RECORD_AGAIN = "run `python -m tests.monitoring.nights`"
 
 
 def needs_promtool(test):
-    skip = pytest.mark.skipif(not shutil.which("promtool"), reason="needs apt install prometheus")
-    return pytest.mark.integration(skip(test))
+    return pytest.mark.integration(pytest.mark.needs("promtool")(test))
 
 
 def test_every_incident_is_stored_with_an_alert_and_no_healthy_night_has_one():

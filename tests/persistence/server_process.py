@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import contextlib
 import re
-import shutil
 import signal
 import subprocess
 import sys
@@ -20,6 +19,7 @@ from typing import Literal
 import pytest
 
 from redislab.wire.replies import Reply
+from tests.prerequisites import needs
 from tests.servers import HOST, Wire, free_port
 from tests.waiting import TIMEOUT_SCALE, until
 
@@ -32,14 +32,6 @@ _SIGNAL_HANDLER_FRAGMENT = re.compile(
     r"^\d+:signal-handler \((?:\d+\) )?(?=\d+:[A-Z] )", re.MULTILINE
 )
 _LOG_LINE_PATTERN = re.compile(r"^\d+:([A-Z]) \d+ \w+ \d+ \d\d:\d\d:\d\d\.\d{3} ([.\-*#]) (.*)$")
-
-
-def program(name: str) -> str:
-    """Return the path of an installed program, or skip the test if it is missing."""
-    path = shutil.which(name)
-    if path is None:
-        pytest.skip(f"{name} is not installed (Debian packages redis-server, redis-tools)")
-    return path
 
 
 @dataclass(frozen=True)
@@ -72,7 +64,7 @@ class Server:
         """Start the process, without waiting for anything."""
         self.port = free_port()
         argv = (
-            [program("redis-server")]
+            [needs("redis-server")]
             if self.kind == "real"
             else [sys.executable, "-m", "redislab", "server"]
         )

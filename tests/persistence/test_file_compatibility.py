@@ -8,7 +8,8 @@ from pathlib import Path
 import pytest
 
 from tests.persistence.dataset import describe_dataset, fill
-from tests.persistence.server_process import SERVER_KINDS, Server, ServerKind, program, server
+from tests.persistence.server_process import SERVER_KINDS, Server, ServerKind, server
+from tests.prerequisites import needs
 from tests.tiers import sweep
 
 pytestmark = [pytest.mark.redis, pytest.mark.timeout(120)]
@@ -83,7 +84,7 @@ def test_redis_checkers_accept_our_files(tmp_path: Path) -> None:
 
 
 def run_checker(name: str, path: Path) -> str:
-    done = subprocess.run([program(name), str(path)], capture_output=True, text=True, check=False)
+    done = subprocess.run([needs(name), str(path)], capture_output=True, text=True, check=False)
     return done.stdout + done.stderr
 
 

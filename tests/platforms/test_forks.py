@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import os
-import shutil
 import subprocess
 import sys
 
 import pytest
+
+from tests.prerequisites import needs
 
 pytestmark = [
     pytest.mark.integration,
@@ -59,8 +60,8 @@ print(*codes, os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
 
 @pytest.mark.parametrize("world", ["sim", "live", "plain", "redis"])
 def test_forked_child_exits_and_the_parents_lab_keeps_working(world: str):
-    if world == "redis" and shutil.which("redis-server") is None:
-        pytest.skip("redis-server is not installed")
+    if world == "redis":
+        needs("redis-server")
     # "plain" is the live world on the standard asyncio loop, as when uvloop is not installed.
     code = "import sys; sys.modules['uvloop'] = None\n" if world == "plain" else ""
     done = subprocess.run(

@@ -67,7 +67,7 @@ def run(command: list[str | Path], folder: Path, **variables: str) -> tuple[int,
 def home() -> Iterator[Path]:
     """The stranger's folder. They could not enter pytest's `tmp_path`."""
     if sys.platform != "linux" or os.geteuid() != 0:
-        pytest.skip("making a network namespace and changing the user takes root on Linux")
+        skip_or_fail("only root on Linux can make the stranger's machine", "namespaces")
     with tempfile.TemporaryDirectory(prefix="Jane Doe 张三 ", dir="/tmp") as folder:
         yield Path(folder)
 

@@ -19,6 +19,7 @@ from book.tools import node
 from book.tools.install import YAML_PACKAGE
 from tests.conventions.source_files import ROOT
 from tests.conventions.test_versions import constraints, requirements
+from tests.prerequisites import skip_or_fail
 from tests.tiers import sweep
 
 GUIDE = (ROOT / "book" / "how-to-run.md").read_text(encoding="utf-8")
@@ -80,8 +81,8 @@ def test_everything_that_make_installs_has_a_wheel(system, python, tmp_path, uv_
     lines = "\n".join([*wanted, node.FALLBACK_PACKAGE])
     done = subprocess.run(command, input=lines, capture_output=True, text=True, check=False)
 
-    if done.returncode == _UV_CANNOT_ASK and not os.environ.get("CI"):
-        pytest.skip(f"uv could not ask the package index: {done.stderr}")
+    if done.returncode == _UV_CANNOT_ASK:
+        skip_or_fail(f"uv could not ask the package index: {done.stderr}")
     assert done.returncode == 0, done.stderr
     resolved = {line.partition("==")[0] for line in done.stdout.splitlines()}
     assert "jupyter-book" in resolved

@@ -7,11 +7,10 @@ import re
 import shutil
 from contextlib import ExitStack, contextmanager
 
-import pytest
-
 from tests.hosts import guide
 from tests.hosts.host import Host
-from tests.namespaces import Switch, missing_requirement
+from tests.namespaces import Switch, needs_namespaces
+from tests.prerequisites import skip_or_fail
 from tests.procedures.functions import FUNCTIONS
 from tests.procedures.harness import EXISTING_KEYS
 from tests.procedures.lab_shell import blocks
@@ -39,11 +38,9 @@ true
 @contextmanager
 def deployed(page, server, folder, *, on_redis_7=False):
     """Yield an `Operator` of a healthy deployment that has the existing keys."""
-    needs = {"nft": "nftables", "openssl": "openssl", "systemctl": "systemd", "sysctl": "procps"}
-    if reason := missing_requirement(**needs):
-        pytest.skip(reason)
+    needs_namespaces("nft", "openssl", "systemctl", "sysctl")
     if on_redis_7 and not str(redis_7()).startswith("/usr/"):
-        pytest.skip("the hosts need a Redis 7.0 that is installed in /usr")
+        skip_or_fail("the hosts need a Redis 7.0 that is installed in /usr", "redis-7.0")
     switch = Switch()
     with ExitStack() as cleanup:
         cleanup.callback(switch.close)

@@ -8,6 +8,7 @@ from contextlib import nullcontext
 
 import pytest
 
+from tests.prerequisites import needs
 from tests.procedures.changing import (
     add_replica,
     info,
@@ -30,7 +31,6 @@ from tests.procedures.cluster_events import (
 from tests.procedures.cluster_shell import BlockError, blocks
 from tests.tiers import sweep
 from tests.versions.advice import REDIS_7, REDIS_8, VALKEY, use_server
-from tests.versions.packages import programs_folder
 
 pytestmark = [pytest.mark.redis, pytest.mark.timeout(900)]
 
@@ -243,8 +243,7 @@ def test_an_atomic_migration_can_be_watched_and_canceled_and_fails_a_backup():
 @pytest.mark.parametrize("newer", sweep([VALKEY, REDIS_8], always=[VALKEY]))
 def test_going_back_to_redis_7_restores_the_backup(newer, monkeypatch):
     use_server(REDIS_7, monkeypatch)
-    if programs_folder(newer) is None:
-        pytest.skip(f"{newer} is not installed (`make servers` installs it, with micromamba)")
+    needs(newer)
     with packages(REDIS_7, newer) as (upgrade, downgrade), filled(masters=1) as (lab, operator):
         upgrade_shards(operator, upgrade)
         operator.follow("Change a password", 1, ACCOUNT="app", NEW_PASSWORD="new")  # CONFIG REWRITE

@@ -6,13 +6,13 @@ With TESTS_SYSTEMD=1, the hosts run the real systemd.
 import re
 import shlex
 import shutil
-from pathlib import Path
 
 import pytest
 
 from tests.hosts.application import KEYS_PER_MEGABYTE
 from tests.hosts.conftest import new_host  # noqa: F401 - a fixture
 from tests.hosts.guide import ADDRESSES, CLIENT, Cluster
+from tests.prerequisites import needs
 from tests.procedures.cluster_shell import PAGE, blocks
 from tests.versions.advice import VALKEY
 
@@ -146,8 +146,7 @@ def meet_again(operator):
 )
 @pytest.mark.parametrize("advice_server", [VALKEY], indirect=True)
 def test_the_runbooks_keep_every_key_on_the_guides_hosts(new_host):  # noqa: F811
-    if not Path(f"{DEBIAN}-server").exists():
-        pytest.skip("needs Debian's redis-server")
+    needs(f"{DEBIAN}-server")
     deployment = Cluster([new_host(address) for address in ADDRESSES], new_host(CLIENT))
     deployment.install(DEBIAN)
     deployment.wait_for(deployment.is_ready)

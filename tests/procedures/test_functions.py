@@ -1,7 +1,6 @@
 """The runbooks share one file of functions, and a wait that gives up stops its block."""
 
 import re
-import shutil
 import subprocess
 from functools import cache
 
@@ -13,7 +12,7 @@ from tests.procedures.functions import FUNCTIONS
 PAGES = {path.name: path.read_text(encoding="utf-8") for path in ROOT.glob("book/runbooks*.md")}
 DEFINITION = re.compile(r"(?m)^(\w+)\(\) ")
 
-pytestmark = pytest.mark.skipif(not shutil.which("bash"), reason="needs Bash")
+pytestmark = pytest.mark.needs("bash")
 
 
 def bash(script, *options):

@@ -7,7 +7,6 @@ import contextlib
 import os
 import re
 import resource
-import shutil
 import signal
 import socket
 import subprocess
@@ -20,6 +19,7 @@ import redis
 
 from redislab.worlds.real.ports import free_port
 from tests.conventions.source_files import ROOT
+from tests.prerequisites import needs, skip_or_fail
 from tests.procedures.functions import FUNCTIONS
 from tests.procedures.troubleshooting import (
     FORK,
@@ -257,10 +257,10 @@ def test_a_failover_that_waits_for_a_replica_is_aborted(host):
 
 def slowed(calls, seconds):
     """Return a command that starts a server whose system calls of one kind are slow."""
-    tracer = ["strace", "-f", "--seccomp-bpf", "-o", os.devnull, "-e", f"trace={calls}", "-e"]
-    tracer.append(f"inject={calls}:delay_enter={round(seconds * 10**6)}")
-    if not shutil.which("strace") or subprocess.run([*tracer, "true"], check=False).returncode:
-        pytest.skip("strace is not installed, or may not trace")
+    tracer = [needs("strace"), "-f", "--seccomp-bpf", "-o", os.devnull, "-e", f"trace={calls}"]
+    tracer += ["-e", f"inject={calls}:delay_enter={round(seconds * 10**6)}"]
+    if subprocess.run([*tracer, "true"], check=False).returncode:
+        skip_or_fail("strace may not trace here", "ptrace")
     return [*tracer, "redis-server"]
 
 
@@ -379,9 +379,8 @@ def test_a_sync_with_a_wrong_password(host, password, text):
 
 @pytest.mark.parametrize("advice_server", sweep([REDIS_7, VALKEY]), indirect=True)
 def test_a_sync_from_a_newer_master(host):
-    if (folder := programs_folder(REDIS_8)) is None:
-        pytest.skip(f"{REDIS_8} is not installed")
-    newer = [str(folder / "redis-server")]
+    needs(REDIS_8)
+    newer = [str(programs_folder(REDIS_8) / "redis-server")]
     master = host.server(command=newer)
     store(master, 10, 10)
     replica = host.replica(master)

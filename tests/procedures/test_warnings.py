@@ -1,6 +1,5 @@
 """What the lessons' procedures warn of does happen on real Redis."""
 
-import shutil
 import subprocess
 
 import pytest
@@ -19,10 +18,7 @@ from tests.procedures.replication import (
 from tests.procedures.sentinel import LESSON_TIMES
 from tests.versions.advice import on_every_server
 
-pytestmark = [
-    pytest.mark.redis,
-    pytest.mark.skipif(not shutil.which("redis-server"), reason="redis-server is not installed"),
-]
+pytestmark = pytest.mark.redis
 
 
 @on_every_server()

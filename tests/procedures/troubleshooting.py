@@ -7,7 +7,6 @@ instead of 26379, because those are the ones that a test can reserve.
 import contextlib
 import os
 import re
-import shutil
 import subprocess
 import tempfile
 from pathlib import Path
@@ -22,6 +21,7 @@ from redislab.worlds.base import BUS_PORT_OFFSET
 from redislab.worlds.real.ports import free_port
 from tests.book.content.error_page import log_section_of
 from tests.conventions.source_files import ROOT
+from tests.prerequisites import needs
 from tests.procedures.functions import FUNCTIONS
 from tests.procedures.shown_commands import check_shown, recording_cli, take_log
 from tests.servers import HOST
@@ -229,8 +229,9 @@ class Host:
 
 @contextlib.contextmanager
 def new_host():
-    if not (shutil.which("openssl") and psutil.LINUX):
-        pytest.skip("this needs Linux and openssl")
+    if not psutil.LINUX:
+        pytest.skip("this needs Linux")
+    needs("openssl")
     # The path of a Unix socket must be short.
     with (
         tempfile.TemporaryDirectory(prefix="redislab-", ignore_cleanup_errors=True) as folder,

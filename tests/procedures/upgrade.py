@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from redislab.worlds.programs import SERVER_ENV_VAR, real_server
+from tests.prerequisites import needs, skip_or_fail
 from tests.procedures.harness import EXISTING_KEYS, count_existing_keys, procedure
 from tests.procedures.replication import GUARDED, finish, operated, section, switch_over
 from tests.versions.advice import REDIS_7, REDIS_8, VALKEY
@@ -39,10 +40,8 @@ def version(lab, node):
 @procedure("upgrade-replicas-first", worlds=("redis",), in_ci=[VALKEY])
 def upgrade_replicas_first(world, pause):
     server = real_server()
-    older = redis_7()
-    newer = server_path(REDIS_8) if is_reference(server) else server.path
-    if older is None or newer is None:
-        pytest.skip("this needs two versions (`make servers` installs them, on Linux)")
+    older = redis_7() or skip_or_fail(f"{REDIS_7} is not installed", REDIS_7)
+    newer = needs(REDIS_8) if is_reference(server) else server.path
     with tempfile.TemporaryDirectory() as folder, pytest.MonkeyPatch.context() as patch:
         launcher = Path(folder, "redis-server")
         install(launcher, older)

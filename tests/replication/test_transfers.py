@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 import subprocess
 import time
 from contextlib import ExitStack
@@ -11,6 +10,7 @@ from pathlib import Path
 import pytest
 import redis
 
+from tests.prerequisites import needs
 from tests.replication.comparison import QUIET_OPTIONS, ServerGroup, compare_both
 from tests.replication.raw_peers import RawReplica
 from tests.servers import HOST, Wire, our_server, real_server
@@ -248,8 +248,7 @@ def test_slow_replica_is_closed_at_the_output_buffer_limit() -> None:
 
 @pytest.mark.parametrize("option", ["--rdb", "--functions-rdb"])
 def test_redis_cli_downloads_an_rdb_file(option: str, tmp_path: Path) -> None:
-    program = shutil.which("redis-cli")
-    assert program is not None, "redis-cli should be installed with redis-server"
+    program = needs("redis-cli")
     library = b"#!lua name=lib\nredis.register_function('f', function() return 1 end)"
     found = {}
     for kind, start in SERVER_FACTORIES.items():

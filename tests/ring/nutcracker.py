@@ -13,19 +13,17 @@ import functools
 import json
 import os
 import re
-import shutil
 import socket
 import tempfile
 from collections.abc import AsyncIterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-import pytest
-
 from redislab.ring.servers import MEMCACHED_PORT, Server
 from redislab.wire.requests import RequestParser
 from redislab.wire.resp import request
 from redislab.worlds.real.ports import free_port
+from tests.prerequisites import needs
 from tests.waiting import TIMEOUT_SCALE
 
 START_TIMEOUT_S = 30.0 * TIMEOUT_SCALE
@@ -37,10 +35,7 @@ REPLY_BYTES = len(SERVER_NUMBER_REPLY % 0)
 
 
 def nutcracker_path() -> str:
-    program = shutil.which("nutcracker")
-    if program is None:
-        pytest.skip("nutcracker is not installed (Debian package nutcracker)")
-    return program
+    return needs("nutcracker")
 
 
 @dataclass(frozen=True)

@@ -72,7 +72,6 @@ def test_every_hash_fits_32_bits():
 
 @pytest.mark.parametrize("name", HASHES)
 def test_vectorized_hashes_match_scalar_hashes(name):
-    pytest.importorskip("numpy")
     keys = random_keys()
     one_by_one = [HASHES[name](key) if key else 0 for key in keys]
     assert vectors.as_list(vectors.hashes_of(name, keys)) == one_by_one

@@ -4,6 +4,8 @@ import math
 from collections import Counter
 from random import Random
 
+import jump as compiled
+import numpy as np
 import pytest
 
 from redislab.ring import (
@@ -91,10 +93,9 @@ def test_jump_is_monotone_only_when_the_last_node_changes():
 
 
 def test_jump_matches_the_compiled_package():
-    compiled = pytest.importorskip("jump").hash
     for value in (0, 1, 2**31, 2**32 - 1, *range(1000, 90_000, 991)):
         for count in (1, 2, 3, 10, 1000):
-            assert jump(value, count) == compiled(value, count)
+            assert jump(value, count) == compiled.hash(value, count)
 
 
 def test_jump_has_no_weights():
@@ -212,8 +213,7 @@ def test_wrong_argument_types_raise_descriptive_errors(wrong, message):
 
 
 def test_numpy_integers_are_accepted_as_weights():
-    numpy = pytest.importorskip("numpy")
-    ring = Ring({"a": numpy.int64(2), "b": True}, points_per_weight=numpy.uint8(4))
+    ring = Ring({"a": np.int64(2), "b": True}, points_per_weight=np.uint8(4))
     assert repr(ring) == "Ring({'a': 2, 'b': 1}, hash='fnv1a_64', points_per_weight=4)"
 
 

@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 import contextlib
-import shutil
 import sys
 import tempfile
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-import pytest
-
+from tests.prerequisites import needs
 from tests.servers import Address, free_port, started
 
 OUR_SENTINEL = (sys.executable, "-m", "redislab", "sentinel")
@@ -20,17 +18,13 @@ OUR_SERVER = (sys.executable, "-m", "redislab", "server")
 
 def real_sentinel() -> tuple[str, ...]:
     """Return the command that starts the real redis-sentinel."""
-    program = shutil.which("redis-sentinel")
-    if program is None:
-        pytest.skip("redis-sentinel is not installed (Debian package redis-sentinel)")
+    program = needs("redis-sentinel")
     return (program,)
 
 
 def real_program() -> tuple[str, ...]:
     """Return the command that starts the real redis-server."""
-    program = shutil.which("redis-server")
-    if program is None:
-        pytest.skip("redis-server is not installed (Debian package redis-server)")
+    program = needs("redis-server")
     return (program,)
 
 

@@ -3,7 +3,6 @@
 import json
 import random
 import re
-import shutil
 from dataclasses import replace
 
 import pytest
@@ -24,10 +23,6 @@ from redislab.worlds.base import LogLine
 from tests.sentinel.fake_host import FakeHost
 from tests.tiers import sweep
 
-needs_redis = pytest.mark.skipif(
-    not (shutil.which("redis-server") and shutil.which("redis-sentinel")),
-    reason="no redis-server or no redis-sentinel",
-)
 SCHEDULE_MINUTES = 1.5
 RUN_ID_A, RUN_ID_B = "a" * 40, "b" * 40
 
@@ -230,7 +225,8 @@ def test_leader_overtaken_by_a_later_epoch_is_a_note_not_a_failure():
 
 
 @pytest.mark.parametrize(
-    "world", ["sim", pytest.param("redis", marks=[pytest.mark.redis, needs_redis])]
+    "world",
+    ["sim", pytest.param("redis", marks=[pytest.mark.redis, pytest.mark.needs("redis-sentinel")])],
 )
 def test_leader_adopts_a_later_epoch_of_the_old_master_and_continues(world):
     long_timeouts = {"down_after_ms": 60_000, "failover_timeout_ms": 60_000}
@@ -261,7 +257,8 @@ def test_regression_of_an_unsaved_epoch_is_only_a_note():
 
 
 @pytest.mark.parametrize(
-    "world", ["sim", pytest.param("redis", marks=[pytest.mark.redis, needs_redis])]
+    "world",
+    ["sim", pytest.param("redis", marks=[pytest.mark.redis, pytest.mark.needs("redis-sentinel")])],
 )
 def test_config_epoch_change_alone_is_not_saved(world):
     with SentinelLab(world=world, seed=7, replicas=1, sentinels=1, quorum=1) as lab:
@@ -417,7 +414,7 @@ def test_leader_killed_after_promotion_remembers_the_new_master():
 
 
 @pytest.mark.redis
-@needs_redis
+@pytest.mark.needs("redis-sentinel")
 def test_schedule_has_similar_results_on_real_redis(tmp_path, capsys):
     actions = (
         Action(0.1, "pause", "sentinel-2"),

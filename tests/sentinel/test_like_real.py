@@ -2,7 +2,6 @@
 
 import itertools
 import re
-import shutil
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -12,7 +11,7 @@ from tests.sentinel.deployment import MASTER_NODE_NAME, Deployment
 
 pytestmark = [
     pytest.mark.redis,
-    pytest.mark.skipif(not shutil.which("redis-sentinel"), reason="no redis-sentinel here"),
+    pytest.mark.needs("redis-sentinel"),
 ]
 _RUN_ID_PATTERN = re.compile(r"\b[0-9a-f]{40}\b")
 

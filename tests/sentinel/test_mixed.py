@@ -1,7 +1,5 @@
 """Failovers in a mixed quorum of real and redislab Sentinels and servers."""
 
-import shutil
-
 import pytest
 
 from redislab.worlds.real.live import LiveWorld
@@ -10,7 +8,7 @@ from tests.sentinel.test_failover import FOLLOWER_EVENTS, LEADER_EVENTS, without
 
 pytestmark = [
     pytest.mark.redis,
-    pytest.mark.skipif(not shutil.which("redis-sentinel"), reason="no redis-sentinel here"),
+    pytest.mark.needs("redis-sentinel"),
 ]
 
 # The indexes of the real servers, of the real Sentinels, and of the leading Sentinel.

@@ -72,7 +72,6 @@ def test_manual_gc_runs_once_per_second():
 
 
 def test_server_starts_without_numpy_and_leaves_it_importable():
-    pytest.importorskip("numpy")
     code = (
         "import gc, sys\n"
         "from redislab import cli\n"

@@ -8,8 +8,8 @@ from redislab import ClusterLab, SingleLab
 from redislab.deployment.evidence import Evidence
 from redislab.server.configuration.file import ConfigError
 from redislab.server.later_commands import IN_VALKEY, ONLY_IN_REDIS
+from tests.prerequisites import needs
 from tests.servers import Address, Wire
-from tests.versions.packages import server_path
 
 # How each command is called with one of its later options.
 CALLS = {
@@ -135,10 +135,8 @@ def features_of(**arguments):
 
 @pytest.mark.redis
 def test_the_lists_have_what_later_servers_have_added():
-    paths = [server_path(name) for name in ("redis-7.0", "valkey-9.1", "redis-8.8")]
-    if None in paths:
-        pytest.skip("a server is not installed (`make servers` installs it, on Linux)")
-    reference, valkey, redis = (features_of(program=str(path)) for path in paths)
+    paths = [needs(name) for name in ("redis-7.0", "valkey-9.1", "redis-8.8")]
+    reference, valkey, redis = (features_of(program=path) for path in paths)
 
     def added(features):
         new = features - reference

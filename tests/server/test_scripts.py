@@ -16,9 +16,6 @@ from redislab.wire.replies import Reply
 from tests.servers import Address, Wire, our_server, real_server
 from tests.waiting import until
 
-pytest.importorskip("lupa")
-pytest.importorskip("greenlet")
-
 ENDLESS_SCRIPT = b"while true do end"
 ENDLESS_PCALL_SCRIPT = b"while true do pcall(function() while true do end end) end"
 ENDLESS_COROUTINE_SCRIPT = b"coroutine.wrap(function() while true do end end)()"

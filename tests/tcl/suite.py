@@ -26,7 +26,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from redislab.worlds.real.ports import port_block
-from tests.prerequisites import skip_or_fail
+from tests.prerequisites import needs, skip_or_fail
 from tests.servers import HOST
 
 SOURCE_ENV_VAR = "REDISLAB_REDIS_SOURCE"
@@ -81,15 +81,11 @@ def find_source() -> Path | None:
 
 def require_source() -> Path:
     """Return the folder of Redis's sources. Without them or Tcl, skip the test, or fail in CI."""
-    found, reason = find_source(), "tclsh is not installed (Debian package tcl)"
-    if found is None:
-        reason = (
-            f"the sources of Redis are not in {SOURCE_FOLDER} (.ci/run gets them), nor where "
-            f"{SOURCE_ENV_VAR} points"
-        )
-    elif shutil.which("tclsh") is not None:
-        return found
-    return skip_or_fail(reason)
+    needs("tclsh")
+    return find_source() or skip_or_fail(
+        f"the sources of Redis are not in {SOURCE_FOLDER} (.ci/run gets them), nor where "
+        f"{SOURCE_ENV_VAR} points"
+    )
 
 
 def run_unit(source: Path, unit: str, port: int, timeout_s: float) -> Outcome:

@@ -1,7 +1,6 @@
 """What each fixture does to a user's test, run by pytester in the simulation and on real Redis."""
 
 import random
-import shutil
 import time
 
 import pytest
@@ -94,8 +93,6 @@ def test_traffic_continues_during_a_failover(application, failover):
     ],
 )
 def test_faults_have_their_documented_effects(project, world):
-    if world == "redis" and shutil.which("redis-server") is None:
-        pytest.skip("redis-server is not installed (apt install redis-server)")
     project.makepyfile(
         FAULT_TESTS
         + f"""

@@ -14,6 +14,7 @@ from collections.abc import Iterable
 import pytest
 
 from redislab.worlds.programs import SERVER_ENV_VAR
+from tests.prerequisites import needs
 from tests.tiers import sweep
 from tests.versions.packages import ADVICE_SERVERS, programs_folder
 
@@ -31,9 +32,8 @@ def on_every_server(in_ci: Iterable[str] = (REDIS_7,)):
 
 def use_server(name: str, patch: pytest.MonkeyPatch) -> None:
     """Make labs and shell commands run this server, or skip the test if it isn't installed."""
+    needs(name)
     folder = programs_folder(name)
-    if folder is None:
-        pytest.skip(f"{name} is not installed (`make servers` installs it, with micromamba)")
     patch.setenv(SERVER_ENV_VAR, str(folder / "redis-server"))
     if str(folder) not in os.get_exec_path():  # /usr/bin must not overtake the tests' Python
         patch.setenv("PATH", str(folder), prepend=os.pathsep)

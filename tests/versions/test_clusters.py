@@ -13,8 +13,9 @@ import pytest
 from redislab.cluster.slots import key_slot
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.worlds import programs
+from tests.prerequisites import needs
 from tests.tiers import sweep
-from tests.versions.packages import MIXED_CLUSTER_SERVERS, server_path
+from tests.versions.packages import MIXED_CLUSTER_SERVERS
 from tests.waiting import until
 
 SERVER_NAMES = os.environ.get("SERVERS", " ".join(MIXED_CLUSTER_SERVERS)).split()
@@ -27,10 +28,7 @@ def server(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> s
     """Select the real server version that joins our nodes, and return its name."""
     if request.param == "redis-6.2":
         pytest.skip("a replica on Redis 6.2 cannot read the RDB format of 7.0, which ours sends")
-    path = server_path(request.param)
-    if path is None:
-        pytest.skip(f"{request.param} is not installed (`make servers` installs it, on Linux)")
-    monkeypatch.setenv(programs.SERVER_ENV_VAR, str(path))
+    monkeypatch.setenv(programs.SERVER_ENV_VAR, needs(request.param))
     return request.param
 
 

@@ -11,7 +11,8 @@ from redislab.experiments.replica_outage import outage, sent_to_replicas
 from redislab.worlds import programs
 from redislab.worlds.base import WorldError
 from redislab.worlds.real import process_node
-from tests.versions.packages import DEFAULT_SERVERS, server_path
+from tests.prerequisites import needs
+from tests.versions.packages import DEFAULT_SERVERS
 
 SERVER_NAMES = os.environ.get("SERVERS", " ".join(DEFAULT_SERVERS)).split()
 
@@ -21,10 +22,7 @@ pytestmark = pytest.mark.redis
 @pytest.fixture(params=SERVER_NAMES)
 def server(request, monkeypatch):
     """Select the real server version that labs run, and return its description."""
-    path = server_path(request.param)
-    if path is None:
-        pytest.skip(f"{request.param} is not installed (`make servers` installs it, on Linux)")
-    monkeypatch.setenv(programs.SERVER_ENV_VAR, str(path))
+    monkeypatch.setenv(programs.SERVER_ENV_VAR, needs(request.param))
     found = programs.real_server()
     assert f"{found}.".lower().replace(" ", "-").startswith(f"{request.param}.")
     return found

@@ -1,6 +1,5 @@
 """A server keeps its place in the picture when a failover changes its role."""
 
-import shutil
 from contextlib import ExitStack
 from importlib.resources import files
 
@@ -17,10 +16,7 @@ from redislab.views.topologies.replication import BacklogView, TopologyView
 from tests.tiers import sweep
 from tests.views.sample_views import FAST_FAILOVER, failover_view, two_level_view
 
-pytestmark = [
-    pytest.mark.browser,
-    pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver"),
-]
+pytestmark = pytest.mark.browser
 
 PLACES = """
 return Object.fromEntries([...document.querySelectorAll('.rl-net-node')].map(

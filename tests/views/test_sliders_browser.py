@@ -2,16 +2,12 @@
 
 import colorsys
 import re
-import shutil
 
 import pytest
 
 from redislab.views import Bar, Boxes, Figure, Outcome, Slider, Ticks, page_html
 
-pytestmark = [
-    pytest.mark.browser,
-    pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver"),
-]
+pytestmark = pytest.mark.browser
 
 # For each row, what its marks look like apart from their colors.
 SHAPES_SCRIPT = """

@@ -12,7 +12,7 @@ from pathlib import Path
 from book.tools.website import manifest
 from redislab.worlds.real.ports import free_port
 from tests.book.conftest import SECURE_HOST
-from tests.prerequisites import skip_or_fail
+from tests.prerequisites import needs
 from tests.waiting import until
 
 SITE_SUBFOLDER = "course"
@@ -53,10 +53,7 @@ class Nginx:
     """Serves `folder`, a copy of the site that a test may change. It keeps its port on restart."""
 
     def __init__(self, site, home, settings=""):
-        search_path = os.pathsep.join([os.environ.get("PATH", ""), "/usr/sbin"])
-        self._program = shutil.which("nginx", path=search_path)
-        if not self._program:
-            skip_or_fail("nginx is not installed (apt install nginx)")
+        self._program = needs("nginx")
         self._home = home
         self._process = None
         self.port = free_port()

@@ -9,18 +9,18 @@ import shutil
 import subprocess
 from contextlib import contextmanager
 
-import pytest
 from selenium import webdriver
 
 from redislab.worlds.real.ports import free_port
+from tests.prerequisites import needs
 
 
 @contextmanager
 def start_firefox():
     options = webdriver.FirefoxOptions()
-    options.binary_location = shutil.which("firefox") or _program("firefox-esr")
+    options.binary_location = shutil.which("firefox") or needs("firefox-esr")
     options.add_argument("--headless")
-    service = webdriver.FirefoxService(_program("geckodriver"), port=free_port())
+    service = webdriver.FirefoxService(needs("geckodriver"), port=free_port())
     with webdriver.Firefox(options=options, service=service) as browser:
         yield browser
 
@@ -28,8 +28,8 @@ def start_firefox():
 @contextmanager
 def start_webkit():
     """Start WebKitGTK on a virtual display, since it has no headless mode."""
-    driver = _program("WebKitWebDriver")
-    command = [_program("Xvfb"), "-displayfd", "1", "-screen", "0", "1400x1000x24"]
+    driver = needs("WebKitWebDriver")
+    command = [needs("Xvfb"), "-displayfd", "1", "-screen", "0", "1400x1000x24"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as display:
         try:
             variables = os.environ | {
@@ -41,7 +41,3 @@ def start_webkit():
                 yield browser
         finally:
             display.terminate()
-
-
-def _program(name):
-    return shutil.which(name) or pytest.skip(f"{name} is not installed")

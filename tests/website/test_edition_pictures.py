@@ -6,6 +6,7 @@ Chinese characters are twice as wide as Latin ones, which a picture's layout has
 import pytest
 
 from tests.book.conftest import LAPTOP_SIZE, PHONE_SIZE
+from tests.prerequisites import skip_or_fail
 from tests.tiers import sweep
 from tests.website.test_editions import LESSONS
 
@@ -104,7 +105,7 @@ function inspect(picture) {
 def chinese_font(reader):
     """Skip the test if the browser draws placeholder boxes, which are narrower than characters."""
     if not reader.run(HAS_FONT_SCRIPT):
-        pytest.skip("no Chinese font is installed (apt install fonts-noto-cjk)")
+        skip_or_fail("no Chinese font is installed (apt install fonts-noto-cjk)")
 
 
 @pytest.fixture(autouse=True)

@@ -247,7 +247,6 @@ def test_an_inline_request_and_an_array_in_one_chunk():
     assert outcome(RequestParser(), [data]) == ([[b"PING"], [b"GET", b"a"], [b"PING"]], "")
 
 
-@pytest.mark.skipif(requests.Reader is None, reason="hiredis is not installed")
 def test_parser_recovers_after_a_chunk_that_hiredis_could_not_read():
     parser = RequestParser()
     first = encoded(b"SET", b"a", b"\r\n")

@@ -1,7 +1,6 @@
 """Finding the real server, detecting its version, and the errors when there is none."""
 
 import os
-import shutil
 
 import pytest
 
@@ -137,7 +136,6 @@ def test_redislab_server_version_matches_info(world):
 
 
 @pytest.mark.redis
-@pytest.mark.skipif(not shutil.which("redis-server"), reason="no redis-server here")
 def test_lab_reports_the_servers_that_it_runs():
     with SingleLab(world="redis") as lab:
         reported = lab.client(decode_responses=True).info("server")["redis_version"]

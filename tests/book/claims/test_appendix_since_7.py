@@ -10,10 +10,10 @@ import pytest
 import redis
 
 from tests.conventions.source_files import ROOT
+from tests.prerequisites import needs
 from tests.servers import HOST, free_port, started
 from tests.tiers import sweep
 from tests.versions.advice import VALKEY
-from tests.versions.packages import server_path
 from tests.waiting import until
 
 pytestmark = pytest.mark.redis
@@ -30,13 +30,10 @@ REPLICATION_TABLE = {
 @contextmanager
 def running(name, folder):
     """Start a server with its files in a new folder, and yield a client and the port."""
-    path = server_path(name)
-    if path is None:
-        pytest.skip(f"{name} is not installed")
     folder.mkdir()
     port = free_port()
     options = ["--dir", str(folder), "--logfile", "log", "--repl-diskless-sync-delay", "0"]
-    argv = [str(path), "--bind", HOST, "--port", str(port), "--save", "", *options]
+    argv = [needs(name), "--bind", HOST, "--port", str(port), "--save", "", *options]
     with started(argv, port), redis.Redis(HOST, port) as client:
         yield client, port
 

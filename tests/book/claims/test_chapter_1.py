@@ -1,6 +1,5 @@
 """Check what the lessons of chapter 1 say about Redis against a real server."""
 
-import shutil
 import subprocess
 
 import pytest
@@ -15,10 +14,7 @@ from tests.book.conftest import ROOT
 from tests.versions.advice import REDIS_7, REDIS_8, VALKEY, on_every_server
 from tests.waiting import until
 
-pytestmark = [
-    pytest.mark.redis,
-    pytest.mark.skipif(not shutil.which("redis-server"), reason="redis-server is not installed"),
-]
+pytestmark = pytest.mark.redis
 
 
 @pytest.fixture

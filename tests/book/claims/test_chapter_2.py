@@ -2,7 +2,6 @@
 
 import json
 import re
-import shutil
 import subprocess
 from pathlib import Path
 
@@ -14,10 +13,7 @@ from tests.procedures.changing import REWRITING, info
 from tests.versions.advice import REDIS_7, REDIS_8, VALKEY, on_every_server
 from tests.waiting import until
 
-pytestmark = [
-    pytest.mark.redis,
-    pytest.mark.skipif(not shutil.which("redis-server"), reason="redis-server is not installed"),
-]
+pytestmark = pytest.mark.redis
 
 INCR_FILE = "appendonlydir/appendonly.aof.1.incr.aof"
 

@@ -1,7 +1,6 @@
 """What chapter 4 says about Redis Cluster and its clients, checked against real Redis."""
 
 import re
-import shutil
 import subprocess
 
 import pytest
@@ -17,8 +16,6 @@ pytestmark = pytest.mark.redis
 
 def redis_cli(*arguments, commands=""):
     """Run the real redis-cli, and return its output."""
-    if shutil.which("redis-cli") is None:
-        pytest.skip("redis-cli is not installed (apt install redis-tools)")
     command = ["redis-cli", *map(str, arguments)]
     return subprocess.run(
         command, input=commands, capture_output=True, text=True, check=True

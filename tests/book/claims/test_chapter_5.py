@@ -1,23 +1,15 @@
 """What chapter 5 says about the cluster bus and twemproxy is true of the real programs."""
 
-import shutil
-
 import pytest
 import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from redislab import RingLab, server_here
+from redislab import RingLab
 from redislab.experiments.gossip.real import BusLab
 from tests.versions.advice import REDIS_7, on_every_server
 
-pytestmark = [
-    pytest.mark.redis,
-    pytest.mark.skipif(not server_here(), reason="redis-server is not installed"),
-]
-needs_nutcracker = pytest.mark.skipif(
-    not shutil.which("nutcracker"), reason="nutcracker is not installed"
-)
+pytestmark = pytest.mark.redis
 
 KEYS = [f"{number}test" for number in range(60)]
 HUNG_UP = "Error: Server closed the connection"
@@ -43,7 +35,7 @@ def test_gossip_saves_pings_and_the_bitmap_fills_a_small_clusters_messages(advic
     assert extensions == 0 if advice_server == REDIS_7 else 0 < extensions <= 100
 
 
-@needs_nutcracker
+@pytest.mark.nutcracker
 def test_proxy_hangs_up_on_unsupported_commands(lab):
     for command in (
         *("INFO", "DBSIZE", "KEYS *", "SCAN 0", "FLUSHALL", "MULTI", "SELECT 1"),
@@ -52,7 +44,7 @@ def test_proxy_hangs_up_on_unsupported_commands(lab):
         assert lab.cli(command, "proxy-1") == HUNG_UP, command
 
 
-@needs_nutcracker
+@pytest.mark.nutcracker
 def test_multi_key_commands_are_split_or_see_only_the_first_keys_shard(lab):
     client = lab.client()
     client.mset(dict.fromkeys(KEYS, "x"))
@@ -67,7 +59,7 @@ def test_multi_key_commands_are_split_or_see_only_the_first_keys_shard(lab):
     assert client.eval("return redis.call('EXISTS', KEYS[2])", 2, here, elsewhere) == 0
 
 
-@needs_nutcracker
+@pytest.mark.nutcracker
 def test_redis_py_needs_resp2_no_setinfo_and_pipelines_without_multi(lab):
     proxy = lab.proxies[0]
     options = {"host": proxy.host, "port": proxy.port, "retry": Retry(NoBackoff(), 0)}
@@ -79,7 +71,7 @@ def test_redis_py_needs_resp2_no_setinfo_and_pipelines_without_multi(lab):
             client.pipeline().get("a").execute()
 
 
-@needs_nutcracker
+@pytest.mark.nutcracker
 @pytest.mark.parametrize(("name", "shards_used"), [("fnv1a_64", 2), ("crc32", 1), ("murmur", 3)])
 def test_some_hashes_leave_shards_empty(name, shards_used):
     with RingLab(world="redis", hash=name) as lab:
@@ -87,7 +79,7 @@ def test_some_hashes_leave_shards_empty(name, shards_used):
         assert sum(lab.client(shard).dbsize() > 0 for shard in lab.shards) == shards_used
 
 
-@needs_nutcracker
+@pytest.mark.nutcracker
 def test_naming_servers_by_their_address_remaps_no_key():
     with RingLab(world="redis", named=False) as lab:
         lab.client().mset(dict.fromkeys(KEYS, "x"))
@@ -98,7 +90,7 @@ def test_naming_servers_by_their_address_remaps_no_key():
         assert None in lab.client().mget(KEYS)
 
 
-@needs_nutcracker
+@pytest.mark.nutcracker
 def test_one_dropped_connection_ejects_a_healthy_shard_whose_old_value_returns():
     with RingLab(world="redis", server_retry_timeout_ms=3000) as lab:
         client = lab.client()
@@ -110,7 +102,7 @@ def test_one_dropped_connection_ejects_a_healthy_shard_whose_old_value_returns()
         lab.wait_until(lambda _: client.get("test") == b"old", timeout=10)
 
 
-@needs_nutcracker
+@pytest.mark.nutcracker
 @pytest.mark.parametrize(
     ("timeout_ms", "error"), [(None, redis.TimeoutError), (100, redis.ResponseError)]
 )
@@ -127,7 +119,7 @@ def test_frozen_shard_is_ejected_only_with_a_timeout(timeout_ms, error):
                 client.get("test")
 
 
-@needs_nutcracker
+@pytest.mark.nutcracker
 def test_proxy_knows_no_stream_command_and_none_newer_than_redis_6_2(lab):
     shard = lab.client("redis-1", decode_responses=True, protocol=2)
     shard.response_callbacks.clear()
@@ -144,7 +136,7 @@ def test_proxy_knows_no_stream_command_and_none_newer_than_redis_6_2(lab):
     assert lab.cli("GETDEL 1", "proxy-1") == "(nil)"  # new in 6.2
 
 
-@needs_nutcracker
+@pytest.mark.nutcracker
 def test_adding_a_hash_tag_later_remaps_keys_with_braces(lab):
     keys = [f"{{{key}}}:cart" for key in KEYS]
     lab.client().mset(dict.fromkeys(keys, "x"))

@@ -1,18 +1,13 @@
 """What lesson 6.2 says about failovers behind a proxy is true of the real programs."""
 
-import shutil
-
 import pytest
 
-from redislab import StackLab, server_here
+from redislab import StackLab
 from tests.versions.advice import on_every_server
 
 pytestmark = [
     pytest.mark.redis,
-    pytest.mark.skipif(
-        not (server_here() and shutil.which("nutcracker")),
-        reason="redis-server or nutcracker is not installed",
-    ),
+    pytest.mark.nutcracker,
 ]
 
 MASTER, REPLICA, PROXY = "redis-1", "redis-2", "proxy-1"

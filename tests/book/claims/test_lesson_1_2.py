@@ -1,7 +1,6 @@
 """Check what lesson 1.2 says about the event loop and the I/O threads against real servers."""
 
 import re
-import shutil
 import socket
 import subprocess
 import sys
@@ -15,10 +14,7 @@ from redislab.lessons.measure.benchmark import measure_real_event_loop, ping_beh
 from tests.versions.advice import REDIS_7, REDIS_8, VALKEY, on_every_server
 from tests.waiting import until
 
-pytestmark = [
-    pytest.mark.redis,
-    pytest.mark.skipif(not shutil.which("redis-server"), reason="redis-server is not installed"),
-]
+pytestmark = pytest.mark.redis
 
 CLIENTS = 50
 

@@ -3,7 +3,6 @@
 import ast
 import inspect
 import re
-import shutil
 
 import pytest
 from redis import RedisError
@@ -46,8 +45,6 @@ def first_with(name, steps):
 
 @pytest.mark.redis
 def test_real_redis_loses_the_delete_that_fakeredis_keeps_and_a_ttl_bounds_it():
-    if shutil.which("redis-server") is None:
-        pytest.skip("redis-server is not installed (apt install redis-server)")
     steps, real = definitions(), "--redislab-world=redis"
     names = first_with("test_failover", steps)
     broken = run_pytest(names["test_new_price_is_visible"], names["test_failover"], real)
@@ -70,8 +67,6 @@ def test_real_redis_loses_the_delete_that_fakeredis_keeps_and_a_ttl_bounds_it():
     ],
 )
 def test_the_failover_test_rejects_a_ttl_that_is_one_second_too_long(world):
-    if world == "redis" and shutil.which("redis-server") is None:
-        pytest.skip("redis-server is not installed (apt install redis-server)")
     names = first_with("test_partition", definitions())
     promised = inspect.getsource(names["get_price"])
     assert run_pytest(names["test_failover"]).passed

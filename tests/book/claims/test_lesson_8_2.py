@@ -14,10 +14,10 @@ from redislab.lessons.on_call.changing_a_running_system import RDB_VERSIONS
 from redislab.worlds.real.ports import free_port
 from tests.book.claims.test_appendix_since_7 import running
 from tests.conventions.source_files import ROOT
+from tests.prerequisites import needs
 from tests.procedures.changing import AOF, info, is_up, move, shut_down, slots_of, wait
 from tests.servers import HOST, started
 from tests.tiers import sweep
-from tests.versions.packages import server_path
 from tests.waiting import until
 
 pytestmark = pytest.mark.redis
@@ -35,12 +35,9 @@ def read_log(folder):
 
 def starts_on(name, file, folder):
     """Return whether a server starts on an RDB file, or exits because it refuses the format."""
-    path = server_path(name)
-    if path is None:
-        pytest.skip(f"{name} is not installed")
     folder.mkdir()
     shutil.copy(file, folder)
-    argv = [str(path), "--bind", HOST, "--port", str(free_port()), "--logfile", "log"]
+    argv = [needs(name), "--bind", HOST, "--port", str(free_port()), "--logfile", "log"]
     with subprocess.Popen(argv, cwd=folder) as process:
         try:
             until(lambda: process.poll() is not None or "Ready to accept" in read_log(folder))
@@ -203,7 +200,7 @@ def test_a_replica_that_hears_of_its_masters_move_by_gossip_keeps_the_old_addres
 @contextmanager
 def cluster_node(folder, port, *options):
     """Run a cluster node on the files in a folder, and yield a function for CLUSTER commands."""
-    argv = [str(server_path("redis-7.0")), "--bind", HOST, "--port", str(port)]
+    argv = [needs("redis-7.0"), "--bind", HOST, "--port", str(port)]
     argv += ["--dir", str(folder), "--save", "", "--cluster-enabled", "yes", *options]
     with started(argv, port), redis.Redis(HOST, port, decode_responses=True) as client:
         yield lambda *words: client.execute_command("CLUSTER", *words)

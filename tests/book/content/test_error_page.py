@@ -194,7 +194,6 @@ def test_real_cluster_sends_these_texts():
 
 
 @pytest.mark.nutcracker
-@pytest.mark.skipif(not shutil.which("nutcracker"), reason="nutcracker is not installed")
 def test_real_proxy_sends_these_texts(tmp_path):
     port, config = free_port(), tmp_path / "nutcracker.yml"
     settings = [f"listen: {HOST}:{port}", "redis: true", "redis_auth: secret", "servers:"]

@@ -2,7 +2,6 @@
 
 import contextlib
 import re
-import shutil
 import signal
 import subprocess
 import sys
@@ -188,7 +187,6 @@ def test_a_deleted_stream_needs_its_group_again(advice_server):
 @pytest.mark.redis
 @pytest.mark.nutcracker
 @pytest.mark.node
-@pytest.mark.skipif(not shutil.which("nutcracker"), reason="nutcracker is not installed")
 def test_the_proxy_runs_eval_but_not_a_registered_script(tmp_path):
     port, config, log = free_port(), tmp_path / "nutcracker.yml", tmp_path / "nutcracker.log"
     command = ["nutcracker", "-c", str(config), "-o", str(log), "-a", HOST, "-s", str(free_port())]

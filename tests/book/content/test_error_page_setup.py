@@ -1,7 +1,6 @@
 """The errors page explains the real programs' failed starts, and the lessons link to it."""
 
 import re
-import shutil
 
 import pytest
 
@@ -72,7 +71,6 @@ def test_a_pasted_line_or_a_piece_of_it_finds_its_section(language):
 @pytest.mark.redis
 @pytest.mark.nutcracker
 @pytest.mark.node
-@pytest.mark.skipif(not shutil.which("nutcracker"), reason="nutcracker is not installed")
 @on_every_server()
 def test_real_mistakes_print_every_line_and_their_output_finds_its_section(advice_server):
     printed, expected = set(), {}

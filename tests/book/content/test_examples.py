@@ -1,13 +1,13 @@
 """The README's examples run, and the appendix's option table matches the benchmark programs."""
 
 import re
-import shutil
 import subprocess
 import sys
 
 import pytest
 
 from tests.book.conftest import ROOT
+from tests.prerequisites import needs
 
 APPENDIX = ROOT / "book" / "appendix-benchmark-options.md"
 OPTION_PATTERN = r"--?[A-Za-z0-9][a-z0-9-]*"
@@ -54,9 +54,7 @@ def test_the_introductory_examples_run(page):
 
 @pytest.mark.redis
 def test_the_table_has_every_option_of_redis_benchmark():
-    program = shutil.which("redis-benchmark")
-    if program is None:
-        pytest.skip("redis-benchmark is not installed (apt install redis-tools)")
+    program = needs("redis-benchmark")
     help_text = subprocess.run(
         [program, "--help"], capture_output=True, text=True, check=False
     ).stdout

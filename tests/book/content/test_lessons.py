@@ -1,7 +1,6 @@
 """Checks of every lesson's structure, and of the config files it shows."""
 
 import re
-import shutil
 import subprocess
 import sys
 from functools import cache
@@ -158,8 +157,7 @@ def proxy_config_files():
 def test_our_proxy_and_nutcracker_accept_lesson_config_files(text, tmp_path):
     (tmp_path / "nutcracker.yml").write_text(text, encoding="utf-8")
     ours = [sys.executable, "-m", "redislab", "proxy"]
-    programs = [ours, ["nutcracker"]] if shutil.which("nutcracker") else [ours]
-    for program in programs:
+    for program in (ours, ["nutcracker"]):
         command = [*program, "-t", "-c", "nutcracker.yml"]
         done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
         assert done.returncode == 0, done.stderr

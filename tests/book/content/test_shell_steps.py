@@ -15,6 +15,7 @@ from redislab.worlds.real.ports import port_block
 from tests.book.conftest import ROOT
 from tests.book.content.terminal import INSTALLED, Terminal
 from tests.book.content.test_lessons import markdown_text
+from tests.prerequisites import needs
 from tests.versions.advice import VALKEY, on_every_server
 from tests.versions.protected_bus import imitate_protected_bus
 
@@ -60,8 +61,8 @@ def blocks_to_run(name):
 
 @pytest.fixture
 def terminal(advice_server, tmp_path):
-    if missing := [name for name in INSTALLED if not shutil.which(name)]:
-        pytest.skip(f"{missing[0]} is not installed (apt install redis-server nutcracker)")
+    for name in INSTALLED:
+        needs(name)
     with port_block() as ports:
         yield Terminal(tmp_path, ports)
 

@@ -24,6 +24,7 @@ from redislab.ring.proxy.settings import PoolConfig
 from redislab.views.core.static_html import recording_html
 from redislab.views.predictions import check, predict
 from tests.book.conftest import ROOT
+from tests.prerequisites import needs
 from tests.versions.advice import REDIS_7, REDIS_8
 from tests.versions.packages import programs_folder
 from tests.waiting import until
@@ -199,11 +200,11 @@ def test_proxy_defaults_are_those_of_our_proxy():
 @contextmanager
 def real_server(name, config="", *options):
     """Start a server that has only a Unix socket, because by default it binds every address."""
-    programs = programs_folder(name) or pytest.skip(f"{name} is not installed")
+    needs(name)
     with TemporaryDirectory() as folder:  # a socket's path must be short
         path, file = f"{folder}/socket", Path(folder, "conf")
         file.write_text(f"port 0\nunixsocket {path}\n{config}\n", encoding="utf-8")
-        command = [programs / "redis-server", file, *options]
+        command = [programs_folder(name) / "redis-server", file, *options]
         with subprocess.Popen(command, cwd=folder, stdout=subprocess.DEVNULL) as process:
             try:
                 with socket.socket(socket.AF_UNIX) as probe:

@@ -10,6 +10,7 @@ from book.tools.lessons import lessons
 from book.tools.serve import open_server
 from tests.book.conftest import LAPTOP_SIZE, PHONE_SIZE, ROOT, Reader
 from tests.lessons.openings import opening_recording, taken_over
+from tests.prerequisites import skip_or_fail
 from tests.tiers import sweep
 from tests.waiting import TIMEOUT_SCALE
 from tests.website.visitor import Visitor
@@ -29,7 +30,7 @@ def labs(site):
     """Return the content of alive.json, or skip if the site was built without labs."""
     index = json.loads((site / "alive" / "alive.json").read_text(encoding="utf-8"))
     if not index:
-        pytest.skip("the website was built without labs: node, npm or the network was missing")
+        skip_or_fail("the website was built without labs: node, npm or the network was missing")
     return index
 
 

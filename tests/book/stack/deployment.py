@@ -9,7 +9,6 @@ host's real program.
 import contextlib
 import os
 import re
-import shutil
 import signal
 import subprocess
 import sys
@@ -40,18 +39,12 @@ SERVER_HOSTS = (*MASTER_HOSTS.values(), *MASTER_OF_REPLICA)
 PASSWORD, SENTINEL_PASSWORD, ADMIN_PASSWORD = "change-me", "change-me-sentinel", "change-me-admin"
 KEYS = [f"key:{n}" for n in range(20)]  # enough to reach every shard
 
-SEARCH_PATH = f"{os.environ['PATH']}{os.pathsep}/usr/sbin"
 # The pytest marks for tests that need Linux, real Redis and nutcracker.
 NEEDS_PROGRAMS = [
     pytest.mark.redis,
     pytest.mark.nutcracker,
     pytest.mark.skipif(sys.platform != "linux", reason="the scripts are for Linux"),
-    *(
-        pytest.mark.skipif(
-            not shutil.which(name, path=SEARCH_PATH), reason=f"{name} is not installed"
-        )
-        for name in ("redis-server", "redis-sentinel", "redis-cli", "nutcracker")
-    ),
+    pytest.mark.needs("redis-sentinel"),
 ]
 
 FAKE_SSH = """#!/bin/sh

@@ -17,13 +17,13 @@ from tests.book.sections import section_blocks
 from tests.book.stack.deployment import (
     KEYS,
     PROXY_HOSTS,
-    SEARCH_PATH,
     SENTINEL_HOSTS,
     SERVER_HOSTS,
     Deployment,
     Result,
 )
 from tests.conventions.source_files import ROOT
+from tests.prerequisites import needs
 from tests.procedures.functions import FUNCTIONS
 from tests.procedures.harness import (
     EXISTING_KEYS,
@@ -116,8 +116,8 @@ def for_other_accounts(nodes, user):
 
 
 def skip_without_nutcracker(world="redis"):
-    if world == "redis" and not shutil.which("nutcracker", path=SEARCH_PATH):
-        pytest.skip("nutcracker is not installed")
+    if world == "redis":
+        needs("nutcracker")
 
 
 @contextmanager

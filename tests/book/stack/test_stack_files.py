@@ -7,7 +7,6 @@ import getpass
 import grp
 import os
 import re
-import shutil
 import socket
 import subprocess
 import sys
@@ -19,13 +18,14 @@ import pytest
 from tests.book.stack.deployment import (
     DEPLOYMENT_GUIDE,
     INSTALL_TARGETS,
-    SEARCH_PATH,
     STACK_FOLDER,
     Deployment,
 )
 from tests.book.stack.runbooks import RUNBOOKS
 from tests.conventions.source_files import ROOT
-from tests.ring.vrrp.network_segment import Segment, skip_reason
+from tests.namespaces import needs_namespaces
+from tests.prerequisites import needs, skip_or_fail
+from tests.ring.vrrp.network_segment import Segment
 
 STACK_FILE_NAMES = sorted(file.name for file in STACK_FOLDER.iterdir())
 SHELL_SCRIPT_NAMES = [name for name in STACK_FILE_NAMES if name.endswith(".sh")]
@@ -37,17 +37,13 @@ def run_command(*arguments, **options):
     return subprocess.run(arguments, capture_output=True, text=True, check=False, **options)
 
 
-def find_program_or_skip(name):
-    return shutil.which(name, path=SEARCH_PATH) or pytest.skip(f"{name} is not installed")
-
-
 def stack_file_text(name):
     return (STACK_FOLDER / name).read_text(encoding="utf-8")
 
 
 def debian_unit(name):
     if not (SYSTEMD_UNIT_FOLDER / f"{name}.service").exists():
-        pytest.skip(f"Debian's {name} is not installed")
+        skip_or_fail(f"Debian's {name} is not installed")
     return (SYSTEMD_UNIT_FOLDER / f"{name}.service").read_text(encoding="utf-8")
 
 
@@ -99,7 +95,7 @@ def test_every_runbook_that_the_script_names_exists():
 @pytest.mark.integration
 def test_shellcheck_accepts_every_script():
     done = run_command(
-        find_program_or_skip("shellcheck"),
+        needs("shellcheck"),
         "--external-sources",
         *SHELL_SCRIPT_NAMES,
         cwd=STACK_FOLDER,
@@ -127,7 +123,7 @@ def test_our_server_and_sentinel_accept_their_file(role, name, tmp_path):
 
 @pytest.mark.integration
 def test_keepalived_accepts_its_file(tmp_path):
-    keepalived = find_program_or_skip("keepalived")
+    keepalived = needs("keepalived")
     interface = next(name for _, name in reversed(socket.if_nameindex()) if name != "lo")
     text = stack_file_text("keepalived.conf").replace("eth0", interface)
     text = text.replace("/usr/local/bin/check-proxy.sh", "/bin/true")
@@ -140,8 +136,7 @@ def test_keepalived_accepts_its_file(tmp_path):
 
 @pytest.mark.integration
 def test_keepalived_gives_a_stale_proxy_the_address_only_as_a_last_resort(tmp_path):
-    if reason := skip_reason():
-        pytest.skip(reason)
+    needs_namespaces("keepalived")
     first, second = "192.168.200.11", "192.168.200.12"
     files = {}
     for address, priority in ((first, 150), (second, 100)):
@@ -206,7 +201,7 @@ def test_debians_unit_for_nutcracker_lacks_what_the_drop_in_adds():
 
 @pytest.mark.integration
 def test_systemd_accepts_every_unit_and_drop_in(tmp_path):
-    analyze = find_program_or_skip("systemd-analyze")
+    analyze = needs("systemd-analyze")
     units = []
     for name in STACK_FILE_NAMES:
         _, is_unit, path = INSTALL_TARGETS[name][1].partition("/etc/systemd/system/")

@@ -4,14 +4,8 @@ import pytest
 
 from redislab.experiments.gossip import analysis
 from redislab.experiments.gossip.real import SLOTS, BusLab
-from redislab.worlds.programs import server_here
 
-pytestmark = [
-    pytest.mark.redis,
-    pytest.mark.skipif(
-        server_here() is None, reason="redis-server is not installed (apt install redis-server)"
-    ),
-]
+pytestmark = pytest.mark.redis
 
 
 def test_real_bus_traffic_matches_the_model_and_a_failure_is_detected():

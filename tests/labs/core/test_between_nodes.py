@@ -1,6 +1,5 @@
 """Faults between two nodes, in every world: each fault affects only its own link or node."""
 
-import shutil
 import subprocess
 import time
 
@@ -9,6 +8,7 @@ import redis
 
 from redislab.worlds.base import WorldError
 from tests.labs.pair import KINDS, REAL_REDIS_KINDS, REPLY_TIMEOUT_SECONDS, Pair, real_param
+from tests.prerequisites import needs
 from tests.waiting import until
 
 BOTH_DIRECTIONS = [("one", "two"), ("two", "one")]
@@ -23,9 +23,7 @@ def lab(request):
 
 
 def redis_cli(node, *words, seconds=REPLY_TIMEOUT_SECONDS):
-    program = shutil.which("redis-cli")
-    if program is None:
-        pytest.skip("no redis-cli here")
+    program = needs("redis-cli")
     return subprocess.run(
         [program, "-h", node.host, "-p", str(node.port), *words],
         capture_output=True,

@@ -4,7 +4,6 @@ import asyncio
 import contextlib
 import gc
 import os
-import shutil
 import signal
 import socket
 import subprocess
@@ -22,8 +21,7 @@ from redislab.worlds.base import NodeSpec, WorldError
 from tests.labs.pair import KINDS, Pair
 from tests.waiting import until
 
-needs_redis = pytest.mark.skipif(shutil.which("redis-server") is None, reason="no redis-server")
-WORLDS = ["sim", "live", pytest.param("redis", marks=[pytest.mark.redis, needs_redis])]
+WORLDS = ["sim", "live", pytest.param("redis", marks=pytest.mark.redis)]
 
 
 # The source of a process that opens a lab, for the test that kills that process.
@@ -243,7 +241,6 @@ def test_two_node_lab_cleans_up_in_any_state(kind, state):
 
 
 @pytest.mark.redis
-@needs_redis
 def test_failed_node_start_cleans_up_the_lab():
     lab = Pair("redis")
     directory = lab._world.directory
@@ -267,7 +264,6 @@ def test_live_node_directory_is_removed_on_close():
 
 
 @pytest.mark.redis
-@needs_redis
 @pytest.mark.parametrize(
     ("world", "make"),
     [

@@ -62,7 +62,6 @@ def test_locks_wait_in_virtual_time_on_every_client(make):
 @pytest.mark.parametrize("make", [SingleLab, SentinelLab, ClusterLab])
 @pytest.mark.usefixtures("short_lock_check_interval")
 def test_scheduled_release_ends_a_lock_wait(make):
-    pytest.importorskip("lupa")
     with make() as lab:
         client, began = lab.client(), lab.now
         holder = client.lock("job")

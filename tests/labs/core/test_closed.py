@@ -1,7 +1,5 @@
 """A closed lab rejects every operation, but its logs, events and scenario stay readable."""
 
-import shutil
-
 import pytest
 
 from redislab import ReplicationLab, RingLab, SentinelLab, SingleLab
@@ -9,6 +7,7 @@ from redislab.labs.caches import CacheLab
 from redislab.labs.core import registry
 from redislab.labs.replication.writer import FixedWriter
 from redislab.views.lessons.partition import QUESTIONS, PartitionView
+from tests.prerequisites import needs
 
 CLOSED_ERROR_PATTERN = r"^the lab is closed; create a new one, or run its cell again$"
 LAB_FACTORIES = {
@@ -72,18 +71,15 @@ async def noop():
 
 @pytest.fixture(params=["sim", "live", pytest.param("redis", marks=pytest.mark.redis)])
 def world(request):
-    if request.param == "redis" and None in (
-        shutil.which("redis-server"),
-        shutil.which("redis-sentinel"),
-    ):
-        pytest.skip("no redis-server here")
+    if request.param == "redis":
+        needs("redis-sentinel")
     return request.param
 
 
 @pytest.mark.parametrize("kind", LAB_FACTORIES)
 def test_closed_lab_rejects_every_operation(kind, world):
-    if (kind, world) == ("ring", "redis") and shutil.which("nutcracker") is None:
-        pytest.skip("no nutcracker here")
+    if (kind, world) == ("ring", "redis"):
+        needs("nutcracker")
     lab = LAB_FACTORIES[kind](world=world)
     lab.snapshot()
     node, *others = lab.nodes

@@ -1,7 +1,6 @@
 """A node's configuration file is on its own disk, so CONFIG REWRITE survives a restart."""
 
 import errno
-import shutil
 import socket
 import threading
 
@@ -11,8 +10,7 @@ import redis
 from redislab import ReplicationLab, SingleLab
 from redislab.worlds.base import NodeSpec
 
-needs_redis = pytest.mark.skipif(shutil.which("redis-server") is None, reason="no redis-server")
-WORLDS = ["sim", "live", pytest.param("redis", marks=[pytest.mark.redis, needs_redis])]
+WORLDS = ["sim", "live", pytest.param("redis", marks=pytest.mark.redis)]
 
 
 def node_roles(lab):
@@ -20,7 +18,6 @@ def node_roles(lab):
 
 
 @pytest.mark.redis
-@needs_redis
 def test_real_server_restart_waits_until_a_leftover_child_releases_the_port():
     with SingleLab("redis") as lab, socket.socket() as child:
         lab.kill(lab.node)

@@ -1,6 +1,5 @@
 """`--bigkeys`, `--memkeys`, `--hotkeys` and `--scan` in a lab, compared with real redis-cli."""
 
-import shutil
 import subprocess
 
 import pytest
@@ -38,7 +37,6 @@ def in_fixed_order(text):
 
 
 @pytest.mark.redis
-@pytest.mark.skipif(not shutil.which("redis-cli"), reason="redis-cli is not installed")
 @pytest.mark.parametrize("world", ["redis", "live"])
 def test_output_equals_that_of_redis_cli(world):
     modes = ["--bigkeys", "--memkeys", "--hotkeys", "--scan"]

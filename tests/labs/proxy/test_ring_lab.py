@@ -5,7 +5,6 @@ Some run in every world and on mixes of real and redislab programs; `TestInSim` 
 
 import json
 import os
-import shutil
 
 import pytest
 import redis
@@ -15,14 +14,9 @@ from redislab.labs.proxy.load import Interval
 from redislab.worlds.base import WorldError
 from tests.waiting import until
 
-needs_programs = pytest.mark.skipif(
-    not (shutil.which("redis-server") and shutil.which("nutcracker", path="/usr/bin:/usr/sbin")),
-    reason="no redis-server or no nutcracker",
-)
-
 
 def real_programs_param(name, **options):
-    return pytest.param(options, id=name, marks=[pytest.mark.redis, needs_programs])
+    return pytest.param(options, id=name, marks=[pytest.mark.redis, pytest.mark.nutcracker])
 
 
 WORLDS = [
@@ -140,7 +134,7 @@ def test_faults_affect_only_the_targeted_proxy(where):
 
 
 @pytest.mark.redis
-@needs_programs
+@pytest.mark.nutcracker
 def test_a_real_proxy_leaves_nothing_behind():
     with RingLab(world="redis", seed=7) as lab:
         process = lab.backend.process_id("proxy-1")

@@ -1,7 +1,5 @@
 """Tests of `ReplicationLab`, and of the lessons' read scaling and link outage experiments."""
 
-import shutil
-
 import pytest
 import redis
 
@@ -13,8 +11,7 @@ from redislab.labs.replication.writer import FixedWriter
 from redislab.worlds.sim import NetworkSettings, Work
 from tests.waiting import until
 
-needs_redis = pytest.mark.skipif(not shutil.which("redis-server"), reason="no redis-server here")
-WORLDS = ["sim", "live", pytest.param("redis", marks=[pytest.mark.redis, needs_redis])]
+WORLDS = ["sim", "live", pytest.param("redis", marks=pytest.mark.redis)]
 SHORT_TIMEOUT_CONFIG = {
     "repl-backlog-size": "128kb",
     "repl-timeout": 2,
@@ -165,7 +162,6 @@ def test_outage_ends_unnoticed_or_with_a_partial_or_full_resync(seconds, rate, v
 
 
 @pytest.mark.redis
-@needs_redis
 @pytest.mark.parametrize(("rate", "verdict"), [(10_000, "partial"), (60_000, "full")])
 def test_real_redis_resyncs_after_an_outage_like_redislab(rate, verdict):
     with ReplicationLab("redis", replicas=1, config=SHORT_TIMEOUT_CONFIG) as lab:
@@ -181,7 +177,6 @@ def test_an_outage_can_be_recorded():
 
 
 @pytest.mark.redis
-@needs_redis
 def test_real_servers_selects_the_implementation_per_node():
     with ReplicationLab("live", replicas=1, real_servers=[1]) as lab:
         memory = [lab.client(node).info("memory") for node in lab.nodes]

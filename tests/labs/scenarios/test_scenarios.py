@@ -2,6 +2,7 @@
 
 import json
 
+import numpy as np
 import pytest
 import redis
 from redis._parsers import Encoder
@@ -419,11 +420,10 @@ def test_drop_loses_replication_data_in_flight():
 
 
 def test_numpy_numbers_are_serialized():
-    numpy = pytest.importorskip("numpy")
     with SentinelLab(seed=3) as lab:
-        lab.writer(rate=numpy.int64(5))
-        lab.delay("client", lab.master, numpy.float32(0.125))
-        lab.run_for(numpy.arange(3)[2])
+        lab.writer(rate=np.int64(5))
+        lab.delay("client", lab.master, np.float32(0.125))
+        lab.run_for(np.arange(3)[2])
         restored = Scenario.from_json(lab.scenario().to_json())
     write, delay = (each for each in restored.actions if each.do in {"write", "delay"})
     assert (write.rate, delay.seconds) == (5, 0.125)

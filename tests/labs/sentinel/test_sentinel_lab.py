@@ -6,7 +6,6 @@ redislab nodes.
 
 import asyncio
 import json
-import shutil
 
 import pytest
 import redis
@@ -18,14 +17,11 @@ from redislab.labs.sentinel.writer import master_history_from_logs
 from redislab.worlds.base import LogLine
 from tests.waiting import until
 
-needs_redis = pytest.mark.skipif(
-    not (shutil.which("redis-server") and shutil.which("redis-sentinel")),
-    reason="no redis-server or no redis-sentinel",
-)
-
 
 def real_redis_param(*values, name):
-    return pytest.param(*values, id=name, marks=[pytest.mark.redis, needs_redis])
+    return pytest.param(
+        *values, id=name, marks=[pytest.mark.redis, pytest.mark.needs("redis-sentinel")]
+    )
 
 
 WORLDS = [

@@ -1,7 +1,5 @@
 """`StackLab`: failures of servers and proxies, and their effect on clients."""
 
-import shutil
-
 import pytest
 import redis
 
@@ -110,15 +108,9 @@ def test_virtual_ip_split_brain_can_cause_an_outage_after_healing(lab_with_write
         assert outages(load, healed)[0][1] == pytest.approx(ARP_TIMEOUT_SECONDS, abs=2)
 
 
-needs_programs = pytest.mark.skipif(
-    not (shutil.which("redis-server") and shutil.which("nutcracker", path="/usr/bin:/usr/sbin")),
-    reason="no redis-server or no nutcracker",
-)
-
-
 @pytest.mark.integration
 @pytest.mark.parametrize(
-    "world", ["live", pytest.param("redis", marks=[pytest.mark.redis, needs_programs])]
+    "world", ["live", pytest.param("redis", marks=[pytest.mark.redis, pytest.mark.nutcracker])]
 )
 def test_failover_works_with_real_sockets_and_real_programs(world):
     with StackLab(world=world, seed=3, password="secret", **FAST_STACK_OPTIONS) as lab:

@@ -13,7 +13,7 @@ import time
 from pathlib import Path
 
 from redislab.ring.vrrp import Advertisement
-from tests.namespaces import Switch, missing_requirement
+from tests.namespaces import Switch
 from tests.waiting import TIMEOUT_SCALE
 
 # A Python program that captures the packets on the switch's bridge.
@@ -31,11 +31,6 @@ while True:
 """
 # The timeout for an advertisement to arrive or a process to exit.
 WAIT_S = 20 * TIMEOUT_SCALE
-
-
-def skip_reason():
-    """Return why this machine cannot run the segment, or "" if it can."""
-    return missing_requirement(keepalived="keepalived")
 
 
 class Segment:

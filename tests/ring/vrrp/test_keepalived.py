@@ -10,7 +10,8 @@ from redislab.labs.stack.virtual_ip import priority_of
 from redislab.ring.vrrp import Advertisement
 from redislab.ring.vrrp.messages import RESIGN_PRIORITY
 from tests.conventions.source_files import ROOT
-from tests.ring.vrrp.network_segment import Segment, skip_reason
+from tests.namespaces import needs_namespaces
+from tests.ring.vrrp.network_segment import Segment
 from tests.waiting import TIMEOUT_SCALE
 
 pytestmark = pytest.mark.integration
@@ -59,9 +60,7 @@ PROXY_IPS = {"proxy-1": FIRST_PROXY_IP, "proxy-2": SECOND_PROXY_IP}
 
 
 def test_failover_timing_matches_keepalived(tmp_path: Path):
-    reason = skip_reason()
-    if reason:
-        pytest.skip(reason)
+    needs_namespaces("keepalived")
     silence, after_resigning = measure_lab_takeover()
     broken = tmp_path / "broken"
     checks = {FIRST_PROXY_IP: tmp_path / "check.sh", SECOND_PROXY_IP: Path("/bin/true")}

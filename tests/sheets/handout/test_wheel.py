@@ -8,6 +8,7 @@ from zipfile import ZipFile
 import pytest
 
 from tests.conventions.source_files import ROOT
+from tests.prerequisites import skip_or_fail
 
 pytestmark = pytest.mark.end_to_end
 
@@ -17,7 +18,7 @@ SOURCES = {"redislab/": "redislab/", "notebooks/sheets/": "redislab/sheets/sourc
 
 def test_the_wheel_has_every_tracked_file_and_no_other(tmp_path):
     if not (ROOT / ".git").exists():
-        pytest.skip("this is not a Git checkout")
+        skip_or_fail("this is not a Git checkout")
     listed = subprocess.check_output(["git", "ls-files", *SOURCES], cwd=ROOT, text=True).split()
     for name in (*listed, "pyproject.toml", "README.md", "LICENSE", "_config.yml"):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)

@@ -1,7 +1,5 @@
 """Self-contained fragments that a notebook inserts one after the other, in Chromium."""
 
-import shutil
-
 import pytest
 
 from redislab import ReplicationLab, SingleLab
@@ -9,10 +7,7 @@ from redislab.i18n import use_language
 from redislab.views.core.static_html import page_html, recording_html
 from tests.waiting import until
 
-pytestmark = [
-    pytest.mark.browser,
-    pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver"),
-]
+pytestmark = pytest.mark.browser
 
 # The second fragment arrives while the first one's files are being unpacked.
 INSERT_SCRIPT = """

@@ -1,7 +1,5 @@
 """Tests of the web player for recorded lab runs, in Chromium, from a file without a network."""
 
-import shutil
-
 import pytest
 
 from redislab.views.core.recording import Frame, Recording
@@ -11,10 +9,7 @@ from redislab.views.predictions import check, predict
 from redislab.views.topologies.server import ServerState, state_from_info
 from redislab.worlds.base import Event
 
-pytestmark = [
-    pytest.mark.browser,
-    pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver"),
-]
+pytestmark = pytest.mark.browser
 
 
 def server_recording() -> Recording:

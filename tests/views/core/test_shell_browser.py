@@ -1,7 +1,6 @@
 """The frame around a live picture in Chromium, connected to a lab in this process."""
 
 import json
-import shutil
 
 import pytest
 
@@ -15,10 +14,7 @@ from tests.book.generated.test_playground import BY_TITLE, opened
 from tests.views.conftest import console_errors
 from tests.waiting import until
 
-pytestmark = [
-    pytest.mark.browser,
-    pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver"),
-]
+pytestmark = pytest.mark.browser
 
 MASTER = "redis-6379"
 ENTER, ESCAPE, HOME, UP, DOWN = "\ue007", "\ue00c", "\ue011", "\ue013", "\ue015"

@@ -1,6 +1,5 @@
 """The layout of state machine diagrams in Chromium."""
 
-import shutil
 from itertools import combinations
 
 import pytest
@@ -10,10 +9,7 @@ from redislab.views.core.static_html import page_html
 from redislab.views.topologies.stack import vrrp
 from tests.tiers import sweep
 
-pytestmark = [
-    pytest.mark.browser,
-    pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver"),
-]
+pytestmark = pytest.mark.browser
 
 # The middle of each line of text, because the boxes of consecutive lines touch.
 TEXT_BOXES = """

@@ -1,7 +1,6 @@
 """Tests of `ChoosingView`, the lesson widget for choosing a Redis deployment mode."""
 
 import json
-import shutil
 
 import pytest
 
@@ -44,7 +43,6 @@ def type_into(driver, need, text):
 
 
 @pytest.mark.browser
-@pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
 def test_phone_shows_the_verdict_with_the_form_and_replans_while_typing(show):
     view = ChoosingView(budget=500)
     driver = show(page_html(view.recording), width=390)
@@ -81,7 +79,6 @@ def test_phone_shows_the_verdict_with_the_form_and_replans_while_typing(show):
 
 
 @pytest.mark.browser
-@pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
 def test_recording_without_failures_config_and_notes_is_drawn(show):
     plain = json.loads(ChoosingView(rules=RULES).recording.to_json())
     del plain["meta"]["rules"]["failures"]

@@ -2,7 +2,6 @@
 
 import html
 import re
-import shutil
 from functools import partial
 
 import pytest
@@ -16,8 +15,6 @@ from redislab.worlds.base import OBSERVER
 from tests.waiting import until
 
 pytestmark = pytest.mark.end_to_end
-
-needs_browser = pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
 
 
 @pytest.fixture(scope="module")
@@ -160,14 +157,12 @@ def rows_of(recording):
 
 
 @pytest.mark.browser
-@needs_browser
 def test_recording_of_the_first_release_draws(show, crash):
     stage = show(page_html(first_release(crash))).find_element("css selector", ".rl-stage")
     assert all(part in stage.text for part in ("Old words", "master down?", "3 writes ack"))
 
 
 @pytest.mark.browser
-@needs_browser
 def test_vote_can_be_read_by_keyboard_and_nodes_persist(show, crash):
     driver = show(page_html(crash), width=390)
     node = driver.find_element("css selector", "[data-name='redis-1']")
@@ -182,7 +177,6 @@ def test_vote_can_be_read_by_keyboard_and_nodes_persist(show, crash):
 
 
 @pytest.mark.browser
-@needs_browser
 def test_picture_fits_and_partition_has_the_client_on_the_old_masters_side(show, partition):
     lanes = 50  # px for the three servers' lanes, which a laptop's first screen has room for
     for width, height_max in ((900, 380 + lanes), (760, 380 + lanes), (390, 660)):
@@ -207,7 +201,6 @@ def test_picture_fits_and_partition_has_the_client_on_the_old_masters_side(show,
 
 
 @pytest.mark.browser
-@needs_browser
 def test_verdict_offers_the_second_act_on_the_page(show, crash, partition):
     acts = (
         f'<div data-act="crash">{recording_html(crash)}</div>'
@@ -230,7 +223,6 @@ def test_verdict_offers_the_second_act_on_the_page(show, crash, partition):
 
 
 @pytest.mark.browser
-@needs_browser
 def test_slider_lies_on_the_band_of_writes(show, crash):
     for width in (900, 390):
         driver = show(page_html(crash), width=width)

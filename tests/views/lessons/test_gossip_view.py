@@ -1,7 +1,5 @@
 """Tests for the Cluster gossip widget: its frames, its buttons, and the rendered page."""
 
-import shutil
-
 import pytest
 
 from redislab.experiments.gossip.analysis import warmed_up_bus
@@ -109,7 +107,6 @@ def test_invalid_cluster_parameters_are_rejected():
 
 
 def test_buttons_perform_their_actions_and_report_errors():
-    pytest.importorskip("ipywidgets")
     view = GossipView(4, 1.0)
     rows = view.controls()
     widgets = {one.description: one for row in rows[:3] for one in row.children}
@@ -161,7 +158,6 @@ def test_largest_recording_is_small_and_self_contained():
 
 
 @pytest.mark.browser
-@pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
 def test_page_shows_each_nodes_knowledge_of_the_others(show):
     view = GossipView(6, 2.0)
     view.run_for(2)

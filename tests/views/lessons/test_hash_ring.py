@@ -1,6 +1,5 @@
 """Tests for the hash ring widget: key movement as nodes change, and the rendered page."""
 
-import shutil
 from bisect import bisect_left
 from types import SimpleNamespace
 
@@ -126,7 +125,6 @@ def test_invalid_changes_are_rejected_and_change_nothing():
 
 
 def test_buttons_perform_their_actions_and_report_errors():
-    pytest.importorskip("ipywidgets")
     view = RingView("AB")
     rows = view.controls()
     widgets = {one.description: one for row in rows[:2] for one in row.children}
@@ -153,7 +151,6 @@ def test_buttons_perform_their_actions_and_report_errors():
 
 
 def test_queued_button_press_uses_the_field_values_at_press_time():
-    pytest.importorskip("ipywidgets")
     view = RingView("AB")
     rows = view.controls()
     widgets = {one.description: one for row in rows[:2] for one in row.children}
@@ -194,7 +191,6 @@ def test_modulo_is_not_compared_when_only_points_change():
 
 
 @pytest.mark.browser
-@pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
 def test_page_shows_the_moved_keys(show):
     from selenium.webdriver.common.keys import Keys
 

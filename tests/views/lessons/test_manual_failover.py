@@ -1,6 +1,5 @@
 """Tests for manual failover: the fixed-address client, the lesson's widget, and its buttons."""
 
-import shutil
 from itertools import count
 
 import pytest
@@ -329,7 +328,6 @@ def seek(driver, time):
 
 
 @pytest.mark.browser
-@pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
 def test_replay_describes_the_incident_and_fits_phone_and_desktop_widths(show, played):
     lost = len(played["hasty"].lost)
     for width, dark in ((360, False), (900, True)):

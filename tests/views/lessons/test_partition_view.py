@@ -1,7 +1,5 @@
 """Tests of the network partition widget: its answers match the lab, and are hidden at first."""
 
-import shutil
-
 import pytest
 
 from redislab import SentinelLab
@@ -263,7 +261,6 @@ return [...document.querySelectorAll('.rl-net-node')].filter((node) => {
 
 
 @pytest.mark.browser
-@pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
 def test_page_hides_the_outcome_until_the_reader_has_answered(show, recording):
     from selenium.webdriver.support.ui import WebDriverWait
 

@@ -1,7 +1,6 @@
 """The totals that a view's JavaScript shows are those of the lab's own writers."""
 
 import json
-import shutil
 import subprocess
 from contextlib import closing
 from dataclasses import asdict
@@ -14,7 +13,6 @@ from redislab import ClusterLab, SentinelLab
 pytestmark = [
     pytest.mark.end_to_end,
     pytest.mark.node,
-    pytest.mark.skipif(shutil.which("node") is None, reason="there is no node"),
 ]
 
 LABS = {

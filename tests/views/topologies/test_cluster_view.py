@@ -1,7 +1,6 @@
 """Tests for the Cluster widget: the slot map, failure flags, and the client's slot map."""
 
 import re
-import shutil
 from dataclasses import replace
 from itertools import pairwise
 
@@ -15,10 +14,6 @@ from redislab.views.core.fallback import fallback_html
 from redislab.views.core.static_html import page_html
 from redislab.views.resume import resume_recording
 from redislab.views.topologies.cluster_changes import SLOTS, changes_between
-
-needs_chromium = pytest.mark.skipif(
-    not (shutil.which("chromium") and shutil.which("chromedriver")), reason="needs chromium"
-)
 
 
 @pytest.fixture(scope="module")
@@ -257,7 +252,6 @@ def opened_at(show, recording, index, width=390):
     return show(page_html(replace(recording, meta=meta)), width=width)
 
 
-@needs_chromium
 def test_caption_says_what_the_new_cluster_still_needs(show, building):
     frames = building.frames
     moments = {
@@ -270,7 +264,6 @@ def test_caption_says_what_the_new_cluster_still_needs(show, building):
         assert words in caption_of(opened_at(show, building, index))
 
 
-@needs_chromium
 def test_drawing_shows_which_node_suspects_which(show):
     with ClusterLab(masters=2, replicas=0, node_timeout_ms=1000) as lab:
         view = lab.view()
@@ -284,7 +277,6 @@ def test_drawing_shows_which_node_suspects_which(show):
     assert not any("…" in text for text in texts)
 
 
-@needs_chromium
 def test_nodes_keep_their_positions_through_a_failover(show):
     with ClusterLab() as lab:
         view = lab.view()
@@ -302,7 +294,6 @@ def test_nodes_keep_their_positions_through_a_failover(show):
 
 
 @pytest.mark.end_to_end
-@needs_chromium
 def test_caption_ends_with_the_verdict_on_the_run(show, run):
     ending = run["recording"].frames[-1].state["result"]["text"]
     assert re.fullmatch(

@@ -1,7 +1,6 @@
 """Tests of the proxy lab widget's controls to fork, export and import a run."""
 
 import json
-import shutil
 
 import pytest
 
@@ -106,7 +105,6 @@ def test_fork_is_refused_in_real_time_worlds(world):
 
 
 @pytest.mark.browser
-@pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
 @pytest.mark.parametrize(("width", "dark"), sweep([(390, True), (1280, False)]))
 def test_page_exports_the_scenario_as_a_file_and_as_code(show, played_view, tmp_path, width, dark):
     from selenium.webdriver.common.by import By

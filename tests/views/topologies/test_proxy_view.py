@@ -1,6 +1,5 @@
 """Tests for the proxy lab's widget: its frames, its buttons, and the rendered page."""
 
-import shutil
 from collections import Counter
 
 import pytest
@@ -83,7 +82,6 @@ def test_client_outcomes_are_counted_exactly_once(run):
 
 
 def test_buttons_control_nodes_links_and_a_client():
-    pytest.importorskip("ipywidgets")
     with RingLab(seed=3, hash="md5") as lab:
         view = lab.view()
         rows = view.controls()
@@ -235,7 +233,6 @@ return boxes.flatMap(([one, a], at) => boxes.slice(at + 1)
 
 
 @pytest.mark.browser
-@pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
 @pytest.mark.parametrize("width", sweep([390, 540, 900], always=[390, 900]))
 def test_page_shows_ejections_cuts_and_client_errors(run, show, width):
     recording, errors, answered, _ = run
@@ -315,7 +312,6 @@ def test_hit_rate_drops_when_shards_change_and_then_recovers(resized_run):
 
 
 def test_a_shard_can_be_added_and_removed_by_buttons():
-    pytest.importorskip("ipywidgets")
     with RingLab(seed=3, hash="md5") as lab:
         view = lab.view()
         rows = view.controls()
@@ -349,7 +345,6 @@ def test_a_shard_can_be_added_and_removed_by_buttons():
 
 
 @pytest.mark.browser
-@pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
 def test_page_shows_the_new_shard_and_the_cache_misses(resized_run, show):
     recording, added, _ = resized_run
     driver = show(page_html(recording), width=390)

@@ -1,6 +1,5 @@
 """Browser tests for the replication widgets in Debian's Chromium, at phone and desktop widths."""
 
-import shutil
 from dataclasses import fields, replace
 
 import pytest
@@ -15,10 +14,7 @@ from redislab.views.lessons.stale_reads import StaleReadMeter
 from redislab.views.topologies.replication import BacklogState
 from tests.tiers import sweep
 
-pytestmark = [
-    pytest.mark.browser,
-    pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver"),
-]
+pytestmark = pytest.mark.browser
 
 
 @pytest.fixture(scope="module")

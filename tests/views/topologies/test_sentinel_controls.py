@@ -2,7 +2,6 @@
 
 import asyncio
 import json
-import shutil
 import threading
 
 import pytest
@@ -251,7 +250,6 @@ def test_real_time_worlds_have_no_playback_fork_or_import(world):
 
 
 @pytest.mark.browser
-@pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
 def test_page_exports_the_scenario_as_a_file_and_as_code(show, played_view, tmp_path):
     from selenium.webdriver.common.by import By
     from selenium.webdriver.common.keys import Keys

@@ -1,7 +1,5 @@
 """Tests of the Sentinel widget and the failover state diagram: live, replayed and static."""
 
-import shutil
-
 import pytest
 
 from redislab import SentinelLab
@@ -252,7 +250,6 @@ def seek(driver, time):
 
 
 @pytest.mark.browser
-@pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
 @pytest.mark.parametrize("name", ["view", "states"])
 def test_replay_describes_the_failover_and_fits_phone_and_desktop_widths(show, split_brain, name):
     for width, dark in ((360, False), (900, True)):

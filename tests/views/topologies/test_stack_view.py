@@ -1,7 +1,6 @@
 """Tests for the `StackLab` widget: frames with masters, replicas, Sentinels and the virtual IP."""
 
 import json
-import shutil
 
 import pytest
 
@@ -102,7 +101,6 @@ def test_the_client_keeps_a_working_proxy_and_the_current_master_when_the_racks_
 
 
 @pytest.mark.browser
-@pytest.mark.skipif(shutil.which("chromedriver") is None, reason="no chromedriver")
 @pytest.mark.parametrize("width", sweep([390, 900]))
 def test_page_shows_two_racks_and_ends_with_the_lost_writes(split_view, show, width):
     recording = split_view.recording

@@ -183,8 +183,7 @@ def test_lzf_garbage_raises_nothing(decompress):
 
 @pytest.mark.parametrize("step", sweep([8, 1], always=[8]))
 def test_lzf_in_c_matches_lzf_in_python(step):
-    if lzf.decompress is lzf.decompress_in_python:
-        pytest.skip("python-neo-lzf is not installed (extra fast)")
+    assert lzf.decompress is not lzf.decompress_in_python
     valid = 0
     seeds = range(0, 20_000, step)
     for seed in seeds:

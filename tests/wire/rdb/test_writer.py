@@ -60,9 +60,8 @@ def test_string_encoding_round_trips(text):
 
 
 def compressor() -> Compress:
-    """Return the LZF compression function, or skip the test if it is not installed."""
-    if lzf.compress is None:
-        pytest.skip("python-neo-lzf is not installed (extra fast)")
+    """Return the LZF compression function."""
+    assert lzf.compress is not None
     return lzf.compress
 
 

@@ -30,7 +30,6 @@ def lookup_method(request, monkeypatch, tmp_path):
             pytest.skip("/proc/net/tcp requires Linux")
         monkeypatch.setitem(sys.modules, "psutil", None)
     if request.param == "psutil":
-        pytest.importorskip("psutil")
         monkeypatch.setattr(socket_owner, "TCP_TABLE", tmp_path / "missing")
 
 
