@@ -6,7 +6,7 @@ from redislab.i18n import use_language
 from tests.views.core import test_shell_browser
 from tests.views.core.test_shell_browser import ENTER, MASTER, UP
 
-pytestmark = [pytest.mark.browser, *test_shell_browser.pytestmark]
+pytestmark = pytest.mark.browser
 open_view = test_shell_browser.open_view
 
 TAB, CONTROL = "\ue004", "\ue009"
