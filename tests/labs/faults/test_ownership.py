@@ -143,6 +143,7 @@ def test_a_fault_ends_without_the_users_own_cut_delay_or_pause():
         with lab.faults.partition(), lab.faults.latency(0.2), lab.faults.freeze():
             assert lab.delays[0][2] == pytest.approx(0.3)
         assert (lab.cuts, lab.delays) == ((("client", node),), ((node, "client", 0.2),))
+        assert lab.backend.state(node) == "paused"
         lab.resume()
         with pytest.raises(redis.TimeoutError):
             lab.client(socket_timeout=1, socket_connect_timeout=1).ping()

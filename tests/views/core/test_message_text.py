@@ -8,6 +8,7 @@ from redislab.views.core.message_text import (
     decode_reply,
     decode_request,
 )
+from redislab.wire import bus
 from redislab.wire.resp import bulks
 
 ID, OTHER_ID = "a" * 40, "b" * 40
@@ -70,3 +71,60 @@ def test_only_a_line_beyond_the_limit_is_cut():
 
 def test_the_beginning_of_a_bus_message_is_not_decoded():
     assert decode_bus(b"RCmb" + (2256).to_bytes(4) + bytes(592), {}) is None
+
+
+@pytest.mark.parametrize(
+    ("line", "category", "label"),
+    [
+        ("PING", "ping", ""),
+        ("PUBLISH __sentinel__:hello x", "gossip", ""),
+        ("PUBLISH news __sentinel__:hello", "request", ""),
+        ("SUBSTR __sentinel__:hello", "request", ""),
+        (f"{IS_DOWN} *", "fail", "Master down?"),
+        (f"{IS_DOWN} {ID}", "vote", "Vote for me"),
+        ("SENTINEL masters", "request", ""),
+        ("PSYNC ? -1", "control", "PSYNC"),
+        ("RESTORE-ASKING key 0 payload", "replication", "MIGRATE"),
+    ],
+)
+def test_request_gets_its_category_and_label(line, category, label):
+    assert request(line)[::2] == (category, label)
+
+
+@pytest.mark.parametrize(
+    ("line", "reply", "expected"),
+    [
+        ("PING", b"+PONG\r\n", ("ping", "PONG")),
+        ("INFO", b"$99\r\nthe beginning", ("ping", "(a long reply)")),
+        ("GET a", b"$99\r\nthe beginning", ("ok", "(a long reply)")),
+        ("GET a", b"$-1\r\n", ("ok", "(nil)")),
+        ("GET a", b"-ERR no\r\n", ("error", "ERR no")),
+        ("KEYS *", b"*0\r\n", ("ok", "(empty array)")),
+        ("MGET a b", bulks([b"name", b"x"]), ("ok", "name x")),
+        ("MGET a b", bulks([b"flags", b"x"]), ("ok", "flags x")),
+        ("SENTINEL master m", bulks(b"name m runid r flags f".split()), ("ok", "name=m flags=f")),
+        (f"{IS_DOWN} *", opinion(1, "*"), ("fail", "1 * 7 (the master is down)")),
+        (f"{IS_DOWN} *", opinion(0, "*"), ("fail", "0 * 7 (the master is not down)")),
+        (f"{IS_DOWN} *", b"+PONG\r\n", None),
+        ("PUBLISH __sentinel__:hello x", b":1\r\n", None),
+    ],
+)
+def test_reply_is_summarized(line, reply, expected):
+    decoded = decode_reply(reply, request(line), NAMES)
+    assert (decoded and decoded[:2]) == expected
+
+
+@pytest.mark.parametrize(
+    ("kind", "flags", "expected"),
+    [
+        ("PING", [], ("gossip", "PING (epoch 7)", "")),
+        ("PING", [bus.Flag.MASTER], ("gossip", "PING (epoch 7) gossip about sentinel-1", "")),
+        ("PONG", [bus.Flag.PFAIL], ("fail", "PONG (epoch 7) suspects sentinel-1", "PFAIL")),
+        ("MEET", [bus.Flag.PFAIL], ("control", "MEET (epoch 7) gossip about sentinel-1", "MEET")),
+    ],
+)
+def test_bus_message_says_whom_it_suspects(kind, flags, expected):
+    gossip = tuple(bus.Gossip(ID, 0, 0, "127.0.0.1", 1, 2, each) for each in flags)
+    header = bus.Header(OTHER_ID, bus.Flag.MASTER, current_epoch=7)
+    data = bus.encode(bus.Message(bus.MessageType[kind], header, gossip))
+    assert decode_bus(data, NAMES) == expected
