@@ -31,6 +31,20 @@ const DETOUR_MAX = 60;
 const LAPTOP_WIDTH = 640;
 const STRETCH = 1.2;
 const STRETCHED_HEIGHT_MAX = 370;
+// The wide layout, in px.
+const SENTINEL_Y = 66;
+const SENTINEL_PITCH_MAX = 200;
+const SENTINEL_ROW = 100; // the servers are centered in the height below it
+const COLUMN_PITCH = 80; // between the nodes of one column
+const COLUMN_LIFT = 14; // a column of several nodes stands higher, to make room for its last label
+const REPLICA_PAIR_PITCH = 76; // two replicas can stand further apart than REPLICA_PITCH
+const COLUMN_MARGIN = { share: 0.12, min: 72, max: 110 }; // from a side's edge to its outer column, by the side's width
+const REPLICA_MARGIN = { share: 0.24, min: 142, max: 190 }; // the same right of the replicas, where their labels are
+const CENTERED_GAP_MIN = 130; // between a centered master and its replicas
+const LONE_REPLICA_SHIFT = 50; // left of the center, so that a node and its label are centered together
+const LONE_REPLICA_MARGIN_MIN = 30;
+const LABEL_GAP = 6; // between two neighbors' labels
+const RIGHT_LABEL_OFFSET = 32; // from a node's center to a label on its right
 
 /** @type {(cuts: string[][], a: string, b: string) => boolean} */
 export const isCut = (cuts, a, b) => cuts.some((pair) => pair.includes(a) && pair.includes(b));
@@ -111,39 +125,51 @@ export const keyRoom = (nodes) => (nodes.some(({ keys }) => keys?.length) ? KEY_
 const heightOf = (nodes) => Math.max(
   WIDE_HEIGHT,
   112 + inTier(nodes, "replica").length * (REPLICA_PITCH + keyRoom(nodes) / 2),
-  ...columnsOf(nodes).map((column) => 100 + column.length * 80),
+  ...columnsOf(nodes).map((column) => SENTINEL_ROW + column.length * COLUMN_PITCH),
 );
 
+/** @type {(index: number, count: number, pitch: number) => number} How far an item is from the middle of an evenly spaced line. */
+const fromMiddle = (index, count, pitch) => (index - (count - 1) / 2) * pitch;
+
+/** @type {(width: number, margin: {share: number, min: number, max: number}) => number} */
+const marginIn = (width, { share, min, max }) => Math.min(max, Math.max(width * share, min));
+
 /**
+ * Put the Sentinels in a row on top. Below them, spread the columns evenly from the left margin to the replicas,
+ * or to the right margin if there are none.
+ *
  * @param {Member[]} nodes
  * @param {Box} box
  * @param {Map<string, Place>} places receives the result
  */
 function placeWide(nodes, box, places) {
-  const sentinels = inTier(nodes, "sentinel");
-  const pitch = Math.min(200, box.width / Math.max(sentinels.length, 1));
+  const [sentinels, columns, replicas] = [inTier(nodes, "sentinel"), columnsOf(nodes), inTier(nodes, "replica")];
+  const hasReplicas = replicas.length > 0;
+  const [centerX, right] = [box.x + box.width / 2, box.x + box.width];
+  const middleY = (SENTINEL_ROW + box.height) / 2;
+
+  const sentinelPitch = Math.min(SENTINEL_PITCH_MAX, box.width / Math.max(sentinels.length, 1));
   sentinels.forEach(({ name }, index) => {
-    const x = box.x + box.width / 2 + (index - (sentinels.length - 1) / 2) * pitch;
-    places.set(name, { x, y: 66, label: "above", room: pitch - 6 });
+    places.set(name, { x: centerX + fromMiddle(index, sentinels.length, sentinelPitch), y: SENTINEL_Y, label: "above", room: sentinelPitch - LABEL_GAP });
   });
-  const columns = columnsOf(nodes);
-  const replicas = inTier(nodes, "replica");
-  const middle = (box.height + 100) / 2;
-  const replicaX = box.x + box.width - Math.min(190, Math.max(box.width * 0.24, 142));
-  const first = box.x + Math.min(110, Math.max(box.width * 0.12, 72));
-  const last = replicas.length ? replicaX : box.x + box.width - (first - box.x);
-  const steps = columns.length - (replicas.length ? 0 : 1);
-  const step = steps ? (last - first) / steps : box.width;
-  columns.forEach((column, at) => column.forEach(({ name }, index) => {
-    // With one master, it stands under the middle Sentinel.
-    const isCentered = !steps || (at === 1 && steps === 2 && replicas.length > 0 && replicaX - box.x - box.width / 2 > 130);
-    const x = isCentered ? box.x + box.width / 2 : first + at * step;
-    places.set(name, { x, y: middle + (index - (column.length - 1) / 2) * 80 - (column.length > 1 ? 14 : 0), label: "below", room: Math.min(step - 6, 2 * (x - box.x)) });
-  }));
-  const spacing = replicas.length > 2 ? REPLICA_PITCH + keyRoom(nodes) / 2 : 76;
+
+  const firstX = box.x + marginIn(box.width, COLUMN_MARGIN);
+  const lastX = right - (hasReplicas ? marginIn(box.width, REPLICA_MARGIN) : firstX - box.x);
+  const gaps = hasReplicas ? columns.length : columns.length - 1;
+  const gapWidth = gaps ? (lastX - firstX) / gaps : box.width;
+  // A master between its clients and its replicas stands under the middle Sentinel.
+  const centersMaster = hasReplicas && columns.length === 2 && lastX - centerX > CENTERED_GAP_MIN;
+  columns.forEach((column, at) => {
+    const x = !gaps || (centersMaster && at === 1) ? centerX : firstX + at * gapWidth;
+    const lift = column.length > 1 ? COLUMN_LIFT : 0;
+    const room = Math.min(gapWidth - LABEL_GAP, 2 * (x - box.x));
+    column.forEach(({ name }, index) => places.set(name, { x, y: middleY + fromMiddle(index, column.length, COLUMN_PITCH) - lift, label: "below", room }));
+  });
+
+  const replicaX = columns.length ? lastX : box.x + Math.max(LONE_REPLICA_MARGIN_MIN, box.width / 2 - LONE_REPLICA_SHIFT);
+  const replicaPitch = replicas.length > 2 ? REPLICA_PITCH + keyRoom(nodes) / 2 : REPLICA_PAIR_PITCH;
   replicas.forEach(({ name }, index) => {
-    const x = columns.length ? replicaX : box.x + Math.max(30, box.width / 2 - 50);
-    places.set(name, { x, y: middle + (index - (replicas.length - 1) / 2) * spacing, label: "right", room: box.x + box.width - x - 32 });
+    places.set(name, { x: replicaX, y: middleY + fromMiddle(index, replicas.length, replicaPitch), label: "right", room: right - replicaX - RIGHT_LABEL_OFFSET });
   });
 }
 
