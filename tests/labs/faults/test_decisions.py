@@ -5,7 +5,7 @@ from collections import Counter
 import pytest
 import redis
 
-from redislab import ReplicationLab, SentinelLab, SingleLab
+from redislab import ClusterLab, ReplicationLab, SentinelLab, SingleLab
 from redislab.deployment import FaultCounts
 from redislab.labs.core.faults.counts import Scope, count, has_client_given_up, is_met
 from redislab.labs.core.faults.ledger import Ledger
@@ -300,3 +300,91 @@ def test_waiting_in_vain_says_for_how_long_and_why():
 
     with SingleLab() as lab, pytest.raises(TimeoutError, match=r"^after 120 s, it is down\. Why$"):
         lab.roles.wait(is_up, "it is down", lambda: "Why")
+
+
+def test_a_fault_shows_its_counts_and_one_that_changed_nothing_has_none():
+    with SingleLab() as lab:
+        with lab.faults.full_memory() as fault:
+            assert repr(fault) == "<Fault full_memory: no traffic>"
+        lab.kill()
+        nothing = lab.faults.restart_node()
+        assert (repr(nothing), nothing.was_met, nothing.counts) == ("<Fault>", False, FaultCounts())
+
+
+@pytest.mark.parametrize(
+    ("fault", "arguments", "waited"),
+    [("freeze", [], 1), ("partition", [], 1), ("latency", [1], 1), ("full_memory", [], 0)],
+)
+def test_a_command_waits_only_under_a_fault_that_holds_it(fault, arguments, waited):
+    with SingleLab() as lab:
+        connection = lab.client(single_connection_client=True).connection
+        with getattr(lab.faults, fault)(*arguments) as begun:
+            connection.send_command("GET", "a")
+            lab.run_for(0.1)
+        assert (begun.counts.commands, begun.counts.waited) == (1, waited)
+
+
+@pytest.mark.parametrize("fault", ["failover", "force_failover"])
+@pytest.mark.parametrize(("options", "master"), [({}, "redis-2"), ({"wait": False}, "redis-1")])
+def test_a_failover_waits_for_the_new_master_by_default(fault, options, master):
+    with SentinelLab(replicas=1, sentinels=1, quorum=1, down_after_ms=500) as lab:
+        getattr(lab.faults, fault)(**options)
+        assert lab.faults.masters() == [master]
+
+
+def test_a_container_keeps_its_volume_but_not_its_changed_settings_by_default():
+    with SentinelLab(replicas=1, sentinels=1, quorum=1, containers="names") as lab:
+        client = lab.client("redis-1")
+        client.pipeline().set("key", 1).config_set("hz", 33).config_rewrite().execute()
+        client.save()
+        lab.faults.reschedule("redis-1", config={"timeout": "77"})
+        client = lab.client("redis-1")
+        assert client.config_get("hz", "timeout") == {"hz": "10", "timeout": "77"}
+        assert client.get("key") == b"1"
+        for seconds in (0, 60.1, "1"):
+            with pytest.raises(ValueError, match="above 0 and at most 60 seconds"):
+                lab.faults.slow_dns(seconds)
+        assert lab.faults.slow_dns(60).number
+
+
+def test_heal_finishes_a_resharding_that_had_to_wait_for_a_dead_master():
+    with ClusterLab(masters=2, replicas=0) as lab:
+        fault = lab.faults.reshard("a")
+        lab.faults.reshard("b")
+        assert len(lab.topology().migrations()) == 2
+        lab.kill("redis-1")
+        fault.close()
+        assert [name for name, _ in lab.faults.active].count("faults.reshard") == 2
+        lab.faults.heal()
+        assert (lab.faults.active, lab.topology().migrations()) == ([], ())
+
+
+def test_full_memory_covers_a_server_that_was_dead_when_it_began_but_no_sentinel():
+    with SentinelLab(replicas=1, sentinels=1, quorum=1) as lab:
+        lab.kill("redis-2")
+        with lab.faults.full_memory():
+            for name in ("redis-2", "sentinel-1"):
+                lab.restart(name)
+            assert lab.roles.setting("redis-2", "maxmemory") == "1"
+            lab.client("redis-2").config_rewrite()
+            lab.kill("redis-2")
+        lab.restart("redis-2")
+        assert lab.roles.setting("redis-2", "maxmemory") == "0"
+
+
+def test_a_replica_lends_its_data_without_leaving_a_snapshot_for_a_later_crash():
+    with ReplicationLab(replicas=1) as lab:
+        lab.client().set("key", "value")
+        lab.run_for(0.1)
+        lab.kill(MASTER)
+        before = [lab.files(name).get("dump.rdb") for name in lab.nodes]
+        lab.faults.heal()
+        assert lab.client().get("key") == b"value"
+        assert [lab.files(name).get("dump.rdb") for name in lab.nodes] == before
+
+
+def test_the_labs_own_partition_cuts_both_directions_and_is_one_fault_in_the_history():
+    with ReplicationLab(replicas=1) as lab:
+        lab.partition(MASTER, FIRST, between="client")
+        assert set(lab.cuts) == {(MASTER, FIRST), (FIRST, MASTER)}
+        assert [each.name for each in lab.faults.history] == ["partition"]

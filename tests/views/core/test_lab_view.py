@@ -2,6 +2,7 @@
 
 import json
 from itertools import pairwise
+from threading import Event
 
 import pytest
 
@@ -13,6 +14,7 @@ from redislab.views.core.repairs import REPAIR, Damage, damage_of
 from redislab.views.core.scenarios import IMPORT_SECONDS_MAX, first_poll
 from redislab.views.core.script import Script
 from redislab.views.core.scripted_lab import ScriptedLabWatch
+from redislab.views.core.traffic import SLOW_RATE
 from redislab.views.core.writers import write_refusal
 
 MASTER, REPLICA = "redis-6379", "redis-6380"
@@ -289,3 +291,61 @@ def test_a_script_advances_only_to_a_later_moment(clock):
     clock.advance_to(clock.lab.now)
     clock.advance_to(clock.lab.now + 0.25)
     assert clock.times == [0, 1.25]
+
+
+def test_a_frame_is_recorded_only_if_it_differs_or_enough_time_has_passed(clock):
+    for time, state in [(0.125, {}), (0.126, {}), (0.127, {"new": 1}), (0.128, {"new": 1})]:
+        clock.add(clock.recorder, Frame(time, state))
+    clock.lab.close()
+    clock.add(clock.recorder, Frame(9, {}))
+    assert clock.times == [0, 0.126, 0.127]
+
+
+@pytest.mark.parametrize("what", ["view", "lab"])
+def test_sampling_in_real_time_ends_with_the_view_or_with_the_lab(clock, monkeypatch, what):
+    closed, samples = Event(), []
+
+    def sample():
+        samples.append(clock.lab.now)
+        if len(samples) == 2:
+            (closed.set if what == "view" else clock.lab.close)()
+        if len(samples) > 2:
+            pytest.fail("it kept sampling")
+
+    monkeypatch.setattr(watch, "SAMPLE_SECONDS", 0)
+    monkeypatch.setattr(clock, "sample", sample)
+    clock.keep_sampling(closed)
+    assert len(samples) == 2
+
+
+@pytest.mark.parametrize(("seconds", "share"), [(0.2, SLOW_RATE), (0.25, 1)])
+def test_only_slow_playback_shows_a_decisive_message_in_slow_motion(view, seconds, share):
+    view.watch.sample()
+    view.lab.cli("REPLICAOF NO ONE", REPLICA)
+    view.watch.sample()
+    began = view.lab.now
+    view.pass_time(seconds)
+    assert view.lab.now - began == pytest.approx(seconds * share, abs=0.005)
+
+
+def test_a_view_without_forks_says_so(single):
+    assert "forks" not in single.describe_controls()
+    with pytest.raises(TypeError, match="ServerView cannot fork"):
+        single.fork()
+
+
+def test_a_view_of_a_closed_lab_shows_what_was_recorded(view):
+    view.watch.run_for(0.5)
+    frames = view.recording.frames
+    view.lab.close()
+    view.refresh()
+    assert type(view).of(view.lab).recording.frames == frames
+
+
+def test_a_fork_of_a_fork_still_has_one_frame_for_each_moment(view):
+    view.watch.run_for(1)
+    view.fork()
+    view.watch.run_for(1)
+    moment, frames = view.recording.frames[-2].time, view.recording.frames[:-1]
+    view.fork(moment)
+    assert view.recording.frames == frames

@@ -47,3 +47,14 @@ def test_run_of_steps_is_finished_once_it_has_begun(until, count):
     names = ["fill", "kill", "fill", "fill", "kill"]
     steps = [{"at": at, "do": name} for at, name in enumerate(names, 1)]
     assert finish_steps(steps, until, "fill") == steps[:count]
+
+
+@pytest.mark.parametrize("text", ["[]", '{"version": 2, "steps": []}', '{"version": 1}'])
+def test_text_that_is_not_a_script_of_this_version_is_rejected(text):
+    with pytest.raises(ValueError, match="not a view script of version 1"):
+        read(text)
+
+
+def test_run_of_steps_may_be_the_end_of_the_script():
+    steps = [{"at": at, "do": "fill"} for at in (1, 2)]
+    assert finish_steps(steps, 1, "fill") == steps
