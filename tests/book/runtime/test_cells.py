@@ -2,6 +2,7 @@
 
 import asyncio
 import re
+from typing import NamedTuple
 
 import nbformat
 import pytest
@@ -11,6 +12,16 @@ from book.alive.completion import complete
 from book.alive.syntax import required_cells
 from book.tools.lessons import lessons
 from tests.conventions.source_files import ROOT
+
+
+class Output(NamedTuple):
+    kind: str
+    text: str
+
+
+class Run(NamedTuple):
+    ok: bool
+    shown: list[Output]
 
 
 class FakePage:
@@ -30,9 +41,11 @@ class FakePage:
     def run(self, source, cell=1, **options):
         self.messages.clear()
         self.outcome = asyncio.run(self.cells.run(cell, source, **options))
-        return self.outcome == "ok", [
-            (entry["kind"], entry.get("text", entry.get("html", ""))) for entry in self.messages
+        shown = [
+            Output(entry["kind"], entry.get("text", entry.get("html", "")))
+            for entry in self.messages
         ]
+        return Run(self.outcome == "ok", shown)
 
 
 @pytest.fixture(scope="module")
@@ -48,33 +61,32 @@ def test_a_cell_prints_and_shows_its_last_value(page):
     assert page.run("'größer';  # a comment") == (True, [])
     assert page.run("x * 7  # a comment;") == page.run("x * 7")
     assert page.run("import asyncio\nawait asyncio.sleep(0, x)") == (True, [("text", "6\n")])
-    assert page.run("lab.view()")[1][0][0] == "view"
+    assert page.run("lab.view()").shown[0].kind == "view"
     assert len(page.shared) == 1
 
 
 def test_redis_magics_work_as_in_jupyter(page):
-    assert page.run('%redis SET a "b c"')[1] == [("text", "OK\n")]
-    assert 'GET a\n"b c"' in page.run("%%redis\n# a comment\nGET a")[1][0][1]
-    assert page.run("text = '''\n%redis GET a\n'''\ntext")[1] == [
+    assert page.run('%redis SET a "b c"').shown == [("text", "OK\n")]
+    assert 'GET a\n"b c"' in page.run("%%redis\n# a comment\nGET a").shown[0].text
+    assert page.run("text = '''\n%redis GET a\n'''\ntext").shown == [
         ("text", "'\\n%redis GET a\\n'\n")
     ]
     ok, shown = page.run("!ls")
-    assert (ok, shown[0][0]) == (False, "error")
+    assert (ok, shown[0].kind) == (False, "error")
 
 
 def test_error_traceback_lists_the_lines_of_the_cell(page):
     ok, shown = page.run("def bad():\n    lab.kill('nobody')\n\nbad()", cell=7)
     assert not ok
-    assert shown[0][1] == "line 4:  bad()\nline 2:  lab.kill('nobody')\nraised by find()"
+    assert shown[0].text == "line 4:  bad()\nline 2:  lab.kill('nobody')\nraised by find()"
     assert "nobody" in page.messages[0]["title"]
 
 
 def test_an_error_names_no_cell_by_a_number_that_the_page_does_not_show(page):
-    assert page.run("x = 1\nx +", cell=4)[1][0][1].startswith("line 2:\n    x +\n")
+    assert page.run("x = 1\nx +", cell=4).shown[0].text.startswith("line 2:\n    x +\n")
     page.run("def half(n):\n    return n / 0", cell=4)
-    assert page.run("half(1)", cell=5)[1][0][1].endswith(
-        "line 2 of the cell that defines half():  return n / 0"
-    )
+    [error] = page.run("half(1)", cell=5).shown
+    assert error.text.endswith("line 2 of the cell that defines half():  return n / 0")
 
 
 @pytest.mark.parametrize(
@@ -82,21 +94,21 @@ def test_an_error_names_no_cell_by_a_number_that_the_page_does_not_show(page):
     ["SET name Ada", "set name 'Ada L'", "hgetall user:1", "KEYS *", "PING", "redis-cli GET name"],
 )
 def test_a_redis_command_gets_a_hint_that_works(page, line):
-    *_, advice, suggested = page.run(f"x = 1\n{line}")[1][0][1].splitlines()
+    *_, advice, suggested = page.run(f"x = 1\n{line}").shown[0].text.splitlines()
     assert "looks like a Redis command" in advice
     assert suggested == f"%redis {line.removeprefix('redis-cli ')}"
-    assert page.run(suggested)[0]
+    assert page.run(suggested).ok
 
 
 @pytest.mark.parametrize("line", ["keys = [1,", "set(1 2)", "time *= ", "print x", "info.x", "nil"])
 def test_a_mistake_in_python_is_not_taken_for_a_redis_command(page, line):
     ok, shown = page.run(line)
     assert not ok
-    assert "Redis" not in shown[0][1]
+    assert "Redis" not in shown[0].text
 
 
 def test_parameters_cell_forces_the_sim_world(page):
-    assert page.run('world = "live"', parameters=True)[1] == [("note", cells.SIM_WORLD_NOTE)]
+    assert page.run('world = "live"', parameters=True).shown == [("note", cells.SIM_WORLD_NOTE)]
     assert page.cells.names["world"] == "sim"
 
 
@@ -179,14 +191,14 @@ def test_output_is_capped_with_one_note(source, limit):
 
 
 def test_output_up_to_the_limit_is_complete(page):
-    shown = page.run("for n in range(1000): print(n)")[1]
+    shown = page.run("for n in range(1000): print(n)").shown
     assert shown == [("text", f"{n}\n") for n in range(1000)]
 
 
 def test_partial_line_is_flushed_before_later_output(page):
-    shown = page.run("from redislab.views import Table\nprint('a', end='')\nTable(('b',), ())")[1]
-    assert [kind for kind, _ in shown] == ["text", "html"]
-    assert [kind for kind, _ in page.run("print('a', end='')\n1 / 0")[1]] == ["text", "error"]
+    run = page.run("from redislab.views import Table\nprint('a', end='')\nTable(('b',), ())")
+    assert [kind for kind, _ in run.shown] == ["text", "html"]
+    assert [kind for kind, _ in page.run("print('a', end='')\n1 / 0").shown] == ["text", "error"]
 
 
 def test_a_huge_error_is_shortened(page):
@@ -218,7 +230,7 @@ def test_restart_clears_the_variables():
     page = FakePage()
     page.run("x = 1")
     page.cells.restart()
-    assert not page.run("x")[0]
+    assert not page.run("x").ok
 
 
 USES_REAL_PROGRAMS = re.compile(
