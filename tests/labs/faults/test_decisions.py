@@ -388,3 +388,29 @@ def test_the_labs_own_partition_cuts_both_directions_and_is_one_fault_in_the_his
         lab.partition(MASTER, FIRST, between="client")
         assert set(lab.cuts) == {(MASTER, FIRST), (FIRST, MASTER)}
         assert [each.name for each in lab.faults.history] == ["partition"]
+
+
+def test_a_failover_is_met_by_a_client_that_comes_back_to_the_new_master():
+    with ReplicationLab(replicas=1) as lab, lab.client(MASTER) as idle:
+        idle.ping()
+        fault = lab.faults.failover()
+        assert (fault.counts.broken_connections, fault.was_met) == (1, False)
+        lab.client(FIRST).ping()
+        assert fault.was_met
+
+
+def test_a_second_cold_cache_ends_the_counts_of_the_first_but_another_fault_does_not():
+    with SingleLab() as lab:
+        client, first = lab.client(), lab.faults.cold_cache()
+        lab.faults.latency(0).close()
+        client.get("a")
+        lab.faults.cold_cache()
+        client.delete("a")
+        assert ("GET" in first.counts.names, "DEL" in first.counts.names) == (True, False)
+
+
+def test_a_fault_may_be_closed_after_its_lab():
+    with SingleLab() as lab:
+        fault = lab.faults.freeze()
+    fault.close()
+    assert fault.counts == FaultCounts()

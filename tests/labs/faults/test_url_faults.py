@@ -34,12 +34,13 @@ class Url:
 
     def __init__(self, lab):
         self.lab, self.interceptors, self.resets, self.is_dropping = lab, [], [], None
+        self.settled_while_dropping = []
 
     def drain(self):
         pass
 
     def settle(self):
-        pass
+        self.settled_while_dropping.append(self.is_dropping)
 
     def drop_handshakes(self, *, is_on):
         self.is_dropping = is_on
@@ -170,5 +171,13 @@ def test_handshakes_hang_at_cut_off_sentinels_and_elsewhere_only_if_all_are_cut_
             assert (hanging[-1], url.is_dropping) == ({"sentinel-1"}, False)
             with faults.partition():
                 assert (hanging[-1], url.is_dropping) == (set(lab.nodes), True)
+                # The URL stops accepting first, or a connection could get through it and hang.
+                assert url.settled_while_dropping == [True]
             assert (hanging[-1], url.is_dropping) == ({"sentinel-1"}, False)
         assert hanging[-1] == set()
+
+
+def test_traffic_includes_that_at_the_url(url):
+    before = url.faults.traffic
+    url.traffic = 3
+    assert url.faults.traffic == before + 3

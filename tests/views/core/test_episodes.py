@@ -115,6 +115,30 @@ def test_a_write_that_stalls_for_a_second_opens_an_episode(run):
     assert run.after(2).text.startswith("No write failed, but one waited")
 
 
+def test_neither_a_failed_write_nor_a_pending_one_is_lost(run):
+    master = run.lab.client(MASTER)
+    master.config_set("maxmemory", 1)
+    run.after(0.5)
+    master.config_set("maxmemory", 0)
+    master.client_pause(9000, all=False)
+    run.lab.pause(REPLICA)
+    assert run.after(2.1).lost == 0
+
+
+def test_the_count_is_unknown_while_the_master_does_not_answer(run):
+    run.lab.kill(MASTER)
+    run.lab.run_for(3)
+    placement = Placement({MASTER: 0}, lambda _: MASTER, explain)
+    assert run.audit.update(placement)["result"]["lost"] is None
+
+
+def test_a_client_that_reuses_keys_turns_the_automatic_check_off(run):
+    run.lab.writer(rate=5)
+    run.lab.run_for(0.5)
+    run.writer.writes[0].key = "reused"
+    assert run.after(0) == WriteResult(is_automatic=False)
+
+
 def test_a_stopped_client_is_in_no_trouble(run):
     run.lab.client(MASTER).config_set("maxmemory", 1)
     run.after(1)

@@ -81,3 +81,16 @@ def test_the_check_finds_a_wrong_copy_and_leaves_other_holders_alone():
         for wrong in (None, {"value": None}, {"value": "v"}, {**held[lab.node.name], "value": "w"}):
             held[lab.node.name] = wrong
             assert len(false_followed_keys(view)) == 1
+
+
+def test_a_time_to_live_starts_over_only_when_it_grows_or_the_key_has_had_none():
+    with SingleLab() as lab:
+        followed = FollowedKeys(lab)
+
+        def full_ttl(ttl):
+            state = followed.read(["k"], [], {"local": lambda _: StoredKey("v" * 40, ttl)})
+            assert state["followed"]["k"]["local"]["value"] == "v" * 40
+            return state["followed"]["k"]["local"].get("full_ttl")
+
+        assert [*map(full_ttl, [9, 5, 5, 7, None, 2])] == [9, 9, 9, 7, None, 2]
+        assert followed.read([], lab.nodes) == {}

@@ -2,7 +2,7 @@
 
 import pytest
 
-from redislab import SentinelLab, attach
+from redislab import ReplicationLab, SentinelLab, attach
 from redislab.views.core import holdings
 from redislab.views.core.holdings import AT_RISK, HELD, MISSING, MIXED, Holdings, Stretch, coarsen
 from tests.views.holding_claims import false_holdings
@@ -106,3 +106,26 @@ def test_real_time_is_sampled_and_attached_servers_are_not_asked(world):
             return [[each[2] for each in lane or ()] for lane in lanes.values()]
 
         until(lambda: counts() == [[2, 0, len(writer.acknowledged) - 3]] * 2)
+
+
+def test_real_time_is_sampled_again_after_a_while_or_a_change_of_roles(monkeypatch):
+    def held(master="redis-6379"):
+        lanes = reader.read(servers, master)["holdings"]["lanes"]
+        return lanes[master] and sum(each[2] for each in lanes[master])
+
+    with ReplicationLab(replicas=1) as lab:
+        lab.writer(rate=10)
+        lab.run_for(0.25)
+        reader, servers = Holdings(lab), lab.snapshot().nodes
+        assert reader.read(servers[:1]) == {}
+        monkeypatch.setattr(ReplicationLab, "world", "redis")  # so it asks with KEYS
+        monkeypatch.setattr(holdings, "SAMPLED_KEYS_MAX", 3)
+        assert held() == 3
+        lab.run_for(0.4)
+        assert held() == 3
+        lab.run_for(0.2)
+        assert held() == 9
+        lab.run_for(0.1)
+        assert held("redis-6380") == 10
+        monkeypatch.setattr(holdings, "SAMPLED_KEYS_MAX", 2)
+        assert held() is None

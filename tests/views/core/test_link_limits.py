@@ -85,3 +85,14 @@ def test_each_part_of_a_step_must_have_its_type(wrong):
     check_run(RUN | {"steps": [step]}, 0)
     with pytest.raises(LinkError, match="a step is malformed"):
         check_run(RUN | {"steps": [step | wrong]}, 0)
+
+
+def test_a_scenarios_nodes_are_those_at_its_start_and_those_that_it_adds():
+    def run(added):
+        actions = [{"at": 0, "do": "add_replica", "a": "redis-6379"}] * added
+        start = {"version": 2, "lab": "replication", "seed": 0, "setup": {"replicas": 1}}
+        return start | {"seconds": 1, "actions": actions}
+
+    check_run(run(NODES_MAX - 2), 0)
+    with pytest.raises(LinkError, match=f"at most {NODES_MAX} nodes"):
+        check_run(run(NODES_MAX - 1), 0)

@@ -1,5 +1,8 @@
 """The clock, controls, channel and widgets that every view has, on a view without a lab."""
 
+import asyncio
+import threading
+
 import pytest
 
 from redislab.views.core.channel import LIST_PREFIX_MIN, Channel
@@ -253,3 +256,25 @@ def test_widgets_that_fail_are_not_reported_as_missing(monkeypatch):
     page = Plain().bundle()["text/html"]
     assert "widgets failed: <code>ZeroDivisionError" in page
     assert "%pip install" not in page
+
+
+@pytest.mark.parametrize("cell_thread_only", [False, True])
+def test_another_threads_command_waits_for_the_cell_thread_only_if_the_view_needs_that(
+    cell_thread_only,
+):
+    threads = []
+    view = Plain([Control("button", "go", lambda: threads.append(threading.current_thread()))])
+    view.cell_thread_only = cell_thread_only
+    other = threading.Thread(target=view.take, args=[{"type": "press", "control": "go"}])
+
+    async def cell():
+        assert view.widget is view.widget
+        other.start()
+        other.join()
+        view.take({"type": "press", "control": "go"})
+        assert len(threads) == 2 - cell_thread_only
+        await asyncio.sleep(0)
+
+    asyncio.run(cell())
+    cell_thread = threading.current_thread()
+    assert threads == [cell_thread if cell_thread_only else other, cell_thread]
