@@ -1,0 +1,113 @@
+// A page with the real page.mjs, whose worker is a stand-in for Python.
+
+import { mock } from "node:test";
+import { openPage } from "../../dom.mjs";
+import { fresh, settle, web } from "./modules.mjs";
+
+const EDITION = new URL("edition/", import.meta.url);
+export const { stage } = await import(new URL("_static/redislab/redislab-view.js", EDITION).href);
+await import(new URL("../../../redislab/views/static/i18n.js", import.meta.url).href);
+
+export const ABOUT = {
+  worker: "worker.mjs", files: { extra: "extra.zip" }, optional: [{ file: "extra" }], sheetStyle: "sheet.css", sheetTemplates: "templates.json",
+  editor: `data:text/javascript,${encodeURIComponent("export const edit = (place, options) => { place.editor = options; return { focus() { place.hasFocus = true; } }; };")}`,
+};
+
+/** @type {{requests: any[], workers: any[], answer: (request: any) => unknown, send: (message: object) => Promise<void>}} */
+export const python = {
+  requests: [],
+  workers: [],
+  answer() {},
+  send(message) {
+    for (const listener of [...python.workers.at(-1).listeners.message]) listener({ data: message });
+    return settle();
+  },
+};
+
+/** @type {{agrees: boolean, questions: string[]}} How the reader answers `confirm`, and what it has asked. */
+export const reader = { agrees: true, questions: [] };
+
+class Worker {
+  /** @type {Record<string, Set<Function>>} */
+  listeners = { message: new Set(), error: new Set() };
+  isEnded = false;
+  constructor() { python.workers.push(this); }
+  addEventListener(/** @type {string} */ type, /** @type {Function} */ listener) { this.listeners[type].add(listener); }
+  removeEventListener(/** @type {string} */ type, /** @type {Function} */ listener) { this.listeners[type].delete(listener); }
+  terminate() { this.isEnded = true; }
+  postMessage(/** @type {unknown} */ text) {
+    if (typeof text !== "string") return;
+    python.requests.push(JSON.parse(text));
+    queueMicrotask(() => python.answer(JSON.parse(text)));
+  }
+}
+
+/** @type {(body: string, hash?: string) => Promise<any>} Opens a new page, and returns its page.mjs. */
+export async function visit(body, hash = "") {
+  openPage(body, `http://localhost/page.html${hash}`);
+  mock.timers.reset(); // or the last page's timers would still fire
+  mock.timers.enable({ apis: ["setTimeout", "Date"] });
+  web.document.documentElement.lang = "en";
+  web.document.documentElement.dataset.content_root = EDITION.href;
+  Object.assign(python, { requests: [], workers: [], answer() {} });
+  Object.assign(reader, { agrees: true, questions: [] });
+  Object.assign(stage, { html: "", views: [], mounted: [] });
+  // happy-dom lacks these three.
+  Object.defineProperty(web.Element.prototype, "ariaLabel", { configurable: true, get() { return this.getAttribute("aria-label"); }, set() {} });
+  web.Element.prototype.checkVisibility = function () { return !this.closest("[hidden]"); };
+  web.Element.prototype.scrollIntoView = function () { web.scrolledTo = this; };
+  const labs = await fresh("page.mjs");
+  const address = new URL("http://localhost/alive/");
+  labs.begin(ABOUT, address);
+  Object.assign(web, {
+    Worker,
+    scrolledTo: null,
+    redislabEdition: { root: "./", language: "en" },
+    redislabLabs: { address, whatThereIs: async () => ABOUT, load: async () => labs },
+    confirm: (/** @type {string} */ question) => reader.questions.push(question) && reader.agrees,
+  });
+  return labs;
+}
+
+/** @type {(selector: string, within?: any) => any} */
+export const find = (selector, within = web.document) => within.querySelector(selector);
+
+/** @type {(selector: string, within?: any) => any[]} */
+export const all = (selector, within = web.document) => [...within.querySelectorAll(selector)];
+
+/** @type {(selector: string, within?: any) => string[]} */
+export const texts = (selector, within) => all(selector, within).map(({ textContent }) => textContent.trim());
+
+/** @type {(target: any, type: string, properties?: object) => Promise<boolean>} Returns whether the event was canceled. */
+export async function fire(target, type, properties = {}) {
+  const event = Object.assign(new web.Event(type, { bubbles: true, cancelable: true }), properties);
+  target.dispatchEvent(event);
+  await settle();
+  return event.defaultPrevented;
+}
+
+/** @type {(label: string, within?: any) => Promise<void>} */
+export function press(label, within) {
+  all("button", within).find(({ textContent }) => textContent === label).click();
+  return settle();
+}
+
+/** @type {(hash: string) => Promise<boolean>} */
+export function goTo(hash) {
+  web.history.replaceState(null, "", hash);
+  return fire(web, "hashchange");
+}
+
+/** @type {(action: string) => any[]} The requests of one kind that Python has received. */
+export const asked = (action) => python.requests.filter((request) => request.do === action);
+
+/** @type {(request?: any) => Promise<void>} Python has opened a lab, by default the last run that it was asked for. */
+export const opens = ({ view } = asked("open run").at(-1)) =>
+  python.send({ type: "view", view, message: { type: "open", recording: { kind: "live" }, controls: ["kill"] } });
+
+/** Makes the browser refuse both kinds of storage. */
+export function refuseStorage() {
+  for (const name of ["localStorage", "sessionStorage"]) {
+    Object.defineProperty(web, name, { configurable: true, get() { throw new Error("refused"); } });
+  }
+}
