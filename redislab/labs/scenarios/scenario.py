@@ -70,8 +70,8 @@ _MICROSECOND = 1e-6
 # Version 2 adds client traffic and labs without Sentinels. A run that uses neither is still saved
 # as version 1, which older releases can read.
 # Version 3 adds changes to the nodes and settings of a running lab, and `redis-cli --cluster`.
-# Version 4 adds the methods of `lab.faults`, and version 5 more of them.
-FORMAT_VERSIONS = (1, 2, 3, 4, 5)
+# Version 4 adds the methods of `lab.faults`, and each later one more of them, as their table says.
+FORMAT_VERSIONS = tuple(range(1, max(row.scenario_format for row in FAULT_TYPES.values()) + 1))
 _VERSION_2_ACTIONS = frozenset({"say", "cli", "write_for", "promote", "follow"})
 _VERSION_2_LABS = frozenset({SINGLE.name, REPLICATION.name})
 _VERSION_3_ACTIONS_BY_LAB = {
@@ -256,7 +256,7 @@ class Scenario:
         return [each.renamed(names) for each in self.actions]
 
     def to_json(self) -> str:
-        """Serialize the scenario as JSON, in the oldest of the formats 1 to 5 that can hold it."""
+        """Serialize the scenario as JSON, in the oldest format that can hold it."""
         keys = _FILE_KEYS_BY_LAB.get(self.lab, _FILE_KEYS)
         head = {
             "version": self._format_version(),
@@ -270,10 +270,13 @@ class Scenario:
     def _format_version(self) -> int:
         """Return the oldest format that can hold this run."""
         done = {each.do for each in self.actions}
+        needed = [
+            x.scenario_format for x in FAULT_TYPES.values() if x.is_composite and x.name in done
+        ]
         if self.setup.get("containers"):
-            return 5
-        if faults := [row for row in FAULT_TYPES.values() if row.is_composite and row.name in done]:
-            return max(row.scenario_format for row in faults)
+            needed.append(5)
+        if needed:
+            return max(needed)
         has_new_actions = not done.isdisjoint(_VERSION_3_ACTIONS_BY_LAB.get(self.lab, ()))
         if has_new_actions or any(map(_manages_cluster, self.actions)):
             return 3
@@ -294,7 +297,8 @@ class Scenario:
             )
         version = document["version"]
         require(
-            version in FORMAT_VERSIONS, f"unsupported scenario version {version!r}; expected 1 to 5"
+            version in FORMAT_VERSIONS,
+            f"unsupported scenario version {version!r}; expected 1 to {FORMAT_VERSIONS[-1]}",
         )
         known = ("version", "lab", "seed", "seconds", "setup", "actions")
         unknown = [name for name in document if name not in known]

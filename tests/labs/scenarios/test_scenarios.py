@@ -9,13 +9,14 @@ from redis._parsers import Encoder
 
 from redislab import SentinelLab
 from redislab.labs.scenarios.actions import Action
-from redislab.labs.scenarios.scenario import Scenario
+from redislab.labs.scenarios.scenario import FORMAT_VERSIONS, Scenario
 from redislab.worlds.base import WorldError
 from redislab.worlds.sim.faults import NetworkSettings
 from tests.servers import WORLDS
 from tests.waiting import until
 
 FAST_FAILOVER = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
+NEWEST = FORMAT_VERSIONS[-1]
 
 
 def perform_every_action(lab):
@@ -151,7 +152,7 @@ def scenario_json(*actions, **more):
         ("[" * 100_000, "cannot parse JSON"),
         ("[]", "an object with version"),
         ('{"seed": 1, "seconds": 9.0}', "an object with version"),
-        ('{"version": 6}', "unsupported scenario version 6"),
+        (scenario_json(version=NEWEST + 1), f"version {NEWEST + 1}; expected 1 to {NEWEST}"),
         ('{"version": 1, "lab": "cluster"}', "is for lab 'cluster'"),
         ('{"version": 1, "seed": "x"}', "seed must be an integer"),
         ('{"version": 1, "seconds": NaN}', "seconds must be a number, 0 or more"),
