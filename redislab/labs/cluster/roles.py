@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Any
@@ -10,9 +12,10 @@ from typing import TYPE_CHECKING, Any
 import redis
 
 from redislab.cluster.slots import key_slot
-from redislab.labs.cluster import migration
+from redislab.labs.cluster import migration, recovery
 from redislab.labs.cluster.reshard import validate_slot
-from redislab.labs.cluster.snapshot import OwnedRange, overlay_ranges
+from redislab.labs.cluster.snapshot import ClusterSnapshot, OwnedRange, overlay_ranges
+from redislab.labs.core import readiness
 from redislab.labs.core.faults.roles import Roles
 from redislab.worlds.base import NodeHandle
 
@@ -24,13 +27,18 @@ _KEYS_MAX = 10_000  # that are looked at, or moved before the end
 
 
 class ClusterRoles(Roles["ClusterLab"]):
-    """Masters that own slots, and their replicas."""
+    """Masters that own slots, and their replicas.
+
+    In "sim", every query is part of the run. So that stored scenarios replay as they were recorded,
+    a decision uses the replies that are already there, and a repair is sent only where it's needed.
+    """
 
     is_replicated = redirects_clients = True
 
     def __init__(self, lab: ClusterLab) -> None:
         super().__init__(lab)
         self._replicas: dict[str, list[str]] = {}
+        self._last_seen = ClusterSnapshot(0.0, ())
 
     def entry(self) -> NodeHandle:
         """Return a running node, from which a cluster client learns of the others."""
@@ -42,7 +50,8 @@ class ClusterRoles(Roles["ClusterLab"]):
 
     def replicas_of(self, master: str) -> list[str]:
         """Return the nodes that say that they replicate a master."""
-        self._replicas[master] = [each.name for each in self.lab.replicas_of(master)]
+        views = (each.myself for each in self._topology().members)
+        self._replicas[master] = [own.name for own in views if own and own.master == master]
         return self._replicas[master]
 
     def heirs_of(self, server: str) -> list[str]:
@@ -52,24 +61,50 @@ class ClusterRoles(Roles["ClusterLab"]):
         return self._replicas.get(server, [])
 
     def replace(self, master: str, *, wait: bool) -> None:
-        """Wait until every running node has other owners for all slots."""
-        own_id = self.lab.id_of(master)
+        """Wait until every node that can learn of the successor has other owners for all slots."""
+        own_id, informed = self.lab.id_of(master), set()
 
         def has_moved_on(node: str) -> bool:
-            slots = str(self.lab.cluster_command(node, "SLOTS"))
-            return own_id not in slots and bool(self.lab._is_ok(node))
+            if own_id in str(self.lab.cluster_command(node, "SLOTS")):
+                return False
+            informed.add(node)
+            return bool(self.lab._is_ok(node))
 
-        if wait:
-            running = list(filter(self.is_running, self.servers()))
-            self.wait(lambda: all(map(has_moved_on, running)), f"no replica replaced {master}")
+        if not wait:
+            return
+        witnesses = self._witnesses(master, self._replicas.get(master, []))
+        if self.try_waiting(lambda: all(map(has_moved_on, witnesses))):
+            return
+        # Another fault can keep the cluster down, although this failover has worked.
+        if not informed and (self.lab.world == "sim" or master in self.masters()):
+            raise self.timed_out(f"no replica replaced {master}")
 
     def switch(self, master: str, replica: str) -> None:
         """Use `CLUSTER FAILOVER`, after which the old master redirects with `MOVED`."""
-        self.lab.failover(replica)
-        self.wait(
-            lambda: master in self.replicas_of(replica) and self.lab.snapshot().settled,
-            f"{replica} did not take over from {master}",
-        )
+        witnesses = self._witnesses(master, [replica])
+
+        def has_settled() -> bool:
+            if master not in self.replicas_of(replica):
+                return False
+            now = self.lab.snapshot()
+            members = tuple(each for each in now.members if each.node.name in witnesses)
+            return replace(now, members=members).settled
+
+        try:
+            self.lab.failover(replica)
+        except (redis.ResponseError, redis.BusyLoadingError) as refusal:
+            problem = f"{replica} is not in sync with {master} yet, so it can't take over"
+            raise RuntimeError(problem) from refusal
+        if not self.try_waiting(has_settled) and replica not in self._last_seen.claims():
+            raise self.timed_out(f"{replica} did not take over from {master}")
+
+    def wait_until_recovered(self) -> None:
+        """Wait until the cluster is ready, and correct the nodes that can't get there alone."""
+        try:
+            readiness.wait_until_ready(self.lab, self.timeout, self._correct_imports)
+        except TimeoutError:
+            left = recovery.what_is_left(self._last_seen, self.lab._changes.removed)
+            raise self.timed_out(f"the cluster has not recovered: {left}") from None
 
     def slots_to_move(self, key: str | None, slots: Sequence[int] | None) -> list[int]:
         """Return the given slots, or else that of a key, or else some that have keys."""
@@ -98,25 +133,63 @@ class ClusterRoles(Roles["ClusterLab"]):
             target = masters[(masters.index(source) + 1) % len(masters)]
             owned = (x for a, b, name in ranges if name == target for x in range(a, b + 1))
             anchors[slot] = next((x for x in owned if x not in slots), slot)
-            self._move_half(self._open(slot, source, target))
+            move = self._open(slot, source, target)
+            self.wait(partial(self._move_half, move), f"{target} still answers CLUSTERDOWN")
         return partial(self._finish, anchors)
 
     def _finish(self, anchors: dict[int, int]) -> bool:
         ranges = self._ranges()
         if not all(self.is_running(name) for _, _, name in ranges):
             return False
-        moves: dict[str, list[int]] = {}
+        self._correct_imports(self._last_seen)
+        moves: dict[str, list[migration.Move]] = {}
         try:
             for slot, anchor in anchors.items():
                 source, target = _owner(ranges, slot), _owner(ranges, anchor)
                 if source != target:
-                    self._open(slot, source, target)  # again, in case either has been replaced
-                    moves.setdefault(target, []).append(slot)
-            for target, slots in moves.items():
-                self.lab.reshard(target, slots)
-        except (ValueError, redis.RedisError):  # the masters disagree, or can't reach each other
+                    # It's opened again, in case either has been replaced.
+                    moves.setdefault(target, []).append(self._open(slot, source, target))
+            for target, own_moves in moves.items():
+                self._move_rest(target, own_moves)
+        except (ValueError, redis.RedisError) as error:  # such as masters that disagree
+            self.obstacle = str(error)
             return False
         return True
+
+    def _move_rest(self, target: str, moves: list[migration.Move]) -> None:
+        """Finish migrations. If both ends have a key, the source's is the one that clients see.
+
+        A source's successor doesn't know of the migration, so it accepts keys that have moved.
+        """
+        try:
+            self.lab.reshard(target, [move.slot for move in moves])
+        except redis.ResponseError as refusal:
+            if "BUSYKEY" not in str(refusal):
+                raise
+            now, options = self._topology(), replace(self._migrate_options, replace=True)
+            rest = [move for move in moves if now.owner(move.slot) != target]
+            for move in rest:
+                migration.run_blocking(migration.move_keys(move, options), self._send_request)
+            self.lab.reshard(target, [move.slot for move in rest])
+
+    def _correct_imports(self, now: ClusterSnapshot) -> None:
+        """Tell each importing master of a source's successor. The slot stays open."""
+        self._last_seen = now
+        for target, slot, owner in recovery.stale_imports(now):
+            with suppress(redis.RedisError):  # it hasn't heard yet that the owner is a master
+                for form in ("NODE", "IMPORTING"):
+                    self.lab.cluster_command(target, "SETSLOT", slot, form, self.lab.id_of(owner))
+
+    def _witnesses(self, master: str, heirs: list[str]) -> list[str]:
+        """Return the running nodes that will accept a master's successor without a repair."""
+        now = self._last_seen
+        stuck = {target for target, _, owner in recovery.imports(now) if owner == master}
+        stuck |= {target for target, _, _ in recovery.stale_imports(now)}
+        return [
+            name
+            for name in filter(self.is_running, self.servers())
+            if name not in stuck and not (heirs and all(self.is_cut(name, x) for x in heirs))
+        ]
 
     def _open(self, slot: int, source: str, target: str) -> migration.Move:
         lab = self.lab
@@ -125,13 +198,23 @@ class ClusterRoles(Roles["ClusterLab"]):
         migration.run_blocking(migration.open_slot(move), self._send_request)
         return move
 
-    def _move_half(self, move: migration.Move) -> None:
+    def _move_half(self, move: migration.Move) -> bool:
+        """Return False if the target can't take keys yet, as for two seconds after a restart."""
         with self.patient_client(move.source.name) as client:
             keys: Any = client.execute_command("CLUSTER", "GETKEYSINSLOT", move.slot, _KEYS_MAX)
         if keys:
-            password = self.lab._password
-            options = migration.MigrateOptions(login=[password] if password else [])
-            self._send_request(migration.migrate_request(move, options, sorted(keys)[::2]))
+            half = sorted(keys)[::2]
+            try:
+                self._send_request(migration.migrate_request(move, self._migrate_options, half))
+            except redis.ResponseError as refusal:
+                if "CLUSTERDOWN" not in str(refusal):
+                    raise
+                return False
+        return True
+
+    @property
+    def _migrate_options(self) -> migration.MigrateOptions:
+        return migration.MigrateOptions(login=[self.lab._password] if self.lab._password else [])
 
     def _send_request(self, request: migration.Request) -> Any:
         return self.lab._send_request(request, migration.MIGRATE_TIMEOUT_SECONDS)
@@ -143,11 +226,15 @@ class ClusterRoles(Roles["ClusterLab"]):
                 slots.update(map(key_slot, islice(client.scan_iter(count=1000), _KEYS_MAX)))
         return sorted(slots)[:_OPEN_SLOTS_MAX]
 
+    def _topology(self) -> ClusterSnapshot:
+        self._last_seen = self.lab.topology()
+        return self._last_seen
+
     def _ranges(self) -> tuple[OwnedRange, ...]:
         """Return the owners of all slots. The newest claim that any node knows wins."""
         claims = sorted(
             (view.epoch, view.name, first, last)
-            for member in self.lab.topology().members
+            for member in self._topology().members
             for view in member.sights.values()
             for first, last in view.slots
         )

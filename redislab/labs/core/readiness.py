@@ -8,6 +8,7 @@ them.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 import redis
@@ -22,12 +23,16 @@ if TYPE_CHECKING:
 READY_SECONDS = 60.0
 
 
-def wait_until_ready(lab: Lab, timeout: float) -> None:
-    """Run the lab until it is ready; see `Lab.wait_until_ready`."""
+def wait_until_ready(
+    lab: Lab, timeout: float, on_poll: Callable[[Any], None] | None = None
+) -> None:
+    """Run the lab until it is ready; see `Lab.wait_until_ready`. `on_poll` gets each snapshot."""
     is_simulated = lab.world == "sim"
     streams = StreamProbe()
 
     def is_ready(now: Any) -> bool:
+        if on_poll is not None:
+            on_poll(now)
         try:
             return lab._is_ready(now) and (is_simulated or lab._passes_probes(streams))
         except (redis.ConnectionError, redis.TimeoutError):

@@ -500,6 +500,7 @@ class Faults:
         """Move half of the keys of a cluster's slots to the next master, and the rest at the end.
 
         Meanwhile, clients get `ASK`, or `TRYAGAIN` for several keys. Afterward, they get `MOVED`.
+        If a replica replaces the source, the target answers `CLUSTERDOWN` until this ends.
         `lab.reshard` moves slots to a master of your choice, and doesn't stop halfway.
 
         Args:
@@ -555,7 +556,8 @@ class Faults:
         `lab.heal` ends only cuts and delays, and returns at once.
 
         Raises:
-            TimeoutError: The nodes did not recover within a minute, or two in "sim".
+            TimeoutError: The nodes did not recover within a minute, or two in "sim", or a
+                resharding can't be finished.
         """
         lab, roles, cuts = self._lab, self._roles, set(self._lab.cuts)
         self.end_all()
@@ -579,6 +581,8 @@ class Faults:
         if self._ledger.entries:  # these needed all nodes
             self.end_all()
             roles.wait_until_recovered()
+        if left := [entry.name for entry in self._ledger.entries.values()]:
+            raise TimeoutError(f"{left[0]} could not be ended: {roles.obstacle}")
         return Fault()
 
     def end_matching(self, name: str, node: str) -> None:

@@ -38,6 +38,7 @@ class Roles(Generic[LabT_co]):
         is_replicated: Whether the masters can have replicas.
         redirects_clients: Whether clients leave the entry for the nodes' own addresses.
         lab: The lab.
+        obstacle: The error that last kept a fault from ending.
     """
 
     is_replicated: ClassVar[bool] = False
@@ -45,6 +46,12 @@ class Roles(Generic[LabT_co]):
 
     def __init__(self, lab: LabT_co) -> None:
         self.lab = cast("LabT_co", proxy(lab))  # a lab closes when its last reference is dropped
+        self.obstacle = ""
+
+    @property
+    def timeout(self) -> float:
+        """How many seconds a fault or a repair waits for the nodes."""
+        return _TIMEOUT_SECONDS[self.lab.world]
 
     # -- who is who ------------------------------------------------------------------------------
 
@@ -157,7 +164,7 @@ class Roles(Generic[LabT_co]):
 
     def wait_until_recovered(self) -> None:
         """Wait until the lab is ready again."""
-        self.lab.wait_until_ready(_TIMEOUT_SECONDS[self.lab.world])
+        self.lab.wait_until_ready(self.timeout)
 
     def let_replicas_catch_up(self, master: str, timeout: float = _CATCH_UP_SECONDS) -> bool:
         """Wait for the writes so far, so that a test decides which writes a fault loses."""
@@ -209,8 +216,7 @@ class Roles(Generic[LabT_co]):
 
     def patient_client(self, node: str) -> redis.Redis:
         """Return a new client for commands that take long, or whose replies are binary."""
-        timeout = _TIMEOUT_SECONDS[self.lab.world]
-        password = self.lab._password_of(node)
+        password, timeout = self.lab._password_of(node), self.timeout
         return self.lab.backend.client(node, OBSERVER, password=password, socket_timeout=timeout)
 
     def info(self, node: str) -> Mapping[str, Any]:
@@ -234,10 +240,16 @@ class Roles(Generic[LabT_co]):
 
     def wait(self, condition: Condition, problem: str, why: Callable[[], str] = str) -> None:
         """Run the lab until a condition holds, or raise TimeoutError with `problem` and `why`."""
-        world = self.lab.world
-        if not self.poll(condition, _TIMEOUT_SECONDS[world], _POLL_SECONDS[world]):
-            sentences = f"after {_TIMEOUT_SECONDS[world]:g} s, {problem}", why()
-            raise TimeoutError(". ".join(filter(None, sentences)))
+        if not self.try_waiting(condition):
+            raise self.timed_out(problem, why())
+
+    def try_waiting(self, condition: Condition) -> bool:
+        """Like `wait`, but return whether the condition held in time."""
+        return self.poll(condition, self.timeout, _POLL_SECONDS[self.lab.world])
+
+    def timed_out(self, problem: str, why: str = "") -> TimeoutError:
+        """Return the error for a wait that has lasted for `timeout`."""
+        return TimeoutError(". ".join(filter(None, [f"after {self.timeout:g} s, {problem}", why])))
 
     def poll(self, condition: Condition, timeout: float, every: float = FAST_POLL_SECONDS) -> bool:
         """Run the lab until a condition holds, and return whether it did in time."""
