@@ -115,7 +115,7 @@ class Listeners:
             assert contexts is not None, "certificates must be loaded before listening"
             await self._open(config.tls_port, "TLS", contexts.clients)
         if config.unixsocket:
-            await self._open_unix(config.unixsocket)
+            await self._open_unix(self._socket_path())
         if not self.servers:
             self._fail("Configured to not listen anywhere, exiting.", None)
         self._active = configured
@@ -134,6 +134,14 @@ class Listeners:
                 self.servers.append(server)
         if len(self.servers) == opened and config.bind:
             self._fail_on_port(port, kind, None)
+
+    def _socket_path(self) -> str:
+        """Return the path of the Unix socket, which starts at `dir`, as all of Redis's paths do."""
+        name = self.node.config.unixsocket
+        if os.path.isabs(name):  # noqa: PTH117
+            return name
+        path = self.node.config.absolute(name)
+        return min(path, os.path.relpath(path), key=len)  # the limit is about 100 bytes
 
     async def _open_unix(self, path: str) -> None:
         if os.path.exists(path):  # noqa: ASYNC240, PTH110 - runs once, at startup

@@ -99,8 +99,9 @@ async def _serve(config: Config, kind: NodeKind, sink: LogSink) -> int:
     node.log.notice("monotonic clock: POSIX clock_gettime")
     try:
         if config.pidfile:
-            _write_pid(config.pidfile, node)
-            node.shutdown.exit_hooks.append(lambda: _remove_pid(config.pidfile, node))
+            pid_path = config.absolute(config.pidfile)
+            _write_pid(pid_path, node)
+            node.shutdown.exit_hooks.append(lambda: _remove_pid(pid_path, node))
         Signals(node, asyncio.get_running_loop()).listen()
         await node.start()
     except OSError:
