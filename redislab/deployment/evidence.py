@@ -21,6 +21,11 @@ if TYPE_CHECKING:
 
 # A dead node refuses connections, which nobody can count.
 _KILLS = frozenset({"kill", "faults.crash", "faults.failover", "faults.restart_node"})
+_PARTITIONS = frozenset({"faults.partition", "faults.partition_sentinels"})
+_NO_HANGING = (
+    "{method}() couldn't make new connections hang, because {cause}. They open and get no reply, so"
+    " a client's read timeout fires instead of its connect timeout."
+)
 
 
 class Evidence:
@@ -82,6 +87,25 @@ class Evidence:
         """Return a sentence for each reply that `lose_reply` has lost."""
         events = self._lab.journal.events[self._events :]
         return [f"Lost the reply to: {x.detail}" for x in events if x.kind == LOST_REPLY_EVENT]
+
+    def limitations(self) -> list[str]:
+        """Return a sentence for each kind of partition in which new connections didn't hang."""
+        methods = dict.fromkeys(
+            FAULT_TYPES[each.name].method
+            for each in self.faults
+            if each.name in _PARTITIONS and each.scope is not None and each.scope.is_at_clients
+        )
+        if not methods or self._lab.world == "sim":
+            return []
+        from redislab.worlds.real import syn_filter  # a browser has no real world
+
+        if not syn_filter.can_drop_handshakes():
+            cause = "that needs Linux with CONFIG_TCP_MD5SIG"
+        elif self._injector.endpoint is None:
+            cause = "the test doesn't use the fixture redis_url"
+        else:
+            return []
+        return [_NO_HANGING.format(method=each, cause=cause) for each in methods]
 
     def later_commands(self, program: str, option: str) -> list[str]:
         """Return what to do about the commands that Redis 7.0 lacks.

@@ -83,7 +83,8 @@ def pytest_runtest_makereport(
     if _WATCH in item.stash and (report.when == "call" or report.failed):
         evidence = item.stash[_WATCH].evidence
         advice = evidence.later_commands(options.program(), "--redislab-server")
-        if lines := [*evidence.counts(), *evidence.lost_replies(), *advice]:
+        limitations = evidence.limitations() if report.failed else []
+        if lines := [*evidence.counts(), *evidence.lost_replies(), *limitations, *advice]:
             report.sections.append(("redislab", "\n".join(lines)))
         if report.passed and (unmet := evidence.unmet_faults()):
             report.user_properties.append((_UNMET_PROPERTY, "\n".join(unmet)))
