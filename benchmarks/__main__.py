@@ -8,7 +8,6 @@ import platform
 import subprocess
 import sys
 from dataclasses import asdict
-from pathlib import Path
 
 from benchmarks.build import build_rows
 from benchmarks.caching import application_rows
@@ -29,6 +28,7 @@ from benchmarks.rows import SERVER_BENCHMARKS as SERVER_ROWS
 from benchmarks.rows import Plan, Row
 from benchmarks.sentinel import sentinel_rows, sentinel_sim_rows
 from benchmarks.servers import MissingError
+from redislab import paths
 
 # The function that yields each benchmark group's rows, by its name on the command line.
 BENCHMARKS = {
@@ -64,7 +64,9 @@ def main() -> int:
     parser.add_argument("--quick", action="store_true", help="fewer tests, requests and rounds")
     parser.add_argument("--rounds", type=int, help="measurements per result (default 5)")
     parser.add_argument("--requests", type=int, help="requests per measurement (default 100000)")
-    parser.add_argument("--json", type=Path, metavar="FILE", help="also write the results as JSON")
+    parser.add_argument(
+        "--json", type=paths.expand, metavar="FILE", help="also write the results as JSON"
+    )
     options = parser.parse_args()
     for name in options.what:
         if name not in BENCHMARKS:

@@ -23,6 +23,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from benchmarks.rows import Plan, Row
+from redislab import paths
 from redislab.sheets import Sheet
 from redislab.sheets.catalog import find_sheet
 from redislab.sheets.handout import notebooks
@@ -200,7 +201,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m benchmarks.grading", description=__doc__)
     parser.add_argument("--students", type=int, default=STUDENT_COUNT, help="default %(default)s")
     parser.add_argument("--sheet", default=SHEET_NAME, help="default %(default)s")
-    parser.add_argument("--keep", type=Path, metavar="DIR", help="keep all files in DIR")
+    parser.add_argument("--keep", type=paths.expand, metavar="DIR", help="keep all files in DIR")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="redislab-class-") as scratch:
         folder = options.keep or Path(scratch)

@@ -24,10 +24,11 @@ from benchmarks.metered_server import Meter, metered_site
 from benchmarks.rows import Plan, Row
 from benchmarks.servers import MissingError
 from book.tools.serve import address, open_server
+from redislab import paths
 
 ROUNDS = 10
 # The folder of the built website.
-SITE = Path(os.environ.get("REDISLAB_SITE", "_build/html"))
+SITE = paths.expand(os.environ.get("REDISLAB_SITE", "_build/html"))
 WELCOME_PAGE, LESSON_PAGE = "book/welcome.html", "notebooks/03-sentinel/automatic-failover.html"
 CHART_PAGE = "notebooks/05-sharding/consistent-hashing.html"
 STORED_LINKS = Path(__file__).parents[1] / "tests" / "views" / "stored_links.json"

@@ -11,6 +11,7 @@ import tempfile
 import time
 from collections.abc import Iterator
 
+from redislab import paths
 from redislab.worlds.real.ports import free_port
 
 HOST = "127.0.0.1"
@@ -34,7 +35,7 @@ def find_program(name: str) -> str:
     path = shutil.which(name)
     if path is None:
         raise MissingError(f"{name} is not installed")
-    return path
+    return paths.program(path)  # the PATH may be relative, and servers run in other folders
 
 
 @contextlib.contextmanager

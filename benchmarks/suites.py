@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import Any
 
 from benchmarks.report import describe_run, write_report
+from redislab import paths
 from tests.servers import our_server, real_server
 from tests.tcl import (
     suite,
@@ -59,7 +60,9 @@ def main() -> int:
     parser.add_argument("suites", nargs="+", choices=SUITE_FILES)
     parser.add_argument("--jobs", type=int, default=1, help="files at a time (default 1)")
     parser.add_argument("--minutes", type=float, help="stop then, and report the rest as not run")
-    parser.add_argument("--json", type=Path, metavar="FILE", help="also write the results as JSON")
+    parser.add_argument(
+        "--json", type=paths.expand, metavar="FILE", help="also write the results as JSON"
+    )
     options = parser.parse_args()
     source = suite.find_source()
     if source is None or shutil.which("tclsh") is None:

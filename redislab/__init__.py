@@ -14,6 +14,7 @@ The website's API reference lists the public packages. Every other import path i
 from redislab.shadowing import ExplainedImport
 
 with ExplainedImport(__name__):
+    import os
     from importlib import import_module
     from typing import TYPE_CHECKING
 
@@ -21,6 +22,8 @@ with ExplainedImport(__name__):
     from redislab.lazy import lazy_exports
 
     compat.install()
+    if os.environ.get("REDISLAB_SERVER"):  # before the process changes its folder
+        import_module("redislab.paths").remember_server()
 
 if TYPE_CHECKING:
     from IPython.core.interactiveshell import InteractiveShell

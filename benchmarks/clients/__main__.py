@@ -8,7 +8,6 @@ import sys
 from collections import defaultdict
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 from typing import Any
 
 from benchmarks.clients import programs, trial
@@ -24,6 +23,7 @@ from benchmarks.clients.schedules import (
 )
 from benchmarks.report import describe_run, write_report
 from benchmarks.servers import MissingError
+from redislab import paths
 
 # The labels of schedules that run one after another, and the programs that go through them.
 Trial = tuple[list[str], list[str]]
@@ -154,8 +154,13 @@ def _parser() -> argparse.ArgumentParser:
     add("--default-runs", type=int, default=1, help="the same, for clients with their defaults")
     add("--jobs", type=int, default=1, help="trials at a time (default: %(default)s)")
     add("--world", choices=("redis", "live"), default="redis", help="live is redislab's servers")
-    add("--server", metavar="PROGRAM", help="another real server, such as valkey")
-    add("--json", type=Path, metavar="FILE", help="also write the results as JSON")
+    add(
+        "--server",
+        type=paths.program,
+        metavar="PROGRAM",
+        help="another real server, such as valkey",
+    )
+    add("--json", type=paths.expand, metavar="FILE", help="also write the results as JSON")
     add("--update", action="store_true", help="keep the other results in that file")
     return parser
 

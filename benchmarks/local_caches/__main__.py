@@ -8,7 +8,6 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from itertools import product
-from pathlib import Path
 from typing import Any
 
 from benchmarks.clients import programs
@@ -16,6 +15,7 @@ from benchmarks.local_caches import trial
 from benchmarks.local_caches.caches import CACHES, TTL_SECONDS, run_java
 from benchmarks.report import describe_run, write_report
 from benchmarks.servers import MissingError
+from redislab import paths
 
 
 def main() -> int:
@@ -61,7 +61,7 @@ def _parser() -> argparse.ArgumentParser:
     add("--limit", type=float, default=trial.LIMIT_SECONDS, help="seconds (default: %(default)s)")
     add("--runs", type=int, default=3, help="runs of each case (default: %(default)s)")
     add("--jobs", type=int, default=4, help="trials at a time (default: %(default)s)")
-    add("--json", type=Path, metavar="FILE", help="also write the results as JSON")
+    add("--json", type=paths.expand, metavar="FILE", help="also write the results as JSON")
     return parser
 
 

@@ -38,6 +38,7 @@ from book.tools.terminal import Terminal, format_duration, interrupt_once
 from book.tools.website.course_notices import course_notices
 from book.tools.website.pages import PagesError
 from book.tools.website.site import Site
+from redislab import paths
 from redislab.i18n import ENGLISH
 from redislab.worlds.real import descriptors
 
@@ -59,7 +60,9 @@ NO_LABS_MESSAGE = (
 def main(arguments: Sequence[str] | None = None) -> int:
     """Build the website and return the exit code."""
     parser = argparse.ArgumentParser(prog="python -m book.tools.build", description=__doc__)
-    parser.add_argument("--root", type=Path, default=Path.cwd(), help="the project's folder")
+    parser.add_argument(
+        "--root", type=paths.expand, default=Path.cwd(), help="the project's folder"
+    )
     parser.add_argument("--world", choices=WORLDS, help="show every lesson in this world")
     parser.add_argument("--every-world", action="store_true", help="also run the other worlds")
     parser.add_argument(

@@ -33,6 +33,7 @@ from book.tools.solutions import read_notebook
 from book.tools.translation.catalogs import read
 from book.tools.translation.sources import page_catalog
 from book.tools.translation.written_in import is_page_written_in, is_written_in
+from redislab import paths
 from redislab.i18n import ENGLISH, UNTRANSLATED_MARK, tr_noop, use_language
 from redislab.i18n.catalog import CatalogError
 from redislab.i18n.markdown import Translate, translate_markdown
@@ -248,7 +249,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     parser.add_argument("language", help=f"one of {', '.join(languages())}, or all")
-    parser.add_argument("--root", type=Path, default=Path.cwd(), help="the project's folder")
+    parser.add_argument(
+        "--root", type=paths.absolute, default=Path.cwd(), help="the project's folder"
+    )
     options = parser.parse_args(arguments)
     try:
         editions = chosen_editions(options.root, [options.language])

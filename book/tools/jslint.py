@@ -26,6 +26,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from book.tools.node import LINT_REQUIREMENT, ROOT, NodeError, install, provide
+from redislab import paths
 
 LINT_FOLDER = ROOT / "lint"
 JS_SUFFIXES = (".js", ".mjs", ".cjs", ".d.ts")
@@ -48,7 +49,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         description=__doc__,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    parser.add_argument("--root", type=Path, default=ROOT, help="the folder to check")
+    parser.add_argument("--root", type=paths.expand, default=ROOT, help="the folder to check")
     root = parser.parse_args(arguments).root.resolve()
     try:
         provide(LINT_REQUIREMENT)

@@ -12,6 +12,8 @@ import threading
 from collections.abc import Sequence
 from pathlib import Path
 
+from redislab import paths
+
 try:
     from PIL import Image
     from selenium.common import TimeoutException
@@ -149,10 +151,13 @@ def main(arguments: Sequence[str] | None = None) -> int:
     """Record the pictures and return the exit code."""
     parser = argparse.ArgumentParser(prog="python -m book.tools.picture", description=__doc__)
     parser.add_argument(
-        "--site", type=Path, default="_build/html", help="the built website (default: %(default)s)"
+        "--site",
+        type=paths.expand,
+        default="_build/html",
+        help="the built website (default: %(default)s)",
     )
     parser.add_argument(
-        "--output", type=Path, default="book/images", help="a folder (default: %(default)s)"
+        "--output", type=paths.expand, default="book/images", help="a folder (default: %(default)s)"
     )
     parser.add_argument("--edition", choices=PICTURES, help="record only this edition")
     options = parser.parse_args(arguments)

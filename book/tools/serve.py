@@ -27,6 +27,7 @@ from typing import BinaryIO
 from urllib.parse import parse_qs, urlsplit
 
 from book.tools.terminal import interrupt_once
+from redislab import paths
 
 HOST = "127.0.0.1"
 
@@ -193,7 +194,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     """Serve until interrupted and return the exit code."""
     parser = argparse.ArgumentParser(prog="python -m book.tools.serve", description=__doc__)
     parser.add_argument("--port", type=int, default=8000)
-    parser.add_argument("--folder", type=Path, default=Path("_build/html"))
+    parser.add_argument("--folder", type=paths.expand, default=Path("_build/html"))
     options = parser.parse_args(arguments)
     if not (options.folder / "index.html").exists():
         print(f"There is no website in {options.folder}. Build it: make site", file=sys.stderr)

@@ -12,10 +12,10 @@ import re
 import ssl
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
-from pathlib import Path
 from typing import Any
 from urllib.parse import unquote, unquote_plus
 
+from redislab import paths
 from redislab.benchmark.settings import Tls
 from redislab.worlds.base import Address
 
@@ -238,8 +238,8 @@ def _parse_tls(options: Mapping[str, Any]) -> Tls:
         for name, field_name in _TLS_FIELD_BY_OPTION.items()
         if options.get(name)
     }
-    # The load generator runs in another directory, and OpenSSL reads `cacertdir` only on demand.
-    texts |= {name: str(Path(path).absolute()) for name, path in texts.items() if name != "ciphers"}
+    # The files are read for later connections, too, when the working directory may have changed.
+    texts |= {name: str(paths.absolute(path)) for name, path in texts.items() if name != "ciphers"}
     return Tls(
         **texts,
         insecure=not verifies,

@@ -14,6 +14,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import json
+import os
 import select
 import selectors
 import subprocess
@@ -263,13 +264,14 @@ class _Worker:
         self.error: BenchmarkError | None = None
         self.ended = False
         self._buffer = bytearray()
-        root = Path(redislab.__file__).parents[1]
+        # It imports this copy of the package, but stays in our folder, where relative paths start.
+        search_path = [str(Path(redislab.__file__).parents[1]), os.environ.get("PYTHONPATH")]
         self._process = subprocess.Popen(
-            [sys.executable, "-m", "redislab.benchmark.worker"],
+            [sys.executable, "-P", "-m", "redislab.benchmark.worker"],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             bufsize=0,
-            cwd=root,
+            env=os.environ | {"PYTHONPATH": os.pathsep.join(filter(None, search_path))},
         )
         weakref.finalize(self, _kill, self._process)
         assert self._process.stdin is not None

@@ -16,6 +16,7 @@ from pathlib import Path
 from statistics import median
 from typing import TextIO
 
+from redislab import paths
 from redislab.chaos.checks import Failure
 from redislab.chaos.clusterrun import ClusterRun
 from redislab.chaos.compare import Comparison, summary
@@ -139,12 +140,16 @@ def _parser() -> argparse.ArgumentParser:
     )
     parser.add_argument(
         "--journal",
-        type=Path,
+        type=paths.expand,
         metavar="DIR",
         help="write each run's schedule, report, messages and space-time diagram to DIR",
     )
-    parser.add_argument("--schedule", type=Path, metavar="FILE", help="run a schedule from JSON")
-    parser.add_argument("--export", type=Path, metavar="FILE", help="write the schedule as JSON")
+    parser.add_argument(
+        "--schedule", type=paths.expand, metavar="FILE", help="run a schedule from JSON"
+    )
+    parser.add_argument(
+        "--export", type=paths.expand, metavar="FILE", help="write the schedule as JSON"
+    )
     parser.add_argument("--shrink", action="store_true", help="minimize a failing schedule")
     parser.add_argument("--code", action="store_true", help="print it as a program and exit")
     parser.add_argument(

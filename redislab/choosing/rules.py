@@ -17,6 +17,7 @@ from importlib.resources import files
 from pathlib import Path
 from typing import Any
 
+from redislab import paths
 from redislab.choosing.formulas import FormulaError, Tree, parse_formula, variable_names
 from redislab.choosing.templates import Setting, parse_settings, timer_settings
 from redislab.i18n import tr_label, trc
@@ -75,7 +76,7 @@ class Rules:
             OSError: The file cannot be read.
             ValueError: The file is not TOML, or its rules are inconsistent; the message says where.
         """
-        text = Path(path).read_text(encoding="utf-8-sig")
+        text = paths.expand(path).read_text(encoding="utf-8-sig")
         try:
             return cls(tomllib.loads(text))
         except tomllib.TOMLDecodeError as error:

@@ -16,6 +16,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from itertools import takewhile
 from textwrap import fill
 
+from redislab import paths
 from redislab.deployment.control import ControlPort, help_lines
 from redislab.deployment.deployment import Deployment
 from redislab.deployment.evidence import Evidence, likely_cause
@@ -110,8 +111,10 @@ def main(argv: list[str]) -> int:
             return SIGNALED + signals.received[0] if command else 0
         except (OSError, ValueError, RuntimeError, WorldError) as error:
             return _fail(str(error), 1)
-        code = _run(command, {**os.environ, **variables}, signals)
+        code = _run(command, {**os.environ, **paths.server_variable(), **variables}, signals)
         report(control.controller.evidence)
+        if code:
+            sys.stderr.writelines(f"redislab up: note: {each}\n" for each in report.limitations)
         return code or int(options.strict and report.has_warned)
 
 
@@ -120,6 +123,7 @@ class _Report:
 
     def __init__(self, options: argparse.Namespace) -> None:
         self.has_warned = False
+        self.limitations: dict[str, None] = {}  # of all tests, which may explain a failure
         self._options = options
 
     def __call__(self, evidence: Evidence) -> None:
@@ -132,6 +136,7 @@ class _Report:
             self.has_warned = True
         else:
             lines += [f"note: {each}" for each in evidence.unmet_faults()]
+        self.limitations |= dict.fromkeys(evidence.limitations())
         sys.stderr.write("".join(f"redislab up: {line}\n" for line in lines))
 
 

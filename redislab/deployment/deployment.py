@@ -13,6 +13,7 @@ from urllib.parse import quote
 
 import redis
 
+from redislab import paths
 from redislab.deployment.access import Access
 from redislab.deployment.baseline import Baseline
 from redislab.deployment.topologies import TOPOLOGIES, with_defaults
@@ -122,7 +123,7 @@ class Deployment:
     ) -> None:
         if world == "sim":
             raise ValueError("the world 'sim' has no sockets; use 'live' or 'redis'")
-        settings = with_defaults(topology, arguments)
+        settings = with_defaults(topology, _with_absolute_program(arguments))
         self._world, self._access = world, Access(bind, user or "", acl or "")
         self._access.lab_arguments(topology, settings)  # refuse before anything listens
         self._ports: dict[str, dict[str, int]] = {}
@@ -192,6 +193,7 @@ class Deployment:
             topology: Start this topology, with only the given arguments. None keeps both.
             arguments: Arguments for the lab.
         """
+        arguments = _with_absolute_program(arguments)
         settings = with_defaults(topology, arguments) if topology else self._settings | arguments
         topology = topology or self.topology
         self._access.lab_arguments(topology, settings)
@@ -270,6 +272,12 @@ class Deployment:
                 node = nodes[turn % len(nodes)]
                 return node.host, node.port
         return None
+
+
+def _with_absolute_program(arguments: dict[str, Any]) -> dict[str, Any]:
+    """Locate the program now, because `reset` may start it again from another folder."""
+    name = arguments.get("program")
+    return arguments | {"program": paths.program(name)} if name else arguments
 
 
 def _asks_for_password(node: NodeHandle) -> bool:

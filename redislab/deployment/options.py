@@ -8,10 +8,16 @@ from __future__ import annotations
 import argparse
 import re
 from collections.abc import Callable
+from pathlib import Path
 from typing import Any
+
+from redislab import paths
 
 ACCESS_ARGUMENTS = ("tls", "user", "acl", "bind")
 """The arguments of `Deployment` that aren't its lab's."""
+
+# The directives whose file must exist already, which it can't in a node's new folder.
+_INPUT_DIRECTIVE = re.compile(r"include|aclfile|tls-.*-(file|dir)")
 
 
 def _setting(text: str) -> tuple[str, str]:
@@ -61,12 +67,26 @@ def add_options(add: Callable[..., object], prefix: str = "") -> None:
         add(f"--{prefix}{name.replace('_', '-')}", **details)
 
 
-def deployment_arguments(parsed: argparse.Namespace, prefix: str = "") -> dict[str, Any]:
-    """Return the arguments for `Deployment` that the given options stand for."""
+def deployment_arguments(
+    parsed: argparse.Namespace,
+    prefix: str = "",
+    folder_of: Callable[[str], Path | None] = lambda _path: None,
+) -> dict[str, Any]:
+    """Return the arguments for `Deployment` that the given options stand for.
+
+    Args:
+        parsed: The options.
+        prefix: What their names begin with.
+        folder_of: Returns the folder at which a path starts, if that isn't the current one.
+    """
     values = {name: getattr(parsed, prefix.replace("-", "_") + name) for name in OPTIONS}
     arguments = {name: value for name, value in values.items() if value is not None}
     if "config" in arguments:
-        arguments["config"] = dict(arguments["config"])
+        arguments["config"] = config = dict(arguments["config"])
+        for name, value in config.items():
+            if _INPUT_DIRECTIVE.fullmatch(name) and (path := value.strip("\"'")):
+                config[name] = str(paths.absolute(path, folder_of(path)))
     if "server" in arguments:
-        arguments["program"] = arguments.pop("server")
+        server = arguments.pop("server")
+        arguments["program"] = paths.program(server, folder_of(server))
     return arguments

@@ -10,6 +10,8 @@ from importlib.resources import files
 from itertools import pairwise
 from pathlib import Path
 
+from redislab import paths
+
 __all__ = ["SCRAPE_SECONDS", "Night", "fires_at", "load_nights", "rates"]
 
 SCRAPE_SECONDS = 15
@@ -57,7 +59,7 @@ def load_nights(path: str | Path | None = None) -> dict[str, Night]:
     if path is None or (path == "nights.jsonl" and not Path(path).exists()):
         text = files("redislab").joinpath("lessons/on_call/nights.jsonl").read_text("utf-8")
     else:
-        text = Path(path).read_text(encoding="utf-8")
+        text = paths.expand(path).read_text(encoding="utf-8")
     lines = text.splitlines()
     return {night.name: night for night in (Night(**json.loads(line)) for line in lines)}
 

@@ -27,6 +27,7 @@ from pathlib import Path
 from statistics import median
 from typing import Any, Self
 
+from redislab import paths
 from redislab.cluster.slots import key_slot
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.worlds.base import WorldError
@@ -125,7 +126,7 @@ class MigrationComparison:
             OSError: The file cannot be read.
             ValueError: The file does not contain such results.
         """
-        data: Any = json.loads(Path(path).read_text(encoding="utf-8"))
+        data: Any = json.loads(paths.expand(path).read_text(encoding="utf-8"))
         try:
             moves = tuple(MigrationResult(**each) for each in data.pop("moves"))
             return cls(**data, moves=moves)

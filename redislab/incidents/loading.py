@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import inspect
 import sys
-from pathlib import Path
 from traceback import extract_tb
 from types import ModuleType
 
+from redislab import paths
 from redislab.incidents.catalog import find_incident
 from redislab.incidents.incident import Incident, incident_in
 
@@ -20,7 +20,7 @@ def load_incident(name_or_path: str) -> type[Incident]:
     Raises:
         ValueError: There is no such incident, or the file is unreadable or broken.
     """
-    path = Path(name_or_path)
+    path = paths.expand(name_or_path)
     if path.suffix != ".py":
         try:
             return find_incident(name_or_path)

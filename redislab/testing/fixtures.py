@@ -80,6 +80,7 @@ def redis_addresses(_redislab_deployment: Deployment, _redislab_clean_lab: None)
 @pytest.fixture
 def lab_seed(request: pytest.FixtureRequest) -> int:
     """Return the seed of this test, for a lab or a random generator of your own."""
+    request.node.stash[options.HAS_SEED] = None
     return options.seed_of(request.node)
 
 

@@ -26,6 +26,7 @@ from typing import Any
 import pytest
 
 from redislab.i18n import tr
+from redislab.testing.options import FOLDER_VARIABLE
 
 _TEST_MODULE = "test_cell"
 _NAMES_MODULE = "_redislab_notebook"
@@ -90,7 +91,7 @@ def run_pytest(*arguments: FunctionType | str) -> PytestRun:
     source = "\n\n".join([f"from {_NAMES_MODULE} import *", *map(_source_of, tests)])
     namespace = inspect.unwrap(tests[0]).__globals__
     results, output = _Results(namespace, tests), io.StringIO()
-    with TemporaryDirectory() as folder, chdir(folder), _isolated(namespace):
+    with TemporaryDirectory() as folder, _isolated(namespace), chdir(folder):
         Path("pytest.ini").write_text(_SETTINGS, encoding="utf-8")
         Path(f"{_TEST_MODULE}.py").write_text(source, encoding="utf-8")
         with redirect_stdout(output), redirect_stderr(output):
@@ -128,6 +129,7 @@ def _isolated(namespace: Mapping[str, Any]) -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setitem(sys.modules, _NAMES_MODULE, module)
         patch.setattr(sys, "dont_write_bytecode", True)
+        patch.setenv(FOLDER_VARIABLE, str(Path.cwd()))
         for name, value in _ENVIRONMENT.items():
             patch.setenv(name, value or "")  # so that it is restored, even if pytest sets it
             if value is None:

@@ -9,12 +9,15 @@ import argparse
 import inspect
 import os
 import re
+import shlex
 import sys
-from collections.abc import Generator
+from collections.abc import Generator, Iterable
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from redislab import paths
 from redislab.deployment.options import ACCESS_ARGUMENTS, add_options
 from redislab.testing.reproduce import reproducing_arguments
 
@@ -31,12 +34,17 @@ ADDRESS_FIELDS = (
     *("reader_url", "username", "password", "ca_file", "sentinel_password"),
 )
 PREFIX = "redislab-"
+FOLDER_VARIABLE = "REDISLAB_PYTEST_FOLDER"
+"""Where the user has started the run, for a pytest that itself starts somewhere else."""
+HAS_SEED = pytest.StashKey[None]()
+"""Marks a test that has got its seed. `fixturenames` lacks what a test requests at run time."""
 
 _SEED_FIXTURE = "lab_seed"
 _SEED_PROPERTY = "redislab_seed"
 _RERUN_PROPERTY = "redislab_rerun"
 _REAL_TIME_PROPERTY = "redislab_real_time"
 _DEPLOYMENT_FIXTURE = "_redislab_deployment"
+_START_FOLDER = pytest.StashKey[Path]()
 
 
 def seed_of(item: pytest.Item) -> int:
@@ -60,6 +68,26 @@ def chosen_world(settings: argparse.Namespace) -> WorldName | None:
     if settings.redislab_server and world not in {None, "redis"}:
         raise pytest.UsageError(f"--redislab-server runs a real program, which {world} doesn't")
     return "redis" if settings.redislab_server else world
+
+
+def start_folder(config: pytest.Config) -> Path:
+    """Return the folder in which the user has started the run."""
+    if _START_FOLDER not in config.stash:
+        given = os.environ.pop(FOLDER_VARIABLE, "")  # a run that a test starts has its own folder
+        config.stash[_START_FOLDER] = Path(given or config.invocation_params.dir)
+    return config.stash[_START_FOLDER]
+
+
+def folder_of(config: pytest.Config, path: str) -> Path:
+    """Return where an option's path starts: at the ini file, if only that has it."""
+
+    def is_in(words: Iterable[object]) -> bool:
+        return any(re.search(rf"""(^|[=\s"']){re.escape(path)}["']?$""", str(x)) for x in words)
+
+    typed = [*config.invocation_params.args, *shlex.split(os.environ.get("PYTEST_ADDOPTS", ""))]
+    if config.inipath and is_in(config.getini("addopts")) and not is_in(typed):
+        return config.inipath.parent
+    return start_folder(config)
 
 
 def needs_sockets(item: pytest.Item) -> bool:
@@ -87,6 +115,8 @@ def lab_arguments(item: pytest.Item) -> dict[str, Any]:
             if name in marker.kwargs:
                 raise TypeError(f"choose the {name} with --redislab-{name}, not in the marker")
         arguments = {**marker.kwargs, **arguments}
+    if arguments.get("program"):
+        arguments["program"] = paths.program(arguments["program"], start_folder(item.config))
     return arguments
 
 
@@ -129,7 +159,16 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     """Check the options, and register the marker."""
     chosen_world(config.option)
+    start_folder(config)  # before any test can inherit the variable
     config.addinivalue_line("markers", "redislab(**arguments): arguments for the test's lab")
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_xdist_setupnodes(config: pytest.Config, specs: Iterable[Any]) -> None:
+    """Tell local workers where paths start, because a conftest.py may have changed the folder."""
+    for spec in specs:
+        if spec.popen:
+            spec.env |= {FOLDER_VARIABLE: str(start_folder(config)), **paths.server_variable()}
 
 
 @pytest.hookimpl(trylast=True)
@@ -152,8 +191,8 @@ def pytest_runtest_makereport(
 ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     """Attach the seed and the arguments to a failure, as properties, which xdist passes on."""
     report = yield
-    # A fixture that the test requested at run time is in the names by now.
-    if report.failed and _SEED_FIXTURE in getattr(item, "fixturenames", ()):
+    has_seed = HAS_SEED in item.stash or _SEED_FIXTURE in getattr(item, "fixturenames", ())
+    if report.failed and has_seed:
         report.user_properties += [
             (_SEED_PROPERTY, seed_of(item)),
             (_RERUN_PROPERTY, _rerun_arguments(item)),

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Generator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -62,7 +63,7 @@ def deployment_of(config: pytest.Config, settings: Any = None) -> Deployment:
         settings = settings or config.option
         given = deployment_arguments(settings, options.PREFIX)
         access = {name: given[name] for name in ACCESS_ARGUMENTS if name in given}
-        arguments = _lab_arguments(settings, {"seed": settings.redislab_seed})
+        arguments = _lab_arguments(config, settings, {"seed": settings.redislab_seed})
         world: Any = "redis" if options.chosen_world(settings) == "redis" else "live"
         deployment = Deployment(world=world, **access, **arguments)
         config.add_cleanup(lambda: environment.close_or_exit(config, deployment.close))
@@ -174,19 +175,20 @@ def pytest_runtest_teardown(item: pytest.Item) -> Generator[None]:
 
 
 def _arguments_of(item: pytest.Item, seed: int) -> dict[str, Any]:
-    return _lab_arguments(item.config.option, {"seed": seed, **options.lab_arguments(item)})
+    own = {"seed": seed, **options.lab_arguments(item)}
+    return _lab_arguments(item.config, item.config.option, own)
 
 
-def _lab_arguments(settings: Any, own: dict[str, Any]) -> dict[str, Any]:
+def _lab_arguments(config: pytest.Config, settings: Any, own: dict[str, Any]) -> dict[str, Any]:
     """Return the topology and the arguments of a lab: a test's own, and the run's that fit it."""
     from redislab.deployment.topologies import TOPOLOGIES
 
     topology = own.get("topology", settings.redislab_topology)
-    given = deployment_arguments(settings, options.PREFIX)
+    given = deployment_arguments(settings, options.PREFIX, partial(options.folder_of, config))
     shared = {
         name: value
         for name, value in given.items()
         if name == "program" or (topology in TOPOLOGIES and TOPOLOGIES[topology].takes(name))
     }
-    config = {"config": shared["config"] | (own.get("config") or {})} if "config" in shared else {}
-    return {"topology": topology, **shared, **own, **config}
+    merged = {"config": shared["config"] | (own.get("config") or {})} if "config" in shared else {}
+    return {"topology": topology, **shared, **own, **merged}

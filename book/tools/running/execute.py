@@ -22,6 +22,7 @@ from book.tools.lessons import Lesson
 from book.tools.running.inputs import run_inputs
 from book.tools.running.kernels import ForkServer
 from book.tools.solutions import read_notebook
+from redislab import paths
 from redislab.views.findings import STRICT_VARIABLE
 from redislab.worlds.programs import server_here
 
@@ -231,6 +232,7 @@ def _kernel_environment(root: Path) -> dict[str, str]:
         "IPYTHONDIR": str(profile.parent),
         # These are the lesson's own values, so a run that differs from the text is an error.
         STRICT_VARIABLE: "1",
+        **paths.server_variable(),  # a kernel runs in its notebook's folder
     }
 
 

@@ -14,6 +14,7 @@ from babel import Locale, UnknownLocaleError
 
 from book.tools.translation import catalogs
 from book.tools.translation.sources import Message, catalog_sources
+from redislab import paths
 from redislab.i18n.catalog import CatalogError
 
 
@@ -22,7 +23,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser = argparse.ArgumentParser(prog="python -m book.tools.translation", description=__doc__)
     parser.add_argument("command", choices=("missing", "update", "check"))
     parser.add_argument("languages", nargs="*", help="codes such as zh; by default, all")
-    parser.add_argument("--root", type=Path, default=Path.cwd(), help="the project's folder")
+    parser.add_argument(
+        "--root", type=paths.expand, default=Path.cwd(), help="the project's folder"
+    )
     options = parser.parse_args(arguments)
     known = sorted(each.parent.name for each in options.root.glob("redislab/locale/*/python.po"))
     failed = False

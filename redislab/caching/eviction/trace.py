@@ -10,9 +10,9 @@ from contextlib import ExitStack
 from dataclasses import dataclass, field
 from hashlib import blake2b
 from itertools import chain, islice
-from pathlib import Path
 from typing import IO
 
+from redislab import paths
 from redislab.caching.eviction import binary, monitor, streams, tables
 from redislab.caching.eviction.columns import Column, Columns
 from redislab.caching.eviction.streams import REQUESTS_MAX, Content, TraceError
@@ -118,7 +118,7 @@ def read_trace(
         raise TypeError('the file must be open for reading bytes: use open(path, "rb")')
     with ExitStack() as stack:
         if isinstance(file, str | os.PathLike):
-            file = stack.enter_context(Path(file).expanduser().open("rb"))
+            file = stack.enter_context(paths.expand(file).open("rb"))
         on_batch = _size_check(file, progress)
         content = streams.unpack(file, stack)
         notes: list[str] = []

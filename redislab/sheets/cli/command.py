@@ -7,7 +7,7 @@ import os
 import sys
 from pathlib import Path
 
-from redislab import redis_adapter
+from redislab import paths, redis_adapter
 from redislab.i18n import ENGLISH, languages
 from redislab.sheets.cli.command_grade import grade_class
 from redislab.sheets.cli.command_make import answers, list_sheets, make
@@ -116,13 +116,19 @@ def _add_make_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     add("sheet", help="the sheet to make, such as 3")
     recipients = parser.add_mutually_exclusive_group(required=True)
-    recipients.add_argument("--students", type=Path, metavar="FILE", help="the class list")
+    recipients.add_argument("--students", type=paths.expand, metavar="FILE", help="the class list")
     recipients.add_argument("--student", metavar="ID", help="a single student")
     _add_column_arguments(parser)
     _add_key_argument(parser)
     add("--edition", type=int, metavar="N", help="the sheet's edition (default: the newest)")
     _add_language_argument(parser)
-    add("--out", type=Path, default=Path(), metavar="DIR", help="the output folder (default: .)")
+    add(
+        "--out",
+        type=paths.expand,
+        default=Path(),
+        metavar="DIR",
+        help="the output folder (default: .)",
+    )
     add("--print", action="store_true", help="also write HTML to print, and PDF with Chromium")
     add("--force", action="store_true", help="overwrite notebooks even if they have answers")
 
@@ -130,8 +136,13 @@ def _add_make_arguments(parser: argparse.ArgumentParser) -> None:
 def _add_grade_arguments(parser: argparse.ArgumentParser) -> None:
     parser.set_defaults(action=grade_class)
     add = parser.add_argument
-    add("folder", type=Path, metavar="HAND-INS", help="a folder, a zip file or a single notebook")
-    add("--students", type=Path, metavar="FILE", help="the class list")
+    add(
+        "folder",
+        type=paths.expand,
+        metavar="HAND-INS",
+        help="a folder, a zip file or a single notebook",
+    )
+    add("--students", type=paths.expand, metavar="FILE", help="the class list")
     _add_column_arguments(parser)
     _add_key_argument(parser)
     add("--sheet", help="grade only this sheet (default: every sheet that was handed in)")
@@ -143,15 +154,15 @@ def _add_grade_arguments(parser: argparse.ArgumentParser) -> None:
     )
     add(
         "--overrides",
-        type=Path,
+        type=paths.expand,
         metavar="CSV",
         help=f"manual overrides, see below (default: {DEFAULT_FILE}, if it exists)",
     )
-    add("--out", type=Path, metavar="CSV", help="write the table of grades to this file")
+    add("--out", type=paths.expand, metavar="CSV", help="write the table of grades to this file")
     add("--plain", action="store_true", help="format that table for scripts, not spreadsheets")
     add(
         "--gradebook",
-        type=Path,
+        type=paths.expand,
         metavar="FILE",
         help="write a file to import into the platform that the class list came from",
     )
@@ -162,7 +173,7 @@ def _add_grade_arguments(parser: argparse.ArgumentParser) -> None:
     )
     add(
         "--feedback",
-        type=Path,
+        type=paths.expand,
         metavar="DIR",
         help="the folder for the students' feedback pages (default: 'feedback' beside the table)",
     )
@@ -191,7 +202,7 @@ def _add_answers_arguments(parser: argparse.ArgumentParser) -> None:
     _add_language_argument(parser)
     add(
         "--out",
-        type=Path,
+        type=paths.expand,
         metavar="FILE",
         help="write the sheet with its solutions, as .ipynb, .html or .pdf",
     )

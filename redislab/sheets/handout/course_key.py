@@ -10,6 +10,7 @@ import os
 import secrets
 from pathlib import Path
 
+from redislab import paths
 from redislab.sheets.handout.privacy import keep_private, writing_private
 
 KEY_FILE = "course.key"
@@ -22,7 +23,8 @@ class KeyMissingError(ValueError):
 def key_files(given: str | None) -> list[Path]:
     """Return the files that may hold a key, which notebooks must not read."""
     # Path.is_file raises for a key that is too long to be a file name.
-    return [Path(name) for name in (KEY_FILE, given) if name and os.path.isfile(name)]  # noqa: PTH113
+    files = [paths.expand(name) for name in (KEY_FILE, given) if name]
+    return [each for each in files if os.path.isfile(each)]  # noqa: PTH113
 
 
 def load_key(key_or_path: str | None, *, may_create: bool) -> tuple[str, str]:
@@ -36,7 +38,7 @@ def load_key(key_or_path: str | None, *, may_create: bool) -> tuple[str, str]:
     Raises:
         KeyMissingError: There is no key, or it is empty.
     """
-    path = Path(KEY_FILE if key_or_path is None else key_or_path)
+    path = paths.expand(KEY_FILE if key_or_path is None else key_or_path)
     if key_or_path is not None and path not in key_files(key_or_path):
         if path.suffix == ".key" or os.sep in key_or_path:
             raise KeyMissingError(f"course key file not found: {key_or_path}")
