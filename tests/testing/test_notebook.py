@@ -82,3 +82,66 @@ def test_an_interrupt_stops_the_cell():
 def test_other_arguments_are_rejected(arguments, message):
     with pytest.raises((TypeError, ValueError), match=message):
         run_pytest(*arguments)
+
+
+FAILURES = """
+import os, sys
+import pytest
+
+test_data = [1]
+
+class TestElse:
+    def test_it(self): assert False
+
+def helper():
+    raise ValueError(object())
+
+def hidden():
+    __tracebackhide__ = True
+    raise AssertionError("my words")
+
+@pytest.fixture
+def breaks_later():
+    yield
+    raise OSError
+
+def test_helper():
+    helper()
+
+def test_hidden():
+    hidden()
+
+def test_setup(missing): pass
+
+def test_teardown(breaks_later): pass
+
+def test_skipped(): pytest.skip()
+
+def test_text(): raise ValueError("assert nothing")
+
+def test_isolated():
+    assert test_data and sys.dont_write_bytecode and "CI" not in os.environ
+    assert os.environ["COLUMNS"] == "78" and __name__ == "test_cell"
+"""
+
+
+def test_each_failure_has_its_message_and_its_line_in_the_cell(monkeypatch):
+    monkeypatch.setenv("CI", "1")
+    monkeypatch.setattr(sys, "dont_write_bytecode", False)
+    page = Page()
+    page.run(FAILURES)
+    names = ("helper", "hidden", "setup", "teardown", "skipped", "text", "isolated")
+    run = run_pytest(*(page.cells.names[f"test_{name}"] for name in names))
+    assert run.passed == ("test_teardown", "test_isolated")
+    assert run.located == {
+        "test_helper": "helper() failed in line 11 (`raise ValueError(object())`):"
+        " ValueError: <object object>",
+        "test_hidden": "test_hidden() failed in line 26 (`hidden()`): AssertionError: my words",
+        "test_setup": "test_setup() in line 28 could not run: fixture 'missing' not found",
+        "test_teardown": "breaks_later() failed in line 20 (`raise OSError`): OSError",
+        "test_text": 'test_text() failed in line 34 (`def test_text(): raise ValueError("assert'
+        ' nothing")`): ValueError: assert nothing',
+    }
+    assert repr(run) == run.output
+    with pytest.raises(AttributeError):
+        run.passed = ()
