@@ -35,7 +35,7 @@ test("a word finds its other forms, and a name also its parts", () => {
 test("a word in capitals is a command if the book has it, and stop words count only as commands", () => {
   finds({ verb: "Keys move and moved. They expire, expire. How to get the key", reply: "MOVED GET EXPIRE", other: "timeout getter" }, {
     MOVED: "reply", "moved ": "verb reply", "KEYS ": "verb", "GET ": "reply", "get ": "", "the key": "verb", "key get": "verb", EXPIRE: "reply",
-    "TIMEOUT ": "other verb", "HOW TO GET KEYS": "verb", "the ": "", a: "",
+    "TIMEOUT ": "other verb", "HOW TO GET KEYS": "verb", "the ": "", a: "", "MOVED EXPIRE": "reply",
   });
   finds({ verb: "wait", command: "WAIT WAIT" }, { "wait ": "command verb" });
   finds({ synonym: "timeout", command: "EXPIRE" }, { EXPIRE: "command synonym" });
@@ -72,6 +72,8 @@ test("titles, lessons, phrases and whole pages on the subject rank higher", () =
   finds({ code: { ...other, code: "quorum" }, text: { ...other, text: "quorum" }, title: { ...other, title: "quorum" } }, { quorum: "title text code" });
   finds({ "book/api": "quorum", "book/apiary": "quorum", "notebooks/a": "quorum" }, { quorum: "notebooks/a book/apiary book/api" });
   finds({ half: "hash hash hash x y z", apart: "hash x y z w tag", reversed: "tag hash x y z w", phrase: "x y z w hash tag" }, { "hash tag": "phrase apart reversed half" });
+  finds({ apart: "hash x y z w v tag tag", phrase: "tag x y z w v hash tag" }, { "hash tag": "phrase apart" });
+  finds({ less: [{ text: "hash tag" }, { text: "x" }], more: [{ text: "hash tag" }, { text: "hash" }] }, { "hash tag": "more less" });
   finds({ nine: "hash,        tag", eight: "hash,       tag" }, { "hash tag": "eight nine" });
   finds({ once: [{ text: "quorum" }, { text: "x" }], twice: [{ text: "quorum" }, { text: "quorum" }] }, { quorum: "twice once" });
   finds({ long: [{ text: "quorum" }, { text: "x y z w" }], short: "quorum" }, { quorum: "short long" });
@@ -94,8 +96,21 @@ test("Chinese is found by characters, pairs and the names in the word lists", ()
   finds({ apart: "缓存 x 穿透", together: "x 缓存 穿透" }, { 缓存穿透: "together apart" });
 });
 
+test("a pair that probably spans two Chinese words counts less than those words", () => {
+  /** @type {(pairs: Record<string, number>) => string} Each pair has one page, and is repeated in another section's terms. */
+  const order = (pairs) => searchIn({
+    ...Object.fromEntries(Object.keys(pairs).map((pair) => [pair, pair])),
+    "book/api": { terms: Object.entries(pairs).map(([pair, count]) => `${pair} `.repeat(count - 1)).join("") },
+  })("缓存穿透").map(({ page }) => page).filter((page) => page in pairs).join(" ");
+  assert.equal(order({ 缓存: 2, 存穿: 2, 穿透: 2 }), "缓存 穿透 存穿");
+  assert.equal(order({ 缓存: 2, 存穿: 3, 穿透: 4 }), "缓存 存穿 穿透");
+  assert.equal(order({ 缓存: 2, 存穿: 21, 穿透: 22 }), "存穿 穿透 缓存");
+  assert.equal(order({ 缓存: 22, 存穿: 21, 穿透: 2 }), "缓存 存穿 穿透");
+  finds({ pair: "缓存", single: "存" }, { 缓存: "pair", 存锁: "single pair" });
+});
+
 test("the language switch translates the terms that it knows", () => {
-  const expected = { 主节点的故障转移: "master failover", 主库: "master", "从库 lag": "follower lag", 主节点猫: "master", 猫: "猫", "the  replica": "the  replica", "猫 lag": "猫 lag" };
+  const expected = { 主节点的故障转移: "master failover", 主库: "master", "从库 lag": "follower lag", 主节点猫: "master", 猫主节点: "master", 猫: "猫", "the  replica": "the  replica", "猫 lag": "猫 lag" };
   for (const [query, english] of Object.entries(expected)) assert.equal(inEnglish(LISTS, query), english);
 });
 

@@ -234,6 +234,19 @@ test("a practice sheet shows its progress, and remembers a solution that was sho
   assert.deepEqual(texts(".sheet-solution"), ["It is 7.", ""]);
 });
 
+test("a practice sheet doesn't replace a file that was chosen meanwhile", async () => {
+  await reset();
+  python.answer = () => {};
+  await press("Make a practice sheet");
+  assert.equal(find(".sheet-card button").disabled, true);
+  Object.defineProperty(find("[type=file]"), "files", { value: [fileOf(notebook())] });
+  await fire(find("[type=file]"), "change");
+  await until(() => find(".sheet"));
+  answer(asked("practice sheet").at(-1));
+  await settle();
+  assert.deepEqual([texts(".sheet-name"), find(".sheet-card button").disabled], [["shard.ipynb"], false]);
+});
+
 test("a sheet stays usable if Python fails", async () => {
   await reset();
   python.answer = () => labs.stop("no memory.");

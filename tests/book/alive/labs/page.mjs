@@ -179,3 +179,20 @@ test("a cell's lab appears at once, and is disabled when Python ends", async () 
   end();
   assert.deepEqual([calls, python.requests], [[["disable"], ["disconnect"]], []]);
 });
+
+test("a node keeps the focus although its label has changed", async () => {
+  const nodes = (/** @type {string} */ state) => ["a", "b"].map((name) => `<button class="rl-pick" data-name="${name}">${state}</button>`).join("");
+  await takeOver();
+  find("main").innerHTML = nodes("up");
+  stage.html = nodes("down");
+  find("[data-name=b]").focus();
+  await opened();
+  assert.ok(web.document.activeElement === find(".lab-living [data-name=b]"));
+});
+
+test("a first command doesn't take the focus from elsewhere on the page", async () => {
+  await takeOver({ player: { pause: () => find(".lab-living input").focus() } });
+  find("#outside").focus();
+  await opened();
+  assert.equal(web.document.activeElement.id, "outside");
+});
