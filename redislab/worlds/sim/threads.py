@@ -42,8 +42,10 @@ _FOREIGN_LOOP_MESSAGE = (
 )
 # Threads are inspected whenever this much virtual time has passed.
 _INSPECTION_SECONDS = 0.05
-# Another loop that runs this long between two uses of the lab has waited for something.
-_FOREIGN_WAIT_SECONDS = 0.1
+# Another loop that fires this many heartbeats between two uses of the lab has waited for something.
+# Unlike with seconds, a long computation or a stall of a busy machine counts only once.
+_FOREIGN_HEARTBEATS = 4
+_HEARTBEAT_SECONDS = 0.02
 # A warning points at the first caller outside these packages.
 _LIBRARIES = frozenset({"redislab", "redis", "contextlib"})
 
@@ -71,9 +73,9 @@ class SingleThreadGuard:
         self._inspected_at = 0.0
         self._from_worker: NeedsLiveError | None = None
         self._host_loop: asyncio.AbstractEventLoop | None = None  # which `lab.clock()` began on
-        # The other loop that last used the lab, and its time when it ran again after that.
+        # The other loop that last used the lab, and the heartbeats that it has fired since.
         self._foreign_loop: asyncio.AbstractEventLoop | None = None
-        self._resumed_at: float | None = None
+        self._heartbeats = 0
 
     @property
     def is_reserved(self) -> bool:
@@ -171,15 +173,18 @@ class SingleThreadGuard:
     def _note_loop(self, loop: asyncio.AbstractEventLoop) -> None:
         """Report a loop that began inside `lab.clock()`, or that has waited since its last use."""
 
-        def resume() -> None:
-            self._resumed_at = loop.time()
+        def beat() -> None:
+            if loop is self._foreign_loop:
+                self._heartbeats += 1
+                if self._heartbeats < _FOREIGN_HEARTBEATS:
+                    loop.call_later(_HEARTBEAT_SECONDS, beat)
 
-        resumed_at, self._resumed_at = self._resumed_at, None
         is_same, self._foreign_loop = loop is self._foreign_loop, loop
-        if resumed_at is not None or not is_same:
-            loop.call_soon(resume)
-        waited = loop.time() - resumed_at if is_same and resumed_at is not None else 0.0
-        if waited >= _FOREIGN_WAIT_SECONDS or (self._on_clock and loop is not self._host_loop):
+        has_waited = is_same and self._heartbeats >= _FOREIGN_HEARTBEATS
+        self._heartbeats = 0
+        if has_waited or not is_same:
+            loop.call_later(_HEARTBEAT_SECONDS, beat)
+        if has_waited or (self._on_clock and loop is not self._host_loop):
             self._report(_FOREIGN_LOOP_MESSAGE)
 
 

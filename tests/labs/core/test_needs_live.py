@@ -3,6 +3,7 @@
 import asyncio
 import threading
 import time
+import warnings
 import weakref
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
@@ -252,11 +253,27 @@ def test_a_lab_on_another_loop_warns_once_that_loop_has_waited():
             with lab.clock():
                 client.set("code", 1, px=50)
                 lab.run_for(0.01)
-            await asyncio.sleep(0.2)
+            for _ in range(6):  # in several steps, because a busy machine may sleep through one
+                await asyncio.sleep(0.025)
             with pytest.warns(RuntimeWarning, match=r"another event loop.*'live'"):
                 client.get("code")
 
     asyncio.run(main())
+
+
+def test_another_loop_that_got_no_cpu_time_is_not_told_that_it_waited():
+    async def main():
+        with SingleLab() as lab:
+            client = lab.client()
+            client.set("code", 1)
+            await asyncio.sleep(0)
+            time.sleep(0.15)  # noqa: ASYNC251 - the loop doesn't run, as on a busy machine
+            await asyncio.sleep(0)
+            await asyncio.sleep(0)
+            return client.get("code")
+
+    with warnings.catch_warnings(action="error"):
+        assert asyncio.run(main()) == b"1"
 
 
 @pytest.mark.parametrize("world", ["sim", "live"])

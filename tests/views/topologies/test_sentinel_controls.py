@@ -3,6 +3,7 @@
 import asyncio
 import json
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -203,19 +204,24 @@ def test_simulation_is_accessed_only_from_the_cell_thread():
     view = lab.view()
     thread_ids = []
 
+    def deliver(handler, *arguments):
+        # It blocks, as a running cell does. A loop that awaited a slow thread would get a warning.
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(handler, *arguments).result()
+
     async def use_view_in_notebook():
         assert view.widget is not None
         buttons, status = controls(view)
         run = view.pass_time
         view.pass_time = lambda seconds: (thread_ids.append(threading.get_ident()), run(seconds))
-        await asyncio.to_thread(buttons["play time"].click)
+        deliver(buttons["play time"].click)
         await asyncio.sleep(0)
         for _ in range(3):
             step = {"type": "step", "turn": view.greeting()["turn"]}
-            await asyncio.to_thread(view._replay._on_message, None, step, [])
+            deliver(view._replay._on_message, None, step, [])
             lab.run_for(0.1)
             await asyncio.sleep(0)
-        await asyncio.to_thread(buttons["kill -9"].click)
+        deliver(buttons["kill -9"].click)
         await asyncio.sleep(0)
         assert status.value == ""
 
