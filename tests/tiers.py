@@ -117,6 +117,8 @@ def pytest_configure(config: pytest.Config) -> None:
     patch.setitem(globals(), "_selected_tier", config.getoption("--tier"))
     if _selected_tier in DETERMINISTIC_TIERS:
         _refuse_real_time(patch)
+        # On a busy machine, a view would cut its playback steps short.
+        patch.setattr("redislab.views.core.watch.TICK_WORK_SECONDS", float("inf"))
         if not hasattr(config, "workerinput"):  # workers inherit the controller's PATH
             _replace_other_programs(config, patch)
 

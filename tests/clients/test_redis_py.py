@@ -66,8 +66,9 @@ def test_asyncio_client(server: Address, protocol: int) -> None:
     async def run_commands() -> list[object]:
         async with redis.asyncio.Redis(port=server.port, protocol=protocol) as client:
             await client.delete("queue")
-            waiting = asyncio.create_task(client.blpop(["queue"], timeout=5))
-            await asyncio.sleep(0.05)
+            waiting = asyncio.create_task(client.blpop(["queue"], timeout=0))
+            while not (await client.info("clients"))["blocked_clients"]:
+                assert not waiting.done()
             await client.rpush("queue", "job")
             return [await waiting, await client.echo("x")]
 

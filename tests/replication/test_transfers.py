@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import subprocess
-import time
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -91,7 +90,7 @@ def test_replica_of_a_sync_only_master_serves_sub_replicas() -> None:
 
 def test_master_serves_a_sync_only_replica() -> None:
     def scenario(group: ServerGroup) -> None:
-        group.start("a", "--repl-timeout", "3")
+        group.start("a")
         group.query("a", "SET k 1")
         group.skip_log("a")
         with RawReplica(group.servers["a"], start=False) as replica:
@@ -101,8 +100,12 @@ def test_master_serves_a_sync_only_replica() -> None:
             group.note(f"{replica.read_until([b'SET', b'k', b'2'])}")
             group.note_log("a")
             # Only now: an earlier PING would add to the offset that is compared below.
-            group.query("a", "CONFIG SET repl-ping-replica-period 1")
-            time.sleep(3.5)  # it never sends an ACK, but is not timed out
+            group.query("a", "CONFIG SET repl-ping-replica-period 1 repl-timeout 1")
+            # It never sends an ACK. Any other replica is dropped while its lag is 2.
+            group.until(
+                lambda: int(group.field("a", "slave0").partition(",lag=")[2]) >= 3,
+                "the replica's lag did not grow",
+            )
             group.note(group.field("a", "slave0").partition(",lag=")[0])
             replica.send(b"SYNC")
             group.call("a", "SET k 3")

@@ -101,6 +101,7 @@ def test_unresponsive_server_applies_backpressure_to_clients() -> None:
             (pool,) = proxy.node.pools.values()
             _, writer = await asyncio.open_connection(HOST, proxy.port)
             writer.write(request(b"SET", b"a", b"v" * 100_000) * 200)
+            await async_until(lambda: server.commands)
             await asyncio.sleep(0.3)
             (connection,) = pool.shards[0].connections
             assert connection.sent_bytes + sum(map(len, connection.unsent)) < 3 * MIB

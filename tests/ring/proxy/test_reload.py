@@ -140,11 +140,10 @@ def test_failed_reload_disconnects_clients_of_the_new_pool() -> None:
                     assert not reload.done()
                     await asyncio.sleep(0)
                 assert not await reload
-                client.settimeout(2)
+                client.setblocking(False)
                 with contextlib.suppress(ConnectionError):
                     client.sendall(request(b"PING"))
-                    await asyncio.sleep(0.03)
-                    assert client.recv(16) == b""
+                    assert await asyncio.get_running_loop().sock_recv(client, 16) == b""
 
     asyncio.run(check())
 

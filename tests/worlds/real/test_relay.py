@@ -15,6 +15,7 @@ import pytest
 from redislab.worlds.real import relay as relays
 from redislab.worlds.real.loop_thread import OwnedLoop
 from redislab.worlds.real.relay import Link, Relay
+from tests.waiting import TIMEOUT_SCALE
 
 LOCALHOST = "127.0.0.1"
 LOOP_FACTORIES = {
@@ -27,11 +28,11 @@ LOOP_FACTORIES = {
 def run_with_relay(request):
     """A function that runs a test coroutine with a new `RelayRig`, on each kind of loop."""
 
-    def run_scenario(scenario, timeout=20):
+    def run_scenario(scenario):
         async def run():
             rig = await RelayRig().open()
             try:
-                async with asyncio.timeout(timeout):
+                async with asyncio.timeout(60 * TIMEOUT_SCALE):
                     return await scenario(rig)
             finally:
                 await rig.close()
@@ -288,7 +289,7 @@ def test_blocked_reader_applies_backpressure(run_with_relay, is_cut, monkeypatch
         await near.drain()
         return held, received == size
 
-    held, is_all = run_with_relay(scenario, timeout=60)
+    held, is_all = run_with_relay(scenario)
     assert is_all
     assert held < 1024 * 1024
 
@@ -361,4 +362,4 @@ def test_connection_accepted_during_stop_is_closed(run_with_relay):
                 assert await asyncio.get_running_loop().sock_recv(client, 1) == b""
         assert not rig.relay.connections
 
-    run_with_relay(scenario, timeout=5)
+    run_with_relay(scenario)
