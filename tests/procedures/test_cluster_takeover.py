@@ -10,6 +10,8 @@ from tests.procedures.cluster_events import QUICK
 from tests.procedures.cluster_shell import TIMEOUT
 from tests.versions.advice import on_every_server
 
+pytestmark = pytest.mark.end_to_end
+
 TITLE = "Lost quorum"
 OLD = {f"{TAG}old:{number}": "old" for number in range(60)}
 NEW = {f"{TAG}new:{number}": "new" for number in range(30)}
@@ -72,7 +74,6 @@ def check_that_an_empty_replica_is_refused(world):
         assert in_cluster(operator, OLD) == set(OLD)
 
 
-@pytest.mark.end_to_end
 def test_a_replica_that_never_synced_is_refused():
     check_that_an_empty_replica_is_refused("sim")
 
@@ -127,7 +128,6 @@ def test_a_survivor_is_copied_before_a_node_with_a_newer_epoch_overrules_it():
         assert in_copies(operator, output, NEW) == set(NEW)
 
 
-@pytest.mark.end_to_end
 def test_the_other_shards_serve_while_one_has_no_node_left():
     with operated("sim", 0, replicas=1) as (lab, operator):
         lab.client("redis-1").mset(OLD)

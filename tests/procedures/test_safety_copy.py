@@ -65,7 +65,7 @@ def reader(output):
     return re.findall(r"To read them: (.*)", output)[-1]
 
 
-@on_every_server(in_ci=[])
+@on_every_server()
 @pytest.mark.parametrize("place", ["", ELSEWHERE], ids=["this host", "another host"])
 def test_running_servers_are_copied_whole(place, bash):
     with servers() as (lab, master, replica):
@@ -92,7 +92,7 @@ def test_running_servers_are_copied_whole(place, bash):
         assert len(copies | {check(replica)}) == 3
 
 
-@on_every_server(in_ci=[])
+@on_every_server()
 def test_a_stopped_server_is_copied_whatever_its_files(bash, tmp_path):
     with servers(replicas=0) as (lab, server):
         data, config = Path(data_folder(lab, server)), lab.client(server).info()["config_file"]
@@ -123,7 +123,7 @@ def test_a_stopped_server_is_copied_whatever_its_files(bash, tmp_path):
         assert "0 keys" in bash(copy)
 
 
-@on_every_server(in_ci=[])
+@on_every_server()
 def test_a_copy_keeps_the_snapshot_that_it_replaces_and_needs_the_password(bash):
     with servers(replicas=0) as (lab, server):
         send(lab, server, "SAVE", "FLUSHDB")
@@ -147,7 +147,7 @@ def restoring(config=CONFIG):
         yield lab, shell, master, blocks
 
 
-@on_every_server(in_ci=[])
+@on_every_server()
 @pytest.mark.parametrize("appendonly", ["yes", "no"])
 def test_the_undo_of_a_repeated_restore_has_the_newer_data(appendonly):
     with restoring(CONFIG | {"appendonly": appendonly}) as (lab, shell, master, blocks):
@@ -166,7 +166,7 @@ def test_the_undo_of_a_repeated_restore_has_the_newer_data(appendonly):
         assert lab.client(master).exists("newer")
 
 
-@on_every_server(in_ci=[])
+@on_every_server()
 def test_a_restore_without_room_changes_nothing_unless_the_copy_is_skipped():
     with restoring() as (lab, shell, master, (replace, start, undo)):
         ok, output = shell.run(FULL_DISK + replace, on=master)
@@ -179,7 +179,7 @@ def test_a_restore_without_room_changes_nothing_unless_the_copy_is_skipped():
         assert "took no safety copy" in shell.run(undo, on=master)[1]
 
 
-@on_every_server(in_ci=[])
+@on_every_server()
 def test_a_restore_copies_a_replica_that_has_the_only_data():
     with restoring() as (lab, shell, master, (replace, _, _)):
         data = Path(data_folder(lab, master))
@@ -189,7 +189,7 @@ def test_a_restore_copies_a_replica_that_has_the_only_data():
         assert shell.step(f"{reader(output)} GET newer") == "1\n"
 
 
-@on_every_server(in_ci=[])
+@on_every_server()
 def test_a_restore_warns_of_another_deployments_snapshot(tmp_path):
     with restoring() as (_, shell, master, (replace, _, _)):
         with servers() as (other, stranger, _):
@@ -199,7 +199,7 @@ def test_a_restore_warns_of_another_deployments_snapshot(tmp_path):
         assert "is from another deployment" in shell.step(replace, on=master)
 
 
-@on_every_server(in_ci=[])
+@on_every_server()
 def test_a_manual_failover_refuses_an_empty_replica_and_copies_what_it_gives_up():
     fence, _, promote, _, rejoin = section("A crash")
     with servers(replicas=3) as (lab, old, empty, behind, ahead), lab_shell(lab, 0) as shell:

@@ -15,7 +15,7 @@ from tests.versions.advice import REDIS_8, VALKEY, on_every_server
 from tests.versions.packages import ADVICE_SERVERS
 from tests.waiting import TIMEOUT_SCALE
 
-pytestmark = pytest.mark.timeout(900 * TIMEOUT_SCALE)
+pytestmark = [pytest.mark.end_to_end, pytest.mark.timeout(900 * TIMEOUT_SCALE)]
 
 MISSED = {f"missed:{number}" for number in range(500)}
 NEW = {f"new:{number}" for number in range(500)}
@@ -117,7 +117,6 @@ def check_that_an_empty_replica_is_refused(world):
         assert lab.client(survivor).info()["role"] == "slave"
 
 
-@pytest.mark.end_to_end
 def test_a_replica_that_never_synced_is_not_promoted():
     check_that_an_empty_replica_is_refused("sim")
 

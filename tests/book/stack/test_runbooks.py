@@ -33,6 +33,7 @@ pytestmark = [pytest.mark.integration, *NEEDS_PROGRAMS, pytest.mark.timeout(600)
 SHARD, MASTER, REPLICAS = "shard-1", 21, (24, 27)
 SWITCHOVER, _, _, RESET = blocks("Planned switchover")
 _, FORCE_FAILOVER, MOVE, _, REJOIN = blocks("Lost quorum")
+REFUSALS = "TestSecondFault::test_steps_that_would_do_harm_are_refused"
 ANY_REPLICA = f"{FORCE_FAILOVER.rstrip()} --any-replica"
 BACK_UP, PLAN_RESTORE, *_ = blocks("Back up and restore")
 
@@ -228,7 +229,7 @@ class TestSecondFault:
         operator.finish()
         assert all(at < crashed + 1 for at in operator.lost.values())
 
-    @pytest.mark.exhaustive(repeats="test_steps_that_would_do_harm_are_refused")
+    @pytest.mark.exhaustive(repeats=REFUSALS)
     @on_every_server(in_ci=[])
     @pytest.mark.parametrize("dead", [(), (MASTER,)], ids=["kept", "promoted"])
     def test_sentinels_that_know_a_later_failover_do_not_overrule_the_survivor(
@@ -255,7 +256,7 @@ class TestSecondFault:
         assert set(operator.lost) <= set().union(*copies)
         assert all(at < crashed + 1 for at in operator.lost.values())
 
-    @pytest.mark.exhaustive(repeats="test_steps_that_would_do_harm_are_refused")
+    @pytest.mark.exhaustive(repeats=REFUSALS)
     @on_every_server(in_ci=[])
     def test_a_replica_that_never_finished_a_sync_is_not_promoted(self, operator):
         stack = operator.stack
