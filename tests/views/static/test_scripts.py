@@ -7,15 +7,18 @@ import subprocess
 
 import pytest
 
-from book.tools.jslint import LINT_FOLDER
-from book.tools.node import ROOT, install
+from book.tools.jslint import install_packages
+from book.tools.node import ROOT
 
 pytestmark = pytest.mark.node
 
 
-@pytest.mark.parametrize("path", sorted(ROOT.glob("tests/**/*.test.mjs")), ids=lambda x: x.name)
+SCRIPTS = sorted(x.relative_to(ROOT).as_posix() for x in ROOT.glob("tests/**/*.test.mjs"))
+
+
+@pytest.mark.parametrize("path", SCRIPTS)
 def test_script_passes(path):
-    assert install(LINT_FOLDER) == ""  # which has the document for `tests/dom.mjs`
-    command = ["node", "--test-reporter=spec", path]
+    install_packages()  # the website's own, and the document of `tests/dom.mjs`
+    command = ["node", "--test-reporter=spec", ROOT / path]
     done = subprocess.run(command, capture_output=True, encoding="utf-8", check=False)
     assert done.returncode == 0, done.stdout + done.stderr
