@@ -150,7 +150,8 @@ export class Player {
     const isAnswer = this.#answersDue > 0;
     if (isAnswer) this.#answersDue -= 1;
     const staysPut = this.playing || this.#stopping || (this.realTime && this.#pausedByReader);
-    if (this.index > this.last || (this.following && !staysPut)) this.seek(this.last);
+    const isPastEnd = this.index > this.last || this.clock > this.seconds;
+    if (isPastEnd || (this.following && !staysPut)) this.seek(this.last);
     else if (isAnswer && this.following && this.playing) this.#moveTo(this.seconds);
     else this.onchange();
   }
