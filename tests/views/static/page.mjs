@@ -114,3 +114,12 @@ export const numbersIn = (element, name) => (element.getAttribute(name).match(/-
 
 /** Lets pending promises settle. */
 export const settled = () => new Promise((resolve) => { setImmediate(resolve); });
+
+/** @param {() => unknown} condition Waits for it, since importing a module takes more than a turn. */
+export async function until(condition) {
+  const deadline = Date.now() + 60_000;
+  while (!condition()) {
+    if (Date.now() > deadline) throw new Error(`still false: ${condition}`);
+    await settled();
+  }
+}

@@ -14,7 +14,7 @@ const linkOf = (/** @type {string} */ [a, b], changes = {}) => ({ a, b, kind: "d
 const spot = (/** @type {any} */ element) => numbersIn(element, "transform").map(Math.round);
 /** @type {(element: any) => number[][]} */
 const pointsOf = (element) => numbersIn(element, "d").flatMap((x, at, list) => (at % 2 ? [] : [[Math.round(x) + 0, Math.round(list[at + 1]) + 0]]));
-const ends = (/** @type {any} */ element) => [pointsOf(element)[0], pointsOf(element).at(-1)];
+const ends = (/** @type {any} */ element) => [pointsOf(element)[0], ...pointsOf(element).slice(-1)];
 /** @type {(places: Record<string, any[]>, panels?: object[]) => () => any} */
 const layoutOf = (places, panels = []) => () => ({
   height: 400, panels, places: new Map(Object.entries(places).map(([name, [x, y, label = "below"]]) => [name, { x, y, label, room: 150 }])),
@@ -177,10 +177,10 @@ test("a partition has a crack between its sides, at which a cut link and a lost 
     show({ ...model, links: [linkOf("ba", { state: "cut" })], cuts: [["a", "b"]] }, { now: 0.9 });
     const [crack, [start, end]] = [pointsOf(stage.querySelector(".rl-net-crack")), ends(part("b - a", ".rl-net-line"))];
     assert.deepEqual([[...new Set(crack.map((point) => point[axis] - middle))], crack[0][1 - axis], crack.at(-1)?.[1 - axis]], [[-4, 4], 0, length]);
-    assert.deepEqual([start?.[axis], part("b - a").matches(".rl-net-across"), all(stage, ".rl-net-side").length], [places.a[axis] + 27, true, 2]);
+    assert.deepEqual([start[axis], part("b - a").matches(".rl-net-across"), all(stage, ".rl-net-side").length], [places.a[axis] + 27, true, 2]);
     for (const point of [end, spot(stage.querySelector(".rl-net-message"))]) assert.ok(Math.abs(point[axis] - middle + 8) <= 3, String(point));
     show({ ...model, links: [linkOf("ab")] });
-    assert.deepEqual([ends(part("a - b", ".rl-net-line"))[1]?.[axis], part("a - b").matches(".rl-net-across")], [places.b[axis] - 27, false]);
+    assert.deepEqual([ends(part("a - b", ".rl-net-line"))[1][axis], part("a - b").matches(".rl-net-across")], [places.b[axis] - 27, false]);
   }
 });
 
@@ -235,7 +235,12 @@ test("a message's card pauses the picture, leads to the links under the message,
   assert.deepEqual([[99, 210], [121, 210], [110, 199], [110, 221], [100, 200], [120, 220]].map(crossing), [1, 1, 1, 1, 2, 2]);
   assert.deepEqual([player.playing, texts(card, "b, code, button")], [false, ["a → b · request", "TEXT", "Link a ↔ b…", "Link a ↔ c…"]]);
   const actions = [() => show(model), () => press(mark, "x"), () => press(mark, "Escape"), () => fire(part("a"), "pointerdown"), () => all(card, "button")[1].click(), () => show(model, { playing: true }), () => show(model, { now: 5 })];
-  assert.deepEqual([actions.map((act) => [fire(mark, "click"), act()] && isShown(card)), picked], [[true, true, false, false, false, false, false], ["a - c up"]]);
+  const staysOpen = (/** @type {() => unknown} */ act) => {
+    fire(mark, "click");
+    act();
+    return isShown(card);
+  };
+  assert.deepEqual([actions.map(staysOpen), picked], [[true, true, false, false, false, false, false], ["a - c up"]]);
 });
 
 test("a card stands above its message if it fits, inside the picture, and below a narrow picture", () => {

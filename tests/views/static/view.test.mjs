@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { all, attached, browser, button, document, fire, isShown, load, measured, notify, page, pass, placed, press, settled, texts } from "./page.mjs";
+import { all, attached, browser, button, document, fire, isShown, load, measured, notify, page, pass, placed, press, settled, texts, until } from "./page.mjs";
 
 const { html } = await load("dom.js");
 const { connect, mount, mountAll, render, style, use } = await load("redislab-view.js");
@@ -153,12 +153,9 @@ test("fragments are drawn once, and a saved copy only when it comes into sight",
   root.addEventListener("redislab:drawn", () => { drawn += 1; });
   await Promise.all([mountAll(root), mountAll(root)]);
   notify("sight", root.lastChild.firstChild, { isIntersecting: false });
-  await viewOf();
-  assert.equal(drawn, 1);
+  assert.deepEqual([drawn, [...browser.observed].filter((each) => each.kind === "sight").length], [1, 1]);
   notify("sight", root.lastChild.firstChild, { isIntersecting: true });
-  await settled();
-  await viewOf();
-  assert.equal(drawn, 2);
+  await until(() => drawn === 2);
 });
 
 test("the shell shows only the parts that its view has a use for", async () => {
@@ -356,7 +353,7 @@ test("an action is the first buttons with the fields before them", () => {
 /** @type {(kernel?: any, live?: boolean) => any} What anywidget passes to a view. */
 function widgetOf(kernel, live = true) {
   defineKind({}, { captionAt: undefined });
-  /** @type {Record<string, any>} */
+  /** @type {Record<string, any>[]} */
   const [traits, listeners] = [{ recording: JSON.stringify(recordingOf()), live, no_kernel_notice: "No kernel." }, {}];
   /** @type {string[]} */
   const sent = [];
@@ -402,8 +399,7 @@ test("a widget becomes a replay at the same frame when its kernel ends", async (
   const after = async (/** @type {string} */ status) => {
     for (const watcher of watchers) watcher(null, status);
     await settled();
-    await mount(html("div"), recordingOf()); // takes as long as the widget's own redrawing
-    await settled();
+    await until(() => widget.el.querySelector(".rl-caption"));
     return texts(widget.el, ".rl-notice, .rl-caption");
   };
   assert.deepEqual([await after("busy"), await after("dead")], [["Step b."], ["No kernel.", "Step b."]]);

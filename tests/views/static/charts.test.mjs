@@ -1,0 +1,243 @@
+// The drawings around a network picture: the timeline and its lanes, the slot bars, line charts and key tags.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { all, attached, load, numbers, numbersIn, texts } from "./page.mjs";
+
+const { barsOf, detailLabel, layersOf, placeLabels, writesTimeline } = await load("timeline.js");
+const { holdingLanes, notesOf } = await load("holdings.js");
+const { slotBars, slotTags, spread } = await load("slot-bars.js");
+const { chartCanvas, runChart } = await load("run-chart.js");
+const { describeTag, tagElement, tagRows, tagWidth } = await load("key-tag.js");
+const { timeSlider } = await load("time-axis.js");
+const { svg } = await load("dom.js");
+
+const boxOf = (/** @type {any} */ element) => numbers(element, "x", "y", "width", "height").map(Math.round);
+const textOf = (/** @type {any} */ parent, /** @type {string} */ words) => all(parent, "text").find(({ textContent }) => textContent === words);
+const spanOf = (changes = {}) => ({ writer: "w", since: 12, until: 14, count: 3, outcome: "acknowledged", node: "m", detail: "", found: null, ...changes });
+const identity = (/** @type {number} */ value) => value;
+
+/** @type {(run: object, now?: number, counts?: object, holdings?: object) => any} Without names, a second is 100 px from x = 4. */
+function timelineOf(run, now = 20, counts = {}, holdings = undefined) {
+  const stage = attached();
+  const { track } = timeSlider(stage, { zero: 10, origin: 10, recording: { meta: {} } });
+  const timeline = writesTimeline(stage);
+  timeline.resize(1008);
+  timeline.update({ start: 10, end: 20, marks: [], spans: [], ...run });
+  timeline.show(now, { acknowledged: 0, refused: 0, lost: null, ...counts }, holdings);
+  const canvas = stage.firstChild;
+  return { canvas, track, footer: timeline.footer, bars: all(canvas, "rect[data-tone]"), tracks: all(canvas, ".rl-strip-track").map(boxOf), axisY: numbersIn(canvas.querySelector(".rl-axis"), "d")[1] };
+}
+
+test("a bar covers its writes until the next one is due, within the run and up to now", () => {
+  const extent = (/** @type {any[]} */ [changes, now]) => numbers(timelineOf({ spans: [spanOf(changes)] }, now).bars[0], "x", "width").map(Math.round);
+  const cases = [[{}, 20], [{}, 13], [{}, 12], [{}, 11.9], [{ until: 12, count: 1 }, 20], [{ since: 8, until: 10 }, 20], [{ since: 19, until: 21 }, 30]];
+  assert.deepEqual(cases.map(extent), [[204, 300], [204, 100], [204, 2], [204, 0], [204, 2], [4, 100], [904, 100]]);
+  const { bars } = timelineOf({ spans: [spanOf({ outcome: "failed", detail: "timeout" })] });
+  assert.deepEqual([bars[0].textContent, bars[0].dataset.tone, ["split brain", "READONLY"].map(detailLabel)], ["3 refused · m · timeout", "amber", ["split brain", "READONLY"]]);
+});
+
+test("a mixed bar has the failures below the successes, and both stay visible", () => {
+  const alternating = (/** @type {number} */ good, /** @type {number} */ bad) => [0, 1, 2, 3].map((at) => spanOf({ since: 12 + at / 10, until: 12.05 + at / 10, count: at % 2 ? bad : good, outcome: at % 2 ? "failed" : "acknowledged" }));
+  assert.deepEqual([[1, 11], [1, 2], [11, 1]].map(([good, bad]) => layersOf(alternating(good, bad)).map((/** @type {any} */ { height }) => height)), [[3, 9], [4, 8], [6, 6]]);
+  const { bars, tracks: [[, top]] } = timelineOf({ spans: alternating(1, 2) });
+  assert.deepEqual([bars.map(boxOf), bars.map((/** @type {any} */ bar) => bar.textContent)], [[[204, top, 35, 4], [204, top + 4, 35, 8]], ["2 acknowledged", "4 refused"]]);
+  const sizes = (/** @type {number[]} */ [pitch, width, count]) => barsOf([1, 2, 3, 4].map((at) => spanOf({ since: at * pitch, until: at * pitch + width, count })), identity).length;
+  assert.deepEqual([[20, 11, 99], [20, 12, 11], [20, 12, 12], [28, 5, 1], [29, 5, 1]].map(sizes), [1, 1, 4, 1, 4]);
+});
+
+test("lanes, strips, a chart and the axis stand below each other, right of their names", () => {
+  const holdings = { master: "m", lanes: { m: [], "long-name": [] } };
+  const frames = [{ time: 10, state: { holdings, clients: { v: "left", w: "right" } } }];
+  const spans = [spanOf({ writer: "v" }), spanOf()];
+  const { canvas, tracks, bars, axisY, track } = timelineOf({ frames, spans }, 20, {}, holdings);
+  assert.deepEqual(tracks, [[71, 36, 933, 14], [71, 52, 933, 14], [71, 70, 933, 12], [71, 85, 933, 12]]);
+  assert.deepEqual([bars.map((/** @type {any} */ bar) => boxOf(bar)[1]), ["left", "right"].map((name) => numbers(textOf(canvas, name), "y")[0])], [[70, 85], [80, 95]]);
+  assert.deepEqual([axisY, numbers(canvas, "height")[0] - axisY, track.style.width, track.style.top, track.matches(".rl-has-rail")], [97, 22, "933px", "-28px", false]);
+  const alone = timelineOf({ spans: [spanOf()] });
+  assert.deepEqual([alone.tracks[0][0], textOf(alone.canvas, "client"), timelineOf({ spans }).tracks[0][0], timelineOf({ frames, spans: [spanOf()] }).canvas.textContent.includes("client")], [4, undefined, 15, true]);
+  const chart = { height: 40, left: 50, draw: (/** @type {Function} */ xOf, /** @type {number} */ y) => [10, 20].map((time) => ({ time, element: svg("line", { x: xOf(time), y }) })) };
+  const charted = timelineOf({ chart, labelLanes: 1 }, 10);
+  assert.deepEqual(all(charted.canvas, "line").map((line) => [...numbers(line, "x", "y"), line.style.display]), [[50, 62, ""], [1004, 62, "none"]]);
+  assert.deepEqual([charted.track.style.top, charted.track.matches(".rl-has-rail")], ["-22px", true]);
+});
+
+test("the totals appear with the first write", () => {
+  const shown = (/** @type {any[]} */ [run, counts]) => texts(timelineOf(run, 20, counts).footer, "span").length;
+  assert.deepEqual([[{}, {}], [{}, { acknowledged: 1, refused: 1 }], [{ spans: [spanOf()] }, {}]].map(shown), [0, 3, 3]);
+  assert.deepEqual([null, 0].map((lost) => timelineOf({}, 20, { lost }).footer.lastChild.dataset.outcome), ["unknown", "lost"]);
+});
+
+test("a label stands beside its stem, and a fault without one keeps a dot", () => {
+  const marks = [[11, "red", "first"], [11.1, "red", "second"], [15, "red"], [16, "violet"], [20, "teal", "last"]].map(([time, tone, label]) => ({ time, tone, label, title: "" }));
+  const { canvas } = timelineOf({ marks });
+  const labels = ["first", "second", "last"].map((words) => textOf(canvas, words));
+  assert.deepEqual(labels.map((label) => [...numbers(label, "x", "y").map(Math.round), label.getAttribute("text-anchor")]), [[108, 13, null], [118, 27, null], [1000, 27, "end"]]);
+  assert.deepEqual([numbersIn(labels[0].previousSibling, "d"), all(canvas, "circle").map((dot) => numbers(dot, "cx", "cy"))], [[104, 4, 36], [[504, 32]]]);
+  assert.match(canvas.getAttribute("aria-label"), /^Timeline, first at 1\.0 s, second at 1\.1 s, last at 10\.0 s/);
+});
+
+test("labels keep a gap, turn left at the edge, and yield to more important ones", () => {
+  const placed = (/** @type {any[][]} */ marks, width = 400, lanes = 1) => placeLabels(marks.map(([time, label = "12345", tone = "red"]) => ({ time, label, tone })), identity, width, lanes)
+    .map((/** @type {any} */ { x, from, lane }) => `${x}${from > x ? ">" : "<"}${lane || ""}`).join(" ");
+  assert.deepEqual([placed([[100], [141]]), placed([[100], [140]]), placed([[361]]), placed([[362]]), placed([[39]], 50), placed([[38]], 50)], ["100> 141>", "100< 140>", "361>", "362<", "39<", ""]);
+  assert.deepEqual([placed([[380], [390]], 400, 2), placed([[5], [5]], 400, 2), placed([[5], [6]])], ["380< 390<1", "5>1 5>", "6>"]);
+  assert.deepEqual([placed([[5, "kill", "red"], [6, "heal", "teal"]]), placed([[5, "+sdown", "violet"], [6, "+minor", "violet"]])], ["5>", "5>"]);
+});
+
+const AREA = { left: 100, right: 700, top: 50, xOf: (/** @type {number} */ time) => 100 + 10 * time };
+
+test("each server has a lane, in which clients share the height, and a silent one keeps what it last held", () => {
+  const lanes = holdingLanes();
+  lanes.place(AREA);
+  const drawn = (/** @type {any} */ holdings, /** @type {any[]} */ frames = []) => {
+    const description = lanes.show(holdings, frames, 5);
+    return { description, rows: all(lanes.element, ".rl-lane") };
+  };
+  const held = [[0, 20, 5, "held", 0]];
+  const before = { master: "r2", lanes: { r10: held, r2: held }, is_shard: true };
+  const { rows, description } = drawn(before);
+  assert.deepEqual(rows.map((row) => [row.dataset.name, all(row, ".rl-lane-master").length, boxOf(row.querySelector("rect[data-kind]")), numbers(row.lastChild, "x", "y"), numbers(row.children[1], "y")]), [
+    ["r2", 1, [100, 50, 200, 14], [104, 61], [61]], ["r10", 0, [100, 66, 200, 14], [104, 77], [77]],
+  ]);
+  assert.deepEqual([rows[0].lastChild.textContent, /^The lanes show only one shard's writes\. r2 holds 5/.test(description), drawn(before).rows[0] === rows[0]], ["5 of this shard's writes", true, true]);
+  const silent = (/** @type {any[]} */ last) => drawn({ master: "m", lanes: { m: null } }, [{ time: 5, state: { holdings: { lanes: { m: last } } } }]).rows[0];
+  const row = silent(held);
+  assert.deepEqual([all(row, "[data-kind]").map(({ dataset }) => dataset.kind), all(row, ".rl-lane-master").length, row.lastChild.textContent], [["last seen", "unknown"], 0, "no answer"]);
+  assert.deepEqual([[], held, [[0, 60, 5, "held", 0]]].map((last) => Math.round(numbers(silent(last).lastChild, "x")[0])), [104, 304, 635]);
+  const [shared] = drawn({ master: "m", lanes: { m: [[0, 20, 5, "held", 0], [20.2, 30, 5, "held", 1]] } }).rows;
+  assert.deepEqual([all(shared, "[data-kind]").map(boxOf), drawn(undefined)], [[[100, 50, 200, 7], [302, 57, 98, 7]], { description: "", rows: [] }]);
+});
+
+test("the words on writes at risk stand in their widest stretch, or after the lane's end, or before it", () => {
+  const at = (/** @type {number[][]} */ ...boxes) => Math.round(notesOf(boxes.map(([x, width, height = 14]) => ({ kind: "at risk", held: 1, x, width, height })), { master: "m" }, AREA)[0].x);
+  assert.deepEqual([at([150, 10], [200, 110]), at([200, 110, 7]), at([200, 50], [300, 10]), at([600, 50]), at([500, 190, 7]), at([120, 50], [690, 5])], [200, 310, 310, 497, 500, 100]);
+});
+
+const SHARES = [[0, 8191, "a"], [8192, 16383, "b"]];
+const MEMBERS = ["a", "b"].map((name) => ({ name, state: "running", slots: 8192 }));
+
+/** @type {(changes?: object, width?: number, other?: object) => any} At 1149 px, 16 slots are 1 px from x = 124. */
+function barsFor(changes, width = 1149, other = {}) {
+  const [bars, state] = [slotBars(), { nodes: MEMBERS, shares: SHARES, client: null, ...changes }];
+  bars.update([{ state }, { state: { nodes: MEMBERS, ...other } }]);
+  bars.show(state, width);
+  const { element } = bars;
+  return {
+    element, redraw: () => bars.show(state, width), height: numbers(element, "height")[0], description: element.getAttribute("aria-label"),
+    ranges: all(element, ":scope > g:not(.rl-key)"), pointers: all(element, "path").filter((path) => path.firstChild).map((path) => `${path.textContent} ${numbersIn(path, "d").slice(0, 2)}`),
+  };
+}
+
+test("a master's slots are a part of the bar, with as much of a label as fits", () => {
+  const { ranges, description, element, redraw, height } = barsFor({ shares: [[0, 8191, "a"], [8192, 8511, "b"], [8512, 8512, "b"]] });
+  assert.deepEqual(ranges.map((/** @type {any} */ range) => [...boxOf(range.children[1]), range.lastChild.textContent]), [[124, 2, 512, 20, "a · 0–8191"], [636, 2, 20, 20, "b"], [656, 2, 2, 20, ""]]);
+  assert.deepEqual([numbers(ranges[0].lastChild, "x", "y"), numbers(element.querySelector(":scope > rect"), "x", "y", "width", "height"), numbers(textOf(element, "Slot owners"), "y"), height], [[380, 16], [124.5, 2.5, 1023, 19], [16], 25]);
+  assert.match(description, /^a serves slots 0 to 8191\. .*\. 7,871 slots without an owner$/);
+  assert.deepEqual([redraw() ?? ranges[0].parentNode === element, barsFor().description], [true, "a serves slots 0 to 8191. b serves slots 8192 to 16383"]);
+  const narrow = barsFor({}, 513);
+  assert.deepEqual([boxOf(narrow.ranges[1].children[1]), numbers(textOf(narrow.element, "Slot owners"), "y"), boxOf(barsFor({}, 560).ranges[0].children[1])[0]], [[256, 19, 256, 20], [14], 124]);
+});
+
+test("a dead master's slots fade, and say why", () => {
+  const { ranges, description } = barsFor({ nodes: [{ ...MEMBERS[0], state: "paused" }, MEMBERS[1]] });
+  assert.deepEqual(ranges.map((/** @type {any} */ range) => [all(range, "rect").length, range.lastChild.textContent, /ink/.test(range.lastChild.getAttribute("style"))]), [[2, "a · frozen", true], [1, "b · 8192–16383", false]]);
+  assert.match(description, /^a owns slots 0 to 8191, but doesn't answer\. b serves/);
+});
+
+test("the client's map is a second bar, in which stale slots are framed", () => {
+  const client = { table: [[0, 9791, "a"]] };
+  const { element, ranges, description, height } = barsFor({ client });
+  assert.deepEqual([ranges.length, all(element, ".rl-stale").map(boxOf), height, barsFor({}, 1149, { client }).height, barsFor({ client }, 513).height], [3, [[636, 24, 100, 22]], 48, 48, 82]);
+  assert.match(description, /1,600 slots out of date in the client's map$/);
+  const nodes = [MEMBERS[0], { ...MEMBERS[1], state: "not followed" }];
+  assert.deepEqual([[0, 8191], [0, 8192], [16383, 16383]].map((range) => barsFor({ nodes, client: { table: [[...range, "a"]] } }).ranges.length), [4, 3, 3]);
+});
+
+test("pointers mark open slots and the latest key, and a followed key has a tag above its slot", () => {
+  const redirect = { key: "city", slot: 1600 };
+  assert.deepEqual(barsFor({ redirect, moving: [[16383, "a", "b"]] }).pointers, ["Slot 16383 is migrating from a to b 1143,9", "city 224,9"]);
+  assert.deepEqual(barsFor({ redirect: { key: "k", slot: 0 } }, 513).pointers, ["k 6,26"]);
+  const { pointers, element, description } = barsFor({ redirect, key_slots: { city: 1600, far: 8192 } });
+  const tag = element.querySelector(".rl-key");
+  assert.deepEqual([pointers, numbersIn(element.firstChild, "d"), numbersIn(tag, "transform")[1]], [["city 224,32", "far 636,32"], [224, 20, 25], 1]);
+  assert.equal(Math.round(numbersIn(tag, "transform")[0] + numbers(tag.children[1], "width")[0] / 2), 224);
+  assert.match(description, /city \(slot 1600\)\. far \(slot 8192\)$/);
+  assert.deepEqual([slotTags({ redirect, key_slots: { far: 1 } }), slotTags({ key_slots: { "{k}1": 1 } })].map(([each]) => each.tag.name), ["city", "{k}1"]);
+  assert.deepEqual(spread([{ center: 0, width: 20 }, { center: 10, width: 20 }, { center: 100, width: 20 }], 300), [0, 23, 90]);
+});
+
+test("a gauge fills as slots move, with its words where there is room, and leads to a new master's slots", () => {
+  const shares = [[0, 15, "b"], [16, 16383, "a"]];
+  const gaugeOf = (/** @type {number} */ moved, changes = {}, width = 1149) => {
+    const { element, ranges } = barsFor({ shares, resharding: { target: "b", moved, total: 16 }, ...changes }, width);
+    const [heading, frame, filled, words, funnel] = element.children;
+    return { heading, frame, filled, words, ranges, funnel: /opacity/.test(funnel.getAttribute("style")) ? numbersIn(funnel, "d").map(Math.round) : null };
+  };
+  const looks = [8, 12].map((moved) => gaugeOf(moved)).map(({ filled, words }) => [boxOf(filled)[2], words.textContent, ...boxOf(words).slice(0, 2), words.getAttribute("text-anchor"), /ink/.test(words.getAttribute("style"))]);
+  assert.deepEqual(looks, [[512, "8 of 16 to b", 642, 16, "start", true], [767, "12 of 16 to b", 885, 16, "end", false]]);
+  const full = gaugeOf(16);
+  assert.deepEqual([numbers(full.frame, "x", "y", "width", "height"), numbers(full.filled, "x", "width"), full.funnel, boxOf(full.ranges[0].children[1])[1]], [[124.5, 2.5, 1023, 19], [124.5, 1023], [124, 22, 1023, 126, 34, 124], 34]);
+  const narrow = gaugeOf(8, {}, 513);
+  assert.deepEqual([numbers(full.heading, "y"), numbers(narrow.heading, "y"), boxOf(narrow.ranges[0].children[1])[1]], [[16], [14], 68]);
+  assert.deepEqual([narrow, gaugeOf(8, { shares: SHARES }), gaugeOf(8, { key_slots: { k: 1 } }), gaugeOf(8, { shares: [[0, 0, "b"], [5, 5, "b"]] })].map(({ funnel }) => funnel), [null, null, null, null]);
+  assert.equal(barsFor({}, 1149, { resharding: {} }).height, 57);
+});
+
+/** @type {(changes?: object) => any[]} A second is 100 px from x = 66. */
+const chartOf = (changes) => runChart({
+  frames: [0, 4, 2, 8, 1].map((state, at) => ({ time: 10 + at, state })), index: 2, box: { x: 10, y: 20, width: 462, height: 144 }, title: "Title", formatValue: String,
+  series: [{ name: "", tone: "blue", valueOf: identity }], ...changes,
+});
+
+test("a chart's dot marks the present value, on a scale that holds the whole run", () => {
+  const dots = (/** @type {object} */ changes) => all(svg("g", {}, chartOf(changes)), "circle").map((dot) => numbers(dot, "cx", "cy"));
+  assert.deepEqual([{}, { top: 20 }, { marks: [], index: 3 }].map(dots), [[[266, 119]], [[266, 134]], [[366, 54]]]);
+  assert.deepEqual([{ isDashed: true, valueOf: identity }, { valueOf: () => null }].map((series) => dots({ series: [series] })), [[], []]);
+  const chart = svg("g", {}, chartOf());
+  assert.deepEqual([numbers(textOf(chart, "Title"), "x", "y"), numbers(textOf(chart, "0"), "x", "y")], [[10, 32], [56, 148]]);
+});
+
+test("a chart's legend follows its title, and wraps", () => {
+  const series = [["first", true], ["second", false], ["x".repeat(40), false]].map(([name, isDashed]) => ({ name, isDashed, valueOf: identity }));
+  const chart = svg("g", {}, chartOf({ series }));
+  assert.deepEqual(series.map(({ name }) => numbers(textOf(chart, String(name)), "x", "y")), [[89, 32], [156, 32], [28, 48]]);
+  const lines = all(chart, ".rl-chart-line");
+  assert.deepEqual([lines.map((line) => line.hasAttribute("stroke-dasharray")), numbersIn(lines[0], "d")], [[true, false, false, true, false, false], [71, 28, 14]]);
+});
+
+test("a chart marks the events so far, and of labels that overlap keeps the newest", () => {
+  const marks = [[10.5, "early"], [11.8, "covered"], [12, "newest"], [14, "last"]].map(([time, label]) => ({ time, label, tone: "red" }));
+  const drawn = (/** @type {number} */ index) => svg("g", {}, chartOf({ marks, index }));
+  const labels = (/** @type {number} */ index) => all(drawn(index), "text[data-tone=red]").map((label) => `${label.textContent} ${numbers(label, "x", "y")}`);
+  assert.deepEqual([labels(2), labels(4)[0], all(drawn(2), ".rl-chart-mark").map((mark) => mark.textContent)], [["newest 266,48", "early 116,48"], "last 452,48", ["newest", "covered", "early"]]);
+});
+
+test("the widest chart of a canvas takes the slider, and only new inputs need a redraw", () => {
+  const stage = attached();
+  const { track } = timeSlider(stage, { zero: 10 });
+  const canvas = chartCanvas(stage);
+  assert.deepEqual([[1, 2], [1, 2], [1, 3]].map((inputs) => canvas.isOutdated(...inputs)), [true, false, true]);
+  canvas.draw(900, 200, "", [...chartOf(), null, ...chartOf({ box: { x: 500, y: 0, width: 200, height: 100 } })]);
+  assert.deepEqual([canvas.empty.isConnected, track.style.left, track.style.width, stage.textContent.includes("null")], [false, "66px", "400px", false]);
+});
+
+test("a tag's texts follow each other, its flag covers its note, and its bar shows the time left", () => {
+  const tag = { name: "key", state: "stale", value: "1", ttl: 5, fullTtl: 20 };
+  const element = tagElement(tag, { x: 300, y: 10, anchor: "end" });
+  const [box, flag, bar] = all(element, "rect").map(boxOf);
+  const lefts = all(element, "text").map((text) => Math.round(numbers(text, "x")[0]));
+  assert.deepEqual([all(element, "text").map((text) => text.textContent), lefts, Math.round(numbersIn(element, "transform")[0] + tagWidth(tag))], [["key", "1", "5.0 s", "stale"], [5, 32, 44, 91], 300]);
+  assert.deepEqual([flag[0], flag[0] + flag[2] - box[2] <= 1, bar[2], bar[1] + bar[3] <= box[3]], [86, true, 21, true]);
+  const rects = (/** @type {object} */ changes) => all(tagElement({ name: "key", state: "held", ...changes }, { x: 0, y: 0 }), "rect").map((rect) => boxOf(rect)[2]);
+  assert.deepEqual([{}, { note: "n" }, { ttl: 5 }, { ttl: 5, fullTtl: 2 }, { ttl: 0 }].map(rects), [[32], [49], [73, 71], [73, 71], [73, 0]]);
+});
+
+test("a tag says in words what it shows, and drops the seconds before the name", () => {
+  const tags = [{ state: "unknown" }, { state: "held", value: "", ttl: 10 }, { state: "missing", ttl: 9.9 }];
+  assert.deepEqual(tags.map((tag) => describeTag({ name: "k", ...tag })), ["k (not known)", "k =  (expires in 10 s)", "k (missing, expires in 9.9 s)"]);
+  const shown = (/** @type {number} */ room, tag = /** @type {object} */ ({ value: "", ttl: 5 })) => all(tagElement({ name: "session", state: "held", ...tag }, { x: 0, y: 0, room }), "text").map((text) => text.textContent).join(" ");
+  assert.deepEqual([shown(125), shown(120), shown(60), shown(55), shown(30, {}), shown(90, { state: "missing" })], ['session "" 5.0 s', 'session ""', 'ses… ""', '""', "se…", "missing"]);
+  const tag = { name: "k", state: "held" };
+  assert.deepEqual(tagRows([tag, tag, tag], 2 * tagWidth(tag) + 3.01).map((/** @type {any} */ row) => [row.tags.length, Math.round(row.width)]), [[2, 38], [1, 17]]);
+});
