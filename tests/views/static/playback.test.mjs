@@ -57,7 +57,7 @@ test("only the very end of a live lab is its present, and a shorter run pulls th
   const player = playerOf();
   player.seekTime(2.5);
   const shownAfter = (/** @type {number[]} */ times) => player.update(recordingOf(times)) ?? [player.index, player.now];
-  assert.deepEqual([[10, 11, 12], [10, 12, 14], [10, 11]].map(shownAfter), [[2, 12.5], [1, 12.5], [1, 11]]);
+  assert.deepEqual([[10, 11, 12, 15], [10, 12, 14], [10, 11]].map(shownAfter), [[2, 12.5], [1, 12.5], [1, 11]]);
 });
 
 test("a lab in real time plays when frames come, unless the reader has paused it, until the next action", () => {
