@@ -45,8 +45,11 @@ PAIRS = [
 ALWAYS = [
     ("reshard", f"failover@{SOURCE}"),
     ("reshard", f"switchover@{SOURCE}"),
+    ("reshard", f"crash@{SOURCE}"),
+    ("reshard", f"slow_restart@{SOURCE}"),
     ("reshard", f"freeze@{SOURCE}"),
     ("reshard", f"partition.master@{SOURCE}"),
+    (f"partition.master@{SOURCE}", f"switchover@{TARGET}"),
     (f"restart_node@{TARGET}", "reshard"),
     (f"restart_node@{SOURCE}", f"switchover@{SOURCE}"),
 ]
