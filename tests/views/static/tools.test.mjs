@@ -345,3 +345,42 @@ test("a label is condensed only if it is wider than its room", () => {
   const label = svg("text", {}, "0123456789");
   assert.deepEqual([59, 60, 0].map((room) => [condense(label, "12px", room), label.getAttribute("textLength")]), [[59, "59"], [60, null], [60, null]]);
 });
+
+test("a scenario is exported as a file", async (context) => {
+  /** @type {Blob[]} */
+  const files = [];
+  context.mock.method(URL, "createObjectURL", (/** @type {Blob} */ blob) => `#${files.push(blob)}`);
+  const click = context.mock.method(page.HTMLAnchorElement.prototype, "click", () => {});
+  button(scenarioTools(playerOf({ meta: { scenario: "{}" } }), null, () => {}).bar, "Export scenario").click();
+  assert.deepEqual([await files[0].text(), /** @type {any} */ (click.mock.calls[0].this).download, all(document, "a").length], ["{}", "scenario.json", 0]);
+});
+
+test("the slider shows the tooltip of the drawing under it", () => {
+  const { input } = timeSlider(attached(), playerOf());
+  const drawing = attached(svg("svg", {}, svg("rect", {}, svg("title", {}, "3 lost")), svg("rect")));
+  const titleOver = (/** @type {any} */ part) => {
+    document.elementsFromPoint = () => [input, part];
+    fire(input, "pointermove");
+    return input.title;
+  };
+  assert.deepEqual([...drawing.children].map(titleOver), ["3 lost", ""]);
+});
+
+test("the frame's number and an event's moment count from the start of the recording", () => {
+  const player = playerOf({ events: [{ time: 12, kind: "kill", node: "a", detail: "" }] });
+  const [bar, events] = [playerBar(player, attached()), eventList(player)];
+  player.seek(3);
+  events.show();
+  const first = events.box.querySelector("button");
+  first.click();
+  bar.show();
+  events.show();
+  assert.deepEqual([bar.slider.input.getAttribute("aria-valuetext"), events.box.contains(first)], ["2.0 s / 4.0 s, frame 3 of 4", true]);
+  const iconOf = () => bar.show() ?? bar.play.firstChild;
+  const paused = iconOf();
+  player.play();
+  const playing = iconOf();
+  // Two bars for pausing, and one triangle for playing.
+  assert.deepEqual([paused, playing].map((icon) => icon.firstChild.getAttribute("d").split("M").length - 1), [1, 2]);
+  assert.ok(iconOf() === playing);
+});

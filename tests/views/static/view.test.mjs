@@ -428,3 +428,38 @@ test("modules that arrive as text import each other, and equal ones are shared",
   const [first, second, other] = [await linked("hello"), await linked("hello"), await linked("bye")];
   assert.deepEqual([first.word, other.word, first === second, first.files["a.css"]], ["hello", "bye", true, "a {}"]);
 });
+
+test("where storage is blocked, an opening lab begins simple and can still be explored", async (context) => {
+  const deny = () => { throw new Error("blocked"); };
+  const storage = page.localStorage;
+  Object.assign(globalThis, { localStorage: { getItem: deny, setItem: deny } });
+  context.after(() => Object.assign(globalThis, { localStorage: storage }));
+  const { element, context: { opening } } = await viewOf({ opening: "x" });
+  assert.equal(opening.isSimple, true);
+  button(element, "Explore").click();
+  assert.equal(opening.isSimple, false);
+});
+
+test("a fragment that can't be drawn keeps what Python drew", async (context) => {
+  const logged = context.mock.method(console, "error", () => {});
+  const root = Object.assign(attached(), { innerHTML: '<div class="redislab-view"><p>Plain</p><script type="application/json">{</script></div>' });
+  await mountAll(root);
+  assert.deepEqual([texts(root, "p"), logged.mock.callCount()], [["Plain"], 1]);
+});
+
+test("a destroyed view stops playing, and closes its menu", async () => {
+  const { player, context, element, destroy } = await viewOf({ panel: { actions: ["kill"] } });
+  player.play();
+  context.pick("a");
+  destroy();
+  assert.deepEqual([player.playing, all(element, ".rl-menu").length, [...browser.observed].some(({ target }) => target.matches(".rl-stage"))], [false, 0, false]);
+});
+
+test("a reader who scrolls to a picture before the page has placed it doesn't start it yet", async () => {
+  browser.reducesMotion = false;
+  document.documentElement.dataset.drawing = "yes";
+  const { player, stage } = await viewOf({ meta: { plays: true } });
+  delete document.documentElement.dataset.drawing;
+  const playsInSight = () => notify("sight", stage, { isIntersecting: true }) ?? player.playing;
+  assert.deepEqual([playsInSight(), fire(document, "redislab:placed") && playsInSight()], [false, true]);
+});
