@@ -287,3 +287,9 @@ test("a local copy is stale once its invalidation is overdue", () => each([
   deepEqual(view.picture.nodes.slice(1, 4).map(({ role, state, status, keys = [] }) => [role, state, status, ...lines(keys, "state")].filter(Boolean).join(" ")), ["master running held", "replica paused missing", tag === "held" ? "sentinel running" : "sentinel down down"]);
   assertNear(view.picture.layout(340).places.get("p").x, 340 / 6);
 }));
+
+test("a link bends within a row of servers, and on a long way past the others", async () => {
+  const bends = async (/** @type {any[]} */ nodes, width = 900) => (await show({ nodes }, { width })).picture.links.map((/** @type {any} */ { bend }) => bend > 0);
+  deepEqual([await bends([CACHE], 1200), await bends([CACHE, REPLICA])], [[false], [false, true]]);
+  deepEqual(await bends([..."abc"].map((name) => ({ ...CACHE, name }))), [false, false, true]);
+});

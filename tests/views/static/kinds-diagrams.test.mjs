@@ -326,3 +326,9 @@ test("a small picture of a large cluster numbers its columns, and leaves out the
   match(view.description, /gossip is not trusted/);
   assertLegible(view.one("svg"));
 });
+
+test("a row is red if it is marked stale, or is a remark that ends with that word", async () => {
+  const rows = [["reader", "", "is stale"], ["reader", "cache", "GET stale"], ["reader", "", "is fresh"], ["reader", "cache", "GET k", "stale"]];
+  const view = await mount("sequence", [{ lanes: ["reader", "cache"], rows, caption: "" }], { meta: { rows: 4 } });
+  deepEqual(rows.map(([, , text]) => colorOf(view.find(text))), ["red", "blue", "ink", "red"]);
+});
