@@ -43,7 +43,7 @@ OTHER_PROGRAMS = (
     *("nft", "strace"),
     *("prometheus", "promtool", "prometheus-redis-exporter", "prometheus-blackbox-exporter"),
 )
-# These take minutes. They start first, so that no worker is left alone with one at the end.
+# These take long. They start first, so that no worker is left alone with one at the end.
 LONGEST_FILES = (
     "test_exercises.py",
     "test_make_it_your_course.py",
@@ -54,6 +54,7 @@ LONGEST_FILES = (
     "test_shell_steps.py",
     "test_sentinel_suite.py",
     "test_strangers_machine.py",
+    "test_scripts.py",
 )
 _ADVICE = "Mark it as an integration test: see tests/README.md."
 _REFUSAL_SCRIPT = f"""#!/bin/sh
