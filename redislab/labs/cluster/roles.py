@@ -152,7 +152,7 @@ class ClusterRoles(Roles["ClusterLab"]):
             for target, own_moves in moves.items():
                 self._move_rest(target, own_moves)
         except (ValueError, redis.RedisError) as error:  # such as masters that disagree
-            self.obstacle = str(error)
+            self.undo_error = str(error)
             return False
         return True
 

@@ -582,7 +582,7 @@ class Faults:
             self.end_all()
             roles.wait_until_recovered()
         if left := [entry.name for entry in self._ledger.entries.values()]:
-            raise TimeoutError(f"{left[0]} could not be ended: {roles.obstacle}")
+            raise TimeoutError(f"{left[0]} could not be ended: {roles.undo_error}")
         return Fault()
 
     def end_matching(self, name: str, node: str) -> None:

@@ -38,7 +38,7 @@ class Roles(Generic[LabT_co]):
         is_replicated: Whether the masters can have replicas.
         redirects_clients: Whether clients leave the entry for the nodes' own addresses.
         lab: The lab.
-        obstacle: The error that last kept a fault from ending.
+        undo_error: The error that last kept a fault from ending.
     """
 
     is_replicated: ClassVar[bool] = False
@@ -46,7 +46,7 @@ class Roles(Generic[LabT_co]):
 
     def __init__(self, lab: LabT_co) -> None:
         self.lab = cast("LabT_co", proxy(lab))  # a lab closes when its last reference is dropped
-        self.obstacle = ""
+        self.undo_error = ""
 
     @property
     def timeout(self) -> float:
