@@ -87,7 +87,10 @@ HEADLINES = {
         "The first `make book`, after the installation",
         "安装完成后首次运行 `make book`",
     ),
-    "make test": ("The first `make test`, after the installation", "安装完成后首次运行 `make test`"),
+    "make test": (
+        "The first `make test`, after the installation",
+        "安装完成后首次运行 `make test`",
+    ),
     "page, the first lab at 20 Mbit/s": (
         "Starting a lab in the browser, with a download of {download} at 20 Mbit/s",
         "在浏览器中启动实验台，含以 20 Mbit/s 下载 {download} 的时间",
