@@ -90,6 +90,8 @@ def test_memory_animation_fills_the_server_and_empties_it():
     with view.watch.lab:
         keys = [frame.state["keys"] for frame in view.recording.frames]
     assert (keys[0], max(keys), keys[-1]) == (0, 10_000, 0)
+    assert view.recording.meta["open"] > keys.index(10_000)
+    assert keys[view.recording.meta["open"]] == 0
 
 
 def test_memory_table_says_whether_it_was_measured_here():

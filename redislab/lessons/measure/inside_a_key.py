@@ -200,7 +200,7 @@ def memory_view(seed: int) -> ServerView:
     view.watch.run_for(1.0)
     client.flushdb()
     view.watch.run_for(1.5)
-    view.open_at(view.recording.frames[0].time + 2)
+    view.open_at(lab.now)
     commands = ("INFO memory", f"MEMORY USAGE {_SAMPLE_KEY}", "FLUSHDB")
     view.suggest(*((lab.node, command) for command in commands))
     return view
