@@ -59,7 +59,8 @@ CASES = [
     Case("rebalance {a1}", "slots are open: 741.", half_moved("age", 741, 0)),
     Case("fix {a1}", "Case 1"),
     Case("fix {a1}", "Case 2", half_moved("sale", 1974, 1)),
-    Case("fix {a1}", "Case 2", half_moved("b", 3300, 2)),
+    # The target wins the slot. A key left on the source would be deleted if gossip came first.
+    Case("fix {a1}", "Case 2", half_moved("b", 3300, 3)),
     Case("fix {a1}", "Case 2", ((3, "CLUSTER SETSLOT 100 IMPORTING {i1}"),)),
     Case("fix {a1}", "Case 4", ((1, "CLUSTER SETSLOT 100 MIGRATING {i3}"),)),
     Case(
