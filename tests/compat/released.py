@@ -87,7 +87,7 @@ def changed_call(released: list[str], function: object) -> str:
     found = _parameters(function)
     if found is None:
         return "it can't be called"
-    current = inspect.signature(lambda: None).replace(parameters=found)
+    current = inspect.Signature(found)
     renamed = _renamed_keywords(function)
     positional, keywords, required = [], [], []
     is_positional = True

@@ -25,7 +25,7 @@ async function takeOver(options = {}, prepare = () => {}) {
 const opened = () => opens(asked("open").at(-1));
 const tell = (/** @type {object} */ news) => python.send({ view: asked("open")[0].view, ...news });
 const poll = () => { mock.timers.tick(100); return settle(); };
-const told = () => asked("tell").map(({ message }) => message.type);
+const sentTypes = () => asked("tell").map(({ message }) => message.type);
 
 test("the recording stays until the lab runs, and comes back on request", async () => {
   const lab = await takeOver();
@@ -138,9 +138,9 @@ test("time stands still in a lab that is out of sight", async () => {
   report([{ isIntersecting: true }, { isIntersecting: false }]);
   for (const type of ["step", "kill"]) send({ type });
   report([{ isIntersecting: false }]);
-  assert.deepEqual(told(), ["step", "kill"]);
+  assert.deepEqual(sentTypes(), ["step", "kill"]);
   for (let again = 0; again < 2; again += 1) report([{ isIntersecting: true }]);
-  assert.deepEqual(told(), ["step", "kill", "step"]);
+  assert.deepEqual(sentTypes(), ["step", "kill", "step"]);
 });
 
 test("a lab says that it waits for a running cell, until that cell ends", async () => {
