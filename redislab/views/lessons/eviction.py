@@ -2,15 +2,17 @@
 
 An application reads skewed keys through a simulated server, with cache-aside. The reader changes
 the policy and the memory, or starts a scan of keys that are never read again. Each frame asks the
-server for its keys and its settings, so it also shows what the reader did at the prompt.
+server for its keys and its settings, so it also shows what the reader did at the prompt. The
+application counts its reads of each key, which says how many keys a share of the reads needs.
 """
 
 from __future__ import annotations
 
-from collections import deque
+from bisect import bisect_left
+from collections import Counter, deque
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass
-from itertools import cycle, islice
+from itertools import accumulate, cycle, islice
 from typing import Any, Self
 
 import redis
@@ -51,6 +53,7 @@ _ZIPF = 1.1
 _VALUE = b"x" * 4000  # large, so that connections and buffers displace few keys
 _BYTES_PER_KEY = 4170
 _TIMEOUT_SECONDS = 0.05
+_READ_PERCENTS = (50, 80, 95)  # for which a frame says how many keys they need
 
 
 @dataclass
@@ -97,6 +100,7 @@ class EvictionView(View):
         self._pending_seconds = 0.0
         self._recent_hits: deque[int] = deque(maxlen=_WINDOW_STEPS)
         self._missed: set[str] = set()
+        self._read_counts: Counter[str] = Counter()
         self._result: _ScanResult | None = None  # until something else changes the cache
         self._scan_ended = self._recovers_at = 0.0
         self._limit = 0  # `maxmemory`, as the latest frame found it
@@ -105,7 +109,11 @@ class EvictionView(View):
             tr("Which keys does a full cache keep?"),
             now=lambda: self.now,
             sample=self._sample,
-            meta={"scan_keys": SCAN_KEYS, "window": _WINDOW_STEPS * STEP_SECONDS},
+            meta={
+                "scan_keys": SCAN_KEYS,
+                "window": _WINDOW_STEPS * STEP_SECONDS,
+                "key_bytes": _BYTES_PER_KEY,
+            },
             late_meta=lambda: {"scenario": self.script.to_json()},
         )
         super().__init__(recorder)
@@ -266,6 +274,7 @@ class EvictionView(View):
         self._steps += 1
         self.lab.run_for(STEP_SECONDS)
         keys = list(islice(self._traffic, _READS_PER_STEP))
+        self._read_counts.update(keys)
         rows = range(self._scanned, min(self._scanned + _SCAN_READS_PER_STEP, self._scan_end))
         self._scanned += len(rows)
         try:
@@ -317,11 +326,14 @@ class EvictionView(View):
         ):
             result.lowest = min(result.lowest, self._percent or 0)
         can_scan = self._scanned == self._scan_end and self.now >= _WARMUP_SECONDS
+        fits = max(limit - self._empty_bytes, 0) // _BYTES_PER_KEY
         return {
             "up": bool(info),
             "keys": "".join(letters),
             "useful": useful,
             "other": len(cached) - useful,
+            "fits": fits if limit > 0 else None,
+            "needed": _keys_needed([self._read_counts[key] for key in names]),
             "hit_rate": self._percent,
             "evicted": info.get("evicted_keys", 0),
             "rejected": self._rejected,
@@ -330,6 +342,12 @@ class EvictionView(View):
             "control_values": {"policy": self._policy, "room": self._room},
             "unavailable": [] if can_scan else ["run a scan"],
         }
+
+
+def _keys_needed(read_counts: list[int]) -> list[Json]:
+    """Return [percent, n] for some shares of the reads: the first n keys got that share."""
+    totals = [0, *accumulate(read_counts)]
+    return [[each, bisect_left(totals, totals[-1] * each / 100)] for each in _READ_PERCENTS]
 
 
 def _room_text(room: int) -> str:

@@ -1,24 +1,29 @@
 // A full cache: a square for each of the application's keys, a bar for what occupies the memory,
-// and the hit rate over time.
+// bars for the memory that the reads need, and the hit rate over time.
 
 import { captionLine, drawingSize, svg } from "./dom.js";
 import { format } from "./format.js";
 import { chartCanvas, note, runChart } from "./run-chart.js";
 import { OUTCOMES, messageSign } from "./signs.js";
-import { joinSentences, tr, trc, trn } from "./translate.js";
+import { joinList, joinSentences, tr, trc, trn } from "./translate.js";
 
 /**
  * The frames of views/lessons/eviction.py. `keys` has a letter per key, the most popular first:
- * "c" if it is cached, "m" if it has just missed, and otherwise ".".
+ * "c" if it is cached, "m" if it has just missed, and otherwise ".". `fits` is the number of keys that
+ * `maxmemory` has room for, if there is a limit. The first `count` keys got `percent` of the reads so far.
+ * Older recordings have neither.
  *
  * @typedef {{up: boolean, keys: string, useful: number, other: number, hit_rate: number | null, evicted: number,
  *   rejected: number, scan_left: number, control_values: {policy: string, room: number},
+ *   fits?: number | null, needed?: [percent: number, count: number][],
  *   scan_result?: {before: number | null, lowest: number, overlaps: boolean} | null}} State
  * @typedef {import("./run-chart.js").Recording} Recording
  */
 
 const WIDE_WIDTH_MIN = 560;
 const CHART_HEIGHT = 132;
+const NEED_ROW_HEIGHT = 18;
+const NEED_LABEL_WIDTH = 90;
 const DIP_POINTS_MIN = 15; // less is within the noise of the hit rate
 
 const { exact } = format;
@@ -56,31 +61,35 @@ function narrate(state, scanKeys) {
 }
 
 /** @type {(state: State, width: number) => {parts: SVGElement[], bottom: number}} */
-function keyGrid({ keys }, width) {
+function keyGrid({ keys, fits }, width) {
   const isWide = width >= WIDE_WIDTH_MIN;
   const columns = isWide ? 50 : 40;
   const pitch = width / columns;
   const top = isWide ? 22 : 40;
-  const [legendX, legendY] = isWide ? [width - 250, 12] : [0, 30];
+  const [legendX, legendY] = isWide ? [width - 260, 12] : [0, 30];
   /** @type {(x: number, y: number, size: number, letter: string) => SVGElement} */
   const square = (x, y, size, letter) => (letter === "m" ? messageSign("miss", x + size / 2, y + size / 2, size / 12) : svg("rect", {
-    x, y, width: size, height: size, rx: 1, ...(letter === "." ? { class: "rl-chart-track" } : { "data-tone": OUTCOMES.acknowledged.tone }),
+    x, y, width: size, height: size, rx: 1, ...(letter === "c" ? { "data-tone": OUTCOMES.acknowledged.tone } : { class: "rl-chart-track" }),
+    style: letter === "k" ? `stroke: var(--rl-${OUTCOMES.acknowledged.tone}); stroke-width: ${size / 9}` : null,
   }));
-  const legend = /** @type {const} */ ([["c", trc("key", "cached"), 0], ["m", trc("key", "missed"), 76], [".", trc("key", "not cached"), 152]])
+  // The best use of the room is the most popular keys, so those that are absent get an outline.
+  const letters = [...keys].map((letter, at) => (letter === "." && at < (fits ?? 0) ? "k" : letter));
+  const [absent, absentName] = fits ? ["k", trc("key", "worth keeping")] : [".", trc("key", "not cached")];
+  const legend = /** @type {const} */ ([["c", trc("key", "cached"), 0], ["m", trc("key", "missed"), 76], [absent, absentName, 152]])
     .flatMap(([letter, name, offset]) => [square(legendX + offset, legendY - 10, 11, letter), note(legendX + offset + 16, legendY, name)]);
   return {
     bottom: top + Math.ceil(keys.length / columns) * pitch,
     parts: [
       svg("text", { x: 0, y: 12, class: "rl-chart-title" }, tr("{count} keys, the most popular first", { count: keys.length })),
       ...legend,
-      ...[...keys].map((letter, at) => square(1 + (at % columns) * pitch, top + Math.floor(at / columns) * pitch, pitch - 2.5, letter)),
+      ...letters.map((letter, at) => square(1 + (at % columns) * pitch, top + Math.floor(at / columns) * pitch, pitch - 2.5, letter)),
     ],
   };
 }
 
 /** @type {(state: State, y: number, width: number) => SVGElement[]} */
-function memoryBar({ useful, other, control_values: { room } }, y, width) {
-  const scale = width / Math.max(room, useful + other);
+function memoryBar({ useful, other, fits, control_values: { room } }, y, width) {
+  const scale = width / Math.max(fits ?? room, useful + other, 1);
   return [
     svg("text", { x: 0, y, class: "rl-chart-title" }, tr("Memory")),
     note(66, y, trn("{count} useful key", "{count} useful keys", useful), "teal"),
@@ -89,6 +98,43 @@ function memoryBar({ useful, other, control_values: { room } }, y, width) {
     svg("rect", { y: y + 6, width: useful * scale, height: 14, "data-tone": "teal" }),
     svg("rect", { x: width - other * scale, y: y + 6, width: other * scale, height: 14, "data-tone": "violet" }),
   ];
+}
+
+/** @type {(state: State, keyBytes: number, y: number, width: number) => {parts: SVGElement[], height: number, words: string[]}} */
+function neededBars({ keys, needed, fits = null }, keyBytes, y, width) {
+  if (!needed) return { parts: [], height: 0, words: [] };
+  const title = tr("Memory needed to serve");
+  const rows = [
+    ...needed.map(([percent, count]) => ({ label: tr("{percent}% of reads", { percent }), count })),
+    { label: tr("all the data"), count: keys.length },
+  ];
+  const isWide = width >= WIDE_WIDTH_MIN;
+  /** @type {(count: number) => string} */
+  const sizeOf = (count) => (isWide ? `${trn("{count} key", "{count} keys", count, { count: exact(count) })} · ` : "") + format.bytes(count * keyBytes);
+  const length = width - NEED_LABEL_WIDTH - (isWide ? 130 : 64);
+  const xOf = (/** @type {number} */ count) => NEED_LABEL_WIDTH + length * Math.min(count / keys.length, 1);
+  const [top, floor] = [y + 20, y + 20 + rows.length * NEED_ROW_HEIGHT];
+  const bars = rows.flatMap(({ label, count }, at) => {
+    const bar = { x: NEED_LABEL_WIDTH, y: top + at * NEED_ROW_HEIGHT, height: 12 };
+    const tone = count <= (fits ?? Infinity) ? "blue" : "muted";
+    return [
+      note(0, bar.y + 10, label, "ink"),
+      svg("rect", { ...bar, width: length, class: "rl-chart-track" }),
+      svg("rect", { ...bar, width: xOf(count) - bar.x, "data-tone": tone }),
+      note(width, bar.y + 10, sizeOf(count), tone, "end"),
+    ];
+  });
+  const room = fits === null ? "" : tr("this cache: {size}", { size: sizeOf(fits) });
+  const limit = fits === null ? [] : [
+    svg("path", { d: `M${xOf(fits)},${top - 3}V${floor}`, style: "stroke: var(--rl-ink); stroke-width: 2" }),
+    note(xOf(fits), floor + 12, room, "ink", "middle"),
+  ];
+  const needs = rows.map(({ label, count }) => tr("{title}: {value}", { title: label, value: sizeOf(count) }));
+  return {
+    parts: [svg("text", { x: 0, y: y + 12, class: "rl-chart-title" }, title), ...bars, ...limit],
+    height: floor + 22 - y,
+    words: [trc("sentence", "{clause}.", { clause: tr("{title}: {value}", { title, value: joinList([...needs, room].filter(Boolean), { conjunction: false }) }) })],
+  };
 }
 
 export default {
@@ -110,7 +156,8 @@ export default {
         const [caption, verdict] = narrate(state, meta.scan_keys);
         setCaption(caption, verdict);
         const { parts, bottom } = keyGrid(state, width);
-        const y = bottom + 48;
+        const needs = neededBars(state, meta.key_bytes, bottom + 48, width);
+        const y = bottom + 48 + needs.height;
         const title = state.hit_rate === null
           ? tr("Hit rate over {seconds} s", { seconds: meta.window })
           : tr("Hit rate over {seconds} s: {percent}%", { seconds: meta.window, percent: exact(state.hit_rate) });
@@ -122,8 +169,8 @@ export default {
           marks: events.map(({ time, kind, detail }) => ({ time, label: kind === "config" ? detail : markLabels[kind] ?? kind, tone: kind === "scan" ? "violet" : "muted" })),
         });
         const counts = { useful: exact(state.useful), total: state.keys.length, other: exact(state.other) };
-        const description = joinSentences([tr("{useful} of the application's {total} keys are cached, and {other} others.", counts), title]);
-        canvas.draw(width, y + CHART_HEIGHT, description, [...parts, ...memoryBar(state, bottom + 18, width), ...chart]);
+        const description = joinSentences([tr("{useful} of the application's {total} keys are cached, and {other} others.", counts), ...needs.words, title]);
+        canvas.draw(width, y + CHART_HEIGHT, description, [...parts, ...memoryBar(state, bottom + 18, width), ...needs.parts, ...chart]);
       },
     };
   },

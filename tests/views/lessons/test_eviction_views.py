@@ -6,6 +6,7 @@ from contextlib import closing
 
 import pytest
 
+from redislab.caching import zipf_trace
 from redislab.views import CacheSizeView, EvictionView
 from redislab.views.core.channel import Channel
 from redislab.views.resume import resume_recording
@@ -49,6 +50,34 @@ def test_restart_recovers_from_a_shutdown_at_the_prompt():
         view.restart()
         view.run_for(0.4)
         assert state_of(view)["useful"] > 0
+
+
+def test_the_memory_needed_follows_from_the_reads_that_the_server_got():
+    with closing(EvictionView(seed=1)) as view:
+        view.run_for(1)
+        stats = view.lab.client().info("stats")
+        reads = zipf_trace(20_000, 400, 1.1, seed=1)[
+            : stats["keyspace_hits"] + stats["keyspace_misses"]
+        ]
+        ranks = [int(key.removeprefix("key:")) for key in reads]
+        assert [percent for percent, _ in state_of(view)["needed"]] == [50, 80, 95]
+        for percent, count in state_of(view)["needed"]:
+            fewer, enough = (sum(rank <= n for rank in ranks) for n in (count - 1, count))
+            assert fewer < len(ranks) * percent / 100 <= enough
+
+
+def test_the_drawn_room_follows_a_limit_that_is_set_at_the_prompt():
+    with closing(EvictionView(room=50)) as view:
+        node, client = str(view.lab.node), view.lab.client()
+        assert state_of(view)["fits"] == 50
+        limit = int(client.config_get("maxmemory")["maxmemory"])
+        smaller = limit - 30 * view.recording.meta["key_bytes"]
+        view.cli(node, f"CONFIG SET maxmemory {smaller}")
+        view.run_for(1.4)
+        assert state_of(view)["fits"] == 20
+        assert client.dbsize() == pytest.approx(20, abs=2)
+        view.cli(node, "CONFIG SET maxmemory 0")
+        assert state_of(view)["fits"] is None
 
 
 def upload(view, data, step=10):

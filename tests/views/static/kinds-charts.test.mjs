@@ -109,6 +109,21 @@ test("eviction draws each key, the memory in use, and the reader's actions", () 
   assertLegible(view.one("svg"));
 }));
 
+test("eviction compares the memory that the reads need with the cache's room", () => each([
+  [900, 40, ["blue", "muted", "muted"], "this cache: 40 keys · 40 KiB"], [280, 100, ["blue", "blue", "blue"], "this cache: 100 KiB"], [900, null, ["blue", "blue", "blue"], undefined],
+], async (width, fits, tones, room) => {
+  const view = await cache({ fits, needed: [[50, 10], [80, 50]] }, { width, meta: { window: 2, key_bytes: 1024 } });
+  const bars = view.all("rect[height='12'][data-tone]");
+  deepEqual([bars.map((/** @type {any} */ bar) => bar.dataset.tone), view.find(/^this cache/)?.textContent], [tones, room]);
+  const [half, most, all] = bars.map(boxOf);
+  assertNear(half.width * 10, all.width);
+  assertNear(most.width * 2, all.width);
+  if (fits) assertNear(numbersIn(view.one("path[style*=ink]"))[0], all.left + all.width * fits / 100);
+  equal(view.all("rect[style*=teal]").length, fits ? fits - 1 : 0); // less the cached and the missed key, and one in the legend
+  match(view.description, /80% of reads: (50 keys · )?50 KiB/);
+  assertLegible(view.one("svg"));
+}));
+
 test("stale reads show an example, and each of the latest reads", () => each([[340, 2, "2 (stale)"], [900, 3, "3"], [900, 0, "missing"]], async (width, returned, text) => {
   const state = { lag: 0.1, rate: 1, stale: returned && 5, reads: 100, total: 0.05, share: 0.05, expected: 0.5, age: 0.02, recent: "100", example: ["k", returned, 3] };
   const view = await mount("stale", [state], { width });
