@@ -3,13 +3,13 @@
 from redislab import SingleLab
 from redislab.caching.handler import Function
 from redislab.experiments.failed_delete import Design
-from redislab.experiments.flash_sale.runs import SERVER, Run, Step
 from redislab.i18n import tr, trc
 from redislab.labs.core.arguments import WorldName
+from redislab.lessons.caching._job_story import JobStory
 from redislab.lessons.caching._killed_consumers import kill_consumers
 from redislab.lessons.caching.failed_delete import check_flush, print_trial
 from redislab.views import Bar, Figure, Outcome, Slider, Ticks, expect
-from redislab.views.lessons.flash_sale import SaleView
+from redislab.views.diagrams.sequence import OrderView
 from redislab.views.sliders import Color
 
 __all__ = [
@@ -24,31 +24,18 @@ _JOB_SECONDS = 4
 _CRASH_SECONDS = 0.5  # before the email goes out, and before the earliest claim
 
 
-def opening_lab(seed: int) -> SaleView:
+def opening_lab(seed: int) -> OrderView:
     """Record a worker that pops a job from a list and crashes."""
-    captions: dict[Step, str] = {}
     with SingleLab(seed=seed) as lab:
-        queue = lab.client(decode_responses=True)
-
-        def add(actor: str, target: str, text: str, caption: str) -> None:
-            jobs = ", ".join(map(str, queue.lrange("jobs", 0, -1)))
-            captions[Step(actor, target, text, f"[{jobs}]")] = caption
-
-        def send(actor: str, command: str, caption: str) -> None:
-            reply = queue.execute_command(*command.split())  # type: ignore[no-untyped-call]
-            add(actor, SERVER, f"{command} -> {reply or 'nil'}", caption)
-
-        send(tr("shop"), "RPUSH jobs ann bob", tr("The shop queues emails to Ann and Bob."))
-        send("worker 1", "LPOP jobs", tr("A worker takes Ann's job, and Redis forgets it."))
-        crash = tr("The worker crashes before it has sent the email.")
-        add("worker 1", "", trc("request", "crashes"), crash)
-        send("worker 2", "LPOP jobs", tr("Another worker takes the next job, which is Bob's."))
-        add("worker 2", "", tr("sends Bob's email"), tr("Bob gets his email."))
-        lost = tr("The list is empty, but Ann never got her email.")
-        send("worker 2", "LPOP jobs", lost)
-        expect(not queue.exists("jobs"))
-    run = Run(list(captions), problem=lost)
-    return SaleView(run, tr("A list as a job queue"), narrate=captions.__getitem__)
+        story = JobStory(lab, {"ann": tr("Ann's job"), "bob": tr("Bob's job")})
+        story.push(tr("The shop queues emails to Ann and Bob."))
+        story.pop("worker 1", tr("A worker takes Ann's job, and Redis forgets it."))
+        story.crash("worker 1", tr("The worker crashes before it has sent the email."))
+        story.pop("worker 2", tr("Another worker takes the next job, which is Bob's."))
+        story.finish("worker 2", tr("sends Bob's email"), tr("Bob gets his email."))
+        story.pop("worker 2", tr("The list is empty, but Ann never got her email."))
+        expect(story.lost == ["ann"])
+        return story.view(tr("A list as a job queue"))
 
 
 def claim_figure() -> Figure:

@@ -6,7 +6,7 @@ journal, so it works in every world. `lessons/stepper.py` records the same kind 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from html import escape
 from typing import TYPE_CHECKING, Any
 
@@ -69,28 +69,32 @@ class OrderView(View):
 
     Args:
         lanes: The lanes from left to right.
-        rows: Each row's (source, target, text). A row without a target is a remark.
+        rows: Each row's (source, target, text). A row without a target is a remark, and
+            "crash" after its text ends the source's lane.
         summary: The caption of the last frame.
         has_failed: Whether that caption reports a failure.
         text: What a terminal shows instead.
+        title: The heading, if not the usual one.
+        details: For each row, entries to add to its frame or to replace there, such as `holds`.
     """
 
     def __init__(
         self,
         lanes: Sequence[str],
-        rows: Sequence[tuple[str, str, str]],
+        rows: Sequence[Sequence[str]],
         summary: str,
         *,
         has_failed: bool,
         text: str,
+        title: str = "",
+        details: Sequence[Mapping[str, Json]] = (),
     ) -> None:
         self._text = text
         meta: dict[str, Json] = {"pace": "steps", "speed": 0.5, "rows": len(rows)}
         meta["open"] = len(rows) - 1
-        recorder = Recorder(
-            "sequence", tr("One order of the requests"), now=lambda: 0.0, sample=dict, meta=meta
-        )
-        for count, (source, _, label) in enumerate(rows, 1):
+        title = title or tr("One order of the requests")
+        recorder = Recorder("sequence", title, now=lambda: 0.0, sample=dict, meta=meta)
+        for count, (source, _, label, *_) in enumerate(rows, 1):
             is_last = count == len(rows)
             caption = tr("{actor}: {step}", actor=actor_label(source), step=label)
             state: dict[str, Json] = {
@@ -98,6 +102,7 @@ class OrderView(View):
                 "rows": [[*row] for row in rows[:count]],
                 "caption": summary if is_last else caption,
                 "verdict": "bad" if is_last and has_failed else "",
+                **(details[count - 1] if details else {}),
             }
             recorder.add(Frame(float(count - 1), state))
         super().__init__(recorder)

@@ -1,25 +1,30 @@
 // A sequence diagram of an application's requests: a lane for each request, the cache and the database,
 // and a row for each call. The stepper adds what the two stores hold, and each request's next call.
+// A job queue adds the places where each job has been.
 
 import { svg } from "./dom.js";
 import { figure } from "./figure.js";
 import { fit } from "./format.js";
-import { MESSAGES, OUTCOMES } from "./signs.js";
-import { columns, joinSentences, tr, trc } from "./translate.js";
+import { MESSAGES, messageSign, OUTCOMES } from "./signs.js";
+import { columns, joinList, joinSentences, tr, trc } from "./translate.js";
 
 /**
  * The frames of views/diagrams/sequence.py and views/lessons/stepper.py. `meta.rows` is the number of rows
  * that there is room for; of more, the latest are drawn.
  *
- * @typedef {[actor: string, target: string, text: string, mark?: "stale"]} Row without a target, it is a remark
+ * @typedef {[actor: string, target: string, text: string, mark?: "stale" | "crash"]} Row without a target, it is a remark
+ * @typedef {[label: string, places: [text: string, tone: string][]]} Trail the last place is the present one
  * @typedef {{lanes: string[], rows: Row[], next?: Row[], holds?: Record<string, [text: string, tone: string]>,
- *   caption: string, verdict: string}} State
+ *   trails?: Trail[], caption: string, verdict: string}} State
  */
 
 const ROW = 31; // px
 const LETTER = 7.3; // px of a monospace letter at 12 px
 const WORD_MIN = 10; // letters of a shortened word
 const LANE_MAX = 150; // px of a lane's box
+const TRAIL_PLACES = 3; // that there is room for
+const TRAIL_WIDTH = 560; // px; in less, a trail's label is above it
+const OUTCOME_SIZE = 2.3; // of a trail's last box, compared with the others
 
 /** @type {(actor: string) => string} */
 const toneOf = (actor) => (actor.startsWith("reader") ? "blue" : actor.includes("writer") ? "violet" : "ink");
@@ -60,7 +65,7 @@ function shortLabelOf(lane) {
 }
 
 /** @type {(state: State, shown: Row[]) => string} The text alternative. */
-function describe({ holds = {}, next = [] }, shown) {
+function describe({ holds = {}, next = [], trails = [] }, shown) {
   /** @type {(lane: string, step: string) => string} */
   const labeled = (lane, step) => tr("{actor}: {step}", { actor: labelOf(lane), step });
   /** @type {(_: string, command: string, reply: string) => string} */
@@ -69,6 +74,7 @@ function describe({ holds = {}, next = [] }, shown) {
     ...Object.entries(holds).map(([lane, [text]]) => labeled(lane, text)),
     ...shown.map(([actor, , text]) => labeled(actor, text.replace(/^(.*?) -> (.*)$/s, returns))),
     ...next.map(([actor, , step]) => tr("next for {actor}: {step}", { actor: labelOf(actor), step })),
+    ...trails.map(([label, places]) => labeled(label, joinList(places.map(([text]) => text), { conjunction: false }))),
   ];
   return joinSentences(items.map((item, at) => (at < items.length - 1 ? trc("sentence", "{clause}.", { clause: item }) : item)));
 }
@@ -115,9 +121,37 @@ function drawRow(row, y, xOf, width, look) {
   ];
 }
 
+/** @type {(text: string, x: number, y: number) => Element[]} The cross at which a lane ends. */
+const drawCrash = (text, x, y) => [
+  messageSign("lost", x, y - 6, 1.7),
+  svg("text", { x: x - 16, y: y - 2, "text-anchor": "end", class: "rl-lane-halo", style: `fill: var(--rl-${OUTCOMES.lost.tone}); font: 700 12px var(--rl-mono)` }, text),
+];
+
+/** @type {(trails: Trail[], top: number, width: number) => {parts: Element[], height: number}} A row of boxes for each trail. */
+function drawTrails(trails, top, width) {
+  const margin = Math.max(width - TRAIL_WIDTH, 0) / 2;
+  const [left, drop, gap] = width < TRAIL_WIDTH ? [1, 20, 15] : [margin + 84, 0, 32];
+  const pitch = 34 + drop;
+  const unit = (width - margin - 1 - left - gap * (TRAIL_PLACES - 1)) / (TRAIL_PLACES - 1 + OUTCOME_SIZE);
+  const parts = trails.flatMap(([label, places], row) => {
+    const y = top + 16 + row * pitch + drop;
+    const boxes = places.slice(-TRAIL_PLACES).flatMap(([text, color], at, shown) => {
+      const [x, size, isNow] = [left + at * (unit + gap), at === TRAIL_PLACES - 1 ? OUTCOME_SIZE * unit : unit, at === shown.length - 1];
+      const tone = `var(--rl-${isNow ? color : "muted"})`;
+      return [
+        ...(at ? [svg("path", { d: `M${x - gap + 3},${y + 13}H${x - 3}m-5,-4l5,4l-5,4`, style: "fill: none; stroke: var(--rl-muted); stroke-width: 1.5" })] : []),
+        svg("rect", { x, y, width: size, height: 26, rx: 13, style: `fill: color-mix(in srgb, ${tone} ${isNow ? 12 : 0}%, var(--rl-surface)); stroke: ${tone}; stroke-width: ${isNow ? 2 : 1}` }),
+        svg("text", { x: x + size / 2, y: y + 17, "text-anchor": "middle", style: `fill: ${tone}; font: ${isNow ? 700 : 400} 12px var(--rl-sans)` }, text),
+      ];
+    });
+    return [svg("text", { x: margin, y: drop ? y - 6 : y + 17, style: "font: 600 13px var(--rl-sans)" }, label), ...boxes];
+  });
+  return { parts, height: trails.length && trails.length * pitch + 16 };
+}
+
 /** @type {(state: State, room: number, width: number) => import("./figure.js").Drawing} */
 function draw(state, room, width) {
-  const { lanes, rows, next = [], holds, caption, verdict } = state;
+  const { lanes, rows, next = [], holds, trails = [], caption, verdict } = state;
   const pitch = width / lanes.length;
   /** @type {(lane: string) => number} */
   const xOf = (lane) => pitch * (lanes.indexOf(lane) + 0.5);
@@ -126,13 +160,20 @@ function draw(state, room, width) {
   const shown = rows.slice(Math.max(rows.length + next.length - room, 0));
   /** @type {(at: number) => number} */
   const yOf = (at) => head + (at + 1) * ROW;
+  /** @type {(lane: string) => number} */
+  function endOf(lane) {
+    const at = shown.findIndex(([actor, , , mark]) => actor === lane && mark === "crash");
+    return at < 0 ? height : yOf(at) - 6;
+  }
+  const below = drawTrails(trails, height, width);
   const parts = [
-    ...lanes.map((lane) => svg("path", { d: `M${xOf(lane)},${head}V${height}`, style: "stroke: var(--rl-line); stroke-width: 2" })),
+    ...lanes.map((lane) => svg("path", { d: `M${xOf(lane)},${head}V${endOf(lane)}`, style: "stroke: var(--rl-line); stroke-width: 2" })),
     ...lanes.flatMap((lane) => laneHead(lane, xOf(lane), Math.min(pitch - 4, LANE_MAX), head, holds?.[lane])),
-    ...shown.flatMap((row, at) => drawRow(row, yOf(at), xOf, width, at === shown.length - 1 ? "latest" : "")),
+    ...shown.flatMap((row, at) => (row[3] === "crash" ? drawCrash(row[2], xOf(row[0]), yOf(at)) : drawRow(row, yOf(at), xOf, width, at === shown.length - 1 ? "latest" : ""))),
     ...next.flatMap((row, at) => drawRow(row, yOf(shown.length + at), xOf, width, "next")),
+    ...below.parts,
   ];
-  return { parts, height, words: describe(state, shown), caption: withArrow(caption), verdict };
+  return { parts, height: height + below.height, words: describe(state, shown), caption: withArrow(caption), verdict };
 }
 
 export default {

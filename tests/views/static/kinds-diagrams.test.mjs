@@ -134,6 +134,21 @@ test("a sequence diagram shows what each lane holds, the latest step in bold, an
   assertLegible(view.one("svg"));
 }));
 
+test("a lane ends at its crash, and a trail stresses where a job is now", () => each([[900], [280]], async (width) => {
+  const rows = [["worker 1", "Redis", "LPOP"], ["worker 1", "", "crashes", "crash"], ["worker 2", "Redis", "PING"]];
+  const trails = [["Ann", [["queued", "ink"], ["taken", "ink"], ["lost", "red"]]], ["Bob", [["waiting", "ink"]]]];
+  const view = await mount("sequence", [{ lanes: ["Redis", "worker 1", "worker 2"], rows, trails, caption: "" }], { width, meta: { rows: 3 } });
+  const box = (/** @type {string} */ text) => boxOf(view.find(text));
+  const [server, crashed, other] = view.all("path[style*=rl-line]").map((line) => numbersIn(line));
+  deepEqual(numbersIn(view.one(".rl-net-shape"), "transform").slice(0, 2), [crashed[0], crashed[2]]);
+  assertRising(box("LPOP").y, crashed[2], box("PING").y, server[2], box("lost").y, box("waiting").y);
+  equal(other[2], server[2]);
+  assertRising(box("queued").x, box("taken").x, box("lost").x);
+  deepEqual(["crashes", "taken", "lost", "waiting"].map((text) => colorOf(view.find(text))), ["red", "muted", "red", "ink"]);
+  match(view.description, /Ann: queued, taken, lost\. Bob: waiting$/);
+  assertLegible(view.one("svg"));
+}));
+
 const EIGHTH = 2 ** 29;
 /** @type {Helper} */
 const ringMeta = () => ({ names: [..."ABC"], sample: 1000, points: { A: [EIGHTH], B: [3 * EIGHTH], C: [5 * EIGHTH], many: Array.from({ length: 17 }, (_, at) => at * 2 ** 27) }, keys: [["k0", 0], ["k2", 2 * EIGHTH + 1], ["k4", 4 * EIGHTH]] });
