@@ -44,6 +44,7 @@ def opening_lab(seed: int) -> ApplicationView:
         database=Database(workers=2, latency=0.05),
     )
     view.watch.follow()
+    view.watch.show_tests()
     action = tr_noop("kill the master")
     view.add_button(action, "kill_master", hint=tr("kill -9 whichever server is the master now"))
     view.watch.say(tr("The cache answers most reads."))
@@ -55,8 +56,10 @@ def opening_lab(seed: int) -> ApplicationView:
         "bad",
     )
     view.watch.run_for(5)
-    # The first frame in which the new master serves an old price.
-    view.open_at(next(x.time for x in view.recording.frames if _has_served_stale(x.state)))
+    # The new master has begun to serve old prices, and most recent requests have failed.
+    stale: list[Any] = [x for x in view.recording.frames if _has_served_stale(x.state)]
+    failing = [x for x in stale if (x.state["failure_rate"] or 0) > 0.5]
+    view.open_at((failing[-1] if failing else stale[0]).time)
     view.feature(action, "flush the cache", "traffic")
     view.suggest_on_master("ROLE", "GET product:1")
     return view

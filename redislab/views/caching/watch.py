@@ -115,6 +115,7 @@ class ApplicationWatch(ScriptedLabWatch):
         self._problem, self._problem_since = "", -math.inf
         self._stale_until = -math.inf
         self._row: FollowedRow | None = None
+        self._shows_tests = False
         self._meter = Meter(app)
         with app._guarded():
             self._nodes = NodeMonitor(app.lab) if self.owns_cache else CacheBox(self._meter)
@@ -322,6 +323,11 @@ class ApplicationWatch(ScriptedLabWatch):
         self._row = FollowedRow(self.app, key or f"{self.app.workload.prefix}1", self._ttl)
 
     @scripted
+    def show_tests(self) -> None:
+        """Replace the charts with two tests: that no request fails, and that no read is stale."""
+        self._shows_tests = True
+
+    @scripted
     def zero_clock(self) -> None:
         """Make the player count its seconds from now, to leave out the time that a setup took."""
         self.recorder.set_meta(origin=self.lab.now)
@@ -472,6 +478,9 @@ class ApplicationWatch(ScriptedLabWatch):
         caption = self._said if self.lab.now < self._said_until else self.caption(reading, nodes)
         if self._row is not None:
             state |= self._row.read(nodes)
+        if self._shows_tests:
+            failures = self.app.report(self.lab.now - WINDOW_SECONDS, self.lab.now).failures
+            state["tests"] = {"failures": len(failures), "stale_reads": reading.stale}
         if len(nodes) == 1 and (command := running_command(self.lab, nodes[0]["name"])):
             waiting = self._meter.waiting_for_cache()
             state["line"] = {"command": short_command(command), "waiting": waiting}

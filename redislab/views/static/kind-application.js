@@ -1,4 +1,4 @@
-// An application between its users, a cache and a database, above a dashboard. Python computes the
+// An application between its users, a cache and a database, above a dashboard or tests. Python computes the
 // figures and the caption (views/caching); this file turns them into a picture.
 
 import { dashboard, marksOf } from "./application-charts.js";
@@ -6,6 +6,7 @@ import { databaseParts, hasQueue, lineParts } from "./application-database.js";
 import { flowLayer } from "./application-flows.js";
 import { applicationLayout, NARROW_WIDTH } from "./application-layout.js";
 import { ROW_TAG_HEIGHT, rowParts } from "./application-row.js";
+import { testStrips } from "./application-tests.js";
 import { drawingSize, html, setText, svg, useStyle } from "./dom.js";
 import { format } from "./format.js";
 import { isCut } from "./network-layout.js";
@@ -13,6 +14,7 @@ import { routeBetween } from "./network-nodes.js";
 import { networkPicture } from "./network.js";
 import { chartCanvas } from "./run-chart.js";
 import { OUTCOMES, showLegend } from "./signs.js";
+import { sliderOf } from "./time-axis.js";
 import { tr, trc, trn } from "./translate.js";
 
 useStyle("application.css");
@@ -36,6 +38,7 @@ useStyle("application.css");
  * @property {{command: string, waiting: number}} [line] the slow command that a single server is busy with
  * @property {import("./key-tag.js").Followed} [followed]
  * @property {string} [failed_delete] the followed key, if its delete has failed
+ * @property {import("./application-tests.js").Violations} [tests]
  * @property {number} rate requests per second
  * @property {string} status a few words under the application
  * @property {Record<string, unknown>} [control_values]
@@ -239,8 +242,11 @@ export default {
             ...(state.line ? lineParts(state.line, scene.layout) : []),
           );
           row.replaceChildren(...rowParts({ time, state }, scene.layout, width, !isIntroduction));
-          const { parts, height, description } = dashboard(frames, index, marksOf(recording), width, { height: isCompact ? COMPACT.chartHeight : scene.layout.chartHeight });
+          const marks = marksOf(recording);
+          const tests = frames.at(-1)?.state.tests ? testStrips(frames, index, marks, width, context.player.origin) : null;
+          const { parts, height, description } = tests ?? dashboard(frames, index, marks, width, { height: isCompact ? COMPACT.chartHeight : scene.layout.chartHeight });
           canvas.draw(width, height, description, parts);
+          if (tests) sliderOf(stage)?.moveTo(/** @type {Element} */ (parts[0].parentNode), tests.axis);
         }
         // Faster playback draws fewer dots at the same pace, instead of a blur.
         const pace = Math.max(context.player.rate, 1);

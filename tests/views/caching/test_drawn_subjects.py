@@ -1,4 +1,4 @@
-"""An application's frames show a row and a slow command as the servers have them."""
+"""An application's frames show a row, a slow command and tests as the servers have them."""
 
 import pytest
 
@@ -7,6 +7,7 @@ from redislab.caching import Workload
 from redislab.lessons.caching import failed_delete, hot_keys, stampede, test_your_code
 from redislab.views import ApplicationView
 from redislab.views.caching.followed_row import cache_holders
+from redislab.views.resume import resume_recording
 from tests.lessons.openings import closed_afterward
 
 
@@ -56,6 +57,27 @@ def test_a_row_that_is_named_at_the_prompt_is_followed_for_a_while():
         assert list(last(view)["followed"]) == ["product:1"]
 
 
+def test_the_tests_count_the_errors_and_stale_reads_of_the_last_second():
+    with SingleLab(seed=1) as lab:
+        workload = Workload(rate=30, keys=2, writes=0.2, timeout=0.2)
+        view = ApplicationView.start(lab, workload=workload)
+        assert "tests" not in last(view)
+        view.watch.show_tests()
+        view.watch.run_for(0.5)
+        assert last(view)["tests"] == {"failures": 0, "stale_reads": 0}
+        view.watch.cut_for(lab.node.name, 1)
+        view.watch.run_for(1.7)
+        recent = [each for each in view.app.report().requests if each.ended > lab.now - 1]
+        counts = last(view)["tests"]
+        assert 0 < counts["failures"] == sum(bool(each.failure) for each in recent)
+        assert 0 < counts["stale_reads"] == sum(bool(each.stale) for each in recent)
+        with closed_afterward(resume_recording(view.recording, lab.now)) as resumed:
+            assert last(resumed)["tests"] == counts
+        view.watch.flush()
+        view.watch.run_for(1.5)
+        assert last(view)["tests"] == {"failures": 0, "stale_reads": 0}
+
+
 def test_a_replica_stands_in_for_a_dead_master():
     replicas = [{"name": name, "role": "replica", "state": "running"} for name in "bc"]
     master = {"name": "a", "role": "master", "state": "running"}
@@ -88,6 +110,7 @@ def test_a_lost_delete_opens_on_the_old_price_and_on_failing_requests(make):
     state = still_frame(make)
     assert len({each["value"] for each in state["followed"][state["failed_delete"]].values()}) == 2
     assert state["failure_rate"] > 0.5
+    assert make is failed_delete.opening_lab or all(state["tests"].values())
 
 
 @pytest.mark.end_to_end

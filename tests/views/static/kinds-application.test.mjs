@@ -57,6 +57,22 @@ test("a dot stands for more requests on a phone and at speed, and none moves und
   settings.reducesMotion = false;
 });
 
+test("a test's strip fails from the frame that finds a violation, and replaces the charts", () => each([[900], [340]], async (width) => {
+  const states = [[0, 0], [0, 0], [3, 0], [2, 1], [0, 1]].map(([failures, stale]) => site({ tests: { failures, stale_reads: stale } }));
+  const view = await mount("application", states, { width, events: [event(1.5, "m", "kill")], meta: { marks: [1.5] } });
+  const track = boxOf(view.one(".rl-chart-track"));
+  const stretches = () => view.all(".rl-app-test").map((stretch) => {
+    const { left, right } = boxOf(stretch.firstChild);
+    return [...[left, right].map((x) => Math.round(4 * (x - track.left) / track.width)), stretch.dataset.tone, stretch.textContent].join(" ");
+  });
+  deepEqual(stretches(), ["0 2 teal ✓ passes", "2 4 amber ✗ fails", "0 3 teal ✓ passes", "3 4 red ✗ fails"]);
+  equal(view.description, "test_no_request_fails: ✓ passes, test_no_stale_read: ✗ fails (1 stale read)");
+  deepEqual([view.all(".rl-app-card").length, Boolean(view.find("crash")), view.find("✗ 1 stale read").dataset.tone], [0, true, "red"]);
+  assertLegible(view.one("svg.rl-chart"));
+  view.seek(1);
+  deepEqual([stretches(), view.find("crash")], [["0 1 teal ✓ passes", "0 1 teal ✓ passes"], undefined]);
+}));
+
 test("an introduction calls the cache Redis, and shows when it isn't used", () => each([["no cache", "running", "not in use", 0], ["no cache", "down", "down", 0], ["aside", "running", "cache · 3 keys", 1]], async (strategy, state, status, links) => {
   const view = await show({ status: "busy", nodes: [{ ...CACHE, state }], control_values: { strategy } }, { opening: { isIntroduction: true } });
   deepEqual([lines(view.picture.nodes.slice(1), "title", "status"), view.picture.links.length], [["application", `Redis ${status}`], links]);
