@@ -31,9 +31,41 @@ export function html(tag, attributes, ...children) {
   return fill(document.createElement(tag), attributes, children);
 }
 
-/** @type {(element: Element, text: string) => void} Leaves a selection alone if nothing changes. */
+/**
+ * Leaves a selection alone if nothing changes. It keeps the text node, because adding or removing any node makes the
+ * browser check the page's `:has()` rules again, which takes longer than drawing a frame.
+ *
+ * @type {(element: Element, text: string) => void}
+ */
 export function setText(element, text) {
-  if (element.textContent !== text) element.textContent = text;
+  if (element.textContent === text) return;
+  const { firstChild } = element;
+  if (text && firstChild?.nodeName === "#text" && firstChild === element.lastChild) firstChild.nodeValue = text;
+  else element.textContent = text;
+}
+
+/** @type {(elements: Iterable<Element>) => string} */
+const shapeOf = (elements) => [...elements].map((each) => `${each.nodeName} ${each.getAttributeNames()} (${shapeOf(each.children)})`).join();
+
+/** @type {(shown: Element, drawn: Element) => void} */
+function copyInto(shown, drawn) {
+  for (const name of drawn.getAttributeNames()) {
+    const value = drawn.getAttribute(name) ?? "";
+    if (shown.getAttribute(name) !== value) shown.setAttribute(name, value);
+  }
+  if (!drawn.children.length) setText(shown, drawn.textContent ?? "");
+  [...drawn.children].forEach((child, at) => copyInto(shown.children[at], child));
+}
+
+/**
+ * Like `replaceChildren`, for what is drawn on every animation frame. If only attributes and words differ, the old
+ * elements stay, for the reason given at `setText`. So the parts must have no listeners, and no text beside an element.
+ *
+ * @type {(parent: Element, parts: Element[]) => void}
+ */
+export function redraw(parent, parts) {
+  if (shapeOf(parent.children) !== shapeOf(parts)) parent.replaceChildren(...parts);
+  else parts.forEach((part, at) => copyInto(parent.children[at], part));
 }
 
 /** @type {(canvas: Element, width: number, height: number, others?: Record<string, string>) => void} Make an SVG's units CSS px. */

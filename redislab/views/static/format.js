@@ -10,7 +10,8 @@ function significant(/** @type {number} */ value) {
   return String(Number(value.toPrecision(3)));
 }
 
-const exact = (/** @type {number} */ value) => Math.round(value).toLocaleString("en-US");
+const NUMBERS = new Intl.NumberFormat("en-US"); // toLocaleString would make one for each call
+const exact = (/** @type {number} */ value) => NUMBERS.format(Math.round(value));
 
 /**
  * For example "16,384" (exact), "16.4 k" (count), "16 KiB" (bytes), "250 ms" (seconds) and "2:05" (clock).

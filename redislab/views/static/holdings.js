@@ -1,7 +1,7 @@
 // Who holds which writes: a lane for each server, in which a write stands at the time when it was sent.
 // timeline.js draws the lanes above its strips, from a frame's `holdings` (views/core/holdings.py).
 
-import { svg, useStyle } from "./dom.js";
+import { redraw, svg, useStyle } from "./dom.js";
 import { fit, format } from "./format.js";
 import { joinPhrases } from "./node-labels.js";
 import { columns, tr, trc, trn } from "./translate.js";
@@ -125,7 +125,7 @@ export function holdingLanes() {
       const names = Object.keys(lanes).sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
       const known = names.map((name) => lanes[name] ?? lastSeen(frames, now, name));
       const clients = [...new Set(known.flat().map((each) => each[4]))].sort();
-      element.replaceChildren(...names.map((name, row) => drawLane(name, shown, known[row], area.top + row * LANE_PITCH, area, clients)));
+      redraw(element, names.map((name, row) => drawLane(name, shown, known[row], area.top + row * LANE_PITCH, area, clients)));
       description = joinPhrases([shown.is_shard && tr("The lanes show only one shard's writes"), ...names.map((name) => describeLane(name, lanes[name], master))]);
       return description;
     },

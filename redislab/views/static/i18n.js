@@ -10,6 +10,7 @@
 (() => {
   const UNTRANSLATED_MARK = "[EN] ";
   const PLURAL_PERIOD = 100;
+  const NUMBERS = new Intl.NumberFormat("en-US");
   const SOFT_SPACE = "\ufdd0"; // these three are explained in `redislab/i18n/spacing.py`
   const PUNCTUATION = "[\u3001-\u3011\uff01-\uff60]";
   const WIDE = "[\u2e80-\u9fff\uf900-\ufaff\uff01-\uff60]";
@@ -48,7 +49,7 @@
       tr: (text, values) => translate(text, text, values),
       trc,
       trn: (singular, plural, count, values) =>
-        translate(singular, count === 1 ? singular : plural, { count: count.toLocaleString("en-US"), ...values }, count),
+        translate(singular, count === 1 ? singular : plural, { count: NUMBERS.format(count), ...values }, count),
       trNoop: (text) => text,
       trLabel: (name) => find(name) ?? name,
       joinSentences(sentences) {

@@ -1,6 +1,6 @@
 // What stands under a drawing that moves: the bar that plays it, its keys, and the list of events.
 
-import { html, svg } from "./dom.js";
+import { html, setText, svg } from "./dom.js";
 import { shownEvent } from "./event-text.js";
 import { format } from "./format.js";
 import { SPEEDS } from "./player.js";
@@ -65,7 +65,7 @@ export function playerBar(player, stage) {
     const state = player.playing ? trc("player", "live") : trc("player", "paused");
     const time = `${text(shownTime(player, player.now))} ${isPresent ? `· ${state}` : `/ ${text(total)}`}`;
     const step = player.steps && tr("step {number} of {total}", place);
-    clock.textContent = step || time;
+    setText(clock, step || time);
     slider.input.setAttribute("aria-valuetext", step || tr("{time}, frame {number} of {total}", { time, ...place }));
     back.disabled = player.index <= 0;
     forward.disabled = player.index >= player.last;

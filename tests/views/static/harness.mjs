@@ -22,6 +22,7 @@ class Element {
 
   constructor(/** @type {string} */ tag) { this.tag = tag; }
 
+  get nodeName() { return this.tag; }
   get children() { return this.childNodes.filter((child) => child instanceof Element); }
   get firstElementChild() { return this.children[0]; }
   get lastChild() { return this.childNodes.at(-1); }
@@ -29,6 +30,7 @@ class Element {
   get textContent() { return this.childNodes.map((child) => (child instanceof Element ? child.textContent : child)).join(""); }
   set textContent(text) { this.childNodes = [text]; }
 
+  getAttributeNames() { return Object.keys(this.attributes); }
   getAttribute(/** @type {string} */ name) { return this.attributes[name]; }
   setAttribute(/** @type {string} */ name, /** @type {string} */ value) {
     this.attributes[name] = value;
