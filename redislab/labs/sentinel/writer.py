@@ -68,6 +68,16 @@ class SentinelWriter(NumberedWriter):
         }
         return list(self._explained.values())
 
+    @property
+    def last_lookup(self) -> tuple[str, str] | None:
+        """The Sentinel that last told the client where the master is, and the server it named."""
+        pool = self._client.connection_pool
+        if pool.master_address is None:
+            return None
+        # redis-py moves the Sentinel that has answered to the front.
+        asked = pool.sentinel_manager.sentinels[0].connection_pool.connection_kwargs
+        return self._node_at((asked["host"], asked["port"])), self._node_at(pool.master_address)
+
     async def _send(self, write: Write) -> str:
         """SET a write's key on the discovered master, and return that server's name."""
         await self._client.set(write.key, write.number, ex=self._lab._keys_expire_s)

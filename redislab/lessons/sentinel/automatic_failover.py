@@ -64,7 +64,7 @@ def opening_view(seed: int) -> SentinelView:
     view.watch.run_for(1.0)
     view.watch.kill(lab.master.name)
     view.watch.run_for(7.0)
-    view.open_at(writer.failed[-1].sent)  # the last moment of the outage
+    view.open_at(writer.failed[-1].sent + 1)  # the whole outage, and the first writes after it
     view.recorder.set_meta(log_names=True)
     view.feature("kill the master", "failover")
     view.suggest(

@@ -49,9 +49,8 @@ def hang_view(seed: int) -> SentinelView:
     writer = lab.writer(rate=10, socket_timeout=3)  # it retries once, so it waits for 6 s
     view.watch.run_for(1.0)
     view.watch.pause(lab.master.name)
-    view.watch.run_for(5.5)
-    view.open_at(lab.now)  # there is a new master, and the client notices for the old one
-    view.watch.run_for(1.5)
+    view.watch.run_for(7.0)
+    view.open_at(writer.failed[-1].sent + 6.5)  # the write has failed, and the client has asked
     expect(writer.acknowledged[-1].node == lab.master.name != "redis-1")
     view.feature("kill the master")
     view.suggest(("sentinel-1", "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"))

@@ -24,6 +24,7 @@ from redislab.views.core.prompt import owns_its_servers
 from redislab.views.core.recording import TIME_DIGITS, Json, Recording
 from redislab.views.core.scenarios import ScenarioWatch
 from redislab.views.core.traffic import Traffic
+from redislab.views.core.write_results import STALL_SECONDS
 from redislab.worlds.base import CLIENT
 
 if TYPE_CHECKING:
@@ -34,6 +35,7 @@ SPAN_GAP_SECONDS = 1.0  # writes this close together, with the same outcome, for
 SPANS_MAX = 1000  # per client; one cluster failover can make 600
 RECENT_SPANS = 400  # are never merged
 MERGED_PERIODS = 100  # the older spans are merged into this many periods
+WAIT_SECONDS_MIN = 0.2  # a younger write is only on its way
 SAME_MOMENT_SECONDS = 0.01  # a client that starts this soon after a frame belongs to that frame
 _ERROR_REPLIES = ("ResponseError", "OutOfMemoryError", "NoPermissionError", "AuthenticationError")
 _REMEDIES = {
@@ -158,6 +160,19 @@ def count_outcomes(spans: Iterable[WriteSpan]) -> dict[str, int]:
     for each in spans:
         counts[each.outcome] += each.count
     return counts
+
+
+def waiting_since(writes: Sequence[Write], now: float) -> float | None:
+    """Return when a client's last write was sent, if it is still waiting for its reply.
+
+    Right after a failure, only a stall counts, or a series of short timeouts would look like
+    one wait after another.
+    """
+    if not writes or writes[-1].ended is not None:
+        return None
+    is_failing = len(writes) > 1 and not writes[-2].acknowledged
+    is_overdue = now - writes[-1].sent > (STALL_SECONDS if is_failing else WAIT_SECONDS_MIN)
+    return round(writes[-1].sent, TIME_DIGITS) if is_overdue else None
 
 
 def write_refusal(error: str) -> str:

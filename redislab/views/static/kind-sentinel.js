@@ -6,7 +6,7 @@ import { eventTitle, faultTone, isTableFault } from "./event-text.js";
 import { isCut } from "./network-layout.js";
 import { networkPicture } from "./network.js";
 import { faultLabel, replicaCount, withFaults } from "./node-labels.js";
-import { isLeading, sentinelNetwork, stateAt, totalOutage, writeCounts } from "./sentinel-model.js";
+import { isLeading, newAddresses, sentinelNetwork, stateAt, totalOutage, writeCounts } from "./sentinel-model.js";
 import { writesTimeline } from "./timeline.js";
 import { joinSentences, tr, trn } from "./translate.js";
 import { verdictOf } from "./write-result.js";
@@ -20,6 +20,9 @@ import { verdictOf } from "./write-result.js";
 const REPEAT_SECONDS = 4; // the slowest Sentinel logs a milestone this long after the first
 const FAULT = /^(kill|stop|crash|pause|cut|partition)$/;
 const MILESTONE = /^(\+(sdown|odown|try-failover|elected-leader|selected-slave|promoted-slave|switch-master|convert-to-slave|tilt)|-failover-abort.*)$/;
+
+/** @type {(kind: string, sentinel: string, meta: Recording["meta"]) => string} */
+const logLabel = (kind, sentinel, meta) => (kind === "+sdown" && meta.log_names ? tr("{sentinel} notices: +sdown", { sentinel }) : kind);
 
 /** @type {(recording: Recording) => import("./timeline.js").Mark[]} */
 function marksOf({ frames, events, meta }) {
@@ -38,11 +41,17 @@ function marksOf({ frames, events, meta }) {
     if (isFirst) labeledAt.set(kind, time);
     return {
       time, tone: !isLogged ? faultTone(kind) : isMilestone ? "violet" : "muted",
-      label: !isFirst ? "" : isLogged ? kind : faultLabel(kind === "pause" ? "freeze" : kind, node, meta),
+      label: !isFirst ? "" : isLogged ? logLabel(kind, node, meta) : faultLabel(kind === "pause" ? "freeze" : kind, node, meta),
       title: eventTitle({ time, node, kind, detail }, meta),
     };
   });
 }
+
+/** @type {(answer: ReturnType<typeof newAddresses>[0], at: number, all: ReturnType<typeof newAddresses>) => import("./timeline.js").Mark} */
+const answerMark = ({ time, client, sentinel, server }, at, all) => ({
+  time, tone: "violet", label: all[at - 1]?.server === server ? "" : tr("client finds out"),
+  title: tr("{client} asks {sentinel} for the master, and gets the address of {server}", { client, sentinel, server }),
+});
 
 /** @type {(state: State) => string} The stages from a failure to a promotion; "" at other times. */
 function failoverCaption(state) {
@@ -125,13 +134,17 @@ export default {
     const picture = networkPicture(stage, context, { isExact: true });
     const timeline = writesTimeline(stage);
     let recording = first;
+    /** @type {ReturnType<typeof newAddresses>} */
+    let answers = [];
 
     /** @param {Recording} grown */
     function update(grown) {
       recording = grown;
       const { frames, meta } = grown;
       picture.update(grown);
-      if (frames.length) timeline.update({ start: frames[0].time, end: frames[frames.length - 1].time, marks: marksOf(grown), spans: meta.writes ?? [], frames });
+      answers = newAddresses(frames);
+      const marks = () => [...marksOf(grown), ...answers.map(answerMark)].sort((a, b) => a.time - b.time);
+      if (frames.length) timeline.update({ start: frames[0].time, end: frames[frames.length - 1].time, marks: marks(), spans: meta.writes ?? [], frames });
     }
     update(first);
     return {
@@ -147,7 +160,7 @@ export default {
         const { now } = context.player;
         const state = stateAt(frame, recording.events, now);
         const spans = recording.meta.writes ?? [];
-        picture.show({ ...sentinelNetwork(state, spans, now, words, recording.frames[0].state.master), ...withFaults(frame.state, narrate(state, recording, now)) });
+        picture.show({ ...sentinelNetwork(state, spans, now, words, recording.frames[0].state.master, answers), ...withFaults(frame.state, narrate(state, recording, now)) });
         timeline.show(now, writeCounts(state), state.holdings);
       },
     };

@@ -1,7 +1,8 @@
 // Turns a frame of a Sentinel lab into the nodes and links of a network picture (network.js).
 // kind-sentinel.js and kind-failover.js share it, and differ in their words.
 //
-//   sentinelNetwork(state, spans, now, words, home) -> {nodes, links, cuts}
+//   sentinelNetwork(state, spans, now, words, home, answers) -> {nodes, links, cuts}
+//   newAddresses(frames) -> when a client has got another master's address
 //   stateAt(frame, events, now) -> the state between two frames
 //   writeCounts(state) -> the counts for timeline.js
 
@@ -28,6 +29,7 @@ import { lostCount } from "./write-result.js";
  * @property {{acknowledged: number, failed: number, lost: number}} writes
  * @property {import("./holdings.js").Holdings} [holdings]
  * @property {Record<string, string>} [clients] the host of each writer
+ * @property {Record<string, [sentinel: string, server: string, waitingSince: number | null]>} [connections] each writer's last lookup
  * @property {Record<string, [number, number]>} [timers] each waiting Sentinel's [since, seconds]
  * @property {import("./write-result.js").WriteResult} [result]
  * @property {number | null} [checked] when the writes were last looked up, in a frame without `result`
@@ -40,6 +42,7 @@ import { lostCount } from "./write-result.js";
  * @typedef {import("./timeline.js").Span} Span
  */
 
+const ANSWER_SECONDS = 1.5;
 /** @type {Record<string, Partial<Sentinel>>} */
 const EVENT_EFFECTS = {
   "+sdown": { s_down: true },
@@ -124,6 +127,11 @@ function sentinelNode(sentinel, state, words) {
   };
 }
 
+/** @type {(frames: {time: number, state: State}[]) => {time: number, client: string, sentinel: string, server: string}[]} */
+export const newAddresses = (frames) => frames.slice(1).flatMap(({ time, state: { connections = {}, clients = {} } }, at) => Object.entries(connections)
+  .filter(([writer, [, server]]) => server !== (frames[at].state.connections?.[writer]?.[1] ?? server))
+  .map(([writer, [sentinel, server]]) => ({ time, client: clients[writer], sentinel, server })));
+
 /** @type {(state: State, spans: Span[], now: number) => {node: NetworkNode, server: string, isFailing: boolean}[]} */
 function clientsOf(state, spans, now) {
   const past = spans.filter((span) => span.since <= now);
@@ -131,10 +139,14 @@ function clientsOf(state, spans, now) {
   return [...new Set(Object.values(hosts))].map((name) => {
     const writers = Object.keys(hosts).filter((writer) => hosts[writer] === name);
     const latest = writers.map((writer) => past.findLast((span) => span.writer === writer));
-    const isFailing = latest.some((span) => span?.outcome === "failed");
-    const status = isFailing ? tr("writes fail") : writers.length > 1 ? tr("{count} writers", { count: writers.length }) : tr("writing");
-    const server = latest.find((span) => span?.node)?.node ?? state.master;
-    return { node: { name, role: "client", state: "running", status, tone: isFailing ? OUTCOMES.failed.tone : "muted" }, server, isFailing };
+    const connections = writers.map((writer) => state.connections?.[writer]).filter((each) => each !== undefined);
+    const waiting = connections.find(([, , since]) => since !== null);
+    // A span begins when its first write is sent, which may be long before that write fails.
+    const isFailing = !waiting && latest.some((span) => span?.outcome === "failed" && !(span.count === 1 && span.until > now));
+    const activity = isFailing ? tr("writes fail") : writers.length > 1 ? tr("{count} writers", { count: writers.length }) : tr("writing");
+    const status = waiting ? tr("waits {seconds} s", { seconds: (now - Number(waiting[2])).toFixed(1) }) : activity;
+    const server = (waiting ?? connections[0])?.[1] ?? latest.find((span) => span?.node)?.node ?? state.master;
+    return { node: { name, role: "client", state: "running", status, tone: isFailing || waiting ? OUTCOMES.failed.tone : "muted" }, server, isFailing };
   });
 }
 
@@ -144,8 +156,9 @@ function clientsOf(state, spans, now) {
  * @param {number} now
  * @param {Words} words
  * @param {string} [home] the first master. It keeps the master's place, so that no server moves in a failover.
+ * @param {ReturnType<typeof newAddresses>} [answers] each is drawn for a moment, as a link to the Sentinel that gave it
  */
-export function sentinelNetwork(state, spans, now, words, home = "") {
+export function sentinelNetwork(state, spans, now, words, home = "", answers = []) {
   const clients = clientsOf(state, spans, now);
   // A master that was replaced stands next to the clients, and the reported one next to its replicas.
   const rank = (/** @type {Server} */ { name, role }) => Number(role === "master" && (name === state.master || state.nodes.some(({ follows }) => follows === name)));
@@ -163,5 +176,11 @@ export function sentinelNetwork(state, spans, now, words, home = "") {
   });
   for (const { name, follows, link } of state.nodes) connect(follows, name, "data", { hidesPings: true, tone: "teal", isDown: link === "down" });
   for (const { node, server, isFailing } of clients) connect(node.name, server, "data", { hidesPings: true, tone: "blue", isDown: isFailing });
+  for (const { client, sentinel, server } of answers.filter(({ time }) => time <= now + 1e-6 && now < time + ANSWER_SECONDS)) {
+    connect(client, sentinel, "data", { hidesPings: true, tone: "violet" });
+    const news = { [client]: tr("asked Sentinel"), [sentinel]: tr("master: {server}", { server }) };
+    // Trouble is more important than this.
+    for (const node of nodes.filter(({ name, tone = "muted" }) => name in news && tone === "muted")) Object.assign(node, { status: news[node.name], tone: "violet" });
+  }
   return { nodes, links: withCuts(), cuts: state.cuts };
 }

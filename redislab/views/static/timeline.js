@@ -56,7 +56,11 @@ const STRIP_PITCH = 15;
 const STRIP_HEIGHT = 12;
 const LAYER_HEIGHT_MIN = 3;
 const NARROW_SPAN = 12; // px; a pattern needs that much
+const OUTAGE_LETTER_WIDTH = 6.2;
+const OUTAGE_WIDTH_MIN = 50; // px, for its seconds
+const OUTAGE_MARGIN = 8; // px of pattern on each side of them
 const MIXED_SPANS_MIN = 4;
+const OUTAGE_GAP_SECONDS = 1; // SPAN_GAP_SECONDS in writers.py
 const LETTER_WIDTH = 7;
 const ACTION_TONES = ["amber", "teal", "blue", "red"]; // of marks, from the least important
 
@@ -161,6 +165,30 @@ export function layersOf(bar) {
     .map(({ spans, y, height }) => ({ ...spans[0], since, until, count: countOf(spans), node: bar.length > 1 ? "" : spans[0].node, y, height }));
 }
 
+/** @type {(spans: Span[]) => {since: number, until: number, count: number}[]} The stretches in which all of a client's writes failed. */
+export function outagesOf(spans) {
+  /** @type {ReturnType<typeof outagesOf>} */
+  const outages = [];
+  let answeredUntil = -Infinity;
+  for (const { since, until, count, outcome } of spans) {
+    const last = outages.at(-1);
+    if (outcome !== "failed") {
+      if (last && since < last.until) outages.pop(); // through a proxy, writes overlap
+      answeredUntil = Math.max(answeredUntil, until);
+    } else if (last && last.since >= answeredUntil && last.until > answeredUntil && since - last.until <= OUTAGE_GAP_SECONDS) {
+      Object.assign(last, { until: Math.max(last.until, until), count: last.count + count });
+    } else if (since >= answeredUntil) outages.push({ since, until, count });
+  }
+  return outages;
+}
+
+/** @type {(outage: ReturnType<typeof outagesOf>[0], now: number) => string} */
+export function describeOutage({ since, until, count }, now) {
+  const seconds = (Math.min(until, now) - since).toFixed(1);
+  if (count > 1) return tr("writes fail for {seconds} s", { seconds });
+  return now < until ? tr("a write waits {seconds} s", { seconds }) : tr("a write waits {seconds} s, then fails", { seconds });
+}
+
 /** @type {(writers: string[], hosts?: Record<string, string>) => string[]} Name strips as the picture names their clients, if that tells them apart. */
 export function stripNames(writers, hosts = {}) {
   if (writers.length === 1) return [trc("the writes' strip", "client")];
@@ -189,6 +217,8 @@ export function writesTimeline(stage) {
   /** @type {((now: number) => void)[] | null} one for each part that depends on the time */
   let updaters = null;
   const servers = holdingLanes();
+  /** @type {ReturnType<typeof outagesOf>} those that are long enough for a label */
+  let longOutages = [];
   let description = "";
 
   function build() {
@@ -236,13 +266,32 @@ export function writesTimeline(stage) {
       });
       return bar;
     }));
+    longOutages = [];
+    const outages = writers.flatMap((writer, row) => outagesOf(run.spans.filter((span) => span.writer === writer)).flatMap((outage) => {
+      const roomAt = (/** @type {number} */ now) => xOf(Math.min(outage.until, now)) - xOf(outage.since);
+      if (roomAt(Infinity) < OUTAGE_WIDTH_MIN) return [];
+      longOutages.push(outage);
+      const y = stripsY + row * STRIP_PITCH;
+      const [backing, text] = [svg("rect", { y, height: STRIP_HEIGHT }), svg("text", { y: y + 10, "text-anchor": "middle" })];
+      const label = svg("g", { class: "rl-outage", "data-outcome": "failed" }, backing, text);
+      parts.push((now) => {
+        const brief = `${(Math.min(outage.until, now) - outage.since).toFixed(1)} s`;
+        const words = [describeOutage(outage, now), brief].find((each) => columns(each) * OUTAGE_LETTER_WIDTH + 3 * OUTAGE_MARGIN <= roomAt(now)) ?? "";
+        const [x, size] = [xOf(outage.since) + OUTAGE_MARGIN, words ? columns(words) * OUTAGE_LETTER_WIDTH + OUTAGE_MARGIN : 0];
+        setText(text, words);
+        text.setAttribute("x", String(x + size / 2));
+        backing.setAttribute("x", String(x));
+        backing.setAttribute("width", String(size));
+      });
+      return [label];
+    }));
     const rows = writers.flatMap((writer, index) => [
       svg("rect", { class: "rl-strip-track", x: left, y: stripsY + index * STRIP_PITCH, width: width - left - 4, height: STRIP_HEIGHT }),
       writers.length > 1 || laneCount ? svg("text", { y: stripsY + index * STRIP_PITCH + 10 }, fit(clients[index], left, LETTER_WIDTH)) : null,
     ]);
     servers.place({ left, right: width - 4, top: serversY, xOf });
     const chart = run.chart?.draw(xOf, axisY, paint).map(({ element, time }) => from(element, time)) ?? [];
-    canvas.replaceChildren(...[...patterns, ...labeled, ...dots, servers.element, ...rows, ...strips, ...chart, ...axisTicks(axis, origin())].filter((part) => part !== null));
+    canvas.replaceChildren(...[...patterns, ...labeled, ...dots, servers.element, ...rows, ...strips, ...outages, ...chart, ...axisTicks(axis, origin())].filter((part) => part !== null));
     setSize(canvas, width, axisY + 22);
     slider?.moveTo(canvas, { ...axis, y: run.chart ? axisY : axisY - 6 }, !writers.length);
     const events = labels.map(({ mark }) => tr("{event} at {time} s", { event: mark.label, time: (mark.time - origin()).toFixed(1) }));
@@ -267,7 +316,7 @@ export function writesTimeline(stage) {
       const { acknowledged, refused, lost } = counts;
       updaters ??= build();
       for (const update of updaters) update(now);
-      const label = joinPhrases([description, servers.show(holdings, run.frames ?? [], now)]);
+      const label = joinPhrases([description, ...longOutages.filter(({ since }) => since < now).map((each) => describeOutage(each, now)), servers.show(holdings, run.frames ?? [], now)]);
       if (canvas.getAttribute("aria-label") !== label) canvas.setAttribute("aria-label", label);
       const texts = [tr("{count} writes acknowledged", { count: exact(acknowledged) }), tr(COUNTS.failed, { count: exact(refused) }), lostText(counts, origin())];
       totals[2].dataset.outcome = lost === null ? "unknown" : "lost";

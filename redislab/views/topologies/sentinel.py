@@ -22,12 +22,13 @@ from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.scenarios.actions import Action
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus
+from redislab.labs.sentinel.writer import SentinelWriter
 from redislab.views.core.controls import Control
 from redislab.views.core.fallback import cell_text, fallback_for, table_html
 from redislab.views.core.holdings import Holdings
 from redislab.views.core.lab_view import LabView
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
-from redislab.views.core.writers import WriterWatch, count_outcomes, write_refusal
+from redislab.views.core.writers import WriterWatch, count_outcomes, waiting_since, write_refusal
 from redislab.views.topologies.node_rows import node_rows
 from redislab.views.topologies.placements import sentinel_placement
 from redislab.views.topologies.replication import NodeState, node_states
@@ -101,6 +102,15 @@ def _sentinel_state(status: SentinelStatus, before: SentinelState | None) -> Sen
     return replace(before or SentinelState(status.name, state), state=state)
 
 
+def _connections(writers: Sequence[SentinelWriter], now: float) -> Json:
+    """Return for each client who named its server, that server, and since when a write waits."""
+    return {
+        each.name: [*lookup, waiting_since(each.writes, now) if each.is_running else None]
+        for each in writers
+        if (lookup := each.last_lookup)
+    }
+
+
 def _unavailable(now: SentinelSnapshot) -> Json:
     """Return the buttons that would do nothing now, or be refused."""
     is_useful = {
@@ -167,6 +177,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
             "writes": {**count_outcomes(spans)},
             **self._holdings.read(snapshot.nodes, snapshot.master_name),
             "clients": {**self._hosts},
+            "connections": _connections(self.lab.writers, snapshot.time),
             "timers": {name: list(timer) for name, timer in self._timers.items()},
             **self._audit.lost.to_plain(),
             "unavailable": _unavailable(snapshot),

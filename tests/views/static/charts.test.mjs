@@ -4,13 +4,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { all, attached, load, numbers, numbersIn, texts } from "./page.mjs";
 
-const { barsOf, detailLabel, layersOf, placeLabels, writesTimeline } = await load("timeline.js");
+const { barsOf, detailLabel, layersOf, outagesOf, placeLabels, writesTimeline } = await load("timeline.js");
 const { holdingLanes, notesOf } = await load("holdings.js");
 const { slotBars, slotTags, spread } = await load("slot-bars.js");
 const { chartCanvas, runChart } = await load("run-chart.js");
 const { describeTag, tagElement, tagRows, tagWidth } = await load("key-tag.js");
 const { timeSlider } = await load("time-axis.js");
-const { svg } = await load("dom.js");
+const { redraw, setText, svg } = await load("dom.js");
 
 const boxOf = (/** @type {any} */ element) => numbers(element, "x", "y", "width", "height").map(Math.round);
 const textOf = (/** @type {any} */ parent, /** @type {string} */ words) => all(parent, "text").find(({ textContent }) => textContent === words);
@@ -35,6 +35,41 @@ test("a bar covers its writes until the next one is due, within the run and up t
   assert.deepEqual(cases.map(extent), [[204, 300], [204, 100], [204, 2], [204, 0], [204, 2], [4, 100], [904, 100]]);
   const { bars } = timelineOf({ spans: [spanOf({ outcome: "failed", detail: "timeout" })] });
   assert.deepEqual([bars[0].textContent, bars[0].dataset.tone, ["split brain", "READONLY"].map(detailLabel)], ["3 refused · m · timeout", "amber", ["split brain", "READONLY"]]);
+});
+
+test("an outage lasts while nothing but failures follow each other, whatever their errors", () => {
+  const outages = (/** @type {[number, number, string?][]} */ rows) => outagesOf(rows.map(([since, until, outcome = "failed"]) => spanOf({ since, until, outcome })))
+    .map((/** @type {any} */ { since, until, count }) => [since, until, count]);
+  assert.deepEqual(outages([[0, 1, "acknowledged"], [1.1, 2], [2.1, 4], [4.1, 5, "acknowledged"], [5.1, 6]]), [[1.1, 4, 6], [5.1, 6, 3]]);
+  assert.deepEqual(outages([[0, 1], [1.1, 1.1, "lost"], [1.2, 2], [4, 5]]), [[0, 1, 3], [1.2, 2, 3], [4, 5, 3]]);
+  // Behind a proxy, other shards answer while one write is stuck.
+  assert.deepEqual([outages([[0, 5], [1, 2, "acknowledged"]]), outages([[0, 5, "acknowledged"], [1, 2]])], [[], []]);
+});
+
+test("an outage says how long it has lasted, in as many words as fit, and a write fails only at its end", () => {
+  const said = (/** @type {any[]} */ [changes, now]) => timelineOf({ spans: [spanOf({ outcome: "failed", ...changes })] }, now).canvas.querySelector(".rl-outage")?.textContent;
+  const [series, single] = [{}, { count: 1, until: 18 }];
+  assert.deepEqual([[series, 11], [series, 12.1], [series, 13], [series, 20], [single, 15], [single, 18], [{ until: 12.2 }, 20]].map(said),
+    ["", "", "1.0 s", "writes fail for 2.0 s", "a write waits 3.0 s", "a write waits 6.0 s, then fails", undefined]);
+  const spoken = (/** @type {number} */ now) => timelineOf({ spans: [spanOf({ outcome: "failed" })] }, now).canvas.getAttribute("aria-label");
+  assert.deepEqual([11, 13].map(spoken), ["Timeline", "Timeline. writes fail for 1.0 s"]);
+});
+
+test("a drawing whose shape stays the same keeps its elements and text nodes", () => {
+  const parent = svg("g", {});
+  const part = (/** @type {number} */ x, others = {}) => svg("g", {}, svg("rect", { x, ...others }), svg("text", {}, `at ${x}`));
+  redraw(parent, [part(1)]);
+  const [group, words] = [parent.firstChild, parent.querySelector("text").firstChild];
+  redraw(parent, [part(2)]);
+  assert.deepEqual([parent.firstChild === group, words.nodeValue, group.outerHTML], [true, "at 2", part(2).outerHTML]);
+  for (const parts of [[part(3, { y: 1 })], [part(4)], [part(5), part(6)], []]) {
+    const expected = parts.map(({ outerHTML }) => outerHTML).join("");
+    redraw(parent, parts);
+    assert.equal(parent.innerHTML, expected);
+  }
+  const mixed = svg("text", {}, "a", svg("tspan", {}, "b"));
+  setText(mixed, "c");
+  assert.equal(mixed.innerHTML, "c");
 });
 
 test("a mixed bar has the failures below the successes, and both stay visible", () => {

@@ -67,6 +67,28 @@ test("nodes and links show each one's own condition", async () => {
   assert.match(picture.nodes.at(-1).detail, /quorum 2 of 3/);
 });
 
+test("a client stays linked to the server that it was told, and waits there before its write fails", async () => {
+  const meta = { writes: [{ writer: "w", since: 0.2, until: 6, count: 1, outcome: "failed", node: "" }] };
+  const client = async (/** @type {number | null} */ since, /** @type {number} */ now) => {
+    const { picture } = await show({ master: "r1", connections: { w: ["s1", "m", since] } }, { meta }, { now });
+    return [statuses(picture).client, linksOf(picture).at(-1)];
+  };
+  assert.deepEqual([await client(null, 1), await client(0.2, 4), await client(null, 6)], [["writing", "client m up"], ["waits 3.8 s", "client m up"], ["writes fail", "client m down"]]);
+});
+
+test("a client's new address is drawn for a moment as a Sentinel's answer, and stays on the timeline", async () => {
+  const frames = framesOf(...["m", "m", "r1"].map((name) => stateOf({ connections: { w: ["s2", name, null] } })));
+  const shown = async (/** @type {number} */ index, /** @type {number} */ now) => {
+    const { picture } = await draw("sentinel", { frames }, { index, now });
+    return [statuses(picture).client, statuses(picture).s2, linksOf(picture).filter((/** @type {string} */ link) => link.startsWith("client"))];
+  };
+  assert.deepEqual(await shown(1, 1.9), ["writing", "watching", ["client m up"]]);
+  assert.deepEqual(await shown(2, 2), ["asked Sentinel", "master: r1", ["client r1 up", "client s2 up"]]);
+  assert.deepEqual(await shown(2, 4), ["writing", "watching", ["client r1 up"]]);
+  assert.deepEqual(textsIn((await draw("sentinel", { frames })).stage).filter((text) => /finds out|asks/.test(text)),
+    ["client asks s2 for the master, and gets the address of r1", "client finds out"]);
+});
+
 test("a timer counts down between frames, and stops at zero", async () => {
   const textsAt = async (/** @type {number} */ now) => (await show({ nodes: DEAD, timers: { s1: [0.5, 2] } }, {}, { now })).texts.filter((text) => text.startsWith("SDOWN in"));
   assert.deepEqual([await textsAt(1.2), await textsAt(3)], [["SDOWN in 1.3 s"], ["SDOWN in 0.0 s"]]);
