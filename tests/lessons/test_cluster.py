@@ -72,11 +72,14 @@ def test_opening_of_finding_a_key_stands_still_on_a_stale_map_and_keeps_its_clie
 
 
 @pytest.mark.end_to_end
-def test_opening_of_maintenance_stands_still_while_the_new_server_fills_and_fails_no_request():
-    still, last = still_and_last(maintenance.opening_view(1))
-    assert [move[1:] for move in still["moving"]] == [["redis-1", "redis-4"]]
-    assert (len(last["nodes"]), last["client"]["failed"], last["result"]["lost"]) == (3, 0, 0)
-    assert "redis-4" not in {owner for _, _, owner in last["client"]["table"]}
+def test_opening_of_maintenance_stands_still_once_the_new_server_has_come_and_gone():
+    recording = maintenance.opening_view(1).recording
+    *past, still = (frame.state for frame in recording.frames[: recording.meta["open"] + 1])
+    slots = [x["slots"] for state in past for x in state["nodes"] if x["name"] == "redis-4"]
+    assert (slots[0], max(slots), slots[-1]) == (0, 500, 0)
+    assert (len(still["nodes"]), still["client"]["failed"], still["result"]["lost"]) == (3, 0, 0)
+    assert "redis-4" not in {owner for _, _, owner in still["client"]["table"]}
+    assert recording.meta["opening"] == {"growth": True}
 
 
 @pytest.mark.end_to_end

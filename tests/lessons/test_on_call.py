@@ -76,9 +76,13 @@ def test_replica_reports_a_cut_link_and_still_answers(capsys):
 
 
 @pytest.mark.end_to_end
-def test_rolling_restart_leaves_the_old_master_as_a_replica():
-    with changing_a_running_system.opening_view(SEED).watch.lab as lab:
+def test_rolling_restart_stands_still_with_one_shard_done_and_its_old_master_as_a_replica():
+    view = changing_a_running_system.opening_view(SEED)
+    with view.lab as lab:
         assert [node.name for node in lab.replicas_of("redis-4")] == ["redis-1"]
+        still = view.recording.frames[view.recording.meta["open"]].state
+    restarted = [name for name, run_id in still["old_run_ids"].items() if run_id is None]
+    assert (restarted, still["result"]["lost"]) == (["redis-1", "redis-4"], 0)
 
 
 @pytest.mark.parametrize(

@@ -40,16 +40,14 @@ def opening_view(seed: int) -> ClusterView:
         (writer,) = stage.writers
         watch, fourth = view.watch, "redis-4"
 
-        def run_resharding(until: float = float("inf")) -> None:
-            while (job := stage.resharding) and job.state == "running" and job.moved < until:
+        def run_resharding() -> None:
+            while (job := stage.resharding) and job.state == "running":
                 watch.run_for(0.25)
 
         watch.run_for(0.5)
         watch.do(stage.add_master)
         watch.run_for(0.5)
         watch.start_reshard(fourth, _OPENING_SLOTS, "redis-1")
-        run_resharding(until=0.8 * _OPENING_SLOTS)
-        view.open_at(stage.now)  # the new server is filling up
         run_resharding()
         watch.run_for(0.5)
         watch.start_reshard("redis-1", _OPENING_SLOTS, fourth)
@@ -58,6 +56,8 @@ def opening_view(seed: int) -> ClusterView:
             watch.run_for(0.25)
         watch.do(lambda: stage.remove(fourth))
         watch.run_for(2.5)
+        view.open_at(stage.now)  # the server has come and gone, and the writes have been checked
+        view.recorder.set_meta(opening={"growth": True})
         view.update_choices()
         # The lesson's text says that no request fails.
         expect(not writer.failed)

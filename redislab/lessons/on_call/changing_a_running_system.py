@@ -10,6 +10,7 @@ from redislab.labs import WorldName
 from redislab.lessons.cluster.common import view_with_writer
 from redislab.views import Boxes, ClusterView, Figure, Outcome, Slider, exercise, expect, require
 from redislab.views.sliders import Link, Network, Node
+from redislab.views.topologies.cluster import ClusterWatch
 from redislab.worlds.base import NodeHandle
 
 __all__ = [
@@ -43,6 +44,7 @@ RDB_VERSIONS = {
 def opening_view(seed: int) -> ClusterView:
     """Show the rolling restart of a shard, under a client that writes."""
     lab = ClusterLab(seed=seed, node_timeout_ms=3000)
+    ClusterWatch.of(lab).marks_restarts = True
     view = view_with_writer(lab, rate=15)
     watch = view.watch
 
@@ -58,9 +60,9 @@ def opening_view(seed: int) -> ClusterView:
     watch.run_for(1.5)
     stop("redis-1")
     watch.run_for(0.5)  # until the last messages to it, which are drawn slowly, have landed
-    view.open_at(lab.now - 0.2)  # the old master is down, and its successor takes the writes
     watch.restart("redis-1")
     watch.run_for(3)
+    view.open_at(lab.now)  # one shard is done, and its writes have been checked
     # The lesson's text says that the replica takes over, and that no write is lost.
     expect(lab.owner(0).name == "redis-4")
     expect(not lab.writers[0].missing())

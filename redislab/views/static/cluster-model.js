@@ -39,6 +39,7 @@ import { columns, joinList, tr, trc } from "./translate.js";
  * @property {Record<string, string[]>} [peers] whom a node knows, unless it knows everyone
  * @property {Record<string, [number, number]>} [timers] the [since, seconds] of a node's oldest unanswered ping
  * @property {Record<string, string>} [barred] why a replica wouldn't run for election: "too old" or "no failover"
+ * @property {Record<string, string | null>} [old_run_ids] in a rolling restart, each node's first run ID; null once it has reported another
  *
  * @typedef {import("./network-nodes.js").NetworkNode} NetworkNode
  */
@@ -59,6 +60,11 @@ export const isVoter = ({ voters, shares }, { name }) => voters?.includes(name) 
 /** @type {(state: State, node: Member) => boolean} */
 const isReplaced = (state, node) => node.slots > 0 && !isVoter(state, node);
 
+/** @type {(state: State, name: string) => boolean | null} null for a node that is no part of a rolling restart. */
+export const hasRestarted = ({ old_run_ids: ids = {} }, name) => (Object.hasOwn(ids, name) ? ids[name] === null : null);
+/** @type {(state: State) => boolean} A replica that is down for its restart leaves pings unanswered, but nothing follows from that. */
+const isRoutineRestart = (state) => Boolean(state.old_run_ids) && !state.cuts.length && !state.delays.length && !state.nodes.some((node) => isOut(node) && isVoter(state, node));
+
 /** @type {(state: State, name: string) => import("./key-tag.js").KeyTag[]} The followed keys that a node holds. */
 export const keysAt = (state, name) => followedTags({ time: 0, state }, name)
   .map((tag) => (columns(tag.name + tag.value) > TAG_COLUMNS_MAX ? { ...tag, value: undefined } : tag));
@@ -78,7 +84,7 @@ function statusOf(node, state) {
   // An isolated node suspects everyone, which says more about it than about them.
   if (node.failed_by.length || node.suspected_by.length >= state.nodes.length / 2) return { status: `${stateLabel(node.role)} · ${flag}`, tone: flag === "FAIL" ? "red" : "amber" };
   const timer = state.timers?.[node.name];
-  if (timer) return { timer: { since: timer[0], seconds: timer[1], label: trc("countdown", "timeout") } };
+  if (timer && !isRoutineRestart(state)) return { timer: { since: timer[0], seconds: timer[1], label: trc("countdown", "timeout") } };
   const suspects = state.nodes.filter((other) => !isReplaced(state, other) && other.suspected_by.includes(node.name));
   if (suspects.length > 1) return { status: tr("suspects {count} nodes", { count: suspects.length }), tone: "amber" };
   if (suspects.length) return { status: tr("suspects {node}", { node: suspects[0].name }), tone: "amber" };
@@ -86,6 +92,10 @@ function statusOf(node, state) {
   if (code) return { status: `${stateLabel(node.role)} · ${code}`, tone: code === "CROSSSLOT" ? "red" : "amber" };
   const move = state.moving?.find((each) => each.includes(node.name));
   if (move) return { status: move[1] === node.name ? trc("node", "migrating") : trc("node", "importing"), tone: "amber" };
+  const isDone = hasRestarted(state, node.name);
+  if (isDone !== null && (node.role === "replica" || (node.slots && node.ok))) {
+    return { status: `${stateLabel(node.role)} · ${isDone ? tr("✓ restarted") : tr("old process")}`, tone: isDone ? "teal" : "muted" };
+  }
   if (node.role === "replica") return { status: node.keys === null || state.holdings ? tr("replica") : `${tr("replica")} · ${keyCount(node.keys)}` };
   if (!node.slots) return { status: state.peers?.[node.name]?.length === 0 ? trc("node", "alone") : tr("no slots") };
   return node.ok ? { status: `${tr("master")} · ${slotCount(node.slots)}`, tone: "ink" } : { status: `${slotCount(node.slots)} · CLUSTERDOWN`, tone: "red" };
@@ -104,10 +114,10 @@ function memberNode(node, state) {
 
 /**
  * @param {State} state
- * @param {{isFailing: boolean, hasPrompt: boolean}} activity whether writes fail, and whether redis-cli is used
+ * @param {{isFailing: boolean, hasPrompt: boolean, departed?: Member[]}} activity whether writes fail, whether redis-cli is used, and who was just removed
  * @param {import("./cluster-layout.js").Room & {toneOf: (name: string) => string}} look `toneOf` gives the color of a master's slots
  */
-export function clusterNetwork(state, { isFailing, hasPrompt }, { toneOf, ...room }) {
+export function clusterNetwork(state, { isFailing, hasPrompt, departed = [] }, { toneOf, ...room }) {
   const shardTone = (/** @type {Member} */ { name, master, slots }) => (master || slots ? toneOf(master || name) : "muted");
   const isForming = state.nodes.some((node) => node.role === "master" && !node.slots && !isOut(node));
   const clients = state.client ? state.client.hosts ?? ["client"] : hasPrompt && !isForming ? ["client"] : [];
@@ -117,9 +127,10 @@ export function clusterNetwork(state, { isFailing, hasPrompt }, { toneOf, ...roo
   const nodes = [
     ...clients.map((name) => /** @type {NetworkNode} */ ({ name, role: "client", state: "running", tone: "muted", ...activityOf(name) })),
     ...state.nodes.map((node) => ({ ...memberNode(node, state), bodyTone: shardTone(node) })),
+    ...departed.map((node) => /** @type {NetworkNode} */ ({ name: node.name, role: node.role, state: "down", status: trc("node", "removed"), tone: "ink" })),
   ];
   const sides = sidesOf(nodes, state.cuts).map((names) => ({
-    columns: columnsOf(state.nodes.filter(({ name }) => names.includes(name)), state.successors), clients: clients.filter((name) => names.includes(name)),
+    columns: columnsOf([...state.nodes, ...departed].filter(({ name }) => names.includes(name)), state.successors), clients: clients.filter((name) => names.includes(name)),
   }));
   const rows = sides.flatMap((side) => [side.columns.map(({ head }) => head), side.columns.flatMap(({ below }) => below)]);
   // Links are gray, so that a color on one is always a message's.

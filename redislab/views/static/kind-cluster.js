@@ -2,6 +2,7 @@
 // events and writes. The frames are described in cluster-model.js, and `meta.writes` in timeline.js.
 
 import { narrateCluster } from "./cluster-captions.js";
+import { departuresIn, growthChart, isRemoval, justDeparted } from "./cluster-growth.js";
 import { clusterNetwork, keysAt } from "./cluster-model.js";
 import { drawingSize, useStyle } from "./dom.js";
 import { eventTitle, faultTone, isTableFault } from "./event-text.js";
@@ -77,8 +78,8 @@ function migrationLabel({ time, node, kind }, frames) {
   return isDrained ? tr("drain {node}", { node }) : tr("slots to {node}", { node: job.target });
 }
 
-/** @type {(recording: Recording) => import("./timeline.js").Mark[]} */
-function marksOf({ frames, events, meta }) {
+/** @type {(recording: Recording, departures: import("./cluster-growth.js").Departure[]) => import("./timeline.js").Mark[]} */
+function marksOf({ frames, events, meta }, departures) {
   /** @type {Record<string, string>} */
   const milestones = {
     joined: "MEET", assigned: "ADDSLOTS", replicating: "REPLICATE", failed: "FAIL", elected: tr("new master"),
@@ -87,6 +88,7 @@ function marksOf({ frames, events, meta }) {
   const seenAt = new Map();
   return events.filter(({ time }) => time >= frames[0].time && time <= frames[frames.length - 1].time).flatMap((event) => {
     const { time, node, kind } = event;
+    if (isRemoval(departures, event)) return [{ time, label: tr("remove {node}", { node }), tone: "teal", title: eventTitle(event, meta) }];
     const isFault = MARKED.test(kind) || isTableFault(kind, meta);
     const label = isFault ? faultLabel(kind, node, meta) : milestones[kind] ?? migrationLabel(event, frames);
     // A cut has an event for each direction.
@@ -107,7 +109,10 @@ export default {
     const bars = slotBars();
     stage.querySelector(".rl-net")?.before(bars.element);
     const timeline = writesTimeline(stage);
+    const growth = growthChart();
     let recording = first;
+    /** @type {import("./cluster-growth.js").Departure[]} */
+    let departures = [];
     const size = drawingSize(picture, timeline);
     let hasPrompt = false;
     let expectsClient = false;
@@ -124,7 +129,10 @@ export default {
       mostKeys = frames.flatMap(({ state }) => (state.followed ? state.nodes.map(({ name }) => keysAt(state, name)) : []))
         .reduce((most, keys) => (keys.length > most.length ? keys : most), []);
       hasPrompt ||= Object.entries(meta).some(([key, rows]) => /^traffic\d+$/.test(key) && rows.some((/** @type {unknown[]} */ row) => row[1] === "client"));
-      if (frames.length) timeline.update({ start: frames[0].time, end: frames[frames.length - 1].time, marks: marksOf(grown), spans: meta.writes ?? [], frames });
+      const chart = meta.opening?.growth ? growth.chart(frames, bars.toneOf) : undefined;
+      departures = chart ? departuresIn(frames) : [];
+      if (chart && !growth.summary.parentNode) timeline.footer.before(growth.summary);
+      if (frames.length) timeline.update({ start: frames[0].time, end: frames[frames.length - 1].time, marks: marksOf(grown, departures), spans: meta.writes ?? [], frames, chart });
     }
 
     /** @param {{time: number, state: State}} frame @param {number} now */
@@ -136,11 +144,11 @@ export default {
       const isFailing = failure !== undefined && now - failure.until < ELECTION_SECONDS;
       const isNew = !recording.frames[0].state.shares.length;
       const narration = withFaults(state, narrateCluster(state, { past, isNew, isFailing }));
-      return { state, isFailing, isNew, narration };
+      return { state, isFailing, isNew, narration, departed: justDeparted(departures, frame) };
     }
 
     /** @param {ReturnType<typeof momentOf>} moment */
-    const networkOf = ({ state, isFailing, isNew }) => clusterNetwork(state, { isFailing, hasPrompt: hasPrompt && !isNew }, {
+    const networkOf = ({ state, isFailing, isNew, departed }) => clusterNetwork(state, { isFailing, departed, hasPrompt: hasPrompt && !isNew }, {
       toneOf: bars.toneOf, keys: mostKeys, expectsClient: expectsClient || (hasPrompt && !isNew),
     });
 
@@ -162,6 +170,7 @@ export default {
         picture.show({ ...networkOf(moment), ...narration });
         const { acknowledged = 0, failed = 0, ...lastCheck } = state.client ?? {};
         timeline.show(now, { acknowledged, refused: failed, ...lostCount(state, lastCheck) }, state.holdings);
+        growth.show(now);
       },
     };
   },

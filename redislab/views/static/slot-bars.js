@@ -1,8 +1,9 @@
 // The bar of all 16,384 slots, and under it the same bar as a client has cached it. Where the two
 // differ, the client is about to get a MOVED redirect. Tags above the bars point to the slots of followed keys.
 // On top, a gauge fills as a resharding proceeds, because the slots that it moves are only a sliver of the bar.
+// Another one counts the nodes that have restarted, if the frames keep track of that.
 
-import { isOut, isUnasked } from "./cluster-model.js";
+import { hasRestarted, isOut, isUnasked } from "./cluster-model.js";
 import { setSize, svg } from "./dom.js";
 import { describeTag, TAG_GAP, TAG_HEIGHT, tagElement, tagWidth } from "./key-tag.js";
 import { joinPhrases, outageLabel, slotCount } from "./node-labels.js";
@@ -23,7 +24,7 @@ const HEADING_WIDTH = 124;
 const TONES = ["blue", "pink", "violet", "cyan", "olive"]; // see cluster.css
 
 /** @type {(ranges: Range[]) => number} */
-const slotsIn = (ranges) => ranges.reduce((sum, [first, last]) => sum + last - first + 1, 0);
+export const slotsIn = (ranges) => ranges.reduce((sum, [first, last]) => sum + last - first + 1, 0);
 
 /** @type {(state: State) => Range[]} The parts of the client's map that name a node that doesn't serve them. */
 function staleRanges({ client, shares }) {
@@ -88,7 +89,8 @@ export function slotBars() {
     const { shares, client, moving = [], redirect, resharding } = state;
     // A master that is down owns its slots until it is replaced, so they fade instead of going blank.
     const outages = Object.fromEntries(state.nodes.filter(isOut).map((node) => [node.name, outageLabel(node.state)]));
-    const key = JSON.stringify([shares, outages, client?.table, moving, redirect, width, tones.size, hasClient, hasKeys, state.key_slots, hasGauge, resharding]);
+    const restarts = state.nodes.map(({ name }) => hasRestarted(state, name)).filter((isDone) => isDone !== null);
+    const key = JSON.stringify([restarts, shares, outages, client?.table, moving, redirect, width, tones.size, hasClient, hasKeys, state.key_slots, hasGauge, resharding]);
     if (key === drawn) return;
     drawn = key;
     const isNarrow = width < NARROW_WIDTH;
@@ -112,25 +114,34 @@ export function slotBars() {
           svg("text", { x: box.x + box.width / 2, y: y + 14, "text-anchor": "middle", style: `fill: var(--rl-${outage ? "ink" : "surface"}); font-size: 12px; font-weight: 600` }, label));
       }),
     ];
-    /** @type {(job: import("./cluster-model.js").Resharding, y: number) => SVGElement[]} */
-    const gauge = ({ target, moved, total }, y) => {
-      const [full, color] = [width - left - 2, `var(--rl-${tones.get(target) ?? "muted"})`];
-      const filled = (full * moved) / (total || 1);
+    const full = width - left - 2;
+    /** @type {(heading: string, words: string, filled: number, color: string, y: number) => SVGElement[]} */
+    const gauge = (heading, words, filled, color, y) => {
       const isInside = filled > full / 2;
-      // A funnel leads to the target's slots, if they are all that it has.
-      const own = shares.filter(([, , name]) => name === target);
-      const sliver = own.length === 1 && slotsIn(own) <= total && !hasKeys && !isNarrow ? extent(own[0]) : null;
       return [
-        svg("text", { y: isNarrow ? y - 5 : y + 14, style: "font-size: 12px; font-weight: 600" }, tr("Moved slots")),
+        svg("text", { y: isNarrow ? y - 5 : y + 14, style: "font-size: 12px; font-weight: 600" }, heading),
         svg("rect", { x: left + 0.5, y: y + 0.5, width: full, height: BAR_HEIGHT - 1, style: `fill: none; stroke: ${color}` }),
         svg("rect", { x: left + 0.5, y, width: filled, height: BAR_HEIGHT, style: `fill: ${color}` }),
         svg("text", {
           x: left + filled + (isInside ? -6 : 6), y: y + 14, "text-anchor": isInside ? "end" : "start", style: `fill: var(--rl-${isInside ? "surface" : "ink"}); font-size: 12px; font-weight: 600`,
-        }, tr("{moved} of {total} to {node}", { moved, total, node: target })),
+        }, words),
+      ];
+    };
+    /** @type {(job: import("./cluster-model.js").Resharding, y: number) => SVGElement[]} */
+    const reshardingGauge = ({ target, moved, total }, y) => {
+      const [filled, color] = [(full * moved) / (total || 1), `var(--rl-${tones.get(target) ?? "muted"})`];
+      // A funnel leads to the target's slots, if they are all that it has.
+      const own = shares.filter(([, , name]) => name === target);
+      const sliver = own.length === 1 && slotsIn(own) <= total && !hasKeys && !isNarrow ? extent(own[0]) : null;
+      return [
+        ...gauge(tr("Moved slots"), tr("{moved} of {total} to {node}", { moved, total, node: target }), filled, color, y),
         ...(sliver ? [svg("path", { d: `M${left},${y + BAR_HEIGHT}h${filled}L${sliver.x + sliver.width},${top}H${sliver.x}z`, style: `fill: ${color}; opacity: 0.3` })] : []),
       ];
     };
-    const tagsTop = hasGauge ? headingHeight + BAR_HEIGHT + GAUGE_GAP : 0;
+    const done = restarts.filter(Boolean).length;
+    const progress = restarts.length ? tr("{done} of {total} nodes restarted", { done, total: restarts.length }) : "";
+    const gaugeTop = progress ? headingHeight + PITCH + 4 : 0;
+    const tagsTop = gaugeTop + (hasGauge ? headingHeight + BAR_HEIGHT + GAUGE_GAP : 0);
     const top = tagsTop + (hasKeys ? TAG_HEIGHT + TAG_GAP : 0) + headingHeight + 2;
     const second = top + headingHeight + PITCH;
     const tags = hasKeys ? slotTags(state) : [];
@@ -142,7 +153,8 @@ export function slotBars() {
     }, svg("title", {}, title));
     const stale = staleRanges(state);
     element.replaceChildren(
-      ...(hasGauge && resharding ? gauge(resharding, headingHeight + 2) : []),
+      ...(progress ? gauge(tr("Rolling restart"), progress, (full * done) / restarts.length, "var(--rl-teal)", headingHeight + 2) : []),
+      ...(hasGauge && resharding ? reshardingGauge(resharding, gaugeTop + headingHeight + 2) : []),
       ...tags.map(({ slot }) => svg("path", { d: `M${xOf(slot)},${tagsTop + TAG_HEIGHT}V${top}`, style: "stroke: var(--rl-muted)" })),
       ...bar(tr("Slot owners"), shares, top),
       ...moving.map(([slot, source, target]) => pointer(slot, tr("Slot {slot} is migrating from {source} to {target}", { slot, source, target }))),
@@ -155,6 +167,7 @@ export function slotBars() {
     );
     const height = (hasClient ? second : top) + BAR_HEIGHT + 3;
     const description = joinPhrases([
+      progress,
       ...shares.map(([first, last, name]) => (outages[name]
         ? tr("{name} owns slots {first} to {last}, but doesn't answer", { name, first, last }) : tr("{name} serves slots {first} to {last}", { name, first, last }))),
       ...tags.map(({ tag }) => describeTag(tag)),

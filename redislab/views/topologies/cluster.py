@@ -158,6 +158,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
     Attributes:
         traffic: The messages that the drawing shows.
         followed_keys: The keys that the drawing shows at their slots and at the nodes holding them.
+        marks_restarts: Whether the drawing shows which nodes have restarted since this was set.
     """
 
     _spans_name_nodes = False  # consecutive writes go to different masters
@@ -169,6 +170,8 @@ class ClusterWatch(WriterWatch[ClusterLab]):
         self._changes: list[Event] = []
         self._owners = [""] * SLOTS
         self.followed_keys: Sequence[str] = ()
+        self.marks_restarts = False
+        self._old_run_ids: dict[str, Json] = {}
         self._followed = FollowedKeys(lab)
         self._holdings = Holdings(lab, lambda key: key_slot(key.encode()))
         title = tr("A Redis Cluster and its slots")
@@ -203,6 +206,9 @@ class ClusterWatch(WriterWatch[ClusterLab]):
                 **self._read_followed_keys(),
             }
             state |= self._read_holdings(snapshot, state)
+            if self.marks_restarts:
+                self._old_run_ids = actions.old_run_ids(self.lab, snapshot, self._old_run_ids)
+                state["old_run_ids"] = self._old_run_ids
             if owns_its_servers(self.lab):
                 state |= {"redirect": actions.latest_redirect(self.lab), **self._buttons(state)}
                 if cross_slot := actions.latest_cross_slot(self.lab):
@@ -288,11 +294,13 @@ class ClusterWatch(WriterWatch[ClusterLab]):
         return list(self._nodes)
 
     def restore_state(self, state: Mapping[str, Json]) -> None:
-        """Restore the last known node states, lost writes, followed keys and logged changes."""
+        """Restore the node states, lost writes, followed keys, restarts and logged changes."""
         frame_state: Any = state
         self._nodes = {each["name"]: ClusterNodeState(**each) for each in frame_state["nodes"]}
         self._audit.restore(state)
         self.followed_keys = tuple(frame_state.get("followed", ()))
+        self.marks_restarts = "old_run_ids" in state
+        self._old_run_ids = frame_state.get("old_run_ids", {})
         self._changes = [each for each in self.recorder.events if each.kind in CHANGE_KINDS]
 
     def _client(self, spans: Sequence[WriteSpan]) -> Json:

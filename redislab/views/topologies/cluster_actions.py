@@ -15,6 +15,7 @@ from redislab.cluster.slots import key_slot
 from redislab.i18n import tr, tr_noop
 from redislab.labs.cluster.lab import ClusterLab
 from redislab.labs.cluster.snapshot import ClusterSnapshot
+from redislab.labs.core.snapshot import NodeSnapshot
 from redislab.labs.prompt.sessions import CliSessions, is_session_command, request_words
 from redislab.views.core.recording import TIME_DIGITS, Json
 from redislab.views.topologies.cluster_changes import SLOTS
@@ -23,6 +24,7 @@ KILL_BUTTON = tr_noop("kill a master")
 FIND_BUTTON = tr_noop("find a key")
 ROLL_BUTTON = tr_noop("continue the rolling restart")
 KEY_CHARACTERS_MAX = 40  # in a caption
+RUN_ID_DIGITS = 6  # enough to tell two processes of a node apart
 _REDIRECT = re.compile(r"\(error\) (MOVED|ASK) (\d+) (\S+)")
 
 State = Mapping[str, Any]
@@ -130,6 +132,31 @@ def rolling_step(lab: ClusterLab, state: State) -> RollingStep | None:
         if starts[masters[name]] < 2:
             return RollingStep("promote", name)
     return None
+
+
+def old_run_ids(
+    lab: ClusterLab, now: ClusterSnapshot, before: Mapping[str, Json]
+) -> dict[str, Json]:
+    """Return each node's first run ID, or None for a node that has reported another one since.
+
+    Args:
+        lab: The lab.
+        now: Its latest snapshot.
+        before: The previous result. If it is empty, the nodes that answer now are tracked.
+    """
+    run_ids = {each.node.name: _run_id(lab, each.node) for each in now.members if each.node.up}
+    current: dict[str, Json] = {name: x[:RUN_ID_DIGITS] for name, x in run_ids.items() if x}
+    known = before or current
+    return {name: old if current.get(name, old) == old else None for name, old in known.items()}
+
+
+def _run_id(lab: ClusterLab, node: NodeSnapshot) -> str:
+    """Return a node's run ID. In `sim`, a view's INFO lacks it, and a query would take lab time."""
+    if lab.world != "sim":
+        return str(node.info.get("run_id", ""))
+    world: Any = lab.backend
+    server = world.running(node.name)  # it may have ended while the other nodes were polled
+    return str(server.run_id) if server else ""
 
 
 def rolling_label(step: RollingStep | None) -> str:

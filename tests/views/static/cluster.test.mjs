@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changed, draw, event, framesOf, linksOf, load, statuses, withClass } from "./harness.mjs";
+import { changed, draw, elementsIn, event, framesOf, linksOf, load, statuses, textsIn, withClass } from "./harness.mjs";
 
 const member = { state: "running", ok: true, keys: 2, epoch: 1, suspected_by: [], failed_by: [] };
 const SHARES = [[0, 99, "a"], [100, 199, "b"], [200, 16383, "c"]];
@@ -205,4 +205,73 @@ test("the client links to the owners in its map, and fails only just after a fai
 test("the timeline labels the first of several close events", async () => {
   const { stage } = await show({ events: [event(0.1, "a", "kill"), event(0.5, "b", "failed"), event(0.6, "c", "failed"), event(0.7, "b", "vote")] });
   assert.equal(withClass(stage, "rl-strip").attributes["aria-label"], "Timeline, kill a at 0.1 s, declared down at 0.5 s");
+});
+
+const ROLLING = { old_run_ids: { a: "3f", b: "4e", c: "5d", a2: null, b2: "6c" } };
+
+test("a rolling restart marks each of its nodes, and counts those that are done", async () => {
+  const { picture, stage } = await show({ ...ROLLING, nodes: { b2: KILLED, c: { ok: false } } });
+  assert.deepEqual(statuses(picture), {
+    a: "master · old process", b: "master · old process", c: "16,184 slots · CLUSTERDOWN", a2: "replica · ✓ restarted", b2: "killed", c2: "replica · 2 keys",
+  });
+  const bars = (await load("slot-bars.js")).slotBars();
+  bars.show(stateOf(ROLLING), 900);
+  assert.deepEqual(textsIn(bars.element).slice(0, 2), ["Rolling restart", "1 of 5 nodes restarted"]);
+  assert.match(bars.element.attributes["aria-label"], /^1 of 5 nodes restarted/);
+  const [track, filled] = elementsIn(bars.element, "rect").map(({ attributes }) => Number(attributes.width));
+  assert.equal(Math.round(track / filled), 5);
+  bars.show(stateOf(), 900);
+  assert.equal(textsIn(bars.element)[0], "Slot owners");
+  assert.equal(withClass(stage, "rl-growth"), undefined);
+});
+
+test("in a rolling restart, a countdown shows only if a master is down or the network has a fault", async () => {
+  const faults = [{ nodes: { a2: KILLED } }, { nodes: { a: KILLED } }, { cuts: [["b", "c"]] }, { delays: [["b", "c", 1]] }];
+  const shown = [];
+  for (const fault of faults) shown.push(statuses((await show({ ...ROLLING, timers: { b: [0, 5] }, ...fault })).picture).b);
+  assert.deepEqual(shown, ["master · old process", "timeout", "timeout", "timeout"]);
+});
+
+/** @type {(slots: number, state?: string) => any} The cluster with a server "d", which has taken slots from "a". */
+const grownBy = (slots, state = "running") => ({
+  ...stateOf(), nodes: [...NODES, { ...NODES[0], name: "d", slots, state }], shares: slots ? [[0, slots - 1, "d"], [slots, 99, "a"], ...SHARES.slice(1)] : SHARES,
+});
+const VISIT = {
+  frames: framesOf(stateOf(), grownBy(0), grownBy(40), grownBy(80), grownBy(0), ...Array(6).fill(stateOf())),
+  events: [event(4.5, "d", "kill")],
+  meta: { opening: { growth: true } },
+};
+
+test("the chart of an added server's slots ends at the present", async () => {
+  const chartAt = async (/** @type {number} */ index) => {
+    const { stage } = await draw("cluster", VISIT, { index });
+    const chart = withClass(stage, "rl-growth");
+    const heights = [...chart.children[0].attributes.d.matchAll(/L[\d.]+,([\d.]+)/g)].map(([, y]) => Number(y));
+    const shares = heights.map((y) => (heights[0] - y) / 43);
+    return [shares, textsIn(chart), withClass(stage, "rl-growth-summary").textContent];
+  };
+  assert.deepEqual(await chartAt(0), [[], ["Slots on d"], "Slots on d: 0 now, and 0 at the most."]);
+  assert.deepEqual(await chartAt(2), [[0, 0.5], ["Slots on d", "40 slots"], "Slots on d: 40 now, and 40 at the most."]);
+  assert.deepEqual(await chartAt(6), [[0, 0.5, 1, 0], ["Slots on d", "80 slots"], "Slots on d: 0 now, and 80 at the most."]);
+});
+
+test("an added server that is down keeps its slots in the chart, and each stay has its own shape", async () => {
+  const { growthOf, outlineOf } = await load("cluster-growth.js");
+  const down = { ...grownBy(7, "killed"), shares: SHARES.slice(1), owners: grownBy(7).shares };
+  const { samples } = growthOf(framesOf(stateOf(), grownBy(5), down, stateOf(), grownBy(2)));
+  assert.equal(outlineOf(samples, Number, Number), "M1.0,0L1.0,5.0L2.0,7.0V0zM4.0,0L4.0,2.0V0z");
+});
+
+test("a removed server stays in the picture for a while, without links", async () => {
+  const pictures = [];
+  for (const index of [4, 5, 9, 10]) pictures.push((await draw("cluster", VISIT, { index })).picture);
+  assert.deepEqual(pictures.map((picture) => statuses(picture).d), ["no slots", "removed", "removed", undefined]);
+  assert.deepEqual(linksOf(pictures[1]), linksOf(pictures[3]));
+  assert.ok(pictures[1].layout(900).places.has("d"));
+});
+
+test("the timeline calls the end of a process a removal only if the server left with it", async () => {
+  const labelOf = async (/** @type {any} */ changes) => withClass((await draw("cluster", { ...VISIT, ...changes })).stage, "rl-strip").attributes["aria-label"];
+  assert.equal(await labelOf({}), "Timeline, remove d at 4.5 s");
+  assert.equal(await labelOf({ events: [event(1.5, "d", "kill"), event(4.5, "a", "kill")] }), "Timeline, kill d at 1.5 s, kill a at 4.5 s");
 });

@@ -4,6 +4,7 @@ import pytest
 
 from redislab import ClusterLab
 from redislab.views.resume import resume_recording
+from redislab.views.topologies.cluster import ClusterWatch
 from redislab.views.topologies.cluster_actions import FIND_BUTTON, KILL_BUTTON, ROLL_BUTTON
 from tests.views.monkey import Monkey
 
@@ -71,3 +72,32 @@ def test_rolling_restart_waits_for_each_replica_and_loses_nothing(view):
     view.watch.run_for(2.5)
     assert press(view, ROLL_BUTTON)
     assert view.recorder.last.state["result"]["lost"] == 0
+
+
+def restarted_in(view):
+    return [name for name, old in view.recorder.last.state["old_run_ids"].items() if old is None]
+
+
+@pytest.mark.parametrize("world", ["sim", "live"])
+def test_a_node_counts_as_restarted_once_it_reports_another_run_id(world):
+    with ClusterLab(world, replicas=0, seed=1, ready=False) as lab:
+        ClusterWatch.of(lab).marks_restarts = True
+        view = lab.view()
+        for name, old in view.recorder.last.state["old_run_ids"].items():
+            assert lab.client(name).info("server")["run_id"].startswith(old)
+        view.watch.kill("redis-2")
+        assert restarted_in(view) == []
+        view.watch.restart("redis-2")
+        view.watch.kill("redis-2")
+        assert restarted_in(view) == ["redis-2"]
+
+
+def test_a_resumed_lab_remembers_the_old_run_id_of_a_node_that_is_down(view):
+    assert "old_run_ids" not in view.recorder.last.state
+    view.watch.marks_restarts = True
+    view.watch.sample()
+    view.watch.kill("redis-5")
+    resumed = resume_recording(view.recording)
+    with resumed.lab:
+        resumed.watch.restart("redis-5")
+        assert restarted_in(resumed) == ["redis-5"]
