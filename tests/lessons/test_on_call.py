@@ -9,6 +9,7 @@ from redislab import ClusterLab
 from redislab.incidents import incidents
 from redislab.lessons.on_call import changing_a_running_system, what_to_watch
 from tests.conventions.source_files import ROOT
+from tests.lessons.openings import taken_over
 
 SEED = 2
 
@@ -45,6 +46,32 @@ def test_only_the_second_outage_of_the_animation_lasts_until_the_alert():
     rules = (ROOT / "notebooks/08-on-call/alerts/redis-alerts.yml").read_text()
     wait = re.search(r"(?s)alert: RedisReplicaLinkDown.*?for: (\d+)m", rules)[1]
     assert int(wait) * 60 == what_to_watch.LINK_ALERT_SECONDS
+
+
+def test_fields_of_the_animation_are_those_of_the_servers_after_a_takeover():
+    view = what_to_watch.opening_view(SEED)
+    view.watch.lab.close()
+    recording = view.recording
+    still = recording.frames[recording.meta["open"]]
+    assert still.state["link_down"]["redis-6380"] > what_to_watch.LINK_ALERT_SECONDS
+    with taken_over(recording, still) as live:
+        lab = live.lab
+        for status in ("err", "ok"):
+            live.pass_time(2.0)
+            shown = live.recorder.last.state["info"]
+            infos = [each.info for each in lab.snapshot().nodes]
+            assert shown["rdb_last_bgsave_status"] == infos[0]["rdb_last_bgsave_status"] == status
+            for field in ("connected_clients", "instantaneous_ops_per_sec"):
+                assert shown[field] == max(each[field] for each in infos)
+            lab.faults.end_all()
+
+
+def test_rules_open_a_ticket_for_the_link_and_page_at_once_for_the_save_as_drawn():
+    text = (ROOT / "notebooks/08-on-call/alerts/redis-alerts.yml").read_text()
+    rules = dict(re.findall(r"(?s)alert: (\w+)(.*?)annotations", text))
+    assert "severity: ticket" in rules["RedisReplicaLinkDown"]
+    assert "severity: page" in rules["RedisPersistenceFailing"]
+    assert "for:" not in rules["RedisPersistenceFailing"]
 
 
 def test_link_alert_needs_a_wait_that_is_longer_than_a_healthy_sync():

@@ -8,6 +8,7 @@ from book.tools.solutions import read_notebook
 from redislab import ReplicationLab, SingleLab
 from redislab.lessons.replication import how_replicas_sync, persistence, read_write_split
 from tests.conventions.source_files import ROOT
+from tests.lessons.openings import taken_over
 
 SEED = 2
 RESYNC_NAMES = {"not noticed": "no resync", "partial": "a partial one", "full": "a full one"}
@@ -24,6 +25,42 @@ def test_replica_that_was_cut_off_has_caught_up_when_the_animation_ends():
     assert [each["value"] for each in still["followed"]["price"].values()] == ["11", "10", "11"]
     assert still["reads"] == {"redis-6380": {"value": "10"}, "redis-6381": {"value": "11"}}
     assert frames[-1].state["reads"]["redis-6380"] == {"value": "11"}
+
+
+def requests_between(before, after):
+    """Return the GETs and SETs that each running server counted between two frames."""
+    earlier, later = (each.state["requests"]["counts"] for each in (before, after))
+    return [[b - a for a, b in zip(earlier[x], later[x], strict=True)] for x in later]
+
+
+@pytest.mark.end_to_end
+def test_replicas_answer_nine_requests_in_ten_until_none_is_left():
+    view = read_write_split.opening_view(SEED)
+    view.watch.lab.close()
+    recording = view.recording
+    still = recording.frames[recording.meta["open"]]
+    alone = next(x for x in recording.frames if x.state["requests"]["at"] > x.time - 0.5 > 1.5)
+    (reads, writes), *replicas = requests_between(recording.frames[0], alone)
+    assert reads / writes == pytest.approx(9, abs=0.5)
+    assert [each[0] for each in replicas] == [0, 0]
+
+    with taken_over(recording, still) as live:
+        lab = live.lab
+        for _ in range(3):
+            live.pass_time(1.0)
+        shared = live.recorder.last
+        (on_master, writes), (first, _), (second, _) = requests_between(still, shared)
+        assert (on_master, first) == (0, second)
+        assert (first + second) / writes == pytest.approx(9, abs=1)
+
+        live.watch.kill("redis-6380")
+        live.watch.cut("client", "redis-6381")
+        live.panel["run 10 s"].do()
+        last = live.recorder.last
+        assert [each[0] > 0 for each in requests_between(shared, last)] == [True, False]
+        for name, counts in last.state["requests"]["counts"].items():
+            stats = lab.client(name, at="observer").info("commandstats")
+            assert counts == [stats[f"cmdstat_{x}"]["calls"] for x in ("get", "set")]
 
 
 @pytest.mark.end_to_end

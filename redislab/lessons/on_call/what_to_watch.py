@@ -1,6 +1,9 @@
 """The checkers and figures of lesson 8.1, What to Watch. `nights.jsonl` has its recordings."""
 
 from collections.abc import Callable, Mapping
+from contextlib import suppress
+
+import redis
 
 from redislab import ReplicationLab
 from redislab.experiments.monitoring import SCRAPE_SECONDS, Night, fires_at, load_nights, rates
@@ -20,6 +23,7 @@ from redislab.views import (
     require,
 )
 from redislab.views.sliders import Color
+from redislab.views.topologies.replication import ReplicationWatch
 
 __all__ = [
     "alert_times_table",
@@ -40,11 +44,13 @@ LINK_ALERT_SECONDS = 120
 
 _NIGHT_SECONDS = 360
 _FRAME_SECONDS = 10
+_WRITE_RATE = 1000  # bytes per second
 
 
 def opening_view(seed: int) -> TopologyView | BacklogView:
-    """Show a replica that loses its link briefly, and then for long enough to fire an alert."""
+    """Show a short outage that fires no alert, a long one for a ticket, and a full disk."""
     lab = ReplicationLab("sim", replicas=1, seed=seed)
+    ReplicationWatch.of(lab).records_info = True
     view = lab.view()
     master, replica = lab.nodes.values()
     for category in ("request", "replication", "ping", "control", "error"):
@@ -52,7 +58,7 @@ def opening_view(seed: int) -> TopologyView | BacklogView:
 
     def write_for(seconds: int) -> None:
         for _ in range(seconds // _FRAME_SECONDS):
-            lab.write_for(_FRAME_SECONDS, 1000, step=1.0)
+            lab.write_for(_FRAME_SECONDS, _WRITE_RATE, step=1.0)
             view.watch.sample()
 
     def break_link() -> None:
@@ -66,12 +72,23 @@ def opening_view(seed: int) -> TopologyView | BacklogView:
     write_for(20)
     break_link()
     write_for(150)
+    lab.faults.full_disk(master)
+    view.watch.sample()
+    for _ in range(3):
+        lab.run_for(_FRAME_SECONDS)
+        with lab.client(master) as client, suppress(redis.ResponseError):  # MISCONF
+            client.set("order", "tea")
+        view.watch.sample()
     view.open_at(lab.now)
+    lab.run_for(_FRAME_SECONDS / 2)
+    view.watch.do(lab.faults.end_all)
+    write_for(10)
+    view.panel["writes"].value = _WRITE_RATE
     view.feature("cut off a replica", "heal all", "writes")
     view.recorder.set_meta(
         opening={"prompt": True, "buttons": 2},
         link_alert_seconds=LINK_ALERT_SECONDS,
-        speed=10,
+        speed=15,
         flight_seconds=6,
     )
     view.suggest((replica, "PING"), (replica, "INFO replication"))

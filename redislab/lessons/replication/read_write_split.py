@@ -24,6 +24,9 @@ from redislab.views import (
 )
 from redislab.views.core.prompt import send_command
 from redislab.views.sliders import Color, Link, Network, Node
+from redislab.views.topologies.replication import ReplicationWatch
+from redislab.views.topologies.replication_reads import ReadLoad
+from redislab.worlds.base import NodeHandle
 
 __all__ = [
     "check_divergence",
@@ -37,12 +40,13 @@ __all__ = [
 ]
 
 _CAPACITY = 52_000  # requests per second on one server
+_WRITE_RATE = 1000  # bytes per second: one request in ten, beside a `ReadLoad`
 _REPLICA_COUNTS = range(1, 11)
 _SATURATED = 0.999  # not 1, because of rounding errors
 
 
 def opening_view(seed: int) -> TopologyView | BacklogView:
-    """Show a master with two replicas, one of which is cut off and returns an old price."""
+    """Show two replicas that take over a master's reads, until one returns an old price."""
     lab = ReplicationLab("sim", replicas=2, seed=seed)
     master, cut_off, other = lab.nodes.values()
 
@@ -52,19 +56,32 @@ def opening_view(seed: int) -> TopologyView | BacklogView:
         for replica in (cut_off, other):
             send_command(lab, replica.name, "GET price")
 
+    def serve(seconds: int, *readers: NodeHandle) -> None:
+        for _ in range(seconds):
+            lab.write_for(0.56, _WRITE_RATE)  # four of this second's seven writes
+            watch.sample()
+            lab.write_for(0.44, _WRITE_RATE)
+            load.send_if_due([each.name for each in readers])
+            watch.sample()
+
     change_and_read(10)
+    watch = ReplicationWatch.of(lab)
+    load = watch.read_load = ReadLoad(lab)
     view = lab.view()
-    view.watch.run_for(2.0, bytes_per_second=50_000)
-    view.watch.cut(master.name, cut_off.name)
-    view.watch.run_for(1.5, bytes_per_second=50_000)
+    serve(3, master)
+    serve(2, cut_off, other)
+    watch.cut(master.name, cut_off.name)
+    serve(1, cut_off, other)
     change_and_read(11)
-    view.watch.run_for(2.0, bytes_per_second=50_000)
-    view.open_at(lab.now - 0.1)  # with the old price read from the replica
-    view.watch.heal()
+    serve(2, cut_off, other)
+    view.open_at(lab.now)  # with the old price read from the replica
+    watch.run_for(0.1)
+    watch.heal()
     while not lab.snapshot().in_sync:
-        view.watch.run_for(0.5)
+        serve(1, cut_off, other)
     send_command(lab, cut_off.name, "GET price")
-    view.watch.run_for(1.0, bytes_per_second=50_000)
+    serve(1, cut_off, other)
+    view.panel["writes"].value = _WRITE_RATE
     view.feature("cut off a replica", "heal all", "writes")
     view.recorder.set_meta(opening={"buttons": 2})
     view.suggest((master, "INCR price"), (cut_off, "GET price"), (master, "INFO replication"))

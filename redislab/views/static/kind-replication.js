@@ -1,6 +1,6 @@
 // A client, a master and its replicas, above a lane for each server with the writes that it has received.
-// The frames are described in replication-model.js. With `meta.link_alert_seconds`, a chart shows
-// how long each link has been down, and where an alert on that fires.
+// The frames are described in replication-model.js. If they count requests, each server's share of those
+// is drawn too. With `meta.link_alert_seconds`, INFO fields and their alerts take the place of the lanes.
 
 import { drawingSize, svg } from "./dom.js";
 import { faultTone } from "./event-text.js";
@@ -8,6 +8,8 @@ import { format } from "./format.js";
 import { isCut } from "./network-layout.js";
 import { networkPicture } from "./network.js";
 import { faultLabel, joinPhrases, linkLabel, stateLabel } from "./node-labels.js";
+import { alertBoard, alertFields, isFiring } from "./replication-alerts.js";
+import { LOAD_PITCH, LOAD_TOP, loadLanes, loadPeriods } from "./replication-load.js";
 import { narrate, outagesOf, replicationNetwork, replicationTraffic, withDamage } from "./replication-model.js";
 import { readerTraffic, withFollowedKey } from "./replication-readers.js";
 import { chartCanvas, note, runChart } from "./run-chart.js";
@@ -22,7 +24,6 @@ import { columns, joinSentences, tr, trc } from "./translate.js";
  */
 
 const CHART_HEIGHT = 124;
-const CHART_AXIS_WIDTH = 56; // AXIS_WIDTH in run-chart.js
 const LANES_LEFT = 80;
 const LANES_TOP = 32;
 const LETTER_WIDTH = 7;
@@ -49,29 +50,16 @@ function lagSeries({ frames }) {
   return names.map((name, at) => ({ name, tone: TONES[at], valueOf: (state) => serversOf(state).find((each) => each.name === name)?.behind ?? null }));
 }
 
-/** @type {(state: State) => number} */
-const longestOutage = ({ link_down: seconds = {} }) => Math.max(0, ...Object.values(seconds));
-
-/** @type {(recording: Recording, index: number, box: import("./network-layout.js").Box, limit: number) => SVGElement[]} */
-function alertChart({ frames }, index, box, limit) {
-  const fired = frames.filter(({ state }, at) => at && longestOutage(state) >= limit && longestOutage(frames[at - 1].state) < limit);
-  return runChart({
-    frames, index, box, title: "master_link_down_since_seconds", formatValue: format.exact, top: limit * 1.2,
-    series: [{ name: "", tone: "amber", valueOf: longestOutage }, { name: tr("alert at {seconds} s", { seconds: limit }), tone: "red", isDashed: true, valueOf: () => limit }],
-    marks: fired.map(({ time, state }) => ({ time: time - (longestOutage(state) - limit), label: tr("alert fires"), tone: "red" })),
-  });
-}
-
-/** @type {(marks: Mark[], xOf: (time: number) => number, right: number, bottom: number) => SVGElement[]} Of labels that would overlap, the newest stays. */
-function laneMarks(marks, xOf, right, bottom) {
+/** @type {(marks: Mark[], xOf: (time: number) => number, right: number, top: number, bottom: number) => SVGElement[]} Of labels that would overlap, the newest stays. */
+function laneMarks(marks, xOf, right, top, bottom) {
   let labelsStart = Infinity;
   return marks.toReversed().flatMap(({ time, label, tone }) => {
     const [x, size] = [xOf(time), columns(label) * LETTER_WIDTH];
-    const stem = svg("path", { class: "rl-chart-mark", d: `M${x},${LANES_TOP - 3}V${bottom}`, "data-tone": tone }, svg("title", {}, label));
+    const stem = svg("path", { class: "rl-chart-mark", d: `M${x},${top - 3}V${bottom}`, "data-tone": tone }, svg("title", {}, label));
     const from = Math.min(x - size / 2, right - size);
     if (from + size > labelsStart) return [stem];
     labelsStart = from - 2;
-    return [stem, note(from + size / 2, LANES_TOP - 5, label, tone, "middle")];
+    return [stem, note(from + size / 2, top - 5, label, tone, "middle")];
   });
 }
 
@@ -85,12 +73,17 @@ export default {
     const canvas = chartCanvas(stage);
     let recording = first;
     let outages = outagesOf([], {});
+    let periods = loadPeriods([]);
+    /** @type {ReturnType<typeof alertFields>} */
+    let fields = [];
     const size = drawingSize(picture);
 
     /** @param {Recording} grown */
     function update(grown) {
       recording = grown;
       outages = outagesOf(grown.frames, grown.meta);
+      periods = loadPeriods(grown.frames);
+      fields = grown.meta.link_alert_seconds ? alertFields(grown.meta.link_alert_seconds) : [];
       picture.update(readerTraffic(replicationTraffic(grown.meta), grown.frames));
     }
 
@@ -106,9 +99,15 @@ export default {
 
     /** @param {number} index */
     function drawChart(index) {
-      const { frames, meta: { link_alert_seconds: limit } } = recording;
+      const { frames } = recording;
       const { width } = size;
       const { time: now, state } = frames[index];
+      if (fields.length) {
+        const { parts, axis, description } = alertBoard(fields, frames, index, width);
+        canvas.draw(width, axis.y + 20, joinPhrases([describe(state), description]), parts);
+        sliderOf(stage)?.moveTo(/** @type {Element} */ (parts[0].parentNode), axis);
+        return;
+      }
       const lanes = streamLanes(frames, index);
       const description = joinPhrases([describe(state), ...lanes.map(({ name, note: text }) => text && tr("{label}: {text}", { label: name, text }))]);
       if (!lanes.length) {
@@ -120,20 +119,16 @@ export default {
       }
       const [start, end, left, right] = [frames[0].time, frames[frames.length - 1].time, LANES_LEFT, width - 6];
       const xOf = (/** @type {number} */ time) => left + ((time - start) / (end - start || 1)) * (right - left);
-      const top = limit ? 0 : LANES_TOP;
-      const bottom = top + LANE_PITCH * Math.max(...frames.map((frame) => frame.state.nodes.length)) + 6;
+      const rows = Math.max(...frames.map((frame) => frame.state.nodes.length));
+      const load = state.requests && loadLanes(periods, state, { left, right, xOf });
+      const top = LANES_TOP + (load ? LOAD_TOP + LOAD_PITCH * rows + 2 : 0);
+      const bottom = top + LANE_PITCH * rows + 6;
       const drawn = drawLanes(lanes, state.master, { left, right, top, xOf });
-      if (limit) {
-        const box = { x: left - CHART_AXIS_WIDTH, y: bottom, width: width - left + CHART_AXIS_WIDTH, height: CHART_HEIGHT };
-        const field = tr("{label}: {text}", { label: "master_link_down_since_seconds", text: longestOutage(state) });
-        canvas.draw(width, bottom + CHART_HEIGHT, joinPhrases([description, field]), [drawn, ...alertChart(recording, index, box, limit)]);
-        return;
-      }
       const axis = { left, right, y: bottom, start, end };
-      const title = svg("text", { y: 12, class: "rl-chart-title" }, tr("Writes that each server has received"));
-      canvas.draw(width, bottom + 20, description, [
-        title, drawn, svg("path", { class: "rl-axis", d: `M${left},${bottom}H${right}` }), ...axisTicks(axis, start),
-        ...laneMarks(marksOf().filter(({ time }) => time <= now), xOf, right, bottom),
+      const title = svg("text", { y: top - LANES_TOP + 12, class: "rl-chart-title" }, tr("Writes that each server has received"));
+      canvas.draw(width, bottom + 20, joinPhrases([load?.description ?? "", description]), [
+        ...load?.parts ?? [], title, drawn, svg("path", { class: "rl-axis", d: `M${left},${bottom}H${right}` }), ...axisTicks(axis, start),
+        ...laneMarks(marksOf().filter(({ time }) => time <= now), xOf, right, top, bottom),
       ]);
       sliderOf(stage)?.moveTo(/** @type {Element} */ (title.parentNode), axis);
     }
@@ -141,8 +136,8 @@ export default {
     /** @param {{time: number, state: State}} frame */
     function captionAt({ time, state }) {
       const { caption, verdict } = withDamage(state, narrate(state, outages, time));
-      if (!(longestOutage(state) >= recording.meta.link_alert_seconds)) return { caption, verdict };
-      return { caption: joinSentences([tr("The alert fires."), caption]), verdict: /** @type {const} */ ("bad") };
+      const alert = fields.findLast((field) => isFiring(field, state))?.rule;
+      return alert ? { caption: joinSentences([alert.caption, caption]), verdict: /** @type {const} */ ("bad") } : { caption, verdict };
     }
 
     const networkAt = (/** @type {{time: number, state: State}} */ frame) =>

@@ -29,6 +29,8 @@ import { joinList, joinSentences, tr } from "./translate.js";
  * @property {Record<string, number>} [link_down] the seconds for which a replica's link has been down
  * @property {import("./key-tag.js").Followed} [followed] the key that was last typed at the prompt
  * @property {Record<string, import("./key-tag.js").Copy>} [reads] each server's reply to a GET of that key
+ * @property {{at: number, counts: Record<string, number[]>}} [requests] each server's GETs and SETs, when they were last counted
+ * @property {Record<string, any>} [info] the worst value of a few INFO fields on any server
  * @property {{caption: string}} [loss] see views/topologies/data_loss.py
  *
  * @typedef {object} Outage

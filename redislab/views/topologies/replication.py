@@ -43,6 +43,8 @@ from redislab.views.core.watch import SAMPLE_SECONDS, SAMPLES_MAX
 from redislab.views.topologies.data_loss import DataLoss
 from redislab.views.topologies.node_rows import node_rows
 from redislab.views.topologies.replica_obstacles import SyncRefusals
+from redislab.views.topologies.replication_info import watched_fields
+from redislab.views.topologies.replication_reads import ReadLoad
 from redislab.views.topologies.replication_timers import ReplicaTimers
 from redislab.views.topologies.settings import (
     REPLICAS_MAX,
@@ -237,6 +239,8 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
         topology: The recorder of the replication topology.
         backlog: The recorder of the backlog.
         traffic: The messages that both recordings show.
+        read_load: The clients that read while time is played, if any; only in `sim`.
+        records_info: Whether the frames have the INFO fields of `watched_fields`; only in `sim`.
     """
 
     def __init__(self, lab: ReplicationLab) -> None:
@@ -249,6 +253,8 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
         self._refusals = SyncRefusals(lab)
         self._loss = DataLoss()
         self._followed = FollowedKeys(lab)
+        self.read_load: ReadLoad | None = None
+        self.records_info = False
         self.traffic = Traffic(lab)
         self.traffic.intervals["ping"] = ACK_INTERVAL_SECONDS
         self.topology = self._make_recorder(
@@ -289,11 +295,15 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
             self.add(self.backlog, Frame(time, topology | asdict(self._backlog_state)))
 
     def _find_data(self, snapshot: ReplicationSnapshot) -> dict[str, Json]:
-        """Return each server's history, and its copy of the typed key."""
+        """Return each server's history, its copy of the typed key, and any optional counters."""
         histories = {each.name: history_of(each.info) for each in snapshot.nodes if each.up}
         data: dict[str, Json] = {"histories": {**histories}}
         if owns_its_servers(self.lab) and (key := typed_key(CliSessions.of(self.lab).entries)):
             data |= self._followed.read([key.name], self._nodes) | {"reads": key.reads}
+        if self.read_load:
+            data["requests"] = self.read_load.counted
+        if self.records_info:
+            data["info"] = watched_fields(self.lab, histories)
         return data
 
     def _find_loss(self, snapshot: ReplicationSnapshot) -> dict[str, Json]:
@@ -341,6 +351,8 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
         self._nodes = {each["name"]: NodeState(**each) for each in nodes}
         timers: Any = state.get("timers", {})
         self._timers.restore(timers)
+        self.read_load = ReadLoad(self.lab, state["requests"]) if "requests" in state else None
+        self.records_info = "info" in state
         self._keys_written = max((each.keys for each in self._nodes.values()), default=0)
         if last := self.topology.last or self.backlog.last:
             keys = {name: x.keys for name, x in self._nodes.items() if x.role == "master"}
@@ -378,6 +390,14 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
             self._keys_written += 1
         pipeline.execute()
         self.sample()
+
+    def send_reads(self) -> None:
+        """Send any reads that are due to the replicas, or to the master if none can be reached."""
+        if self.read_load:
+            cut_off = {host for pair in self.lab.cuts if CLIENT in pair for host in pair}
+            up = [x for x in self._nodes.values() if x.state == "running" and x.name not in cut_off]
+            replicas = [each for each in up if each.role == "replica"]
+            self.read_load.send_if_due([each.name for each in replicas or up])
 
     def run_for(self, seconds: float, bytes_per_second: float = 0.0, **options: Any) -> None:
         """Advance time while a client writes at the given rate, recording frames.
@@ -460,6 +480,14 @@ class TopologyView(LabView[ReplicationLab]):
         super().update_choices()
         show_settings(self, REPLICATION_SETTINGS)
 
+    def restore_controls(self, meta: Mapping[str, Any]) -> None:
+        """Also continue at the recording's write rate."""
+        super().restore_controls(meta)
+        slider = self.panel[WRITE_SLIDER_LABEL]
+        for control in (x for row in meta.get("controls", {}).get("rows", ()) for x in row):
+            if control["name"] == slider.name and control.get("value") in slider.values:
+                slider.value = control["value"]
+
     def _cut_off_replica(self) -> None:
         self.watch.cut_off_replica()
 
@@ -480,6 +508,8 @@ class TopologyView(LabView[ReplicationLab]):
     def _run(self, seconds: float) -> None:
         """Handle a "run" button: advance time while writing at the slider's rate."""
         self._advance_with_writes(seconds, self.watch.run_for, self.watch.advance_time)
+        if self.watch.read_load:
+            self.watch.sample()  # with the reads
 
     def pass_time(self, seconds: float) -> None:
         """Advance by one playback step, writing at the slider's rate."""
@@ -507,6 +537,7 @@ class TopologyView(LabView[ReplicationLab]):
             except Exception as error:
                 problem = describe(error)
                 wait(max(0.0, ends - self.lab.now))
+        self.watch.send_reads()
         # Do not overwrite an error from a button, which is more recent.
         if self.panel.last_error[0] in {"", WRITE_SLIDER_LABEL}:
             self.panel.set_error(WRITE_SLIDER_LABEL if problem else "", problem)

@@ -240,7 +240,7 @@ test("the lag chart has a line for each replica, or else for the slowest of many
 test("the alert fires when the longest outage reaches its limit", async () => {
   const states = [0, 9, 10, 11].map((seconds) => replicated({}, { link_down: { r: seconds, other: 0 } }));
   const view = await mount("replication", states, { meta: { link_alert_seconds: 10 } });
-  deepEqual(states.map((_, at) => [/^The alert fires/.test(view.seek(at).caption), view.verdict === "bad"]), [[false, false], [false, false], [true, true], [true, true]]);
+  deepEqual(states.map((_, at) => [/^An alert opens a ticket/.test(view.seek(at).caption), view.verdict === "bad"]), [[false, false], [false, false], [true, true], [true, true]]);
 });
 
 /** @type {Helper} A master at this offset, and a replica that stops at 150. */
@@ -258,15 +258,6 @@ test("lanes replace the lag chart, and label the past faults that have room", as
   assertNear(written.width, (2 * track.width) / 3);
   assertNear(boxOf(view.find("heal")).x, written.right);
   assertLegible(view.one(".rl-chart"));
-});
-
-test("the alert's chart marks the moment at which the outage reached the limit", async () => {
-  const states = [8.5, 9.5, 10.5, 11.5].map((seconds) => streamed(0, { link_down: { r: seconds } }));
-  const view = await mount("replication", states, { meta: { link_alert_seconds: 10 } });
-  const track = boxOf(view.one(".rl-lane rect"));
-  deepEqual([view.texts(".rl-chart-mark"), track.top], [["alert fires"], 0]);
-  assertNear(numbersIn(view.one(".rl-chart-mark"))[0], track.x);
-  match(view.description, /master_link_down_since_seconds: 11\.5$/);
 });
 
 test("a lane's note is inside its stretch, or after it, or else on a solid stretch", () => each([
