@@ -7,6 +7,7 @@ from redislab.experiments.memory_release import RECORDED_STEPS
 from redislab.lessons.measure import benchmark, first_server, inside_a_key, meet_redis
 from redislab.views.resume import resume_recording
 from redislab.worlds.programs import own_server
+from tests.lessons.openings import closed_afterward, taken_over
 
 SEED = 2
 
@@ -92,6 +93,20 @@ def test_memory_animation_fills_the_server_and_empties_it():
     assert (keys[0], max(keys), keys[-1]) == (0, 10_000, 0)
     assert view.recording.meta["open"] > keys.index(10_000)
     assert keys[view.recording.meta["open"]] == 0
+
+
+@pytest.mark.end_to_end
+def test_memory_animation_grows_by_half_when_the_keys_double_and_survives_a_takeover():
+    with closed_afterward(inside_a_key.memory_view(SEED)) as view:
+        recording = view.recording
+    used = {frame.state["keys"]: frame.state["used"] for frame in recording.frames}
+    assert used[10_000] / used[5000] == pytest.approx(1.5, abs=0.05)
+    assert used[0] == pytest.approx(recording.frames[0].state["used"], rel=0.01)
+    with taken_over(recording, recording.frames[-1]) as view:
+        view.watch.write_keys()
+        state, info = view.recorder.last.state, view.lab.snapshot().node.info
+        assert view.recording.meta["charts"] == "memory"
+        assert (state["keys"], state["used"]) == (1000, info["used_memory"])
 
 
 def test_memory_table_says_whether_it_was_measured_here():

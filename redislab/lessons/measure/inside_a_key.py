@@ -183,21 +183,19 @@ def info_table(client: redis.Redis) -> Table:
 
 
 def memory_view(seed: int) -> ServerView:
-    """Show a server's memory while 10,000 keys arrive, and FLUSHDB deletes them."""
+    """Show a server's memory while its keys double to 10,000, and FLUSHDB deletes them."""
     lab = SingleLab("sim", seed=seed)
     client = lab.client()
     client.ping()
     view = lab.view()
-    view.watch.run_for(0.5)
-    # Few batches, so that each one's numbers stay in the caption long enough to be read.
-    for start in range(0, 10_000, 2500):
+    view.recorder.set_meta(charts="memory")
+    view.watch.run_for(1.5)
+    for start in (0, 5000):
         batch = client.pipeline(transaction=False)
-        for number in range(start, start + 2500):
+        for number in range(start, start + 5000):
             batch.set(f"user:{number:07d}", "x" * 100)
         batch.execute()
-        lab.run_for(1.25)
-        view.watch.sample()
-    view.watch.run_for(1.0)
+        view.watch.run_for(2.5)
     client.flushdb()
     view.watch.run_for(1.5)
     view.open_at(lab.now)

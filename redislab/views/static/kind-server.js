@@ -1,9 +1,12 @@
 // One server and its client, above charts of its keys, memory and throughput, all from INFO.
+//
+// meta.charts: false leaves the charts out, and "memory" draws only its keys against its memory.
 
 import { drawingSize } from "./dom.js";
 import { faultTone, isTableFault } from "./event-text.js";
 import { format } from "./format.js";
 import { followedTags } from "./key-tag.js";
+import { memoryBars } from "./memory-bars.js";
 import { networkPicture } from "./network.js";
 import { clientCount, faultLabel, keyCount } from "./node-labels.js";
 import { compactLayout, withDamage } from "./replication-model.js";
@@ -138,6 +141,11 @@ export default {
         const { recording } = context.player;
         picture.show({ ...network(name, state, followedTags(frame, name, { now: context.player.now })), ...captionAt(frame, index, frame.time) });
         if (!canvas?.isOutdated(state, recording.frames.at(-1), width)) return;
+        if (first.meta.charts === "memory") {
+          const bars = memoryBars(recording.frames, index, width);
+          canvas.draw(width, bars.height, bars.description, bars.parts);
+          return;
+        }
         const { parts, height } = charts(recording, index, width);
         const description = tr("{name} is {status}: {clients}, {keys}, {memory} used, {rate} commands per second", {
           name, status: statusOf(state), clients: clientCount(state.clients), keys: keyCount(state.keys),

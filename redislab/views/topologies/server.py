@@ -277,10 +277,10 @@ class ServerView(LabView[SingleLab]):
         return cls(watch)
 
     def restore_controls(self, meta: Mapping[str, Any]) -> None:
-        """Apply a recording's choices, which include leaving out the charts."""
+        """Apply a recording's choices, which include the charts that it shows."""
         super().restore_controls(meta)
-        if meta.get("charts") is False:
-            self.recorder.set_meta(charts=False)
+        if meta.get("charts") in (False, "memory"):
+            self.recorder.set_meta(charts=meta["charts"])
 
     def pass_time(self, seconds: float) -> None:
         """Advance time by one playback step."""

@@ -166,6 +166,34 @@ test("a server charts only the memory figures that it has, and marks its faults"
   equal((await mount("server", [SERVER], { meta: { charts: false } })).one(".rl-chart"), undefined);
 }));
 
+/** @type {Helper} A server that needs 1 KiB when empty, and 1 KiB for each thousand keys. */
+const memoryBars = (counts, options) => mount("server", counts.map((/** @type {number | null} */ keys) =>
+  (keys === null ? { ...SERVER, up: false, used: 0 } : { ...SERVER, keys, used: 1024 + 1.024 * keys })), { meta: { charts: "memory" }, ...options });
+
+test("memory bars show what doubling and deleting the keys did", () => each(WIDTHS, async (width) => {
+  const view = await memoryBars([0, 1000, 1000, 2000, 0], { width });
+  deepEqual(view.texts(".rl-chart text").filter((/** @type {string} */ text) => /^[×−]|doubled|^gone|^freed/.test(text)), ["if it had doubled", "×2", "×1.5", "gone", "freed", "−100%", "−67%"]);
+  equal(view.description, "With 0 keys, it uses 1 KiB. With 1,000 keys, it uses 2 KiB. With 2,000 keys, it uses 3 KiB. With 0 keys, it uses 1 KiB.");
+  const bars = (/** @type {string} */ tone) => view.all(`.rl-chart rect[data-tone=${tone}]:not([class])`).map(boxOf);
+  const [keys, used, base] = [bars("teal"), bars("blue"), bars("muted")[1]];
+  deepEqual([keys.map((/** @type {any} */ { height }) => height / keys[1].height), used.map((/** @type {any} */ { height }) => height / base.height)], [[0, 1, 2, 0], [0, 1, 2, 0]]);
+  const [twice, gone, freed] = view.all("rect.rl-chart-mark").map(boxOf);
+  deepEqual([base.bottom - twice.top, gone.top, freed.top, freed.bottom], [4 * base.height, keys[2].top, used[2].top, base.top]);
+  assertLegible(view.one(".rl-chart"));
+  view.seek(1);
+  deepEqual([bars("teal").length, bars("teal")[1].height, bars("blue")[1].height], [2, keys[1].height, used[1].height]);
+}));
+
+test("memory bars keep the last four sizes that lasted, and the present one", () => each([
+  [[0, 100, 200, 300], [0, 1, 1.1, 1.2], ["0 keys", "300 keys"]], [[1, 2, 3, 4, 8], undefined, ["2 keys", "3 keys", "4 keys", "8 keys"]],
+  [[5, null], undefined, ["5 keys", "no answer"]], [[5, null, 0], undefined, ["5 keys", "0 keys"]],
+], async (counts, times, labels) => {
+  const view = await memoryBars(counts, { times, width: 320 });
+  deepEqual(view.texts(".rl-chart text").filter((/** @type {string} */ text) => /keys|answer/.test(text)), labels);
+  equal(Boolean(view.find("an empty server")), counts.includes(0));
+  assertLegible(view.one(".rl-chart"));
+}));
+
 /** @type {Helper} A backlog of 1,000 bytes, with a replica that has missed some. */
 const backlog = (missed, replica, rest) => ({
   master: "m", active: true, size: 1000, length: 1000, first: 1251, offset: 2250, ...rest,
