@@ -62,6 +62,10 @@ def test_javascript_computes_the_same_plans(tmp_path, rules, language, count):
         assert best == (choice.best and choice.best.mode)
         for plan, other in zip(choice.plans, js_plans, strict=True):
             assert other["ruled_out"] == plan.reason
+            if plan.limit:
+                figure = choice.rules.sheet["limits"][plan.limit]["figure"]
+                assert float(other["exceeded"]["figure"]) == plan[figure]
+                assert plan[figure] > other["exceeded"]["most"]
             for part in ("lesson", "minute", "layout", "config"):
                 assert other[part] == getattr(plan, part)
             assert tuple(other["notes"]) == plan.notes

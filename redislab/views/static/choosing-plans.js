@@ -8,7 +8,8 @@ import { fill, formatFigure } from "./choosing-format.js";
  * @typedef {number | string | any[]} Tree A formula: a number, a name, or [operation, ...arguments].
  * @typedef {Record<string, number>} Figures
  * @typedef {{name: string, down: string, lost: string}} FailureRule
- * @typedef {{figure: string, most: Tree, says: string, lesson: string}} Limit
+ * @typedef {{figure: string, most: Tree, says: string, lesson: string, name?: string}} Limit
+ * @typedef {{name: string, figure: number, most: number, unit: string, isAmount: boolean}} Gauge A plan's figure beside its limit.
  *
  * @typedef {object} Mode Old recordings lack the optional keys.
  * @property {string} mode
@@ -90,12 +91,18 @@ function planMode(mode, rules, needs) {
     Object.entries(figures).map(([name, value]) => [name, formatFigure(value, mode.units[name])]));
   const exceeded = rules.limits.find((limit) =>
     limit.figure in figures && figures[limit.figure] > evaluate(limit.most, figures) * (1 + TOLERANCE));
+  /** @type {(limit: Limit | undefined) => Gauge | undefined} */
+  const gauge = (limit) => limit && {
+    name: limit.name ?? "", figure: figures[limit.figure], most: evaluate(limit.most, figures), unit: mode.units[limit.figure], isAmount: limit.says.includes("{figure}"),
+  };
   return {
     mode: mode.mode,
     name: mode.name,
     isLastResort: Boolean(mode.last_resort),
     figures,
     formatted,
+    exceeded: gauge(exceeded),
+    price: gauge(rules.limits.find((limit) => limit.figure === "cost")),
     ruled_out: exceeded ? fill(exceeded.says, {
       figure: formatted[exceeded.figure],
       most: formatFigure(evaluate(exceeded.most, figures), mode.units[exceeded.figure]),

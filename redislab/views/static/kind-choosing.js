@@ -1,11 +1,11 @@
-// The deployment planner: the verdict, a form for the reader's needs, and a plan for each mode.
+// The deployment planner: the verdict, a form for the reader's needs, the modes, and one mode's plan.
 // The page computes the plans itself. With a kernel, it also sends the needs to Python.
 //
 // meta: {rules, needs}, with the rules as `Rules.to_plain` returns them.
 
-import { planDiagram } from "./choosing-diagram.js";
 import { formatFigure, formatNumber } from "./choosing-format.js";
 import { inputText, parseQuantity } from "./choosing-input.js";
+import { modeCards } from "./choosing-modes.js";
 import { bestPlan, plans } from "./choosing-plans.js";
 import { html, useStyle } from "./dom.js";
 import { joinSentences, tr, trc } from "./translate.js";
@@ -121,25 +121,37 @@ function failureTable({ failures, figures }) {
 }
 
 /**
- * Build the expanded part of a plan.
- * @param {Plan} plan
+ * Build the details of one plan at a time. The fold stays in place, so that it keeps its focus and state.
  * @param {Rules} rules
  */
-function planDetails(plan, rules) {
-  const behavior = html("div", {},
-    html("p", {}, joinSentences([plan.layout, tr("Redis needs up to {memory} per server.", { memory: plan.formatted.memory_gb })])),
-    failureTable(plan),
-    html("p", {}, plan.minute));
-  if (plan.ruled_out) {
-    if (plan.lesson) behavior.append(html("p", {}, seeLesson(plan.lesson, rules)));
-    return [behavior];
-  }
-  if (plan.notes.length) behavior.append(html("ul", {}, plan.notes.map((note) => html("li", {}, note))));
-  const files = Object.entries(plan.config).map(([file, directives]) => {
-    const lines = Object.entries(directives).map(([name, value]) => `${name}${name.endsWith("=") ? "" : " "}${value}`);
-    return html("figure", {}, html("figcaption", {}, file), html("pre", {}, lines.join("\n")));
-  });
-  return [behavior, html("div", {}, files)];
+function createDetails(rules) {
+  const overview = html("div", { class: "rl-planner-columns" });
+  const settings = html("div", { class: "rl-planner-columns" });
+  const fold = html("details", {}, html("summary", {}, tr("Settings and notes")), settings);
+  const element = html("div", { class: "rl-planner-plan" }, overview, fold);
+  return {
+    element,
+    show(/** @type {Plan} */ plan) {
+      const layout = joinSentences([plan.layout, tr("Redis needs up to {memory} per server.", { memory: plan.formatted.memory_gb })]);
+      const about = html("div", {}, html("p", {}, html("b", {}, plan.name), " ", layout));
+      const minute = html("p", {}, plan.minute);
+      element.dataset.mode = plan.mode;
+      overview.replaceChildren(about, html("div", {}, failureTable(plan)));
+      fold.hidden = Boolean(plan.ruled_out);
+      if (plan.ruled_out) {
+        about.append(html("p", {}, plan.ruled_out, plan.lesson ? [" ", ...seeLesson(plan.lesson, rules)] : null));
+        overview.lastElementChild?.append(minute);
+        settings.replaceChildren();
+        return;
+      }
+      const notes = plan.notes.length ? html("ul", {}, plan.notes.map((note) => html("li", {}, note))) : null;
+      const files = Object.entries(plan.config).map(([file, directives]) => {
+        const lines = Object.entries(directives).map(([name, value]) => `${name}${name.endsWith("=") ? "" : " "}${value}`);
+        return html("figure", {}, html("figcaption", {}, file), html("pre", {}, lines.join("\n")));
+      });
+      settings.replaceChildren(html("div", {}, minute, notes), html("div", {}, files));
+    },
+  };
 }
 
 /**
@@ -188,33 +200,6 @@ function verdictText(all, rules, needs) {
 }
 
 /**
- * Build the collapsible row of one mode. It stays in place, so that it keeps its focus and state.
- * @param {Rules} rules
- */
-function createRow(rules) {
-  const labels = { best: trc("planner", "Recommended"), fits: trc("planner", "Fits"), out: trc("planner", "Ruled out") };
-  const summary = html("summary");
-  const body = html("div", { class: "rl-planner-plan" });
-  const element = html("details", { class: "rl-planner-mode" }, summary, body);
-  return {
-    element,
-    show(/** @type {Plan} */ plan, /** @type {boolean} */ isBest) {
-      const fit = isBest ? "best" : "fits";
-      const status = plan.ruled_out ? "out" : fit;
-      if (isBest !== (element.dataset.status === "best")) element.open = isBest;
-      Object.assign(element.dataset, { mode: plan.mode, status });
-      summary.replaceChildren(
-        html("b", {}, plan.name), " ",
-        planDiagram(plan, 0.62),
-        html("span", { class: "rl-planner-status" }, labels[status]), " ",
-        html("span", { class: "rl-planner-reason" },
-          plan.ruled_out || tr("{servers}, {cost} a month", { servers: plan.formatted.servers, cost: plan.formatted.cost })));
-      body.replaceChildren(...planDetails(plan, rules));
-    },
-  };
-}
-
-/**
  * Arrange the fields: the ungrouped ones first, then a collapsed section for each group.
  * @param {ReturnType<typeof createField>[]} fields
  */
@@ -237,7 +222,8 @@ function createPlanner(stage, rules, onCommit) {
   /** @type {Figures} */
   let needs = {};
   const verdict = html("div", { class: "rl-planner-verdict", role: "status" });
-  const rows = rules.modes.map(() => createRow(rules));
+  const details = createDetails(rules);
+  const modes = modeCards(rules.modes.length, details.show);
   /** @type {ReturnType<typeof createField>[]} */
   const fields = rules.needs.map((need) => createField(need, (value) => {
     if (value !== null) needs[need.name] = value;
@@ -253,13 +239,13 @@ function createPlanner(stage, rules, onCommit) {
       ? [tr("Check “{field}”", { field: capitalize(invalid.need.asks) }), tr("The plans below use its last valid value.")]
       : verdictText(all, rules, needs);
     verdict.dataset.fits = String(Boolean(best) && !invalid);
-    verdict.replaceChildren(...(best && !invalid ? [planDiagram(best, 0.95)] : []), html("b", {}, headline), " ", html("span", {}, explanation));
-    rows.forEach((row, index) => row.show(all[index], all[index] === best));
+    verdict.replaceChildren(html("b", {}, headline), " ", html("span", {}, explanation));
+    modes.show(all, best);
   }
 
   const form = createForm(fields);
   form.addEventListener("change", () => onCommit({ ...needs }));
-  stage.replaceChildren(verdict, form, ...rows.map(({ element }) => element));
+  stage.replaceChildren(verdict, form, modes.element, details.element);
   return (/** @type {Figures} */ values) => {
     // Python's reply to one field may arrive while the reader is already typing in the next.
     const editing = fields.find(({ element }) => element.matches(":focus-within"))?.need.name;

@@ -3,11 +3,14 @@
 import json
 
 import pytest
+from selenium.webdriver import Keys
 
 from redislab.choosing import RULES, recommend
 from redislab.views import ChoosingView
 from redislab.views.core.recording import Recording
 from redislab.views.core.static_html import page_html, recording_html
+
+PLAN = ".rl-planner-plan"
 
 
 def test_next_years_data_defaults_to_at_least_todays():
@@ -51,16 +54,18 @@ def test_phone_shows_the_verdict_with_the_form_and_replans_while_typing(show):
     last_field = driver.find_element("css selector", "[data-need=budget]")
     assert verdict.rect["y"] < last_field.rect["y"] < 600
     assert verdict.text.startswith("Recommended: Sentinel")
-    assert view.choice["single"].ruled_out in text_of(driver, "[data-mode=single]")
+    driver.find_element("css selector", ".rl-planner-plan summary").click()
     for line in view.choice.best.config_text().splitlines():
-        assert line.removeprefix("# ") in text_of(driver, "[data-mode=sentinel]")
+        assert line.removeprefix("# ") in text_of(driver, PLAN)
+    driver.find_element("css selector", "[data-mode=single] input").click()
+    assert view.choice["single"].ruled_out in text_of(driver, PLAN)
 
     type_into(driver, "data_gb", "64 GB")
     assert verdict.text.startswith("No mode meets all your limits")
     cost = recommend(data_gb=64, budget=5000).best["cost"]
     assert f"Cluster would fit if “Monthly budget” were {cost:,.0f}." in verdict.text
     type_into(driver, "budget", "$5,000")
-    assert recommend(data_gb=64, budget=5000).best.layout in text_of(driver, "[data-mode=cluster]")
+    assert recommend(data_gb=64, budget=5000).best.layout in text_of(driver, PLAN)
     assert verdict.text.startswith("Recommended: Cluster")
     type_into(driver, "lost_writes", "50")
     assert verdict.text.endswith("Only one failure exceeds your limit: network partition.")
@@ -79,11 +84,25 @@ def test_phone_shows_the_verdict_with_the_form_and_replans_while_typing(show):
 
 
 @pytest.mark.browser
+def test_laptop_shows_all_modes_in_one_row_and_arrow_keys_choose_one(show):
+    view = ChoosingView()
+    driver = show(page_html(view.recording), width=1000)
+    cards = driver.find_elements("css selector", ".rl-planner-mode")
+    assert len({card.rect["y"] for card in cards}) == 1
+    for card, plan in zip(cards, view.choice.plans, strict=True):
+        assert card.text.startswith(plan.name)
+        assert ("Ruled out" in card.text) != plan.fits
+    driver.find_element("css selector", ".rl-planner-mode :checked").send_keys(Keys.RIGHT)
+    assert view.choice["cluster"].layout in text_of(driver, PLAN)
+
+
+@pytest.mark.browser
 def test_recording_without_failures_config_and_notes_is_drawn(show):
     plain = json.loads(ChoosingView(rules=RULES).recording.to_json())
     del plain["meta"]["rules"]["failures"]
     for mode in plain["meta"]["rules"]["modes"]:
         del mode["config"], mode["notes"]
     driver = show(page_html(Recording.from_json(json.dumps(plain))))
-    assert "down-after-milliseconds 30000" in text_of(driver, "[data-mode=sentinel]")
+    driver.find_element("css selector", ".rl-planner-plan summary").click()
+    assert "down-after-milliseconds 30000" in text_of(driver, PLAN)
     assert "32 seconds" in text_of(driver, "[data-mode=sentinel] table")

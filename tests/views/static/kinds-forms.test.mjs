@@ -183,20 +183,21 @@ test("the planner recommends the cheapest fit, or the smallest change that makes
   [{}, { modes: [mode("Lossy", { cost: 1, lost: 99 }), mode("M", { cost: 2 })] }, /: M\|The cheapest fit, with/],
 ], async (needs, rules, verdict) => match((await planner(needs, rules)).texts(".rl-planner-verdict > b, .rl-planner-verdict > span").join("|"), verdict)));
 
-test("the planner opens the best mode with its files, and links a ruled-out one to its lesson", async () => {
+test("the planner shows the best mode's files, and links a ruled-out one to its lesson", async () => {
   const view = await planner();
-  const modes = () => view.all(".rl-planner-mode").map((/** @type {any} */ it) => `${it.dataset.status} ${it.open} ${it.querySelector(".rl-planner-reason").textContent}`);
-  deepEqual(modes(), ["fits false 2 servers, 1,000 a month", "best true 2 servers, 200 a month"]);
+  const modes = () => view.all(".rl-planner-mode").map((/** @type {any} */ it) => `${it.dataset.status} ${it.firstChild.checked} ${it.lastChild.textContent}`);
+  deepEqual(modes(), ["fits false 2 servers 1,000 a month limit: 5,000", "best true 2 servers 200 a month limit: 5,000"]);
   deepEqual([view.texts("pre"), view.texts("li"), view.all("ul").length], [["port 6379\nHOST=a"], ["A note."], 1]);
   deepEqual(view.texts("[data-mode=Small] tbody tr"), ["A crash5 seconds3", "A cut5 seconds0"]);
   deepEqual(view.texts(".rl-planner-form details label"), ["People", "CacheNoYes"]);
   page.document.documentElement.dataset.content_root = "../";
   enter(view.one("[data-need=budget]"), "100");
-  deepEqual([modes(), view.texts("pre")], [["out false cost 1,000 > 100", "out false cost 200 > 100"], []]);
-  deepEqual(view.values("a", "href"), Array(2).fill("../notebooks/first.html"));
-  await each([[{ lost_writes: 0 }, /See lesson 9\.9\.$/], [{ outage_s: 1 }, /A minute\.$/]], async (needs, ending) => {
+  deepEqual([modes(), view.texts("pre")], [["out false cost 1,000 > 100 limit: 100", "out true cost 200 > 100 limit: 100"], []]);
+  deepEqual([view.values("a", "href"), view.one(".rl-planner-plan details").hidden], [["../notebooks/first.html"], true]);
+  await each([[{ lost_writes: 0 }, /See lesson 9\.9\.$/], [{ outage_s: 1 }, /down_s 5 seconds > 1 second$/]], async (needs, ending) => {
     const other = await planner(needs, { failures: [] });
-    match(other.texts(".rl-planner-plan")[0], ending);
+    match(other.texts(".rl-planner-plan p")[1], ending);
+    equal(other.texts(".rl-planner-plan p")[2], "A minute.");
     deepEqual([other.one("a"), other.texts("tbody th")[0]], [undefined, "Worst case"]);
   });
   delete page.document.documentElement.dataset.content_root;
@@ -213,7 +214,7 @@ test("a field says how it was read, and a bad value isn't sent", () => each([
   match(input.parentNode.nextSibling.textContent, note);
   const [isBad, isFit] = [value === undefined, value !== undefined && name !== "budget"];
   deepEqual([input.getAttribute("aria-invalid"), /^Check/.test(view.texts(".rl-planner-verdict b")[0])], [String(isBad), isBad]);
-  deepEqual([view.one(".rl-planner-verdict").dataset.fits, view.all(".rl-planner-verdict svg").length], [String(isFit), Number(isFit)]);
+  equal(view.one(".rl-planner-verdict").dataset.fits, String(isFit));
   deepEqual(view.sent, [{ type: "needs", needs: isBad ? NEEDS : { ...NEEDS, [name]: value } }]);
 }));
 
@@ -225,19 +226,43 @@ test("typed growth follows today's size, and an update spares the field that has
   equal(view.texts(".rl-planner-note")[1], "= 20 GB");
   budget.focus();
   view.mounted.update({ meta: { rules: RULES, needs: { ...NEEDS, data_year_gb: 20, budget: 1, outage_s: 9 } } });
-  deepEqual(view.all("input").map((/** @type {any} */ it) => it.value), ["4 GB", "2x", "5,000", "50", "9 s", "1"]);
+  deepEqual(view.all("input[type=text]").map((/** @type {any} */ it) => it.value), ["4 GB", "2x", "5,000", "50", "9 s", "1"]);
 });
 
-test("a plan's diagram draws its nodes, and counts those that don't fit", () => each([
-  [{}, "m", 1], [{ replicas: 3, sentinels: 3 }, "mrrrs", 1], [{ replicas: 4, sentinels: 3 }, "mrr+2s", 1], [{ shards: 4, replicas: 1, proxies: 2 }, "mrmrmrmrp", 2],
-  [{ shards: 5, replicas: 3, sentinels: 3, proxies: 1 }, "mrrmrr+3ps", 3], [{ shards: 1002 }, "mm…", 1],
-], async (figures, symbols, rows) => {
+test("the reader's choice of a mode stays until another one is recommended", async () => {
+  const view = await planner({}, { modes: [...RULES.modes, mode("Safe", { cost: 2000 })] });
+  const shown = () => view.one(".rl-planner-plan").dataset.mode;
+  view.one("[data-mode=Large] input").click();
+  equal(shown(), "Large");
+  enter(view.one("[data-need=budget]"), "4000");
+  equal(shown(), "Large");
+  enter(view.one("[data-need=lost_writes]"), "0");
+  deepEqual([shown(), view.sent], ["Safe", []]);
+});
+
+test("a mode's bar compares what it needs with the limit that decides it", () => each([
+  [{}, {}, "2 servers 1,000 a month limit: 5,000", ["width: 20.0%", "left: 100.0%"]], [{ budget: 1e12 }, {}, "2 servers 1,000 a month", []],
+  [{ budget: 250 }, { name: "price" }, "price 1,000/s limit: 250/s", ["width: 25.0%", "left: 25.0%", "left: 25.0%"]],
+  [{ budget: 0 }, { name: "price" }, "price 1,000/s limit: 0/s", ["width: 0.0%", "left: 0.0%", "left: 0.0%"]],
+  [{ budget: 0 }, { name: "never", says: "Never." }, "never", []], [{ budget: 0 }, { says: "Never." }, "Never.", []],
+], async (needs, limit, text, bar) => {
+  const units = { servers: "servers", cost: "name" in limit ? "/s" : "money" };
+  const view = await planner(needs, { modes: [mode("M", { cost: 1000 }, { units })], limits: [{ ...RULES.limits[0], ...limit }] });
+  deepEqual([view.texts(".rl-planner-reason"), view.values(".rl-planner-bar > *", "style")], [[text], bar]);
+}));
+
+test("a plan's diagram draws and links its nodes, and counts those that don't fit", () => each([
+  [{}, "cm|1 master", 2, 1], [{ replicas: 4 }, "cmrrrr|4 replicas", 3, 5], [{ replicas: 5, sentinels: 3 }, "cmrr|+3sss|3 Sentinels", 4, 3],
+  [{ shards: 4, replicas: 1 }, "cmmmmrrrr|4 shards", 3, 8], [{ masters: 3, nodes: 6 }, "cmmmrrr|3 shards", 3, 6],
+  [{ shards: 5, replicas: 3, sentinels: 3, proxies: 2 }, "cppmm|+3rrrrsss|5 shards", 6, 10], [{ shards: 1002 }, "cmm|…|1,002 shards", 2, 2],
+], async (figures, symbols, rows, links) => {
   const diagram = (await planner({}, { modes: [mode("M", { cost: 1, ...figures })] })).one("svg");
-  equal(within(diagram, "path, text").map((part) => part.dataset.role?.[0] ?? part.textContent).join(""), symbols);
-  const [places, [, , width, height]] = [within(diagram, "path").map((part) => numbersIn(part, "transform")), numbersIn(diagram, "viewBox")];
-  deepEqual([new Set(places.map(String)).size, new Set(places.map(([, y]) => y)).size, height / 26], [places.length, rows, rows]);
-  ok(places.every(([x, y]) => x < width && y < height));
-  if (figures.sentinels) assertRising(boxOf(within(diagram, "text")[0] ?? diagram.firstChild).right, places.at(-1)?.[0] ?? 0);
+  equal(within(diagram, "[data-role], text").map((part) => part.dataset.role?.[0] ?? `|${part.textContent}`).join(""), symbols);
+  const [places, [, , width, height]] = [within(diagram, "[data-role]").map((part) => numbersIn(part, "transform")), numbersIn(diagram, "viewBox")];
+  deepEqual([new Set(places.map(String)).size, new Set(places.map(([, y]) => y)).size], [places.length, rows]);
+  deepEqual([numbersIn(diagram.querySelector(".rl-planner-links")).length / 4, within(diagram, ".rl-planner-watched").length], [links, figures.sentinels ? 1 : 0]);
+  ok(places.every(([x, y]) => x > 0 && x < width && y < height));
+  assertLegible(diagram);
   equal(diagram.firstChild.textContent, "A layout.");
 }));
 
