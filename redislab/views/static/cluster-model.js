@@ -24,7 +24,7 @@ import { columns, joinList, tr, trc } from "./translate.js";
  * @property {Range[]} shares what the masters that answer claim; kind-cluster.js replaces them with `owners`
  * @property {Range[]} [owners] the same with the slots of masters that are down, if there are any
  * @property {string[]} [voters] the masters that have slots, and so a vote, whether they answer or not
- * @property {Record<string, string>} [successors] who has replaced a master that still claims its slots
+ * @property {Record<string, string>} [successors] who has replaced a master that is down, or still claims its slots
  * @property {Client | null} client
  * @property {string[][]} cuts
  * @property {[string, string, number][]} delays

@@ -6,11 +6,19 @@ until a replica replaces it. So its claim is read from the nodes that still answ
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
-from redislab.labs.cluster.snapshot import ClusterSnapshot, Member, NodeView, overlay_ranges
+from redislab.labs.cluster.snapshot import (
+    ClusterSnapshot,
+    Member,
+    NodeView,
+    OwnedRange,
+    overlay_ranges,
+)
 from redislab.views.core.recording import Json
+
+_UNASKED = ("not followed", "not reached")  # states of an attached lab's nodes, which may be well
 
 
 def ownership(now: ClusterSnapshot, before: Mapping[str, Any]) -> dict[str, Json]:
@@ -37,12 +45,27 @@ def ownership(now: ClusterSnapshot, before: Mapping[str, Any]) -> dict[str, Json
         if any({name, owner} <= each.sights.keys() for each in now.members):
             successors[name] = owner
     voters = (claims.keys() - successors.keys()) | (unknown & {*before.get("voters", ())})
+    # Once a failover is known everywhere, no line has the slots of the master that is still down.
+    silent = {
+        name for name, x in members.items() if x.myself is None and x.node.state not in _UNASKED
+    }
+    for name in sorted(silent - claims.keys() - unknown):
+        if successor := _successor(name, owners, before):
+            successors[name] = successor
     found: dict[str, Json] = {"voters": [name for name in members if name in voters]}
     if owners != now.slot_ranges():
         found["owners"] = [list(each) for each in owners]
     if successors:
         found["successors"] = successors
     return found
+
+
+def _successor(name: str, owners: Sequence[OwnedRange], before: Mapping[str, Any]) -> str | None:
+    """Return who owns the slots that a node, or its successor, had in the previous frame."""
+    holder = before.get("successors", {}).get(name, name)
+    earlier = before.get("owners", before.get("shares", ()))
+    slot = next((first for first, _, owner in earlier if owner == holder), -1)
+    return next((owner for first, last, owner in owners if first <= slot <= last), None)
 
 
 def _claim(member: Member, now: ClusterSnapshot) -> NodeView | None:

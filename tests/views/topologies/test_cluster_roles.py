@@ -35,6 +35,7 @@ def test_dead_master_keeps_its_slots_and_vote_until_it_is_replaced(view, caption
     view.watch.run_for(4)
     view.watch.kill("redis-4")
     state = view.recorder.last.state
+    assert state["successors"] == {"redis-1": "redis-4"}
     assert state["voters"] == ["redis-2", "redis-3", "redis-4"]
     assert state["owners"][0] == [0, 5460, "redis-4"]
     assert "its shard has no node left" in Monkey(view, 0, captions).check_caption()
