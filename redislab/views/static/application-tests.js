@@ -8,7 +8,7 @@ import { format } from "./format.js";
 import { note } from "./run-chart.js";
 import { OUTCOMES } from "./signs.js";
 import { axisTicks } from "./time-axis.js";
-import { columns, joinList, tr, trc, trn } from "./translate.js";
+import { columns, joinList, tr, trc } from "./translate.js";
 
 /**
  * @typedef {import("./run-chart.js").Frame} Frame
@@ -22,8 +22,8 @@ const [NAME_WIDTH, RESULT_WIDTH] = [170, 124];
 
 /** @type {{name: string, field: keyof Violations, tone: string, problem: (count: number) => string}[]} */
 const TESTS = [
-  { name: "test_no_request_fails", field: "failures", tone: OUTCOMES.failed.tone, problem: (count) => trn("{count} error", "{count} errors", count, { count: format.exact(count) }) },
-  { name: "test_no_stale_read", field: "stale_reads", tone: OUTCOMES.stale.tone, problem: (count) => trn("{count} stale read", "{count} stale reads", count, { count: format.exact(count) }) },
+  { name: "test_no_request_fails", field: "failures", tone: OUTCOMES.failed.tone, problem: (count) => tr("errors: {count}/s", { count: format.exact(count) }) },
+  { name: "test_no_stale_read", field: "stale_reads", tone: OUTCOMES.stale.tone, problem: (count) => tr("stale: {count}/s", { count: format.exact(count) }) },
 ];
 
 /** @type {(frames: Frame[], field: keyof Violations) => Stretch[]} A frame's result holds until the next frame. */

@@ -121,37 +121,24 @@ function failureTable({ failures, figures }) {
 }
 
 /**
- * Build the details of one plan at a time. The fold stays in place, so that it keeps its focus and state.
+ * Build the details of a plan.
+ * @param {Plan} plan
  * @param {Rules} rules
  */
-function createDetails(rules) {
-  const overview = html("div", { class: "rl-planner-columns" });
-  const settings = html("div", { class: "rl-planner-columns" });
-  const fold = html("details", {}, html("summary", {}, tr("Settings and notes")), settings);
-  const element = html("div", { class: "rl-planner-plan" }, overview, fold);
-  return {
-    element,
-    show(/** @type {Plan} */ plan) {
-      const layout = joinSentences([plan.layout, tr("Redis needs up to {memory} per server.", { memory: plan.formatted.memory_gb })]);
-      const about = html("div", {}, html("p", {}, html("b", {}, plan.name), " ", layout));
-      const minute = html("p", {}, plan.minute);
-      element.dataset.mode = plan.mode;
-      overview.replaceChildren(about, html("div", {}, failureTable(plan)));
-      fold.hidden = Boolean(plan.ruled_out);
-      if (plan.ruled_out) {
-        about.append(html("p", {}, plan.ruled_out, plan.lesson ? [" ", ...seeLesson(plan.lesson, rules)] : null));
-        overview.lastElementChild?.append(minute);
-        settings.replaceChildren();
-        return;
-      }
-      const notes = plan.notes.length ? html("ul", {}, plan.notes.map((note) => html("li", {}, note))) : null;
-      const files = Object.entries(plan.config).map(([file, directives]) => {
-        const lines = Object.entries(directives).map(([name, value]) => `${name}${name.endsWith("=") ? "" : " "}${value}`);
-        return html("figure", {}, html("figcaption", {}, file), html("pre", {}, lines.join("\n")));
-      });
-      settings.replaceChildren(html("div", {}, minute, notes), html("div", {}, files));
-    },
-  };
+function planDetails(plan, rules) {
+  const layout = joinSentences([plan.layout, tr("Redis needs up to {memory} per server.", { memory: plan.formatted.memory_gb })]);
+  const about = html("p", {}, html("b", {}, plan.name), " ", layout);
+  const failures = [failureTable(plan), html("p", {}, plan.minute)];
+  if (plan.ruled_out) {
+    const reason = html("p", {}, plan.ruled_out, plan.lesson ? [" ", ...seeLesson(plan.lesson, rules)] : null);
+    return [html("div", {}, about, reason), html("div", {}, failures)];
+  }
+  const notes = plan.notes.length ? html("ul", {}, plan.notes.map((note) => html("li", {}, note))) : null;
+  const files = Object.entries(plan.config).map(([file, directives]) => {
+    const lines = Object.entries(directives).map(([name, value]) => `${name}${name.endsWith("=") ? "" : " "}${value}`);
+    return html("figure", {}, html("figcaption", {}, file), html("pre", {}, lines.join("\n")));
+  });
+  return [html("div", {}, about, failures, notes), html("div", {}, files)];
 }
 
 /**
@@ -222,8 +209,11 @@ function createPlanner(stage, rules, onCommit) {
   /** @type {Figures} */
   let needs = {};
   const verdict = html("div", { class: "rl-planner-verdict", role: "status" });
-  const details = createDetails(rules);
-  const modes = modeCards(rules.modes.length, details.show);
+  const details = html("div", { class: "rl-planner-plan" });
+  const modes = modeCards(rules.modes.length, (plan) => {
+    details.dataset.mode = plan.mode;
+    details.replaceChildren(...planDetails(plan, rules));
+  });
   /** @type {ReturnType<typeof createField>[]} */
   const fields = rules.needs.map((need) => createField(need, (value) => {
     if (value !== null) needs[need.name] = value;
@@ -245,7 +235,7 @@ function createPlanner(stage, rules, onCommit) {
 
   const form = createForm(fields);
   form.addEventListener("change", () => onCommit({ ...needs }));
-  stage.replaceChildren(verdict, form, modes.element, details.element);
+  stage.replaceChildren(verdict, form, modes.element, details);
   return (/** @type {Figures} */ values) => {
     // Python's reply to one field may arrive while the reader is already typing in the next.
     const editing = fields.find(({ element }) => element.matches(":focus-within"))?.need.name;

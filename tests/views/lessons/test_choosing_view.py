@@ -54,7 +54,6 @@ def test_phone_shows_the_verdict_with_the_form_and_replans_while_typing(show):
     last_field = driver.find_element("css selector", "[data-need=budget]")
     assert verdict.rect["y"] < last_field.rect["y"] < 600
     assert verdict.text.startswith("Recommended: Sentinel")
-    driver.find_element("css selector", ".rl-planner-plan summary").click()
     for line in view.choice.best.config_text().splitlines():
         assert line.removeprefix("# ") in text_of(driver, PLAN)
     driver.find_element("css selector", "[data-mode=single] input").click()
@@ -103,6 +102,5 @@ def test_recording_without_failures_config_and_notes_is_drawn(show):
     for mode in plain["meta"]["rules"]["modes"]:
         del mode["config"], mode["notes"]
     driver = show(page_html(Recording.from_json(json.dumps(plain))))
-    driver.find_element("css selector", ".rl-planner-plan summary").click()
     assert "down-after-milliseconds 30000" in text_of(driver, PLAN)
     assert "32 seconds" in text_of(driver, "[data-mode=sentinel] table")

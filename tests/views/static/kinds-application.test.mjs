@@ -66,8 +66,8 @@ test("a test's strip fails from the frame that finds a violation, and replaces t
     return [...[left, right].map((x) => Math.round(4 * (x - track.left) / track.width)), stretch.dataset.tone, stretch.textContent].join(" ");
   });
   deepEqual(stretches(), ["0 2 teal ✓ passes", "2 4 amber ✗ fails", "0 3 teal ✓ passes", "3 4 red ✗ fails"]);
-  equal(view.description, "test_no_request_fails: ✓ passes, test_no_stale_read: ✗ fails (1 stale read)");
-  deepEqual([view.all(".rl-app-card").length, Boolean(view.find("crash")), view.find("✗ 1 stale read").dataset.tone], [0, true, "red"]);
+  equal(view.description, "test_no_request_fails: ✓ passes, test_no_stale_read: ✗ fails (stale: 1/s)");
+  deepEqual([view.all(".rl-app-card").length, Boolean(view.find("crash")), view.find("✗ stale: 1/s").dataset.tone], [0, true, "red"]);
   assertLegible(view.one("svg.rl-chart"));
   view.seek(1);
   deepEqual([stretches(), view.find("crash")], [["0 1 teal ✓ passes", "0 1 teal ✓ passes"], undefined]);
