@@ -26,6 +26,13 @@ def is_cluster_size(f, total):
     return total in {sum(bool(x.slots) for x in each.sights.values()) for each in f.now.members}
 
 
+def came_up_too_late(f):
+    """Whether a node's state turned ok after the last frame, while the check's own queries ran."""
+    shown = f.view.recording.frames[-1].time
+    lines = (line for name in f.lab.nodes for line in f.lab.backend.log_lines(name))
+    return any(x.time > shown and "Cluster state changed: ok" in x.text for x in lines)
+
+
 def is_last_of_shard(f, name):
     """Whether a master is down without a replica, and the others still list its slots."""
     lines = [each.sights[name] for each in f.now.members if name in each.sights]
@@ -58,7 +65,7 @@ CLUSTER = {
     "(?:Only #|None) of the # masters? (?:is|are) running": lambda f, count, total: (
         len(f.owners) == (count or 0) <= total / 2 and is_cluster_size(f, total)
     ),
-    "cluster stays down|CLUSTERDOWN": lambda f: not f.now.ok,
+    "cluster stays down|CLUSTERDOWN": lambda f: not f.now.ok or came_up_too_late(f),
     "cluster is up|^cluster_state:ok": lambda f: f.now.ok,
     "No master can reach a majority of the #": lambda f, total: (
         is_cluster_size(f, total)

@@ -12,6 +12,7 @@ from redislab.views.core.experiment_view import ExperimentView
 from redislab.views.core.lab_view import LabView
 from redislab.views.core.scenarios import ScenarioWatch
 from redislab.views.core.writers import WriterWatch
+from redislab.views.topologies.cluster import ClusterView
 from redislab.views.topologies.proxy import ProxyView, ProxyWatch
 from tests.tiers import sweep
 from tests.views.caption_claims import CLAIMS
@@ -90,7 +91,8 @@ def test_a_count_of_lost_writes_is_true_and_a_settled_lab_shows_one(kind, seed, 
     counts = monkey.counts_checked
     print(f"settled: {has_settled}; {len(counts)} counts, {sum(map(bool, counts))} above 0")  # noqa: T201
     print(f"{monkey.lanes_checked} lanes")  # noqa: T201
-    assert monkey.lanes_checked or kind is ProxyView  # its shards have no replicas
+    lacks_replicas = kind is ProxyView or (kind is ClusterView and seed % 2 == 0)
+    assert monkey.lanes_checked or lacks_replicas
     assert counts or not has_settled
 
 

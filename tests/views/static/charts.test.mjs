@@ -136,6 +136,8 @@ test("each server has a lane, in which clients share the height, and a silent on
     ["r2", 1, [100, 50, 200, 14], [104, 61], [61]], ["r10", 0, [100, 66, 200, 14], [104, 77], [77]],
   ]);
   assert.deepEqual([rows[0].lastChild.textContent, /^The lanes show only one shard's writes\. r2 holds 5/.test(description), drawn(before).rows[0] === rows[0]], ["5 of this shard's writes", true, true]);
+  const grown = drawn({ ...before, lanes: { r10: held, r2: [[0, 21, 6, "held", 0]] } }).rows[0];
+  assert.deepEqual([grown === rows[0], boxOf(grown.querySelector("rect[data-kind]"))[2], grown.lastChild.textContent], [true, 210, "6 of this shard's writes"]);
   const silent = (/** @type {any[]} */ last) => drawn({ master: "m", lanes: { m: null } }, [{ time: 5, state: { holdings: { lanes: { m: last } } } }]).rows[0];
   const row = silent(held);
   assert.deepEqual([all(row, "[data-kind]").map(({ dataset }) => dataset.kind), all(row, ".rl-lane-master").length, row.lastChild.textContent], [["last seen", "unknown"], 0, "no answer"]);
