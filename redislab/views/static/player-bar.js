@@ -109,6 +109,8 @@ export function eventList(player) {
   const list = html("ol", { class: "rl-event-list", tabindex: "0", "aria-label": tr("Events so far") });
   const box = html("div", { class: "rl-events" }, list);
   let shown = "";
+  let isScrolled = false; // setting scrollTop forces a layout, even in a hidden list
+  list.addEventListener("scroll", () => { isScrolled = list.scrollTop > 0; });
 
   function show() {
     const now = player.zero + (player.clock ?? 0) + 1e-6;
@@ -130,7 +132,7 @@ export function eventList(player) {
         html("span", {}, [event.node, event.detail].filter(Boolean).join(" · ").replace(NODE_ID, "$1…")),
       )));
     }
-    list.scrollTop = 0;
+    if (isScrolled) list.scrollTop = 0;
   }
   return { box, show };
 }
