@@ -122,7 +122,8 @@ export function clusterNetwork(state, { isFailing, hasPrompt, departed = [] }, {
   const isForming = state.nodes.some((node) => node.role === "master" && !node.slots && !isOut(node));
   const clients = state.client ? state.client.hosts ?? ["client"] : hasPrompt && !isForming ? ["client"] : [];
   const activityOf = (/** @type {string} */ name) => (state.client?.stopped?.includes(name) ? { status: stateLabel("stopped") }
-    : isFailing ? { status: tr("writes fail"), tone: OUTCOMES.failed.tone } : { status: state.client ? tr("writing") : "redis-cli" });
+    : isFailing ? { status: tr("writes fail"), tone: OUTCOMES.failed.tone }
+      : state.cross_slot && name === "client" ? { status: tr("{command} fails", { command: state.cross_slot.command }), tone: "red" } : { status: state.client ? tr("writing") : "redis-cli" });
   /** @type {NetworkNode[]} */
   const nodes = [
     ...clients.map((name) => /** @type {NetworkNode} */ ({ name, role: "client", state: "running", tone: "muted", ...activityOf(name) })),

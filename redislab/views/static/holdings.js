@@ -56,7 +56,8 @@ export function boxesOf(stretches, y, { xOf }, clients) {
 }
 
 /**
- * Return the words in a lane. A stretch is named if it has the room. Writes at risk always are, and then nothing else.
+ * Return the words in a lane. Where they have the room, a gap is named, and the widest stretch counts all that the
+ * server holds. Writes at risk are always named, and then nothing else.
  *
  * @type {(boxes: Box[], holdings: Omit<Holdings, "lanes">, area: Area) => {words: string, kind: string, x: number}[]}
  */
@@ -68,8 +69,11 @@ export function notesOf(boxes, { master, is_shard: isShard }, { left, right }) {
     const fitsInside = width >= size && height === LANE_HEIGHT;
     return [{ words, kind: "at risk", x: fitsInside ? x : end + size <= right ? end : Math.max(left, width >= size ? x : x - size) }];
   }
-  return boxes.filter(({ kind, height }) => kind !== "mixed" && height === LANE_HEIGHT).flatMap(({ kind, held, x, width }) => {
-    const count = isShard ? tr("{count} of this shard's writes", { count: format.exact(held) }) : trn("holds {count} write", "holds {count} writes", held);
+  const total = boxes.reduce((sum, { held }) => sum + held, 0);
+  const count = isShard ? tr("{count} of this shard's writes", { count: format.exact(total) }) : trn("holds {count} write", "holds {count} writes", total);
+  const plain = boxes.filter(({ kind, height }) => kind !== "mixed" && height === LANE_HEIGHT);
+  const [widest] = plain.filter(({ held }) => held).toSorted((a, b) => b.width - a.width);
+  return plain.filter((box) => !box.held || box === widest).flatMap(({ kind, held, x, width }) => {
     const words = held ? count : trc("a server's writes", "missing");
     return sizeOf(words) <= width ? [{ words, kind, x }] : [];
   });

@@ -5,7 +5,7 @@ import { narrateCluster } from "./cluster-captions.js";
 import { departuresIn, growthChart, isRemoval, justDeparted } from "./cluster-growth.js";
 import { clusterNetwork, keysAt } from "./cluster-model.js";
 import { drawingSize, useStyle } from "./dom.js";
-import { eventTitle, faultTone, isTableFault } from "./event-text.js";
+import { eventTitle, faultTone, isTableFault, plainLabel } from "./event-text.js";
 import { networkPicture } from "./network.js";
 import { faultLabel, withFaults } from "./node-labels.js";
 import { slotBars } from "./slot-bars.js";
@@ -95,7 +95,8 @@ function marksOf({ frames, events, meta }, departures) {
     const group = kind === "cut" ? kind : label;
     const isFirst = time - (seenAt.get(group) ?? -Infinity) > (isFault ? 0.01 : BURST_SECONDS);
     seenAt.set(group, time);
-    return label && isFirst ? [{ time, label, tone: isFault ? faultTone(kind) : "ink", title: eventTitle(event, meta) }] : [];
+    const named = kind === "failed" && !meta.log_names && { label: tr("{node} declares it down", { node }), brief: plainLabel(label) };
+    return label && isFirst ? [{ time, label, ...named, tone: isFault ? faultTone(kind) : "ink", title: eventTitle(event, meta) }] : [];
   });
 }
 

@@ -21,9 +21,6 @@ const REPEAT_SECONDS = 4; // the slowest Sentinel logs a milestone this long aft
 const FAULT = /^(kill|stop|crash|pause|cut|partition)$/;
 const MILESTONE = /^(\+(sdown|odown|try-failover|elected-leader|selected-slave|promoted-slave|switch-master|convert-to-slave|tilt)|-failover-abort.*)$/;
 
-/** @type {(kind: string, sentinel: string, meta: Recording["meta"]) => string} */
-const logLabel = (kind, sentinel, meta) => (kind === "+sdown" && meta.log_names ? tr("{sentinel} notices: +sdown", { sentinel }) : kind);
-
 /** @type {(recording: Recording) => import("./timeline.js").Mark[]} */
 function marksOf({ frames, events, meta }) {
   const [start, end] = [frames[0].time, frames[frames.length - 1].time];
@@ -41,8 +38,9 @@ function marksOf({ frames, events, meta }) {
     if (isFirst) labeledAt.set(kind, time);
     return {
       time, tone: !isLogged ? faultTone(kind) : isMilestone ? "violet" : "muted",
-      label: !isFirst ? "" : isLogged ? logLabel(kind, node, meta) : faultLabel(kind === "pause" ? "freeze" : kind, node, meta),
+      label: !isFirst ? "" : isLogged ? kind : faultLabel(kind === "pause" ? "freeze" : kind, node, meta),
       title: eventTitle({ time, node, kind, detail }, meta),
+      ...(isFirst && kind === "+sdown" && meta.log_names && { label: tr("{sentinel} notices: +sdown", { sentinel: node }), brief: kind }),
     };
   });
 }

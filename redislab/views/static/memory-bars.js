@@ -19,16 +19,18 @@ const [MEMORY_FLOOR, MEMORY_HEIGHT] = [248, 110];
 const LETTER_WIDTH = 7;
 const EMPTY = { "data-tone": "muted", opacity: 0.35 };
 
-/** @type {(frames: Frame[]) => Size[]} The last state at each number of keys that lasted, and the present one. */
+/** @type {(frames: Frame[]) => Size[]} The last state at each number of keys that lasted or was a turning point, and the present one. */
 function restingSizes(frames) {
   let since = frames[0].time;
+  let lastChange = 0;
   return frames.filter(({ state }, at) => {
     const next = frames[at + 1];
     if (!next) return true;
     if (next.state.keys === state.keys && next.state.up === state.up) return false;
     const hasRested = next.time - since >= REST_SECONDS;
-    since = next.time;
-    return hasRested && state.up;
+    const isTurn = lastChange * (next.state.keys - state.keys) < 0;
+    [since, lastChange] = [next.time, next.state.keys - state.keys];
+    return (hasRested || isTurn) && state.up;
   }).map(({ state }) => state);
 }
 
@@ -55,7 +57,7 @@ export function memoryBars(frames, index, width) {
 
   const [title, titleY] = [tr("Memory (used_memory)"), KEYS_FLOOR + 42];
   const parts = [
-    svg("text", { x: 0, y: 12, class: "rl-chart-title" }, tr("Data")),
+    svg("text", { x: 0, y: 12, class: "rl-chart-title" }, tr("Data (keys)")),
     svg("text", { x: 0, y: titleY, class: "rl-chart-title" }, title),
     svg("path", { class: "rl-axis", d: `M0,${KEYS_FLOOR}H${width}M0,${MEMORY_FLOOR}H${width}` }),
   ];

@@ -21,8 +21,8 @@ useStyle("network.css");
 const { exact } = format;
 
 /**
- * @typedef {{time: number, tone: string, title: string, label?: string}} Mark an event. Its label is drawn if there
- *   is room for it, and a log name such as "+odown" in plain words, unless the recording has `meta.log_names`.
+ * @typedef {{time: number, tone: string, title: string, label?: string, brief?: string}} Mark an event. Its label, or on a phone
+ *   its `brief` one, is drawn if there is room for it, and a log name such as "+odown" in plain words, unless the recording has `meta.log_names`.
  * @typedef {object} Span consecutive writes with one outcome (`WriteSpan` in Python)
  * @property {string} writer
  * @property {number} since
@@ -55,6 +55,7 @@ const LABELS_MAX = 30;
 const STRIP_PITCH = 15;
 const STRIP_HEIGHT = 12;
 const LAYER_HEIGHT_MIN = 3;
+const NARROW_WIDTH = 480;
 const NARROW_SPAN = 12; // px; a pattern needs that much
 const OUTAGE_LETTER_WIDTH = 6.2;
 const OUTAGE_WIDTH_MIN = 50; // px, for its seconds
@@ -165,7 +166,7 @@ export function layersOf(bar) {
     .map(({ spans, y, height }) => ({ ...spans[0], since, until, count: countOf(spans), node: bar.length > 1 ? "" : spans[0].node, y, height }));
 }
 
-/** @type {(spans: Span[]) => {since: number, until: number, count: number}[]} The stretches in which all of a client's writes failed. */
+/** @type {(spans: Span[]) => {since: number, until: number, count: number}[]} The stretches in which all of a client's writes failed, and none nearby. */
 export function outagesOf(spans) {
   /** @type {ReturnType<typeof outagesOf>} */
   const outages = [];
@@ -179,7 +180,10 @@ export function outagesOf(spans) {
       Object.assign(last, { until: Math.max(last.until, until), count: last.count + count });
     } else if (since >= answeredUntil) outages.push({ since, until, count });
   }
-  return outages;
+  // The length of one part of a partial outage would pass for that of the whole.
+  const failures = spans.filter(({ outcome }) => outcome === "failed");
+  return outages.filter(({ since, until }) => !failures.some((span) => (span.since < since && since - span.until <= OUTAGE_GAP_SECONDS)
+    || (span.until > until && span.since - until <= OUTAGE_GAP_SECONDS)));
 }
 
 /** @type {(outage: ReturnType<typeof outagesOf>[0], now: number) => string} */
@@ -232,7 +236,7 @@ export function writesTimeline(stage) {
     const hasLogNames = slider?.player.recording.meta.log_names;
     const marks = hasLogNames ? run.marks : run.marks.map((mark) => ({ ...mark, label: plainLabel(mark.label) }));
     const lanes = run.labelLanes ?? (hasLogNames ? LOG_LANES : LANES);
-    const labels = placeLabels(marks, xOf, width, lanes);
+    const labels = placeLabels(width < NARROW_WIDTH ? marks.map((mark) => ({ ...mark, label: mark.brief ?? mark.label })) : marks, xOf, width, lanes);
     const serversY = lanes * LANE_HEIGHT + 8;
     const stripsY = serversY + laneCount * LANE_PITCH + (laneCount && 2);
     const dotsY = serversY - 4;
@@ -294,7 +298,7 @@ export function writesTimeline(stage) {
     canvas.replaceChildren(...[...patterns, ...labeled, ...dots, servers.element, ...rows, ...strips, ...outages, ...chart, ...axisTicks(axis, origin())].filter((part) => part !== null));
     setSize(canvas, width, axisY + 22);
     slider?.moveTo(canvas, { ...axis, y: run.chart ? axisY : axisY - 6 }, !writers.length);
-    const events = labels.map(({ mark }) => tr("{event} at {time} s", { event: mark.label, time: (mark.time - origin()).toFixed(1) }));
+    const events = marks.filter(({ label }) => label).slice(-LABELS_MAX).map((mark) => tr("{event} at {time} s", { event: mark.label, time: (mark.time - origin()).toFixed(1) }));
     description = joinList([tr("Timeline"), ...events], { conjunction: false });
     return parts;
   }

@@ -41,7 +41,7 @@ test("an outage lasts while nothing but failures follow each other, whatever the
   const outages = (/** @type {[number, number, string?][]} */ rows) => outagesOf(rows.map(([since, until, outcome = "failed"]) => spanOf({ since, until, outcome })))
     .map((/** @type {any} */ { since, until, count }) => [since, until, count]);
   assert.deepEqual(outages([[0, 1, "acknowledged"], [1.1, 2], [2.1, 4], [4.1, 5, "acknowledged"], [5.1, 6]]), [[1.1, 4, 6], [5.1, 6, 3]]);
-  assert.deepEqual(outages([[0, 1], [1.1, 1.1, "lost"], [1.2, 2], [4, 5]]), [[0, 1, 3], [1.2, 2, 3], [4, 5, 3]]);
+  assert.deepEqual(outages([[0, 1], [1.1, 1.1, "lost"], [1.2, 2], [4, 5]]), [[4, 5, 3]]); // the first two are parts of one partial outage
   // Behind a proxy, other shards answer while one write is stuck.
   assert.deepEqual([outages([[0, 5], [1, 2, "acknowledged"]]), outages([[0, 5, "acknowledged"], [1, 2]])], [[], []]);
 });
@@ -53,6 +53,19 @@ test("an outage says how long it has lasted, in as many words as fit, and a writ
     ["", "", "1.0 s", "writes fail for 2.0 s", "a write waits 3.0 s", "a write waits 6.0 s, then fails", undefined]);
   const spoken = (/** @type {number} */ now) => timelineOf({ spans: [spanOf({ outcome: "failed" })] }, now).canvas.getAttribute("aria-label");
   assert.deepEqual([11, 13].map(spoken), ["Timeline", "Timeline. writes fail for 1.0 s"]);
+});
+
+test("a screen reader gets every event, also those that a phone shortens or has no room for", () => {
+  const marks = [{ label: "sentinel-3 notices", brief: "noticed" }, ...["first", "second", "third", "fourth"].map((label) => ({ label }))]
+    .map((mark, at) => ({ ...mark, time: at ? 19.9 : 12, tone: "red", title: "" }));
+  const stage = attached();
+  const timeline = writesTimeline(stage);
+  timeline.resize(320);
+  timeline.update({ start: 10, end: 20, marks, spans: [] });
+  timeline.show(20, { acknowledged: 0, refused: 0, lost: null });
+  const canvas = stage.firstChild;
+  assert.deepEqual(["noticed", "sentinel-3 notices", "first"].map((words) => Boolean(textOf(canvas, words))), [true, false, false]);
+  assert.deepEqual(marks.filter(({ label }) => !canvas.getAttribute("aria-label").includes(label)), []);
 });
 
 test("a drawing whose shape stays the same keeps its elements and text nodes", () => {

@@ -204,7 +204,7 @@ test("the client links to the owners in its map, and fails only just after a fai
 
 test("the timeline labels the first of several close events", async () => {
   const { stage } = await show({ events: [event(0.1, "a", "kill"), event(0.5, "b", "failed"), event(0.6, "c", "failed"), event(0.7, "b", "vote")] });
-  assert.equal(withClass(stage, "rl-strip").attributes["aria-label"], "Timeline, kill a at 0.1 s, declared down at 0.5 s");
+  assert.equal(withClass(stage, "rl-strip").attributes["aria-label"], "Timeline, kill a at 0.1 s, b declares it down at 0.5 s");
 });
 
 const ROLLING = { old_run_ids: { a: "3f", b: "4e", c: "5d", a2: null, b2: "6c" } };

@@ -23,6 +23,7 @@ test("writes at risk are always named, and other stretches if they have the room
   assert.deepEqual(notes(OLD_MASTER), [["50 that b lacks", 120]]);
   assert.deepEqual(notes([[0, 2, 20, "held", 0], [2, 2.5, 5, "at risk", 0]]), [["5 that b lacks", 150]]);
   assert.deepEqual(notes([[0, 3, 30, "held", 0], [3, 3.2, 0, "missing", 0]]), [["holds 30 writes", 0]]);
+  assert.deepEqual(notes([[0, 3, 30, "held", 0], [4, 8, 40, "held", 0], [8, 9, 2, "mixed", 0]]), [["holds 72 writes", 240]]);
   assert.deepEqual(notes([[0, 5, 30, "held", 0]], true), [["30 of this shard's writes", 0]]);
 });
 

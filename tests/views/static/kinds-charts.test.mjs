@@ -186,10 +186,10 @@ test("memory bars show what doubling and deleting the keys did", () => each(WIDT
 
 test("memory bars keep the last four sizes that lasted, and the present one", () => each([
   [[0, 100, 200, 300], [0, 1, 1.1, 1.2], ["0 keys", "300 keys"]], [[1, 2, 3, 4, 8], undefined, ["2 keys", "3 keys", "4 keys", "8 keys"]],
-  [[5, null], undefined, ["5 keys", "no answer"]], [[5, null, 0], undefined, ["5 keys", "0 keys"]],
+  [[9, 0, 1, 2], [0, 1, 1.1, 1.2], ["9 keys", "0 keys", "2 keys"]], [[5, null], undefined, ["5 keys", "no answer"]], [[5, null, 0], undefined, ["5 keys", "0 keys"]],
 ], async (counts, times, labels) => {
   const view = await memoryBars(counts, { times, width: 320 });
-  deepEqual(view.texts(".rl-chart text").filter((/** @type {string} */ text) => /keys|answer/.test(text)), labels);
+  deepEqual(view.texts(".rl-chart text").filter((/** @type {string} */ text) => /keys$|answer/.test(text)), labels);
   equal(Boolean(view.find("an empty server")), counts.includes(0));
   assertLegible(view.one(".rl-chart"));
 }));

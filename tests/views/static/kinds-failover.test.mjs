@@ -249,7 +249,7 @@ const cluster = (rest) => ({ nodes: MEMBERS, shares: SHARES, voters: ["a", "b"],
 test("a cluster labels each fault, one of several cuts, and a milestone once", async () => {
   const events = [event(-1, "a", "kill"), event(0, "a", "cut"), event(0, "b", "cut"), event(1, "a", "kill"), event(1.5, "a", "kill"), event(2, "b", "failed", "a"), event(4, "a2", "failed", "a"), event(5, "b", "other"), event(9, "a", "start"), event(10, "a", "stop")];
   const { run } = await mount("cluster", [cluster(), cluster()], { times: [0, 9], events });
-  deepEqual(lines(run.marks, "tone", "label"), ["red cut a", "red kill a", "red kill a", "ink FAIL", "teal start a"]);
+  deepEqual(lines(run.marks, "tone", "label"), ["red cut a", "red kill a", "red kill a", "ink b declares it down", "teal start a"]);
 });
 
 test("a resharding is labeled once, as a drain if it empties its source", () => each([

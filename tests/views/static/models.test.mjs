@@ -45,6 +45,7 @@ test("a cluster's node shows its most urgent condition", () => assertLooks(clust
   [{ nodes: { a: { state: "silent" } } }, "a", "down, no answer, red"], [{ nodes: { a2: { election: "election" } } }, "a2", "asks for votes, ink"],
   [{ nodes: { a2: { election: "elected" } } }, "a2", "elected, ink, crowned"], [{ nodes: { a: { failed_by: ["b"] } } }, "a", "master · FAIL, red"],
   [{ nodes: { a: { suspected_by: ["b", "c", "a2"] } } }, "a", "master · PFAIL, amber"], [{ nodes: { a2: { slots: 5, suspected_by: ["b"] } } }, "b", "master · 5 slots, ink"],
+  [{ activity: { hasPrompt: true }, cross_slot: { node: "a", command: "MGET" } }, "client", "MGET fails, red"],
   [{ redirect: { node: "a" } }, "a", "master · MOVED, amber"], [{ cross_slot: { node: "a" } }, "a", "master · CROSSSLOT, red"],
   [{ nodes: { a2: { keys: null } } }, "a2", "replica, muted"], [{ holdings: {} }, "a2", "replica, muted"],
   [{ nodes: { a: { slots: 0 } } }, "a", "no slots, muted"], [{ nodes: { a: { slots: 0 } }, peers: { a: [] } }, "a", "alone, muted"],
