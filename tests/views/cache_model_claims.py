@@ -19,7 +19,7 @@ def dip_of_a_lone_scan(policy, room):
 
 
 def reference_dip(f, policy):
-    return dip_of_a_lone_scan(policy, f.view.panel["room"].value)
+    return dip_of_a_lone_scan(policy, f.view._room)
 
 
 def has_earlier_action(f):

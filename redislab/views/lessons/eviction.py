@@ -54,6 +54,8 @@ _VALUE = b"x" * 4000  # large, so that connections and buffers displace few keys
 _BYTES_PER_KEY = 4170
 _TIMEOUT_SECONDS = 0.05
 _READ_PERCENTS = (50, 80, 95)  # for which a frame says how many keys they need
+# A key's letter in a frame, by whether it is cached and whether it has just missed.
+_KEY_LETTERS = {(True, False): "c", (True, True): "s", (False, True): "m", (False, False): "."}
 
 
 @dataclass
@@ -179,10 +181,13 @@ class EvictionView(View):
         self.recorder.sample()
 
     @scripted
-    def configure(self, policy: str, room: int) -> None:
-        """Set the eviction policy, and a `maxmemory` with room for about this many keys."""
-        _check_settings(policy, room)
-        change = policy if policy != self._policy else _room_text(room)
+    def configure(self, policy: str, room: int | None) -> None:
+        """Set the eviction policy, and a `maxmemory` with room for about this many keys.
+
+        If `room` is None, `maxmemory` stays as it is.
+        """
+        _check_settings(policy, self._room if room is None else room)
+        change = policy if room is None or policy != self._policy else _room_text(room)
         try:
             self._configure(policy, room)
         finally:
@@ -199,6 +204,7 @@ class EvictionView(View):
         self.recorder.note(str(self.lab.node), "restart")
         self._disturb()
         self._configure(self._policy, self._room)
+        self._sync_controls()
 
     @scripted
     def cli(self, node: str, line: str) -> None:
@@ -228,7 +234,7 @@ class EvictionView(View):
                     tr_noop("room"),
                     apply,
                     options=rooms,
-                    value=self._room,
+                    value=self._selected_room,
                     caption=tr("Room for"),
                 ),
                 self.button(
@@ -251,12 +257,25 @@ class EvictionView(View):
     def _enter(self, node: str, line: str) -> None:
         self._prompt.enter(node, line, self.cli)
 
-    def _configure(self, policy: str, room: int) -> None:
-        limit = self._empty_bytes + room * _BYTES_PER_KEY
+    def _configure(self, policy: str, room: int | None) -> None:
         self._client.config_set("maxmemory-policy", policy)
-        self._client.config_set("maxmemory", limit)
-        self._room = room
+        if room is not None:
+            self._client.config_set("maxmemory", self._empty_bytes + room * _BYTES_PER_KEY)
+            self._room = room
         self.recorder.sample()
+
+    @property
+    def _fits(self) -> int | None:
+        """The number of keys that `maxmemory` has room for; None without a limit."""
+        room_bytes = max(self._limit - self._empty_bytes, 0)
+        return room_bytes // _BYTES_PER_KEY if self._limit > 0 else None
+
+    @property
+    def _selected_room(self) -> int | None:
+        """The choice that matches `maxmemory`, if any. A dead server gets the last one back."""
+        if self._limit < 0:
+            return self._room
+        return self._fits if self._fits in ROOM_CHOICES else None
 
     @property
     def _percent(self) -> float | None:
@@ -267,7 +286,7 @@ class EvictionView(View):
         self._result, self._recovers_at = None, self.now + _RECOVERY_SECONDS
 
     def _sync_controls(self) -> None:
-        self.panel["policy"].value, self.panel["room"].value = self._policy, self._room
+        self.panel["policy"].value, self.panel["room"].value = self._policy, self._selected_room
 
     def _step(self) -> None:
         """Run the application's and the scan's reads of one step, and record a frame if due."""
@@ -315,7 +334,7 @@ class EvictionView(View):
             self._result = None
         self._policy, self._limit = policy, limit
         names = [f"key:{rank}" for rank in range(1, KEYS + 1)]
-        letters = ("m" if key in self._missed else "c" if key in cached else "." for key in names)
+        letters = (_KEY_LETTERS[key in cached, key in self._missed] for key in names)
         useful = len(cached.intersection(names))
         if len(cached) > 2 * useful:  # mostly the keys of a scan
             self._recovers_at = self.now + _RECOVERY_SECONDS
@@ -326,20 +345,19 @@ class EvictionView(View):
         ):
             result.lowest = min(result.lowest, self._percent or 0)
         can_scan = self._scanned == self._scan_end and self.now >= _WARMUP_SECONDS
-        fits = max(limit - self._empty_bytes, 0) // _BYTES_PER_KEY
         return {
             "up": bool(info),
             "keys": "".join(letters),
             "useful": useful,
             "other": len(cached) - useful,
-            "fits": fits if limit > 0 else None,
+            "fits": self._fits,
             "needed": _keys_needed([self._read_counts[key] for key in names]),
             "hit_rate": self._percent,
             "evicted": info.get("evicted_keys", 0),
             "rejected": self._rejected,
             "scan_left": self._scan_end - self._scanned,
             "scan_result": asdict(result) if result else None,
-            "control_values": {"policy": self._policy, "room": self._room},
+            "control_values": {"policy": self._policy, "room": self._selected_room},
             "unavailable": [] if can_scan else ["run a scan"],
         }
 

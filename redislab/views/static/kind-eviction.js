@@ -5,16 +5,16 @@ import { captionLine, drawingSize, svg } from "./dom.js";
 import { format } from "./format.js";
 import { chartCanvas, note, runChart } from "./run-chart.js";
 import { OUTCOMES, messageSign } from "./signs.js";
-import { joinList, joinSentences, tr, trc, trn } from "./translate.js";
+import { columns, joinList, joinSentences, tr, trc, trn } from "./translate.js";
 
 /**
  * The frames of views/lessons/eviction.py. `keys` has a letter per key, the most popular first:
- * "c" if it is cached, "m" if it has just missed, and otherwise ".". `fits` is the number of keys that
- * `maxmemory` has room for, if there is a limit. The first `count` keys got `percent` of the reads so far.
+ * "c" if it is cached, "s" if it has just missed and is now stored, "m" if it has just missed and isn't, and otherwise ".".
+ * `fits` is the number of keys that `maxmemory` has room for, if there is a limit. The first `count` keys got `percent` of the reads so far.
  * Older recordings have neither.
  *
  * @typedef {{up: boolean, keys: string, useful: number, other: number, hit_rate: number | null, evicted: number,
- *   rejected: number, scan_left: number, control_values: {policy: string, room: number},
+ *   rejected: number, scan_left: number, control_values: {policy: string, room: number | null},
  *   fits?: number | null, needed?: [percent: number, count: number][],
  *   scan_result?: {before: number | null, lowest: number, overlaps: boolean} | null}} State
  * @typedef {import("./run-chart.js").Recording} Recording
@@ -24,6 +24,7 @@ const WIDE_WIDTH_MIN = 560;
 const CHART_HEIGHT = 132;
 const NEED_ROW_HEIGHT = 18;
 const NEED_LABEL_WIDTH = 90;
+const LETTER_WIDTH = 7;
 const DIP_POINTS_MIN = 15; // less is within the noise of the hit rate
 
 const { exact } = format;
@@ -63,8 +64,8 @@ function narrate(state, scanKeys) {
 /** @type {(state: State, width: number) => {parts: SVGElement[], bottom: number}} */
 function keyGrid({ keys, fits }, width) {
   const isWide = width >= WIDE_WIDTH_MIN;
-  const columns = isWide ? 50 : 40;
-  const pitch = width / columns;
+  const perRow = isWide ? 50 : 40;
+  const pitch = width / perRow;
   const top = isWide ? 22 : 40;
   const [legendX, legendY] = isWide ? [width - 260, 12] : [0, 30];
   /** @type {(x: number, y: number, size: number, letter: string) => SVGElement} */
@@ -72,31 +73,35 @@ function keyGrid({ keys, fits }, width) {
     x, y, width: size, height: size, rx: 1, ...(letter === "c" ? { "data-tone": OUTCOMES.acknowledged.tone } : { class: "rl-chart-track" }),
     style: letter === "k" ? `stroke: var(--rl-${OUTCOMES.acknowledged.tone}); stroke-width: ${size / 9}` : null,
   }));
+  /** @type {typeof square} */
+  const cell = (x, y, size, letter) => (letter === "s" ? svg("g", {}, square(x, y, size, "c"),
+    svg("circle", { cx: x + size / 2, cy: y + size / 2, r: size / 4, style: `fill: none; stroke: var(--rl-surface); stroke-width: ${size / 9}` })) : square(x, y, size, letter));
   // The best use of the room is the most popular keys, so those that are absent get an outline.
   const letters = [...keys].map((letter, at) => (letter === "." && at < (fits ?? 0) ? "k" : letter));
   const [absent, absentName] = fits ? ["k", trc("key", "worth keeping")] : [".", trc("key", "not cached")];
   const legend = /** @type {const} */ ([["c", trc("key", "cached"), 0], ["m", trc("key", "missed"), 76], [absent, absentName, 152]])
     .flatMap(([letter, name, offset]) => [square(legendX + offset, legendY - 10, 11, letter), note(legendX + offset + 16, legendY, name)]);
   return {
-    bottom: top + Math.ceil(keys.length / columns) * pitch,
+    bottom: top + Math.ceil(keys.length / perRow) * pitch,
     parts: [
       svg("text", { x: 0, y: 12, class: "rl-chart-title" }, tr("{count} keys, the most popular first", { count: keys.length })),
       ...legend,
-      ...letters.map((letter, at) => square(1 + (at % columns) * pitch, top + Math.floor(at / columns) * pitch, pitch - 2.5, letter)),
+      ...letters.map((letter, at) => cell(1 + (at % perRow) * pitch, top + Math.floor(at / perRow) * pitch, pitch - 2.5, letter)),
     ],
   };
 }
 
 /** @type {(state: State, y: number, width: number) => SVGElement[]} */
 function memoryBar({ useful, other, fits, control_values: { room } }, y, width) {
-  const scale = width / Math.max(fits ?? room, useful + other, 1);
+  const scale = width / Math.max(fits ?? room ?? 0, useful + other, 1);
   return [
     svg("text", { x: 0, y, class: "rl-chart-title" }, tr("Memory")),
     note(66, y, trn("{count} useful key", "{count} useful keys", useful), "teal"),
     note(width, y, other ? tr("{count} never read again", { count: exact(other) }) : "", "violet", "end"),
     svg("rect", { y: y + 6, width, height: 14, class: "rl-chart-track" }),
     svg("rect", { y: y + 6, width: useful * scale, height: 14, "data-tone": "teal" }),
-    svg("rect", { x: width - other * scale, y: y + 6, width: other * scale, height: 14, "data-tone": "violet" }),
+    // Pale with an outline, because without color violet is as dark as teal.
+    svg("rect", { x: width - other * scale, y: y + 6, width: other * scale, height: 14, "data-tone": "violet", style: "fill-opacity: 0.3; stroke: var(--rl-violet)" }),
   ];
 }
 
@@ -124,10 +129,10 @@ function neededBars({ keys, needed, fits = null }, keyBytes, y, width) {
       note(width, bar.y + 10, sizeOf(count), tone, "end"),
     ];
   });
-  const room = fits === null ? "" : tr("this cache: {size}", { size: sizeOf(fits) });
+  const room = fits === null ? "" : tr("room for data: {size}", { size: sizeOf(fits) });
   const limit = fits === null ? [] : [
     svg("path", { d: `M${xOf(fits)},${top - 3}V${floor}`, style: "stroke: var(--rl-ink); stroke-width: 2" }),
-    note(xOf(fits), floor + 12, room, "ink", "middle"),
+    note(Math.min(xOf(fits), width - columns(room) * LETTER_WIDTH / 2), floor + 12, room, "ink", "middle"),
   ];
   const needs = rows.map(({ label, count }) => tr("{title}: {value}", { title: label, value: sizeOf(count) }));
   return {

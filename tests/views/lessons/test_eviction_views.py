@@ -80,6 +80,35 @@ def test_the_drawn_room_follows_a_limit_that_is_set_at_the_prompt():
         assert state_of(view)["fits"] is None
 
 
+@pytest.mark.parametrize("policy", ["allkeys-lru", "noeviction"])
+def test_the_grid_has_the_servers_keys_even_if_they_have_just_missed(policy):
+    with closing(EvictionView(policy, 25)) as view:
+        client = view.lab.client()
+        client.ping()  # now, because a new connection would evict a key
+        view.run_for(1.4)
+        letters = state_of(view)["keys"]
+        drawn = {f"key:{at + 1}".encode() for at, letter in enumerate(letters) if letter in "cs"}
+        assert drawn == set(client.keys())
+        assert len(drawn) == state_of(view)["useful"]
+        assert ("m" if policy == "noeviction" else "s") in letters
+
+
+@pytest.mark.parametrize("limit", ["3mb", "0"])
+def test_no_room_is_selected_while_the_prompt_has_set_another_limit(limit):
+    with closing(EvictionView()) as view:
+        view.cli(str(view.lab.node), f"CONFIG SET maxmemory {limit}")
+        fits = state_of(view)["fits"]
+        view.take({"type": "set", "control": "policy", "value": "allkeys-lfu"})
+        assert state_of(view)["control_values"] == {"policy": "allkeys-lfu", "room": None}
+        assert (view.panel["room"].value, state_of(view)["fits"]) == (None, fits)
+        with closing(resume_recording(view.recording.to_json(), view.now)) as resumed:
+            assert resumed.panel["room"].value is None
+            resumed.restart()
+            assert resumed.panel["room"].value == 100
+        view.take({"type": "set", "control": "room", "value": 100})
+        assert state_of(view)["fits"] == 100
+
+
 def upload(view, data, step=10):
     for offset in range(0, len(data) or 1, step):
         part = base64.b64encode(data[offset : offset + step]).decode()

@@ -109,12 +109,20 @@ test("eviction draws each key, the memory in use, and the reader's actions", () 
   assertLegible(view.one("svg"));
 }));
 
+test("eviction fills the square of a key that has missed and is stored, and pales the scan's memory", async () => {
+  const view = await cache({ keys: "csm." });
+  const keys = view.all("svg > *").slice(7, 11);
+  deepEqual(keys.map((/** @type {any} */ key) => key.outerHTML.includes('data-tone="teal"')), [true, true, false, false]);
+  deepEqual(keys.map((/** @type {any} */ key) => /<(circle|path)/.test(key.outerHTML)), [false, true, true, false]);
+  deepEqual(view.values("rect[height='14'][style*=fill-opacity]", "data-tone"), ["violet"]);
+});
+
 test("eviction compares the memory that the reads need with the cache's room", () => each([
-  [900, 40, ["blue", "muted", "muted"], "this cache: 40 keys · 40 KiB"], [280, 100, ["blue", "blue", "blue"], "this cache: 100 KiB"], [900, null, ["blue", "blue", "blue"], undefined],
+  [900, 40, ["blue", "muted", "muted"], "room for data: 40 keys · 40 KiB"], [280, 100, ["blue", "blue", "blue"], "room for data: 100 KiB"], [900, null, ["blue", "blue", "blue"], undefined],
 ], async (width, fits, tones, room) => {
   const view = await cache({ fits, needed: [[50, 10], [80, 50]] }, { width, meta: { window: 2, key_bytes: 1024 } });
   const bars = view.all("rect[height='12'][data-tone]");
-  deepEqual([bars.map((/** @type {any} */ bar) => bar.dataset.tone), view.find(/^this cache/)?.textContent], [tones, room]);
+  deepEqual([bars.map((/** @type {any} */ bar) => bar.dataset.tone), view.find(/^room for data/)?.textContent], [tones, room]);
   const [half, most, all] = bars.map(boxOf);
   assertNear(half.width * 10, all.width);
   assertNear(most.width * 2, all.width);
