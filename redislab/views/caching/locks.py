@@ -85,6 +85,7 @@ class LockWatch(ScriptedLabWatch):
         self._traffic = Traffic(self.lab)
         self._seen: dict[str, dict[str, Json]] = {name: {} for name in self.lab.nodes}
         self._pollers: list[asyncio.Task[None]] = []
+        self._expiries: list[Json] = []  # [time, worker] for each lock that ran out of time
         self._failover: dict[str, Json] = {}  # what the latest one did to the lock
         self.lab.run(self._start_polling())
         self.lab.run_for(_POLL_SECONDS)
@@ -189,6 +190,7 @@ class LockWatch(ScriptedLabWatch):
                 for each in holds
             ],
             losses=[[round(at, 3), count] for at, count in self.workers.losses[-EVENTS_SHOWN:]],
+            expiries=self._expiries[-HOLDS_SHOWN:],
         )
         self.add(self.recorder, Frame(round(self.lab.now, 6), self._frame_state()))
 
@@ -238,8 +240,10 @@ class LockWatch(ScriptedLabWatch):
     async def _poll(self, name: str) -> None:
         """Keep reading a server's role and its copy of the lock."""
         client: Any = self.lab.async_client(name, at=OBSERVER, socket_timeout=1)
+        expired_keys = 0
         while True:
             with suppress(redis.RedisError):
+                before, expired_before = self._seen[name], expired_keys
                 pipeline = client.pipeline(transaction=False).mget("lock").pttl("lock").role()
                 (owner,), ttl_ms, role = await pipeline.execute()
                 self._seen[name] = {
@@ -247,7 +251,19 @@ class LockWatch(ScriptedLabWatch):
                     "owner": owner and owner[:40].decode(errors="replace"),
                     "expires": round(self.lab.now + ttl_ms / 1000, 2) if ttl_ms >= 0 else None,
                 }
+                # From the node's memory, because one more query would change recorded runs.
+                world: Any = self.lab.backend
+                expired_keys = node.engine.expired_keys if (node := world.running(name)) else 0
+                if expired_keys > expired_before and name == self.workers.servers[0]:
+                    self._note_expiry(before, self._seen[name])
             await asyncio.sleep(_POLL_SECONDS)
+
+    def _note_expiry(self, before: Mapping[str, Any], after: Mapping[str, Any]) -> None:
+        """Record a worker's lock if it is the key that has expired between two polls."""
+        worker = (before.get("owner") or "").partition(":")[0]
+        if worker in self.workers.members and before["owner"] != after["owner"]:
+            time = min(before["expires"] or self.lab.now, self.lab.now)
+            self._expiries.append([round(time, 3), worker])
 
 
 class LockView(LabView[Lab]):

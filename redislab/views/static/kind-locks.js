@@ -1,6 +1,7 @@
 // Workers that share a lock, above a timeline of who believed they held it. The frames are described
 // in locks-model.js. `meta.holds` has a row [worker, start, end or null, whether it overlaps another] for each job,
-// and `meta.losses` a row [time, increments lost] for each overwrite.
+// `meta.losses` a row [time, increments lost] for each overwrite, and `meta.expiries` a row [time, worker] for each
+// lock that ran out of time.
 
 import { drawingSize, html, setText, svg, useStyle } from "./dom.js";
 import { holdSpans, lockCaption, lockLayout, lockNetwork, lossMark, overwriterAt, withNewestKey } from "./locks-model.js";
@@ -80,6 +81,11 @@ export default {
       const start = Math.max(frames[0].time, (holds[0]?.[1] ?? 0) - 1);
       const marks = events.filter(({ time, kind }) => time >= start && kind in styles)
         .map(({ time, node, kind, detail }) => ({ time, ...styles[kind], ...(kind === "overwrite" && lossMark(meta.losses, time)), title: `${node} ${detail}` }));
+      for (const [time, worker] of meta.expiries ?? []) {
+        const label = tr("{worker}'s lock expires", { worker });
+        if (time >= start) marks.push({ time, label, tone: "red", title: label });
+      }
+      marks.sort((a, b) => a.time - b.time);
       const chart = lanes.chart(frames[0].state.workers.map(({ name }) => name), holds, start);
       timeline.update({ start, end: frames[frames.length - 1].time, marks, spans: [], chart });
     }

@@ -105,6 +105,21 @@ def test_the_losses_of_the_overwrites_add_up_to_the_total(view):
     assert min(counts) < 0 < sum(counts) == state_of(view)["acknowledged"] - state_of(view)["value"]
 
 
+@pytest.mark.parametrize(
+    ("line", "seconds"),
+    [("PING", None), ("PEXPIRE lock 500", 0.5), ("SET other 1 PX 100", None), ("DEL lock", 0)],
+)
+def test_a_lock_is_marked_as_expired_only_when_its_ttl_runs_out(view, line, seconds):
+    watch = view.watch
+    watch.freeze_holder()
+    (holder,) = watch.workers.holders
+    time = holder.hold.start + 2 if seconds is None else watch.lab.now + seconds
+    watch.cli("redis-6379", line)
+    watch.advance_time(3)
+    expected = [] if line == "DEL lock" else [[pytest.approx(time, abs=0.02), holder.name]]
+    assert view.recording.meta["expiries"] == expected
+
+
 def test_suggestions_follow_the_master_after_a_takeover(view):
     with closing(resume_recording(view.recording.to_json())) as resumed:
         resumed.watch.fail_over()
