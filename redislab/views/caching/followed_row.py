@@ -41,8 +41,12 @@ class FollowedRow:
         if self._app.database.peek(key) is not None:
             self._named, self._named_until = key, self._app.lab.now + _NAMED_SECONDS
 
-    def read(self, nodes: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
-        """Return what to add to a frame: `followed`, and `failed_delete` with such a row's key."""
+    def read(self, nodes: Sequence[Mapping[str, Any]], *, is_own_code: bool) -> dict[str, Any]:
+        """Return what to add to a frame: `followed`, and `failed_delete` with such a row's key.
+
+        It adds `no_retry` if nothing will repeat that delete. A named strategy never does, so only
+        a user's retry can. What the reader's own code will do is unknown.
+        """
         if Internals(self._app.lab).is_attached:
             return {}
         since, self._checked_until = self._checked_until, self._app.lab.now - _INSTANT
@@ -58,6 +62,9 @@ class FollowedRow:
         for copy in state["followed"][key].values():
             if copy and "ttl" in copy:  # its countdown began before the row was followed
                 copy["full_ttl"] = self._ttl
+        may_retry = is_own_code or any(each.is_retried for each in failed if each.key == key)
+        if undeleted and not may_retry:
+            state["no_retry"] = True
         return state | ({"failed_delete": key} if undeleted else {})
 
     def _oldest_undeleted(self, failed: Sequence[Request], servers: Sequence[str]) -> str:

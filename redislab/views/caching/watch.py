@@ -477,7 +477,7 @@ class ApplicationWatch(ScriptedLabWatch):
         self._update_impact(reading)
         caption = self._said if self.lab.now < self._said_until else self.caption(reading, nodes)
         if self._row is not None:
-            state |= self._row.read(nodes)
+            state |= self._row.read(nodes, is_own_code=not self.strategy)
         if self._shows_tests:
             failures = self.app.report(self.lab.now - WINDOW_SECONDS, self.lab.now).failures
             state["tests"] = {"failures": len(failures), "stale_reads": reading.stale}

@@ -25,6 +25,8 @@ const GAP = 8;
 const HEIGHT = 88;
 const LETTER_HEIGHT = 10;
 const LETTER_WIDTH = 6.3;
+const WIDE_LETTER_EXTRA = 0.6; // in letters
+const MARK_GAP = 12; // so that two labels don't read as one phrase
 const MARK_LABEL_HEIGHT = 9; // that the labels take from a chart, besides its padding
 const NARROW_CHART_WIDTH = 170;
 const PADDING = 8;
@@ -75,12 +77,12 @@ export function placeMarks(marks, left, right) {
   const placed = [];
   let end = right;
   for (const [at, { x, label }] of [...marks.entries()].toReversed()) {
-    const size = columnsOf(label) * LETTER_WIDTH;
+    const size = (columnsOf(label) + WIDE_LETTER_EXTRA * (label.match(/[mwA-Z]/g)?.length ?? 0)) * LETTER_WIDTH;
     const before = marks[at - 1]?.x ?? -Infinity;
-    const from = Math.max(Math.min(Math.max(x - size / 2, Math.min(before + 12, x - 2)), end - size), left);
+    const from = Math.max(Math.min(Math.max(x - size / 2, Math.min(before + MARK_GAP, x - 2)), end - size), left);
     if (from + size > end + 0.01 || from + size < x - 2) continue;
     placed.push({ x, label, from });
-    end = from - 8;
+    end = from - MARK_GAP;
   }
   return placed;
 }

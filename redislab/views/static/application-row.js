@@ -11,22 +11,26 @@ import { columns, tr } from "./translate.js";
 export const ROW_TAG_HEIGHT = TAG_HEIGHT + TAG_GAP;
 const DATABASE = "database";
 const LETTER_WIDTH = 7.3; // of 12 px monospace
+const LINE_HEIGHT = 15;
 
 /** @type {(left: number, size: number, width: number) => number} Move something until it is within the picture. */
 const within = (left, size, width) => Math.max(1, Math.min(left, width - size - 1));
 
-/** @type {(key: string, server: string, layout: Layout, width: number) => SVGElement | null} Beside the link to the server. */
-function failedDelete(key, server, { places, isNarrow }, width) {
+/** @type {(key: string, hasNoRetry: boolean, server: string, layout: Layout, width: number) => SVGElement | null} Beside the link to the server. */
+function failedDelete(key, hasNoRetry, server, { places, isNarrow }, width) {
   const [from, to] = [places.get("client"), places.get(server)];
   if (!from || !to) return null;
   const text = tr("{command} failed", { command: isNarrow ? "DEL" : `DEL ${key}` });
-  const size = columns(text) * LETTER_WIDTH + 24;
-  const [x, y] = [within((from.x + to.x) / 2 - size - 20, size, width), (from.y + to.y) / 2 - TAG_HEIGHT / 2];
+  const outlook = hasNoRetry ? (isNarrow ? tr("no retry") : tr("no retry queued")) : "";
+  const size = Math.max(columns(text), columns(outlook)) * LETTER_WIDTH + 24;
+  const height = TAG_HEIGHT + (outlook ? LINE_HEIGHT : 0);
+  const [x, y] = [within((from.x + to.x) / 2 - size - 20, size, width), (from.y + to.y) / 2 - height / 2];
   const { tone } = OUTCOMES.failed;
   return svg("g", {},
-    svg("rect", { class: "rl-app-command", "data-tone": tone, x, y, width: size, height: TAG_HEIGHT, rx: 4 }),
+    svg("rect", { class: "rl-app-command", "data-tone": tone, x, y, width: size, height, rx: 4 }),
     messageSign("error", x + 10, y + TAG_HEIGHT / 2, 0.75),
-    svg("text", { class: "rl-app-code", "data-tone": tone, x: x + 19, y: y + 14 }, text));
+    svg("text", { class: "rl-app-code", "data-tone": tone, x: x + 19, y: y + 14 }, text),
+    outlook ? svg("text", { class: "rl-app-code", "data-tone": "ink", x: x + 19, y: y + 14 + LINE_HEIGHT }, outlook) : null);
 }
 
 /**
@@ -37,7 +41,7 @@ function failedDelete(key, server, { places, isNarrow }, width) {
  * @returns {SVGElement[]}
  */
 export function rowParts(frame, layout, width, showsTtl) {
-  const { nodes, failed_delete: failedKey } = frame.state;
+  const { nodes, failed_delete: failedKey, no_retry: hasNoRetry = false } = frame.state;
   const { places, database, isNarrow } = layout;
   /** @type {(holder: string, leftOf: (size: number) => number, y: number, room: number) => SVGElement[]} */
   const tagsOf = (holder, leftOf, y, room) => followedTags(frame, holder, { source: DATABASE }).map((whole) => {
@@ -60,6 +64,6 @@ export function rowParts(frame, layout, width, showsTtl) {
       return label === "right" ? tagsOf(name, () => x + 30, y + 20, width - x - 31) : tagsOf(name, (size) => x - size / 2, y - 60 - ROW_TAG_HEIGHT, width);
     }),
     ...tagsOf(DATABASE, (size) => database.x + (database.width - size) / 2, database.y - ROW_TAG_HEIGHT - 1, width),
-    failedKey && target && failedDelete(failedKey, target.name, layout, width),
+    failedKey && target && failedDelete(failedKey, hasNoRetry, target.name, layout, width),
   ].filter(Boolean);
 }

@@ -38,6 +38,7 @@ useStyle("application.css");
  * @property {{command: string, waiting: number}} [line] the slow command that a single server is busy with
  * @property {import("./key-tag.js").Followed} [followed]
  * @property {string} [failed_delete] the followed key, if its delete has failed
+ * @property {boolean} [no_retry] whether nothing will repeat that delete
  * @property {import("./application-tests.js").Violations} [tests]
  * @property {number} rate requests per second
  * @property {string} status a few words under the application

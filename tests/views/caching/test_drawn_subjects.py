@@ -3,7 +3,8 @@
 import pytest
 
 from redislab import SingleLab, Work
-from redislab.caching import Workload
+from redislab.caching import Application, Workload
+from redislab.caching.strategies import strategy
 from redislab.lessons.caching import failed_delete, hot_keys, stampede, test_your_code
 from redislab.views import ApplicationView
 from redislab.views.caching.followed_row import cache_holders
@@ -42,6 +43,24 @@ def test_a_row_whose_delete_failed_is_followed_until_its_copy_is_gone():
         assert last(view)["followed"]["product:2"][server] == {"value": None}
         watch.warm()
         assert "failed_delete" not in last(view)
+
+
+@pytest.mark.parametrize(
+    ("retries", "is_own_code", "no_retry"), [(0, False, True), (1, False, False), (0, True, False)]
+)
+def test_a_failed_delete_has_no_retry_only_if_nothing_can_repeat_it(retries, is_own_code, no_retry):
+    with SingleLab(seed=1) as lab:
+        workload = Workload(rate=20, keys=2, writes=0.5, timeout=0.2, retries=retries)
+        if is_own_code:
+            view = ApplicationView(Application(lab, *strategy("cache-aside"), workload=workload))
+            view.watch.warm()
+        else:
+            view = ApplicationView.start(lab, workload=workload)
+        view.watch.follow()
+        view.watch.cut_for(lab.node.name, 1)
+        view.watch.run_for(0.9)
+        assert "failed_delete" in last(view)
+        assert last(view).get("no_retry", False) == no_retry
 
 
 def test_a_row_that_is_named_at_the_prompt_is_followed_for_a_while():
@@ -110,6 +129,7 @@ def test_a_lost_delete_opens_on_the_old_price_and_on_failing_requests(make):
     state = still_frame(make)
     assert len({each["value"] for each in state["followed"][state["failed_delete"]].values()}) == 2
     assert state["failure_rate"] > 0.5
+    assert make is test_your_code.opening_lab or state["no_retry"]
     assert make is failed_delete.opening_lab or all(state["tests"].values())
 
 

@@ -155,8 +155,19 @@ test("marks are named after commands and deployments, and a crowded label is lef
   const events = [event(1, "m", "command", "FLUSHALL ASYNC"), event(1, "s", "+sdown"), event(2, "", "deploy", "v2"), event(3, "s", "+promoted-slave"), event(4, "s", "voted")];
   deepEqual(lines(marksOf({ events, meta: { marks: [1, 1, 2, 3, 4] } }), "time", "label"), ["1 FLUSHALL", "2 v2", "3 new master"]);
   const placed = (/** @type {number[]} */ ...xs) => placeMarks(xs.map((x) => ({ x, label: "0123456789" })), 0, 200).map((/** @type {any} */ { from }) => Math.round(from * 2) / 2);
-  deepEqual([placed(100), placed(0), placed(200), placed(10, 20), placed(70, 90)], [[68.5], [0], [137], [18], [82, 11]]);
+  deepEqual([placed(100), placed(0), placed(200), placed(10, 20), placed(70, 90)], [[68.5], [0], [137], [18], [82, 7]]);
 });
+
+test("a label with wide letters keeps its distance from the next one", () => each([["new master", 71], ["FLUSHALL", 60]], (label, pixels) => {
+  const [next, wide] = placeMarks([{ x: 200, label }, { x: 230, label: "crash" }], 0, 400);
+  ok(next.from - wide.from - pixels >= 10);
+}));
+
+test("a failed delete says so if no retry is queued", () => each([[340], [900]], async (width) => {
+  const view = await show({ failed_delete: "k", no_retry: true, followed: { k: { m: { value: "1" }, database: { value: "2" } } } }, { width });
+  const [box, text] = [view.one(".rl-app-command"), view.find(width === 900 ? "no retry queued" : "no retry")].map(boxOf);
+  ok(text.right < box.right && text.y < box.bottom);
+}));
 
 const STEP = { time: 5, clock: 4, command: "flush", effect: "up", note: "", is_cure: false };
 const ENDING = { outcome: "recovered", headline: "Done", cause: "Cause.", steps: [], parallel: "", incidents: [{ source: "slack", text: "A." }, { source: "other", text: "B." }] };
@@ -285,10 +296,10 @@ test("losses, overwrites and new keys belong to their own moment", () => {
 });
 
 test("a lock's lanes grow until now, from just before the first job", async () => {
-  const meta = { ttl: 3, holds: [["w1", 3, 6, true], ["w2", 5, null, true]], losses: [[6, 2]] };
+  const meta = { ttl: 3, holds: [["w1", 3, 6, true], ["w2", 5, null, true]], losses: [[6, 2]], expiries: [[1, "w2"], [5, "w1"]] };
   const events = [event(1, "w1", "kill"), event(2, "w1", "freeze"), event(4, "w1", "write"), event(6, "w1", "overwrite"), event(6, "w1", "resume")];
   const view = await mount("locks", [lock(), lock()], { times: [0, 12], meta, events, now: 8 });
-  deepEqual([view.run.start, lines(view.run.marks, "label")], [2, ["freeze", "2 lost", "wake up"]]);
+  deepEqual([view.run.start, lines(view.run.marks, "label")], [2, ["freeze", "w1's lock expires", "2 lost", "wake up"]]);
   const [second, bars] = [boxOf(view.find("w1", ".rl-strip text").previousSibling).width / 10, view.all(".rl-strip rect[data-tone][height='12']")];
   deepEqual(bars.map((bar) => `${bar.dataset.tone} ${Math.round(boxOf(bar).width / second)}`), ["teal 3", "teal 3", "red 1", "red 1"]);
 });
