@@ -57,8 +57,9 @@ def explain(error: BaseException) -> str | None:
     code = getattr(error, "status_code", None)  # redis-py moves it out of the message
     if isinstance(error, redis.ResponseError) or (isinstance(error, redis.RedisError) and code):
         reply = " ".join(_PIPELINE_PREFIX.sub("", str(error)).split())
-        printed = f"(error) {code} {reply}" if code else f"(error) {reply}"
-        return tr("Redis replies: {reply}", reply=printed)
+        if code and not reply.startswith(f"{code} "):  # it leaves some codes in the message too
+            reply = f"{code} {reply}"
+        return tr("Redis replies: {reply}", reply=f"(error) {reply}")
     if isinstance(error, redis.TimeoutError):
         return tr("The server did not answer in time. It may be paused or cut off.")
     if isinstance(error, redis.ConnectionError | ConnectionError):

@@ -8,7 +8,7 @@ import { format } from "./format.js";
 import { isCut } from "./network-layout.js";
 import { networkPicture } from "./network.js";
 import { faultLabel, joinPhrases, linkLabel, stateLabel } from "./node-labels.js";
-import { alertBoard, alertFields, isFiring } from "./replication-alerts.js";
+import { alertBoard, alertCaption, alertFields } from "./replication-alerts.js";
 import { LOAD_PITCH, LOAD_TOP, loadLanes, loadPeriods } from "./replication-load.js";
 import { narrate, outagesOf, replicationNetwork, replicationTraffic, withDamage } from "./replication-model.js";
 import { readerTraffic, withFollowedKey } from "./replication-readers.js";
@@ -83,7 +83,7 @@ export default {
       recording = grown;
       outages = outagesOf(grown.frames, grown.meta);
       periods = loadPeriods(grown.frames);
-      fields = grown.meta.link_alert_seconds ? alertFields(grown.meta.link_alert_seconds) : [];
+      fields = grown.meta.link_alert_seconds ? alertFields(grown.meta.link_alert_seconds, grown.frames) : [];
       picture.update(readerTraffic(replicationTraffic(grown.meta), grown.frames));
     }
 
@@ -136,8 +136,8 @@ export default {
     /** @param {{time: number, state: State}} frame */
     function captionAt({ time, state }) {
       const { caption, verdict } = withDamage(state, narrate(state, outages, time));
-      const alert = fields.findLast((field) => isFiring(field, state))?.rule;
-      return alert ? { caption: joinSentences([alert.caption, caption]), verdict: /** @type {const} */ ("bad") } : { caption, verdict };
+      const alert = alertCaption(fields, state);
+      return alert ? { caption: joinSentences([alert, caption]), verdict: /** @type {const} */ ("bad") } : { caption, verdict };
     }
 
     const networkAt = (/** @type {{time: number, state: State}} */ frame) =>

@@ -33,6 +33,16 @@ def test_an_error_reply_is_shown_as_redis_cli_shows_it():
         assert describe(caught.value) == f"Redis replies: {lab.cli('SET a 1', replica).strip()}"
 
 
+def test_a_code_that_redis_py_leaves_in_the_message_is_shown_once():
+    with SingleLab() as lab:
+        lab.faults.full_disk(next(iter(lab.nodes)))
+        lab.cli("BGSAVE")
+        lab.run_for(1.0)
+        with pytest.raises(redis.ResponseError) as caught:
+            lab.client().pipeline(transaction=False).set("a", 1).execute()
+    assert describe(caught.value).startswith("Redis replies: (error) MISCONF Redis is configured")
+
+
 def test_connection_error_is_described_as_unreachable_server():
     with SingleLab() as lab:
         lab.kill()
