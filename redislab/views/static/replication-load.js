@@ -67,7 +67,7 @@ export function loadLanes(periods, { nodes, master, requests }, { left, right, x
     const totalIn = (/** @type {Period} */ { shares }) => (shares[name]?.reads ?? 0) + (shares[name]?.writes ?? 0);
     const outline = past.map((period) => `V${(top + LANE_HEIGHT * (1 - totalIn(period))).toFixed(1)}H${xOf(period.until).toFixed(1)}`).join("");
     const text = latest ? shareText(latest.shares[name]) : "";
-    const size = columns(text) * BOLD_WIDTH + 8;
+    const size = columns(text) * BOLD_WIDTH + 12;
     const textStart = Math.min(xOf(latest?.until ?? 0), right - size) + 6;
     // If it began by answering everything, that is what its share is compared with.
     const alone = past[past.findIndex((period) => totalIn(period) < 0.995) - 1];
@@ -78,7 +78,9 @@ export function loadLanes(periods, { nodes, master, requests }, { left, right, x
       latest ? svg("path", { "data-tone": "blue", d: `M${Math.max(left, xOf(past[0].since))},${top + LANE_HEIGHT}${outline}V${top + LANE_HEIGHT}Z` }) : null,
       aloneEnd - left >= FULL_SHARE_WIDTH_MIN ? svg("text", { class: "rl-chart-title", style: "fill: var(--rl-surface)", x: left + 4, y: top + 18 },
         aloneEnd - left >= columns(shareText(alone.shares[name])) * BOLD_WIDTH + 4 ? shareText(alone.shares[name]) : "100%") : null,
-      latest ? svg("text", { class: "rl-lane-halo rl-chart-title", x: textStart, y: top + 18 }, text) : null);
+      // Near the end of the axis, the label lies over the bar.
+      latest ? svg("rect", { class: "rl-share-plate", style: "fill: var(--rl-surface)", x: textStart - 4, y: top + 6, width: size - 2, height: 16, rx: 3 }) : null,
+      latest ? svg("text", { class: "rl-share rl-chart-title", x: textStart, y: top + 18 }, text) : null);
   });
   const shares = nodes.map(({ name }) => tr("{label}: {text}", { label: name, text: shareText(latest?.shares[name]) }));
   return {

@@ -21,7 +21,8 @@ const WIDE_WIDTH_MIN = 560; // NARROW_WIDTH in network-layout.js
 const ROWS = [83, 141]; // the labels face outward, so the links run between the rows
 const HEIGHT = 226;
 
-const readerOf = (/** @type {string} */ replica) => `${CLIENT} of ${replica}`;
+// Screen readers get this name with its link and its messages.
+const readerOf = (/** @type {string} */ replica) => tr("client of {replica}", { replica });
 
 /** @type {(master: string, replicas: string[], width: number) => import("./network-layout.js").Layout} */
 function layoutOf(master, replicas, width) {
@@ -52,14 +53,21 @@ export function withFollowedKey(network, frame, now) {
   const read = replicas.filter((name) => name in reads);
   const hasRoom = masters.length === 1 && replicas.length <= ROWS.length && sidesOf(nodes, network.cuts).length === 1;
   if (!read.length || !hasRoom) return { ...network, nodes, layout: compactLayout(nodes, network.cuts) };
+  const stateOf = (/** @type {string} */ name) => nodes.find((node) => node.name === name)?.state;
   /** @type {(name: string) => NetworkNode} */
   function reader(name) {
+    /** @type {NetworkNode} */
+    const node = { name: readerOf(name), title: tr("reader"), role: "client", state: "running", status: tr("no answer"), keys: [] };
+    if (stateOf(name) !== "running" || isCut(network.cuts, CLIENT, name)) return { ...node, tone: "amber" };
     const replied = { time: frame.time, state: { followed: { [key]: { ...copies, [CLIENT]: reads[name] } } } };
     const keys = reads[name] ? followedTags(replied, CLIENT, { source: master }) : [];
-    return { name: readerOf(name), title: tr("reader"), role: "client", state: "running", status: `GET ${key}`, keys, bodyTone: keys[0]?.state === "stale" ? "red" : undefined };
+    return { ...node, status: `GET ${key}`, keys, bodyTone: keys[0]?.state === "stale" ? "red" : undefined };
   }
   /** @type {(name: string) => import("./network-nodes.js").NetworkLink} */
-  const link = (name) => ({ a: readerOf(name), b: name, kind: "data", tone: "blue", state: isCut(network.cuts, CLIENT, name) ? "cut" : "up", isFixed: true });
+  function link(name) {
+    const state = isCut(network.cuts, CLIENT, name) ? "cut" : stateOf(name) === "down" ? "down" : "up";
+    return { a: readerOf(name), b: name, kind: "data", tone: state === "up" ? "blue" : "muted", state, isFixed: true };
+  }
   const all = [...nodes, ...read.map(reader)];
   return {
     nodes: all, cuts: network.cuts, links: [...network.links, ...read.map(link)],

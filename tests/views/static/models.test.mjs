@@ -226,10 +226,21 @@ const withReaders = (/** @type {any} */ changes) => withFollowedKey(replication(
 
 test("a replica that was read has a reader, which is red after a stale reply", () => {
   const picture = withReaders({ cuts: [["client", "r2"]] });
-  assert.deepEqual(picture.nodes.slice(-2).map((/** @type {any} */ { name, status, bodyTone, keys }) => [name, status, bodyTone, keys[0].value]), [["client of r1", "GET k", "red", "old"], ["client of r2", "GET k", undefined, "new"]]);
+  assert.deepEqual(withReaders({}).nodes.slice(-2).map((/** @type {any} */ { name, status, bodyTone, keys }) => [name, status, bodyTone, keys[0].value]), [["client of r1", "GET k", "red", "old"], ["client of r2", "GET k", undefined, "new"]]);
   assert.deepEqual(picture.links.slice(-2).map((/** @type {any} */ { a, b, state, isFixed }) => [a, b, state, isFixed]), [["client of r1", "r1", "up", true], ["client of r2", "r2", "cut", true]]);
   const cases = [{ reads: { r1: null } }, { reads: {} }, { followed: undefined }, { nodes: { r2: { follows: "r1" } } }, { cuts: ["client", "m", "r1"].map((name) => [name, "r2"]) }];
   assert.deepEqual(cases.map((changes) => Object.keys(statuses(withReaders(changes))).length), [5, 4, 4, 4, 4]);
+});
+
+test("a reader whose replica is dead, frozen or out of reach shows no reply", () => {
+  const cases = [{ nodes: { r1: KILLED } }, { nodes: { r1: { state: "paused" } } }, { cuts: [["client", "r1"]] }].map(withReaders);
+  assert.deepEqual(cases.map(({ nodes, links }) => [nodes.at(-2).status, nodes.at(-2).keys, links.at(-2).state]), ["down", "up", "cut"].map((link) => ["no answer", [], link]));
+});
+
+test("a reader's name, which screen readers get with its link, is translated", (context) => {
+  context.after(() => Object.assign(globalThis, { redislabMessages: undefined }));
+  Object.assign(globalThis, { redislabMessages: { messages: { "client of {replica}": ["[{replica}]"] } } });
+  assert.equal(withReaders({}).links.at(-1).a, "[r2]");
 });
 
 test("readers stand right of their replicas, and on a phone the client moves below the master", () => {
