@@ -67,9 +67,14 @@ def test_replicas_answer_nine_requests_in_ten_until_none_is_left():
 def test_backlog_reaches_back_for_the_shorter_of_two_outages():
     view = how_replicas_sync.opening_view(SEED)
     with view.watch.lab as lab:
-        still = view.recording.frames[view.recording.meta["open"]].state
-        assert still["link_down"] == pytest.approx({"redis-6380": 240, "redis-6381": 120}, abs=1)
-        assert [each["room"] > 0 for each in still["replicas"]] == [False, True]
+        frames, meta = view.recording.frames, view.recording.meta
+        away, still = frames[meta["open"] - 1 : meta["open"] + 1]
+        downtimes = {"redis-6380": 240, "redis-6381": 120}
+        assert away.state["link_down"] == pytest.approx(downtimes, abs=1)
+        assert [each["room"] > 0 for each in away.state["replicas"]] == [False, True]
+        rows = [row for key in meta if re.fullmatch(r"traffic\d+", key) for row in meta[key]]
+        labels = {(row[2], row[5]) for row in rows if away.time < row[0] <= still.time}
+        assert {("redis-6380", "FULLRESYNC"), ("redis-6381", "CONTINUE")} <= labels
         stats = lab.client(lab.master).info("stats")
         assert (stats["sync_partial_ok"], stats["sync_full"]) == (1, 3)  # with both first copies
 

@@ -63,11 +63,11 @@ def opening_view(seed: int) -> TopologyView | BacklogView:
         for _ in range(120 // _FRAME_SECONDS):
             lab.write_for(_FRAME_SECONDS, 6000, value_bytes=10_000, step=3.0)
             view.watch.sample()
-    view.open_at(lab.now)
     view.watch.heal()
     while not lab.snapshot().in_sync:
         lab.run_for(1.0)
     view.watch.sample()
+    view.open_at(lab.now)  # with both requests and the master's answers
     lab.run_for(5.0)
     view.watch.sample()
     view.feature("cut off a replica", "heal all", "writes")

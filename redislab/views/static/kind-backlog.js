@@ -2,11 +2,12 @@
 // byte of the stream lies at its offset modulo the size. An arrow marks where the master writes
 // next, a dot the next byte that a replica needs, and an arc what that replica is missing.
 // Beside the ring, the backlog is unrolled for each replica, with the writes that it missed at the end.
-// With `meta.opening.ring` false, only that is drawn.
+// With `meta.opening.ring` false, only that is drawn, and after a resync also the replica's PSYNC and the answer.
 
 import { drawingSize, html, setText, svg } from "./dom.js";
 import { format } from "./format.js";
 import { networkPicture } from "./network.js";
+import { joinPhrases } from "./node-labels.js";
 import { narrate, outagesOf, replicationNetwork, replicationTraffic, stuckCaption, withDamage } from "./replication-model.js";
 import { chartCanvas, note } from "./run-chart.js";
 import { columns, joinSentences, tr, trc, trn } from "./translate.js";
@@ -18,6 +19,8 @@ import { columns, joinSentences, tr, trc, trn } from "./translate.js";
  * @typedef {{name: string, offset: number, connected: boolean, cut: boolean, room: number}} Position
  * @typedef {{master: string, active: boolean, size: number, first: number, length: number, offset: number,
  *   replicas: Position[]}} Backlog
+ * @typedef {{name: string, time: number, request: string, isFull: boolean, before: Backlog & Partial<State>}} Resync
+ *   a PSYNC and its answer, with the last frame before them
  * @typedef {import("./replication-model.js").State} State
  * @typedef {import("./run-chart.js").Recording} Recording
  */
@@ -30,6 +33,7 @@ const BAR_HEIGHT = 16;
 const LETTER_WIDTH = 6.6;
 const RATES = [1e3, 1e4, 3e4, 1e5, 3e5, 1e6, 3e6, 1e7, 3e7, 1e8]; // bytes per second
 const OUTAGE_SECONDS_MAX = 300;
+const RESYNC_SHOWN_SECONDS = 15;
 
 /**
  * Return the backlog after an outage of the first replica, during which so many bytes were written.
@@ -64,6 +68,22 @@ function topologyOf(state) {
 }
 
 const { exact } = format;
+
+/** @type {(frames: Recording["frames"], traffic: Record<string, any>) => Resync[]} */
+function resyncsOf(frames, traffic) {
+  const rows = Object.values(traffic).filter(Array.isArray).flat(); // see `Row` in views/core/traffic.py
+  return rows.filter((row) => /^(CONTINUE|FULLRESYNC)$/.test(row[5]) && !row[6]).flatMap(([time, , name, , , answer]) => {
+    const request = rows.findLast((row) => row[5] === "PSYNC" && row[1] === name && row[0] <= time);
+    const before = request && frames.findLast((frame) => frame.time < request[0])?.state;
+    return before ? [{ name, time, request: request[4], isFull: answer === "FULLRESYNC", before }] : [];
+  });
+}
+
+/** @type {(resync: Resync) => string[]} */
+const exchangeOf = ({ request, isFull }) => [
+  tr("Replica asks: {request}", { request }),
+  isFull ? tr("Master decides: FULLRESYNC, all the data") : tr("Master decides: CONTINUE, only what it missed"),
+];
 
 /** @type {(position: Position) => {text: string, tone: string}} */
 function statusOf({ room, connected, cut }) {
@@ -132,8 +152,22 @@ function unrolled({ size, length, offset, replicas }, position, x, y, width) {
   ];
 }
 
-/** @type {(state: Backlog, x: number, top: number, width: number) => {parts: (SVGElement | null)[], bottom: number}} */
-function facts(state, x, top, width) {
+/** @type {(resync: Resync, x: number, y: number, width: number) => (SVGElement | null)[]} What a replica had missed, between its request and the answer. */
+function decision(resync, x, y, width) {
+  const { name, request, isFull, before } = resync;
+  const [question, answer] = exchangeOf(resync);
+  const seconds = before.link_down?.[name];
+  // After a restart or a change of master, something else than the backlog has decided.
+  const position = before.replicas.find((each) => each.name === name && request.endsWith(` ${each.offset + 1}`) && isFull === each.room < 0);
+  return [
+    seconds ? note(x + width, y, tr("was away for {seconds} s", { seconds }), "muted", "end") : null,
+    note(x, y + 17, question, "blue"), ...position ? unrolled(before, position, x, y + 23, width) : [],
+    svg("text", { x, y: y + (position ? 54 : 34), class: "rl-chart-title", "data-tone": isFull ? "red" : "teal" }, answer),
+  ];
+}
+
+/** @type {(state: Backlog, x: number, top: number, width: number, resyncs?: Resync[]) => {parts: (SVGElement | null)[], bottom: number}} */
+function facts(state, x, top, width, resyncs) {
   /** @type {(y: number, name: string, value: string, tone: string) => SVGElement[]} */
   const row = (y, name, value, tone) => [note(x, y, name, tone), note(x + width, y, value, tone, "end")];
   /** @type {(SVGElement | null)[]} */
@@ -147,12 +181,13 @@ function facts(state, x, top, width) {
     const { text, tone } = statusOf(position);
     const size = format.bytes(Math.abs(position.room));
     const room = position.room < 0 ? tr("{size} too late", { size }) : tr("{size} to spare", { size });
-    parts.push(
-      svg("text", { x, y, class: "rl-chart-title" }, position.name), note(x + width, y, text, tone, "end"),
+    const resync = resyncs?.find(({ name }) => name === position.name);
+    parts.push(svg("text", { x, y, class: "rl-chart-title" }, position.name), ...resync ? decision(resync, x, y, width) : [
+      note(x + width, y, text, tone, "end"),
       ...row(y + 17, tr("Needs byte {offset}", { offset: exact(position.offset + 1) }), room, "muted"),
       ...unrolled(state, position, x, y + 23, width),
-    );
-    y += 58;
+    ]);
+    y += resyncs ? 78 : 58;
   }
   return { parts, bottom: y - 16 };
 }
@@ -211,6 +246,8 @@ export default {
     const size = drawingSize(picture);
     /** @type {Backlog | null} */
     let shown = null;
+    let now = 0;
+    let resyncs = resyncsOf([], {});
 
     function drawRing() {
       if (!shown) return;
@@ -222,8 +259,10 @@ export default {
         return;
       }
       if (!hasRing) {
-        const { parts, bottom } = facts(state, 0, 14, width);
-        canvas.draw(width, bottom, describe(state), parts);
+        const recent = state.replicas.filter(({ connected, cut }) => connected && !cut)
+          .flatMap((each) => resyncs.findLast(({ name, time }) => name === each.name && time <= now && now - time < RESYNC_SHOWN_SECONDS) ?? []);
+        const { parts, bottom } = facts(state, 0, 14, width, recent);
+        canvas.draw(width, bottom, joinPhrases([describe(state), ...recent.flatMap((each) => [each.name, ...exchangeOf(each)])]), parts);
         return;
       }
       const isWide = width >= 520;
@@ -236,7 +275,9 @@ export default {
     /** @param {Recording} grown */
     function update({ frames, meta }) {
       outages = outagesOf(frames.map(({ time, state }) => ({ time, state: topologyOf(state) })), meta);
-      picture.update(replicationTraffic(meta));
+      const traffic = replicationTraffic(meta);
+      if (!hasRing) resyncs = resyncsOf(frames, traffic.meta);
+      picture.update(traffic);
     }
 
     /** @param {{time: number, state: Backlog}} frame */
@@ -255,7 +296,7 @@ export default {
       /** @param {{time: number, state: Backlog}} frame */
       show({ time, state }) {
         picture.show({ ...replicationNetwork(topologyOf(state), topologyOf(context.player.recording.frames[0].state)), ...captionAt({ time, state }) });
-        shown = state;
+        [shown, now] = [state, time];
         if (canvas.isOutdated(state, size.width)) drawRing();
       },
     };

@@ -1,6 +1,7 @@
 // The replication view's optional charts: who answers the requests, and which INFO fields raise an alert.
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { assertLegible, assertNear, boxOf, each, mount, numbersIn, within } from "./stage.mjs";
 
@@ -18,11 +19,17 @@ const COUNTED = [
 
 test("shares are of the latest period, without a replica's SETs, across a freeze and a restart", async () => {
   const view = await mount("replication", COUNTED);
-  deepEqual(COUNTED.map((_, at) => view.seek(at).all(".rl-load .rl-lane-halo").map(({ textContent }) => textContent).join(", ")), [
+  deepEqual(COUNTED.map((_, at) => view.seek(at).all(".rl-share").map(({ textContent }) => textContent).join(", ")), [
     "", "100%: reads and writes, 0%", "10%: only writes, 90%: reads", "100%: reads and writes, 0%", "25%: only writes, 75%: reads", "50%: only writes, 50%: reads",
   ]);
   match(view.description, /^Share of requests .*m: 50%: only writes.*r: 50%: reads/);
 });
+
+test("a share's label has a plate of its own where it lies over the bar", () => each(WIDTHS, async (width) => {
+  const view = await mount("replication", COUNTED, { width, index: 5 });
+  const plates = view.all(".rl-share-plate").map(boxOf);
+  deepEqual(view.all(".rl-share").map(boxOf).map(({ left, right }, at) => plates[at].left < left && right < plates[at].right), [true, true]);
+}));
 
 test("a lane is filled as high as its share, beside what the master carried alone", () => each(WIDTHS, async (width) => {
   const view = await mount("replication", COUNTED.slice(0, 3), { width });
@@ -63,6 +70,62 @@ test("an alert is pending until its limit, and is shaded for as long as it fires
 });
 
 test("nothing is claimed about fields that no server reported, or that a recording lacks", async () => {
-  equal(rowsOf(await mountNight([NIGHT[0], { ...BASE, info: {} }]))[3], "rdb_last_bgsave_status: ? | ");
+  equal(rowsOf(await mountNight([NIGHT[0], { ...BASE, info: {} }]))[3], "rdb_last_bgsave_status: ? | not known");
   deepEqual(rowsOf(await mountNight([BASE])), ["master_link_down_since_seconds: 0 | no alert"]);
 });
+
+/** @type {Helper} A frame in which one server doesn't answer, and the other reports healthy values. */
+const without = (name, state = "killed") => ({ ...NIGHT[0], nodes: BASE.nodes.map((node) => (node.name === name ? { ...node, state } : node)) });
+
+test("a server that stops answering doesn't look like a recovery", () => each([["killed", 340], ["paused", 900]], async (state, width) => {
+  const master = await mountNight([NIGHT[6], { ...without("m", state), link_down: { r: 23 } }], { width, index: 1 });
+  deepEqual(rowsOf(master), [
+    "connected_clients: ? | not known", "instantaneous_ops_per_sec: ? | not known", "master_link_down_since_seconds: 23 | can wait until morning | ticket after 10 s",
+    "rdb_last_bgsave_status: ? | not known | page at once", "redis_up (master): 0 | wakes you up in 78 s",
+  ]);
+  match(master.caption, /^An alert that pages you is pending/);
+  const replica = await mountNight([NIGHT[1], without("r", state), { ...without("r", state), info: NIGHT[6].info }], { width, index: 2 });
+  deepEqual(rowsOf(replica).slice(2), [
+    "master_link_down_since_seconds: ? | not known", "redis_up (replica): 0 | alert pending", "rdb_last_bgsave_status: err | wakes you up | page at once",
+  ]);
+  assertLegible(replica.one(".rl-chart"));
+}));
+
+test("a server that is down alerts when and how the book's rules do, even if it's back by then", () => each([
+  ["m", "RedisDown", "wakes you up"], ["r", "RedisReplicaDown", "can wait until morning"],
+], async (name, alert, verdict) => {
+  const rules = readFileSync(new URL("../../../notebooks/08-on-call/alerts/redis-alerts.yml", import.meta.url), "utf8");
+  const [, minutes] = rules.match(/sum_over_time\(redis_up\[(\d+)m/) ?? [];
+  const [, share, wait, severity] = rules.match(new RegExp(`alert: ${alert}\\s+expr: redis:answered < ([\\d.]+).*\\s+for: (\\d+)s\\s+labels: .severity: (\\w+)`)) ?? [];
+  const missed = Math.round(60 * Number(minutes) * (1 - Number(share)));
+  const fires = missed + Number(wait);
+  const rowAt = async (/** @type {number} */ back, /** @type {number} */ index) => {
+    const view = await mountNight([without(name), ...Array(4).fill(0).map(() => ({ ...NIGHT[0] }))], { times: [0, back, fires - 1, fires + 1, 200], index });
+    return rowsOf(view).find((/** @type {string} */ row) => row.startsWith("redis_up")).split(" | ").slice(1).join(" | ");
+  };
+  match(await rowAt(missed + 1, 2), /^(wakes you up in 1 s|alert pending)$/);
+  equal(await rowAt(missed + 1, 3), `${verdict} | ${severity} after ${fires} s`);
+  equal(await rowAt(missed + 1, 4), `no alert | ${severity} after ${fires} s`);
+  equal(await rowAt(missed - 1, 3), "no alert | too short: no alert");
+}));
+
+test("after a resync, the backlog shows the request, what was missed and the master's answer", () => each(WIDTHS, async (width) => {
+  /** @type {Helper} */
+  const backlog = (offset, connected) => ({
+    ...BASE, active: true, size: 1000, length: 1000, first: 1501, offset: 2500, link_down: connected ? {} : { r: 120 },
+    replicas: [{ name: "r", offset, room: offset - 1500, cut: false, connected }],
+  });
+  /** @type {Helper} */
+  async function textsAt(index, offset, request, answer) {
+    const traffic0 = [[1, "r", "m", "control", request, "PSYNC", "", 0], [1, "m", "r", "replication", `${answer} A`, answer, "", 1]];
+    const view = await mount("backlog", [backlog(offset, false), backlog(2500, true), backlog(2500, true)], { width, index, times: [0, 2, 30], meta: { opening: { ring: false }, traffic0 } });
+    assertLegible(view.one(".rl-chart"));
+    equal(/Replica asks.*Master decides/.test(view.description), index === 1);
+    return view.texts(".rl-chart text").slice(7).join(" | ");
+  }
+  match(await textsAt(1, 1600, "PSYNC A 1601", "CONTINUE"), /^was away for 120 s \| Replica asks: PSYNC A 1601 \| missed, still in the backlog \| Master decides: CONTINUE/);
+  match(await textsAt(1, 1000, "PSYNC A 1001", "FULLRESYNC"), /PSYNC A 1001 \| overwritten \| missed.* \| Master decides: FULLRESYNC/);
+  match(await textsAt(1, 1600, "PSYNC ? -1", "FULLRESYNC"), /PSYNC \? -1 \| Master decides: FULLRESYNC/);
+  match(await textsAt(0, 1600, "PSYNC A 1601", "CONTINUE"), /^partial resync possible/);
+  match(await textsAt(2, 1600, "PSYNC A 1601", "CONTINUE"), /^connected/);
+}));
