@@ -61,12 +61,12 @@ function stretchElement({ start, end, hasFailed }, tone, xOf, y) {
 export function testStrips(frames, index, marks, width, origin) {
   const isNarrow = width < NARROW_WIDTH;
   const [left, right] = isNarrow ? [4, width - 4] : [NAME_WIDTH, width - RESULT_WIDTH];
-  const [top, pitch] = isNarrow ? [52, 42] : [24, 26];
+  const [top, pitch] = isNarrow ? [33, 38] : [24, 26];
   const axis = { left, right, y: top + (TESTS.length - 1) * pitch + STRIP_HEIGHT + 12, start: frames[0].time, end: frames[frames.length - 1].time };
   const xOf = (/** @type {number} */ time) => left + ((time - axis.start) / (axis.end - axis.start || 1)) * (right - left);
   const { time: now, state } = frames[index];
   const placed = placeMarks(marks.filter(({ time }) => time >= axis.start && time <= now).map(({ time, label }) => ({ x: xOf(time), label })), left, right);
-  const marksY = isNarrow ? 29 : 14;
+  const marksY = 12;
   const rows = TESTS.map(({ name, field, tone, problem }, at) => {
     const [y, count] = [top + at * pitch, state.tests?.[field] ?? 0];
     const [verdict, sign] = verdictsOf(count > 0);
@@ -86,7 +86,8 @@ export function testStrips(frames, index, marks, width, origin) {
     height: axis.y + 24,
     description: joinList(rows.map(({ words }) => words), { conjunction: false }),
     parts: [
-      svg("text", { class: "rl-chart-title", x: 0, y: 14 }, tr("The application's tests")),
+      // A phone has to fit the strips on one screen with the picture.
+      ...(isNarrow ? [] : [svg("text", { class: "rl-chart-title", x: 0, y: marksY }, tr("The application's tests"))]),
       svg("path", { class: "rl-app-mark", d: placed.map(({ x }) => `M${x},${marksY + 3}V${axis.y}`).join("") }),
       ...placed.map(({ from, label }) => note(from, marksY, label, "ink")),
       ...rows.flatMap(({ parts }) => parts),
