@@ -7,7 +7,7 @@
 import { followedTags } from "./key-tag.js";
 import { isCut, sidesOf } from "./network-layout.js";
 import { compactLayout } from "./replication-model.js";
-import { tr } from "./translate.js";
+import { tr, trc } from "./translate.js";
 
 /**
  * @typedef {{time: number, state: import("./replication-model.js").State}} Frame
@@ -57,7 +57,7 @@ export function withFollowedKey(network, frame, now) {
   /** @type {(name: string) => NetworkNode} */
   function reader(name) {
     /** @type {NetworkNode} */
-    const node = { name: readerOf(name), title: tr("reader"), role: "client", state: "running", status: tr("no answer"), keys: [] };
+    const node = { name: readerOf(name), title: tr("reader"), role: "client", state: "running", status: trc("process", "no answer"), keys: [] };
     if (stateOf(name) !== "running" || isCut(network.cuts, CLIENT, name)) return { ...node, tone: "amber" };
     const replied = { time: frame.time, state: { followed: { [key]: { ...copies, [CLIENT]: reads[name] } } } };
     const keys = reads[name] ? followedTags(replied, CLIENT, { source: master }) : [];
