@@ -227,7 +227,7 @@ def test_changed_script_is_published_although_no_page_has_changed(tmp_path):
     write_book(tmp_path, {"lesson": notebook("print(1)")})
     script = tmp_path / "redislab/views/static/example.js"
     script.parent.mkdir(parents=True, exist_ok=True)
-    for text in ("// before", "// after"):
+    for text in ("before();", "after();"):
         script.write_text(text, encoding="utf-8")
         with closing(Site(tmp_path, lessons(tmp_path), {"lesson": "sim"})) as site:
             assert site.update({}) == []

@@ -50,6 +50,7 @@ from book.tools.running.inputs import python_environment
 from book.tools.runtime import alive
 from book.tools.solutions import read_notebook
 from book.tools.website import manifest
+from book.tools.website.comments import without_comments
 from book.tools.website.edition_settings import EDITION_SCRIPT, book_title, settings_files
 from book.tools.website.pages import SphinxProcess
 from book.tools.website.parser_race import retry_on_parser_race
@@ -245,10 +246,12 @@ class Site:
             (root / "book" / "extensions", EXTENSION_FILES, "book/extensions"),
             (root / "book" / "images", WEB_FILES, "book/images"),
             (root / "book" / "static", WEB_FILES, "_static"),
-            (root / "redislab" / "views" / "static", WEB_FILES, f"_extra/{STATIC_PATH.strip('/')}"),
         ):
             for file in matching_files(folder, patterns):
                 files[f"{destination}/{file.relative_to(folder).as_posix()}"] = file.read_bytes()
+        for file in matching_files(root / "redislab" / "views" / "static", ("*.js", "*.css")):
+            text = without_comments(file.read_text(encoding="utf-8"))
+            files[f"_extra/{STATIC_PATH}{file.name}"] = text.encode()
         # A lesson's link to one of these becomes a download.
         files |= {x.relative_to(root).as_posix(): x.read_bytes() for x in lesson_files(root)}
         files |= {x: (root / x).read_bytes() for x in LINKED_FILES if (root / x).exists()}
