@@ -21,6 +21,7 @@ const BOTTOM_PADDING = 6; // between the last label and the border of a side
 const ROW_TIGHT = 58; // a node with its label on the right
 const LABEL_HEIGHT = 35; // a name and a status, with a gap below
 const HEIGHT_MIN = 174;
+const PHONE_WIDTH = 480;
 
 /** @type {(nodes: Member[]) => {master?: Member, others: Member[]}[]} */
 function shardsOf(nodes) {
@@ -105,6 +106,27 @@ function placeSide(nodes, box, isStack, places) {
 }
 
 /**
+ * Place a rack of a stack in two rows' height, so that a phone can show two of them. Clients and Sentinels share the first
+ * column, and the servers' labels go to the right. Returns that height, or 0 if the nodes don't fit this way.
+ *
+ * @type {(nodes: Member[], box: {x: number, y: number, width: number}, places: Map<string, Place>) => number}
+ */
+function placeRack(nodes, box, places) {
+  const [outer, proxies] = [[...inTier(nodes, "sentinel"), ...inTier(nodes, "client")], inTier(nodes, "proxy")];
+  const shards = shardsOf(nodes).map(({ master, others }) => (master ? [master, ...others] : others));
+  if (shards.length < 3 || shards.some(({ length }) => length > 1) || outer.length > 2 || proxies.length > 1) return 0;
+  const [height, step] = [Math.max(2 * ROW, shards.length * ROW_TIGHT) + 6, box.width / 4];
+  /** @type {(members: Member[], column: number, gap: number, label: Place["label"], room: number) => void} */
+  const stack = (members, column, gap, label, room) => members.forEach(({ name }, index) => places.set(name, {
+    x: box.x + (column + 0.5) * step, y: box.y + height / 2 + (index - (members.length - 1) / 2) * gap - (label === "below" ? 14 : 0), label, room,
+  }));
+  stack(outer, 0, ROW, "below", step);
+  stack(proxies, 1, ROW, "below", step);
+  stack(shards.flat(), 2, ROW_TIGHT, "right", 1.5 * step - 34);
+  return height;
+}
+
+/**
  * @param {Member[]} nodes
  * @param {string[][]} sides
  * @param {number} width
@@ -115,5 +137,6 @@ export function proxyLayout(nodes, sides, width) {
   const groups = sides.map((side) => nodes.filter(({ name }) => side.includes(name)));
   const weights = groups.map((group) => Math.max(columnsOf(group).length + (isStack ? 0 : 0.8), Math.min(inTier(group, "sentinel").length, 3) * 1.2, 1.4));
   return arrangeSides(weights, width, COLUMN_WIDTH_MIN, (index, box, places) =>
-    placeSide(groups[index], box, isStack, places) + (groups.length > 1 ? BOTTOM_PADDING : 0));
+    ((isStack && groups.length > 1 && width < PHONE_WIDTH && placeRack(groups[index], box, places)) || placeSide(groups[index], box, isStack, places))
+    + (groups.length > 1 ? BOTTOM_PADDING : 0));
 }

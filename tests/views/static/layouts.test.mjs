@@ -11,6 +11,7 @@ const { compactLayout } = await load("replication-model.js");
 
 /** @type {Record<string, string>} */
 const ROLES = { c: "client", p: "proxy", m: "master", r: "replica", s: "sentinel" };
+const RACKS = "c p1 m1 m2 m3 s1 | p2 r1 r2 r3 s2 s3";
 const KEYS = [{ name: "k", state: "held" }];
 
 /** @type {(names: string, changes?: Record<string, object>) => any[]} A name's first letter is its role, and a server's digit its shard. */
@@ -35,10 +36,15 @@ const clustered = (names, width, room) => readable(clusterLayout(sidesIn(names).
 const gaps = (/** @type {number[]} */ values) => values.slice(1).map((value, at) => value - values[at]);
 const mean = (/** @type {number[]} */ values) => values.reduce((sum, value) => sum + value) / values.length;
 
+test("on a phone, the two racks of a split stack leave room for a caption and the buttons", () => {
+  assert.ok(proxied(RACKS, 334).height < 450);
+  assert.deepEqual([334, 830].map((width) => proxied(RACKS, width).label("m1 r3")), [["right", "right"], ["below-right", "below-right"]]);
+});
+
 test("in every layout and at every width, nodes and their labels stay inside their side, and nodes don't touch", () => {
   const labs = [
     [tiered, ["c m r1 r2 s1 s2 s3", "c m s1 | r1 r2 s2 s3", "c1 c2 m1 m2 r1 r2 r3 r4", "c | m r1 | r2 s1"]],
-    [proxied, ["c p m1 m2 m3", "c p1 p2 m1 r1 m2 r2 s1 s2 s3", "c p1 m1 s1 | p2 r1 m2 r2 s2 s3", "c p m1 | m2", "c p m1 r1 | s1 s2 s3"]],
+    [proxied, ["c p m1 m2 m3", "c p1 p2 m1 r1 m2 r2 s1 s2 s3", "c p1 m1 s1 | p2 r1 m2 r2 s2 s3", "c p m1 | m2", "c p m1 r1 | s1 s2 s3", RACKS]],
     [clustered, ["c m1/r1 m2/r2 m3/r3", "c1 c2 m1 m2 m3", "c m1 | m2/r2 m3/r3/r4", "m1/r1/r2/r3/r4/r5 m2 m3/r6"]],
   ];
   for (const [arrange, cases] of /** @type {[typeof tiered, string[]][]} */ (labs)) {
