@@ -21,7 +21,6 @@ __all__ = [
     "bind_helpers",
     "check_finder",
     "compare_logs",
-    "connections_chart",
     "count_rejections",
     "opening_view",
     "permission_figure",
