@@ -20,7 +20,7 @@ from tests.website.visitor import (
 
 pytestmark = [pytest.mark.site, pytest.mark.browser]
 
-CHART_LESSON = "notebooks/03-sentinel/passwords"
+CHART_LESSON = "notebooks/05-sharding/consistent-hashing"
 CLUSTER_LESSON = "notebooks/04-cluster/slots-and-redirection"
 
 STORED_BYTES_SCRIPT = """
