@@ -6,7 +6,7 @@ error in a browser's console still leads to the source.
 
 import re
 
-# Only what begins a line, and inline JSDoc, can be told from a string without parsing the script.
+# Only what begins a line, and inline JSDoc, is distinguishable from a string without a parser.
 _OMITTED = re.compile(r"^[ \t]*(?://.*|/\*(?s:.*?)\*/)|/\*\* @.*?\*/", re.MULTILINE)
 
 

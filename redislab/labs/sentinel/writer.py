@@ -70,7 +70,7 @@ class SentinelWriter(NumberedWriter):
 
     @property
     def last_lookup(self) -> tuple[str, str] | None:
-        """The Sentinel that last told the client where the master is, and the server it named."""
+        """The Sentinel that answered the last master lookup, and the server that it reported."""
         pool = self._client.connection_pool
         if pool.master_address is None:
             return None

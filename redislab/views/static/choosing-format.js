@@ -3,7 +3,7 @@
 
 import { joinSentences, tr, trc, trn } from "./translate.js";
 
-const ANY = 1e12;
+export const ANY = 1e12; // a limit that the reader hasn't set
 const WORDS_FROM = 1e6; // the smallest number that is written with a word
 /** @type {[number, string][]} */
 const TIME_UNITS = [[86400, "days"], [3600, "hours"], [60, "minutes"]];

@@ -2,9 +2,9 @@
 // Chinese units, the multipliers 万 and 亿, and full-width characters are accepted in every language.
 // This mirrors redislab/choosing/quantities.py, and a test compares the results.
 
+import { ANY } from "./choosing-format.js";
 import { joinSentences, tr, trc } from "./translate.js";
 
-const ANY = 1e12;
 const LARGEST = 1e15;
 const SMALLEST = 1e-9;
 const MONTH = 730 * 3600; // a twelfth of a year, as cloud providers count it

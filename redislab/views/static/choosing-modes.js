@@ -2,7 +2,7 @@
 // They are radio buttons, which choose the plan that is shown in detail.
 
 import { planDiagram } from "./choosing-diagram.js";
-import { formatFigure, formatNumber } from "./choosing-format.js";
+import { ANY, formatFigure, formatNumber } from "./choosing-format.js";
 import { html } from "./dom.js";
 import { tr, trc } from "./translate.js";
 
@@ -10,8 +10,6 @@ import { tr, trc } from "./translate.js";
  * @typedef {import("./choosing-plans.js").Plan} Plan
  * @typedef {import("./choosing-plans.js").Gauge} Gauge
  */
-
-const ANY = 1e12; // a limit that the reader hasn't set
 
 /** @type {(value: number, unit: string) => string} */
 const brief = (value, unit) => (unit === "/s" ? `${formatNumber(value)}/s` : formatFigure(value, unit));

@@ -141,8 +141,9 @@ export default {
       const { frames, meta } = grown;
       picture.update(grown);
       answers = newAddresses(frames);
-      const marks = () => [...marksOf(grown), ...answers.map(answerMark)].sort((a, b) => a.time - b.time);
-      if (frames.length) timeline.update({ start: frames[0].time, end: frames[frames.length - 1].time, marks: marks(), spans: meta.writes ?? [], frames });
+      if (!frames.length) return;
+      const marks = [...marksOf(grown), ...answers.map(answerMark)].sort((a, b) => a.time - b.time);
+      timeline.update({ start: frames[0].time, end: frames[frames.length - 1].time, marks, spans: meta.writes ?? [], frames });
     }
     update(first);
     return {

@@ -187,7 +187,7 @@ export function outagesOf(spans) {
 }
 
 /** @type {(outage: ReturnType<typeof outagesOf>[0], now: number) => string} */
-export function describeOutage({ since, until, count }, now) {
+function describeOutage({ since, until, count }, now) {
   const seconds = (Math.min(until, now) - since).toFixed(1);
   if (count > 1) return tr("writes fail for {seconds} s", { seconds });
   return now < until ? tr("a write waits {seconds} s", { seconds }) : tr("a write waits {seconds} s, then fails", { seconds });

@@ -67,7 +67,7 @@ test("nodes and links show each one's own condition", async () => {
   assert.match(picture.nodes.at(-1).detail, /quorum 2 of 3/);
 });
 
-test("a client stays linked to the server that it was told, and waits there before its write fails", async () => {
+test("a client stays linked to the server of its last lookup, and waits there before its write fails", async () => {
   const meta = { writes: [{ writer: "w", since: 0.2, until: 6, count: 1, outcome: "failed", node: "" }] };
   const client = async (/** @type {number | null} */ since, /** @type {number} */ now) => {
     const { picture } = await show({ master: "r1", connections: { w: ["s1", "m", since] } }, { meta }, { now });
