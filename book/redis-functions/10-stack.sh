@@ -19,13 +19,6 @@ stack_address() {
 # stack_is_here NODE: this host runs that server.
 stack_is_here() { [ "$(stack_address)" = "${1-}" ]; }
 
-# stack_require_ip NODE: refuse a host name, with which the stack's Sentinels don't start.
-stack_require_ip() {
-  local byte='(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])'
-  [[ ${1-} =~ ^($byte\.){3}$byte:[1-9][0-9]{0,4}$ && ${1##*:} -le 65535 ]] ||
-    refuse "\"${1-}\" is not an IPv4 address with a port. Nothing has changed."
-}
-
 # stack_has_stopped: this host's server has stopped. If it hasn't, ask it again.
 stack_has_stopped() {
   case $(systemctl is-active redis-server) in inactive | failed) return 0 ;; esac
@@ -129,40 +122,5 @@ stack_restore() {
     wait_until is_loaded "$2" && compare_with_backup "$2" "$file"
   else
     echo "Not checked: the values on $2, because CLIENTS_PASSWORD is missing or wrong."
-  fi
-}
-
-# stack_sentinel_starts: start this host's Sentinel, and give it ten seconds to answer.
-stack_sentinel_starts() {
-  local node _
-  node=$(stack_address /etc/redis/sentinel.conf)
-  systemctl start redis-sentinel || return
-  for _ in {1..50}; do
-    [[ $(ADMIN_PASSWORD='' CLI_LIMIT=5 cli "$node" PING 2>&1) =~ PONG|NOAUTH ]] && return
-    sleep 0.2
-  done
-  return 1
-}
-
-# stack_monitor NAME MASTER: add a shard to this host's Sentinel, with the settings of its first shard.
-# SENTINEL SET can't do that, because it refuses to set a script.
-stack_monitor() {
-  local file=/etc/redis/sentinel.conf lines before
-  pool_warn_withdrawn
-  [[ ${1-} =~ ^[A-Za-z0-9._-]+$ ]] || refuse "\"${1-}\" is not a name for a shard." || return
-  stack_require_ip "${2-}" || return
-  lines=$(awk -v name="$1" -v at="${2%:*} ${2##*:}" '
-    $1 != "sentinel" { next }
-    $3 == name || $4 " " $5 == at { exit 1 }
-    $2 == "monitor" && !first { first = $3; print "sentinel monitor", name, at, $6 }
-    $3 == first && $2 ~ /^(auth-user|auth-pass|down-after-milliseconds|failover-timeout|client-reconfig-script)$/ {
-      $3 = name; print
-    }' "$file") || refuse "this Sentinel already knows $1 or $2. Nothing has changed." || return
-  systemctl stop redis-sentinel && before=$(cat "$file") && printf '\n%s\n' "$lines" >> "$file" || return
-  if stack_sentinel_starts; then
-    echo "This Sentinel has restarted with $1 at $2"
-  else
-    systemctl stop redis-sentinel && echo "$before" > "$file" && systemctl start redis-sentinel
-    refuse "this Sentinel didn't start with $1, so it has its old file again. Its log says why."
   fi
 }

@@ -1,16 +1,24 @@
 """The runbooks share one file of functions, and a wait that gives up stops its block."""
 
+import json
 import re
 import subprocess
+from collections.abc import Iterator
 from functools import cache
+from pathlib import Path
 
 import pytest
 
+from book.tools.shell_code import calls, definitions
+from book.tools.shell_functions import legacy_code
 from tests.conventions.source_files import ROOT
 from tests.procedures.functions import FUNCTIONS
 
 PAGES = {path.name: path.read_text(encoding="utf-8") for path in ROOT.glob("book/runbooks*.md")}
 DEFINITION = re.compile(r"(?m)^(\w+)\(\) ")
+LIBRARY = definitions(FUNCTIONS)
+LEGACY = set(definitions(legacy_code()))
+RELEASED = Path(__file__).with_name("released_functions.txt")
 
 pytestmark = pytest.mark.needs("bash")
 
@@ -50,10 +58,10 @@ def waiting_call():
     pattern, wider = "", "wait_until"
     while wider != pattern:
         pattern = wider
-        calls = re.compile(rf"\b({pattern})\b")
-        callers = [name for name, body in bodies().items() if calls.search(code_of(body))]
+        waiting = re.compile(rf"\b({pattern})\b")
+        callers = [name for name, body in bodies().items() if waiting.search(code_of(body))]
         wider = "|".join(sorted({"wait_until", *callers}))
-    return calls
+    return waiting
 
 
 def commands(block):
@@ -68,8 +76,8 @@ def commands(block):
     return [each for each in found if code_of(each).strip()]
 
 
-def waits_in_a_subshell(code, calls):
-    for call in calls.finditer(code):
+def waits_in_a_subshell(code, waiting):
+    for call in waiting.finditer(code):
         before, after = code[: call.start()], re.split(r"&&|\|\||[;\n]", code[call.end() :])[0]
         if before.count("(") > before.count(")") or "|" in after or re.search(r"[^|]\| *$", before):
             return True
@@ -86,11 +94,11 @@ def test_every_page_loads_the_file_and_has_no_function_or_endless_wait_of_its_ow
 
 @pytest.mark.parametrize("page", sorted(PAGES))
 def test_every_block_ends_with_the_command_that_waits(page):
-    calls = waiting_call()
-    for block in filter(calls.search, blocks(page)):
+    waiting = waiting_call()
+    for block in filter(waiting.search, blocks(page)):
         *earlier, last = map(code_of, commands(block))
-        assert not calls.search("".join(earlier)), block
-        assert not waits_in_a_subshell(last, calls), block
+        assert not waiting.search("".join(earlier)), block
+        assert not waits_in_a_subshell(last, waiting), block
 
 
 def test_no_function_is_defined_twice_or_waits_in_another_way():
@@ -129,3 +137,50 @@ def test_a_wait_says_once_what_it_is_waiting_for(tmp_path):
 def test_the_functions_that_earlier_runbooks_defined_in_two_ways_are_left_alone():
     mine = "wait_for() { echo mine; }; check() { echo mine too; }\n"
     assert bash(f"{mine}{FUNCTIONS}wait_for; check", "-eu").stdout == "mine\nmine too\n"
+
+
+def code_for_readers() -> Iterator[str]:
+    """Yield the Bash blocks of all pages and lessons, and the inline code of those for operators.
+
+    The upgrade notes don't count, because they name what is no longer in use.
+    """
+    block = re.compile(r"(?ms)^ *```bash\n(.*?)^ *```")
+    for path in sorted({*ROOT.glob("book/*.md")} - {ROOT / "book/upgrading.md"}):
+        text = path.read_text(encoding="utf-8")
+        yield from block.findall(text)
+        if path.name.startswith(("runbooks", "deploy")):
+            yield from re.findall(r"(?<!`)`([^`\n]+)`", block.sub("", text))
+    for path in ROOT.glob("notebooks/*/*.ipynb"):
+        for cell in json.loads(path.read_text(encoding="utf-8"))["cells"]:
+            yield from block.findall("".join(cell["source"]))
+
+
+def called_by(code: str) -> set[str]:
+    """Return the library's functions that the code calls, unless it defines them itself."""
+    return {call[0] for call in calls(code, LIBRARY)} - set(definitions(code))
+
+
+def test_the_legacy_file_has_exactly_the_functions_that_no_page_reaches() -> None:
+    scripts = [path.read_text(encoding="utf-8") for path in ROOT.glob("notebooks/*/stack/*.sh")]
+    reached = list(set().union(*map(called_by, [*code_for_readers(), *scripts])))
+    for name in reached:
+        reached += called_by(LIBRARY[name]).difference(reached)
+    unused, used = set(LIBRARY).difference(reached, LEGACY), LEGACY.intersection(reached)
+    assert not unused, f"move these into 90-legacy.sh: {sorted(unused)}"
+    assert not used, f"a page still uses these legacy functions: {sorted(used)}"
+
+
+def test_no_current_function_calls_a_legacy_one() -> None:
+    found = {name: called_by(code) & LEGACY for name, code in LIBRARY.items() if name not in LEGACY}
+    assert {name: callees for name, callees in found.items() if callees} == {}
+
+
+def test_every_released_function_is_still_defined() -> None:
+    defined = bash(f"{FUNCTIONS}compgen -A function", "-eu").stdout.split()
+    assert set(RELEASED.read_text(encoding="utf-8").split()).difference(defined) == set()
+
+
+def test_a_withdrawn_step_warns_on_stderr_and_goes_on() -> None:
+    done = bash(f"{FUNCTIONS}warn_withdrawn 'Lost quorum' && echo went on", "-eu")
+    assert done.stdout == "went on\n"
+    assert re.fullmatch(r'WARNING: .* withdrawn, .* lose data\. See "Lost quorum".*\n', done.stderr)

@@ -94,7 +94,7 @@ def test_the_released_blocks_still_add_a_shard_and_warn_that_they_are_withdrawn(
     assert result.ok, result
     warnings = [run(pool, f"{step} > /dev/null").output for step in (MONITOR, CHECK)]
     for output in (copied.output, result.output, *warnings):
-        assert "WARNING: this procedure is withdrawn" in output
+        assert "WARNING: this step was withdrawn" in output
     assert "Not checked" not in result.output
     assert {pool.ask(PROXY, "TTL", key) for key in others} == {-1}
     assert "only copy" not in result.output
