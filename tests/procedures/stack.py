@@ -1,29 +1,27 @@
 """The runbooks of the take-home stack, run block by block as book/runbooks-stack.md has them.
 
-They need the stack's files and scripts, so only the real programs can run them. The last procedure
-is a lost quorum on the lab of lesson 6.2, which has one replica per shard.
+They need the stack's files and scripts, so only the real programs can run them.
 """
 
 import re
 import time
 
-from redislab import StackLab
 from tests.book.stack.deployment import (
     KEYS,
     PASSWORD,
     PROXY_HOSTS,
     SENTINEL_HOSTS,
     STACK_FOLDER,
+    Deployment,
 )
 from tests.book.stack.runbooks import (
+    Operator,
     blocks,
     copied_keys,
     operated_stack,
     printed_variables,
-    skip_without_nutcracker,
 )
-from tests.procedures.harness import procedure, slow_snapshots
-from tests.procedures.proxy import finish, start_writer
+from tests.procedures.harness import Outcome, procedure
 from tests.versions.advice import REDIS_8, VALKEY
 from tests.waiting import until
 
@@ -69,29 +67,77 @@ def crash(_world, pause):
         return writes
 
 
+def with_master(text: str, stack: Deployment, shard: str, master: int) -> str:
+    """Return a Sentinel's file with another master for a shard, and no replicas."""
+    address = "{} {}".format(*stack.address(master))
+    text = re.sub(rf"(?m)^(sentinel monitor {shard}) \S+ \d+", rf"\1 {address}", text)
+    return re.sub(rf"(?m)^sentinel known-replica {shard} .*\n", "", text)
+
+
+def promote_by_hand(operator: Operator, shard: str, replicas: tuple[int, ...]) -> int:
+    """Follow step 3 of "Lost quorum" for one shard, and return its new master."""
+    stack = operator.stack
+    master = max(replicas, key=lambda host: stack.ask(host, "INFO")["slave_repl_offset"])
+    stack.ask(master, "REPLICAOF", "NO", "ONE")
+    for host in replicas:
+        if host != master:
+            stack.ask(host, "REPLICAOF", *stack.address(master))
+        stack.ask(host, "CONFIG", "REWRITE")
+    file = stack.path(33, "sentinel.conf")
+    file.write_text(with_master(file.read_text(), stack, shard, master))
+    operator.step("move-shard.sh {} {} {}".format(shard, *stack.address(master)), *PROXY_HOSTS)
+    return master
+
+
+def rebuild_server(operator: Operator, host: int, master: int) -> set[str]:
+    """Follow step 4 of "Lost quorum" on a server, and return the keys in its copy."""
+    stack = operator.stack
+    copied = operator.step("stack_stop_server && stack_copy_server", host).output
+    operator.step("mv /var/lib/redis/appendonlydir /var/aside", host)
+    file = stack.path(host, "redis.conf")
+    text = re.sub(r"(?m)^replicaof .*\n", "", file.read_text())
+    file.write_text(text + "replicaof {} {}\n".format(*stack.address(master)))
+    stack.start(host)
+    return copied_keys(stack, host, copied)
+
+
 @procedure(
     "stack-lost-quorum",
     warning="writes that had not reached the replica are lost",
     worlds=REAL,
 )
-def lost_quorum(_world, pause):
-    copy, force, move, start_sentinel, start_server = blocks("Lost quorum")
+def lost_quorum(_world: str, pause: float) -> Outcome:
+    """The page has no blocks. In place of a fence, each host stays off until it is rebuilt."""
+    survivors = {SHARD: REPLICAS, "shard-2": (25,)}
+    dead_servers = {MASTER: SHARD, 22: "shard-2", 28: "shard-2"}
     with operated_stack(pause) as operator:
         stack = operator.stack
-        crashed = operator.crash(31, 32, MASTER)
-        for host in REPLICAS:
-            copied = operator.step(copy, host, CLIENTS_PASSWORD=PASSWORD).output
+        crashed = operator.crash(31, 32, *dead_servers)
+        for host in (*REPLICAS, 25):
+            copied = operator.step("stack_copy_server", host, CLIENTS_PASSWORD=PASSWORD).output
             assert copied_keys(stack, host, copied) >= {*stack.ask(host, "KEYS", "write:*")}
-        printed = operator.retry(force, SHARD=SHARD).output
-        operator.wait()
-        operator.step(move, *PROXY_HOSTS, **printed_variables(printed))
+
+        operator.step("systemctl stop redis-sentinel", 33)
+        masters = {name: promote_by_hand(operator, name, at) for name, at in survivors.items()}
+        operator.step("systemctl start redis-sentinel", 33)
+        stack.ask(25, "CONFIG", "SET", "min-replicas-to-write", 0)
         operator.expect_writes()
-        # Without a pause, all three return at once.
-        operator.step(start_sentinel, 31, 32)
-        copied = operator.step(start_server, MASTER).output
+
+        copies = [rebuild_server(operator, at, masters[name]) for at, name in dead_servers.items()]
+        for host in (31, 32):
+            stack.install(host, STACK_FOLDER / "sentinel.conf")
+            file = stack.path(host, "sentinel.conf")
+            for shard, master in masters.items():
+                file.write_text(with_master(file.read_text(), stack, shard, master))
+            operator.step("systemctl start redis-sentinel", host)
+        until(lambda: stack.ask(22, "INFO")["master_link_status"] == "up", "no sync", seconds=60)
+        stack.ask(25, "CONFIG", "SET", "min-replicas-to-write", 1)
+
         writes = operator.finish()
-        assert copied_keys(stack, MASTER, copied) >= set(operator.lost)
-        assert operator.master(SHARD) in REPLICAS
+        assert set(operator.lost) <= set().union(*copies)
+        assert {shard: operator.master(shard) for shard in masters} == masters
+        for host in SENTINEL_HOSTS:
+            assert stack.ask(host, "SENTINEL", "CKQUORUM", SHARD).startswith("OK 3 usable")
         assert all(crashed - 1 < at < crashed + 1 for at in operator.lost.values())
         return writes
 
@@ -158,31 +204,4 @@ def restore(_world, pause):
         assert [stack.ask(host, "EXISTS", "mistake") for host in (MASTER, *REPLICAS)] == [0] * 3
         assert [key for key, at in operator.lost.items() if at <= began] == []
         assert set(operator.lost) - discarded == set()
-        return writes
-
-
-@procedure("stack-lone-sentinel", warning="writes that had not reached the replica are lost")
-def lone_sentinel(world, pause):
-    dead = ("sentinel-1", "sentinel-2", "redis-1")
-    skip_without_nutcracker(world)
-    config = slow_snapshots(world, keys=200 + 40 * pause)
-    with StackLab(world, shards=1, proxies=1, down_after_ms=2000, config=config) as lab:
-        writer = start_writer(lab)
-        lab.run_for(2)
-        for node in dead:
-            lab.kill(node)
-        lab.run_for(pause)
-        lab.wait_until(
-            lambda _: lab.cli(f"SENTINEL FAILOVER {SHARD}", "sentinel-3") == "OK",
-            timeout=60,
-            every=1,
-        )
-        lab.run_for(5)
-        for node in dead:
-            lab.run_for(pause)
-            lab.restart(node)
-        lab.wait_until(lambda now: now.settled, timeout=120, every=1)
-        assert lab.master(SHARD).name == "redis-2"
-        writes = finish(lab, writer)
-        assert writes.lost <= 1, "only a write in flight at the crash can be lost"
         return writes

@@ -34,6 +34,7 @@ NOT_SENT = re.compile(
     | \b(?:refuse|fail|problem|problem_line)\ (?:"[^"]*"|'[^']*')    # a message
     | \becho\ (?:"[^"]*"|'[^']*')(?!\ \|\ )                          # another, unless it's piped
     | "\$CLI"\ -s\ [^&|;\n]*                                         # to a copy's private server
+    | \ !?~\ /[^/\n]*/                                               # a pattern that awk looks for
     """
 )
 

@@ -9,7 +9,7 @@ settings=${SETTINGS:-/etc/stack-admin/admin.env}
 . "$settings"
 fail() { echo "stack-admin.sh: $1" >&2; exit "${2:-1}"; }
 usage='usage: stack-admin.sh status | switchover <shard> | backup <new folder> |
-  force-failover <shard> [--any-replica] | plan-restore <shard> <folder> |
+  plan-restore <shard> <folder> |
   add-password | switch-password servers|sentinels <user> (the password is on stdin) |
   servers | sentinels (these two read one command from stdin)'
 
@@ -151,7 +151,7 @@ status() {
       check_passwords sentinel "$node"
       for shard in $SHARDS; do
         [ "$(down_after "$node" "$shard")" != 86400000 ] ||
-          problem "Sentinel $node still has down-after-milliseconds 86400000 for $shard" 'Lost quorum'
+          problem "Sentinel $node still has down-after-milliseconds 86400000 for $shard. Set it to 5000" 'Check the stack'
         sees_down "$node" "$shard" &&
           problem "Sentinel $node can't reach the master of $shard, or can't log in to it"
         can_promote "$node" "$shard" || problem "Sentinel $node has no replica to promote in $shard"
@@ -301,9 +301,11 @@ switchover() {
   echo "$1 has moved from $old to $new, and accepts writes"
 }
 
-# Goes through Sentinel, because its failover gets a new epoch, which the other
-# Sentinels accept when they return. They would undo a REPLICAOF NO ONE.
+# Withdrawn, because nothing keeps a returning host from erasing the survivor's data.
+# This and the three functions after it remain so that copied blocks keep working.
 force_failover() {
+  echo 'stack-admin.sh: WARNING: force-failover was withdrawn, because it can lose data.' \
+    'See "Lost quorum" in the current runbooks.' >&2
   shard=$1 option=${2:-} alive=0
   for node in $SENTINELS; do
     named=$(named_by "$node" "$shard") && alive=$((alive + 1)) survivor=$node old=$named

@@ -137,7 +137,7 @@ class Deployment:
             for path in ("var/lib/redis", "var/log/redis"):
                 (self.root(host) / path).mkdir(parents=True)
             for file in STACK_FOLDER.iterdir():
-                self._install(host, file)
+                self.install(host, file)
         for proxy in PROXY_HOSTS:
             (self.root(proxy) / "ports").write_text(f"{self.ports[proxy]} {free_port()}\n")
 
@@ -303,7 +303,7 @@ class Deployment:
         """Return a file or commands, with absolute paths moved into a host's folder."""
         return re.sub(r"/(etc|var|usr/local)/", rf"{self.root(host)}\g<0>", text)
 
-    def _install(self, host, file):
+    def install(self, host, file):
         """Copy a lesson's file to a host, with addresses, ports and paths made local."""
         text = file.read_text(encoding="utf-8")
         text = re.sub(r"(?m)^(bind 192\.168\.200\.)\d+", rf"\g<1>{host}", text)

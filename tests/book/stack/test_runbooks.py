@@ -12,6 +12,7 @@ import pytest
 from tests.book.stack.deployment import (
     KEYS,
     NEEDS_PROGRAMS,
+    PASSWORD,
     PROXY_HOSTS,
     SENTINEL_HOSTS,
     Deployment,
@@ -32,8 +33,16 @@ pytestmark = [pytest.mark.integration, *NEEDS_PROGRAMS, pytest.mark.timeout(600)
 
 SHARD, MASTER, REPLICAS = "shard-1", 21, (24, 27)
 SWITCHOVER, _, _, RESET = blocks("Planned switchover")
-_, FORCE_FAILOVER, MOVE, _, REJOIN = blocks("Lost quorum")
+# The withdrawn blocks of "Lost quorum", as release 1.1 printed them.
+COPY, START_SENTINEL, REJOIN = "stack_copy_server", "systemctl start redis-sentinel", "stack_rejoin"
+FORCE_FAILOVER = """\
+# sentinel> PUBLISH __sentinel__:hello <message>
+# sentinel> SENTINEL FAILOVER <shard>
+stack-admin.sh force-failover "$SHARD"
+"""
+MOVE = 'move-shard.sh "$SHARD" "$IP" "$PORT"'
 REFUSALS = "TestSecondFault::test_steps_that_would_do_harm_are_refused"
+RELEASED_BLOCKS = "TestSecondFault::test_the_released_blocks_still_force_a_failover_and_warn"
 ANY_REPLICA = f"{FORCE_FAILOVER.rstrip()} --any-replica"
 BACK_UP, PLAN_RESTORE, *_ = blocks("Back up and restore")
 
@@ -83,6 +92,7 @@ def test_the_script_refuses_bad_arguments_and_fails_on_a_stack_that_is_down(tmp_
         ]:
             result = stack.run(ADMIN_HOST, "stack-admin.sh", *arguments.split())
             assert (result.status, result.output[:15]) == (status, "stack-admin.sh:"), arguments
+        assert "force-failover" not in stack.run(ADMIN_HOST, "stack-admin.sh", "help").output
         result = stack.run(ADMIN_HOST, "stack-admin.sh", "status")
         assert (result.status, result.output.count("PROBLEM")) == (1, len(stack.ports))
 
@@ -209,16 +219,21 @@ class TestSecondFault:
         Result(script, seconds=120)
         assert operator.finish().lost == 0
 
-    def test_an_old_master_that_returns_before_the_proxies_move_accepts_nothing(self, operator):
+    def test_the_released_blocks_still_force_a_failover_and_warn(self, operator):
+        stack = operator.stack
         crashed = operator.crash(31, 32, MASTER)
+        operator.step(COPY, *REPLICAS, CLIENTS_PASSWORD=PASSWORD)
         printed = operator.retry(FORCE_FAILOVER, SHARD=SHARD).output
-        operator.stack.start(MASTER)
-        until(lambda: operator.stack.is_replica(MASTER), seconds=60)
+        assert printed.count("WARNING: force-failover was withdrawn") == 1
         move_proxies(operator, printed)
-        operator.stack.start(31, 32)
+        operator.step(START_SENTINEL, 31, 32)
+        copied = operator.step(REJOIN, MASTER).output
         operator.finish()
-        assert all(at < crashed + 1 for at in operator.lost.values())
+        assert copied_keys(stack, MASTER, copied) >= set(operator.lost)
+        assert operator.master(SHARD) in REPLICAS
+        assert all(crashed - 1 < at < crashed + 1 for at in operator.lost.values())
 
+    @pytest.mark.exhaustive(repeats=RELEASED_BLOCKS)
     def test_two_racks_that_return_at_once_after_the_proxies_moved_lose_nothing(self, operator):
         crashed = operator.crash(31, 32, 24, MASTER)
         printed = operator.retry(FORCE_FAILOVER, status=1, SHARD=SHARD).output
@@ -285,6 +300,7 @@ class TestSecondFault:
         operator.finish()
         assert all(at < crashed + 1 for at in operator.lost.values())
 
+    @pytest.mark.exhaustive(repeats=RELEASED_BLOCKS)
     def test_a_majority_that_has_restarted_needs_any_replica(self, operator):
         stack = operator.stack
         crashed = operator.crash(31, 32, 33, MASTER)
@@ -344,28 +360,3 @@ class TestWarnings:
         writes = operator.finish()
         record_property("writes", str(writes))
         assert writes.lost
-
-    def test_an_old_master_and_replica_that_return_before_the_proxies_move_lose_writes(
-        self, operator
-    ):
-        operator.crash(31, 32, 24, MASTER)
-        operator.retry(FORCE_FAILOVER, status=1, SHARD=SHARD)
-        wait_for_the_end_of_the_failover(operator.stack)
-        returned = time.monotonic()
-        operator.stack.start(MASTER, 24)
-        until(lambda: operator.stack.is_replica(MASTER), seconds=60)
-        operator.stack.start(31, 32)
-        operator.finish()
-        assert any(at > returned for at in operator.lost.values())
-
-    def test_sentinels_that_return_without_the_survivor_undo_the_failover(self, operator):
-        stack = operator.stack
-        operator.crash(31, 32, MASTER)
-        move_proxies(operator, operator.retry(FORCE_FAILOVER, SHARD=SHARD).output)
-        promoted = operator.master(SHARD)
-        stack.kill(33)
-        stack.start(MASTER, 31, 32)
-        only_there = {*stack.ask(promoted, "KEYS", "*")} - {*stack.ask(MASTER, "KEYS", "*")}
-        assert only_there
-        until(lambda: stack.good_replicas(MASTER) == 2, "the old master got no replicas", 90)
-        assert stack.ask(promoted, "EXISTS", *only_there) == 0
