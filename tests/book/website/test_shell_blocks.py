@@ -22,6 +22,7 @@ stack-admin.sh servers <<EOF
 sentinel monitor mymaster
 EOF
 CLI_LIMIT=5 cli "$is_master" PING
+is_master[a]=1
 """
 
 
