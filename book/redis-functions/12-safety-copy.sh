@@ -26,6 +26,24 @@ read_copy() (
     with_spare "$folder" no "$CLI" -s "$folder/socket" "${@:2}" && rm -r "$folder"
 )
 
+# put_back FILE NODE: add the keys of a snapshot that NODE lacks, with their expiry times. It overwrites nothing.
+# NODE is a master, or any node of a Cluster.
+put_back() (
+  CLI_LIMIT=5
+  require_address "${2-}" || exit
+  [ -f "$1" ] || refuse "\"$1\" is not a file. Name a copy's dump.rdb. Nothing has changed." || exit
+  reply=$(cli "$2" -e PING 2>&1) || refuse "$2 can't take keys (${reply:-no answer}). Nothing has changed." || exit
+  { is_master "$2" || has_field "$2" cluster_enabled 1; } > /dev/null ||
+    refuse "$2 is a replica. Name its master. Nothing has changed." || exit
+  require_backup "$1" && folder=$(mktemp -d) && ln -s "$(realpath "$1")" "$folder/dump.rdb" || exit
+  counts=$(with_spare "$folder" no copy_keys "$folder/socket" "$2") || {
+    [ -z "$counts" ] || refuse "only ${counts% *} keys are known to be back. Remove the cause, and repeat this."
+    exit 1
+  }
+  rm -r "$folder"
+  echo "OK: put back ${counts% *} keys. Another ${counts#* } existed already, and were not changed."
+)
+
 cannot_copy() { refuse "no safety copy of $1: $2. To go on without a copy, set SKIP_SAFETY_COPY=yes."; }
 
 # report_copy NODE FILE: verify a snapshot, and print its number of keys and how to read it.
@@ -88,29 +106,51 @@ copy_by_sync() {
 }
 
 # copy_by_dump NODE: copy key after key into the spare server of the current folder. A Cluster node would hide some.
-copy_by_dump() (
+copy_by_dump() { has_field "$1" cluster_enabled 0 > /dev/null && copy_keys "$1" ./socket > /dev/null && save_spare . > /dev/null; }
+
+# any_cli SERVER COMMAND: run cli, and follow redirects. SERVER may also be the path of a spare server's socket.
+any_cli() { if [[ $1 = */* ]]; then env -u REDISCLI_AUTH -u VALKEYCLI_AUTH "$CLI" -s "$@"; else cli "$1" -c "${@:2}"; fi; }
+
+# copy_keys FROM TO: copy the keys that TO lacks. Print how many it added, and how many existed, even after an error.
+# Each command handles one key, so other clients get their turn in between.
+copy_keys() (
   set -o pipefail
-  script='local page = redis.call("SCAN", ARGV[1], "COUNT", 1000)
-    local out = {page[1], "\n"}
-    for _, key in ipairs(page[2]) do
-      local value, ttl = redis.call("DUMP", key), redis.call("PTTL", key)
-      if value then
-        out[#out + 1] = "*5\r\n"
-        for _, word in ipairs({"RESTORE", key, string.format("%.0f", ttl < 0 and 0 or ttl + 1), value, "REPLACE"}) do
-          out[#out + 1] = "$" .. #word .. "\r\n" .. word .. "\r\n"
-        end
-      end
-    end
-    return table.concat(out)'
-  has_field "$1" cluster_enabled 0 > /dev/null && databases=$(cli "$1" -e INFO keyspace | sed -n 's/^db\([0-9]*\):.*/\1/p') || exit
+  CLI_LIMIT=${WAIT_LIMIT:-180} added=0 existed=0
+  databases=$(any_cli "$1" -e INFO keyspace | sed -n 's/^db\([0-9]*\):.*/\1/p') || exit
+  # With -n, redis-cli would fall back to database 0.
+  for db in $databases; do
+    any_cli "$2" -e SELECT "$db" > /dev/null || refuse "$2 has no database $db. Nothing has changed." || exit
+  done
+  trap 'echo "$added $existed"' EXIT
   for db in $databases; do
     cursor=''
-    echo "SELECT $db"
     while [ "$cursor" != 0 ]; do
-      CLI_LIMIT=60 cli "$1" -e -n "$db" --raw EVAL_RO "$script" 0 "${cursor:-0}" > page && read -r cursor < page && tail -n +2 page || exit
+      page=$(any_cli "$1" -e -n "$db" --no-raw SCAN "${cursor:-0}" COUNT 200) || exit
+      cursor=$(sed -n '1s/^1) "\(.*\)"$/\1/p' <<< "$page") keys=$(sed -n '2,$s/^[^"]*"/"/p' <<< "$page")
+      [ "$cursor" ] || exit
+      [ "$keys" ] || continue
+      replies=$(restore_commands "$1" "$db" "$keys" | any_cli "$2" -n "$db" --no-raw | only_replies) || true
+      read -r new old gone < <(awk '/^OK$/ { new++ } /BUSYKEY/ { old++ } /^PONG$/ { gone++ }
+        END { print new + 0, old + 0, gone + 0 }' <<< "$replies")
+      added=$((added + new)) existed=$((existed + old))
+      ((new + old + gone == $(wc -l <<< "$keys"))) ||
+        refuse "a key was not copied to $2: $(grep -m 1 -vE '^(OK|PONG|)$|BUSYKEY' <<< "$replies" || echo 'a server gave no answer, or WAIT_LIMIT is too short')" || exit
     done
-  done | "$CLI" -s socket --pipe > /dev/null && rm -f page && save_spare . > /dev/null
+  done
 )
+
+# restore_commands SERVER DB KEYS: print a RESTORE for each line of KEYS, or a PING if that key has gone.
+# With --no-raw, redis-cli quotes binary strings in the form that it also reads.
+restore_commands() {
+  awk '{ print "PEXPIRETIME " $0; print "DUMP " $0 }' <<< "$3" | any_cli "$1" -n "$2" --no-raw | only_replies |
+    paste <(printf '%s\n' "$3") - - | awk -F '\t' '
+      !sub(/^\(integer\) /, "", $2) || $3 !~ /^("|\(nil\))/ { print "Could not read " $1 ": " substr($2 " " $3, 1, 200) > "/dev/stderr"; exit 1 }
+      $2 == "-2" || $3 == "(nil)" { print "PING"; next }
+      { print "RESTORE", $1, ($2 == "-1" ? 0 : $2), $3, "ABSTTL" }'
+}
+
+# only_replies: drop the notes that redis-cli prints after a redirect or a slow reply.
+only_replies() { LC_ALL=C grep -avE '^(-> Redirected|\([0-9.]+s\)$)'; }
 
 # config_value FILE NAME: print a setting of a configuration file.
 config_value() { sed -n "s/^$2 \+\"\?\([^\"]*\).*/\1/p" "$1" | tail -n 1 | grep .; }

@@ -65,6 +65,11 @@ def reader(output):
     return re.findall(r"To read them: (.*)", output)[-1]
 
 
+def script_calls(client):
+    stats = client.info("commandstats")
+    return sum(stats[name]["calls"] for name in stats if re.match("cmdstat_(eval|fcall)", name))
+
+
 @on_every_server()
 @pytest.mark.parametrize("place", ["", ELSEWHERE], ids=["this host", "another host"])
 def test_running_servers_are_copied_whole(place, bash):
@@ -75,7 +80,9 @@ def test_running_servers_are_copied_whole(place, bash):
         wait_for_key(lab, [replica], "last")
 
         def check(node):
+            scripts = script_calls(lab.client(node))
             output = bash(f"{place}safety_copy {address(node)}")
+            assert script_calls(lab.client(node)) == scripts
             assert f"Copied {address(node)}: {KEYS + 3} keys" in output
             assert 0 < int(bash(f"{reader(output)} -n 3 TTL expiring")) <= 3600
             compare = reader(output).replace("read_copy", f"compare_with_backup {address(node)}")

@@ -96,8 +96,15 @@ def test_triage_finds_the_nodes_and_says_why_one_is_silent(host):
     assert "(3 of 3)" in host.report
     assert "not an address" in host.run(f"triage {HOST}", status=1)
 
+    assert "WARNING" not in host.report
+    master.call("CONFIG SET masterauth wrong")
+    warning = f"WARNING: {replica} would reject the masterauth of {master}"
+    assert host.triage() == set()
+    assert warning in host.report
     master.call("CONFIG SET min-replicas-to-write 2")
     assert host.triage() == {CRASH}
+    assert warning in host.report
+    master.call(f"CONFIG SET masterauth {PASSWORD}")
     assert ["NOREPLICAS" in line for line in host.problems] == [True]
     master.call("CONFIG SET min-replicas-to-write 0")
     replica.call("CONFIG SET replica-priority 0")
@@ -406,7 +413,7 @@ def test_a_sync_that_the_replica_cannot_store(host):
 
 # ---- An OOM kill or a failed fork ----
 
-FIND_KILL, SAVE_AGAIN = block("dmesg"), block("BGSAVE")
+FIND_KILL, SAVE_AGAIN = block("dmesg"), block("has_saved")
 
 
 def limit_memory(host, node, size):
@@ -526,14 +533,16 @@ def test_an_oom_kill_of_the_server(host):
 # ---- Two masters ----
 
 STOP_LOSER, REJOIN = block("stop_loser"), block("rejoin_loser")
+RELEASED_REJOIN = REJOIN.replace(" winner-is-copied", "")
 
 
-def resolve(host, winner, loser, repair=lambda: None, **variables):
-    """Write to both masters, and follow steps 2 to 4."""
+def resolve(host, winner, loser, repair=lambda: None, rejoin=REJOIN, **variables):
+    """Write to both masters, and follow the steps."""
     for node, key in ((winner, "kept"), (loser, "lost")):
         until(lambda n=node, k=key: "OK" in host.run(f"cli {n} SET {k} yes"))
     assert TWO_MASTERS in host.triage(), host.report
 
+    copied = host.run(block("safety_copy"), WINNER=winner)
     assert "Stopped" in host.run(STOP_LOSER, LOSER=winner, WINNER=winner, status=1)
     nodes = {"LOSER": loser, "WINNER": winner, **variables}
     assert "Stopped" in host.run(STOP_LOSER, **nodes, ME="another-host", status=1)
@@ -550,17 +559,22 @@ def resolve(host, winner, loser, repair=lambda: None, **variables):
     assert loser.config.read_text() == config
 
     repair()
-    refused = host.run(REJOIN, **nodes, LOSER_COPY=saved, SAFETY_DIR=loser.config, status=1)
+    refused = host.run(
+        RELEASED_REJOIN, **nodes, LOSER_COPY=saved, SAFETY_DIR=loser.config, status=1
+    )
     assert "Stopped: no safety copy" in refused
     host.run(f"server_answers {loser}", status=1)
-    rejoined = host.run(REJOIN, **nodes, LOSER_COPY=saved)
+    rejoined = host.run(rejoin, **nodes, LOSER_COPY=saved)
+    assert (f"Copied {winner}: 1 keys" in rejoined) == (rejoin == RELEASED_REJOIN)
     assert f"OK: {loser} is in sync with {winner}" in rejoined
     host.wait_for_triage()
     assert host.run(f"cli {loser} KEYS '*'").split() == ["kept"]
     assert "replicaof" not in winner.config.read_text()
 
     assert host.run(f"echo GET lost | {block('read_copy')}", LOSER_COPY=saved) == "yes\n"
-    assert host.run(re.search("read_copy .*", rejoined)[0] + " GET kept") == "yes\n"
+    assert host.run(re.search("read_copy .*", copied)[0] + " GET kept") == "yes\n"
+    assert "put back 1 keys" in host.run(block("put_back"), **nodes, LOSER_COPY=saved)
+    assert winner.client.get("lost") == b"yes"
 
 
 @on_every_server()
@@ -570,7 +584,7 @@ def test_two_masters_after_a_failover_by_hand(host):
     new.wait_for_field("master_link_status", "up")
     assert "Stopped" in host.run(STOP_LOSER, LOSER=new, WINNER=old, status=1)
     new.call("REPLICAOF NO ONE")
-    resolve(host, new, old)
+    resolve(host, new, old, rejoin=RELEASED_REJOIN)
 
 
 @on_every_server()
@@ -602,7 +616,14 @@ def test_two_masters_under_sentinel(host):
     stale.config.unlink()
     swapped = host.run(STOP_LOSER, LOSER=new, WINNER=old, SENTINELS=sentinel, status=1)
     assert "it is the winner" in swapped
+
+    # The loser's own Sentinel, as a forced failover leaves it. Only its file and service matter.
+    own, calls = host.folder / "etc/redis/own-sentinel", host.folder / "etc/redis/calls"
+    monitor = f"sentinel monitor mymaster {HOST} {{}} 2\n"
+    own.write_text(f"{monitor.format(old.port)}sentinel config-epoch mymaster 9\n")
     resolve(host, new, old, SENTINELS=sentinel)
+    assert own.read_text() == monitor.format(new.port)
+    assert calls.read_text().split() == ["stop", "stop", "start"]
 
 
 @on_every_server()

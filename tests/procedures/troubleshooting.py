@@ -38,7 +38,10 @@ ME={HOST} HOST1={HOST} ADMIN_PASSWORD={PASSWORD} SENTINEL_PASSWORD={SENTINEL_PAS
 CLI_LIMIT={TIMEOUT_S} WAIT_LIMIT={TIMEOUT_S} WAIT_INTERVAL=0.2
 SAFETY_DIR=/var/lib/redis/copies
 SLOW_MS=1000000   # a busy machine can make any command slow
-systemctl() {{ [ "$1" = stop ] || "$SERVER" "/etc/redis/${{2#redis-}}.conf" --daemonize yes; }}
+systemctl() {{
+  if [ "$2" = redis-26379 ]; then echo "$1" >> /etc/redis/calls; return; fi
+  [ "$1" = stop ] || "$SERVER" "/etc/redis/${{2#redis-}}.conf" --daemonize yes
+}}
 """
 
 
@@ -169,6 +172,7 @@ class Host:
         lines = [FUNCTIONS, _SHELL, recording_cli(log)]
         lines += [f"{name}='{value}'" for name, value in variables.items()]
         text = "\n".join([*lines, block("FAULTY_PORT="), script]).replace("< 26379", "< 20000")
+        text = text.replace("/26379.conf", "/own-sentinel")  # a name that triage doesn't look for
         text = re.sub(r"(?<!\w)/(etc|var/log|var/lib)/redis\b", rf"{self.folder}\g<0>", text)
         file = self.folder / "script.sh"  # the functions are too long for an argument
         file.write_text(text, encoding="utf-8")
@@ -195,7 +199,8 @@ class Host:
         assert status == f"status {int(bool(problems))}", self.report
         assert f"REDIS_FUNCTIONS_VERSION={version.split()[-1]}\n" in FUNCTIONS
         assert checked.startswith("Checked " if problems else "OK: found no problem. Checked ")
-        assert all(line.startswith((HOST, "PROBLEM: ", "NOTE: ")) for line in lines), self.report
+        starts = (HOST, "PROBLEM: ", "WARNING: ", "NOTE: ")
+        assert all(line.startswith(starts) for line in lines), self.report
         assert len(set(lines)) == len(lines), self.report
         self.problems = problems
         assert ("gave no answer in" in self.report) == ("may only be cut off" in self.report)
