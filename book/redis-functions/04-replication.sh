@@ -83,6 +83,8 @@ server_problems() {
 check_replication() {
   local problems
   problems=$(server_problems) || return
+  # shellcheck disable=SC2086  # a list of addresses
+  deployment_warnings $SERVERS
   echo "${problems:-OK: of $SERVERS, one is the master and accepted a write, and the others follow it with their links up. Their data was not compared.}"
   [ -z "$problems" ]
 }

@@ -27,20 +27,42 @@ aof_to_snapshot() {
   with_spare "$1" yes save_spare "$1"
 }
 
-# require_backup FILE: refuse unless the installed version can read this snapshot.
-require_backup() {
-  check_rdb "${1:?}" > /dev/null ||
-    refuse "${CLI%cli}check-rdb rejects $1. It is missing, damaged, or from a newer version."
+# require_backup_file FILE: refuse unless this host has the file.
+require_backup_file() {
+  [ "${1-}" ] || refuse "set BACKUP_FILE to the backup's path on this host." || return
+  [ -f "$1" ] || refuse "there is no backup \"$1\" on this host. Check the path, or copy the file here."
 }
 
-# can_restore NODE FILE: refuse unless this host's server would keep the restored data.
-can_restore() {
+# require_backup FILE: refuse unless the installed version can read this snapshot.
+require_backup() {
+  require_backup_file "${1-}" || return
+  check_rdb "$1" > /dev/null || refuse "${CLI%cli}check-rdb rejects $1. It is damaged, or from a newer version."
+}
+
+# require_no_replica NODE: refuse unless this host's server would keep restored data.
+require_no_replica() {
   if CLI_LIMIT=5 is_replica "${1:?}" &> /dev/null || grep -qE '^(replicaof|slaveof) ' "${CONF:?}"; then
     refuse "$1 is a replica, or $CONF makes it one, so it would discard the backup. Restore on the master."
-  else
-    require_backup "$2"
   fi
 }
+
+# can_restore NODE FILE: refuse unless this host's server would keep the restored data, and replace_data has room.
+can_restore() {
+  local bytes backup
+  require_no_replica "${1:?}" && require_backup "${2-}" || return
+  [ -d "${DIR-}" ] || refuse "set DIR to the folder of this host's server." || return
+  bytes=$(CLI_LIMIT=5 info_field "$1" used_memory 2> /dev/null) || bytes=0
+  backup=$(size_of "$2")
+  can_copy_for_restore "$1" "$bytes" "$2" || return
+  [ "${SKIP_SAFETY_COPY-}" = yes ] || has_room "$DIR" "$backup" ||
+    refuse "there is no room for the backup's $((backup / 1048576 + 1)) MB in $DIR. Free some." || return
+  # This is only a warning, because a snapshot is often much smaller than the data in memory.
+  has_room "$DIR" $((backup + bytes)) ||
+    echo "Warning: $DIR may need $(((backup + bytes) / 1048576 + 1)) MB for the backup and the server's last snapshot. Free some first."
+}
+
+# can_copy_for_restore NODE MEMORY FILE: refuse unless the safety copy fits, even on a disk that also gets the backup.
+can_copy_for_restore() { can_copy "$1" $((3 * ($2 + $(size_of "$DIR"/appendonly*)) + $(size_of "$3"))); }
 
 # describe_backup FILE: print a snapshot's number of keys, and when it was taken.
 describe_backup() {
@@ -62,9 +84,9 @@ warn_of_other_history() {
 # Destroys: this server's data, and its replicas' when it starts. It takes a safety copy, which choose_undo finds.
 replace_data() {
   local node other sum target=dump.rdb old='the files of the stopped server' is_running='' bytes=0 also_replaced=()
-  node=$(own_server) && require_own_files && require_backup "${1:?}" || return
+  node=$(own_server) && require_own_files && require_backup "${1-}" || return
   if server_answers "$node"; then
-    can_restore "$node" "$1" && old="the $(count_keys "$node") keys of" is_running=yes || return
+    require_no_replica "$node" && old="the $(count_keys "$node") keys of" is_running=yes || return
     warn_of_other_history "$node" "$1"
     bytes=$(info_field "$node" used_memory)
   fi
@@ -75,17 +97,20 @@ replace_data() {
     [ "$other" = "$node" ] || ! server_answers "$other" || has_writes_of "$node" "$other" 2> /dev/null || also_replaced+=("$other")
   done
   # The copy comes after the stop, so that it has the last write. A lack of room should show before.
-  can_copy "$node" $((3 * (bytes + $(size_of "$DIR"/appendonly*)))) || return
+  can_copy_for_restore "$node" "$bytes" "$1" || return
   echo "Replacing $old $node with the $(describe_backup "$1")."
   # With an AOF, Redis ignores dump.rdb, so the snapshot has to become the AOF.
   if grep -q '^appendonly yes' "$CONF"; then target=appendonly.aof; fi
-  install -m 600 -o redis -g redis "$1" "$DIR/restoring" && sum=$(sha256sum < "$DIR/restoring" | cut -c 1-16) &&
+  install -m 600 -o redis -g redis "$1" "$DIR/restoring" && sum=$(short_sum "$DIR/restoring") &&
     { [ -z "$is_running" ] || cli "$node" -e SHUTDOWN SAVE; } && systemctl stop redis-6379 || return
   safety_copy "$node" "${also_replaced[@]}" || refuse "$node is stopped, and still has its data. Repeat this step, or start it." || return
   echo "$(date +%s) $sum ${SAFETY_COPY:+$SAFETY_COPY/${node/:/-}}" >> "$DIR/restores.log" && BEFORE=$(copy_to_undo) &&
     rm -rf "$DIR"/appendonly* "$DIR/dump.rdb" && mv "$DIR/restoring" "$DIR/$target" &&
     echo "$node is stopped, and has the snapshot.${BEFORE:+ The old data is in BEFORE=$BEFORE}"
 }
+
+# short_sum FILE: print the checksum by which restores.log knows a snapshot.
+short_sum() { sha256sum < "$1" | cut -c 1-16; }
 
 # copy_to_undo: print the folder of the copy from before the last restore. If that only repeated
 # a restore of the same day, its copy holds the backup, so this is the copy from before the first.
@@ -95,17 +120,26 @@ copy_to_undo() {
 }
 
 # choose_undo: list the copies that restores have taken on this host, and set BACKUP_FILE to the one that undoes the last.
+# If the last restore was an undo, it chooses the same copy again.
 choose_undo() {
-  local folder file
+  local folder file sum last undo=''
   BACKUP_FILE=''   # so that the next step can't restore the backup once more
   [ -s "${DIR:?}/restores.log" ] || refuse "this host has restored nothing. Run this where you replaced the data." || return
-  while read -r _ _ folder; do
-    for file in ${folder:+"${folder%/*}"/*/dump.rdb}; do [ ! -e "$file" ] || echo "Kept: $(describe_backup "$file")"; done
+  last=$(tail -n 1 "$DIR/restores.log" | cut -d' ' -f2)
+  while read -r _ sum folder; do
+    for file in ${folder:+"${folder%/*}"/*/dump.rdb}; do
+      [ -e "$file" ] || continue
+      echo "Kept: $(describe_backup "$file")"
+      [[ $sum = "$last" || $(short_sum "$file") != "$last" ]] || undo=$file
+    done
   done < "$DIR/restores.log"
   folder=$(copy_to_undo)
-  [ "$folder" ] || refuse "the last restore took no safety copy." || return
-  [ -e "$folder/dump.rdb" ] || refuse "$folder has no snapshot. Look at its files, or set BACKUP_FILE to another copy." || return
-  require_backup "$folder/dump.rdb" && BACKUP_FILE=$folder/dump.rdb &&
+  file=${undo:-$folder/dump.rdb}
+  [ -z "$undo" ] || echo "Warning: the last restore was already an undo. If it finished, stop here, because this only repeats it." \
+    "${folder:+To reverse it instead, set BACKUP_FILE=$folder/dump.rdb}"
+  [ "$undo$folder" ] || refuse "the last restore took no safety copy." || return
+  [ -e "$file" ] || refuse "$folder has no snapshot. Look at its files, or set BACKUP_FILE to another copy." || return
+  require_backup "$file" && BACKUP_FILE=$file &&
     echo "The undo will restore the $(describe_backup "$BACKUP_FILE"). For another copy, set BACKUP_FILE."
 }
 
@@ -205,8 +239,7 @@ list_values() (
 # On a Cluster master, a file of slot numbers limits that to the keys of those slots.
 compare_with_backup() {
   local folder missing different others huge
-  require_address "${1-}" || return
-  [ -f "${2-}" ] || refuse "there is no backup \"${2-}\"." || return
+  require_address "${1-}" && require_backup_file "${2-}" || return
   (($# < 3)) || { grep -qs '[0-9]' "$3" && ! grep -q '[^0-9[:space:]]' "$3"; } ||
     refuse "\"$3\" is not a file of slot numbers." || return
   # The server comes first, so that a key that expires meanwhile doesn't count as missing.

@@ -8,9 +8,20 @@ id_of() { cli "${1:?}" CLUSTER MYID | grep -xE '[0-9a-f]{40}'; }
 # own_line NODE: print what CLUSTER NODES says about the node itself.
 own_line() { cli "${1:?}" CLUSTER NODES | grep myself; }
 
+# seed_view: print the seed node's CLUSTER NODES. If it gives none, say so on standard error, and fail.
+seed_view() {
+  local seed=${NODE:-${SEED_NODE:?}}
+  cli "$seed" CLUSTER NODES | grep connected && return
+  problem_line "$seed doesn't list its cluster. Check the password, or set $([ "${NODE-}" ] || echo SEED_)NODE to another node" "A crash" >&2
+  return 1
+}
+
+# seed_answers: a check calls this first, because without the seed node it would judge an empty list of nodes.
+seed_answers() { { CLI_LIMIT=5 seed_view > /dev/null; } 2>&1; }
+
 # nodes [master|slave]: print the addresses of the nodes that aren't flagged as failed.
 nodes() {
-  cli "${NODE:-${SEED_NODE:?}}" CLUSTER NODES | awk -v role="${1:-.}" '
+  seed_view | awk -v role="${1:-.}" '
     NF >= 8 && $3 ~ role && $3 !~ /,fail|noaddr|handshake/ { sub(/@.*/, "", $2); print $2 }' | sort
 }
 
@@ -94,9 +105,8 @@ all_know_epoch() {
 
 # all_up: every node answers. Each is asked, because it takes a while to flag a dead one.
 all_up() {
-  local CLI_LIMIT=5 seed=${NODE:-${SEED_NODE:?}} view id address flags status=0
-  view=$(cli "$seed" CLUSTER NODES | grep connected) ||
-    { problem_line "$seed doesn't list its cluster. Check the password, or set $([ "${NODE-}" ] || echo SEED_)NODE to another node" "A crash"; return 1; }
+  local CLI_LIMIT=5 view id address flags status=0
+  { view=$(seed_view 2>&3); } 3>&1 || return
   while read -r id address flags _; do
     [[ $flags != *handshake* ]] || continue
     if [[ $flags =~ ,fail|noaddr ]] || [ "$(id_of "${address%@*}" 2> /dev/null)" != "$id" ]; then
@@ -144,6 +154,7 @@ masters_have_quorum() {
 # shards_have_nodes: every dead master has a replica that answers.
 shards_have_nodes() {
   local id address status=0
+  seed_answers || return
   while read -r id address; do
     [[ -z $id || $(live_replicas "$id") ]] ||
       { problem_line "the shard of $address has no node left" "Lost quorum"; status=1; }
@@ -154,6 +165,7 @@ shards_have_nodes() {
 # no_migration_runs: no atomic slot migration is under way.
 no_migration_runs() {
   local CLI_LIMIT=5 node running
+  seed_answers || return
   running=$(
     migrations | awk '$3 !~ /^(completed|success|cancell?ed|failed)$/ { print $1 }'
     for node in $(nodes master); do   # Redis retries an import that has failed
@@ -168,6 +180,7 @@ no_migration_runs() {
 # slots_are_stable: each slot has one master that answers, and none is moving.
 slots_are_stable() {
   local CLI_LIMIT=5 map slot status=0
+  seed_answers || return
   map=$(slots 2> /dev/null)
   covers_each_slot_once <<< "$map" ||
     { problem_line "some slots have no master, or two" "A crash"; status=1; }
@@ -181,6 +194,7 @@ slots_are_stable() {
 # no_stray_keys: no master has keys of another's slot, as an abandoned migration leaves them.
 no_stray_keys() {
   local node used slot status=0
+  seed_answers || return
   for node in $(nodes master); do
     [ "$(cli "$node" DBSIZE)" != 0 ] || continue
     # Redis 8.8 counts no keys in another master's slot, but DBSIZE includes them.
@@ -222,6 +236,7 @@ masters_have_replicas() {
 nodes_agree() {
   local seed=${NODE:-${SEED_NODE:?}}
   CLI_LIMIT=5 cli "$seed" --cluster check "$seed" > /dev/null 2>&1 && return
+  seed_answers || return
   problem_line "the nodes disagree about the slots, which is normal only for a few seconds" "Check the deployment"
   return 1
 }
@@ -239,6 +254,7 @@ cluster_is_whole() {
 # try_writes: write 50 keys, which spread over the masters and expire after a minute.
 try_writes() {
   local replies
+  seed_answers || return
   replies=$(printf 'SET runbook:%s 1 EX 60\n' {1..50} | CLI_LIMIT=30 cli "${NODE:-${SEED_NODE:?}}" -c 2>&1 | grep -v Redirected | sort -u)
   echo "writes: $replies"
   [ "$replies" = OK ]
@@ -256,6 +272,7 @@ check_cluster() {
     shards_have_nodes
   fi
   mapfile -t up < <(CLI_LIMIT=5 nodes)
+  SENTINELS='' deployment_warnings "${up[@]}"
   ! leftover_settings "${up[@]}" | grep . && ((status == 0)) || return 1
   try_writes || { problem_line "writes fail. Unless the error is CLUSTERDOWN, look it up" "Lost quorum"; return 1; }
   echo "OK: all $(nodes | wc -l) nodes answer and agree, each slot has one master and isn't moving," \

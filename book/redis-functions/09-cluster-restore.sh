@@ -26,7 +26,8 @@ saved_slots() { awk -v saved="$2" '$1 == saved' "$1/slots" | each_slot | grep .;
 # check_backup FOLDER: the backup is complete, and the installed version can read it.
 check_backup() {
   local saved
-  { [ -f "${1:?}/slots" ] && covers_each_slot_once < "$1/slots"; } || refuse "$1 has no complete slot map. Use another backup." || return
+  { [ -f "${1-}/slots" ] && covers_each_slot_once < "$1/slots"; } ||
+    refuse "\"${1-}\" is missing on this host, or has no complete slot map. Check BACKUP_FOLDER, or use another backup." || return
   while read -r saved _; do
     keys_in_rdb "$1/$saved.rdb" > /dev/null || refuse "this version can't read $1/$saved.rdb. Use another backup." || return
     echo "$saved: $(describe_backup "$1/$saved.rdb")"
@@ -38,6 +39,8 @@ check_backup() {
 # back_up_cluster FOLDER: save each master's snapshot, and last the slot map, unless a slot has moved.
 back_up_cluster() {
   local history map node
+  [ "${1-}" ] || refuse "set BACKUP_FOLDER to the path of a new folder." || return
+  seed_answers || return
   history=$(slot_history)
   slots_are_stable || refuse "a backup would miss keys. Solve that first." || return
   no_stray_keys || echo 'The backup goes on, but a restore drops stray keys. Solve that, and take another.'

@@ -243,7 +243,8 @@ def restore_a_snapshot(world, pause):
         assert "lacks 2 of the backup's keys" in compare[1]
         replace = section("Back up and restore")[1]
         assert "is a replica" in shell.run(replace, on=lab.replicas[0])[1]
-        assert "rejects missing" in shell.run(f"(BACKUP_FILE=missing; {replace})", on=lab.master)[1]
+        for file, reason in (("missing", 'no backup "missing"'), ("", "set BACKUP_FILE")):
+            assert reason in shell.run(f"(BACKUP_FILE={file}; {replace})", on=lab.master)[1]
         restore(lab, shell)
         restored = lab.now - pause
         outcome = finish(lab, writer)

@@ -43,7 +43,9 @@ def changes_in(text):
 
 SOURCES = [*ROOT.glob("book/runbooks*.md"), ROOT / "notebooks/06-choosing/stack/stack-admin.sh"]
 TEXT = "\n".join([FUNCTIONS, *(each.read_text("utf-8") for each in SOURCES)])
-CHANGES = changes_in(TEXT)
+RELEASED = {("down-after-milliseconds", "86400000")}
+"""Changes that no page makes any more, but that a block copied from an earlier release does."""
+CHANGES = changes_in(TEXT) | RELEASED
 DENIALS = sorted(set(re.findall(r"ACL SETUSER \w+(?: -[a-z]+)+", TEXT)))
 """The commands that a runbook forbids. One that the reader chooses to forbid is their policy."""
 LASTING_NAMES = set(" ".join(LASTING.values()).split())
