@@ -5,7 +5,7 @@
 # A `# Destroys:` line marks a function that deletes or overwrites data.
 # It is generated from book/redis-functions/ by `python -m book.tools.shell_functions`.
 
-export REDIS_FUNCTIONS_VERSION=1.1.0+1ec1fca6
+export REDIS_FUNCTIONS_VERSION=1.1.0+9e3858cd
 
 # ---- Reach a node ----
 
@@ -200,7 +200,7 @@ reload_certificate() {
 
 # ---- Troubleshoot ----
 
-# triage [NODE...]: print each node's role, a line for each problem, and what was checked. It changes nothing.
+# triage [NODE...]: print each node's role, a line for each problem and warning, and what was checked. It changes nothing.
 # Name the nodes of one Cluster, or one master with its replicas and Sentinels. The default is
 # every port that has a file in /etc/redis, on the guide's three hosts.
 triage() {
@@ -219,6 +219,7 @@ triage() {
   problems=$(awk '/^PROBLEM/ && !seen[$0]++' <<< "$facts" | grep -vFf <(fact_lines explains)) || true
   checked=$(fact_lines checked | awk '!seen[$0]++ { printf "; %s", $0 }')
   checked="which nodes answer ($(fact_lines id | wc -l) of $(fact_lines node | wc -l))$checked."
+  triage_warnings
   [ "$problems" ] || { echo "OK: found no problem. Checked $checked"; return; }
   echo "$problems"
   [[ $facts != *'gave no answer in'* ]] || echo 'NOTE: a silent node may only be cut off, and still take writes.' \
@@ -288,6 +289,14 @@ triage_settings() {
   ((${#nodes[@]} == 0)) || echo "checked the settings that runbooks change temporarily"
   mapfile -t nodes < <(fact_lines node | awk '$2 ~ /^sentinel/ { print $1 }')
   leftover_sentinel_settings "${nodes[@]}"
+}
+
+# triage_warnings: print the warnings about the nodes in `facts`.
+triage_warnings() {
+  local SENTINELS nodes
+  SENTINELS=$(fact_lines sentinel | xargs)
+  mapfile -t nodes < <(fact_lines server; fact_lines cluster)
+  deployment_warnings "${nodes[@]}"
 }
 
 # triage_node NODE server|sentinel: print one node's problems, and the facts that the other steps need.
@@ -504,18 +513,34 @@ require_winner() {
 # shares_history NODE OTHER: both have the same replication ID, which a master may change at a full sync.
 shares_history() { has_field "$1" master_replid "$(info_field "$2" master_replid || echo none)"; }
 
+# own_sentinel_names NODE: this host has the guide's Sentinel, and its file names this master.
+own_sentinel_names() { grep -qsF "sentinel monitor mymaster ${1%:*} ${1##*:} " /etc/redis/26379.conf; }
+
+# repoint_own_sentinel MASTER: restart this host's Sentinel with this master and epoch 0, so that it can't overrule the others.
+repoint_own_sentinel() {
+  systemctl stop redis-26379 &&
+    sed -i -E "s/^(sentinel monitor mymaster) [^ ]+ [^ ]+/\1 ${1%:*} ${1##*:}/
+      /^sentinel (config-epoch|known-replica|known-slave) mymaster /d" /etc/redis/26379.conf &&
+    systemctl start redis-26379
+}
+
 # stop_loser LOSER WINNER: stop this host's second master, copy its folder, and set LOSER_COPY to the copy.
+# A Sentinel on this host that names the loser stops too, because it may have the highest epoch.
 stop_loser() {
   local facts dir copy node votes=0 voters=${SENTINELS-}
   require_loser "${1-}" "${2-}" "${1##*:}" || return
   [ "$voters" ] || [ ! -e /etc/redis/26379.conf ] || voters="${HOST1-}:26379 ${HOST2-}:26379 ${HOST3-}:26379"
   for node in $voters; do [ "$(master "$node")" != "$1" ] || votes=$((votes + 1)); done
-  ((votes * 2 <= $(wc -w <<< "$voters"))) || refuse "most Sentinels name $1, so it is the winner." || return
+  ((votes * 2 <= $(wc -w <<< "$voters"))) || refuse "most Sentinels name $1, so it is the winner. Run this on the other master's host." || return
   facts=$(loser_facts "$1") dir=$(fact_lines dir)
   [[ -d $dir && $(fact_lines snapshot) = dump.rdb && -f $(fact_lines config_file) ]] ||
     refuse "$1 must have its folder and its configuration file on this host, and save to dump.rdb." || return
   ! server_answers "$2" || require_winner "$2" || return
   copy=$dir-loser-$(date -u +%FT%H%M%SZ)
+  if own_sentinel_names "$1"; then
+    echo "Stopping this host's Sentinel, which names $1."
+    systemctl stop redis-26379 || return
+  fi
   echo "Stopping $1, and copying $dir."
   cli "$1" -e SHUTDOWN SAVE && systemctl stop "redis-${1##*:}" && cp -aT "$dir" "$copy" &&
     { report_copy "$1" "$copy/dump.rdb" || refuse "$copy/dump.rdb can't be read."; } &&
@@ -525,7 +550,8 @@ stop_loser() {
   echo "OK: $1 has stopped, and a readable snapshot of its keys is in $copy"
 }
 
-# rejoin_loser LOSER WINNER COPY: start the stopped loser as a replica of the winner.
+# rejoin_loser LOSER WINNER COPY [winner-is-copied]: start the stopped loser as a replica of the winner.
+# Without the last word, it first takes a safety copy of the winner over the network.
 # Destroys: all keys of LOSER, and of its replicas. The way back is COPY, which must equal LOSER's folder.
 rejoin_loser() {
   local facts dir keys
@@ -536,8 +562,10 @@ rejoin_loser() {
   dir=$(fact_lines dir) keys=$(fact_lines keys | awk '{ sum += $1 } END { print sum + 0 }')
   [ -f "$3/dump.rdb" ] && ! { diff -rq "$dir" "$3" 2>&1 || true; } | grep -vF "Only in $3" ||
     refuse "$3 differs from $dir, so it may lack writes. Start $1 while it's cut off, and repeat step 2." || return
+  require_winner "$2" || return
   # The loser's Sentinels may still elect one of its replicas, which would replace the winner's keys too.
-  require_winner "$2" && safety_copy "$2" || return
+  [ "${4-}" = winner-is-copied ] || safety_copy "$2" || return
+  ! own_sentinel_names "$1" || repoint_own_sentinel "$2" || return
   echo "Replacing the $keys keys of $1 with those of $2. The old ones stay in $3."
   [ "$(fact_lines epoch)" ] || printf '\nreplicaof %s %s\n' "${2%:*}" "${2##*:}" >> "$(fact_lines config_file)" || return
   systemctl start "redis-${1##*:}" && wait_until is_synced "$1" &&
@@ -630,6 +658,8 @@ server_problems() {
 check_replication() {
   local problems
   problems=$(server_problems) || return
+  # shellcheck disable=SC2086  # a list of addresses
+  deployment_warnings $SERVERS
   echo "${problems:-OK: of $SERVERS, one is the master and accepted a write, and the others follow it with their links up. Their data was not compared.}"
   [ -z "$problems" ]
 }
@@ -729,20 +759,42 @@ aof_to_snapshot() {
   with_spare "$1" yes save_spare "$1"
 }
 
-# require_backup FILE: refuse unless the installed version can read this snapshot.
-require_backup() {
-  check_rdb "${1:?}" > /dev/null ||
-    refuse "${CLI%cli}check-rdb rejects $1. It is missing, damaged, or from a newer version."
+# require_backup_file FILE: refuse unless this host has the file.
+require_backup_file() {
+  [ "${1-}" ] || refuse "set BACKUP_FILE to the backup's path on this host." || return
+  [ -f "$1" ] || refuse "there is no backup \"$1\" on this host. Check the path, or copy the file here."
 }
 
-# can_restore NODE FILE: refuse unless this host's server would keep the restored data.
-can_restore() {
+# require_backup FILE: refuse unless the installed version can read this snapshot.
+require_backup() {
+  require_backup_file "${1-}" || return
+  check_rdb "$1" > /dev/null || refuse "${CLI%cli}check-rdb rejects $1. It is damaged, or from a newer version."
+}
+
+# require_no_replica NODE: refuse unless this host's server would keep restored data.
+require_no_replica() {
   if CLI_LIMIT=5 is_replica "${1:?}" &> /dev/null || grep -qE '^(replicaof|slaveof) ' "${CONF:?}"; then
     refuse "$1 is a replica, or $CONF makes it one, so it would discard the backup. Restore on the master."
-  else
-    require_backup "$2"
   fi
 }
+
+# can_restore NODE FILE: refuse unless this host's server would keep the restored data, and replace_data has room.
+can_restore() {
+  local bytes backup
+  require_no_replica "${1:?}" && require_backup "${2-}" || return
+  [ -d "${DIR-}" ] || refuse "set DIR to the folder of this host's server." || return
+  bytes=$(CLI_LIMIT=5 info_field "$1" used_memory 2> /dev/null) || bytes=0
+  backup=$(size_of "$2")
+  can_copy_for_restore "$1" "$bytes" "$2" || return
+  [ "${SKIP_SAFETY_COPY-}" = yes ] || has_room "$DIR" "$backup" ||
+    refuse "there is no room for the backup's $((backup / 1048576 + 1)) MB in $DIR. Free some." || return
+  # This is only a warning, because a snapshot is often much smaller than the data in memory.
+  has_room "$DIR" $((backup + bytes)) ||
+    echo "Warning: $DIR may need $(((backup + bytes) / 1048576 + 1)) MB for the backup and the server's last snapshot. Free some first."
+}
+
+# can_copy_for_restore NODE MEMORY FILE: refuse unless the safety copy fits, even on a disk that also gets the backup.
+can_copy_for_restore() { can_copy "$1" $((3 * ($2 + $(size_of "$DIR"/appendonly*)) + $(size_of "$3"))); }
 
 # describe_backup FILE: print a snapshot's number of keys, and when it was taken.
 describe_backup() {
@@ -764,9 +816,9 @@ warn_of_other_history() {
 # Destroys: this server's data, and its replicas' when it starts. It takes a safety copy, which choose_undo finds.
 replace_data() {
   local node other sum target=dump.rdb old='the files of the stopped server' is_running='' bytes=0 also_replaced=()
-  node=$(own_server) && require_own_files && require_backup "${1:?}" || return
+  node=$(own_server) && require_own_files && require_backup "${1-}" || return
   if server_answers "$node"; then
-    can_restore "$node" "$1" && old="the $(count_keys "$node") keys of" is_running=yes || return
+    require_no_replica "$node" && old="the $(count_keys "$node") keys of" is_running=yes || return
     warn_of_other_history "$node" "$1"
     bytes=$(info_field "$node" used_memory)
   fi
@@ -777,17 +829,20 @@ replace_data() {
     [ "$other" = "$node" ] || ! server_answers "$other" || has_writes_of "$node" "$other" 2> /dev/null || also_replaced+=("$other")
   done
   # The copy comes after the stop, so that it has the last write. A lack of room should show before.
-  can_copy "$node" $((3 * (bytes + $(size_of "$DIR"/appendonly*)))) || return
+  can_copy_for_restore "$node" "$bytes" "$1" || return
   echo "Replacing $old $node with the $(describe_backup "$1")."
   # With an AOF, Redis ignores dump.rdb, so the snapshot has to become the AOF.
   if grep -q '^appendonly yes' "$CONF"; then target=appendonly.aof; fi
-  install -m 600 -o redis -g redis "$1" "$DIR/restoring" && sum=$(sha256sum < "$DIR/restoring" | cut -c 1-16) &&
+  install -m 600 -o redis -g redis "$1" "$DIR/restoring" && sum=$(short_sum "$DIR/restoring") &&
     { [ -z "$is_running" ] || cli "$node" -e SHUTDOWN SAVE; } && systemctl stop redis-6379 || return
   safety_copy "$node" "${also_replaced[@]}" || refuse "$node is stopped, and still has its data. Repeat this step, or start it." || return
   echo "$(date +%s) $sum ${SAFETY_COPY:+$SAFETY_COPY/${node/:/-}}" >> "$DIR/restores.log" && BEFORE=$(copy_to_undo) &&
     rm -rf "$DIR"/appendonly* "$DIR/dump.rdb" && mv "$DIR/restoring" "$DIR/$target" &&
     echo "$node is stopped, and has the snapshot.${BEFORE:+ The old data is in BEFORE=$BEFORE}"
 }
+
+# short_sum FILE: print the checksum by which restores.log knows a snapshot.
+short_sum() { sha256sum < "$1" | cut -c 1-16; }
 
 # copy_to_undo: print the folder of the copy from before the last restore. If that only repeated
 # a restore of the same day, its copy holds the backup, so this is the copy from before the first.
@@ -797,17 +852,26 @@ copy_to_undo() {
 }
 
 # choose_undo: list the copies that restores have taken on this host, and set BACKUP_FILE to the one that undoes the last.
+# If the last restore was an undo, it chooses the same copy again.
 choose_undo() {
-  local folder file
+  local folder file sum last undo=''
   BACKUP_FILE=''   # so that the next step can't restore the backup once more
   [ -s "${DIR:?}/restores.log" ] || refuse "this host has restored nothing. Run this where you replaced the data." || return
-  while read -r _ _ folder; do
-    for file in ${folder:+"${folder%/*}"/*/dump.rdb}; do [ ! -e "$file" ] || echo "Kept: $(describe_backup "$file")"; done
+  last=$(tail -n 1 "$DIR/restores.log" | cut -d' ' -f2)
+  while read -r _ sum folder; do
+    for file in ${folder:+"${folder%/*}"/*/dump.rdb}; do
+      [ -e "$file" ] || continue
+      echo "Kept: $(describe_backup "$file")"
+      [[ $sum = "$last" || $(short_sum "$file") != "$last" ]] || undo=$file
+    done
   done < "$DIR/restores.log"
   folder=$(copy_to_undo)
-  [ "$folder" ] || refuse "the last restore took no safety copy." || return
-  [ -e "$folder/dump.rdb" ] || refuse "$folder has no snapshot. Look at its files, or set BACKUP_FILE to another copy." || return
-  require_backup "$folder/dump.rdb" && BACKUP_FILE=$folder/dump.rdb &&
+  file=${undo:-$folder/dump.rdb}
+  [ -z "$undo" ] || echo "Warning: the last restore was already an undo. If it finished, stop here, because this only repeats it." \
+    "${folder:+To reverse it instead, set BACKUP_FILE=$folder/dump.rdb}"
+  [ "$undo$folder" ] || refuse "the last restore took no safety copy." || return
+  [ -e "$file" ] || refuse "$folder has no snapshot. Look at its files, or set BACKUP_FILE to another copy." || return
+  require_backup "$file" && BACKUP_FILE=$file &&
     echo "The undo will restore the $(describe_backup "$BACKUP_FILE"). For another copy, set BACKUP_FILE."
 }
 
@@ -907,8 +971,7 @@ list_values() (
 # On a Cluster master, a file of slot numbers limits that to the keys of those slots.
 compare_with_backup() {
   local folder missing different others huge
-  require_address "${1-}" || return
-  [ -f "${2-}" ] || refuse "there is no backup \"${2-}\"." || return
+  require_address "${1-}" && require_backup_file "${2-}" || return
   (($# < 3)) || { grep -qs '[0-9]' "$3" && ! grep -q '[^0-9[:space:]]' "$3"; } ||
     refuse "\"$3\" is not a file of slot numbers." || return
   # The server comes first, so that a key that expires meanwhile doesn't count as missing.
@@ -1148,6 +1211,8 @@ check_sentinel() {
   local problems
   problems=$(sentinel_problems) || return
   echo "${problems:-OK: the Sentinels $SENTINELS have a quorum, see every node, and agree on the master $(master). It accepted a write, the other servers follow it with their links up, and no temporary setting is left over. Their data was not compared.}"
+  # shellcheck disable=SC2086  # a list of addresses
+  deployment_warnings $SERVERS
   [ -z "$problems" ]
 }
 
@@ -1170,75 +1235,17 @@ master_is_up() {
 # master_accepts_writes: the Sentinels agree on a master, and a write to it succeeds.
 master_accepts_writes() { master_is_up && accepts_writes "$(master)"; }
 
-# master_is_not NODE: the Sentinel S names another master.
-master_is_not() { local node; node=$(master) && [ "$node" != "$1" ]; }
-
 # require_other_master NODE: refuse unless another server is the working master.
 require_other_master() {
-  { master_is_not "${1:?}" && master_is_up; } ||
+  { [ "$(master)" != "${1:?}" ] && master_is_up; } ||
     refuse "no server other than $1 is a working master. Wait for the failover, or see \"Lost quorum\"."
 }
 
-# require_lost_master: show the replicas that S could promote. Refuse unless it sees the master as down, and they have synced.
-require_lost_master() {
-  local CLI_LIMIT=5 node
-  sentinel "${S:?}" INFO sentinel | grep 'status=[so]down' ||
-    refuse "the Sentinel $S doesn't report the master as down." || return
-  for node in ${SERVERS-}; do
-    ! is_replica "$node" &> /dev/null || require_replica_data "$node" || return
-  done
-}
-
-# field_of NAME: print a field of the first entry in a Sentinel's reply.
-field_of() { paste - - | awk -v name="$1" '$1 == name && !seen++ { print $2 }' | grep .; }
-
-# outrank_sentinels MASTER: give the Sentinel S an epoch that no absent Sentinel can match, so that they adopt its master.
-# No command sets the epoch, so S gets the hello message that a peer would send. The time exceeds any count of elections.
-outrank_sentinels() {
-  local CLI_LIMIT=5 peers peer epoch now
-  peers=$(sentinel "${S:?}" -e SENTINEL SENTINELS mymaster) &&
-    peer=$(field_of ip <<< "$peers"),$(field_of port <<< "$peers"),$(field_of runid <<< "$peers") &&
-    epoch=$(sentinel "$S" -e SENTINEL MASTER mymaster | field_of config-epoch) ||
-    refuse "$S must be up, and know another Sentinel." || return
-  now=$(date +%s) epoch=$((epoch < now ? now : epoch + 1))
-  sentinel "$S" -e PUBLISH __sentinel__:hello "$peer,$epoch,mymaster,${1%:*},${1##*:},$epoch" > /dev/null &&
-    sentinel "$S" -e SENTINEL FLUSHCONFIG > /dev/null &&
-    [ "$(sentinel "$S" -e SENTINEL MASTER mymaster | field_of config-epoch)" = "$epoch" ] ||
-    refuse "$S has not taken the epoch $epoch." || return
-  echo "$S names $1 with epoch $epoch."
-}
-
-# is_protected NODE: protect_survivor has run on this server, and release_survivor hasn't.
+# is_protected NODE: the server refuses syncs, as "Lost quorum" of release 1.1 made it until its last step.
 is_protected() { CLI_LIMIT=5 cli "$1" ACL GETUSER default 2> /dev/null | grep -e ' -psync' > /dev/null; }
-
-# protect_survivor: keep the master in its role when dead hosts return, and keep their data until release_survivor.
-# This can't wait for their return, because their services start when they boot.
-protect_survivor() {
-  local CLI_LIMIT=5 node
-  node=$(master "${S:?}") && is_master "$node" || refuse "the Sentinel $S must be up, and name a running master." || return
-  ! { sentinel "$S" -e SENTINEL CKQUORUM mymaster && accepts_writes "$node"; } &> /dev/null ||
-    refuse "the Sentinels have a quorum, and $node accepts writes. Nothing has changed." || return
-  describe_server "$node"
-  cli "$node" -e ACL SETUSER default -sync -psync -replicaof -slaveof > /dev/null &&
-    cli "$node" -e CONFIG REWRITE > /dev/null && outrank_sentinels "$node"
-}
-
-# has_one_master: the Sentinels agree on a master, and every other server is a replica.
-has_one_master() {
-  local node master
-  master_is_up && master=$(master) || return
-  for node in ${SERVERS:?}; do [ "$node" = "$master" ] || is_replica "$node" || return; done
-}
 
 # has_replica: a replica has synced from the master, so requiring one won't stop the writes.
 has_replica() { cli "$(master)" INFO replication | grep state=online > /dev/null; }
-
-# release_survivor: copy every server, and then let the others sync from the master.
-release_survivor() {
-  # shellcheck disable=SC2086  # a list of addresses
-  require_all_nodes && wait_until has_one_master && safety_copy $SERVERS &&
-    servers ACL SETUSER default +sync +psync +replicaof +slaveof > /dev/null
-}
 
 # preferred SENTINEL: print the healthy replicas that have priority 1 in this Sentinel's view.
 preferred() {
@@ -1340,9 +1347,20 @@ id_of() { cli "${1:?}" CLUSTER MYID | grep -xE '[0-9a-f]{40}'; }
 # own_line NODE: print what CLUSTER NODES says about the node itself.
 own_line() { cli "${1:?}" CLUSTER NODES | grep myself; }
 
+# seed_view: print the seed node's CLUSTER NODES. If it gives none, say so on standard error, and fail.
+seed_view() {
+  local seed=${NODE:-${SEED_NODE:?}}
+  cli "$seed" CLUSTER NODES | grep connected && return
+  problem_line "$seed doesn't list its cluster. Check the password, or set $([ "${NODE-}" ] || echo SEED_)NODE to another node" "A crash" >&2
+  return 1
+}
+
+# seed_answers: a check calls this first, because without the seed node it would judge an empty list of nodes.
+seed_answers() { { CLI_LIMIT=5 seed_view > /dev/null; } 2>&1; }
+
 # nodes [master|slave]: print the addresses of the nodes that aren't flagged as failed.
 nodes() {
-  cli "${NODE:-${SEED_NODE:?}}" CLUSTER NODES | awk -v role="${1:-.}" '
+  seed_view | awk -v role="${1:-.}" '
     NF >= 8 && $3 ~ role && $3 !~ /,fail|noaddr|handshake/ { sub(/@.*/, "", $2); print $2 }' | sort
 }
 
@@ -1365,9 +1383,7 @@ covers_each_slot_once() { [ "$(each_slot | sort | uniq -c | grep -c '^ *1 ')" = 
 keys_in_slot() { cli "$1" --no-raw CLUSTER GETKEYSINSLOT "$2" "${3:-100}" | grep -o '".*"'; }
 
 # version_of NODE: print the product and its version, such as redis-7.0.15 or valkey-9.1.0.
-version_of() {
-  cli "${1:?}" INFO server | tr -d '\r' | sed -nE 's/^(redis|valkey)_version:/\1-/p' | sort | tail -n 1 | grep .
-}
+version_of() { running_version "${1:?}" | tr ' ' - | grep .; }
 
 # migrations: print the node, ID, state and slots of each running or recent atomic migration.
 migrations() {
@@ -1426,9 +1442,8 @@ all_know_epoch() {
 
 # all_up: every node answers. Each is asked, because it takes a while to flag a dead one.
 all_up() {
-  local CLI_LIMIT=5 seed=${NODE:-${SEED_NODE:?}} view id address flags status=0
-  view=$(cli "$seed" CLUSTER NODES | grep connected) ||
-    { problem_line "$seed doesn't list its cluster. Check the password, or set $([ "${NODE-}" ] || echo SEED_)NODE to another node" "A crash"; return 1; }
+  local CLI_LIMIT=5 view id address flags status=0
+  { view=$(seed_view 2>&3); } 3>&1 || return
   while read -r id address flags _; do
     [[ $flags != *handshake* ]] || continue
     if [[ $flags =~ ,fail|noaddr ]] || [ "$(id_of "${address%@*}" 2> /dev/null)" != "$id" ]; then
@@ -1476,6 +1491,7 @@ masters_have_quorum() {
 # shards_have_nodes: every dead master has a replica that answers.
 shards_have_nodes() {
   local id address status=0
+  seed_answers || return
   while read -r id address; do
     [[ -z $id || $(live_replicas "$id") ]] ||
       { problem_line "the shard of $address has no node left" "Lost quorum"; status=1; }
@@ -1486,6 +1502,7 @@ shards_have_nodes() {
 # no_migration_runs: no atomic slot migration is under way.
 no_migration_runs() {
   local CLI_LIMIT=5 node running
+  seed_answers || return
   running=$(
     migrations | awk '$3 !~ /^(completed|success|cancell?ed|failed)$/ { print $1 }'
     for node in $(nodes master); do   # Redis retries an import that has failed
@@ -1500,6 +1517,7 @@ no_migration_runs() {
 # slots_are_stable: each slot has one master that answers, and none is moving.
 slots_are_stable() {
   local CLI_LIMIT=5 map slot status=0
+  seed_answers || return
   map=$(slots 2> /dev/null)
   covers_each_slot_once <<< "$map" ||
     { problem_line "some slots have no master, or two" "A crash"; status=1; }
@@ -1513,6 +1531,7 @@ slots_are_stable() {
 # no_stray_keys: no master has keys of another's slot, as an abandoned migration leaves them.
 no_stray_keys() {
   local node used slot status=0
+  seed_answers || return
   for node in $(nodes master); do
     [ "$(cli "$node" DBSIZE)" != 0 ] || continue
     # Redis 8.8 counts no keys in another master's slot, but DBSIZE includes them.
@@ -1554,6 +1573,7 @@ masters_have_replicas() {
 nodes_agree() {
   local seed=${NODE:-${SEED_NODE:?}}
   CLI_LIMIT=5 cli "$seed" --cluster check "$seed" > /dev/null 2>&1 && return
+  seed_answers || return
   problem_line "the nodes disagree about the slots, which is normal only for a few seconds" "Check the deployment"
   return 1
 }
@@ -1561,8 +1581,8 @@ nodes_agree() {
 # cluster_is_whole: run the checks that an upgrade depends on, and print every problem.
 cluster_is_whole() {
   local status=0
+  seed_answers || return
   all_up || status=1
-  CLI_LIMIT=5 id_of "${NODE:-${SEED_NODE:?}}" &> /dev/null || return 1   # the other checks would only guess
   slots_are_stable || status=1
   masters_have_replicas || status=1
   return $status
@@ -1571,6 +1591,7 @@ cluster_is_whole() {
 # try_writes: write 50 keys, which spread over the masters and expire after a minute.
 try_writes() {
   local replies
+  seed_answers || return
   replies=$(printf 'SET runbook:%s 1 EX 60\n' {1..50} | CLI_LIMIT=30 cli "${NODE:-${SEED_NODE:?}}" -c 2>&1 | grep -v Redirected | sort -u)
   echo "writes: $replies"
   [ "$replies" = OK ]
@@ -1579,15 +1600,16 @@ try_writes() {
 # check_cluster: print each problem with the runbook that helps, or else what was checked.
 check_cluster() {
   local status=0 up
+  seed_answers || return
   if cluster_is_whole; then
     nodes_agree || status=1
   else
     status=1
-    CLI_LIMIT=5 id_of "${NODE:-${SEED_NODE:?}}" &> /dev/null || return 1
     masters_have_quorum
     shards_have_nodes
   fi
   mapfile -t up < <(CLI_LIMIT=5 nodes)
+  SENTINELS='' deployment_warnings "${up[@]}"
   ! leftover_settings "${up[@]}" | grep . && ((status == 0)) || return 1
   try_writes || { problem_line "writes fail. Unless the error is CLUSTERDOWN, look it up" "Lost quorum"; return 1; }
   echo "OK: all $(nodes | wc -l) nodes answer and agree, each slot has one master and isn't moving," \
@@ -1611,12 +1633,8 @@ check_version() {
 
 # on_all COMMAND: send a command to every node, or to none if one is down.
 on_all() {
-  local node members word previous='' subcommand=${2-}
-  for word; do   # a new password follows ">" in ACL SETUSER, or the name of its setting
-    if [[ ${subcommand^^} = SETUSER && $word = '>'* ]]; then require_plain_password "${word#>}" || return; fi
-    if [[ ${subcommand^^} = SET && $previous =~ ^(masterauth|requirepass)$ ]]; then require_plain_password "$word" || return; fi
-    previous=$word
-  done
+  local node members subcommand=${2-}
+  [[ ! ${subcommand^^} =~ ^SET(USER)?$ ]] || require_plain_passwords "$@" || return
   members=$(nodes)
   { all_up && [ "$members" = "$(nodes)" ]; } || refuse "a node would miss this. Bring it back, or have the others forget it." || return
   for node in $members; do cli "$node" -e "$@" || return; done
@@ -1625,6 +1643,7 @@ on_all() {
 # forget_node ID: have the nodes that are up forget a dead one.
 forget_node() {
   local node
+  seed_answers || return
   node=$(cluster_members | awk -v id="${1:?}" '$1 == id { print $2 }')
   # A dead replica's line of CLUSTER NODES also has the ID of its master.
   [ -z "$node" ] || ! answers_as "$1" "$node" ||
@@ -1632,60 +1651,16 @@ forget_node() {
   for node in $(nodes); do CLI_LIMIT=5 cli "$node" CLUSTER FORGET "${1:?}"; done
 }
 
-# describe_candidate NODE: print how much data a replica has.
-describe_candidate() {
-  local CLI_LIMIT=5
-  echo "$1 has $(cli "$1" DBSIZE) keys, at replication offset $(info_field "$1" slave_repl_offset)."
+# require_replaced NODE: refuse while a dead master has a running replica, which would copy whatever that master loads.
+require_replaced() {
+  local id
+  seed_answers || return
+  id=$(dead_masters | awk -v node="$1" '$2 == node { print $1 }')
+  [[ -z $id || -z $(live_replicas "$id") ]] || refuse "no replica has replaced $1 yet. Go back to step 1. Nothing has changed."
 }
 
-# take_over REPLICA: promote a dead master's replica without an election, after copying the master's other replicas.
-take_over() {
-  local flags master address other others
-  require_address "${1-}" || return
-  read -r _ _ flags master _ <<< "$(CLI_LIMIT=5 own_line "$1")"
-  [[ $flags != *master* ]] || { echo "$1 is already a master."; return; }
-  { [ "$flags" ] && is_loaded "$1"; } || refuse "$1 is down, or still loading. Nothing has changed." || return
-  address=$(NODE=$1 cluster_members | awk -v id="$master" '$1 == id { print $2 }')
-  ! answers_as "$master" "$address" || refuse "its master $address is running. See \"Planned switchover\". Nothing has changed." || return
-  mapfile -t others < <(NODE=$1 live_replicas "$master" | grep -vxF "$1")
-  for other in "$1" "${others[@]}"; do describe_candidate "$other"; done
-  # -1 means no sync since the node started. If it has keys all the same, they are from an earlier one.
-  if has_field "$1" master_link_down_since_seconds -1 > /dev/null; then
-    [ "$(cli "$1" DBSIZE)" != 0 ] ||
-      refuse "$1 has never finished a sync, so its shard would be empty. Start $address, or promote another replica. Nothing has changed." || return
-    echo "$1 hasn't synced since it started, so its keys are as old as its files."
-  fi
-  # Without its master, a replica gives no snapshot to another host.
-  ((${#others[@]} == 0)) || safety_copy "${others[@]}" ||
-    refuse "first run safety_copy for each of ${others[*]} on its own host. Nothing has changed." || return
-  cli "$1" -e CLUSTER FAILOVER TAKEOVER &&
-    echo "Keep $address from starting by itself. rejoin_node copies the writes that only it has, and then starts it."
-}
-
-# overruled_by NODE: on a stopped node's host, print the running nodes that could take its data in place of their own.
-# They are its replicas, and the masters that have any of its slots without a higher config epoch.
-overruled_by() {
-  local own_id own_epoch own_ranges id address epoch ranges
-  read -r own_id _ _ _ _ _ own_epoch _ own_ranges <<< "$(grep -s myself "/var/lib/redis/${1##*:}/nodes.conf")"
-  [ "$own_ranges" ] || return 0
-  live_replicas "$own_id"
-  while read -r id address _ _ epoch ranges; do
-    [[ $ranges && $epoch -le $own_epoch ]] || continue
-    if grep -qxFf <(each_slot <<< "$own_ranges") <(each_slot <<< "$ranges") && answers_as "$id" "$address"; then echo "$address"; fi
-  done <<< "$(cluster_members)"
-}
-
-# rejoin_node NODE: on its host, start a dead node, after copying it and every node whose data it could replace.
-rejoin_node() {
-  local others
-  is_on_this_host "${1-}" || return
-  ! server_answers "$1" || { echo "$1 is already running, so it's too late to copy its files."; return; }
-  [ "$(cluster_members)" ] || refuse "${NODE:-$SEED_NODE} doesn't list its cluster. Set SEED_NODE to a node that is up. Nothing has changed." || return
-  systemctl stop "redis-${1##*:}" || return   # or systemd could start it during the copy
-  mapfile -t others < <(overruled_by "$1")
-  ((${#others[@]} == 0)) || echo "$1 may return as a master, and replace the data of ${others[*]}."
-  safety_copy "$1" "${others[@]}" && systemctl start "redis-${1##*:}"
-}
+# is_back NODE: it has synced as a replica, or it still has its slots because nobody has replaced it.
+is_back() { is_ready_replica "$1" || { cluster_members | grep -E " $1 [a-z,]+ - [0-9]+ [0-9]" > /dev/null && all_see_as master "$1"; }; }
 
 # is_on_this_host NODE: refuse to touch the files of another host's node.
 is_on_this_host() {
@@ -1782,7 +1757,7 @@ batch_size() {
 # move_slot SLOT TARGET: move a slot's keys and then the slot, or finish such a move.
 move_slot() {
   local slot=${1:?} target=${2:?} map source target_id batch keys reply db
-  require_address "$target" || return
+  require_address "$target" && seed_answers || return
   no_migration_runs || refuse "let it finish, or cancel it." || return
   { target_id=$(id_of "$target") && is_master "$target"; } || refuse "$target is not a master." || return
   map=$(slots)
@@ -1826,7 +1801,7 @@ asking() { require_address "${1-}" && printf 'ASKING\n%s\n' "${2:?}" | cli "$1" 
 # Destroys: NODE's copy of the key. A file /var/lib/redis/old-key-* gets the command that recreates it, without a TTL.
 drop_stale_copy() {
   local node=${1-} key=${2-} one_key='^"([^"\\]|\\.)*"$' slot ends other value file
-  require_address "$node" || return
+  require_address "$node" && seed_answers || return
   [[ $key =~ $one_key ]] || refuse "name one key with its quotes, as move_slot prints it. Nothing has changed." || return
   slot=$(cli "${NODE:-${SEED_NODE:?}}" <<< "CLUSTER KEYSLOT $key")
   ends=$(slots | grep -F "[$slot-" | cut -d' ' -f1)
@@ -1840,15 +1815,6 @@ drop_stale_copy() {
     echo "Deleted 1 key. To get that value back once the slot has moved: cli $node -c < $file"
 }
 
-# cancel_migrations: cancel every atomic migration. Redis only does that at the target, and Valkey at the source.
-cancel_migrations() {
-  local node
-  for node in $(nodes master); do
-    cli "$node" CLUSTER MIGRATION CANCEL ALL
-    cli "$node" CLUSTER CANCELSLOTMIGRATIONS
-  done > /dev/null
-}
-
 # ---- Cluster: back up and restore ----
 
 # slot_history: print what changes whenever a slot starts to move, even if it ends up where it was.
@@ -1856,13 +1822,6 @@ slot_history() {
   local CLI_LIMIT=5 node
   for node in $(nodes master); do own_line "$node" | cut -d' ' -f1,7,9- | grep ' .* '; done
   migrations | cut -d' ' -f1,2
-}
-
-# keys_in_rdb FILE: print the number of keys, if the installed version can read the whole file.
-keys_in_rdb() {
-  local report
-  report=$(check_rdb "$1") || { tail -n 8 <<< "$report" >&2; return 1; }
-  sed -n 's/^\[info\] \([0-9]*\) keys read$/\1/p' <<< "$report" | grep .
 }
 
 # require_checksums FOLDER: refuse if a snapshot isn't the one that was saved under its name. Early backups have none.
@@ -1877,9 +1836,10 @@ saved_slots() { awk -v saved="$2" '$1 == saved' "$1/slots" | each_slot | grep .;
 # check_backup FOLDER: the backup is complete, and the installed version can read it.
 check_backup() {
   local saved
-  { [ -f "${1:?}/slots" ] && covers_each_slot_once < "$1/slots"; } || refuse "$1 has no complete slot map. Use another backup." || return
+  { [ -f "${1-}/slots" ] && covers_each_slot_once < "$1/slots"; } ||
+    refuse "\"${1-}\" is missing on this host, or has no complete slot map. Check BACKUP_FOLDER, or use another backup." || return
   while read -r saved _; do
-    keys_in_rdb "$1/$saved.rdb" > /dev/null || refuse "this version can't read $1/$saved.rdb. Use another backup." || return
+    check_rdb "$1/$saved.rdb" > /dev/null || refuse "this version can't read $1/$saved.rdb. Use another backup." || return
     echo "$saved: $(describe_backup "$1/$saved.rdb")"
   done < "$1/slots"
   require_checksums "$1" || return
@@ -1889,6 +1849,8 @@ check_backup() {
 # back_up_cluster FOLDER: save each master's snapshot, and last the slot map, unless a slot has moved.
 back_up_cluster() {
   local history map node
+  [ "${1-}" ] || refuse "set BACKUP_FOLDER to the path of a new folder." || return
+  seed_answers || return
   history=$(slot_history)
   slots_are_stable || refuse "a backup would miss keys. Solve that first." || return
   no_stray_keys || echo 'The backup goes on, but a restore drops stray keys. Solve that, and take another.'
@@ -1925,7 +1887,7 @@ drop_stray_slots() {
 # restore_master NODE FOLDER SAVED: on its host, give an emptied node the keys and slots that SAVED had.
 # Destroys: the stray keys that the node loads, and no file. The backup's snapshot still has them.
 restore_master() {
-  local FOLDER=${2-} SAVED=${3-} data saved backup claimed stray missing
+  local FOLDER=${2-} SAVED=${3-} data saved backup stray
   is_on_this_host "${1-}" && require_address "$SAVED" || return
   data=/var/lib/redis/${1##*:}
   { [ -f "$FOLDER/$SAVED.rdb" ] && saved=$(saved_slots "$FOLDER" "$SAVED"); } || refuse "\"$FOLDER\" has no backup of $SAVED." || return
@@ -1937,12 +1899,9 @@ restore_master() {
   install -m 600 -o redis -g redis "$FOLDER/$SAVED.rdb" "$data/appendonly.aof" && ln "$data/appendonly.aof" "$data/dump.rdb" &&
     systemctl start "redis-${1##*:}" && wait_until is_loaded "$1" && rm -f "$data/appendonly.aof" || return
   # The node has claimed every slot in which it found a key. If it kept another master's, that one could lose its keys.
-  claimed=$(claimed_by "$1")
-  mapfile -t stray < <(grep -vxFf <(echo "$saved") <<< "$claimed" | grep .)
-  mapfile -t missing < <(grep -vxFf <(echo "$claimed") <<< "$saved")
+  mapfile -t stray < <(claimed_by "$1" | grep -vxFf <(echo "$saved"))
   ((${#stray[@]} == 0)) || drop_stray_slots "$1" "${stray[@]}" || return
-  ((${#missing[@]} == 0)) || cli "$1" -e CLUSTER ADDSLOTS "${missing[@]}" > /dev/null || return
-  echo "$1 now has $(cli "$1" DBSIZE) keys and $(claimed_by "$1" | wc -l) slots."
+  claim_slots "$1" "$saved"
 }
 
 # saved_as NODE FOLDER: print the address that has exactly this node's slots in the saved map.
@@ -2052,13 +2011,6 @@ stack_address() {
 # stack_is_here NODE: this host runs that server.
 stack_is_here() { [ "$(stack_address)" = "${1-}" ]; }
 
-# stack_require_ip NODE: refuse a host name, with which the stack's Sentinels don't start.
-stack_require_ip() {
-  local byte='(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])'
-  [[ ${1-} =~ ^($byte\.){3}$byte:[1-9][0-9]{0,4}$ && ${1##*:} -le 65535 ]] ||
-    refuse "\"${1-}\" is not an IPv4 address with a port. Nothing has changed."
-}
-
 # stack_has_stopped: this host's server has stopped. If it hasn't, ask it again.
 stack_has_stopped() {
   case $(systemctl is-active redis-server) in inactive | failed) return 0 ;; esac
@@ -2079,9 +2031,6 @@ stack_copy_server() {
     refuse "$node is running. To copy it, set CLIENTS_PASSWORD to the pool's redis_auth." || return
   safety_copy "$node"
 }
-
-# stack_rejoin: copy this host's server and start it, because a full sync will replace its data.
-stack_rejoin() { stack_copy_server && systemctl start redis-server; }
 
 # stack_stop_replica MASTER: stop and copy this host's server, unless it's that master, or not among REPLICAS.
 stack_stop_replica() {
@@ -2165,6 +2114,627 @@ stack_restore() {
   fi
 }
 
+# ---- Any twemproxy pool ----
+
+# pool_server NODE COMMAND: run a command on a server, as ADMIN_USER if that is set, or else as a client.
+pool_server() {
+  ADMIN_PASSWORD=${ADMIN_PASSWORD:-${CLIENTS_PASSWORD-}} cli "${1:?}" ${ADMIN_USER:+--user "$ADMIN_USER"} "${@:2}"
+}
+
+# pool_proxy [HOST:]PORT COMMAND: run a command through a proxy, by default one on this host.
+pool_proxy() {
+  local proxy=${1:?}
+  [[ $proxy = *:* ]] || proxy=127.0.0.1:$proxy
+  ADMIN_PASSWORD=${CLIENTS_PASSWORD-} cli "$proxy" "${@:2}"
+}
+
+# pool_proxies: print this host's proxy, and those that pool_can_grow has noted in this folder or PROXIES lists.
+pool_proxies() { { echo 127.0.0.1:22121; cat proxies 2> /dev/null || echo "${PROXIES-}"; } | xargs -n 1 | sort -u; }
+
+# pool_ok WHAT: end a step by saying what it checked, and with which proxies.
+pool_ok() {
+  echo "OK: $1. Proxies asked: $(pool_proxies | xargs)"
+  [ "$(pool_proxies | wc -l)" != 1 ] || echo "Not checked: any proxy on another host. If there is one, list all in PROXIES."
+}
+
+# pool_accepts_writes: 100 writes succeed through this host's proxy, which is enough to reach every shard.
+pool_accepts_writes() {
+  local replies
+  replies=$(seq -f 'SET %g:runbook-probe 1 EX 1' 100 | pool_proxy 22121 2>&1)
+  [ "$(grep -cx OK <<< "$replies")" = 100 ] || { grep -vx -m 1 OK <<< "$replies"; return 1; }
+  echo ok
+}
+
+# pool_never_ejects: the proxy doesn't send a missing shard's writes to other shards.
+pool_never_ejects() {
+  ! grep -q '^ *auto_eject_hosts:.*true' /etc/nutcracker/nutcracker.yml ||
+    refuse "ejection would send writes to the wrong shard. Set auto_eject_hosts to false first."
+}
+
+# ---- Look at a pool's keys. A list has one key on each line, quoted as redis-cli does. ----
+
+# pool_select PROXY from|not-from NODE: list the keys on stdin that a proxy reads, or doesn't read, from a server.
+pool_select() {
+  local - id test='~='
+  set -o pipefail
+  [ "$2" = from ] || test='=='
+  id=$(CLI_LIMIT=5 pool_server "$3" INFO server | grep -o '^run_id:[0-9a-f]*') &&
+    [ "$(CLI_LIMIT=5 pool_proxy "$1" PING)" = PONG ] &&
+    sed "/./!d; s/^/EVAL \"if redis.call('INFO', 'server'):find('$id') $test nil then return KEYS[1] end\" 1 /" |
+    pool_proxy "$1" --csv 2>&1 | awk '/^"/ { print; next } $0 != "NULL" { print > "/dev/stderr"; exit 1 }' && return
+  refuse "can't look up keys of $3 through the proxy $1. Both must be up, and reachable from here."
+}
+
+# ---- Let a cache server rejoin ----
+
+# pool_flush NODES: empty cache servers. Unless the pool uses modula, no proxy may be reading from them.
+# Destroys: every key on these servers. There is no way back.
+pool_flush() (
+  set -o pipefail
+  proxies=$(grep -q '^ *distribution:.*modula' /etc/nutcracker/nutcracker.yml || pool_proxies)
+  for node in ${1:?list the servers to flush}; do
+    require_address "$node" || exit
+    for proxy in $proxies; do
+      used=$(seq -f '"%g:runbook-probe"' 1000 | pool_select "$proxy" from "$node") || exit
+      [ -z "$used" ] || refuse "the proxy $proxy reads from $node, so it isn't out of the pool. Nothing has changed." || exit
+    done
+  done
+  for node in $1; do
+    echo "Flushing $(pool_server "$node" DBSIZE) keys from $node, with no way back"
+    pool_server "$node" -e FLUSHALL ASYNC > /dev/null || exit
+  done
+  [ "$proxies" ] || { echo "OK: flushed $1. With modula, no proxy was asked."; exit; }
+  pool_ok "flushed $1, which no proxy reads from"
+)
+
+# ---- Settings that a runbook has left changed ----
+# To accept a value that you chose, add the setting's name to KEEP_SETTINGS in /etc/redis-admin.sh.
+
+# leftover_settings NODE...: print a problem for each temporary setting that these servers still have.
+# Name all servers of one deployment, because they show each other's usual values. Silent ones are skipped.
+leftover_settings() {
+  local CLI_LIMIT=5 node name value running usual default title settings=''
+  # Each row has a setting, the value that a runbook gives it, its default, and that runbook.
+  # sentinel_problems reports replica-priority.
+  local temporary='min-replicas-to-write 0 0 Lost quorum
+    min-replicas-to-write 99 1 Planned switchover
+    repl-ping-replica-period 1000000000 10 Planned switchover
+    auto-aof-rewrite-percentage 0 100 Undo an accident
+    cluster-replica-no-failover yes no Rolling upgrade
+    cluster-require-full-coverage no yes Back up and restore
+    cluster-node-timeout higher 15000 Move one slot' names
+  mapfile -t names < <(awk '!seen[$1]++ { print $1 }' <<< "$temporary")
+  for node; do
+    settings+=$(cli "$node" CONFIG GET "${names[@]}" 2> /dev/null | paste - - | sed "s/^/$node /" || true)$'\n'
+  done
+  while read -r name value default title; do
+    [[ " ${KEEP_SETTINGS-} " != *" $name "* ]] || continue
+    for node; do
+      running=$(running_value "$node" "$name")
+      [[ $running && ($value = "$running" || $value = higher) ]] || continue
+      usual=$(usual_value "$node" "$name" "$default" 2> /dev/null < /dev/null) || continue
+      problem_line "$node has $name $running; if that is left over, run: save_setting $node $name $usual" "$title"
+    done
+  done <<< "$temporary"
+}
+
+# running_value NODE NAME: print a server's value in `settings`.
+running_value() { awk -v node="$1" -v name="$2" '$1 == node && $2 == name { print $3 }' <<< "$settings"; }
+
+# usual_value NODE NAME DEFAULT: print the value that a server in `settings` should have, or fail if it may be right as it is.
+usual_value() {
+  local value usual='' node
+  value=$(running_value "$1" "$2")
+  case $2:$value in
+    # These would stop all writes, or break an idle link, so nobody chooses them.
+    min-replicas-to-write:99 | repl-ping-replica-period:1000000000)
+      usual=$(value_of_others "$1" "$2") && [ "$usual" != "$value" ] || usual=$3 ;;
+    # A Sentinel saves the settings of each server that it reconfigures, so a saved 0 proves nothing.
+    min-replicas-to-write:0) usual=$(value_of_others "$1" "$2" || saved_value "$1" "$2" "$3") ;;
+    # A runbook changes these on all nodes, so any file on this host knows better than the others.
+    cluster-node-timeout:* | cluster-require-full-coverage:*)
+      for node in "$1" $(cut -d' ' -f1 <<< "$settings" | uniq); do ! usual=$(saved_value "$node" "$2" "$3") || break; done
+      [ "$usual" ] || usual=$(value_of_others "$1" "$2") || return
+      { [ "$value" = no ] || ((value > usual)); } && was_reconfigured "$1" || return ;;
+    # No runbook saves the others, so a value from the server's file was chosen.
+    *) [[ $2 != cluster-replica-no-failover || $1 != "${NEVER_PROMOTE-}" ]] &&
+      was_reconfigured "$1" && usual=$(saved_value "$1" "$2" "$3" || value_of_others "$1" "$2") ;;
+  esac
+  [[ $usual && $usual != "$value" ]] && echo "$usual"
+}
+
+# value_of_others NODE NAME: print the value that most other servers in `settings` have.
+# A lone replica may differ from its master on purpose.
+value_of_others() {
+  local count value
+  read -r count value < <(awk -v node="$1" -v name="$2" '$1 != node && $2 == name { others++; votes[$3]++ }
+    END { for (value in votes) if (votes[value] * 2 > others) print others, value }' <<< "$settings") &&
+    { ((count > 1)) || is_master "$1" > /dev/null; } && echo "$value"
+}
+
+# saved_value NODE NAME DEFAULT: print the value in a server's file, if that is on this host.
+saved_value() {
+  local file
+  [ "${1%:*}" = "${ME-}" ] && file=$(info_field "$1" config_file) && [ -r "$file" ] &&
+    awk -v name="$2" -v value="$3" '$1 == name { value = $2 } $1 == "include" { value = "" }
+      END { print value }' "$file" | tr -d '"\r' | grep .
+}
+
+# was_reconfigured NODE: the server may have had a CONFIG SET since it started.
+was_reconfigured() { cli "$1" INFO commandstats | grep -E '^cmdstat_config\|(set|resetstat):' > /dev/null; }
+
+# leftover_sentinel_settings SENTINEL...: the same for Sentinels. "Lost quorum" of release 1.1 set a timeout of a day.
+leftover_sentinel_settings() {
+  local CLI_LIMIT=5 node name value usual timeouts=''
+  [[ " ${KEEP_SETTINGS-} " != *" down-after-milliseconds "* ]] || return 0
+  for node; do
+    timeouts+=$(sentinel "$node" SENTINEL MASTERS 2> /dev/null | awk -v node="$node" '
+      last == "name" { name = $0 } last == "down-after-milliseconds" { print node, name, $0 } { last = $0 }' || true)$'\n'
+  done
+  while read -r node name value; do
+    [ "$value" = 86400000 ] || continue
+    usual=$(awk -v name="$name" -v value="$value" '$2 == name && $3 != value { print $3; exit }' <<< "$timeouts")
+    problem_line "the Sentinel $node has down-after-milliseconds $value; if that is left over, run: sentinel $node SENTINEL SET $name down-after-milliseconds ${usual:-5000}" "Lost quorum"
+  done <<< "$timeouts"
+}
+
+# ---- Safety copies ----
+
+# safety_copy NODE...: copy each server into a new dated folder under SAFETY_DIR, and set SAFETY_COPY to that folder.
+# A server's snapshot is $SAFETY_COPY/HOST-PORT/dump.rdb. A stopped server must be on this host, and its files go into files/ there.
+safety_copy() {
+  local node folder CLI_LIMIT=5
+  SAFETY_COPY=''
+  for node in "${@-}"; do require_address "$node" || return; done
+  if [ "${SKIP_SAFETY_COPY-}" = yes ]; then echo "No safety copy of $*, because SKIP_SAFETY_COPY=yes."; return; fi
+  can_copy "$*" 0 && folder=$(mktemp -d "$(realpath "$(safety_dir)")/$(date -u +%FT%H%M%SZ)-XXXX") || return
+  for node; do
+    mkdir "$folder/${node/:/-}" 2> /dev/null || [ ! -d "$folder/${node/:/-}" ] || continue   # named twice
+    if server_answers "$node"; then
+      copy_running "$node" "$folder/${node/:/-}"
+    else
+      copy_stopped "$node" "$folder/${node/:/-}"
+    fi || { rm -rf "${folder:?}/${node/:/-}"; rmdir "$folder" 2> /dev/null; return 1; }
+  done
+  find "$folder" -exec sync {} + && SAFETY_COPY=$folder || cannot_copy "$*" "$folder can't be written to disk" || return
+  echo "The safety copy is in SAFETY_COPY=$SAFETY_COPY"
+}
+
+# read_copy FILE [COMMAND]: open redis-cli on a snapshot, in a server that has no port. The file doesn't change.
+read_copy() (
+  require_backup "${1:?}" && folder=$(mktemp -d) && ln -s "$(realpath "$1")" "$folder/dump.rdb" &&
+    with_spare "$folder" no "$CLI" -s "$folder/socket" "${@:2}" && rm -r "$folder"
+)
+
+# put_back FILE NODE: add the keys of a snapshot that NODE lacks, with their expiry times. It overwrites nothing.
+# NODE is a master, or any node of a Cluster.
+put_back() (
+  CLI_LIMIT=5
+  require_address "${2-}" || exit
+  [ -f "$1" ] || refuse "\"$1\" is not a file. Name a copy's dump.rdb. Nothing has changed." || exit
+  reply=$(cli "$2" -e PING 2>&1) || refuse "$2 can't take keys (${reply:-no answer}). Nothing has changed." || exit
+  { is_master "$2" || has_field "$2" cluster_enabled 1; } > /dev/null ||
+    refuse "$2 is a replica. Name its master. Nothing has changed." || exit
+  require_backup "$1" && folder=$(mktemp -d) && ln -s "$(realpath "$1")" "$folder/dump.rdb" || exit
+  counts=$(with_spare "$folder" no copy_keys "$folder/socket" "$2") || {
+    [ -z "$counts" ] || refuse "only ${counts% *} keys are known to be back. Remove the cause, and repeat this."
+    exit 1
+  }
+  rm -r "$folder"
+  echo "OK: put back ${counts% *} keys. Another ${counts#* } existed already, and were not changed."
+)
+
+cannot_copy() { refuse "no safety copy of $1: $2. To go on without a copy, set SKIP_SAFETY_COPY=yes."; }
+
+# report_copy NODE FILE: verify a snapshot, and print its number of keys and how to read it.
+report_copy() {
+  local description
+  description=$(describe_backup "$2") && echo "Copied $1: $description." && echo "  To read them: read_copy $(printf %q "$2")"
+}
+
+# has_room FOLDER BYTES: the folder's disk has that much free space.
+has_room() { (($(df -Pk "$1" | awk 'NR == 2 { print $4 }') * 1024 > $2)); }
+
+safety_dir() { echo "${SAFETY_DIR:-/var/backups/redis}"; }
+
+# size_of PATH...: print the bytes that those of these files and folders take which exist.
+size_of() { echo $((1024 * $({ du -ckL "$@" 2> /dev/null || true; } | awk 'END { print $1 + 0 }'))); }
+
+# can_copy NODE BYTES: refuse unless there is room for a safety copy, or it will be skipped.
+can_copy() {
+  [ "${SKIP_SAFETY_COPY-}" != yes ] || return 0
+  mkdir -p "$(safety_dir)" && [ -w "$(safety_dir)" ] || cannot_copy "$1" "$(safety_dir) is not writable. Set SAFETY_DIR" || return
+  has_room "$(safety_dir)" "$2" ||
+    cannot_copy "$1" "there is no room for $(($2 / 1048576 + 1)) MB in $(safety_dir). Free some, or set SAFETY_DIR"
+}
+
+# is_local_address NODE: its address is one of this host's.
+is_local_address() { [[ $1 = 127.* || " localhost ${ME-} $(hostname -I 2> /dev/null) " = *" ${1%:*} "* ]]; }
+
+# copy_running NODE FOLDER: write FOLDER/dump.rdb in the first of three ways that the server allows.
+copy_running() {
+  local bytes
+  wait_until is_loaded "$1" && bytes=$(info_field "$1" used_memory) || cannot_copy "$1" "it has stopped answering" || return
+  # The server's own snapshot may need the same disk.
+  can_copy "$1" $((2 * bytes)) || return
+  copy_by_bgsave "$1" "$2" "$bytes" || copy_by_sync "$1" "$2" || (cd "$2" && with_spare . no copy_by_dump "$1" && rm -f log socket) ||
+    cannot_copy "$1" "it gave no snapshot. Run this on its host" || return
+  report_copy "$1" "$2/dump.rdb" || cannot_copy "$1" "${CLI%cli}check-rdb rejects its snapshot"
+}
+
+# copy_by_bgsave NODE FOLDER BYTES: on the server's host, this works in any role and state.
+copy_by_bgsave() {
+  local data file
+  is_local_address "$1" && data=$(cli "$1" -e CONFIG GET dir | tail -n 1) && [[ -d $data && -r $data ]] && has_room "$data" "$3" &&
+    file=$data/$(cli "$1" -e CONFIG GET dbfilename | tail -n 1) && wait_until has_no_fork "$1" || return
+  # A server that has come back empty may have its only data in the snapshot that BGSAVE replaces.
+  [ ! -e "$file" ] || ln "$file" "$2/earlier.rdb" 2> /dev/null || cp -p "$file" "$2/earlier.rdb" || return
+  cli "$1" -e BGSAVE > /dev/null && WAIT_INTERVAL=0.2 wait_until has_field "$1" rdb_bgsave_in_progress 0 &&
+    has_field "$1" rdb_last_bgsave_status ok || return
+  # Behind a tunnel or in a container, the server has written another file than the one at this path.
+  [[ -e $file && ! $file -ef $2/earlier.rdb ]] && { [ ! -e "$2/earlier.rdb" ] || [ "$file" -nt "$2/earlier.rdb" ]; } &&
+    cp "$file" "$2/dump.rdb" || return
+  find "$data" -maxdepth 1 -name 'nodes*.conf' -exec cp -t "$2" {} +
+  # A server that keeps no snapshots must not find this one at its next start.
+  [[ -e $2/earlier.rdb || $(cli "$1" -e CONFIG GET save | tr -d '\n') != save ]] || rm "$file"
+}
+
+# copy_by_sync NODE FOLDER: a replica refuses this while its link is down, and a master's Sentinels would count us as a replica.
+copy_by_sync() {
+  { has_field "$1" master_link_status up || { has_field "$1" cluster_enabled 1 && is_master "$1"; }; } > /dev/null &&
+    { CLI_LIMIT=${WAIT_LIMIT:-180} cli "$1" --rdb "$2/dump.rdb" &> /dev/null || { rm -f "$2/dump.rdb"; false; }; }
+}
+
+# copy_by_dump NODE: copy key after key into the spare server of the current folder. A Cluster node would hide some.
+copy_by_dump() { has_field "$1" cluster_enabled 0 > /dev/null && copy_keys "$1" ./socket > /dev/null && save_spare . > /dev/null; }
+
+# any_cli SERVER COMMAND: run cli, and follow redirects. SERVER may also be the path of a spare server's socket.
+any_cli() { if [[ $1 = */* ]]; then env -u REDISCLI_AUTH -u VALKEYCLI_AUTH "$CLI" -s "$@"; else cli "$1" -c "${@:2}"; fi; }
+
+# copy_keys FROM TO: copy the keys that TO lacks. Print how many it added, and how many existed, even after an error.
+# Each command handles one key, so other clients get their turn in between.
+copy_keys() (
+  set -o pipefail
+  CLI_LIMIT=${WAIT_LIMIT:-180} added=0 existed=0
+  databases=$(any_cli "$1" -e INFO keyspace | sed -n 's/^db\([0-9]*\):.*/\1/p') || exit
+  # With -n, redis-cli would fall back to database 0.
+  for db in $databases; do
+    any_cli "$2" -e SELECT "$db" > /dev/null || refuse "$2 has no database $db. Nothing has changed." || exit
+  done
+  trap 'echo "$added $existed"' EXIT
+  for db in $databases; do
+    cursor=''
+    while [ "$cursor" != 0 ]; do
+      page=$(any_cli "$1" -e -n "$db" --no-raw SCAN "${cursor:-0}" COUNT 200) || exit
+      cursor=$(sed -n '1s/^1) "\(.*\)"$/\1/p' <<< "$page") keys=$(sed -n '2,$s/^[^"]*"/"/p' <<< "$page")
+      [ "$cursor" ] || exit
+      [ "$keys" ] || continue
+      replies=$(restore_commands "$1" "$db" "$keys" | any_cli "$2" -n "$db" --no-raw | only_replies) || true
+      read -r new old gone < <(awk '/^OK$/ { new++ } /BUSYKEY/ { old++ } /^PONG$/ { gone++ }
+        END { print new + 0, old + 0, gone + 0 }' <<< "$replies")
+      added=$((added + new)) existed=$((existed + old))
+      ((new + old + gone == $(wc -l <<< "$keys"))) ||
+        refuse "a key was not copied to $2: $(grep -m 1 -vE '^(OK|PONG|)$|BUSYKEY' <<< "$replies" || echo 'a server gave no answer, or WAIT_LIMIT is too short')" || exit
+    done
+  done
+)
+
+# restore_commands SERVER DB KEYS: print a RESTORE for each line of KEYS, or a PING if that key has gone.
+# With --no-raw, redis-cli quotes binary strings in the form that it also reads.
+restore_commands() {
+  awk '{ print "PEXPIRETIME " $0; print "DUMP " $0 }' <<< "$3" | any_cli "$1" -n "$2" --no-raw | only_replies |
+    paste <(printf '%s\n' "$3") - - | awk -F '\t' '
+      !sub(/^\(integer\) /, "", $2) || $3 !~ /^("|\(nil\))/ { print "Could not read " $1 ": " substr($2 " " $3, 1, 200) > "/dev/stderr"; exit 1 }
+      $2 == "-2" || $3 == "(nil)" { print "PING"; next }
+      { print "RESTORE", $1, ($2 == "-1" ? 0 : $2), $3, "ABSTTL" }'
+}
+
+# only_replies: drop the notes that redis-cli prints after a redirect or a slow reply.
+only_replies() { LC_ALL=C grep -avE '^(-> Redirected|\([0-9.]+s\)$)'; }
+
+# config_value FILE NAME: print a setting of a configuration file.
+config_value() { sed -n "s/^$2 \+\"\?\([^\"]*\).*/\1/p" "$1" | tail -n 1 | grep .; }
+
+# config_of NODE: print the path of a server's configuration file on this host: CONF, the guide's, or the stack's.
+config_of() {
+  local file=/etc/redis/${1##*:}.conf
+  if [[ $1 = "$(own_server)" && -f ${CONF-} ]]; then echo "$CONF"; return; fi
+  if is_local_address "$1" && [ -f "$file" ]; then echo "$file"; return; fi
+  file=/etc/redis/redis.conf
+  [ -f "$file" ] && { is_local_address "$1" || stack_is_here "$1"; } &&
+    [ "$(config_value "$file" port || echo 6379)" = "${1##*:}" ] && echo "$file"
+}
+
+# copy_stopped NODE FOLDER: copy its files as they are, and make a snapshot of them if they load.
+copy_stopped() {
+  local config data file reply snapshot data_files=()
+  reply=$(cli "$1" -e PING 2>&1) || true
+  [[ ! $reply =~ PONG|NOAUTH|WRONGPASS|NOPERM|BUSY ]] || cannot_copy "$1" "it runs, but refuses INFO (${reply//$'\n'/ })" || return
+  config=$(config_of "$1") || cannot_copy "$1" "it doesn't answer, and isn't on this host. Run this on its host" || return
+  data=$(config_value "$config" dir | grep ^/) || data=${DIR-}
+  [[ -d $data && -r $data ]] || cannot_copy "$1" "its folder \"$data\" can't be read" || return
+  snapshot=$(config_value "$config" dbfilename) || snapshot=dump.rdb
+  for file in "$data"/{appendonly*,nodes*.conf,dump.rdb}; do [ ! -e "$file" ] || data_files+=("$file"); done
+  [[ $snapshot = dump.rdb || ! -e $data/$snapshot ]] || data_files+=("$data/$snapshot")
+  if file=$(config_value "$config" appenddirname) && [[ $file != appendonly* && -e $data/$file ]]; then data_files+=("$data/$file"); fi
+  if ((${#data_files[@]} == 0)); then echo "Copied $1: 0 keys, because $data has no data files."; return; fi
+  # Loading can cut an AOF short, so it gets a second copy, and the snapshot is the third.
+  can_copy "$1" $((3 * $(size_of "${data_files[@]}"))) || return
+  mkdir "$2/files" && cp -RLp "${data_files[@]}" "$2/files" || cannot_copy "$1" "its files can't be copied" || return
+  if grep -q '^appendonly yes' "$config" && compgen -G "$2/files/appendonly*" > /dev/null; then
+    (cd "$2" && cp -R files/appendonly* . && with_spare . yes save_spare .) &> /dev/null || true
+    rm -rf "$2"/appendonly* "$2/socket"
+  elif [ -e "$2/files/$snapshot" ]; then
+    cp "$2/files/$snapshot" "$2/dump.rdb" || rm -f "$2/dump.rdb"
+  fi
+  report_copy "$1" "$2/dump.rdb" ||
+    echo "Copied $1: its files, to $2/files. Their keys were not counted, because $SERVER didn't load them."
+}
+
+# ---- Warnings ----
+# A warning is about something that works today, and will fail later. It never makes a check fail.
+
+# warning_line WHAT TITLE: print one warning, with the runbook that helps.
+warning_line() { echo "WARNING: $1. See \"$2\"."; }
+
+# deployment_warnings SERVER...: print the warnings about these servers and SENTINELS. Silent nodes are skipped.
+deployment_warnings() {
+  local CLI_LIMIT=2 node client info version versions='' upgrade=Upgrade answering=()
+  fence_warnings || true
+  for node in "$@" ${SENTINELS-}; do
+    if [[ " $* " = *" $node "* ]]; then client=cli; else client=sentinel; fi
+    # Only a timeout skips the certificate, because a node with an expired one gives no INFO either.
+    info=$("$client" "$node" INFO server 2> /dev/null) || (($? != 124)) || continue
+    certificate_warning "$node"
+    version=$(sed -nE 's/^(redis|valkey)_version:([0-9.]+).*/\1 \2/p' <<< "$info" | tail -n 1)
+    [ "$version" ] || continue
+    versions+="$version $node"$'\n'
+    [[ $info != *_mode:cluster* ]] || upgrade='Rolling upgrade'
+    [ "$client" = sentinel ] || answering+=("$node")
+  done
+  versions=$(printf %s "$versions" | sort -V | awk '
+    $1 $2 != last { printf "%s%s %s on", (NR > 1 ? "; " : ""), $1, $2; last = $1 $2 } { printf " %s", $3 }')
+  [[ $versions != *';'* ]] ||
+    warning_line "the nodes run different versions ($versions). Finish the upgrade, because an older server may not load a newer one's data" "$upgrade"
+  masterauth_warnings "${answering[@]}"
+  return 0
+}
+
+# certificate_warning NODE: warn if this host uses TLS, and the node's certificate expires within 30 days.
+certificate_warning() {
+  local report
+  [ -e /etc/redis/ca.crt ] || return 0
+  report=$(served_certificate "$1" -noout -enddate -checkend $((30 * 86400))) || true
+  [[ $report = *'will expire'* ]] || return 0
+  warning_line "the certificate of $1 is valid only until $(sed -n 's/^notAfter=//p' <<< "$report"). Renew it" "Renew certificates"
+}
+
+# masterauth_warnings SERVER...: warn of each server that couldn't log in to one of the others, since a failover can swap any roles.
+masterauth_warnings() {
+  local node other settings user masterauth hash fix
+  local -A users_of=()
+  (($# > 1)) || return 0
+  for node; do users_of[$node]=$(cli "$node" ACL LIST 2> /dev/null | grep '^user ') || true; done
+  for node; do
+    settings=$(cli "$node" CONFIG GET masteruser masterauth 2> /dev/null | paste - - | grep ^master) || continue
+    user=$(sed -n 's/^masteruser\t//p' <<< "$settings") masterauth=$(sed -n 's/^masterauth\t//p' <<< "$settings")
+    hash=${masterauth:+$(printf %s "$masterauth" | sha256sum | cut -c 1-64)}
+    for other; do
+      [[ $other != "$node" && ${users_of[$other]} ]] || continue
+      ! accepts_login "$user" "$hash" <<< "${users_of[$other]}" || continue
+      fix="run: save_setting $node masterauth \"\$ADMIN_PASSWORD\""
+      [ "${user:-default}" = default ] || fix="check the user $user there, and give its password to: save_setting $node masterauth"
+      warning_line "$other would reject the masterauth of $node, so $node can't sync from it. To fix that, $fix" "Change a password"
+      break
+    done
+  done
+}
+
+# accepts_login MASTERUSER HASH: the ACL LIST on standard input lets in a replica whose masterauth has this SHA-256 hash.
+accepts_login() {
+  local user=${1:-default} rules
+  [ "$2" ] || user=default   # Without a masterauth, a replica doesn't log in.
+  rules=$(grep -F "user $user on ") || return
+  # A user with nopass takes any password, but AUTH without a user's name is then an error.
+  if [[ $rules = *' nopass '* ]]; then [[ $1 || -z $2 ]]; else [[ $2 && $rules = *" #$2 "* ]]; fi
+}
+
+# ---- Lost quorum ----
+
+# fence_rules: print the addresses in the firewall rules on standard input that a fence drops.
+fence_rules() { sed -n 's/.*ip saddr \([0-9.]*\) tcp .* != 22 drop.*/\1/p'; }
+
+# fenced_hosts: print the hosts that this one fences, both now and after a reboot.
+fenced_hosts() {
+  [ -r /etc/redis-firewall.nft ] || return 0
+  nft list table inet redis 2> /dev/null | fence_rules | grep -xFf <(fence_rules < /etc/redis-firewall.nft) | sort -u
+}
+
+# fence_warnings: report a fence in this host's firewall or in its file.
+fence_warnings() {
+  local hosts
+  [ -r /etc/redis-firewall.nft ] || return 0
+  hosts=$({ cat /etc/redis-firewall.nft; nft list table inet redis 2> /dev/null || true; } | fence_rules | sort -u | xargs)
+  [ -z "$hosts" ] || warning_line "this host fences $hosts. Lift a fence only when you rebuild its host" "Lost quorum"
+}
+
+# require_other_hosts HOST...: refuse anything but other hosts' addresses. A bad firewall file would keep the nodes from starting.
+require_other_hosts() {
+  local host byte='(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])'
+  for host in "${@-}"; do
+    [[ $host =~ ^($byte\.){3}$byte$ ]] || refuse "\"$host\" is not an IP address without a port. Nothing has changed." || return
+    [ "$host" != "${ME:?}" ] || refuse "$host is this host. Nothing has changed." || return
+  done
+}
+
+# require_fenced HOST: refuse unless this host fences that one.
+require_fenced() {
+  grep -qxF "$1" <(fenced_hosts) || refuse "this host doesn't fence $1. Do step 2 here for it first. Nothing has changed."
+}
+
+# last_write FOLDER: print the Unix time of the last write in a server's AOF.
+# Deletions don't count, because a key that expires logs one too. Neither do the checks' test writes.
+last_write() {
+  local files
+  mapfile -t files < <(compgen -G "$1/appendonlydir/*.incr.aof" | sort -V)
+  ((${#files[@]})) && LC_ALL=C awk -v at="$(stat -c %Y "${files[-1]}")" '
+    /^#TS:[0-9]+\r$/ { at = substr($0, 5) + 0 }
+    /^\*[0-9]+\r$/ { line = 0 }
+    ++line == 3 { name = tolower($0) }
+    line == 5 && name !~ /^(select|del|unlink)\r/ && !/^runbook:/ { last = at }
+    END { if (last) print last; else exit 1 }' "${files[@]}"
+}
+
+# require_idle_host TIME: show this host's last writes. Refuse if one is later than TIME, or if this host is a survivor.
+require_idle_host() {
+  local CLI_LIMIT=5 since node last role is_busy=''
+  { [ "${1-}" ] && since=$(date -d "$1" +%s 2> /dev/null) && ((since <= $(date +%s))); } ||
+    refuse "set SINCE to the time of step 1's copy, with its zone, as in SINCE='2027-01-04 19:30:00 UTC'." || return
+  [ -z "$(fenced_hosts)" ] ||
+    refuse "this host fences $(fenced_hosts | xargs), so it is on the side that you keep. Go to the returning host." || return
+  for node in $(local_nodes); do
+    [ "${node##*:}" != 26379 ] || continue
+    role=$(info_field "$node" role 2> /dev/null) || role='stopped server'
+    if last=$(last_write "/var/lib/redis/${node##*:}"); then
+      echo "$node is a ${role/slave/replica}. Its last write was at $(date -d "@$last" '+%F %T %Z')."
+      ((last <= since)) || is_busy=yes
+    else
+      echo "$node is a ${role/slave/replica}. Its AOF shows no recent write."
+    fi
+    [ "$role" = 'stopped server' ] || wait_until has_no_rewrite "$node"
+  done
+  [ -z "$is_busy" ] || refuse "this side has taken writes since $1. Nothing has changed. See \"Two masters\"."
+}
+
+# require_moved_aside PORT: refuse while a node of this host has its folder.
+require_moved_aside() {
+  [ ! -e "/var/lib/redis/$1" ] || refuse "/var/lib/redis/$1 exists: it hasn't been moved aside, or is already rebuilt. Nothing has changed."
+}
+
+# ---- Lost quorum: Sentinel ----
+
+# can_promote: refuse unless this host fences all others, and its server has synced at least once.
+can_promote() {
+  local node
+  require_own_server "${ME:?}:6379" || return
+  for node in $SERVERS; do [ "$node" = "$ME:6379" ] || require_fenced "${node%:*}" || return; done
+  CLI_LIMIT=5 is_loaded "$ME:6379" || refuse "start $ME:6379, and let it load its data. Nothing has changed." || return
+  require_replica_data "$ME:6379"
+}
+
+# can_rejoin HOST: refuse unless the master is on HOST, and every host that this one can hear agrees.
+can_rejoin() {
+  local CLI_LIMIT=5 node
+  require_other_hosts "${1-}" && require_moved_aside 6379 || return
+  { is_master "$1:6379" && [ "$(master "$1:26379")" = "$1:6379" ]; } ||
+    refuse "$1 doesn't answer as the master. Check the address, and lift the fence there. Nothing has changed." || return
+  # Not SERVERS, which may leave out a host that stays away.
+  for node in {"$HOST1","$HOST2","$HOST3"}:6379; do
+    [[ $node = "$ME:6379" || $node = "$1:6379" ]] || grep -qxF "${node%:*}" <(fenced_hosts) ||
+      cli "$1:6379" INFO replication | grep -F "ip=${node%:*},port=6379," > /dev/null || require_fenced "${node%:*}" || return
+  done
+}
+
+# ---- Lost quorum: Cluster ----
+
+# require_absent_hosts_fenced: refuse unless this host fences every host on which no node of SEED_NODE's cluster answers.
+require_absent_hosts_fenced() {
+  local members id address host present
+  members=$(cluster_members) present=" ${ME-} $(fenced_hosts | xargs) "
+  [ "$members" ] || refuse "${NODE:-$SEED_NODE} doesn't answer. Set SEED_NODE to a surviving node, and lift the fence there." || return
+  while read -r id address _; do
+    [[ $present = *" ${address%:*} "* ]] || ! answers_as "$id" "$address" || present+="${address%:*} "
+  done <<< "$members"
+  for host in ${HOST1-} ${HOST2-} ${HOST3-} $(awk '$2 !~ /^:/ { sub(/:.*/, "", $2); print $2 }' <<< "$members"); do
+    [[ $present = *" $host "* ]] || require_fenced "$host" || return
+  done
+}
+
+# list_candidates: print each dead master, and how much data each of its running replicas has.
+list_candidates() {
+  local id address node replicas
+  while read -r id address; do
+    replicas=$(live_replicas "$id")
+    echo "The master $address is down${replicas:+. Its replicas:}"
+    [ "$replicas" ] || echo "  Its shard has no node left."
+    for node in $replicas; do echo "  $(describe_server "$node")"; done
+  done < <(dead_masters)
+}
+
+# can_take_over REPLICA: refuse unless its master is out of reach for good, and it has synced at least once.
+can_take_over() {
+  local CLI_LIMIT=5 NODE=${1-} flags master address
+  require_address "$NODE" || return
+  read -r _ _ flags master _ <<< "$(own_line "$1")"
+  [[ $flags != *master* ]] || refuse "$1 is already a master. Go on with the next replica." || return
+  { [ "$flags" ] && is_loaded "$1"; } || refuse "$1 is down, or still loading. Nothing has changed." || return
+  address=$(cluster_members | awk -v id="$master" '$1 == id { print $2 }')
+  ! answers_as "$master" "$address" || refuse "its master $address is running. See \"Planned switchover\". Nothing has changed." || return
+  require_absent_hosts_fenced && require_replica_data "$1"
+}
+
+# forget_fenced_nodes: have the surviving nodes forget those on fenced hosts. Fail if that leaves slots without a master.
+forget_fenced_nodes() {
+  local CLI_LIMIT=5 gone id node
+  require_absent_hosts_fenced || return
+  # A node has no address once another one has answered at its old one.
+  gone=$(cluster_members | awk -v hosts=" $(fenced_hosts | xargs) " '{ sub(/:.*/, "", $2) } !$2 || index(hosts, " " $2 " ") { print $1 }')
+  for node in $(nodes slave); do
+    ! grep -qxF "$(own_line "$node" | cut -d' ' -f4 | grep . || echo -)" <<< "$gone" || refuse "$node still follows a missing master, so promote it first." \
+      "If it never synced, stop it instead, and run: forget_node $(id_of "$node")" || return
+  done
+  for node in $(nodes); do for id in $gone; do cli "$node" CLUSTER FORGET "$id" > /dev/null || break; done; done
+  slots | covers_each_slot_once || refuse 'a shard has no node left. See "If a shard has no node left".'
+}
+
+# can_rejoin_cluster NODE: refuse unless its files are moved aside, the survivors have forgotten it, and absent hosts are fenced.
+can_rejoin_cluster() {
+  is_on_this_host "${1-}" && require_moved_aside "${1##*:}" && require_absent_hosts_fenced || return
+  ! grep -qF " $1 " <(cluster_members) ||
+    refuse "${NODE:-$SEED_NODE} still knows $1. Set SEED_NODE to a surviving node, and finish step 3. Nothing has changed."
+}
+
+# lost_slots FOLDER: print the slots of a node's shard, by the nodes.conf in its old folder, that the cluster doesn't serve.
+lost_slots() {
+  local id master
+  read -r id _ _ master _ < <(grep -s myself "$1/nodes.conf") || refuse "$1 has no nodes.conf. Check OLD, or use another node." || return
+  [ "$master" = - ] || id=$master
+  grep "^$id " "$1/nodes.conf" | cut -d' ' -f9- | each_slot | grep -vxFf <(cluster_members | cut -d' ' -f6- | each_slot) ||
+    refuse "the cluster serves this node's slots, so start it empty. Nothing has changed."
+}
+
+# claim_slots NODE SLOTS: give a node that is in no cluster exactly these slots, one per line.
+# At its start, it has claimed each slot in which it has a key. If it kept another master's, that one could lose its keys.
+claim_slots() {
+  local claimed stray missing
+  [ "$(cli "$1" CLUSTER NODES | grep -c connected)" = 1 ] || refuse "$1 is down, or already in a cluster." || return
+  claimed=$(claimed_by "$1")
+  mapfile -t stray < <(grep -vxFf <(echo "${2:?}") <<< "$claimed" | grep .)
+  mapfile -t missing < <(grep -vxFf <(echo "$claimed") <<< "$2")
+  ((${#stray[@]} == 0)) || cli "$1" -e CLUSTER DELSLOTS "${stray[@]}" > /dev/null || return
+  ((${#missing[@]} == 0)) || cli "$1" -e CLUSTER ADDSLOTS "${missing[@]}" > /dev/null || return
+  echo "$1 now has $(cli "$1" DBSIZE) keys and $(claimed_by "$1" | wc -l) slots."
+}
+
+# ---- No longer in the runbooks. These remain so that copied blocks keep working. ----
+
+# warn_withdrawn TITLE: warn that the calling step can lose data, and name the current runbook.
+warn_withdrawn() {
+  echo "WARNING: this step was withdrawn, because it can lose data. See \"$1\" in the current runbooks." >&2
+}
+
+# ---- Withdrawn: add a shard to a pool ----
+
+# pool_warn_withdrawn: the warning for the steps of this runbook.
+pool_warn_withdrawn() { warn_withdrawn 'Add a shard to a data store'; }
+
+# stack_require_ip NODE: refuse a host name, with which the stack's Sentinels don't start.
+stack_require_ip() {
+  local byte='(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])'
+  [[ ${1-} =~ ^($byte\.){3}$byte:[1-9][0-9]{0,4}$ && ${1##*:} -le 65535 ]] ||
+    refuse "\"${1-}\" is not an IPv4 address with a port. Nothing has changed."
+}
+
 # stack_sentinel_starts: start this host's Sentinel, and give it ten seconds to answer.
 stack_sentinel_starts() {
   local node _
@@ -2200,49 +2770,6 @@ stack_monitor() {
   fi
 }
 
-# ---- Any twemproxy pool ----
-
-# pool_server NODE COMMAND: run a command on a server, as ADMIN_USER if that is set, or else as a client.
-pool_server() {
-  ADMIN_PASSWORD=${ADMIN_PASSWORD:-${CLIENTS_PASSWORD-}} cli "${1:?}" ${ADMIN_USER:+--user "$ADMIN_USER"} "${@:2}"
-}
-
-# pool_proxy [HOST:]PORT COMMAND: run a command through a proxy, by default one on this host.
-pool_proxy() {
-  local proxy=${1:?}
-  [[ $proxy = *:* ]] || proxy=127.0.0.1:$proxy
-  ADMIN_PASSWORD=${CLIENTS_PASSWORD-} cli "$proxy" "${@:2}"
-}
-
-# pool_proxies: print this host's proxy, and those that pool_can_grow has noted in this folder or PROXIES lists.
-pool_proxies() { { echo 127.0.0.1:22121; cat proxies 2> /dev/null || echo "${PROXIES-}"; } | xargs -n 1 | sort -u; }
-
-# pool_ok WHAT: end a step by saying what it checked, and with which proxies.
-pool_ok() {
-  echo "OK: $1. Proxies asked: $(pool_proxies | xargs)"
-  [ "$(pool_proxies | wc -l)" != 1 ] || echo "Not checked: any proxy on another host. If there is one, list all in PROXIES."
-}
-
-# pool_accepts_writes: 100 writes succeed through this host's proxy, which is enough to reach every shard.
-pool_accepts_writes() {
-  local replies
-  replies=$(seq -f 'SET %g:runbook-probe 1 EX 1' 100 | pool_proxy 22121 2>&1)
-  [ "$(grep -cx OK <<< "$replies")" = 100 ] || { grep -vx -m 1 OK <<< "$replies"; return 1; }
-  echo ok
-}
-
-# pool_restart: restart this host's proxy if its file is valid, and wait for writes.
-pool_restart() {
-  nutcracker -t -c /etc/nutcracker/nutcracker.yml && systemctl restart nutcracker &&
-    wait_until pool_accepts_writes
-}
-
-# pool_never_ejects: the proxy doesn't send a missing shard's writes to other shards.
-pool_never_ejects() {
-  ! grep -q '^ *auto_eject_hosts:.*true' /etc/nutcracker/nutcracker.yml ||
-    refuse "ejection would send writes to the wrong shard. Set auto_eject_hosts to false first."
-}
-
 # pool_shards: print the address of every server in the proxy's file.
 pool_shards() { sed -nE "s/^ *- *[\"']?([^ :]+:[0-9]+):[0-9]+.*/\1/p" /etc/nutcracker/nutcracker.yml; }
 
@@ -2255,28 +2782,8 @@ pool_has_shard() {
   pool_shards | grep -xF "$1" > /dev/null || refuse "this host's nutcracker.yml has no server $1."
 }
 
-# ---- Look at a pool's keys. A list has one key on each line, quoted as redis-cli does. ----
-
 # pool_scan NODE: list a server's keys.
 pool_scan() (set -o pipefail; pool_server "$1" --no-raw --scan | LC_ALL=C sort -u)
-
-# pool_each pool_server|pool_proxy ADDRESS LUA: run a script for each key k on stdin, and print
-# the replies that aren't nil. A reply must begin with the key, and any other makes this fail.
-pool_each() (
-  set -o pipefail
-  sed "/./!d; s/^/EVAL \"local k = KEYS[1] ${3//$'\n'/ }\" 1 /" | "$1" "$2" --csv 2>&1 |
-    awk '/^"/ { print; next } $0 != "NULL" { print > "/dev/stderr"; exit 1 }'
-)
-
-# pool_select PROXY from|not-from NODE: list the keys on stdin that a proxy reads, or doesn't read, from a server.
-pool_select() {
-  local id test='~='
-  [ "$2" = from ] || test='=='
-  id=$(CLI_LIMIT=5 pool_server "$3" INFO server | grep -o '^run_id:[0-9a-f]*') &&
-    [ "$(CLI_LIMIT=5 pool_proxy "$1" PING)" = PONG ] &&
-    pool_each pool_proxy "$1" "if redis.call('INFO', 'server'):find('$id') $test nil then return k end" && return
-  refuse "can't look up keys of $3 through the proxy $1. Both must be up, and reachable from here."
-}
 
 # pool_existing pool_server|pool_proxy ADDRESS: list the keys on stdin that exist.
 pool_existing() { pool_each "$1" "$2" "if redis.call('EXISTS', k) == 1 then return k end"; }
@@ -2305,13 +2812,6 @@ pool_without() { LC_ALL=C sort -u | LC_ALL=C comm -23 - <(LC_ALL=C sort -u "$1")
 
 # pool_none LIST REASON: refuse unless a list is empty, and show how it begins.
 pool_none() { [ -z "$1" ] || refuse "$2 ($(wc -l <<< "$1") keys, such as $(head -n 1 <<< "$1"))"; }
-
-# ---- Withdrawn: add a shard to a pool. These remain for those who copied that runbook. ----
-
-# pool_warn_withdrawn: say that the runbook of the calling function is withdrawn.
-pool_warn_withdrawn() {
-  echo 'WARNING: this procedure is withdrawn, because it can lose keys. See "Add a shard to a data store".' >&2
-}
 
 # pool_can_grow NEW [PROXIES]: every shard accepts writes and has only its own keys, and the new one is empty.
 # The file "proxies" tells the later steps whom to ask.
@@ -2449,268 +2949,156 @@ pool_delete_orphans() (
   done
 )
 
-# ---- Let a cache server rejoin ----
+# ---- Withdrawn: Lost quorum without a fence ----
 
-# pool_flush NODES: empty cache servers. Unless the pool uses modula, no proxy may be reading from them.
-# Destroys: every key on these servers. There is no way back.
-pool_flush() (
-  set -o pipefail
-  proxies=$(grep -q '^ *distribution:.*modula' /etc/nutcracker/nutcracker.yml || pool_proxies)
-  for node in ${1:?list the servers to flush}; do
-    require_address "$node" || exit
-    for proxy in $proxies; do
-      used=$(seq -f '"%g:runbook-probe"' 1000 | pool_select "$proxy" from "$node") || exit
-      [ -z "$used" ] || refuse "the proxy $proxy reads from $node, so it isn't out of the pool. Nothing has changed." || exit
-    done
+# require_lost_master: show the replicas that S could promote. Refuse unless it sees the master as down, and they have synced.
+require_lost_master() {
+  local CLI_LIMIT=5 node
+  warn_withdrawn 'Lost quorum'
+  sentinel "${S:?}" INFO sentinel | grep 'status=[so]down' ||
+    refuse "the Sentinel $S doesn't report the master as down." || return
+  for node in ${SERVERS-}; do
+    ! is_replica "$node" &> /dev/null || require_replica_data "$node" || return
   done
-  for node in $1; do
-    echo "Flushing $(pool_server "$node" DBSIZE) keys from $node, with no way back"
-    pool_server "$node" -e FLUSHALL ASYNC > /dev/null || exit
-  done
-  [ "$proxies" ] || { echo "OK: flushed $1. With modula, no proxy was asked."; exit; }
-  pool_ok "flushed $1, which no proxy reads from"
-)
-
-# ---- Settings that a runbook has left changed ----
-# To accept a value that you chose, add the setting's name to KEEP_SETTINGS in /etc/redis-admin.sh.
-
-# leftover_settings NODE...: print a problem for each temporary setting that these servers still have.
-# Name all servers of one deployment, because they show each other's usual values. Silent ones are skipped.
-leftover_settings() {
-  local CLI_LIMIT=5 node name value running usual default title settings=''
-  # Each row has a setting, the value that a runbook gives it, its default, and that runbook.
-  # sentinel_problems reports replica-priority.
-  local temporary='min-replicas-to-write 0 0 Lost quorum
-    min-replicas-to-write 99 1 Planned switchover
-    repl-ping-replica-period 1000000000 10 Planned switchover
-    auto-aof-rewrite-percentage 0 100 Undo an accident
-    cluster-replica-no-failover yes no Rolling upgrade
-    cluster-require-full-coverage no yes Back up and restore
-    cluster-node-timeout higher 15000 Move one slot' names
-  mapfile -t names < <(awk '!seen[$1]++ { print $1 }' <<< "$temporary")
-  for node; do
-    settings+=$(cli "$node" CONFIG GET "${names[@]}" 2> /dev/null | paste - - | sed "s/^/$node /" || true)$'\n'
-  done
-  while read -r name value default title; do
-    [[ " ${KEEP_SETTINGS-} " != *" $name "* ]] || continue
-    for node; do
-      running=$(running_value "$node" "$name")
-      [[ $running && ($value = "$running" || $value = higher) ]] || continue
-      usual=$(usual_value "$node" "$name" "$default" 2> /dev/null < /dev/null) || continue
-      problem_line "$node has $name $running; if that is left over, run: save_setting $node $name $usual" "$title"
-    done
-  done <<< "$temporary"
 }
 
-# running_value NODE NAME: print a server's value in `settings`.
-running_value() { awk -v node="$1" -v name="$2" '$1 == node && $2 == name { print $3 }' <<< "$settings"; }
+# field_of NAME: print a field of the first entry in a Sentinel's reply.
+field_of() { paste - - | awk -v name="$1" '$1 == name && !seen++ { print $2 }' | grep .; }
 
-# usual_value NODE NAME DEFAULT: print the value that a server in `settings` should have, or fail if it may be right as it is.
-usual_value() {
-  local value usual='' node
-  value=$(running_value "$1" "$2")
-  case $2:$value in
-    # These would stop all writes, or break an idle link, so nobody chooses them.
-    min-replicas-to-write:99 | repl-ping-replica-period:1000000000)
-      usual=$(value_of_others "$1" "$2") && [ "$usual" != "$value" ] || usual=$3 ;;
-    # A Sentinel saves the settings of each server that it reconfigures, so a saved 0 proves nothing.
-    min-replicas-to-write:0) usual=$(value_of_others "$1" "$2" || saved_value "$1" "$2" "$3") ;;
-    # A runbook changes these on all nodes, so any file on this host knows better than the others.
-    cluster-node-timeout:* | cluster-require-full-coverage:*)
-      for node in "$1" $(cut -d' ' -f1 <<< "$settings" | uniq); do ! usual=$(saved_value "$node" "$2" "$3") || break; done
-      [ "$usual" ] || usual=$(value_of_others "$1" "$2") || return
-      { [ "$value" = no ] || ((value > usual)); } && was_reconfigured "$1" || return ;;
-    # No runbook saves the others, so a value from the server's file was chosen.
-    *) [[ $2 != cluster-replica-no-failover || $1 != "${NEVER_PROMOTE-}" ]] &&
-      was_reconfigured "$1" && usual=$(saved_value "$1" "$2" "$3" || value_of_others "$1" "$2") ;;
-  esac
-  [[ $usual && $usual != "$value" ]] && echo "$usual"
+# outrank_sentinels MASTER: give the Sentinel S an epoch that no absent Sentinel can match, so that they adopt its master.
+# No command sets the epoch, so S gets the hello message that a peer would send. The time exceeds any count of elections.
+outrank_sentinels() {
+  local CLI_LIMIT=5 peers peer epoch now
+  peers=$(sentinel "${S:?}" -e SENTINEL SENTINELS mymaster) &&
+    peer=$(field_of ip <<< "$peers"),$(field_of port <<< "$peers"),$(field_of runid <<< "$peers") &&
+    epoch=$(sentinel "$S" -e SENTINEL MASTER mymaster | field_of config-epoch) ||
+    refuse "$S must be up, and know another Sentinel." || return
+  now=$(date +%s) epoch=$((epoch < now ? now : epoch + 1))
+  sentinel "$S" -e PUBLISH __sentinel__:hello "$peer,$epoch,mymaster,${1%:*},${1##*:},$epoch" > /dev/null &&
+    sentinel "$S" -e SENTINEL FLUSHCONFIG > /dev/null &&
+    [ "$(sentinel "$S" -e SENTINEL MASTER mymaster | field_of config-epoch)" = "$epoch" ] ||
+    refuse "$S has not taken the epoch $epoch." || return
+  echo "$S names $1 with epoch $epoch."
 }
 
-# value_of_others NODE NAME: print the value that most other servers in `settings` have.
-# A lone replica may differ from its master on purpose.
-value_of_others() {
-  local count value
-  read -r count value < <(awk -v node="$1" -v name="$2" '$1 != node && $2 == name { others++; votes[$3]++ }
-    END { for (value in votes) if (votes[value] * 2 > others) print others, value }' <<< "$settings") &&
-    { ((count > 1)) || is_master "$1" > /dev/null; } && echo "$value"
+# protect_survivor: keep the master in its role when dead hosts return, and keep their data until release_survivor.
+# This can't wait for their return, because their services start when they boot.
+protect_survivor() {
+  local CLI_LIMIT=5 node
+  warn_withdrawn 'Lost quorum'
+  node=$(master "${S:?}") && is_master "$node" || refuse "the Sentinel $S must be up, and name a running master." || return
+  ! { sentinel "$S" -e SENTINEL CKQUORUM mymaster && accepts_writes "$node"; } &> /dev/null ||
+    refuse "the Sentinels have a quorum, and $node accepts writes. Nothing has changed." || return
+  describe_server "$node"
+  cli "$node" -e ACL SETUSER default -sync -psync -replicaof -slaveof > /dev/null &&
+    cli "$node" -e CONFIG REWRITE > /dev/null && outrank_sentinels "$node"
 }
 
-# saved_value NODE NAME DEFAULT: print the value in a server's file, if that is on this host.
-saved_value() {
-  local file
-  [ "${1%:*}" = "${ME-}" ] && file=$(info_field "$1" config_file) && [ -r "$file" ] &&
-    awk -v name="$2" -v value="$3" '$1 == name { value = $2 } $1 == "include" { value = "" }
-      END { print value }' "$file" | tr -d '"\r' | grep .
+# has_one_master: the Sentinels agree on a master, and every other server is a replica.
+has_one_master() {
+  local node master
+  master_is_up && master=$(master) || return
+  for node in ${SERVERS:?}; do [ "$node" = "$master" ] || is_replica "$node" || return; done
 }
 
-# was_reconfigured NODE: the server may have had a CONFIG SET since it started.
-was_reconfigured() { cli "$1" INFO commandstats | grep -E '^cmdstat_config\|(set|resetstat):' > /dev/null; }
-
-# leftover_sentinel_settings SENTINEL...: the same for Sentinels. "Lost quorum" sets a timeout of a day.
-leftover_sentinel_settings() {
-  local CLI_LIMIT=5 node name value usual timeouts=''
-  [[ " ${KEEP_SETTINGS-} " != *" down-after-milliseconds "* ]] || return 0
-  for node; do
-    timeouts+=$(sentinel "$node" SENTINEL MASTERS 2> /dev/null | awk -v node="$node" '
-      last == "name" { name = $0 } last == "down-after-milliseconds" { print node, name, $0 } { last = $0 }' || true)$'\n'
-  done
-  while read -r node name value; do
-    [ "$value" = 86400000 ] || continue
-    usual=$(awk -v name="$name" -v value="$value" '$2 == name && $3 != value { print $3; exit }' <<< "$timeouts")
-    problem_line "the Sentinel $node has down-after-milliseconds $value; if that is left over, run: sentinel $node SENTINEL SET $name down-after-milliseconds ${usual:-5000}" "Lost quorum"
-  done <<< "$timeouts"
+# release_survivor: copy every server, and then let the others sync from the master.
+release_survivor() {
+  warn_withdrawn 'Lost quorum'
+  # shellcheck disable=SC2086  # a list of addresses
+  require_all_nodes && wait_until has_one_master && safety_copy $SERVERS &&
+    servers ACL SETUSER default +sync +psync +replicaof +slaveof > /dev/null
 }
 
-# ---- Safety copies ----
-
-# safety_copy NODE...: copy each server into a new dated folder under SAFETY_DIR, and set SAFETY_COPY to that folder.
-# A server's snapshot is $SAFETY_COPY/HOST-PORT/dump.rdb. A stopped server must be on this host, and its files go into files/ there.
-safety_copy() {
-  local node folder CLI_LIMIT=5
-  SAFETY_COPY=''
-  for node in "${@-}"; do require_address "$node" || return; done
-  if [ "${SKIP_SAFETY_COPY-}" = yes ]; then echo "No safety copy of $*, because SKIP_SAFETY_COPY=yes."; return; fi
-  can_copy "$*" 0 && folder=$(mktemp -d "$(realpath "$(safety_dir)")/$(date -u +%FT%H%M%SZ)-XXXX") || return
-  for node; do
-    mkdir "$folder/${node/:/-}" 2> /dev/null || [ ! -d "$folder/${node/:/-}" ] || continue   # named twice
-    if server_answers "$node"; then
-      copy_running "$node" "$folder/${node/:/-}"
-    else
-      copy_stopped "$node" "$folder/${node/:/-}"
-    fi || { rm -rf "${folder:?}/${node/:/-}"; rmdir "$folder" 2> /dev/null; return 1; }
-  done
-  find "$folder" -exec sync {} + && SAFETY_COPY=$folder || cannot_copy "$*" "$folder can't be written to disk" || return
-  echo "The safety copy is in SAFETY_COPY=$SAFETY_COPY"
-}
-
-# read_copy FILE [COMMAND]: open redis-cli on a snapshot, in a server that has no port. The file doesn't change.
-read_copy() (
-  require_backup "${1:?}" && folder=$(mktemp -d) && ln -s "$(realpath "$1")" "$folder/dump.rdb" &&
-    with_spare "$folder" no "$CLI" -s "$folder/socket" "${@:2}" && rm -r "$folder"
-)
-
-cannot_copy() { refuse "no safety copy of $1: $2. To go on without a copy, set SKIP_SAFETY_COPY=yes."; }
-
-# report_copy NODE FILE: verify a snapshot, and print its number of keys and how to read it.
-report_copy() {
-  local description
-  description=$(describe_backup "$2") && echo "Copied $1: $description." && echo "  To read them: read_copy $(printf %q "$2")"
-}
-
-# has_room FOLDER BYTES: the folder's disk has that much free space.
-has_room() { (($(df -Pk "$1" | awk 'NR == 2 { print $4 }') * 1024 > $2)); }
-
-safety_dir() { echo "${SAFETY_DIR:-/var/backups/redis}"; }
-
-# size_of PATH...: print the bytes that those of these files and folders take which exist.
-size_of() { echo $((1024 * $({ du -ckL "$@" 2> /dev/null || true; } | awk 'END { print $1 + 0 }'))); }
-
-# can_copy NODE BYTES: refuse unless there is room for a safety copy, or it will be skipped.
-can_copy() {
-  [ "${SKIP_SAFETY_COPY-}" != yes ] || return 0
-  mkdir -p "$(safety_dir)" && [ -w "$(safety_dir)" ] || cannot_copy "$1" "$(safety_dir) is not writable. Set SAFETY_DIR" || return
-  has_room "$(safety_dir)" "$2" ||
-    cannot_copy "$1" "there is no room for $(($2 / 1048576 + 1)) MB in $(safety_dir). Free some, or set SAFETY_DIR"
-}
-
-# is_local_address NODE: its address is one of this host's.
-is_local_address() { [[ $1 = 127.* || " localhost ${ME-} $(hostname -I 2> /dev/null) " = *" ${1%:*} "* ]]; }
-
-# copy_running NODE FOLDER: write FOLDER/dump.rdb in the first of three ways that the server allows.
-copy_running() {
-  local bytes
-  wait_until is_loaded "$1" && bytes=$(info_field "$1" used_memory) || cannot_copy "$1" "it has stopped answering" || return
-  # The server's own snapshot may need the same disk.
-  can_copy "$1" $((2 * bytes)) || return
-  copy_by_bgsave "$1" "$2" "$bytes" || copy_by_sync "$1" "$2" || (cd "$2" && with_spare . no copy_by_dump "$1" && rm -f log socket) ||
-    cannot_copy "$1" "it gave no snapshot. Run this on its host" || return
-  report_copy "$1" "$2/dump.rdb" || cannot_copy "$1" "${CLI%cli}check-rdb rejects its snapshot"
-}
-
-# copy_by_bgsave NODE FOLDER BYTES: on the server's host, this works in any role and state.
-copy_by_bgsave() {
-  local data file
-  is_local_address "$1" && data=$(cli "$1" -e CONFIG GET dir | tail -n 1) && [[ -d $data && -r $data ]] && has_room "$data" "$3" &&
-    file=$data/$(cli "$1" -e CONFIG GET dbfilename | tail -n 1) && wait_until has_no_fork "$1" || return
-  # A server that has come back empty may have its only data in the snapshot that BGSAVE replaces.
-  [ ! -e "$file" ] || ln "$file" "$2/earlier.rdb" 2> /dev/null || cp -p "$file" "$2/earlier.rdb" || return
-  cli "$1" -e BGSAVE > /dev/null && WAIT_INTERVAL=0.2 wait_until has_field "$1" rdb_bgsave_in_progress 0 &&
-    has_field "$1" rdb_last_bgsave_status ok || return
-  # Behind a tunnel or in a container, the server has written another file than the one at this path.
-  [[ -e $file && ! $file -ef $2/earlier.rdb ]] && { [ ! -e "$2/earlier.rdb" ] || [ "$file" -nt "$2/earlier.rdb" ]; } &&
-    cp "$file" "$2/dump.rdb" || return
-  find "$data" -maxdepth 1 -name 'nodes*.conf' -exec cp -t "$2" {} +
-  # A server that keeps no snapshots must not find this one at its next start.
-  [[ -e $2/earlier.rdb || $(cli "$1" -e CONFIG GET save | tr -d '\n') != save ]] || rm "$file"
-}
-
-# copy_by_sync NODE FOLDER: a replica refuses this while its link is down, and a master's Sentinels would count us as a replica.
-copy_by_sync() {
-  { has_field "$1" master_link_status up || { has_field "$1" cluster_enabled 1 && is_master "$1"; }; } > /dev/null &&
-    { CLI_LIMIT=${WAIT_LIMIT:-180} cli "$1" --rdb "$2/dump.rdb" &> /dev/null || { rm -f "$2/dump.rdb"; false; }; }
-}
-
-# copy_by_dump NODE: copy key after key into the spare server of the current folder. A Cluster node would hide some.
-copy_by_dump() (
-  set -o pipefail
-  script='local page = redis.call("SCAN", ARGV[1], "COUNT", 1000)
-    local out = {page[1], "\n"}
-    for _, key in ipairs(page[2]) do
-      local value, ttl = redis.call("DUMP", key), redis.call("PTTL", key)
-      if value then
-        out[#out + 1] = "*5\r\n"
-        for _, word in ipairs({"RESTORE", key, string.format("%.0f", ttl < 0 and 0 or ttl + 1), value, "REPLACE"}) do
-          out[#out + 1] = "$" .. #word .. "\r\n" .. word .. "\r\n"
-        end
-      end
-    end
-    return table.concat(out)'
-  has_field "$1" cluster_enabled 0 > /dev/null && databases=$(cli "$1" -e INFO keyspace | sed -n 's/^db\([0-9]*\):.*/\1/p') || exit
-  for db in $databases; do
-    cursor=''
-    echo "SELECT $db"
-    while [ "$cursor" != 0 ]; do
-      CLI_LIMIT=60 cli "$1" -e -n "$db" --raw EVAL_RO "$script" 0 "${cursor:-0}" > page && read -r cursor < page && tail -n +2 page || exit
-    done
-  done | "$CLI" -s socket --pipe > /dev/null && rm -f page && save_spare . > /dev/null
-)
-
-# config_value FILE NAME: print a setting of a configuration file.
-config_value() { sed -n "s/^$2 \+\"\?\([^\"]*\).*/\1/p" "$1" | tail -n 1 | grep .; }
-
-# config_of NODE: print the path of a server's configuration file on this host: CONF, the guide's, or the stack's.
-config_of() {
-  local file=/etc/redis/${1##*:}.conf
-  if [[ $1 = "$(own_server)" && -f ${CONF-} ]]; then echo "$CONF"; return; fi
-  if is_local_address "$1" && [ -f "$file" ]; then echo "$file"; return; fi
-  file=/etc/redis/redis.conf
-  [ -f "$file" ] && { is_local_address "$1" || stack_is_here "$1"; } &&
-    [ "$(config_value "$file" port || echo 6379)" = "${1##*:}" ] && echo "$file"
-}
-
-# copy_stopped NODE FOLDER: copy its files as they are, and make a snapshot of them if they load.
-copy_stopped() {
-  local config data file reply snapshot data_files=()
-  reply=$(cli "$1" -e PING 2>&1) || true
-  [[ ! $reply =~ PONG|NOAUTH|WRONGPASS|NOPERM|BUSY ]] || cannot_copy "$1" "it runs, but refuses INFO (${reply//$'\n'/ })" || return
-  config=$(config_of "$1") || cannot_copy "$1" "it doesn't answer, and isn't on this host. Run this on its host" || return
-  data=$(config_value "$config" dir | grep ^/) || data=${DIR-}
-  [[ -d $data && -r $data ]] || cannot_copy "$1" "its folder \"$data\" can't be read" || return
-  snapshot=$(config_value "$config" dbfilename) || snapshot=dump.rdb
-  for file in "$data"/{appendonly*,nodes*.conf,dump.rdb}; do [ ! -e "$file" ] || data_files+=("$file"); done
-  [[ $snapshot = dump.rdb || ! -e $data/$snapshot ]] || data_files+=("$data/$snapshot")
-  if file=$(config_value "$config" appenddirname) && [[ $file != appendonly* && -e $data/$file ]]; then data_files+=("$data/$file"); fi
-  if ((${#data_files[@]} == 0)); then echo "Copied $1: 0 keys, because $data has no data files."; return; fi
-  # Loading can cut an AOF short, so it gets a second copy, and the snapshot is the third.
-  can_copy "$1" $((3 * $(size_of "${data_files[@]}"))) || return
-  mkdir "$2/files" && cp -RLp "${data_files[@]}" "$2/files" || cannot_copy "$1" "its files can't be copied" || return
-  if grep -q '^appendonly yes' "$config" && compgen -G "$2/files/appendonly*" > /dev/null; then
-    (cd "$2" && cp -R files/appendonly* . && with_spare . yes save_spare .) &> /dev/null || true
-    rm -rf "$2"/appendonly* "$2/socket"
-  elif [ -e "$2/files/$snapshot" ]; then
-    cp "$2/files/$snapshot" "$2/dump.rdb" || rm -f "$2/dump.rdb"
+# take_over REPLICA: promote a dead master's replica without an election, after copying the master's other replicas.
+take_over() {
+  local flags master address other others
+  warn_withdrawn 'Lost quorum'
+  require_address "${1-}" || return
+  read -r _ _ flags master _ <<< "$(CLI_LIMIT=5 own_line "$1")"
+  [[ $flags != *master* ]] || { echo "$1 is already a master."; return; }
+  { [ "$flags" ] && is_loaded "$1"; } || refuse "$1 is down, or still loading. Nothing has changed." || return
+  address=$(NODE=$1 cluster_members | awk -v id="$master" '$1 == id { print $2 }')
+  ! answers_as "$master" "$address" || refuse "its master $address is running. See \"Planned switchover\". Nothing has changed." || return
+  mapfile -t others < <(NODE=$1 live_replicas "$master" | grep -vxF "$1")
+  for other in "$1" "${others[@]}"; do describe_candidate "$other"; done
+  # -1 means no sync since the node started. If it has keys all the same, they are from an earlier one.
+  if has_field "$1" master_link_down_since_seconds -1 > /dev/null; then
+    [ "$(cli "$1" DBSIZE)" != 0 ] ||
+      refuse "$1 has never finished a sync, so its shard would be empty. Start $address, or promote another replica. Nothing has changed." || return
+    echo "$1 hasn't synced since it started, so its keys are as old as its files."
   fi
-  report_copy "$1" "$2/dump.rdb" ||
-    echo "Copied $1: its files, to $2/files. Their keys were not counted, because $SERVER didn't load them."
+  # Without its master, a replica gives no snapshot to another host.
+  ((${#others[@]} == 0)) || safety_copy "${others[@]}" ||
+    refuse "first run safety_copy for each of ${others[*]} on its own host. Nothing has changed." || return
+  cli "$1" -e CLUSTER FAILOVER TAKEOVER &&
+    echo "Keep $address from starting by itself. rejoin_node copies the writes that only it has, and then starts it."
 }
+
+# ---- Replaced by plain commands ----
+
+# describe_candidate NODE: print how much data a replica has.
+describe_candidate() {
+  local CLI_LIMIT=5
+  echo "$1 has $(cli "$1" DBSIZE) keys, at replication offset $(info_field "$1" slave_repl_offset)."
+}
+
+# overruled_by NODE: on a stopped node's host, print the running nodes that could take its data in place of their own.
+# They are its replicas, and the masters that have any of its slots without a higher config epoch.
+overruled_by() {
+  local own_id own_epoch own_ranges id address epoch ranges
+  read -r own_id _ _ _ _ _ own_epoch _ own_ranges <<< "$(grep -s myself "/var/lib/redis/${1##*:}/nodes.conf")"
+  [ "$own_ranges" ] || return 0
+  live_replicas "$own_id"
+  while read -r id address _ _ epoch ranges; do
+    [[ $ranges && $epoch -le $own_epoch ]] || continue
+    if grep -qxFf <(each_slot <<< "$own_ranges") <(each_slot <<< "$ranges") && answers_as "$id" "$address"; then echo "$address"; fi
+  done <<< "$(cluster_members)"
+}
+
+# rejoin_node NODE: on its host, start a dead node, after copying it and every node whose data it could replace.
+rejoin_node() {
+  local others
+  is_on_this_host "${1-}" || return
+  ! server_answers "$1" || { echo "$1 is already running, so it's too late to copy its files."; return; }
+  [ "$(cluster_members)" ] || refuse "${NODE:-$SEED_NODE} doesn't list its cluster. Set SEED_NODE to a node that is up. Nothing has changed." || return
+  systemctl stop "redis-${1##*:}" || return   # or systemd could start it during the copy
+  mapfile -t others < <(overruled_by "$1")
+  ((${#others[@]} == 0)) || echo "$1 may return as a master, and replace the data of ${others[*]}."
+  safety_copy "$1" "${others[@]}" && systemctl start "redis-${1##*:}"
+}
+
+# cancel_migrations: cancel every atomic migration. Redis only does that at the target, and Valkey at the source.
+cancel_migrations() {
+  local node
+  for node in $(nodes master); do
+    cli "$node" CLUSTER MIGRATION CANCEL ALL
+    cli "$node" CLUSTER CANCELSLOTMIGRATIONS
+  done > /dev/null
+}
+
+# keys_in_rdb FILE: print the number of keys, if the installed version can read the whole file.
+keys_in_rdb() {
+  local report
+  report=$(check_rdb "$1") || { tail -n 8 <<< "$report" >&2; return 1; }
+  sed -n 's/^\[info\] \([0-9]*\) keys read$/\1/p' <<< "$report" | grep .
+}
+
+# master_is_not NODE: the Sentinel S names another master.
+master_is_not() { local node; node=$(master) && [ "$node" != "$1" ]; }
+
+# stack_rejoin: copy this host's server and start it, because a full sync will replace its data.
+stack_rejoin() { stack_copy_server && systemctl start redis-server; }
+
+# pool_restart: restart this host's proxy if its file is valid, and wait for writes.
+pool_restart() {
+  nutcracker -t -c /etc/nutcracker/nutcracker.yml && systemctl restart nutcracker &&
+    wait_until pool_accepts_writes
+}
+
+# pool_each pool_server|pool_proxy ADDRESS LUA: run a script for each key k on stdin, and print
+# the replies that aren't nil. A reply must begin with the key, and any other makes this fail.
+pool_each() (
+  set -o pipefail
+  sed "/./!d; s/^/EVAL \"local k = KEYS[1] ${3//$'\n'/ }\" 1 /" | "$1" "$2" --csv 2>&1 |
+    awk '/^"/ { print; next } $0 != "NULL" { print > "/dev/stderr"; exit 1 }'
+)

@@ -118,6 +118,8 @@ check_sentinel() {
   local problems
   problems=$(sentinel_problems) || return
   echo "${problems:-OK: the Sentinels $SENTINELS have a quorum, see every node, and agree on the master $(master). It accepted a write, the other servers follow it with their links up, and no temporary setting is left over. Their data was not compared.}"
+  # shellcheck disable=SC2086  # a list of addresses
+  deployment_warnings $SERVERS
   [ -z "$problems" ]
 }
 
@@ -140,75 +142,17 @@ master_is_up() {
 # master_accepts_writes: the Sentinels agree on a master, and a write to it succeeds.
 master_accepts_writes() { master_is_up && accepts_writes "$(master)"; }
 
-# master_is_not NODE: the Sentinel S names another master.
-master_is_not() { local node; node=$(master) && [ "$node" != "$1" ]; }
-
 # require_other_master NODE: refuse unless another server is the working master.
 require_other_master() {
-  { master_is_not "${1:?}" && master_is_up; } ||
+  { [ "$(master)" != "${1:?}" ] && master_is_up; } ||
     refuse "no server other than $1 is a working master. Wait for the failover, or see \"Lost quorum\"."
 }
 
-# require_lost_master: show the replicas that S could promote. Refuse unless it sees the master as down, and they have synced.
-require_lost_master() {
-  local CLI_LIMIT=5 node
-  sentinel "${S:?}" INFO sentinel | grep 'status=[so]down' ||
-    refuse "the Sentinel $S doesn't report the master as down." || return
-  for node in ${SERVERS-}; do
-    ! is_replica "$node" &> /dev/null || require_replica_data "$node" || return
-  done
-}
-
-# field_of NAME: print a field of the first entry in a Sentinel's reply.
-field_of() { paste - - | awk -v name="$1" '$1 == name && !seen++ { print $2 }' | grep .; }
-
-# outrank_sentinels MASTER: give the Sentinel S an epoch that no absent Sentinel can match, so that they adopt its master.
-# No command sets the epoch, so S gets the hello message that a peer would send. The time exceeds any count of elections.
-outrank_sentinels() {
-  local CLI_LIMIT=5 peers peer epoch now
-  peers=$(sentinel "${S:?}" -e SENTINEL SENTINELS mymaster) &&
-    peer=$(field_of ip <<< "$peers"),$(field_of port <<< "$peers"),$(field_of runid <<< "$peers") &&
-    epoch=$(sentinel "$S" -e SENTINEL MASTER mymaster | field_of config-epoch) ||
-    refuse "$S must be up, and know another Sentinel." || return
-  now=$(date +%s) epoch=$((epoch < now ? now : epoch + 1))
-  sentinel "$S" -e PUBLISH __sentinel__:hello "$peer,$epoch,mymaster,${1%:*},${1##*:},$epoch" > /dev/null &&
-    sentinel "$S" -e SENTINEL FLUSHCONFIG > /dev/null &&
-    [ "$(sentinel "$S" -e SENTINEL MASTER mymaster | field_of config-epoch)" = "$epoch" ] ||
-    refuse "$S has not taken the epoch $epoch." || return
-  echo "$S names $1 with epoch $epoch."
-}
-
-# is_protected NODE: protect_survivor has run on this server, and release_survivor hasn't.
+# is_protected NODE: the server refuses syncs, as "Lost quorum" of release 1.1 made it until its last step.
 is_protected() { CLI_LIMIT=5 cli "$1" ACL GETUSER default 2> /dev/null | grep -e ' -psync' > /dev/null; }
-
-# protect_survivor: keep the master in its role when dead hosts return, and keep their data until release_survivor.
-# This can't wait for their return, because their services start when they boot.
-protect_survivor() {
-  local CLI_LIMIT=5 node
-  node=$(master "${S:?}") && is_master "$node" || refuse "the Sentinel $S must be up, and name a running master." || return
-  ! { sentinel "$S" -e SENTINEL CKQUORUM mymaster && accepts_writes "$node"; } &> /dev/null ||
-    refuse "the Sentinels have a quorum, and $node accepts writes. Nothing has changed." || return
-  describe_server "$node"
-  cli "$node" -e ACL SETUSER default -sync -psync -replicaof -slaveof > /dev/null &&
-    cli "$node" -e CONFIG REWRITE > /dev/null && outrank_sentinels "$node"
-}
-
-# has_one_master: the Sentinels agree on a master, and every other server is a replica.
-has_one_master() {
-  local node master
-  master_is_up && master=$(master) || return
-  for node in ${SERVERS:?}; do [ "$node" = "$master" ] || is_replica "$node" || return; done
-}
 
 # has_replica: a replica has synced from the master, so requiring one won't stop the writes.
 has_replica() { cli "$(master)" INFO replication | grep state=online > /dev/null; }
-
-# release_survivor: copy every server, and then let the others sync from the master.
-release_survivor() {
-  # shellcheck disable=SC2086  # a list of addresses
-  require_all_nodes && wait_until has_one_master && safety_copy $SERVERS &&
-    servers ACL SETUSER default +sync +psync +replicaof +slaveof > /dev/null
-}
 
 # preferred SENTINEL: print the healthy replicas that have priority 1 in this Sentinel's view.
 preferred() {

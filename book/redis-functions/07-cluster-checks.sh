@@ -44,9 +44,7 @@ covers_each_slot_once() { [ "$(each_slot | sort | uniq -c | grep -c '^ *1 ')" = 
 keys_in_slot() { cli "$1" --no-raw CLUSTER GETKEYSINSLOT "$2" "${3:-100}" | grep -o '".*"'; }
 
 # version_of NODE: print the product and its version, such as redis-7.0.15 or valkey-9.1.0.
-version_of() {
-  cli "${1:?}" INFO server | tr -d '\r' | sed -nE 's/^(redis|valkey)_version:/\1-/p' | sort | tail -n 1 | grep .
-}
+version_of() { running_version "${1:?}" | tr ' ' - | grep .; }
 
 # migrations: print the node, ID, state and slots of each running or recent atomic migration.
 migrations() {
@@ -244,8 +242,8 @@ nodes_agree() {
 # cluster_is_whole: run the checks that an upgrade depends on, and print every problem.
 cluster_is_whole() {
   local status=0
+  seed_answers || return
   all_up || status=1
-  CLI_LIMIT=5 id_of "${NODE:-${SEED_NODE:?}}" &> /dev/null || return 1   # the other checks would only guess
   slots_are_stable || status=1
   masters_have_replicas || status=1
   return $status
@@ -263,11 +261,11 @@ try_writes() {
 # check_cluster: print each problem with the runbook that helps, or else what was checked.
 check_cluster() {
   local status=0 up
+  seed_answers || return
   if cluster_is_whole; then
     nodes_agree || status=1
   else
     status=1
-    CLI_LIMIT=5 id_of "${NODE:-${SEED_NODE:?}}" &> /dev/null || return 1
     masters_have_quorum
     shards_have_nodes
   fi

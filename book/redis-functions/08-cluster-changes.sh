@@ -2,12 +2,8 @@
 
 # on_all COMMAND: send a command to every node, or to none if one is down.
 on_all() {
-  local node members word previous='' subcommand=${2-}
-  for word; do   # a new password follows ">" in ACL SETUSER, or the name of its setting
-    if [[ ${subcommand^^} = SETUSER && $word = '>'* ]]; then require_plain_password "${word#>}" || return; fi
-    if [[ ${subcommand^^} = SET && $previous =~ ^(masterauth|requirepass)$ ]]; then require_plain_password "$word" || return; fi
-    previous=$word
-  done
+  local node members subcommand=${2-}
+  [[ ! ${subcommand^^} =~ ^SET(USER)?$ ]] || require_plain_passwords "$@" || return
   members=$(nodes)
   { all_up && [ "$members" = "$(nodes)" ]; } || refuse "a node would miss this. Bring it back, or have the others forget it." || return
   for node in $members; do cli "$node" -e "$@" || return; done
@@ -16,6 +12,7 @@ on_all() {
 # forget_node ID: have the nodes that are up forget a dead one.
 forget_node() {
   local node
+  seed_answers || return
   node=$(cluster_members | awk -v id="${1:?}" '$1 == id { print $2 }')
   # A dead replica's line of CLUSTER NODES also has the ID of its master.
   [ -z "$node" ] || ! answers_as "$1" "$node" ||
@@ -23,60 +20,16 @@ forget_node() {
   for node in $(nodes); do CLI_LIMIT=5 cli "$node" CLUSTER FORGET "${1:?}"; done
 }
 
-# describe_candidate NODE: print how much data a replica has.
-describe_candidate() {
-  local CLI_LIMIT=5
-  echo "$1 has $(cli "$1" DBSIZE) keys, at replication offset $(info_field "$1" slave_repl_offset)."
+# require_replaced NODE: refuse while a dead master has a running replica, which would copy whatever that master loads.
+require_replaced() {
+  local id
+  seed_answers || return
+  id=$(dead_masters | awk -v node="$1" '$2 == node { print $1 }')
+  [[ -z $id || -z $(live_replicas "$id") ]] || refuse "no replica has replaced $1 yet. Go back to step 1. Nothing has changed."
 }
 
-# take_over REPLICA: promote a dead master's replica without an election, after copying the master's other replicas.
-take_over() {
-  local flags master address other others
-  require_address "${1-}" || return
-  read -r _ _ flags master _ <<< "$(CLI_LIMIT=5 own_line "$1")"
-  [[ $flags != *master* ]] || { echo "$1 is already a master."; return; }
-  { [ "$flags" ] && is_loaded "$1"; } || refuse "$1 is down, or still loading. Nothing has changed." || return
-  address=$(NODE=$1 cluster_members | awk -v id="$master" '$1 == id { print $2 }')
-  ! answers_as "$master" "$address" || refuse "its master $address is running. See \"Planned switchover\". Nothing has changed." || return
-  mapfile -t others < <(NODE=$1 live_replicas "$master" | grep -vxF "$1")
-  for other in "$1" "${others[@]}"; do describe_candidate "$other"; done
-  # -1 means no sync since the node started. If it has keys all the same, they are from an earlier one.
-  if has_field "$1" master_link_down_since_seconds -1 > /dev/null; then
-    [ "$(cli "$1" DBSIZE)" != 0 ] ||
-      refuse "$1 has never finished a sync, so its shard would be empty. Start $address, or promote another replica. Nothing has changed." || return
-    echo "$1 hasn't synced since it started, so its keys are as old as its files."
-  fi
-  # Without its master, a replica gives no snapshot to another host.
-  ((${#others[@]} == 0)) || safety_copy "${others[@]}" ||
-    refuse "first run safety_copy for each of ${others[*]} on its own host. Nothing has changed." || return
-  cli "$1" -e CLUSTER FAILOVER TAKEOVER &&
-    echo "Keep $address from starting by itself. rejoin_node copies the writes that only it has, and then starts it."
-}
-
-# overruled_by NODE: on a stopped node's host, print the running nodes that could take its data in place of their own.
-# They are its replicas, and the masters that have any of its slots without a higher config epoch.
-overruled_by() {
-  local own_id own_epoch own_ranges id address epoch ranges
-  read -r own_id _ _ _ _ _ own_epoch _ own_ranges <<< "$(grep -s myself "/var/lib/redis/${1##*:}/nodes.conf")"
-  [ "$own_ranges" ] || return 0
-  live_replicas "$own_id"
-  while read -r id address _ _ epoch ranges; do
-    [[ $ranges && $epoch -le $own_epoch ]] || continue
-    if grep -qxFf <(each_slot <<< "$own_ranges") <(each_slot <<< "$ranges") && answers_as "$id" "$address"; then echo "$address"; fi
-  done <<< "$(cluster_members)"
-}
-
-# rejoin_node NODE: on its host, start a dead node, after copying it and every node whose data it could replace.
-rejoin_node() {
-  local others
-  is_on_this_host "${1-}" || return
-  ! server_answers "$1" || { echo "$1 is already running, so it's too late to copy its files."; return; }
-  [ "$(cluster_members)" ] || refuse "${NODE:-$SEED_NODE} doesn't list its cluster. Set SEED_NODE to a node that is up. Nothing has changed." || return
-  systemctl stop "redis-${1##*:}" || return   # or systemd could start it during the copy
-  mapfile -t others < <(overruled_by "$1")
-  ((${#others[@]} == 0)) || echo "$1 may return as a master, and replace the data of ${others[*]}."
-  safety_copy "$1" "${others[@]}" && systemctl start "redis-${1##*:}"
-}
+# is_back NODE: it has synced as a replica, or it still has its slots because nobody has replaced it.
+is_back() { is_ready_replica "$1" || { cluster_members | grep -E " $1 [a-z,]+ - [0-9]+ [0-9]" > /dev/null && all_see_as master "$1"; }; }
 
 # is_on_this_host NODE: refuse to touch the files of another host's node.
 is_on_this_host() {
@@ -173,7 +126,7 @@ batch_size() {
 # move_slot SLOT TARGET: move a slot's keys and then the slot, or finish such a move.
 move_slot() {
   local slot=${1:?} target=${2:?} map source target_id batch keys reply db
-  require_address "$target" || return
+  require_address "$target" && seed_answers || return
   no_migration_runs || refuse "let it finish, or cancel it." || return
   { target_id=$(id_of "$target") && is_master "$target"; } || refuse "$target is not a master." || return
   map=$(slots)
@@ -217,7 +170,7 @@ asking() { require_address "${1-}" && printf 'ASKING\n%s\n' "${2:?}" | cli "$1" 
 # Destroys: NODE's copy of the key. A file /var/lib/redis/old-key-* gets the command that recreates it, without a TTL.
 drop_stale_copy() {
   local node=${1-} key=${2-} one_key='^"([^"\\]|\\.)*"$' slot ends other value file
-  require_address "$node" || return
+  require_address "$node" && seed_answers || return
   [[ $key =~ $one_key ]] || refuse "name one key with its quotes, as move_slot prints it. Nothing has changed." || return
   slot=$(cli "${NODE:-${SEED_NODE:?}}" <<< "CLUSTER KEYSLOT $key")
   ends=$(slots | grep -F "[$slot-" | cut -d' ' -f1)
@@ -229,13 +182,4 @@ drop_stale_copy() {
   file=$(mktemp /var/lib/redis/old-key-XXXXXX) && printf 'RESTORE %s 0 %s REPLACE\n' "$key" "$value" > "$file" &&
     [ "$(asking "$node" "UNLINK $key")" = 1 ] &&
     echo "Deleted 1 key. To get that value back once the slot has moved: cli $node -c < $file"
-}
-
-# cancel_migrations: cancel every atomic migration. Redis only does that at the target, and Valkey at the source.
-cancel_migrations() {
-  local node
-  for node in $(nodes master); do
-    cli "$node" CLUSTER MIGRATION CANCEL ALL
-    cli "$node" CLUSTER CANCELSLOTMIGRATIONS
-  done > /dev/null
 }

@@ -7,13 +7,6 @@ slot_history() {
   migrations | cut -d' ' -f1,2
 }
 
-# keys_in_rdb FILE: print the number of keys, if the installed version can read the whole file.
-keys_in_rdb() {
-  local report
-  report=$(check_rdb "$1") || { tail -n 8 <<< "$report" >&2; return 1; }
-  sed -n 's/^\[info\] \([0-9]*\) keys read$/\1/p' <<< "$report" | grep .
-}
-
 # require_checksums FOLDER: refuse if a snapshot isn't the one that was saved under its name. Early backups have none.
 require_checksums() {
   [ ! -e "$1/checksums" ] || (cd "$1" && sha256sum --check --quiet checksums >&2) ||
@@ -29,7 +22,7 @@ check_backup() {
   { [ -f "${1-}/slots" ] && covers_each_slot_once < "$1/slots"; } ||
     refuse "\"${1-}\" is missing on this host, or has no complete slot map. Check BACKUP_FOLDER, or use another backup." || return
   while read -r saved _; do
-    keys_in_rdb "$1/$saved.rdb" > /dev/null || refuse "this version can't read $1/$saved.rdb. Use another backup." || return
+    check_rdb "$1/$saved.rdb" > /dev/null || refuse "this version can't read $1/$saved.rdb. Use another backup." || return
     echo "$saved: $(describe_backup "$1/$saved.rdb")"
   done < "$1/slots"
   require_checksums "$1" || return
@@ -77,7 +70,7 @@ drop_stray_slots() {
 # restore_master NODE FOLDER SAVED: on its host, give an emptied node the keys and slots that SAVED had.
 # Destroys: the stray keys that the node loads, and no file. The backup's snapshot still has them.
 restore_master() {
-  local FOLDER=${2-} SAVED=${3-} data saved backup claimed stray missing
+  local FOLDER=${2-} SAVED=${3-} data saved backup stray
   is_on_this_host "${1-}" && require_address "$SAVED" || return
   data=/var/lib/redis/${1##*:}
   { [ -f "$FOLDER/$SAVED.rdb" ] && saved=$(saved_slots "$FOLDER" "$SAVED"); } || refuse "\"$FOLDER\" has no backup of $SAVED." || return
@@ -89,12 +82,9 @@ restore_master() {
   install -m 600 -o redis -g redis "$FOLDER/$SAVED.rdb" "$data/appendonly.aof" && ln "$data/appendonly.aof" "$data/dump.rdb" &&
     systemctl start "redis-${1##*:}" && wait_until is_loaded "$1" && rm -f "$data/appendonly.aof" || return
   # The node has claimed every slot in which it found a key. If it kept another master's, that one could lose its keys.
-  claimed=$(claimed_by "$1")
-  mapfile -t stray < <(grep -vxFf <(echo "$saved") <<< "$claimed" | grep .)
-  mapfile -t missing < <(grep -vxFf <(echo "$claimed") <<< "$saved")
+  mapfile -t stray < <(claimed_by "$1" | grep -vxFf <(echo "$saved"))
   ((${#stray[@]} == 0)) || drop_stray_slots "$1" "${stray[@]}" || return
-  ((${#missing[@]} == 0)) || cli "$1" -e CLUSTER ADDSLOTS "${missing[@]}" > /dev/null || return
-  echo "$1 now has $(cli "$1" DBSIZE) keys and $(claimed_by "$1" | wc -l) slots."
+  claim_slots "$1" "$saved"
 }
 
 # saved_as NODE FOLDER: print the address that has exactly this node's slots in the saved map.

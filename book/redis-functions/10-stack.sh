@@ -40,9 +40,6 @@ stack_copy_server() {
   safety_copy "$node"
 }
 
-# stack_rejoin: copy this host's server and start it, because a full sync will replace its data.
-stack_rejoin() { stack_copy_server && systemctl start redis-server; }
-
 # stack_stop_replica MASTER: stop and copy this host's server, unless it's that master, or not among REPLICAS.
 stack_stop_replica() {
   local node is_listed=''

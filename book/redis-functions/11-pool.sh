@@ -29,12 +29,6 @@ pool_accepts_writes() {
   echo ok
 }
 
-# pool_restart: restart this host's proxy if its file is valid, and wait for writes.
-pool_restart() {
-  nutcracker -t -c /etc/nutcracker/nutcracker.yml && systemctl restart nutcracker &&
-    wait_until pool_accepts_writes
-}
-
 # pool_never_ejects: the proxy doesn't send a missing shard's writes to other shards.
 pool_never_ejects() {
   ! grep -q '^ *auto_eject_hosts:.*true' /etc/nutcracker/nutcracker.yml ||
@@ -43,21 +37,15 @@ pool_never_ejects() {
 
 # ---- Look at a pool's keys. A list has one key on each line, quoted as redis-cli does. ----
 
-# pool_each pool_server|pool_proxy ADDRESS LUA: run a script for each key k on stdin, and print
-# the replies that aren't nil. A reply must begin with the key, and any other makes this fail.
-pool_each() (
-  set -o pipefail
-  sed "/./!d; s/^/EVAL \"local k = KEYS[1] ${3//$'\n'/ }\" 1 /" | "$1" "$2" --csv 2>&1 |
-    awk '/^"/ { print; next } $0 != "NULL" { print > "/dev/stderr"; exit 1 }'
-)
-
 # pool_select PROXY from|not-from NODE: list the keys on stdin that a proxy reads, or doesn't read, from a server.
 pool_select() {
-  local id test='~='
+  local - id test='~='
+  set -o pipefail
   [ "$2" = from ] || test='=='
   id=$(CLI_LIMIT=5 pool_server "$3" INFO server | grep -o '^run_id:[0-9a-f]*') &&
     [ "$(CLI_LIMIT=5 pool_proxy "$1" PING)" = PONG ] &&
-    pool_each pool_proxy "$1" "if redis.call('INFO', 'server'):find('$id') $test nil then return k end" && return
+    sed "/./!d; s/^/EVAL \"if redis.call('INFO', 'server'):find('$id') $test nil then return KEYS[1] end\" 1 /" |
+    pool_proxy "$1" --csv 2>&1 | awk '/^"/ { print; next } $0 != "NULL" { print > "/dev/stderr"; exit 1 }' && return
   refuse "can't look up keys of $3 through the proxy $1. Both must be up, and reachable from here."
 }
 

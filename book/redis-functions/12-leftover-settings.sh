@@ -74,7 +74,7 @@ saved_value() {
 # was_reconfigured NODE: the server may have had a CONFIG SET since it started.
 was_reconfigured() { cli "$1" INFO commandstats | grep -E '^cmdstat_config\|(set|resetstat):' > /dev/null; }
 
-# leftover_sentinel_settings SENTINEL...: the same for Sentinels. "Lost quorum" sets a timeout of a day.
+# leftover_sentinel_settings SENTINEL...: the same for Sentinels. "Lost quorum" of release 1.1 set a timeout of a day.
 leftover_sentinel_settings() {
   local CLI_LIMIT=5 node name value usual timeouts=''
   [[ " ${KEEP_SETTINGS-} " != *" down-after-milliseconds "* ]] || return 0

@@ -230,3 +230,157 @@ pool_delete_orphans() (
       echo "Kept $(wc -l <<< "$kept") keys on $node that $1 no longer has, listed in strays-$node"; } || exit
   done
 )
+
+# ---- Withdrawn: Lost quorum without a fence ----
+
+# require_lost_master: show the replicas that S could promote. Refuse unless it sees the master as down, and they have synced.
+require_lost_master() {
+  local CLI_LIMIT=5 node
+  warn_withdrawn 'Lost quorum'
+  sentinel "${S:?}" INFO sentinel | grep 'status=[so]down' ||
+    refuse "the Sentinel $S doesn't report the master as down." || return
+  for node in ${SERVERS-}; do
+    ! is_replica "$node" &> /dev/null || require_replica_data "$node" || return
+  done
+}
+
+# field_of NAME: print a field of the first entry in a Sentinel's reply.
+field_of() { paste - - | awk -v name="$1" '$1 == name && !seen++ { print $2 }' | grep .; }
+
+# outrank_sentinels MASTER: give the Sentinel S an epoch that no absent Sentinel can match, so that they adopt its master.
+# No command sets the epoch, so S gets the hello message that a peer would send. The time exceeds any count of elections.
+outrank_sentinels() {
+  local CLI_LIMIT=5 peers peer epoch now
+  peers=$(sentinel "${S:?}" -e SENTINEL SENTINELS mymaster) &&
+    peer=$(field_of ip <<< "$peers"),$(field_of port <<< "$peers"),$(field_of runid <<< "$peers") &&
+    epoch=$(sentinel "$S" -e SENTINEL MASTER mymaster | field_of config-epoch) ||
+    refuse "$S must be up, and know another Sentinel." || return
+  now=$(date +%s) epoch=$((epoch < now ? now : epoch + 1))
+  sentinel "$S" -e PUBLISH __sentinel__:hello "$peer,$epoch,mymaster,${1%:*},${1##*:},$epoch" > /dev/null &&
+    sentinel "$S" -e SENTINEL FLUSHCONFIG > /dev/null &&
+    [ "$(sentinel "$S" -e SENTINEL MASTER mymaster | field_of config-epoch)" = "$epoch" ] ||
+    refuse "$S has not taken the epoch $epoch." || return
+  echo "$S names $1 with epoch $epoch."
+}
+
+# protect_survivor: keep the master in its role when dead hosts return, and keep their data until release_survivor.
+# This can't wait for their return, because their services start when they boot.
+protect_survivor() {
+  local CLI_LIMIT=5 node
+  warn_withdrawn 'Lost quorum'
+  node=$(master "${S:?}") && is_master "$node" || refuse "the Sentinel $S must be up, and name a running master." || return
+  ! { sentinel "$S" -e SENTINEL CKQUORUM mymaster && accepts_writes "$node"; } &> /dev/null ||
+    refuse "the Sentinels have a quorum, and $node accepts writes. Nothing has changed." || return
+  describe_server "$node"
+  cli "$node" -e ACL SETUSER default -sync -psync -replicaof -slaveof > /dev/null &&
+    cli "$node" -e CONFIG REWRITE > /dev/null && outrank_sentinels "$node"
+}
+
+# has_one_master: the Sentinels agree on a master, and every other server is a replica.
+has_one_master() {
+  local node master
+  master_is_up && master=$(master) || return
+  for node in ${SERVERS:?}; do [ "$node" = "$master" ] || is_replica "$node" || return; done
+}
+
+# release_survivor: copy every server, and then let the others sync from the master.
+release_survivor() {
+  warn_withdrawn 'Lost quorum'
+  # shellcheck disable=SC2086  # a list of addresses
+  require_all_nodes && wait_until has_one_master && safety_copy $SERVERS &&
+    servers ACL SETUSER default +sync +psync +replicaof +slaveof > /dev/null
+}
+
+# take_over REPLICA: promote a dead master's replica without an election, after copying the master's other replicas.
+take_over() {
+  local flags master address other others
+  warn_withdrawn 'Lost quorum'
+  require_address "${1-}" || return
+  read -r _ _ flags master _ <<< "$(CLI_LIMIT=5 own_line "$1")"
+  [[ $flags != *master* ]] || { echo "$1 is already a master."; return; }
+  { [ "$flags" ] && is_loaded "$1"; } || refuse "$1 is down, or still loading. Nothing has changed." || return
+  address=$(NODE=$1 cluster_members | awk -v id="$master" '$1 == id { print $2 }')
+  ! answers_as "$master" "$address" || refuse "its master $address is running. See \"Planned switchover\". Nothing has changed." || return
+  mapfile -t others < <(NODE=$1 live_replicas "$master" | grep -vxF "$1")
+  for other in "$1" "${others[@]}"; do describe_candidate "$other"; done
+  # -1 means no sync since the node started. If it has keys all the same, they are from an earlier one.
+  if has_field "$1" master_link_down_since_seconds -1 > /dev/null; then
+    [ "$(cli "$1" DBSIZE)" != 0 ] ||
+      refuse "$1 has never finished a sync, so its shard would be empty. Start $address, or promote another replica. Nothing has changed." || return
+    echo "$1 hasn't synced since it started, so its keys are as old as its files."
+  fi
+  # Without its master, a replica gives no snapshot to another host.
+  ((${#others[@]} == 0)) || safety_copy "${others[@]}" ||
+    refuse "first run safety_copy for each of ${others[*]} on its own host. Nothing has changed." || return
+  cli "$1" -e CLUSTER FAILOVER TAKEOVER &&
+    echo "Keep $address from starting by itself. rejoin_node copies the writes that only it has, and then starts it."
+}
+
+# ---- Replaced by plain commands ----
+
+# describe_candidate NODE: print how much data a replica has.
+describe_candidate() {
+  local CLI_LIMIT=5
+  echo "$1 has $(cli "$1" DBSIZE) keys, at replication offset $(info_field "$1" slave_repl_offset)."
+}
+
+# overruled_by NODE: on a stopped node's host, print the running nodes that could take its data in place of their own.
+# They are its replicas, and the masters that have any of its slots without a higher config epoch.
+overruled_by() {
+  local own_id own_epoch own_ranges id address epoch ranges
+  read -r own_id _ _ _ _ _ own_epoch _ own_ranges <<< "$(grep -s myself "/var/lib/redis/${1##*:}/nodes.conf")"
+  [ "$own_ranges" ] || return 0
+  live_replicas "$own_id"
+  while read -r id address _ _ epoch ranges; do
+    [[ $ranges && $epoch -le $own_epoch ]] || continue
+    if grep -qxFf <(each_slot <<< "$own_ranges") <(each_slot <<< "$ranges") && answers_as "$id" "$address"; then echo "$address"; fi
+  done <<< "$(cluster_members)"
+}
+
+# rejoin_node NODE: on its host, start a dead node, after copying it and every node whose data it could replace.
+rejoin_node() {
+  local others
+  is_on_this_host "${1-}" || return
+  ! server_answers "$1" || { echo "$1 is already running, so it's too late to copy its files."; return; }
+  [ "$(cluster_members)" ] || refuse "${NODE:-$SEED_NODE} doesn't list its cluster. Set SEED_NODE to a node that is up. Nothing has changed." || return
+  systemctl stop "redis-${1##*:}" || return   # or systemd could start it during the copy
+  mapfile -t others < <(overruled_by "$1")
+  ((${#others[@]} == 0)) || echo "$1 may return as a master, and replace the data of ${others[*]}."
+  safety_copy "$1" "${others[@]}" && systemctl start "redis-${1##*:}"
+}
+
+# cancel_migrations: cancel every atomic migration. Redis only does that at the target, and Valkey at the source.
+cancel_migrations() {
+  local node
+  for node in $(nodes master); do
+    cli "$node" CLUSTER MIGRATION CANCEL ALL
+    cli "$node" CLUSTER CANCELSLOTMIGRATIONS
+  done > /dev/null
+}
+
+# keys_in_rdb FILE: print the number of keys, if the installed version can read the whole file.
+keys_in_rdb() {
+  local report
+  report=$(check_rdb "$1") || { tail -n 8 <<< "$report" >&2; return 1; }
+  sed -n 's/^\[info\] \([0-9]*\) keys read$/\1/p' <<< "$report" | grep .
+}
+
+# master_is_not NODE: the Sentinel S names another master.
+master_is_not() { local node; node=$(master) && [ "$node" != "$1" ]; }
+
+# stack_rejoin: copy this host's server and start it, because a full sync will replace its data.
+stack_rejoin() { stack_copy_server && systemctl start redis-server; }
+
+# pool_restart: restart this host's proxy if its file is valid, and wait for writes.
+pool_restart() {
+  nutcracker -t -c /etc/nutcracker/nutcracker.yml && systemctl restart nutcracker &&
+    wait_until pool_accepts_writes
+}
+
+# pool_each pool_server|pool_proxy ADDRESS LUA: run a script for each key k on stdin, and print
+# the replies that aren't nil. A reply must begin with the key, and any other makes this fail.
+pool_each() (
+  set -o pipefail
+  sed "/./!d; s/^/EVAL \"local k = KEYS[1] ${3//$'\n'/ }\" 1 /" | "$1" "$2" --csv 2>&1 |
+    awk '/^"/ { print; next } $0 != "NULL" { print > "/dev/stderr"; exit 1 }'
+)

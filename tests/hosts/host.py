@@ -64,6 +64,10 @@ class Host:
                 for folder, _, _ in os.walk(Path(*self._cgroup()), topdown=False):
                     Path(folder).rmdir()
 
+    def plug(self, *, is_connected: bool) -> None:
+        """Connect the running host to the network, or cut it off."""
+        self._switch.plug(self.address, is_connected=is_connected)
+
     def _cgroup(self) -> tuple[Path, Path]:
         """Return where cgroup2 is mounted, and the host's own cgroup, inside that of the tests."""
         mount = re.search(r"(\S+) cgroup2 [a-z]+,", Path("/proc/mounts").read_text())[1]

@@ -49,6 +49,10 @@ if [ "$action" = default ]; then
   action=start
   set -- "$UNITS"/multi-user.target.wants/*
 fi
+if [[ ${1-} = *[?*]* ]]; then # a pattern names the loaded units that match it
+  mapfile -t units < <(compgen -G "$LOADED/$1.service")
+  set -- "${units[@]}"
+fi
 for name in "${@##*/}"; do
   name=${name%.service}
   case $action in

@@ -1,5 +1,6 @@
 """The procedures of book/runbooks-cluster.md for failures, slots and nodes."""
 
+import re
 import tempfile
 import warnings
 from contextlib import contextmanager
@@ -27,7 +28,9 @@ NODE_TIMEOUT_MS = 5000
 # The lab's default is 0. With Redis's default, a new replica stays empty for five seconds.
 SLOW_SYNC = {"repl-diskless-sync-delay": 5}
 AS_DEPLOYED = {"appendonly": "yes", "cluster-allow-replica-migration": "no"}
-LOSES_UNREPLICATED = "Writes that hadn't reached the replica are lost."
+LOSES_UNREPLICATED = "Writes that hadn't reached the replica are lost"
+WAS_ELECTED = "is already a master|send CLUSTER FAILOVER to a replica"
+"""What a takeover says if the replica has won an election just before."""
 SLOT_KEYS = [TAG.encode() + b" \"'\\\n\0\xff$* %d" % number for number in range(40)]
 """Keys of the writer's slot, with names that a shell could mangle."""
 
@@ -88,6 +91,19 @@ class Operator(Shell):
         with pytest.raises(BlockError) as failure:
             self.follow(title, *numbers, **variables)
         return failure.value.output
+
+    def take_over(self, replica):
+        """Promote a replica with the block of "Lost quorum", and return what that prints."""
+        try:
+            return self.follow("Lost quorum", 4, REPLICA=replica)
+        except BlockError as error:
+            if not re.search(WAS_ELECTED, error.output):
+                raise
+            return error.output
+
+    def wait_after_takeovers(self):
+        """Run the last block of step 3. A lab has no fenced host, so no node is forgotten."""
+        return self.follow("Lost quorum", 5, may_skip=["CLUSTER FORGET"])
 
     def start_writer(self, tag=TAG):
         """Start a client that writes to one slot. The first call also stores the existing keys."""
@@ -153,13 +169,14 @@ def rejoin_empty(operator, dead, master):
 
 @procedure("cluster-takeover", warning=LOSES_UNREPLICATED)
 def takeover(world, pause):
+    """Take step 3, on one host that has nothing to fence. `test_lost_quorum.py` takes all steps."""
     with operated(world, pause, replicas=1) as (lab, operator):
 
         def recover():
             wait(lab, lambda _: lab.cli("CLUSTER NODES", "redis-2").count("master,fail") == 2)
             for replica in ("redis-4", "redis-6"):
-                operator.follow("Lost quorum", 1, REPLICA=replica)
-            operator.follow("Lost quorum", 2)
+                operator.take_over(replica)
+            operator.wait_after_takeovers()
             for master in ("redis-1", "redis-3"):
                 operator.follow("A crash", 2, DEAD_NODE=master)
 

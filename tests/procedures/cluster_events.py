@@ -45,7 +45,8 @@ def assert_intact(operator):
 def replace_master(operator):
     """Crash redis-1, and promote redis-3. Two masters are too few for an election."""
     operator.crash("redis-1")
-    operator.follow("Lost quorum", 1, 2, REPLICA="redis-3")
+    operator.take_over("redis-3")
+    operator.wait_after_takeovers()
     wait(operator.lab, lambda _: "master,fail " in operator.lab.cli("CLUSTER NODES", "redis-2"))
 
 

@@ -47,7 +47,9 @@ compare_with_backup() { :; }   # which needs a real server to load the snapshot
 SKIP_SAFETY_COPY=yes           # and so does a copy
 installed_version() { running_version "$node"; }   # The simulation has only one.
 """
-ON_ITS_HOST = re.compile(r'(?:empty_node|empty_unless_master|restore_master|rejoin_node) "\$(\w+)"')
+ON_ITS_HOST = re.compile(
+    r'(?:empty_node|empty_unless_master|restore_master|rejoin_node|is_on_this_host) "\$(\w+)"'
+)
 
 
 def blocks(title):
@@ -86,8 +88,7 @@ class Shell:
             log = Path(scratch, "sent")
             text = self._run_bash(commands, Path(scratch, "script"), log)
             sent = take_log(log)
-        # A replica can be elected just before its takeover.
-        check_shown(commands, sent, may_skip=may_skip, is_idle="is already a master." in text)
+        check_shown(commands, sent, may_skip=may_skip)
         return text
 
     def _run_bash(self, commands, script_file, log):

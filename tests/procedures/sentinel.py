@@ -147,31 +147,6 @@ def sentinel_crash(world, pause):
         return outcome
 
 
-@procedure(
-    "sentinel-lost-quorum",
-    warning="Writes that had not reached the surviving server are lost.",
-)
-def sentinel_lost_quorum(world, pause):
-    promote, _, _, accept_writes, start, guard = section("Lost quorum")
-    with operated(world, pause) as (lab, shell):
-        *dead, survivor = lab.servers
-        writer = start_writer(lab)
-        assert_refused(shell, promote, "doesn't report the master as down")
-        may_be_lost = lose_hosts(lab, writer, 2)
-        lab.run_for(pause)
-        wait(lab, lambda _: shell.run(promote)[0])
-        lab.run_for(pause)
-        shell.step(accept_writes)
-        wait_for_writes(lab, writer)
-        shell.step(start, on=dead[0])
-        shell.step(start, on=dead[1])
-        shell.step(guard)
-        outcome = finish(lab, shell, writer)
-        assert lab.master == survivor
-        assert all(map(may_be_lost, writer.missing()))
-        return outcome
-
-
 @procedure("sentinel-replace-host")
 def sentinel_replace_host(world, pause):
     find_master, forget = section("Replace a host")
@@ -351,7 +326,7 @@ def failover_drill(world, pause):
     with operated(world, pause) as (lab, shell):
         old, writer = lab.master, start_writer(lab)
         began = lab.now
-        shell.step(*section("Rehearse a failover"))
+        shell.step(*section("Rehearse a failover"), on=old)
         wait(lab, lambda state: state.master_name != old.name)
         outcome = finish(lab, shell, writer)
         lost = writer.missing()

@@ -38,9 +38,18 @@ true
 @contextmanager
 def deployed(page, server, folder, *, on_redis_7=False):
     """Yield an `Operator` of a healthy deployment that has the existing keys."""
-    needs_namespaces("nft", "openssl", "systemctl", "sysctl")
     if on_redis_7 and not str(redis_7()).startswith("/usr/"):
         skip_or_fail("the hosts need a Redis 7.0 that is installed in /usr", "redis-7.0")
+    with booted_hosts(server, folder) as (*hosts, workstation):
+        operator = Operator(page, server, hosts, workstation)
+        operator.deploy(on_redis_7)
+        yield operator
+
+
+@contextmanager
+def booted_hosts(server, folder):
+    """Yield the guide's three hosts and a workstation, with nothing installed."""
+    needs_namespaces("nft", "openssl", "systemctl", "sysctl")
     switch = Switch()
     with ExitStack() as cleanup:
         cleanup.callback(switch.close)
@@ -52,9 +61,7 @@ def deployed(page, server, folder, *, on_redis_7=False):
             cleanup.callback(lambda host=host: print(host.logs()))  # noqa: T201 - after a failure
             host.boot()
             hosts.append(host)
-        operator = Operator(page, server, hosts[:3], hosts[3])
-        operator.deploy(on_redis_7)
-        yield operator
+        yield hosts
 
 
 class Operator:
@@ -70,14 +77,17 @@ class Operator:
     def section(self, title):
         return blocks(self.page, title)
 
+    def preamble(self):
+        """Return the block that starts each shell."""
+        return self.section("Check the deployment" if self.has_sentinels else "Before you start")[0]
+
     # -- running blocks ---------------------------------------------------------------------------
 
     def run(self, host, block, *, may_skip=(), **variables):
         """Return whether a block succeeded, and what it printed. Check the commands it shows."""
-        first = self.section("Check the deployment" if self.has_sentinels else "Before you start")
         values = "".join(f"{name}='{value}'\n" for name, value in variables.items())
         record = f": > {SENT_LOG}{recording_cli(SENT_LOG)}" if shown_commands(block) else ""
-        script = f"(\n{SHELL}{first[0]}{values}{record}{block}\n) 2>&1; printf '\\n%s' $?"
+        script = f"(\n{SHELL}{self.preamble()}{values}{record}{block}\n) 2>&1; printf '\\n%s' $?"
         output, _, status = host.run(script, check=False).rpartition("\n")
         if record and status == "0":
             check_shown(block, parse_log(host.run(f"cat {SENT_LOG}")), may_skip=may_skip)

@@ -113,7 +113,7 @@ def test_the_check_reports_a_setting_that_an_upgrade_has_left():
 
 def test_a_running_master_is_neither_forgotten_nor_taken_over():
     with operated("sim", 0, masters=2, replicas=1) as (lab, operator):
-        assert "is running" in operator.refuses("Lost quorum", 1, REPLICA="redis-3")
+        assert "is running" in operator.refuses("Lost quorum", 4, REPLICA="redis-3")
         master, replica = lab.id_of("redis-1"), lab.id_of("redis-3")
         lab.kill("redis-3")
         assert "which is running" in operator.refuses("A crash", 3, DEAD_ID=master)

@@ -1,4 +1,4 @@
-"""After "Lost quorum", every acknowledged write is in the cluster or in a copy that was named."""
+"""A takeover refuses an empty replica, and a node that returns after one is copied first."""
 
 import re
 from contextlib import contextmanager
@@ -15,6 +15,10 @@ pytestmark = pytest.mark.end_to_end
 TITLE = "Lost quorum"
 OLD = {f"{TAG}old:{number}": "old" for number in range(60)}
 NEW = {f"{TAG}new:{number}": "new" for number in range(30)}
+RELEASED_TAKEOVER = """
+take_over "$REPLICA" && wait_until all_see_as master "$REPLICA" &&
+  shards_have_nodes && wait_until all_have_state_ok && try_writes
+"""
 REFUSAL = "test_a_replica_that_never_synced_is_refused"
 
 
@@ -67,8 +71,8 @@ def check_that_an_empty_replica_is_refused(world):
         output = operator.refuses("Check the deployment")
         assert f'1 of 2 masters are down, so no replica can be elected. See "{TITLE}"' in output
 
-        output = operator.refuses(TITLE, 1, REPLICA="redis-3")
-        assert re.search(r"has 0 keys, at replication offset \d+\.\nStopped: .* never fin", output)
+        output = operator.refuses(TITLE, 4, REPLICA="redis-3")
+        assert re.search(r"has 0 keys, at offset \d+\nStopped: .* never fin", output)
         assert lab.client("redis-3").info()["role"] == "slave"
         operator.run('rejoin_node "$DEAD_NODE" && wait_until try_writes', DEAD_NODE="redis-1")
         assert in_cluster(operator, OLD) == set(OLD)
@@ -89,7 +93,7 @@ def test_an_empty_replica_costs_no_write():
 @pytest.mark.exhaustive(repeats=REFUSAL)
 @on_every_server()
 @pytest.mark.parametrize("has_better_replica", [False, True])
-def test_the_writes_that_a_stale_replica_missed_are_in_a_copy(has_better_replica):
+def test_the_takeover_of_release_1_1_still_copies_the_writes_that_it_misses(has_better_replica):
     with two_shards("redis") as (lab, operator):
         add_replica(operator)
         if has_better_replica:
@@ -100,7 +104,8 @@ def test_the_writes_that_a_stale_replica_missed_are_in_a_copy(has_better_replica
             wait_for_replication_of(lab, "redis-4")
         operator.crash("redis-1")
 
-        output = operator.follow(TITLE, 1, 2, REPLICA="redis-3")
+        output = operator.run(RELEASED_TAKEOVER, REPLICA="redis-3")
+        assert "withdrawn" in output
         assert re.search(rf"{operator.address('redis-3')} has \d+ keys, at .* offset \d+", output)
         if not has_better_replica:  # With one, the old master never returns.
             output += operator.follow("A crash", 2, DEAD_NODE="redis-1")
@@ -116,7 +121,8 @@ def test_a_survivor_is_copied_before_a_node_with_a_newer_epoch_overrules_it():
         lab.client("redis-1").mset(OLD)
         wait_for_replication(lab, "redis-1")
         operator.crash("redis-1")
-        operator.follow(TITLE, 1, 2, REPLICA="redis-2")
+        operator.take_over("redis-2")
+        operator.wait_after_takeovers()
         operator.crash("redis-2")
         operator.start("redis-1")  # which has missed the takeover
         operator.run("wait_until try_writes", SEED_NODE="redis-1")
@@ -134,11 +140,25 @@ def test_the_other_shards_serve_while_one_has_no_node_left():
         wait_for_replication(lab, "redis-1")
         for node in ("redis-1", "redis-3", "redis-6"):
             operator.crash(node)
-        operator.follow(TITLE, 1, REPLICA="redis-4")
+        listed = operator.follow(TITLE, 3)
+        assert re.search(rf"Its replicas:\n  {operator.address('redis-4')} has \d+ keys", listed)
+        assert f"{operator.address('redis-3')} is down\n  Its shard has no node left." in listed
+        operator.run(RELEASED_TAKEOVER.partition(" &&\n")[0], REPLICA="redis-4")
         lost = f'the shard of {operator.address("redis-3")} has no node left. See "{TITLE}"'
-        assert lost in operator.refuses(TITLE, 2)
+        assert "a shard has no node left" in operator.refuses(TITLE, 5)
         assert lost in operator.refuses("Check the deployment")
         wait(lab, lambda _: "CLUSTERDOWN" in lab.cli(f"GET {TAG}old:0", "redis-4"))
-        operator.follow(TITLE, 3)
+        operator.follow(TITLE, 6)
         operator.run("wait_until all_have_state_ok")
         assert lab.client("redis-4").exists(*OLD) == len(OLD)
+
+
+def test_a_master_starts_before_its_failover_only_if_its_replica_is_dead_too():
+    with operated("sim", 0, masters=2, replicas=1) as (lab, operator):
+        lab.client("redis-1").mset(OLD)
+        operator.stop("redis-1")
+        assert "no replica has replaced" in operator.refuses("A crash", 2, DEAD_NODE="redis-1")
+        operator.crash("redis-3")
+        operator.follow("A crash", 2, DEAD_NODE="redis-1")
+        operator.follow("A crash", 2, DEAD_NODE="redis-3")
+        assert in_cluster(operator, OLD) == set(OLD)

@@ -72,10 +72,8 @@ def test_the_check_finds_sentinels_that_are_in_tilt_or_disagree():
         assert_problem(shell, "the Sentinels disagree", "Two masters")
 
 
-def test_the_check_finds_what_lost_quorum_leaves_behind():
+def test_the_check_finds_what_lost_quorum_leaves_behind_or_once_left():
     with operated("sim", 0) as (lab, shell):
-        accept_writes = section("Lost quorum")[3]
-        assert_refused(shell, accept_writes, "have a quorum")
         send(lab, lab.sentinels[0], "SENTINEL SET mymaster down-after-milliseconds 86400000")
         assert_problem(shell, "down-after-milliseconds 86400000", "Lost quorum")
         send(lab, lab.master, "CONFIG SET min-replicas-to-write 0", "ACL SETUSER default -psync")
