@@ -5,7 +5,7 @@
 # A `# Destroys:` line marks a function that deletes or overwrites data.
 # It is generated from book/redis-functions/ by `python -m book.tools.shell_functions`.
 
-export REDIS_FUNCTIONS_VERSION=1.1.0+9e3858cd
+export REDIS_FUNCTIONS_VERSION=1.1.0+1055f1e6
 
 # ---- Reach a node ----
 
@@ -1200,7 +1200,8 @@ sentinel_problems() {
     reply=$(cli "$node" CONFIG GET replica-priority 2> /dev/null | tail -n 1)
     [[ $reply != [01] || ($reply == 0 && $node == "${NEVER_PROMOTE-}") ]] ||
       problem_line "$node has priority $reply; if that is left over, run: reset_priority $node" "Planned switchover"
-    ! is_protected "$node" || problem_line "$node refuses to sync replicas; when the hosts are back, run: release_survivor" "Lost quorum"
+    [[ $(cli "$node" ACL GETUSER default 2> /dev/null) != *' -psync'* ]] ||   # from "Lost quorum" of release 1.1
+      problem_line "$node refuses to sync replicas; when the hosts are back, run: release_survivor" "Lost quorum"
   done
   # shellcheck disable=SC2086  # each is a list of addresses
   { leftover_settings $SERVERS; leftover_sentinel_settings $SENTINELS; }
@@ -1240,9 +1241,6 @@ require_other_master() {
   { [ "$(master)" != "${1:?}" ] && master_is_up; } ||
     refuse "no server other than $1 is a working master. Wait for the failover, or see \"Lost quorum\"."
 }
-
-# is_protected NODE: the server refuses syncs, as "Lost quorum" of release 1.1 made it until its last step.
-is_protected() { CLI_LIMIT=5 cli "$1" ACL GETUSER default 2> /dev/null | grep -e ' -psync' > /dev/null; }
 
 # has_replica: a replica has synced from the master, so requiring one won't stop the writes.
 has_replica() { cli "$(master)" INFO replication | grep state=online > /dev/null; }
@@ -2201,7 +2199,7 @@ leftover_settings() {
     repl-ping-replica-period 1000000000 10 Planned switchover
     auto-aof-rewrite-percentage 0 100 Undo an accident
     cluster-replica-no-failover yes no Rolling upgrade
-    cluster-require-full-coverage no yes Back up and restore
+    cluster-require-full-coverage no yes Lost quorum
     cluster-node-timeout higher 15000 Move one slot' names
   mapfile -t names < <(awk '!seen[$1]++ { print $1 }' <<< "$temporary")
   for node; do
@@ -2452,6 +2450,7 @@ copy_stopped() {
   [[ ! $reply =~ PONG|NOAUTH|WRONGPASS|NOPERM|BUSY ]] || cannot_copy "$1" "it runs, but refuses INFO (${reply//$'\n'/ })" || return
   config=$(config_of "$1") || cannot_copy "$1" "it doesn't answer, and isn't on this host. Run this on its host" || return
   data=$(config_value "$config" dir | grep ^/) || data=${DIR-}
+  if [[ $data = /var/lib/redis/* && ! -e $data ]]; then echo "Copied $1: 0 keys, because $data has been moved away."; return; fi
   [[ -d $data && -r $data ]] || cannot_copy "$1" "its folder \"$data\" can't be read" || return
   snapshot=$(config_value "$config" dbfilename) || snapshot=dump.rdb
   for file in "$data"/{appendonly*,nodes*.conf,dump.rdb}; do [ ! -e "$file" ] || data_files+=("$file"); done
@@ -2555,7 +2554,7 @@ fence_warnings() {
   local hosts
   [ -r /etc/redis-firewall.nft ] || return 0
   hosts=$({ cat /etc/redis-firewall.nft; nft list table inet redis 2> /dev/null || true; } | fence_rules | sort -u | xargs)
-  [ -z "$hosts" ] || warning_line "this host fences $hosts. Lift a fence only when you rebuild its host" "Lost quorum"
+  [ -z "$hosts" ] || warning_line "this host fences $hosts. Don't fix problems with missing hosts one by one, but rebuild those hosts" "Lost quorum"
 }
 
 # require_other_hosts HOST...: refuse anything but other hosts' addresses. A bad firewall file would keep the nodes from starting.
@@ -2590,10 +2589,9 @@ require_idle_host() {
   local CLI_LIMIT=5 since node last role is_busy=''
   { [ "${1-}" ] && since=$(date -d "$1" +%s 2> /dev/null) && ((since <= $(date +%s))); } ||
     refuse "set SINCE to the time of step 1's copy, with its zone, as in SINCE='2027-01-04 19:30:00 UTC'." || return
-  [ -z "$(fenced_hosts)" ] ||
-    refuse "this host fences $(fenced_hosts | xargs), so it is on the side that you keep. Go to the returning host." || return
   for node in $(local_nodes); do
     [ "${node##*:}" != 26379 ] || continue
+    [ -d "/var/lib/redis/${node##*:}" ] || refuse "the files of $node are already in /var/lib/redis/old-*. Go on with step 4b." || return
     role=$(info_field "$node" role 2> /dev/null) || role='stopped server'
     if last=$(last_write "/var/lib/redis/${node##*:}"); then
       echo "$node is a ${role/slave/replica}. Its last write was at $(date -d "@$last" '+%F %T %Z')."
@@ -2603,6 +2601,8 @@ require_idle_host() {
     fi
     [ "$role" = 'stopped server' ] || wait_until has_no_rewrite "$node"
   done
+  [ -z "$(fenced_hosts)" ] || refuse "this host fences $(fenced_hosts | xargs), as a survivor does. Go to the returning host." \
+    "If this is that host, and has taken no write since $1, leave out the block's first line." || return
   [ -z "$is_busy" ] || refuse "this side has taken writes since $1. Nothing has changed. See \"Two masters\"."
 }
 
@@ -2653,12 +2653,12 @@ require_absent_hosts_fenced() {
 # list_candidates: print each dead master, and how much data each of its running replicas has.
 list_candidates() {
   local id address node replicas
-  while read -r id address; do
+  while read -r id address && [ "$id" ]; do
     replicas=$(live_replicas "$id")
     echo "The master $address is down${replicas:+. Its replicas:}"
     [ "$replicas" ] || echo "  Its shard has no node left."
     for node in $replicas; do echo "  $(describe_server "$node")"; done
-  done < <(dead_masters)
+  done <<< "$(dead_masters)"
 }
 
 # can_take_over REPLICA: refuse unless its master is out of reach for good, and it has synced at least once.
@@ -2684,7 +2684,7 @@ forget_fenced_nodes() {
       "If it never synced, stop it instead, and run: forget_node $(id_of "$node")" || return
   done
   for node in $(nodes); do for id in $gone; do cli "$node" CLUSTER FORGET "$id" > /dev/null || break; done; done
-  slots | covers_each_slot_once || refuse 'a shard has no node left. See "If a shard has no node left".'
+  slots | covers_each_slot_once || refuse "the missing nodes are forgotten, but a shard has no node left. Go on with step 4."
 }
 
 # can_rejoin_cluster NODE: refuse unless its files are moved aside, the survivors have forgotten it, and absent hosts are fenced.
@@ -2697,7 +2697,7 @@ can_rejoin_cluster() {
 # lost_slots FOLDER: print the slots of a node's shard, by the nodes.conf in its old folder, that the cluster doesn't serve.
 lost_slots() {
   local id master
-  read -r id _ _ master _ < <(grep -s myself "$1/nodes.conf") || refuse "$1 has no nodes.conf. Check OLD, or use another node." || return
+  read -r id _ _ master _ < <(grep -s myself "$1/nodes.conf") || refuse "$1 has no nodes.conf. Set OLD to the /var/lib/redis/old-* of step 4a, or use another node." || return
   [ "$master" = - ] || id=$master
   grep "^$id " "$1/nodes.conf" | cut -d' ' -f9- | each_slot | grep -vxFf <(cluster_members | cut -d' ' -f6- | each_slot) ||
     refuse "the cluster serves this node's slots, so start it empty. Nothing has changed."
@@ -3102,3 +3102,6 @@ pool_each() (
   sed "/./!d; s/^/EVAL \"local k = KEYS[1] ${3//$'\n'/ }\" 1 /" | "$1" "$2" --csv 2>&1 |
     awk '/^"/ { print; next } $0 != "NULL" { print > "/dev/stderr"; exit 1 }'
 )
+
+# is_protected NODE: the server refuses syncs, as "Lost quorum" of release 1.1 made it until its last step.
+is_protected() { CLI_LIMIT=5 cli "$1" ACL GETUSER default 2> /dev/null | grep -e ' -psync' > /dev/null; }

@@ -107,7 +107,8 @@ sentinel_problems() {
     reply=$(cli "$node" CONFIG GET replica-priority 2> /dev/null | tail -n 1)
     [[ $reply != [01] || ($reply == 0 && $node == "${NEVER_PROMOTE-}") ]] ||
       problem_line "$node has priority $reply; if that is left over, run: reset_priority $node" "Planned switchover"
-    ! is_protected "$node" || problem_line "$node refuses to sync replicas; when the hosts are back, run: release_survivor" "Lost quorum"
+    [[ $(cli "$node" ACL GETUSER default 2> /dev/null) != *' -psync'* ]] ||   # from "Lost quorum" of release 1.1
+      problem_line "$node refuses to sync replicas; when the hosts are back, run: release_survivor" "Lost quorum"
   done
   # shellcheck disable=SC2086  # each is a list of addresses
   { leftover_settings $SERVERS; leftover_sentinel_settings $SENTINELS; }
@@ -147,9 +148,6 @@ require_other_master() {
   { [ "$(master)" != "${1:?}" ] && master_is_up; } ||
     refuse "no server other than $1 is a working master. Wait for the failover, or see \"Lost quorum\"."
 }
-
-# is_protected NODE: the server refuses syncs, as "Lost quorum" of release 1.1 made it until its last step.
-is_protected() { CLI_LIMIT=5 cli "$1" ACL GETUSER default 2> /dev/null | grep -e ' -psync' > /dev/null; }
 
 # has_replica: a replica has synced from the master, so requiring one won't stop the writes.
 has_replica() { cli "$(master)" INFO replication | grep state=online > /dev/null; }

@@ -12,7 +12,7 @@ leftover_settings() {
     repl-ping-replica-period 1000000000 10 Planned switchover
     auto-aof-rewrite-percentage 0 100 Undo an accident
     cluster-replica-no-failover yes no Rolling upgrade
-    cluster-require-full-coverage no yes Back up and restore
+    cluster-require-full-coverage no yes Lost quorum
     cluster-node-timeout higher 15000 Move one slot' names
   mapfile -t names < <(awk '!seen[$1]++ { print $1 }' <<< "$temporary")
   for node; do

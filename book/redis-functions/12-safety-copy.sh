@@ -172,6 +172,7 @@ copy_stopped() {
   [[ ! $reply =~ PONG|NOAUTH|WRONGPASS|NOPERM|BUSY ]] || cannot_copy "$1" "it runs, but refuses INFO (${reply//$'\n'/ })" || return
   config=$(config_of "$1") || cannot_copy "$1" "it doesn't answer, and isn't on this host. Run this on its host" || return
   data=$(config_value "$config" dir | grep ^/) || data=${DIR-}
+  if [[ $data = /var/lib/redis/* && ! -e $data ]]; then echo "Copied $1: 0 keys, because $data has been moved away."; return; fi
   [[ -d $data && -r $data ]] || cannot_copy "$1" "its folder \"$data\" can't be read" || return
   snapshot=$(config_value "$config" dbfilename) || snapshot=dump.rdb
   for file in "$data"/{appendonly*,nodes*.conf,dump.rdb}; do [ ! -e "$file" ] || data_files+=("$file"); done

@@ -14,7 +14,7 @@ fence_warnings() {
   local hosts
   [ -r /etc/redis-firewall.nft ] || return 0
   hosts=$({ cat /etc/redis-firewall.nft; nft list table inet redis 2> /dev/null || true; } | fence_rules | sort -u | xargs)
-  [ -z "$hosts" ] || warning_line "this host fences $hosts. Lift a fence only when you rebuild its host" "Lost quorum"
+  [ -z "$hosts" ] || warning_line "this host fences $hosts. Don't fix problems with missing hosts one by one, but rebuild those hosts" "Lost quorum"
 }
 
 # require_other_hosts HOST...: refuse anything but other hosts' addresses. A bad firewall file would keep the nodes from starting.
@@ -49,10 +49,9 @@ require_idle_host() {
   local CLI_LIMIT=5 since node last role is_busy=''
   { [ "${1-}" ] && since=$(date -d "$1" +%s 2> /dev/null) && ((since <= $(date +%s))); } ||
     refuse "set SINCE to the time of step 1's copy, with its zone, as in SINCE='2027-01-04 19:30:00 UTC'." || return
-  [ -z "$(fenced_hosts)" ] ||
-    refuse "this host fences $(fenced_hosts | xargs), so it is on the side that you keep. Go to the returning host." || return
   for node in $(local_nodes); do
     [ "${node##*:}" != 26379 ] || continue
+    [ -d "/var/lib/redis/${node##*:}" ] || refuse "the files of $node are already in /var/lib/redis/old-*. Go on with step 4b." || return
     role=$(info_field "$node" role 2> /dev/null) || role='stopped server'
     if last=$(last_write "/var/lib/redis/${node##*:}"); then
       echo "$node is a ${role/slave/replica}. Its last write was at $(date -d "@$last" '+%F %T %Z')."
@@ -62,6 +61,8 @@ require_idle_host() {
     fi
     [ "$role" = 'stopped server' ] || wait_until has_no_rewrite "$node"
   done
+  [ -z "$(fenced_hosts)" ] || refuse "this host fences $(fenced_hosts | xargs), as a survivor does. Go to the returning host." \
+    "If this is that host, and has taken no write since $1, leave out the block's first line." || return
   [ -z "$is_busy" ] || refuse "this side has taken writes since $1. Nothing has changed. See \"Two masters\"."
 }
 
@@ -112,12 +113,12 @@ require_absent_hosts_fenced() {
 # list_candidates: print each dead master, and how much data each of its running replicas has.
 list_candidates() {
   local id address node replicas
-  while read -r id address; do
+  while read -r id address && [ "$id" ]; do
     replicas=$(live_replicas "$id")
     echo "The master $address is down${replicas:+. Its replicas:}"
     [ "$replicas" ] || echo "  Its shard has no node left."
     for node in $replicas; do echo "  $(describe_server "$node")"; done
-  done < <(dead_masters)
+  done <<< "$(dead_masters)"
 }
 
 # can_take_over REPLICA: refuse unless its master is out of reach for good, and it has synced at least once.
@@ -143,7 +144,7 @@ forget_fenced_nodes() {
       "If it never synced, stop it instead, and run: forget_node $(id_of "$node")" || return
   done
   for node in $(nodes); do for id in $gone; do cli "$node" CLUSTER FORGET "$id" > /dev/null || break; done; done
-  slots | covers_each_slot_once || refuse 'a shard has no node left. See "If a shard has no node left".'
+  slots | covers_each_slot_once || refuse "the missing nodes are forgotten, but a shard has no node left. Go on with step 4."
 }
 
 # can_rejoin_cluster NODE: refuse unless its files are moved aside, the survivors have forgotten it, and absent hosts are fenced.
@@ -156,7 +157,7 @@ can_rejoin_cluster() {
 # lost_slots FOLDER: print the slots of a node's shard, by the nodes.conf in its old folder, that the cluster doesn't serve.
 lost_slots() {
   local id master
-  read -r id _ _ master _ < <(grep -s myself "$1/nodes.conf") || refuse "$1 has no nodes.conf. Check OLD, or use another node." || return
+  read -r id _ _ master _ < <(grep -s myself "$1/nodes.conf") || refuse "$1 has no nodes.conf. Set OLD to the /var/lib/redis/old-* of step 4a, or use another node." || return
   [ "$master" = - ] || id=$master
   grep "^$id " "$1/nodes.conf" | cut -d' ' -f9- | each_slot | grep -vxFf <(cluster_members | cut -d' ' -f6- | each_slot) ||
     refuse "the cluster serves this node's slots, so start it empty. Nothing has changed."

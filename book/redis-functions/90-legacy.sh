@@ -384,3 +384,6 @@ pool_each() (
   sed "/./!d; s/^/EVAL \"local k = KEYS[1] ${3//$'\n'/ }\" 1 /" | "$1" "$2" --csv 2>&1 |
     awk '/^"/ { print; next } $0 != "NULL" { print > "/dev/stderr"; exit 1 }'
 )
+
+# is_protected NODE: the server refuses syncs, as "Lost quorum" of release 1.1 made it until its last step.
+is_protected() { CLI_LIMIT=5 cli "$1" ACL GETUSER default 2> /dev/null | grep -e ' -psync' > /dev/null; }

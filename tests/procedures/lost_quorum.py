@@ -91,6 +91,7 @@ class SentinelDrill(Drill):
 
     def rebuild(self, host, live, missing=()):
         self.move_aside(host)
+        self.refuses(host, self.move_block, "are already in")
         self.let_in(host, *live)
         if missing:
             self.refuses(host, self.start_block, f"doesn't fence {missing[0].address}")

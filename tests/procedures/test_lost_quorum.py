@@ -254,3 +254,10 @@ def test_two_cluster_hosts_survive_the_one_that_had_two_masters(cluster):
     cluster.start_replica(second, 7001, "10.0.0.1:7001")
     cluster.start_replica(second, 7002, "10.0.0.3:7002")
     assert cluster.keys(first) == EXISTING | NEW
+
+
+def test_the_survivors_writes_are_copied_before_a_host_is_let_in_too_early(cluster):
+    ours, _ = promote_a_host_that_is_only_cut_off(cluster)
+    survivor, second, _ = cluster.operator.hosts
+    cluster.let_in(second, survivor)
+    assert cluster.copied_keys(survivor) >= ours
