@@ -21,11 +21,9 @@ head -c 1000000 /dev/urandom | cli $ME:6379 -e -x SET big:0 &&
 """
 
 
-def plug(host, *, is_connected):
-    host._switch.plug(host.address, is_connected=is_connected)
-
-
-@pytest.mark.exhaustive(repeats="test_running_servers_are_copied_whole")
+@pytest.mark.exhaustive(
+    repeats="tests/procedures/test_safety_copy.py::test_running_servers_are_copied_whole"
+)
 def test_a_copy_of_big_values_causes_no_failover(advice_server, tmp_path):
     with deployed("sentinel", advice_server, tmp_path) as operator:
         master, other, _ = operator.roles()
@@ -45,7 +43,9 @@ def test_a_copy_of_big_values_causes_no_failover(advice_server, tmp_path):
         assert operator.roles()[0] is master
 
 
-@pytest.mark.exhaustive(repeats="test_two_masters_under_sentinel")
+@pytest.mark.exhaustive(
+    repeats="tests/procedures/test_troubleshooting.py::test_two_masters_under_sentinel"
+)
 @pytest.mark.parametrize("cut_off", ["the master", "a replica that is then promoted"])
 def test_two_masters_after_a_partition(cut_off, advice_server, tmp_path):
     """The promoted replica's Sentinel has the highest epoch, but is outvoted."""
@@ -54,7 +54,7 @@ def test_two_masters_after_a_partition(cut_off, advice_server, tmp_path):
         master, replica, other = operator.roles()
         loser = master if cut_off == "the master" else replica
         operator.step(master, "cli $ME:6379 -e SET both old")
-        plug(loser, is_connected=False)
+        loser.plug(is_connected=False)
         if loser is master:
             operator.step(other, f"S=$ME:26379; wait_until master_is_not {server_of(master)}")
         else:
@@ -73,7 +73,7 @@ def test_two_masters_after_a_partition(cut_off, advice_server, tmp_path):
         nodes = {"LOSER": server_of(loser), "WINNER": winner}
         operator.step(winners_host, copy, **nodes)
         nodes["LOSER_COPY"] = operator.step(loser, stop, **nodes).split()[-1]
-        plug(loser, is_connected=True)
+        loser.plug(is_connected=True)
         operator.step(loser, f"wait_until server_answers {winner}")
         for block in (rejoin, put_back):
             operator.step(loser, block, **nodes)
