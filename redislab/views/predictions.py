@@ -11,9 +11,10 @@ fails.
 
 The right answer comes from the rule that the lesson teaches, never from what one run happened to
 do. The run's result goes into `seen`. The page shows it beside the answer and points out any
-difference.
+difference. A reader can edit the run, so `seen` says what makes each choice true, and none may fit.
 
-    check(guess, "twice as many", why="...", seen=choices[ratio < 1.5])
+    check(guess, "twice as many", why="...",
+          seen={"as many": 0.8 < ratio < 1.2, "twice as many": 1.6 < ratio < 2.4})
 
 All texts are plain text. Commands, settings and other names in them are recognized (`split_code`)
 and shown as code.
@@ -24,7 +25,7 @@ from __future__ import annotations
 import html
 import math
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache
 from typing import Any, Literal, TypeAlias
@@ -138,6 +139,7 @@ class Verdict:
     """The displayable result of a prediction.
 
     `seen` is the result of the actual run, and `apart` explains why it may differ from the answer.
+    With `is_unlisted`, there was a run, but its result is none that the lesson foresaw.
     """
 
     question: Question
@@ -147,11 +149,21 @@ class Verdict:
     outcome: Outcome
     seen: Answer | None = None
     apart: str = DEFAULT_MISMATCH_NOTE
+    is_unlisted: bool = False
 
     @property
     def agrees(self) -> bool:
         """Whether the run's result matches the answer; true if no result was given."""
-        return self.seen is None or self.question.matches(self.seen, self.answer)
+        if self.seen is None:
+            return not self.is_unlisted
+        return self.question.matches(self.seen, self.answer)
+
+    @property
+    def explanation(self) -> str:
+        """The reason for the answer, marked as the usual case if this run differs."""
+        if self.agrees or not self.why:
+            return self.why
+        return tr("In the run that the text describes: {why}", why=self.why)
 
     @property
     def _is_approximate(self) -> bool:
@@ -161,6 +173,8 @@ class Verdict:
     @property
     def run(self) -> str:
         """A sentence about the run's result, a tick if that is the answer, or "" without one."""
+        if self.is_unlisted:
+            return tr("This run differs from the text. {advice}", advice=tr_label(self.apart))
         if self.seen is None:
             return ""
         shown = self.question.show(self.seen)
@@ -183,17 +197,18 @@ class Verdict:
         else:
             feedback = tr("You said {guess}: not quite.", guess=self.question.show(self.guess))
         # The tick follows the answer, so that it isn't taken for a verdict on the guess.
-        rest = [TICK, self.why] if self.run == TICK else [self.why, self.run]
-        return join_sentences([feedback, head, *rest])
+        if self._is_approximate:
+            return join_sentences([feedback, head, self.why, self.run])
+        return join_sentences([feedback, head, self.run, self.explanation])
 
     @property
     def recording(self) -> Recording:
         """The verdict as a recording; if unanswered, it waits for the reader of the page."""
-        meta = _question_metadata(self.question, self.guess, self.why, self.run)
+        meta = _question_metadata(self.question, self.guess, self.explanation, self.run)
         meta |= {
             "answer": self.answer,
             "shown": self.question.show(self.answer),
-            "why": self.why,
+            "why": self.explanation,
             "outcome": self.outcome,
             "run": self.run,
             "agrees": self.agrees,
@@ -273,7 +288,7 @@ def check(
     answer: Answer,
     why: str = "",
     *,
-    seen: Answer | None = None,
+    seen: Answer | Mapping[Any, object] | None = None,
     apart: str = DEFAULT_MISMATCH_NOTE,
 ) -> Verdict:
     """Show the reader whether the prediction was right, and why.
@@ -282,7 +297,10 @@ def check(
         prediction: The result of `predict`.
         answer: The right answer, according to the rule that the lesson teaches.
         why: The reason, in a sentence or two.
-        seen: The result of the run on the page. The page points out if it differs.
+        seen: The result of the run on the page. The page points out if it differs. A mapping has
+            possible results, each with the condition under which the run gave it, and the first
+            that holds counts. If none does, the page says that this run differs from the text. A
+            choice may be given by its position.
         apart: An explanation of why a run may differ.
 
     Raises:
@@ -291,8 +309,17 @@ def check(
     question = prediction.question
     truth = question.accept(answer)
     outcome = question.judge(prediction.guess, truth)
-    shown = None if seen is None else question.accept(seen)
-    return Verdict(question, prediction.guess, truth, why, outcome, shown, apart)
+    result = _first_that_holds(question, seen) if isinstance(seen, Mapping) else seen
+    shown = None if result is None else question.accept(result)
+    is_unlisted = seen is not None and result is None
+    return Verdict(question, prediction.guess, truth, why, outcome, shown, apart, is_unlisted)
+
+
+def _first_that_holds(question: Question, results: Mapping[Any, object]) -> Answer | None:
+    answers = list(results)
+    if choices := question.choices:  # All are checked, so that a typo can't hide.
+        answers = [question.accept(choices[x] if isinstance(x, int) else x) for x in answers]
+    return next((x for x, holds in zip(answers, results.values(), strict=True) if holds), None)
 
 
 def split_code(text: str) -> list[str]:
@@ -358,5 +385,5 @@ def _check_fallback(recording: Recording) -> str:
     return (
         f"<details><summary>{_html(meta['question'])}</summary>"
         f"<p><b>{_html(meta['shown'])}</b>{tick}</p>"
-        f"<p>{_html(meta['why'])}</p>{note}</details>"
+        f"{note}<p>{_html(meta['why'])}</p></details>"
     )

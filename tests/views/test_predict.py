@@ -152,3 +152,21 @@ def test_finding_reports_whether_the_run_supports_it():
     assert str(Finding("It levels off.", True)) == "✓ It levels off."
     rendered = Finding("It levels off.", False, "Close the other programs.")._repr_html_()
     assert "go as expected. Normally: It levels off. Close the other programs." in rendered
+
+
+@pytest.mark.parametrize(
+    ("found", "run"),
+    [(0, "✓"), (60, "This run gave a different result: all."), (20, "This run differs from")],
+)
+def test_a_run_is_not_forced_into_a_choice(found, run):
+    guess = predict("How many keys are found?", ["none", "all"])
+    verdict = check(guess, "none", why="They moved.", seen={"none": found == 0, 1: found == 60})
+    meta = verdict.recording.meta
+    assert meta["run"].startswith(run)
+    assert meta["agrees"] == ("✓" in str(verdict)) == (found == 0)
+    assert meta["why"] == "In the run that the text describes: " * (found > 0) + "They moved."
+
+
+def test_a_condition_for_a_choice_that_does_not_exist_is_rejected():
+    with pytest.raises(ValueError, match="none of the choices"):
+        check(predict("How many?", ["none", "all"]), "none", seen={"none": True, "some": False})

@@ -41,8 +41,8 @@ export default {
       html("p", { class: "rl-why" }, around(tr("The answer: {answer}", { answer: "<0>" }), html("b", {}, withCode(meta, meta.shown))), " ",
         meta.run && meta.agrees && !meta.approximate ? html("small", { class: "rl-quiet rl-observed", role: "img", "aria-label": confirmed, title: confirmed }, "✓") : null),
       meta.approximate ? html("p", { class: "rl-why" }, meta.run) : null,
-      meta.why ? html("p", { class: "rl-why" }, withCode(meta, meta.why)) : null,
       meta.run && !meta.agrees ? html("p", { class: "rl-why rl-apart" }, withCode(meta, meta.run)) : null,
+      meta.why ? html("p", { class: "rl-why" }, withCode(meta, meta.why)) : null,
     ].filter(Boolean);
 
     function feedback(guess) {
