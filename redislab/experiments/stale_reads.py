@@ -24,7 +24,8 @@ from redislab.labs.replication.lab import ReplicationLab
 from redislab.worlds.base import check_rate
 
 WINDOW_SECONDS = 0.25  # the interval between `on_window` calls
-_RESET_WAIT_MS = 5000  # how long the initial DELs may take to reach the replica
+RESET_SECONDS = 5.0  # how long a write may take to reach the replica before a run
+_POLL_SECONDS = 0.01
 
 
 class Read(NamedTuple):
@@ -110,9 +111,47 @@ def stale_reads(
     check_rate(write_rate, "writes")
     check_rate(read_rate, "reads")
     node = lab.replicas[0] if replica is None else lab.find(replica)
+    reset_keys(lab, node, keys, RESET_SECONDS + settle)  # a replica that is cut off is read anyway
     experiment = _Experiment(lab.seed, keys, wait, on_window)
     clients = (lab.async_client(lab.master), lab.async_client(node))
     return lab.run(experiment.run(*clients, seconds, write_rate, read_rate, settle))
+
+
+def reset_keys(lab: ReplicationLab, replica: NodeRef, keys: int, timeout: float) -> bool:
+    """Delete the experiment's keys, and return whether the replica has caught up with that.
+
+    Writes arrive in order, so nothing older is on its way then, and no earlier delay holds up
+    the next write. WAIT can't tell, because any other replica may answer it.
+
+    Args:
+        lab: A master and its replicas.
+        replica: The replica to wait for.
+        keys: The number of keys.
+        timeout: How many seconds a write may take to reach the replica.
+    """
+    writer, reader = lab.async_client(lab.master), lab.async_client(replica)
+    marker = _key_name(0)
+
+    async def arrives(value: bytes | None) -> bool:
+        loop = asyncio.get_running_loop()
+        deadline = loop.time() + timeout
+        while await reader.get(marker) != value:
+            if loop.time() >= deadline:
+                return False
+            await asyncio.sleep(_POLL_SECONDS)
+        return True
+
+    async def reset() -> bool:
+        try:
+            await writer.set(marker, 0)  # the DEL of a missing key wouldn't be replicated
+            is_connected = await arrives(b"0")
+            await writer.delete(*map(_key_name, range(keys)))
+            return is_connected and await arrives(None)
+        finally:
+            await writer.aclose()
+            await reader.aclose()
+
+    return lab.run(reset())
 
 
 class _Experiment:
@@ -141,10 +180,8 @@ class _Experiment:
         read_rate: float,
         settle: float,
     ) -> ReadStats:
-        """Reset the keys, run the writer and the reader, and return the stale read statistics."""
+        """Run the writer and the reader, and return the stale read statistics."""
         loop = asyncio.get_running_loop()
-        await asyncio.gather(*(master.delete(_key_name(key)) for key in range(self.keys)))
-        await master.wait(1, _RESET_WAIT_MS)
         deadline = loop.time() + settle + seconds
         tasks = [asyncio.ensure_future(self._write(master, write_rate, deadline))]
         try:

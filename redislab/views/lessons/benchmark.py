@@ -281,7 +281,10 @@ class BenchmarkDashboard(ExperimentView):
 
         def prepare(test: str, payload: int) -> None:
             require_open(lab)
-            seed_read_keys(lab.client(), test, payload)
+            client = lab.client()
+            # The reply comes once the server has worked off the last run, or a pause has ended.
+            client.delete("mylist")
+            seed_read_keys(client, test, payload)
 
         dashboard = cls(
             start_run,

@@ -10,8 +10,15 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, Self
 
-from redislab.experiments.stale_reads import ReadStats, expected_stale_fraction, stale_reads
+from redislab.experiments.stale_reads import (
+    RESET_SECONDS,
+    ReadStats,
+    expected_stale_fraction,
+    reset_keys,
+    stale_reads,
+)
 from redislab.i18n import tr, tr_noop
+from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.lab import NodeRef
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.views.core.controls import Control
@@ -23,6 +30,7 @@ from redislab.views.core.script import scripted
 RECENT_MAX = 160  # reads per frame that are drawn as dots
 LAG_CHOICES_MS = (0, 1, 2, 5, 10, 20, 50, 100, 200, 500)
 WRITE_RATE_CHOICES = (1, 2, 5, 10, 20, 50)
+_RESYNC_TRIPS = 10  # one way each, for a replica that is just reconnecting
 SLIDER_WIDTH = "min(100%, 26rem)"
 
 
@@ -106,11 +114,17 @@ class StaleReadMeter(ExperimentView):
         Args:
             lag: The added latency from the master to the replica, in seconds.
             rate: Writes per second to each key, at random times.
+
+        Raises:
+            TimeoutError: The replica doesn't get the master's writes.
         """
         self._move_sliders(lag, rate)
         master = self.lab.master
+        timeout = RESET_SECONDS + _RESYNC_TRIPS * lag + sum(x for _, _, x in self.lab.delays)
         self.lab.delay(master, self.replica, lag)
-        self.lab.run_for(2 * lag + 0.05)
+        if not reset_keys(self.lab, self.replica, self.keys, timeout):
+            reason = tr_noop("{replica} doesn't get the master's writes. Reconnect it first.")
+            raise translated_refusal(TimeoutError, reason, replica=self.replica.name)
         self.recorder.note(self.replica.name, "lag", f"{lag * 1000:g} ms", time=self._began)
         so_far: list[ReadStats] = []
 
