@@ -7,7 +7,7 @@ import { flowLayer } from "./application-flows.js";
 import { applicationLayout, NARROW_WIDTH } from "./application-layout.js";
 import { ROW_TAG_HEIGHT, rowParts } from "./application-row.js";
 import { testStrips } from "./application-tests.js";
-import { drawingSize, html, setText, svg, useStyle } from "./dom.js";
+import { drawingSize, html, svg, useStyle } from "./dom.js";
 import { format } from "./format.js";
 import { isCut } from "./network-layout.js";
 import { routeBetween } from "./network-nodes.js";
@@ -205,12 +205,12 @@ export default {
     stage.classList.add("rl-app");
     const picture = networkPicture(stage, context, { isExact: true });
     const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
-    const [database, row, dots, scale] = [svg("g", {}), svg("g", { class: "rl-app-row" }), flowLayer(), html("span", {})];
+    const [database, row, dots] = [svg("g", {}), svg("g", { class: "rl-app-row" }), flowLayer()];
     picture.addLayer(database);
     picture.addLayer(dots.element);
     picture.addLayer(row);
-    const legend = html("div", {});
-    stage.append(html("div", { class: "rl-net-legend rl-net-changing" }, legend, scale));
+    const legend = html("div", { class: "rl-net-legend rl-net-changing" });
+    stage.append(legend);
     const canvas = chartCanvas(stage);
     const size = drawingSize(picture);
     /** @type {Flow[]} */
@@ -252,7 +252,6 @@ export default {
         // Faster playback draws fewer dots at the same pace, instead of a blur.
         const pace = Math.max(context.player.rate, 1);
         const unit = (meta.requests_per_dot ?? 1) * pace * sparseness;
-        setText(scale, trn("1 dot = {count} request", "1 dot = {count} requests", unit, { count: format.exact(unit) }));
         const isStill = reducedMotion.matches;
         dots.draw(isStill && context.player.playing ? [] : flows, frames, index, { now: isStill ? time : context.player.now, unit, seconds: FLIGHT_SECONDS * pace });
       },

@@ -31,7 +31,7 @@ import { joinList, joinSentences, tr } from "./translate.js";
  * @property {Record<string, import("./key-tag.js").Copy>} [reads] each server's reply to a GET of that key
  * @property {{at: number, counts: Record<string, number[]>}} [requests] each server's GETs and SETs, when they were last counted
  * @property {Record<string, any>} [info] the worst value of a few INFO fields on any server
- * @property {{caption: string}} [loss] see views/topologies/data_loss.py
+ * @property {{caption: string, keys: number}} [loss] see views/topologies/data_loss.py
  *
  * @typedef {object} Outage
  * @property {string} name the replica

@@ -2,9 +2,6 @@
 // The replication lab's client overwrites its keys, so the keys can't tell. INFO can: a server has
 // every write of a history up to its offset, and the master's offset in each frame says when that was.
 // A server that was seen empty has none of the earlier ones. Single deletions can't be seen.
-//
-//   streamLanes(frames, index) -> a Lane for each server; [] for a recording without `histories`
-//   drawLanes(lanes, master, area) -> an SVG group
 
 import { svg, useStyle } from "./dom.js";
 import { fit, format } from "./format.js";
@@ -81,18 +78,18 @@ function floorsOf(frames, parents) {
   return floors;
 }
 
-/** @type {(batches: Batch[], own: Span, masters: Span) => Stretch[]} */
-function stretchesOf(batches, own, masters) {
+/** @type {(batches: Batch[], own: Span, masters: Span, lostAt: number) => Stretch[]} */
+function stretchesOf(batches, own, masters, lostAt) {
   /** @type {Stretch[]} */
   const stretches = [];
   for (const { history, from, to, since, until } of batches) {
     const spans = [own, masters].map(({ floor, reach }) => [floor, reach].map((offsets) => Math.min(Math.max(offsets.get(history) ?? 0, from), to)));
     const timeOf = (/** @type {number} */ offset) => (offset === to ? until : since + ((offset - from) / (to - from)) * (until - since));
-    const edges = [...new Set(spans.flat())].sort((a, b) => a - b);
+    const edges = [...new Set([from, to, ...spans.flat()])].sort((a, b) => a - b);
     for (const [at, last] of edges.slice(1).entries()) {
       const first = edges[at];
       const [isHere, isThere] = spans.map(([floor, reach]) => floor <= first && last <= reach);
-      if (!isHere && !isThere) continue;
+      if (!isHere && !isThere && until > lostAt) continue;
       const kind = !isHere ? "missing" : isThere ? "held" : "at risk";
       const before = stretches.findLast((each) => each.kind === kind);
       if (before && timeOf(first) - before.until < GAP_SECONDS) Object.assign(before, { until: timeOf(last), bytes: before.bytes + last - first });
@@ -109,13 +106,17 @@ function noteOn(stretches) {
   return missing ? tr("{size} missing", { size: format.bytes(missing) }) : "";
 }
 
-/** @type {(frames: Frame[], index: number) => Lane[]} */
+/** @type {(frames: Frame[], index: number) => Lane[]} None without `histories`. */
 export function streamLanes(frames, index) {
-  const { nodes, master, histories } = frames[index].state;
+  const { nodes, master, histories, loss } = frames[index].state;
   if (!histories) return [];
-  const { batches, parents } = readPast(frames.slice(0, index + 1));
+  const past = frames.slice(0, index + 1);
+  const { batches, parents } = readPast(past);
+  // The last frame before a master lost all its keys.
+  const lostAt = (loss && past.findLast(({ state }, at) => state.nodes.some(({ role, keys }) =>
+    role === "master" && keys && (past[at + 1]?.state.loss?.keys ?? 0) - (state.loss?.keys ?? 0) >= keys))?.time) ?? -1;
   const reaches = new Map(nodes.filter(({ name }) => name in histories).map(({ name, offset }) => [name, reachOf(histories[name][0], offset, parents)]));
-  const floors = floorsOf(frames.slice(0, index + 1), parents);
+  const floors = floorsOf(past, parents);
   const spanOf = (/** @type {string} */ name) => ({ floor: floors.get(name) ?? new Map(), reach: reaches.get(name) ?? new Map() });
   return nodes.map(({ name, keys }) => {
     const own = reaches.get(name);
@@ -125,7 +126,7 @@ export function streamLanes(frames, index) {
     const isRelated = [...own.keys()].some((history) => masters.has(history));
     const isEitherEmpty = !keys || nodes.some((node) => node.name === master && !node.keys);
     if (!isRelated && !isEitherEmpty) return { name, stretches: [], note: tr("has another replication ID") };
-    const stretches = stretchesOf(batches, spanOf(name), spanOf(reaches.has(master) ? master : name));
+    const stretches = stretchesOf(batches, spanOf(name), spanOf(reaches.has(master) ? master : name), lostAt);
     return { name, stretches, note: noteOn(stretches) };
   });
 }

@@ -37,16 +37,16 @@ test("dots travel only where requests do, and the legend names only those", () =
   [{ nodes: [{ ...CACHE, misses: 1 }, ...["p", "q"].map((name) => ({ ...CACHE, name, role: "proxy" }))] }, ["request", "miss"], ["blue", "muted"]],
 ], async (state, legend, dots) => {
   const view = await show(state, { now: 1.45 });
-  deepEqual([view.texts(".rl-net-changing div > span"), view.values(".rl-app-dots path", "data-tone")], [legend, dots]);
+  deepEqual([view.texts(".rl-net-changing span"), view.values(".rl-app-dots path", "data-tone")], [legend, dots]);
   deepEqual(view.values(".rl-app-dots path", "opacity"), dots.map(() => "1.00"));
   equal(view.seek(1, 3).all(".rl-app-dots path").length, 0);
 }));
 
 test("a dot stands for more requests on a phone and at speed, and none moves under reduced motion", async () => {
-  await each([[900, 1, "1 dot = 5 requests"], [340, 1, "1 dot = 10 requests"], [900, 4, "1 dot = 20 requests"], [900, 0.5, "1 dot = 5 requests"]], async (width, rate, text) => {
-    const view = await show({}, { width, meta: { requests_per_dot: 5 } });
+  await each([[900, 1, 8], [340, 1, 4], [900, 4, 2], [900, 0.5, 8]], async (width, rate, count) => {
+    const view = await show({ totals: { arrived: 40 } }, { width, meta: { requests_per_dot: 5 } });
     view.player.rate = rate;
-    deepEqual([Boolean(view.seek(1).find(text, "span")), view.node("users").status], [true, width === 900 ? "50 requests/s" : "50/s"]);
+    deepEqual([view.seek(1).all(".rl-app-dots path").length, view.node("users").status], [count, width === 900 ? "50 requests/s" : "50/s"]);
   });
   await each([[false, true, 1], [true, true, 0], [true, false, 1]], async (reducesMotion, playing, count) => {
     settings.reducesMotion = reducesMotion;

@@ -51,6 +51,17 @@ test("a master's flush empties a replica's lane only once it gets there", () => 
   assert.deepEqual(lanesAfter(flushed, stateOf("m", { m: ["master", 300, 1, "A"], r: ["replica", 300, 1, "A"] })), ["held 3-4", "held 3-4"]);
 });
 
+test("the writes that a restarted master lost stay marked, also once its replica has copied it", () => {
+  const restarted = (/** @type {number} */ keys, /** @type {number} */ offset, /** @type {any[]} */ r, lost = 9) =>
+    ({ ...stateOf("m", { m: ["master", offset, keys, "B"], r }), loss: lost ? { caption: "", keys: lost } : undefined });
+  const [empty, copied] = [restarted(0, 0, ["replica", 200, 9, "A"]), restarted(9, 100, ["replica", 100, 9, "B"])];
+  assert.deepEqual(lanesAfter(empty), ["missing 0-2, 200 B missing", "at risk 0-2, 200 B not on the master"]);
+  assert.deepEqual(lanesAfter(empty, copied), Array(2).fill("missing 0-2, held 3-4, 200 B missing"));
+  assert.deepEqual(lanesAfter(copied), Array(2).fill("missing 0-2, held 2-3, 200 B missing"));
+  // If its files brought back some or all of the keys, offsets can't tell which writes those are.
+  for (const lost of [0, 1]) assert.deepEqual(lanesAfter(restarted(9, 100, ["replica", 100, 9, "B"], lost)), ["held 2-3", "held 2-3"]);
+});
+
 test("an older recording has no lanes", () => {
   assert.deepEqual(streamLanes(framesOf({ ...BEHIND[0], histories: undefined }), 0), []);
 });
