@@ -81,7 +81,8 @@ class Game:
     def __init__(
         self, incident: str | type[Incident], seed: int = 0, world: WorldName = "sim"
     ) -> None:
-        self.incident = (find_incident(incident) if isinstance(incident, str) else incident)(seed)
+        kind = find_incident(incident) if isinstance(incident, str) else incident
+        self.incident = self._create_incident(kind, seed)
         self.samples: list[Sample] = []
         self.symptoms: list[str] = []
         self.is_firing = False
@@ -261,6 +262,9 @@ class Game:
         self.moments.append(Moment(self.lab.now, "story", text))
 
     # -- internals -------------------------------------------------------------------------------
+
+    def _create_incident(self, kind: Callable[[int], Incident], seed: int) -> Incident:
+        return kind(seed)
 
     def _stage(self) -> None:
         self.shop = Shop(self.lab, lambda: self.hosts.dns)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import partial
@@ -11,7 +12,16 @@ from typing import TYPE_CHECKING
 from redislab.i18n import ENGLISH, use_language
 from redislab.incidents.check import RECOVERY_SECONDS, RESOLVED
 from redislab.incidents.game import OPS, Game
-from redislab.incidents.incident import Incident
+from redislab.incidents.hosts import HostError
+from redislab.incidents.incident import Clue, Incident
+from redislab.incidents.mistakes import (
+    PartError,
+    check_calls,
+    check_class,
+    check_fields,
+    is_list_of_text,
+    place_of,
+)
 from redislab.labs.prompt.sessions import CliEntry
 
 if TYPE_CHECKING:
@@ -20,7 +30,12 @@ if TYPE_CHECKING:
 WAITING_SECONDS = 120
 RANDOM_COMMANDS = 36
 SLOW_START_SECONDS, SLOW_TYPING_SECONDS = 60, 10
-_TYPO_REPLIES = ("ERR unknown ", "ERR Unknown ", "Error: no command", "Error: usage")
+# The replies to a command that doesn't exist, or that names something that doesn't.
+_TYPO_REPLY = re.compile(
+    r"ERR ([Uu]nknown |wrong number of arguments|syntax error|No such master)"
+    r"|^Error: (no command|usage|there is no |no line in |give |the (settings of|lab needs) "
+    r"|the shop doesn't find |\S+ (has no setting|has no file|is one of) )"
+)
 # What a panicking operator might try, except FLUSHALL, after which no game could be won.
 # "{}" stands for a node, an application or an address.
 _OPS_LINES = ("restart {}", "restart {}", "stop {}", "start {}", "kill {}", "log {}", "dns {}")
@@ -50,16 +65,25 @@ class Trial:
 
     def run(self, incident: type[Incident], seed: int, world: WorldName = "sim") -> str:
         """Play a new game, and return what is wrong with the outcome, or ""."""
-        kind = _SlowGame if self.is_slow else Game
+        kind = _SlowGame if self.is_slow else _CheckedGame
         # A fix may read the ops prompt's replies, and the report is for the command line.
         with use_language(ENGLISH), kind(incident, seed, world) as game:
             if self.is_slow:
                 game.run_for(SLOW_START_SECONDS)
-            return self.play(game)
+            problem = self.play(game)
+            game.give_up()  # unless it has ended
+            check_fields(game.incident)
+            str(game.debrief)
+            return problem
 
 
 def trials(incident: type[Incident]) -> Iterator[Trial]:
-    """Yield the trials of an incident."""
+    """Yield the trials of an incident.
+
+    Raises:
+        TypeError: A field has the wrong type, or a method is none.
+    """
+    check_class(incident)
     yield Trial("story", _read_story)
     yield Trial("waiting", _wait)
     for role, play in (("shortcut", _take_shortcut), ("fix", _apply_fix)):
@@ -80,7 +104,37 @@ def check_repair(game: Game) -> str:
     return "" if outcome == RESOLVED else f"the fix does not win:\n{typed}\n{text}"
 
 
-class _SlowGame(Game):
+class _CheckedGame(Game):
+    """A game that raises `TypeError` where a player would get a crash or a garbled text."""
+
+    def note(self, text: object) -> None:
+        if not isinstance(text, str):
+            raise TypeError(f"`game.note` takes a string, not {text!r}")
+        super().note(text)
+
+    def _create_incident(self, kind: Callable[[int], Incident], seed: int) -> Incident:
+        incident = kind(seed)
+        check_calls(incident)
+        return incident
+
+    def _stage(self) -> None:
+        super()._stage()
+        check_fields(self.incident)
+        for service in self.hosts.services.values():
+            for setting, values in service.choices.items():
+                if not is_list_of_text(values):
+                    problem = f"must give the setting {setting} a tuple of strings, not {values!r}"
+                    raise PartError(type(self.incident), "prepare", problem)
+
+    def _collect(self, clue: Clue) -> tuple[str, ...]:
+        try:
+            return super()._collect(clue)
+        except (HostError, LookupError, ValueError) as error:
+            problem = f"has `{clue.line}` at {clue.node}, which fails: {error}"
+            raise PartError(type(self.incident), "clues", problem) from error
+
+
+class _SlowGame(_CheckedGame):
     def type(self, node: str, line: str) -> CliEntry:
         self.run_for(SLOW_TYPING_SECONDS)
         return super().type(node, line)
@@ -89,13 +143,12 @@ class _SlowGame(Game):
 def _read_story(game: Game) -> str:
     story = [each.time for each in game.moments if each.kind == "story"]
     alerts = [each.time for each in game.moments if each.kind == "alert"]
+    _ = game.title, game.briefing, [game.next_hint() for _ in game.incident.hints()]
     game.give_up()
     assert game.debrief is not None, "the game has ended"
     found = [each.clue for each in game.debrief.evidence]
     if absent := [clue for clue in game.incident.clues() if clue not in found]:
         return f"`{absent[0].line}` at {absent[0].node} prints nothing like {absent[0].pattern!r}"
-    if isinstance(game.incident.hints(), str):
-        return "`hints` must return a list of hints"
     if not story:
         return "`strike` notes no event, so the debrief has no story"
     if alerts[0] < story[0]:
@@ -111,8 +164,11 @@ def _wait(game: Game) -> str:
 def _take_shortcut(name: str, game: Game) -> str:
     getattr(game.incident, name)(game)
     for _, entry in game.commands:
-        if any(words in (entry.reply or "") for words in _TYPO_REPLIES):
-            return f"`{entry.line}` is no command, so the shortcut proves nothing: {entry.reply}"
+        if _TYPO_REPLY.search(entry.reply or ""):
+            return (
+                f"{place_of(type(game.incident), name)}: `{entry.line}` is no command that works"
+                f" here, so the shortcut `{name}` proves nothing: {entry.reply}"
+            )
     outcome, text = _finish(game)
     return f"the shortcut wins without a cost:\n{text}" if outcome == RESOLVED else ""
 
