@@ -16,6 +16,7 @@ import sys
 from dataclasses import dataclass
 
 from redislab.i18n import tr, tr_label
+from redislab.labs.cells.advice import unfinished_run
 from redislab.views.predictions import DEFAULT_MISMATCH_NOTE, TICK, tick_html
 
 STRICT_VARIABLE = "REDISLAB_STRICT_CLAIMS"
@@ -61,6 +62,11 @@ class Finding:
     claim: str
     holds: bool
     otherwise: str = DEFAULT_MISMATCH_NOTE
+
+    def __post_init__(self) -> None:
+        if unfinished := unfinished_run():  # a run that didn't finish supports no claim
+            object.__setattr__(self, "holds", False)
+            object.__setattr__(self, "otherwise", unfinished)
 
     def __str__(self) -> str:
         if self.holds:

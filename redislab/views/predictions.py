@@ -32,6 +32,7 @@ from typing import Any, Literal, TypeAlias
 
 from redislab.i18n import join_sentences, tr, tr_label, tr_noop, trc
 from redislab.i18n.spacing import columns
+from redislab.labs.cells.advice import unfinished_run
 from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.server.command_specs import COMMANDS, SENTINEL_COMMANDS
 from redislab.server.configuration.directives import DIRECTIVES
@@ -311,7 +312,9 @@ def check(
     outcome = question.judge(prediction.guess, truth)
     result = _first_that_holds(question, seen) if isinstance(seen, Mapping) else seen
     shown = None if result is None else question.accept(result)
-    is_unlisted = seen is not None and result is None
+    if seen is not None and (unfinished := unfinished_run()):
+        shown, apart = None, unfinished
+    is_unlisted = seen is not None and shown is None
     return Verdict(question, prediction.guess, truth, why, outcome, shown, apart, is_unlisted)
 
 

@@ -13,6 +13,9 @@ Four kinds of failure get a sentence under their traceback, and all others get n
 A cell that succeeds gets a sentence if it runs again, unedited, on a lab that later cells have used
 or replaced, because its output may then contradict the lesson.
 
+An interrupt gets no sentence. After a failure or an interrupt, `unfinished_run` keeps the cells
+that build on that cell from confirming a result.
+
 A cell uses a lab if it reads a variable that comes from it: one that was assigned by the cell that
 created the lab, or by a cell that uses the lab, such as a client or a view.
 """
@@ -20,6 +23,7 @@ created the lab, or by a cell that uses the lab, such as a client or a view.
 from __future__ import annotations
 
 import ast
+import re
 import sys
 import warnings
 import weakref
@@ -29,6 +33,7 @@ from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any
 
 from redislab.i18n import tr
+from redislab.labs.cells.failures import Failure, Failures
 from redislab.labs.cells.names import NameUsage, name_usage
 from redislab.labs.cells.saved import saved_cells, saved_cells_above
 from redislab.labs.cells.tracebacks import ShortTracebacks, is_hidden, is_lab_timeout
@@ -36,7 +41,7 @@ from redislab.labs.core import registry
 from redislab.shadowing import shadowing_advice
 
 if TYPE_CHECKING:
-    from IPython.core.interactiveshell import ExecutionResult
+    from IPython.core.interactiveshell import ExecutionInfo, ExecutionResult
 
     from redislab.labs.lab import Lab
 
@@ -55,18 +60,35 @@ def explain_errors() -> None:
     cell; `%load_ext redislab` calls it too. A second call does nothing, and neither does a call
     outside IPython.
 
-    A lab's timeout and an error in a lesson's hidden cell are shown without their traceback, which
-    `%tb` prints.
+    An error in a lesson's hidden cell is shown without its traceback, and a lab's timeout without
+    redislab's own frames. `%tb` prints everything.
     """
-    shell: Any = getattr(sys.modules.get("IPython"), "get_ipython", lambda: None)()
-    if not hasattr(shell, "events"):
-        return
-    if not any(isinstance(each, _Adviser) for each in shell.events.callbacks["post_run_cell"]):
-        shell.events.register("post_run_cell", _Adviser(shell))
+    shell = _shell()
+    if shell is not None and _adviser() is None:
+        adviser = _Adviser(shell)
+        shell.events.register("pre_run_cell", adviser.begin)
+        shell.events.register("post_run_cell", adviser)
         if not shell.custom_exceptions:  # IPython has room for only one handler
-            tracebacks = ShortTracebacks(shell)
+            tracebacks = ShortTracebacks()
             shell.events.register("pre_run_cell", tracebacks)
             shell.set_custom_exc((Exception, KeyboardInterrupt), tracebacks.show)
+
+
+def unfinished_run() -> str:
+    """Return a sentence about a failed cell that the running cell builds on, or ""."""
+    adviser = _adviser()
+    return "" if adviser is None else adviser.unfinished
+
+
+def _shell() -> Any:
+    shell = getattr(sys.modules.get("IPython"), "get_ipython", lambda: None)()
+    return shell if hasattr(shell, "events") else None
+
+
+def _adviser() -> _Adviser | None:
+    shell = _shell()
+    callbacks = () if shell is None else shell.events.callbacks["post_run_cell"]
+    return next((each for each in callbacks if isinstance(each, _Adviser)), None)
 
 
 @dataclass(frozen=True)
@@ -99,16 +121,36 @@ class _Adviser:
         self._succeeded: dict[str, _Run] = {}
         self._first: dict[str, str] = {}  # the source of each cell's first run
         self._repeated: set[str] = set()
-        self._failed = ""  # the source of the latest visible cell, if it failed
+        self._failures = Failures()
+        self.unfinished = ""  # what `unfinished_run` returns
         self._origins: dict[str, _Origin] = {}  # by variable
         self._captured: dict[str, set[str]] = {}  # the globals of each function
         self._known_labs: weakref.WeakSet[Lab] = weakref.WeakSet()
 
+    def begin(self, info: ExecutionInfo) -> None:
+        """Find out whether the cell that is about to run builds on one that has failed."""
+        source = info.raw_cell or ""
+        cell = info.cell_id or source
+        reads = self._reads(self._name_usage(source))
+        self.unfinished = ""
+        if failure := self._failures.behind(cell, reads, self._earliest_origin(cell, reads)):
+            self.unfinished = tr(
+                "The cell that begins with “{line}” didn't finish, so run that one again first.",
+                line=_first_line(failure.source),
+            )
+
     def __call__(self, result: ExecutionResult | None) -> None:
-        if result is None or result.info is None or result.error_before_exec:
+        unfinished, self.unfinished = self.unfinished, ""  # a view's buttons work between cells
+        if result is None or result.info is None:
             return
         source = result.info.raw_cell or ""
         cell = result.info.cell_id or source
+        if result.error_before_exec:
+            # It can't be parsed, so go by its words, and by what its last run assigned.
+            origin = self._earliest_origin(cell, frozenset(re.findall(r"\w+", source)))
+            last = self._name_usage(self._latest[cell].source if cell in self._latest else "")
+            self._failures.add(Failure(cell, source, origin), last.bound - last.fixed)
+            return
         usage = self._name_usage(source)
         reads, assigns = self._reads(usage), frozenset(usage.bound)
         self._captured |= {name: usage.captured.get(name, set()) for name in assigns}
@@ -117,21 +159,16 @@ class _Adviser:
         self._record(cell, run, assigns)
         advice = None
         if result.error_in_exec is not None:
-            advice = self._advice(cell, run, result.error_in_exec)
+            advice = self._advice(cell, run, result.error_in_exec, unfinished)
         elif cell in self._succeeded and self._succeeded[cell].source == source:
             # Keep the first run's lab, since a later cell may put another one into the variable.
             advice = self._advice_for_rerun(cell, run, previous)
         else:
             self._succeeded[cell] = run
-        has_failed = result.error_in_exec is not None
-        if not is_hidden(source, self._shell.user_ns):
-            self._failed = source if has_failed else ""
-        elif self._failed and not has_failed:
-            advice = tr(
-                "This may describe an earlier run, because the cell that begins with “{line}” has"
-                " just failed. Deal with that cell's error first.",
-                line=_first_line(self._failed),
-            )
+        if result.error_in_exec is None:
+            self._failures.add_success(cell, source, run.origin, reads, assigns)
+        else:
+            self._failures.add(Failure(cell, source, run.origin), assigns - usage.fixed)
         if advice:
             _display(advice)
 
@@ -163,7 +200,9 @@ class _Adviser:
         others = (origin for origin in origins if origin.cell != cell)
         return min(others, key=lambda origin: order.index(origin.cell), default=None)
 
-    def _advice(self, cell: str, run: _Run, error: BaseException) -> str | None:
+    def _advice(self, cell: str, run: _Run, error: BaseException, unfinished: str) -> str | None:
+        if not isinstance(error, Exception):  # an interrupt
+            return None
         if isinstance(error, ImportError | AttributeError) and (found := shadowing_advice(error)):
             return found
         if type(error).__name__ == "UsageError" and f"{_MAGIC}` not found" in str(error):
@@ -174,6 +213,8 @@ class _Adviser:
             advice = self._advice_for_changed_lab(cell, run, error)
         if advice or not self._may_come_from_other_cells(cell, run, error):
             return advice
+        if unfinished:
+            return unfinished
         if run.origin is None:
             return tr(
                 "This can happen after a cell was edited, skipped or run twice. To start over, undo"
@@ -188,7 +229,7 @@ class _Adviser:
 
     def _may_come_from_other_cells(self, cell: str, run: _Run, error: BaseException) -> bool:
         """Whether an error may come from earlier runs, and not from the reader's own code."""
-        if is_lab_timeout(error) or is_hidden(run.source, self._shell.user_ns):
+        if is_lab_timeout(error) or is_hidden(run.source):
             return True
         edited = {each for each, last in self._latest.items() if last.source != self._first[each]}
         is_typo = isinstance(error, NameError | AttributeError | TypeError)
@@ -212,7 +253,7 @@ class _Adviser:
 
     def _advice_for_changed_lab(self, cell: str, run: _Run, error: BaseException) -> str | None:
         earlier = self._succeeded.get(cell)
-        if isinstance(error, Exception) and earlier and earlier.source == run.source:
+        if earlier and earlier.source == run.source:
             origin = earlier.origin
         elif isinstance(error, (RuntimeError, *_imported("redis.exceptions", "ConnectionError"))):
             origin = run.origin if run.origin and run.origin.has_closed_lab else None

@@ -16,8 +16,7 @@ from redislab.labs.cells.saved import saved_cells
 class ShortTracebacks:
     """The callback for IPython's `pre_run_cell` event, with a handler for `set_custom_exc`."""
 
-    def __init__(self, shell: Any) -> None:
-        self._shell = shell
+    def __init__(self) -> None:
         self._source = ""
 
     def __call__(self, info: Any) -> None:
@@ -35,21 +34,31 @@ class ShortTracebacks:
         """Show an exception of the running cell."""
         details = kind, error, trace
         frames = [frame for frame, _ in traceback.walk_tb(trace)]
-        if is_hidden(self._source, self._shell.user_ns) or is_lab_timeout(error):
+        if is_hidden(self._source):
             # IPython's protocol for an exception that formats its own traceback.
             vars(error)["_render_traceback_"] = lambda: [f"{kind.__name__}: {error}".rstrip(": ")]
+        elif is_lab_timeout(error):
+            brief = kind(str(error))  # without its notes, which list the lab's whole state
+            lines = shell.InteractiveTB.structured_traceback(kind, brief, _own_frames(trace), 0)
+            vars(error)["_render_traceback_"] = lambda: lines
         has_run = any(frame.f_globals is shell.user_global_ns for frame in frames)
         shell.showtraceback(details, tb_offset=tb_offset, running_compiled_code=has_run)
         vars(error).pop("_render_traceback_", None)
 
 
-def is_hidden(source: str, variables: dict[str, Any]) -> bool:
-    """Whether a cell is one that a lesson folds away."""
-    if cells := saved_cells():
-        return any("hide-input" in each.tags and each.source == source for each in cells)
-    # Without the file, go by the form: they begin with a comment, and only lessons ask questions.
-    modules = (type(value).__module__ for value in variables.values())
-    return source.startswith("#") and "redislab.views.predictions" in modules
+def is_hidden(source: str) -> bool:
+    """Whether a cell is known to be one that a lesson folds away, which takes the saved file."""
+    return any("hide-input" in each.tags and each.source == source for each in saved_cells())
+
+
+def _own_frames(trace: TracebackType | None) -> TracebackType | None:
+    """Return a copy of a traceback without the frames of redislab and IPython."""
+    if trace is None:
+        return None
+    rest = _own_frames(trace.tb_next)
+    if trace.tb_frame.f_globals.get("__name__", "").startswith(("redislab.", "IPython.")):
+        return rest
+    return TracebackType(rest, trace.tb_frame, trace.tb_lasti, trace.tb_lineno)
 
 
 def is_lab_timeout(error: BaseException) -> bool:

@@ -1,6 +1,7 @@
 """A cell that runs out of order says which cell to run first. A reader's mistake doesn't."""
 
 import json
+import re
 import sys
 
 import pytest
@@ -217,26 +218,64 @@ def test_error_after_a_skipped_cell_says_where_to_start_over(notebook):
     assert RERUN_ADVICE in notebook.advice("function")
 
 
-def test_timeout_is_one_line_with_its_condition(lesson, capsys):
+def test_timeout_shows_the_cells_line_and_the_condition_but_not_the_lab(lesson, capsys):
     lesson.run("count", LESSON["count"])
     capsys.readouterr()
-    lesson.run("until one", LESSON["until one"])
-    assert capsys.readouterr().out.splitlines() == [
+    lesson.run("until one", f"marker = 4711\n{LESSON['until one']}")
+    shown = re.sub(r"\x1b\[[\d;]*m", "", capsys.readouterr().out)
+    assert re.findall(r"(?m)^(?:Cell|File) .*?(line \d+)?$", shown) == ["line 2"]
+    assert shown.strip().endswith(
         "TimeoutError: the condition did not hold within 1 s: client.get('n') == b'1'"
-    ]
+    )
     lesson.run("details", "%tb")
     assert "last seen: Snapshot" in capsys.readouterr().out
 
 
-def test_hidden_cell_after_a_failed_one_warns_that_its_result_may_be_old(lesson):
-    assert lesson.run("new", "assert client.get('n') is None")[0]
-    error, (*_, note) = lesson.run("answer", LESSON["answer"])
-    assert error is None
-    assert note.startswith("This may describe an earlier run")
-    lesson.run("new", "client.get('n')")
-    assert not any("earlier run" in each for each in lesson.run("answer", LESSON["answer"])[1])
+def confirmations(lesson, seen):
+    """Run an answer cell, and return the texts of its verdict and its finding."""
+    source = f"""# The answer
+from redislab.views.findings import Finding
+texts = [str(check(guess, 1, seen={seen})), str(Finding("It is one.", {seen} == 1))]"""
+    assert lesson.run("check", source) == (None, [])
+    return lesson.shell.user_ns["texts"]
 
 
+@pytest.mark.parametrize(
+    ("failing", "seen"),
+    [
+        ("# Wait\nlab.wait_until(lambda state: False, timeout=1)", "client.exists('n')"),
+        ("lab.run_for(1); raise KeyboardInterrupt", "client.exists('n')"),
+        ("lab.run_for(", "client.exists('n')"),
+        ("found = 1 / 0", "found"),
+        ("found = (", "found"),
+        ("found = 1 / 0", "copy"),
+    ],
+)
+def test_run_that_did_not_finish_gets_no_tick_until_it_has(lesson, failing, seen):
+    assert lesson.run("step", "found = len('a')") == (None, [])
+    assert lesson.run("step", failing)[0] is not None
+    assert lesson.run("figure", "# A figure\ncopy = found; lab.now") == (None, [])
+    for text in confirmations(lesson, seen) + confirmations(lesson, seen):
+        assert "✓" not in text
+        assert f"“{failing.splitlines()[0]}” didn't finish" in text
+    lesson.run("step", "found = len('b')")
+    assert all("✓" in text for text in confirmations(lesson, seen))
+
+
+@pytest.mark.parametrize("cells", [["1 / 0"], ["lab.typo", "client.set('n', 1)"]])
+def test_failure_that_is_not_part_of_the_run_leaves_the_tick(lesson, cells):
+    for source in cells:
+        lesson.run(source, source)
+    assert all("✓" in text for text in confirmations(lesson, "client.exists('n')"))
+
+
+def test_interrupt_is_not_blamed_on_an_edit(lesson):
+    lesson.run("count", LESSON["count"])
+    assert lesson.advice("count", "client.ping(); raise KeyboardInterrupt") is None
+    assert "didn't finish" in lesson.advice("until one", LESSON["until one"])
+
+
+@pytest.mark.parametrize("lesson", ["saved"], indirect=True)
 def test_error_in_a_hidden_cell_does_not_show_its_code(lesson, capsys):
     lesson.run("count", LESSON["count"])
     capsys.readouterr()
@@ -244,7 +283,9 @@ def test_error_in_a_hidden_cell_does_not_show_its_code(lesson, capsys):
     assert capsys.readouterr().out == "ZeroDivisionError: division by zero\n"
 
 
-@pytest.mark.parametrize("source", ["4711 / 0", "4711 +", "raise TimeoutError(4700 + 11 or 4711)"])
+@pytest.mark.parametrize(
+    "source", ["4711 / 0", "# Mine\n4711 / 0", "4711 +", "raise TimeoutError(4700 + 11 or 4711)"]
+)
 def test_error_in_the_readers_code_shows_that_code_and_none_of_ipython(lesson, capsys, source):
     capsys.readouterr()
     assert lesson.advice("new", source) is None
