@@ -105,7 +105,8 @@ def lab_arguments(item: pytest.Item) -> dict[str, Any]:
     """Return the lab's arguments from a test's markers, of which the closest wins.
 
     Raises:
-        TypeError: A marker has positional arguments, or one that holds for the whole run.
+        TypeError: A marker has positional arguments, one that holds for the whole run, or a
+            program that the run's world can't start.
     """
     arguments: dict[str, Any] = {}
     for marker in item.iter_markers("redislab"):
@@ -113,11 +114,35 @@ def lab_arguments(item: pytest.Item) -> dict[str, Any]:
             raise TypeError("the redislab marker takes keyword arguments, such as replicas=2")
         for name in ("seed", "world", *ACCESS_ARGUMENTS):
             if name in marker.kwargs:
-                raise TypeError(f"choose the {name} with --redislab-{name}, not in the marker")
+                value = f"={marker.kwargs[name]}" if name == "world" else ""
+                raise TypeError(
+                    f"choose the {name} with --redislab-{name}{value}, not in the marker"
+                )
         arguments = {**marker.kwargs, **arguments}
     if arguments.get("program"):
-        arguments["program"] = paths.program(arguments["program"], start_folder(item.config))
+        if world_of(item.config) != "redis":
+            raise TypeError(
+                "program= in the marker runs a real server, so start pytest with"
+                " --redislab-world=redis"
+            )
+        arguments["program"] = _marker_program(item, arguments["program"])
     return arguments
+
+
+def _marker_program(item: pytest.Item, name: str | os.PathLike[str]) -> str:
+    """Locate a marker's program. A path starts at the ini file's folder, as in `addopts`."""
+    config = item.config
+    from_start = paths.program(name, start_folder(config))
+    from_ini = paths.program(name, config.inipath.parent) if config.inipath else from_start
+    if from_start == from_ini or not Path(from_start).is_file():
+        return from_ini
+    # Released tests rely on the folder in which pytest was started.
+    message = (
+        f"program={os.fspath(name)!r} was found in the current folder, so the test depends on where"
+        f" pytest starts. Write the path as seen from {config.inipath}."
+    )
+    item.warn(pytest.PytestWarning(message))
+    return from_start
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -160,7 +185,11 @@ def pytest_configure(config: pytest.Config) -> None:
     """Check the options, and register the marker."""
     chosen_world(config.option)
     start_folder(config)  # before any test can inherit the variable
-    config.addinivalue_line("markers", "redislab(**arguments): arguments for the test's lab")
+    config.addinivalue_line(
+        "markers",
+        "redislab(**arguments): arguments for the test's lab. program= needs"
+        " --redislab-world=redis, and its path starts at the ini file's folder",
+    )
 
 
 @pytest.hookimpl(optionalhook=True)

@@ -145,6 +145,8 @@ def test_markers_configure_the_lab_and_the_closest_wins(project):
         ("replicas=0", "failover()", "no replica is left to promote"),
         ("", "partition('replica')", "side must be one of 'client', 'replicas', 'master'"),
         ("seed=3", "pass", "choose the seed with --redislab-seed"),
+        ("world='redis'", "pass", "--redislab-world=redis, not in the marker"),
+        ("program='valkey'", "pass", "start pytest with --redislab-world=redis"),
         ("2", "pass", "takes keyword arguments"),
         ("replica=2", "pass", "replica"),
         ("", "application(lambda cache, db, key: 1)", "must be a coroutine function"),

@@ -4,6 +4,7 @@ import os
 
 import pytest
 
+from redislab.testing.options import lab_arguments
 from redislab.testing.session import deployment_of
 
 SINGLE = "--redislab-topology=single"
@@ -125,6 +126,21 @@ def test_a_path_starts_at_the_ini_file_or_where_it_was_typed(
     config = project.parseconfigure(*options.split())
     deployment_of(config)
     assert deployments[0].calls[0]["program"] == str(project.path / program)
+
+
+@pytest.mark.parametrize(("existing", "warnings"), [("bin/mine", 0), ("tests/bin/mine", 1)])
+def test_a_markers_path_starts_at_the_ini_file_unless_it_is_in_the_current_folder(
+    project, monkeypatch, recwarn, existing, warnings
+):
+    project.makeini("[pytest]\naddopts = -p redislab.testing --redislab-world=redis")
+    project.makefile("", **{existing: ""})
+    (project.path / "tests").mkdir(exist_ok=True)
+    monkeypatch.chdir(project.path / "tests")
+    project.makepyfile(**{"tests/test_it": "def test_it(): pass"})
+    (item,), _ = project.inline_genitems()
+    item.add_marker(pytest.mark.redislab(program="bin/mine"))
+    assert lab_arguments(item) == {"program": str(project.path / existing)}
+    assert sum("current folder" in str(each.message) for each in recwarn) == warnings
 
 
 def test_variables_are_set_before_a_conftest_loads_and_only_for_the_run(run, project, deployments):
