@@ -38,6 +38,25 @@ def test_wrong_auth_pass_is_rejected_until_it_is_corrected(capsys):
 
 
 @plays_a_simulation
+def test_one_sentinel_with_a_wrong_password_only_suspects_the_master():
+    with SentinelLab(replicas=1, sentinels=2, password="right", down_after_ms=1000) as lab:
+        lab.cli("SENTINEL SET mymaster auth-pass wrong", "sentinel-1")
+        assert passwords.print_reaction(lab, lab.now) == ["+sdown"]
+
+
+@plays_a_simulation
+def test_helpers_accept_another_city_and_a_password_with_a_space():
+    with SentinelLab(replicas=1, sentinels=1, quorum=1, password="two words") as lab:
+        lab.client(lab.master).set("city", "Rome")
+        passwords.wait_for_city(lab, "two words")
+        for server in lab.servers:
+            lab.client(server).config_set("requirepass", "other")
+        passwords.restore_password(lab, "two words", current="other")
+        replies = [lab.cli("GET city", node, password="two words") for node in lab.servers]
+    assert replies == ['"Rome"'] * 2
+
+
+@plays_a_simulation
 def test_failover_needs_the_permission_to_rewrite_the_config(capsys):
     assert not passwords.try_permissions(seed=1)
     verdicts = [line.split()[-1] for line in capsys.readouterr().out.splitlines()]

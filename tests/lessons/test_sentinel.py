@@ -70,8 +70,9 @@ def test_downtime_log_and_config_describe_the_same_failover(capsys):
         table = automatic_failover.leader_log_table(lab, killed_at)
         automatic_failover.print_leader_config(lab, killed_at)
         master = lab.master
+        election = automatic_failover.time_election(lab, killed_at)
     printed = capsys.readouterr().out
-    assert 0 < overhead < 2.5
+    assert 0 < election < overhead < 2.5
     assert f"Writes failed for {1 + overhead:.1f} s (down-after is 1 s)." in printed
     assert f"sentinel monitor mymaster {master.host} {master.port} 2" in printed
     assert (table.rows[0][1], table.rows[-1][1]) == ("+sdown", "+switch-master")

@@ -48,6 +48,7 @@ __all__ = [
     "quorum_filter_figure",
     "report_downtime",
     "resync_table",
+    "time_election",
     "time_failover",
 ]
 
@@ -85,7 +86,7 @@ def report_downtime(
     """
 
     def a_failover_has_ended(_: object) -> bool:  # a timeout shows this name to the reader
-        has_moved = writer.acknowledged[-1].node != "redis-1"
+        has_moved = any(write.node != "redis-1" for write in writer.acknowledged)
         return bool(_logged(lab, "+failover-end", killed_at)) and has_moved
 
     lab.wait_until(a_failover_has_ended, timeout=120, every=0.5)
@@ -108,6 +109,12 @@ def report_downtime(
         )
     )
     return downtime - down_after
+
+
+def time_election(lab: SentinelLab, killed_at: float) -> float:
+    """Return the seconds from the first ODOWN to the first leader, or 0 if either is missing."""
+    agreed, elected = (_logged(lab, kind, killed_at) for kind in ("+odown", "+elected-leader"))
+    return elected[0].time - agreed[0].time if agreed and elected else 0
 
 
 def leader_log_table(lab: SentinelLab, killed_at: float) -> Table:
@@ -521,7 +528,7 @@ def _check_switchover(trial: SentinelLab, command: str, hesitation: int) -> None
         ),
     )
     require(
-        writer.acknowledged[-1].node != "redis-1",
+        any(write.node != "redis-1" for write in writer.acknowledged),
         tr("Nothing was lost, but the client never reached the new master."),
     )
 

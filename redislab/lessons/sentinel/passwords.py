@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from redislab import SentinelLab
@@ -12,6 +13,7 @@ from redislab.lessons.sentinel.common import PASSWORD, SENTINEL_PASSWORD
 from redislab.views import Boxes, Figure, Outcome, Slider, exercise, require
 from redislab.views.lessons.logins import LoginsView
 from redislab.views.sliders import Link, Network, Node
+from redislab.wire.clitext import quote
 from redislab.worlds.base import NodeHandle
 
 if TYPE_CHECKING:
@@ -25,6 +27,7 @@ __all__ = [
     "opening_view",
     "permission_figure",
     "print_reaction",
+    "restore_password",
     "wait_for_city",
     "wait_for_recovery",
 ]
@@ -113,17 +116,20 @@ def connections_chart() -> go.Figure:
     return figure
 
 
-def print_reaction(lab: SentinelLab, broken_at: float) -> None:
-    """Wait until Sentinels with a wrong `auth-pass` give up a failover, and print their steps."""
-    gave_up = "-failover-abort-no-good-slave"
+def print_reaction(lab: SentinelLab, broken_at: float) -> list[str]:
+    """Give Sentinels with a wrong `auth-pass` a minute to react; print and return their steps."""
+    endings = ("-failover-abort-no-good-slave", "+switch-master")
 
     def logged() -> set[str]:
         return {event.kind for event in lab.log_events() if event.time >= broken_at}
 
     _reconnect_old_sentinels(lab)
-    lab.wait_until(lambda _: gave_up in logged(), timeout=60)
-    steps = [kind for kind in ("+sdown", "+odown", "+elected-leader", gave_up) if kind in logged()]
-    print(tr("The Sentinels logged:"), *steps, sep="\n  ")
+    with suppress(TimeoutError):  # fewer Sentinels than the quorum never start a failover
+        lab.wait_until(lambda _: not logged().isdisjoint(endings), timeout=60, every=0.5)
+    steps = [kind for kind in ("+sdown", "+odown", "+elected-leader", *endings) if kind in logged()]
+    heading = tr("The Sentinels logged:") if steps else tr("The Sentinels logged no failure.")
+    print(heading, *steps, sep="\n  ")
+    return steps
 
 
 def wait_for_recovery(lab: SentinelLab) -> None:
@@ -215,6 +221,14 @@ def count_rejections(lab: SentinelLab, password: str, *, reconnect: bool) -> int
     return sum(entry["count"] for log in logs for entry in log if entry["reason"] == "auth")
 
 
+def restore_password(lab: SentinelLab, password: str, *, current: str) -> None:
+    """Set the servers' `requirepass` back to `password`, and wait until everyone has logged in."""
+    for server in lab.servers:
+        lab.cli(f"CONFIG SET requirepass {quote(password.encode())}", server, password=current)
+    count_rejections(lab, password, reconnect=True)
+    lab.wait_until(lambda state: state.settled, timeout=60, every=0.25)
+
+
 def compare_logs() -> None:
     """Print what Redis and our own programs log about a wrong password. Needs Redis installed."""
     with _quick_lab(
@@ -285,9 +299,7 @@ def bind_helpers(
 def wait_for_city(lab: SentinelLab, password: str) -> None:
     """Run the lab until every server has the lesson's first write."""
     lab.wait_until(
-        lambda _: all(
-            "Paris" in lab.cli("GET city", node, password=password) for node in lab.servers
-        ),
+        lambda _: len({lab.cli("GET city", node, password=password) for node in lab.servers}) == 1,
         timeout=20,
     )
 

@@ -6,8 +6,8 @@ reads one, runs its commands, replies and moves on to the next, while the others
 
 The fixed costs are assumptions, and any published result must say so. Their defaults are
 tuned so that a GET load matches two redis-benchmark runs on a small machine: 52,110 requests per
-second with 3-byte values (see `notebooks/01-measure/benchmark.ipynb`), and 42,955 with 2,048-byte
-values. Neither run used pipelining, so the split between read cost and command cost is a guess.
+second with 3-byte values, and 42,955 with 2,048-byte values. Neither run used pipelining, so the
+split between read cost and command cost is a guess.
 
 With `element_scale`, a command also costs time for the elements that it touches, returns or frees,
 and so do expiry and eviction. Those costs were measured on real Redis (`redislab.server.costs`). A
