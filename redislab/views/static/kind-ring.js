@@ -30,6 +30,7 @@ const BAND = 13; // px
 const MARGIN = 44; // px around the circle, for names
 const POINT_LEAST = 2.5; // px of the circle for each point: with less, what parts the arcs would cover them
 const LETTER = 7.2; // px: as wide as most letters are at most
+const DRAGS = new Map(); // by ring, because a page draws a ring anew when its lab starts
 
 // Older recordings have no `change`, only the step's description, which is always in English.
 function upgradedChange(step) {
@@ -276,6 +277,9 @@ export default {
 
     // No lab is needed for it: who owns a key follows from the points, so the picture answers at once.
     let last = null; // the frame on show
+    const id = JSON.stringify([recording.title, meta.keys, recording.frames[0]?.state.nodes]);
+    const dragged = DRAGS.get(id) ?? new Map(); // a key of meta.points -> [hash]; unlike `own.points`, it outlasts the frame
+    if (pick) DRAGS.set(id, dragged);
     const own = {
       points: null, // name -> [hash], once the reader has changed something
       change(next) {
@@ -283,11 +287,12 @@ export default {
         reset.hidden = false;
         drawing.show(last);
       },
-      now: () => own.points ?? new Map(last.state.nodes.map(({ name, points }) => [name, meta.points[points]])),
+      now: () => own.points ?? new Map(last.state.nodes.map(({ name, points }) => [name, dragged.get(points) ?? meta.points[points]])),
       move(name, from, to) {
         const hash = Math.floor(((to % WHOLE) + WHOLE) % WHOLE);
         const next = new Map(own.now());
         next.set(name, next.get(name).map((one) => (one === from ? hash : one)));
+        for (const node of last.state.nodes) if (node.name === name) dragged.set(node.points, next.get(name));
         own.change(next);
         return hash;
       },
@@ -329,6 +334,22 @@ export default {
       },
     };
 
+    // Who owns what on a ring whose points the reader has set, and what has moved since `before`.
+    function measured(before, nodes) {
+      const [then, now] = [before, nodes.map(({ name, points }) => [name, points])].map((lists) => around(lists, meta.points));
+      const keysOn = (found) => (found.reduce((sum, [from, to]) => sum + to - from, 0) / WHOLE) * meta.sample;
+      const hasMoved = (hash) => ownerOf(then, hash) !== ownerOf(now, hash);
+      const ends = [...then, ...now].map(([hash]) => hash).filter(hasMoved);
+      const [from, to] = [then, now].map((points) => [...new Set(ends.map((hash) => ownerOf(points, hash)))]);
+      return {
+        before, now,
+        owners: meta.keys.map(([, hash]) => ownerOf(now, hash)),
+        ring_moved: meta.keys.flatMap(([, hash], place) => (hasMoved(hash) ? [place] : [])),
+        nodes: nodes.map((node) => ({ ...node, keys: keysOn(arcs(now).filter((arc) => arc[2] === node.name)) })),
+        moved: { ring: keysOn(changed(then, now)), from, to },
+      };
+    }
+
     // The state that such a ring has, beside the one of the run.
     function imagined(state) {
       const names = [...own.points.keys()];
@@ -336,27 +357,25 @@ export default {
         meta.points[`own ${name}`] = points;
         if (!meta.names.includes(name)) meta.names.push(name);
       }
-      const before = state.nodes.map(({ name, points }) => [name, points]);
-      const circle = around(names.map((name) => [name, `own ${name}`]), meta.points);
-      const shares = new Map();
-      for (const [from, to, name] of arcs(circle)) shares.set(name, (shares.get(name) ?? 0) + (to - from) / WHOLE);
-      const owners = meta.keys.map(([, hash]) => ownerOf(circle, hash));
       const modulo = meta.keys.map(([, hash]) => names[hash % names.length]);
-      const differ = (now, then) => now.flatMap((name, place) => (name === then[place] ? [] : [place]));
-      const moved = changed(around(before, meta.points), circle).reduce((sum, [from, to]) => sum + to - from, 0) / WHOLE;
-      const byModulo = differ(modulo, state.modulo);
+      const byModulo = modulo.flatMap((name, place) => (name === state.modulo[place] ? [] : [place]));
+      const ring = measured(state.nodes.map(({ name, points }) => [name, points]), names.map((name) => ({
+        name, weight: 1, points: `own ${name}`, fair: 1 / names.length, modulo: (modulo.filter((one) => one === name).length / modulo.length) * meta.sample,
+      })));
       return {
-        before, owners, modulo, looked: null,
-        ring_moved: differ(owners, state.owners), modulo_moved: byModulo,
-        nodes: names.map((name) => ({
-          name, weight: 1, points: `own ${name}`, fair: 1 / names.length, keys: (shares.get(name) ?? 0) * meta.sample,
-          modulo: (modulo.filter((one) => one === name).length / modulo.length) * meta.sample,
-        })),
-        moved: {
-          change: { kind: "own" }, ring: moved * meta.sample, from: [], to: [],
-          modulo: byModulo.length ? (byModulo.length / modulo.length) * meta.sample : null,
-        },
+        ...ring, modulo, modulo_moved: byModulo, looked: null,
+        moved: { change: { kind: "own" }, ring: ring.moved.ring, from: [], to: [], modulo: byModulo.length ? (byModulo.length / modulo.length) * meta.sample : null },
       };
+    }
+
+    // A step of the run, as it goes with the points that the reader has dragged in another step.
+    function withDrags(state) {
+      if (![...state.before.map(([, list]) => list), ...state.nodes.map(({ points }) => points)].some((list) => dragged.has(list))) return state;
+      for (const [list, points] of dragged) meta.points[`dragged ${list}`] = points;
+      const listOf = (list) => (dragged.has(list) ? `dragged ${list}` : list);
+      const ring = measured(state.before.map(([name, list]) => [name, listOf(list)]), state.nodes.map((node) => ({ ...node, points: listOf(node.points) })));
+      const [point, node] = ring.now.find(([hash]) => hash >= state.looked?.hash) ?? ring.now[0];
+      return { ...state, ...ring, moved: state.moved && { ...state.moved, ...ring.moved }, looked: state.looked && { ...state.looked, point, node } };
     }
 
     const heading = (text, x, y) => svg("text", { x, y, style: "font-weight: 600" }, text);
@@ -425,7 +444,7 @@ export default {
 
     let middle = { x: 0, y: 0 }; // of the circle, in the picture
     function draw({ state: recorded }, _, width) {
-      const state = own.points ? imagined(recorded) : recorded;
+      const state = own.points ? imagined(recorded) : withDrags(recorded);
       const { size, left, beside, height } = arrange(state, width);
       middle = { x: left + size / 2, y: size / 2 };
       return {
@@ -436,7 +455,7 @@ export default {
         legend: [
           legendEntry(tr("one of {count} example keys", { count: meta.keys.length }), svg("circle", { r: 4.5, style: "fill: var(--rl-muted)" })),
           legendEntry(trc("hash ring", "moved"), svg("circle", { r: 5, style: "fill: none; stroke: var(--rl-red); stroke-width: 2.5" })),
-          html("span", {}, own.points ? tr("Ring percentages are shares of the circle.") : tr("Percentages are measured on {count} keys.", { count: exact(meta.sample) })),
+          html("span", {}, state !== recorded ? tr("Ring percentages are shares of the circle.") : tr("Percentages are measured on {count} keys.", { count: exact(meta.sample) })),
         ],
       };
     }
@@ -444,6 +463,7 @@ export default {
     const drawing = figure(stage, draw);
     const back = () => {
       own.points = null;
+      dragged.clear();
       reset.hidden = true;
       drawing.show(last);
     };
@@ -465,7 +485,7 @@ export default {
         const top = pressed?.getBoundingClientRect().top;
         if (frame !== last) own.points = null;
         last = frame;
-        reset.hidden = !own.points;
+        reset.hidden = !own.points && !dragged.size;
         tools.hidden = frame.state.nodes.reduce((sum, node) => sum + (meta.points[node.points]?.length ?? 0), 0) > NAMED_POINTS;
         drawing.show(frame, index);
         if (pressed && top > 0 && top < innerHeight) scrollBy({ top: pressed.getBoundingClientRect().top - top, behavior: "instant" });

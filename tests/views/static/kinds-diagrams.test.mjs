@@ -225,6 +225,19 @@ test("a reader can add, move and remove nodes, and undo it all", async () => {
   deepEqual(points(), [25, 37.5]);
 });
 
+test("a dragged point stays where it is when the lab starts and a node joins", async () => {
+  const before = [..."AB"].map((name) => [name, name]);
+  const joined = { ...RING, step: "add C", before, nodes: [...RING.nodes, ringNode("C", 250)], moved: { ...MOVED, from: ["A"], to: ["C"] } };
+  const draw = (/** @type {any[]} */ states) => mount("ring", states, { meta: ringMeta(), pick() {} });
+  const recorded = await draw([RING]);
+  for (let step = 0; step < 30; step++) pressKey(recorded.all(".rl-drag")[1], "ArrowRight"); // B passes the place of C
+  const view = await draw([RING, joined]);
+  const points = () => view.values(".rl-drag", "aria-valuetext").map(parseFloat);
+  deepEqual([points(), view.caption], [[12.5, 62.5, 67.5], "C joins. The ring moves 50.0% of the keys, all from B to C. Modulo moves 60.0%."]);
+  view.press("Reset");
+  deepEqual(points(), [12.5, 37.5, 62.5]);
+});
+
 const GOSSIP = { names: ["n1", "n2", "n3"], founders: 2, timeout: 4, most: 3 };
 const CALM = { how: ["-pg", "p-p", "pp-"], ages: [[0, 5, 12], [21, 0, 22], [-1, 3, 0]], silent: [], sent: [], rate: 1.5, trusts: true, spread: 0 };
 /** @type {Helper} */
