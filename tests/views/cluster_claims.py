@@ -66,6 +66,13 @@ CLUSTER = {
         len(f.owners) == (count or 0) <= total / 2 and is_cluster_size(f, total)
     ),
     "cluster stays down|CLUSTERDOWN": lambda f: not f.now.ok or came_up_too_late(f),
+    "whole cluster is down": lambda f: not any(x.ok for x in f.now.members) or came_up_too_late(f),
+    "Slot # is open only on @": lambda f, slot, name: (
+        [name] == [x.name for x in f.members.values() if slot in dict((*x.migrating, *x.importing))]
+    ),
+    "can't reach (.*?), because it's on @, while @ owns": lambda f, key, holder, owner: (
+        f.now.owner(key_slot(str(key).encode())) == owner != holder
+    ),
     "cluster is up|^cluster_state:ok": lambda f: f.now.ok,
     "No master can reach a majority of the #": lambda f, total: (
         is_cluster_size(f, total)
@@ -183,6 +190,8 @@ PROXY = {
         f.state(name) != "running" and (f.state(name) == "paused") == (word == "frozen")
         for name in re.findall(NODE, names)
     ),
+    "No shard has a working master": lambda f: not any(x.master.up for x in f.now.shards),
+    "The change to distribution=(\\w+)": lambda f, name: f.lab.pool.distribution == name,
     "No shard is left": lambda f: all(f.state(each.name) != "running" for each in f.lab.shards),
     "serves # clients? over # connections?": lambda f, clients, count: (
         clients == f.now.proxies[0].clients

@@ -96,6 +96,33 @@ def test_every_failed_master_of_a_stack_is_named(captions):
         masters = [lab.master(shard).name for shard in lab.shards]
         caption = reader.do(*(f"kill {name}" for name in masters), 0.4)
         assert all(f"{name} is down" in caption for name in masters)
+        assert caption.startswith("No shard has a working master, so every request fails.")
+
+
+@pytest.mark.end_to_end
+@pytest.mark.parametrize("coverage", sweep(["yes", "no"], always=["yes"]))
+def test_shard_without_a_node_takes_the_whole_cluster_down(captions, coverage):
+    config = {"cluster-require-full-coverage": coverage}
+    with ClusterLab(seed=7, node_timeout_ms=1000, config=config) as lab:
+        caption = Reader(lab.view(), captions).do("kill redis-4", "kill redis-1", 3)
+    assert caption.startswith("The whole cluster is down") == (coverage == "yes")
+    assert "its shard has no node left" in caption
+
+
+@pytest.mark.end_to_end
+def test_return_of_a_shard_does_not_hide_a_new_distribution(captions):
+    with RingLab(seed=1, hash="md5", auto_eject=True, server_retry_timeout_ms=2000) as lab:
+        lab.writer(rate=20)
+        reader = Reader(lab.view(), captions)
+        assert "has ejected" in reader.do(1, "kill redis-1", 1.5)
+        reader.do("restart redis-1")
+        lab.reload(distribution="modula")
+        caption = reader.do(6)
+        assert "The change to distribution=modula remapped keys" in caption
+        assert "were lost" in caption
+        caption = reader.do("kill redis-2", 1.5, "restart redis-2", 6)
+        assert "redis-2 is back on the ring" in caption
+        assert "modula" not in caption
 
 
 @pytest.mark.end_to_end

@@ -1,6 +1,6 @@
 // Says in words what a cluster is doing: forming, detecting a failure, electing, or migrating slots.
 
-import { haveMet, isOut, isVoter, keysAt } from "./cluster-model.js";
+import { haveMet, isClosedOn, isOut, isUnasked, isVoter, keysAt } from "./cluster-model.js";
 import { format } from "./format.js";
 import { isCut } from "./network-layout.js";
 import { hasFault, joinClauses, replicaCount, slotCount } from "./node-labels.js";
@@ -44,6 +44,18 @@ const votersOf = (state) => state.nodes.filter((node) => isVoter(state, node));
 
 /** @type {(state: State, master: Member) => Member[]} */
 const workingReplicas = ({ nodes }, master) => nodes.filter((node) => node.master === master.name && !isOut(node));
+
+/** @type {(state: State) => boolean} Whether no node that answers reports cluster_state:ok. */
+const isDown = ({ nodes }) => !nodes.some((node) => isUnasked(node) || (node.ok && !isOut(node)));
+
+/** @type {(state: State) => string} Says so if unserved slots, and not a missing majority, have taken the whole cluster down. */
+function coverageCaption(state) {
+  const voters = votersOf(state);
+  const lacksOnlySlots = (/** @type {Member} */ { name }) => (unservedSlots(state) || voters.some(({ failed_by }) => failed_by.includes(name)))
+    && voters.filter((voter) => ![...voter.suspected_by, ...voter.failed_by].includes(name)).length > voters.length / 2;
+  return isDown(state) && voters.some((node) => !isOut(node) && lacksOnlySlots(node))
+    ? tr("The whole cluster is down (CLUSTERDOWN), because cluster-require-full-coverage demands that every slot is served.") : "";
+}
 
 /** @type {(state: State, replicas: Member[]) => string} */
 function barredReason({ barred = {} }, replicas) {
@@ -123,7 +135,8 @@ function failureCaption(state, past) {
   const majority = { needed: Math.floor(voters.length / 2) + 1, masters: masterCount(voters.length) };
   const winner = nodes.find(({ election }) => election === "elected");
   const obstacle = winner ? "" : obstacleCaption(state, past);
-  if (obstacle) return { caption: obstacle };
+  const outage = coverageCaption(state);
+  if (obstacle) return { caption: joinSentences([outage, obstacle]) };
   const candidate = winner ?? nodes.find(({ election }) => election === "election");
   if (candidate) return { about: VOTES, caption: tr("{replica} runs for election. With the votes of {needed} of the {masters}, it takes over its master's slots.", { replica: candidate.name, ...majority }) };
   const failed = voters.find(({ failed_by }) => failed_by.length);
@@ -133,12 +146,12 @@ function failureCaption(state, past) {
   if (failed) {
     const replicas = workingReplicas(state, failed);
     if (replicas.length && replicas.every(({ name }) => state.barred?.[name])) {
-      return { about: FAIL_NEWS, caption: tr("A majority of the masters has marked {master} as FAIL, but {reason}.", { master: failed.name, reason: barredReason(state, replicas) }) };
+      return { about: FAIL_NEWS, caption: joinSentences([outage, tr("A majority of the masters has marked {master} as FAIL, but {reason}.", { master: failed.name, reason: barredReason(state, replicas) })]) };
     }
     const next = replicas.length
       ? tr("Its replica prepares to take over.")
       : tr("It has no working replica, so nobody can take over its slots.");
-    return { about: FAIL_NEWS, caption: joinSentences([tr("A majority of the masters has marked {master} as FAIL.", { master: failed.name }), next]) };
+    return { about: FAIL_NEWS, caption: joinSentences([replicas.length ? "" : outage, tr("A majority of the masters has marked {master} as FAIL.", { master: failed.name }), next]) };
   }
   const deposed = nodes.find((node) => state.successors?.[node.name] && !isOut(node));
   if (deposed) {
@@ -181,6 +194,7 @@ function formationCaption(state, isNew) {
   const unserved = unservedSlots(state);
   if (unserved) {
     return joinSentences([
+      isNew ? "" : coverageCaption(state),
       trn("The nodes know each other, but {count} slot has no owner yet.", "The nodes know each other, but {count} slots have no owner yet.", unserved),
       tr("Assign slots with CLUSTER ADDSLOTSRANGE."),
     ]);
@@ -207,6 +221,20 @@ function interruptionCaption({ resharding, moving = [] }, past) {
     : tr("Resharding broke off after {moved} of {slots}, when redis-cli couldn't reach {node}.", values);
 }
 
+/** @type {(state: State) => string} The followed keys that are on a master to which no redirect leads; "" if none. */
+function strandedCaption(state) {
+  const { followed = {}, key_slots: slots = {}, moving = [], nodes, resharding, shares } = state;
+  if (resharding?.state === "running") return "";
+  const masters = nodes.filter((node) => node.state === "running" && !node.master).map(({ name }) => name);
+  return joinSentences(Object.entries(followed).map(([key, copies]) => {
+    const owner = shares.find(([first, last]) => first <= slots[key] && slots[key] <= last)?.[2] ?? "";
+    const holder = masters.find((name) => copies[name] && haveMet(state, name, owner));
+    const isAsked = moving.some(([slot, ...ends]) => slot === slots[key] && ends[1] === holder && !ends.some((name) => isClosedOn(state, slot, name)));
+    return holder && masters.includes(owner) && !copies[owner] && !isAsked
+      ? tr("Clients can't reach {key}, because it's on {holder}, while {owner} owns its slot.", { key, holder, owner }) : "";
+  }));
+}
+
 /** @type {(state: State, interruption: string) => string} The slots that are moving or were left open; "" if none. */
 function migrationCaption(state, interruption) {
   const { resharding, moving = [], client } = state;
@@ -218,10 +246,12 @@ function migrationCaption(state, interruption) {
   if (!moving.length) return "";
   const [slot, source, target] = moving[0];
   if (interruption) {
-    const open = tr("Slot {slot} is open between {source} and {target}, and redis-cli won't reshard until it's closed.", { slot, source, target });
+    const left = tr("Slot {slot} is open between {source} and {target}, and redis-cli won't reshard until it's closed.", { slot, source, target });
     const advice = tr("On your own servers, finish with MIGRATE and SETSLOT NODE, because --cluster fix can delete keys on Redis 8 and Valkey 9.");
-    return joinSentences([interruption, open, advice]);
+    return joinSentences([interruption, left, advice]);
   }
+  const open = [source, target].filter((name) => !isClosedOn(state, slot, name));
+  if (open.length === 1) return tr("Slot {slot} is open only on {node}, and a migration needs both ends.", { slot, node: open[0] });
   const [kept, moved] = [source, target].map((node) => keysAt(state, node).map(({ name }) => name).filter((key) => state.key_slots?.[key] === slot));
   if (moved.length) {
     const values = { slot, source, target, moved: joinList(moved), kept: joinList(kept) };
@@ -282,7 +312,7 @@ function calmCaption(state, news, isNew) {
   const afterNews = (/** @type {string} */ sentence) => ({ caption: joinSentences([news, sentence]) });
   const running = nodes.filter((node) => !isOut(node));
   if (!running.length || running.some(({ ok, slots, state: process }) => !ok && process === "running" && (slots || !client))) {
-    return afterNews(tr("Not every node reports cluster_state:ok, so some requests get CLUSTERDOWN."));
+    return afterNews(isDown(state) ? tr("The whole cluster is down: no node reports cluster_state:ok.") : tr("Not every node reports cluster_state:ok, so some requests get CLUSTERDOWN."));
   }
   const spare = running.findLast((node) => node.role === "master" && !node.slots && node.state === "running" && state.peers?.[node.name]?.length !== 0);
   if (spare) return afterNews(tr("{node} is a master without slots, so it serves no keys. Redis never moves slots by itself.", { node: spare.name }));
@@ -310,13 +340,14 @@ function replyCaption({ redirect, cross_slot: crossSlot }) {
 function situationOf(state, { past, isNew, isFailing }) {
   const { client, redirect, result } = state;
   const interruption = interruptionCaption(state, past);
-  const migration = migrationCaption(state, interruption);
+  const stranded = strandedCaption(state);
+  const migration = joinSentences([migrationCaption(state, interruption), stranded]);
   const failure = failureCaption(state, past);
   if (failure) return { ...failure, caption: joinSentences([interruption, failure.caption]) };
   // A server can stay outside a working cluster for good, so it must not hide what happens inside.
   const formation = !isNew && migration ? "" : formationCaption(state, isNew);
   const reply = replyCaption(state);
-  if (migration && !formation) return (redirect?.code === "ASK" && !interruption && reply) || { caption: migration };
+  if (migration && !formation) return (redirect?.code === "ASK" && !interruption && !stranded && reply) || { caption: migration };
   const unreachable = votersOf(state).find(({ name }) => isCut(state.cuts, "client", name));
   if (unreachable && client && (client.hosts ?? ["client"]).includes("client")) {
     return { about: WRITES, caption: tr("The client is cut off from {master}, so writes to its slots fail until that link heals.", { master: unreachable.name }) };

@@ -29,6 +29,7 @@ import { columns, joinList, tr, trc } from "./translate.js";
  * @property {string[][]} cuts
  * @property {[string, string, number][]} delays
  * @property {[number, string, string][]} [moving] the open migrations, as [slot, source, target]
+ * @property {[number, string][]} [closed_ends] as [slot, node], the ends of those migrations that don't have the slot open
  * @property {Resharding | null} [resharding] the latest one that ran in the background
  * @property {import("./write-result.js").WriteResult} [result]
  * @property {{time: number, key: string, slot: number, node: string, owner: string, code?: "MOVED" | "ASK"} | null} [redirect] the reply to the prompt's latest command
@@ -54,6 +55,9 @@ export const isUnasked = ({ state }) => state === "not followed" || state === "n
 export const isOut = (node) => node.state !== "running" && !isUnasked(node);
 /** @type {(state: State, a: string, b: string) => boolean} */
 export const haveMet = ({ peers = {} }, a, b) => (peers[a]?.includes(b) ?? true) && (peers[b]?.includes(a) ?? true);
+
+/** @type {(state: State, slot: number, name: string) => boolean} */
+export const isClosedOn = (state, slot, name) => Boolean(state.closed_ends?.some((end) => end[0] === slot && end[1] === name));
 
 /** @type {(state: State, node: Member) => boolean} Older recordings name only the owners that answer. */
 export const isVoter = ({ voters, shares }, { name }) => voters?.includes(name) ?? shares.some(([, , owner]) => owner === name);
@@ -90,7 +94,7 @@ function statusOf(node, state) {
   if (suspects.length) return { status: tr("suspects {node}", { node: suspects[0].name }), tone: "amber" };
   const code = state.redirect?.node === node.name ? state.redirect.code ?? "MOVED" : state.cross_slot?.node === node.name && "CROSSSLOT";
   if (code) return { status: `${stateLabel(node.role)} · ${code}`, tone: code === "CROSSSLOT" ? "red" : "amber" };
-  const move = state.moving?.find((each) => each.includes(node.name));
+  const move = state.moving?.find((each) => each.includes(node.name) && !isClosedOn(state, each[0], node.name));
   if (move) return { status: move[1] === node.name ? trc("node", "migrating") : trc("node", "importing"), tone: "amber" };
   const isDone = hasRestarted(state, node.name);
   if (isDone !== null && (node.role === "replica" || (node.slots && node.ok))) {

@@ -183,7 +183,7 @@ export default {
       const isReading = (recording.meta.loads ?? []).some((/** @type {{kind: string}} */ { kind }) => kind !== "set");
       const earlier = recording.frames.findLast((frame) => frame.time <= time - RECENT_SECONDS) ?? recording.frames[0];
       const [counts, before] = [state, earlier.state].map((each) => countsOf(each, isReading));
-      const frames = state.followed ? recording.frames.filter((frame) => frame.time <= time) : [];
+      const frames = recording.frames.filter((frame) => frame.time <= time);
       return { state, now, events, frames, isReading, counts, before, opinions: sentinelOpinions(events, time) };
     }
 

@@ -95,18 +95,32 @@ function proxyTrouble({ state }) {
   return cutOff ? tr("The client is cut off from {proxy}, so its requests there time out.", { proxy: cutOff.name }) : "";
 }
 
-/** @type {(moment: Moment) => string} The latest change to a ring's shards, or "". */
-function ringChange({ state, events, isReading }) {
-  // Removing an ejected shard also ends its ejection, but doesn't bring it back.
-  const { action, shard } = events.flatMap((event) => poolChange(event) ?? []).findLast((change) =>
-    change.action === "added" || change.action === "removed" || (change.action === "returned" && state.shards.some(({ name }) => name === change.shard))) ?? {};
-  if (!action) return "";
+/** @type {(change: import("./proxy-model.js").PoolChange, moment: Moment) => string} */
+function describeChange({ action, shard, settings }, { state, isReading }) {
   if (action === "returned" && state.result?.is_automatic) return tr("{shard} is back on the ring.", { shard });
   if (action === "returned") return tr("{shard} is back on the ring, without whatever was written to its stand-ins.", { shard });
-  const remapping = action === "added"
-    ? tr("{shard} was added, which remapped keys but moved no data.", { shard })
-    : tr("{shard} was removed, which remapped keys but moved no data.", { shard });
+  const remapping = settings ? tr("The change to {settings} remapped keys but moved no data.", { settings })
+    : action === "added" ? tr("{shard} was added, which remapped keys but moved no data.", { shard })
+      : tr("{shard} was removed, which remapped keys but moved no data.", { shard });
   return joinSentences([remapping, isReading ? tr("A read of such a key misses if its new shard has no copy.") : ""]);
+}
+
+/** @type {(moment: Moment) => string} The latest change to a ring's shards, or "". */
+function ringChange(moment) {
+  const { state, events, frames = [] } = moment;
+  if (state.distribution === "random") return "";
+  // Removing an ejected shard also ends its ejection, but doesn't bring it back.
+  const changes = events.flatMap((event) => {
+    const change = poolChange(event);
+    const isNews = change && (change.action === "returned" ? state.shards.some(({ name }) => name === change.shard) : /added|removed|rehashed/.test(change.action));
+    return isNews ? [{ ...change, time: event.time }] : [];
+  });
+  // A verdict covers all that happened since the lab was last settled, so a shard's return must not hide a remapping.
+  // A reload itself returns every ejected shard.
+  const lastOpen = frames.findLastIndex((frame) => frame.state.result?.is_open);
+  const settledAt = frames.findLast((frame, at) => at < lastOpen && !frame.state.result?.is_open)?.time ?? changes.at(-1)?.time ?? 0;
+  const remapping = changes.findLast(({ action, time }) => action !== "returned" && time >= settledAt);
+  return joinSentences([...new Set([changes.at(-1), remapping])].map((change) => (change ? describeChange(change, moment) : "")));
 }
 
 /** @type {(moment: Moment) => Caption} */
@@ -202,7 +216,9 @@ function stackCaption(moment) {
   const trouble = split || failover?.text || addressTrouble(moment) || shardTrouble(moment) || state.refusal || state.discovery || "";
   const others = state.shards.filter(isMasterDown).map(failedMaster);
   const unnamed = others.length > 1 ? others.filter(({ name }) => name !== failover?.master) : [];
-  if (trouble) return troubled(state, joinSentences([trouble, unnamed.length ? tr("Among the masters, {conditions}.", { conditions: conditions(unnamed) }) : ""]));
+  const isTotal = unnamed.length && !state.shards.some((shard) => shard.servers?.some((server) => server.role === "master" && server.state === "running"));
+  const outage = isTotal ? tr("No shard has a working master, so every request fails.") : "";
+  if (trouble) return troubled(state, joinSentences([outage, trouble, unnamed.length ? tr("Among the masters, {conditions}.", { conditions: conditions(unnamed) }) : ""]));
   const holder = state.proxies.find(({ holds }) => holds)?.name;
   const verdict = verdictOf(state, state.result?.tone === "bad" ? "" : tr("Every shard has a master, and {holder} has the virtual IP.", { holder }));
   if (verdict) return verdict;

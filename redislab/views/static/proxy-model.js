@@ -50,8 +50,8 @@ import { joinList, tr, trc, trn } from "./translate.js";
  * @property {number | null} [checked] when the writes were last read back, in a frame without `result`
  *
  * @typedef {{time: number, node: string, kind: string, detail: string}} LabEvent
- * @typedef {{action: "ejected" | "returned" | "added" | "removed" | "repointed", shard: string, seconds?: number,
- *   master?: string}} PoolChange an ejection lasts `seconds`, and a repointed shard has a new `master`
+ * @typedef {{action: "ejected" | "returned" | "added" | "removed" | "repointed" | "rehashed", shard: string, seconds?: number,
+ *   master?: string, settings?: string}} PoolChange an ejection lasts `seconds`, a repointed shard has a new `master`, and `settings` rehash all shards
  * @typedef {{sentinel: string, shard: string, kind: string}} Opinion `kind` is one of STAGES
  * @typedef {{hits: number, misses: number, errors: number}} Outcomes
  * @typedef {Outcomes & {acknowledged: number, refused: number}} Counts of reads, and of writes
@@ -89,6 +89,7 @@ export function poolChange({ kind, detail }) {
   if (kind === "return") return { action: "returned", shard };
   if (kind !== "reload") return null;
   if (word === "added" || word === "removed") return { action: word, shard };
+  if (/\b(distribution=(?!'random)|(hash|hash_tag|weights)=)/.test(detail)) return { action: "rehashed", shard: "", settings: detail.replaceAll("'", "") };
   return word === "at" ? { action: "repointed", shard, master } : null;
 }
 

@@ -144,11 +144,19 @@ export function barsOf(spans, xOf) {
   /** @type {Span[][]} */
   const groups = [];
   const isNarrow = (/** @type {Span} */ { since, until, count }) => xOf(until) - xOf(since) < NARROW_SPAN || count < NARROW_SPAN;
+  // Failures in a row are an outage, even if their errors alternate, so they share no bar with a success.
+  /** @type {Span[][]} */
+  const runs = [[]];
+  for (const span of spans.toSorted((a, b) => a.since - b.since)) {
+    if (span.outcome === "failed") runs[runs.length - 1].push(span);
+    else runs.push([]);
+  }
+  const outageOf = new Map(runs.filter((run) => run.length && !isNarrow(layersOf(run)[0])).flatMap((run) => run.map((span) => [span, run])));
   for (const span of spans) {
     const group = groups.at(-1) ?? [];
     const last = group.at(-1);
     const other = group.find(({ outcome }) => outcome !== "acknowledged")?.outcome ?? span.outcome;
-    const isAdjacent = last && isNarrow(last) && xOf(span.since) - xOf(last.until) < 2 * NARROW_SPAN;
+    const isAdjacent = last && outageOf.get(last) === outageOf.get(span) && isNarrow(last) && xOf(span.since) - xOf(last.until) < 2 * NARROW_SPAN;
     if (isAdjacent && isNarrow(span) && [other, "acknowledged"].includes(span.outcome)) group.push(span);
     else groups.push([span]);
   }

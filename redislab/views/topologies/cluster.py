@@ -149,6 +149,21 @@ def _known_peers(snapshot: ClusterSnapshot) -> dict[str, Json]:
     return peers
 
 
+def _closed_ends(snapshot: ClusterSnapshot) -> list[Json]:
+    """Return [slot, node] for each end of a migration that answers, but doesn't report it."""
+    open_slots = {
+        own.name: {slot for slot, _ in (*own.migrating, *own.importing)}
+        for each in snapshot.members
+        if (own := each.myself) is not None
+    }
+    return [
+        [slot, name]
+        for slot, *ends in snapshot.migrations()
+        for name in ends
+        if name in open_slots and slot not in open_slots[name]
+    ]
+
+
 class ClusterWatch(WriterWatch[ClusterLab]):
     """Records frames of a cluster lab and performs the actions of its view's buttons.
 
@@ -205,6 +220,8 @@ class ClusterWatch(WriterWatch[ClusterLab]):
                 **result,
                 **self._read_followed_keys(),
             }
+            if closed := _closed_ends(snapshot):
+                state["closed_ends"] = closed
             state |= self._read_holdings(snapshot, state)
             if self.marks_restarts:
                 self._old_run_ids = actions.old_run_ids(self.lab, snapshot, self._old_run_ids)

@@ -162,7 +162,7 @@ def _run_id(lab: ClusterLab, node: NodeSnapshot) -> str:
 def rolling_label(step: RollingStep | None) -> str:
     """Return the text of the button that takes a step."""
     if step is None:
-        return tr("Continue the rolling restart")
+        return tr("Rolling restart")
     if step.do == "restart":
         return tr("Restart {node}", node=step.node)
     return tr("Promote {node}", node=step.node)

@@ -19,6 +19,8 @@ const heldBy = (first, second) => ({
   moving: [[7, "a", "b"]], key_slots: { "{k}1": 7, "{k}2": 7 }, followed: { "{k}1": { [first]: { value: "1" } }, "{k}2": { [second]: { value: "2" } } },
 });
 const KILLED = { state: "killed" };
+const DOWN = Object.fromEntries(NODES.map(({ name }) => [name, { ok: false }]));
+const FAILED = { ...KILLED, failed_by: ["b", "c"] };
 
 /** @type {(changes?: any) => any} */
 const stateOf = ({ nodes, ...rest } = {}) => ({ nodes: changed(NODES, nodes), shares: SHARES, voters: ["a", "b", "c"], cuts: [], delays: [], ...rest });
@@ -36,6 +38,12 @@ const STAGES = [
   [{ nodes: { a: KILLED }, events: [event(0.9, "a2", "election")] }, /^a2 runs for election\. With the votes of 2 of the 3 masters/],
   [{ nodes: { a: KILLED }, events: [event(0.9, "a2", "elected")] }, /^a2 runs for election/],
   [{ nodes: { a: KILLED, a2: KILLED } }, /^a doesn't answer, and has no working replica/],
+  [{ nodes: { ...DOWN, a: FAILED, a2: KILLED } }, /^The whole cluster is down .*full-coverage.* a doesn't answer, and has no working replica/],
+  [{ nodes: { ...DOWN, a: FAILED }, barred: { a2: "too old" } }, /^The whole cluster is down .* a2 won't run/],
+  [{ nodes: { ...DOWN, a: { ok: false, failed_by: ["b"] }, a2: KILLED }, cuts: [["a", "b"], ["a", "c"]] }, /^The whole cluster is down .* marked a as FAIL/],
+  [{ nodes: { ...DOWN, a: FAILED, b: { ...KILLED, suspected_by: ["c"] } } }, /^Only 1 .* the cluster stays down/],
+  [{ nodes: DOWN, shares: SHARES.with(0, [1, 99, "a"]) }, /^The whole cluster is down .* 1 slot has no owner/],
+  [{ nodes: DOWN }, /^The whole cluster is down: no node/],
   [{ nodes: { a: KILLED, b: KILLED } }, /^Only 1 of the 3 masters is running, .* votes of 2\. .* will be down/],
   [{ nodes: { a: KILLED, b: KILLED, c: { ok: false }, c2: { role: "master", master: "", slots: 1 } }, voters: ["a", "b", "c", "c2"] }, /^Only 2 of the 4 masters .* votes of 3\. .* stays down/],
   [{ nodes: { a: KILLED }, cuts: [["a2", "b"]] }, /no replica of it can reach a majority/],
@@ -106,6 +114,8 @@ test("a node is flagged once half of the nodes suspect it", async () => {
   assert.deepEqual(linksOf(picture), ["a a2 down", "b b2 cut", "c c2 up", "a b down", "a c down", "b c up +100 ms"]);
   const moving = statuses((await show({ moving: [[7, "a", "b"]], nodes: { c: { ok: false } } })).picture);
   assert.deepEqual([moving.a, moving.b, moving.c], ["migrating", "importing", "16,184 slots · CLUSTERDOWN"]);
+  const halfOpen = statuses((await show({ moving: [[7, "a", "b"]], closed_ends: [[7, "a"]] })).picture);
+  assert.deepEqual([halfOpen.a, halfOpen.b], ["master · 100 slots", "importing"]);
 });
 
 test("slot ranges include both ends, and a slot without an owner is stale too", async () => {

@@ -45,6 +45,12 @@ test("alternating outcomes become one bar with a layer for each", () => {
   const bars = barsOf([span(0, "acknowledged", 40), ...flapping(2, "lost"), ...flapping(2.3, "failed"), span(2.6, "failed", 40)], AREA.xOf);
   const layers = bars.map((/** @type {unknown[]} */ bar) => layersOf(bar).map((/** @type {any} */ { outcome, count, height }) => `${count} ${outcome} ${height}`));
   assert.deepEqual(layers, [["40 acknowledged 12"], ["3 acknowledged 6", "3 lost 6"], ["3 acknowledged 6", "3 failed 6"], ["40 failed 12"]]);
+  // A total outage follows a partial one, and its errors alternate. The proxy view sorts its spans by outcome.
+  const spans = [...flapping(0, "failed"), ...Array.from({ length: 60 }, (_, at) => span(0.3 + at / 20, "failed"))];
+  for (const given of [spans, spans.toSorted((a, b) => a.outcome.localeCompare(b.outcome))]) {
+    const drawn = barsOf(given, AREA.xOf).flatMap(layersOf).map((/** @type {any} */ { outcome, until, height }) => `${outcome} ${until.toFixed(1)} ${height}`);
+    assert.deepEqual(drawn, ["acknowledged 0.3 6", "failed 0.3 6", "failed 3.3 12"]);
+  }
 });
 
 test("strips have their clients' names if those differ", () => {

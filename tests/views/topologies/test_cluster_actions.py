@@ -71,6 +71,7 @@ def test_rolling_restart_waits_for_each_replica_and_loses_nothing(view):
     ]
     view.watch.run_for(2.5)
     assert press(view, ROLL_BUTTON)
+    assert view.panel[ROLL_BUTTON].label == "Rolling restart"
     assert view.recorder.last.state["result"]["lost"] == 0
 
 

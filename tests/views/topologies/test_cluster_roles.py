@@ -78,6 +78,26 @@ def test_migration_suggestions_lead_to_ask(frame):
     assert replies[-2:] == ["OK", '"1600"']
 
 
+@pytest.mark.parametrize(
+    ("closed", "other"), [("redis-3", "redis-1"), ("redis-1", "redis-3")], ids=["source", "target"]
+)
+def test_closing_a_half_migrated_slot_strands_the_moved_key(captions, closed, other):
+    recording = migration_view(0).recording
+    view = resume_recording(recording, recording.frames[recording.meta["open"]].time)
+    stranded = "Clients can't reach {paris}:hotels, because it's on redis-1, while redis-3 owns"
+    with view.lab:
+        reader = Monkey(view, 0, captions)
+        assert "can't reach" not in reader.check_caption()
+        view.take({"type": "cli", "node": closed, "line": "CLUSTER SETSLOT 15310 STABLE"})
+        view.take({"type": "cli", "node": "redis-3", "line": "GET {paris}:hotels"})
+        assert view.recorder.last.state["closed_ends"] == [[15310, closed]]
+        assert f"only on {other}, and a migration needs both ends. {stranded}" in (
+            reader.check_caption()
+        )
+        view.take({"type": "cli", "node": other, "line": "CLUSTER SETSLOT 15310 STABLE"})
+        assert reader.check_caption().startswith(stranded)
+
+
 def test_old_master_is_not_restarted_while_a_client_uses_it(view):
     view.watch.start_writer(rate=5)
     for _ in range(60):
