@@ -44,3 +44,12 @@ def test_experiment_passes_options_to_the_stack_and_bills_the_result(capsys):
         assert lab.holders == ["proxy-1"]
     assert bill["proxy"].errors > 100
     assert capsys.readouterr().out.startswith(f"proxy: {bill['proxy'].errors} errors, 4")
+
+
+@pytest.mark.end_to_end
+@pytest.mark.parametrize(("victim", "share"), [("redis-1", 1 / 3), ("redis-4", 0)])
+def test_error_share_is_a_third_without_a_master_and_zero_without_a_replica(victim, share):
+    with capstone.run_experiment("crash", bill={}, where="sim", seed=7) as lab:
+        lab.kill(victim)
+        lab.run_for(2)
+    assert capstone.error_share(lab) == pytest.approx(share, rel=0.5)

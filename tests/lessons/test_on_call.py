@@ -139,3 +139,5 @@ def test_cluster_recovers_unless_all_nodes_move(lesson):
 def test_order_that_moves_during_a_backup_is_in_no_file(lesson):
     arguments = (lesson[name] for name in ("shop", "snapshot", "ORDERS"))
     assert changing_a_running_system.copies_after_reshard(*arguments) == 0
+    functions = lesson["shop"], lesson["snapshot"]
+    assert changing_a_running_system.copies_after_reshard(*functions, []) is None

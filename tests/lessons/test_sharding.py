@@ -174,6 +174,8 @@ def test_proxy_about_doubles_the_latency_of_one_client():
 def test_proxy_hangs_up_on_all_but_three_of_the_commands():
     with RingLab() as lab:
         replies = ring_proxy.try_commands(lab, KEYS)
+        # A reader's keys may all be on one shard.
+        assert ring_proxy.try_commands(lab, KEYS[:1])[f"MGET {KEYS[0]} {KEYS[0]}"] is not None
     answered = [command.split()[0] for command, reply in replies.items() if reply is not None]
     assert answered == ["PING", "GET", "MGET"]
     commands, reply = ring_proxy.replies_table(replies).rows[-1]

@@ -169,6 +169,8 @@ def scan_figure(seed: int) -> Figure:
 
 def count_invalidations(tracked: redis.Redis, writer: redis.Redis, listener: PubSub) -> int:
     """Read a key once, change it five times, and return the number of messages that arrive."""
+    while listener.get_message(timeout=0.05):  # left by earlier cells
+        pass
     tracked.get("product:7")
     for price in range(5):
         writer.set("product:7", price)

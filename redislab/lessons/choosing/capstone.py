@@ -19,6 +19,7 @@ __all__ = [
     "check_rescue",
     "check_script",
     "crash_master",
+    "error_share",
     "opening_views",
     "run_experiment",
     "split_proxies",
@@ -93,6 +94,12 @@ def run_experiment(
             lost=impact.lost,
         )
     )
+
+
+def error_share(lab: StackLab) -> float:
+    """Return the share of writes that failed from the first error to the last, or 0 if none did."""
+    failed = [at for at, request in enumerate(lab.loads[0].requests) if request.error]
+    return len(failed) / (failed[-1] - failed[0] + 1) if failed else 0
 
 
 def split_proxies(bill: _Bill, seed: int) -> tuple[int, int]:

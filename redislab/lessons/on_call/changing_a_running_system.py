@@ -162,13 +162,16 @@ def copies_after_reshard(
     shop: Callable[[WorldName], ClusterLab],
     snapshot: Callable[[ClusterLab, str], bytes],
     orders: Iterable[str],
-) -> int:
+) -> int | None:
     """Move an order's slot in the middle of a backup, and count the files that have the order.
 
     The arguments are the lesson's `shop`, `snapshot` and `ORDERS`, which the reader can edit.
+    Returns None if redis-3 has no order to move.
     """
     with shop("sim") as lab:
-        key = next(key for key in orders if lab.owner(key).name == "redis-3")
+        key = next((key for key in orders if lab.owner(key).name == "redis-3"), None)
+        if key is None:
+            return None
         stored = bytes([len(key)]) + key.encode()  # as an RDB file has it
         expect(stored in snapshot(lab, "redis-3"))
         files = [snapshot(lab, "redis-1")]

@@ -195,7 +195,7 @@ def cost_figure(runs: Mapping[int, tuple[Result, Result]]) -> Figure:
 def try_commands(lab: RingLab, keys: Sequence[str]) -> dict[str, str | None]:
     """Send a range of commands to the proxy; return each reply, or None where it hung up."""
     first, second = (
-        next(key for key in keys if lab.owner(key).name == shard)
+        next((key for key in keys if lab.owner(key).name == shard), keys[0])
         for shard in ("redis-1", "redis-3")
     )
     commands = (
