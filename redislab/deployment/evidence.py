@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 # A dead node refuses connections, which nobody can count.
 _KILLS = frozenset({"kill", "faults.crash", "faults.failover", "faults.restart_node"})
 _PARTITIONS = frozenset({"faults.partition", "faults.partition_sentinels"})
+_NOT_MET = "not met"
 _NO_HANGING = (
     "{method}() couldn't make new connections hang, because {cause}. They open and get no reply, so"
     " a client's read timeout fires instead of its connect timeout."
@@ -65,9 +66,9 @@ class Evidence:
         return " ".join(dict.fromkeys(filter(None, problems)))
 
     def unmet_faults(self) -> list[str]:
-        """Return the line of each fault that no client has met, unless the test has checked it."""
-        unmet = (each for each in self._counted() if not self._is_settled(each))
-        return self._lines(unmet)
+        """Return the line of each fault that is "not met", unless the test has checked it."""
+        unchecked = (each for each in self._counted() if not each.is_checked)
+        return self._lines(each for each in unchecked if self._verdict(each) == _NOT_MET)
 
     def counts(self) -> list[str]:
         """Return a line for each fault, with what it did to the clients."""
@@ -127,10 +128,15 @@ class Evidence:
     def _lines(self, faults: Iterable[Injection]) -> list[str]:
         lines = []
         for each in faults:
-            verdict = "met" if self._injector.was_met(each) else "not met"
             call = f"{FAULT_TYPES[each.name].method}({each.node})"
-            lines.append(f"{call}: {verdict}, {self._injector.counts(each)}")
+            lines.append(f"{call}: {self._verdict(each)}, {self._injector.counts(each)}")
         return lines
+
+    def _verdict(self, fault: Injection) -> str:
+        """Judge a fault. A client that loses a connection may fail without ever coming back."""
+        if self._injector.was_met(fault):
+            return "met"
+        return "broke a connection" if self._injector.counts(fault).broken_connections else _NOT_MET
 
     def _problem(self, fault: Injection, *, uses_nodes: bool) -> str:
         row = FAULT_TYPES[fault.name]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 import redis
 
 from redislab.cluster.slots import key_slot
-from redislab.labs.cluster import migration, recovery
+from redislab.labs.cluster import migration, nodes_file, recovery
 from redislab.labs.cluster.reshard import validate_slot
 from redislab.labs.cluster.snapshot import ClusterSnapshot, OwnedRange, overlay_ranges
 from redislab.labs.core import readiness
@@ -97,6 +97,25 @@ class ClusterRoles(Roles["ClusterLab"]):
             raise RuntimeError(problem) from refusal
         if not self.try_waiting(has_settled) and replica not in self._last_seen.claims():
             raise self.timed_out(f"{replica} did not take over from {master}")
+
+    def prepare_return(self, nodes: Collection[str]) -> None:
+        """Make each replaced master that could outrank its successor start as its replica.
+
+        One that is only frozen or cut off is restarted, because it would act on the first gossip.
+        """
+        lab, world = self.lab, self.lab.backend
+        if not (returning := [each for each in self.servers() if each in nodes]):
+            return
+        path = str(lab._directives.get("cluster-config-file", "nodes.conf"))
+        files = {x: world.files(x).get(path, b"").decode() for x in self.servers()}
+        for name in returning:
+            if text := nodes_file.step_down(name, files, imports_count=lab.world != "sim"):
+                if was_alive := not self.is_dead(name):
+                    world.kill(name)
+                world.put_files(name, {path: text.encode()})
+                files[name] = text
+                if was_alive:
+                    lab.restart(name)
 
     def wait_until_recovered(self) -> None:
         """Wait until the cluster is ready, and correct the nodes that can't get there alone."""

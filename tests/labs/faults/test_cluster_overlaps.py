@@ -10,6 +10,7 @@ from redislab.labs.core.faults.faults import SIDES
 from redislab.labs.core.faults.table import COMMAND_FAULTS
 from redislab.labs.scenarios.scenario import Scenario
 from tests.tiers import sweep
+from tests.versions.advice import REDIS_7, REDIS_8, VALKEY
 
 pytestmark = pytest.mark.end_to_end
 
@@ -134,6 +135,24 @@ def test_the_end_of_a_resharding_repairs_its_target_and_a_replay_does_too(fault)
         with Scenario.from_json(lab.scenario().to_json()).play() as replay:
             assert replay.topology().slot_ranges() == lab.topology().slot_ranges()
         assert_healthy(lab, KEYS | {"{b}0": "new"})
+
+
+@pytest.mark.redis
+@pytest.mark.usefixtures("advice_server")
+@pytest.mark.parametrize(
+    ("advice_server", "fault"),
+    sweep(product([VALKEY, REDIS_8, REDIS_7], ["failover", "crash", "freeze", "partition.master"])),
+    indirect=["advice_server"],
+)
+def test_a_replaced_master_with_open_imports_does_not_wipe_its_successor(fault):
+    with cluster("redis") as lab:
+        with lab.faults.reshard():  # the source imports the slot of "a", too
+            assert lab.roles.let_replicas_catch_up(SOURCE, timeout=30)
+            inject(lab, f"{fault}@{SOURCE}")
+            assert lab.roles.try_waiting(lambda: SOURCE not in lab.faults.masters())
+        lab.faults.heal()
+        assert_healthy(lab, KEYS)
+        assert REPLICA in lab.faults.masters()
 
 
 def test_heal_corrects_the_target_of_your_own_migration_and_leaves_the_slot_open():

@@ -246,6 +246,7 @@ class Faults:
         """
         name = self._node(node)
         if self._roles.is_dead(name):
+            self._roles.prepare_return([name])
             self._lab.restart(name)
             return Fault()
         with self._happening("faults.restart_node", name) as fault:
@@ -552,15 +553,19 @@ class Faults:
         """End every fault, also the lab's own, and wait until the lab is ready again.
 
         Dead nodes restart. A master that nobody has replaced gets its replica's data first, unless
-        it died of `crash`. Your own changes stay, such as promotions, settings and removed nodes.
+        it died of `crash`. In a cluster, a replaced master that could outrank its successor
+        restarts as that node's replica, even if it was only frozen or cut off.
+        Your own changes stay, such as promotions, settings and removed nodes.
         `lab.heal` ends only cuts and delays, and returns at once.
 
         Raises:
+            RuntimeError: A master stays down, because it would wipe a replica that can't save.
             TimeoutError: The nodes did not recover within a minute, or two in "sim", or a
                 resharding can't be finished.
         """
         lab, roles, cuts = self._lab, self._roles, set(self._lab.cuts)
         self.end_all()
+        roles.prepare_return(roles.servers())
         lab.heal()
         for drift in self._ledger.find("drift"):
             lab.drift(drift.hosts[0], 1.0)
@@ -687,8 +692,12 @@ class Faults:
         if not usable:
             return nullcontext()
         best = max(usable, key=lambda name: infos[name].get("master_repl_offset", 0))
-        has_own = roles.setting(best, "dbfilename") in self._lab.files(master)
-        if infos[best].get("aof_enabled") or (has_own and (master, best) in cuts):
+        files = self._lab.files(master)
+        own = files.get(roles.setting(best, "dbfilename"))
+        has_log = any(path.endswith(".aof") for path in files)
+        if infos[best].get("aof_enabled") and has_log:
+            return nullcontext()
+        if own and (master, best) in cuts and not servers.is_behind(own, infos[best]):
             return nullcontext()
         return servers.lending_snapshot(roles, best, master)
 

@@ -88,6 +88,9 @@ class FaultInjector:
         ledger, world = self.ledger, self._lab.backend
         held = ledger.release(number)
         ended = [each for each in held if not ledger.find(each.kind, *each.hosts)]
+        rejoining = (x.hosts[0] for x in ended if x.kind == "cut" and CLIENT not in x.hosts)
+        waking = (x.hosts[0] for x in ended if x.kind in {"pause", "down"})
+        self._roles.prepare_return([*filter(self._is_running_node, rejoining), *waking])
         if healed := {frozenset(x.hosts): x.hosts for x in reversed(ended) if x.kind == "cut"}:
             self._settle_endpoint()
         for a, b in reversed(healed.values()):
@@ -178,6 +181,9 @@ class FaultInjector:
             return set()
         seen = cast("RealWorld", self._lab.backend).addresses_seen_by(node, self.endpoint.sources())
         return {f"{host}:{port}" for host, port in seen}
+
+    def _is_running_node(self, host: str) -> bool:
+        return host in self._lab.nodes and self._roles.is_running(host)
 
     def _track(self, fault: str, hosts: Sequence[str], arguments: Mapping[str, Any]) -> None:
         ledger = self.ledger

@@ -5,7 +5,7 @@ All queries go through the lab's observer, so they work while the client is cut 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any, ClassVar, Generic, TypeVar, cast
 from weakref import proxy
@@ -140,6 +140,9 @@ class Roles(Generic[LabT_co]):
 
     def prepare_repair(self) -> None:
         """Take note of what the operator has done during a fault, before the fault ends."""
+
+    def prepare_return(self, nodes: Collection[str]) -> None:
+        """Keep nodes that are about to come back from displacing their successors."""
 
     def resume_role(self, master: str) -> None:
         """Keep a master that has just restarted from replicating, if nobody else would."""

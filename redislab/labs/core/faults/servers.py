@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from threading import Event
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import redis
 
@@ -33,6 +33,8 @@ _SLOW_LOADING = {
 _EMPTY_SET = b"\x02\x44\x00" + b"-" * _EVENT_INTERVAL_BYTES + b"\x00"
 _RDB_HEADER_BYTES = len("REDIS0010")
 _RDB_END = b"\xff" + bytes(8)  # a checksum of zero isn't verified
+_RDB_FIELDS_BYTES = 512  # the auxiliary fields, which precede the keys
+_RDB_INTEGER_BYTES = {0xC0: 1, 0xC1: 2, 0xC2: 4}  # by their prefix; larger ones are text
 _LONG_PAUSE_MS = 60_000
 
 
@@ -155,7 +157,15 @@ def lending_snapshot(roles: Roles[Lab], replica: str, master: str) -> Iterator[N
     world, path = roles.lab.backend, roles.setting(replica, "dbfilename")
     own, replicas_own = (world.files(each).get(path) for each in (master, replica))
     with roles.patient_client(replica) as client:
-        client.save()
+        try:
+            roles.wait(
+                lambda: _try_saving(client), f"{master} stays down, as {replica} is still saving"
+            )
+        except redis.ResponseError as refusal:
+            raise RuntimeError(
+                f"{master} can't come back safely: it would wipe {replica}, which can't save its"
+                f" data for it ({refusal})"
+            ) from refusal
     snapshot = world.files(replica)[path]
     _put_back(roles, replica, path, snapshot, replicas_own)
     world.put_files(master, {path: snapshot})
@@ -163,6 +173,33 @@ def lending_snapshot(roles: Roles[Lab], replica: str, master: str) -> Iterator[N
         yield
     finally:
         _put_back(roles, master, path, snapshot, own)
+
+
+def is_behind(snapshot: bytes, replica: Mapping[str, Any]) -> bool:
+    """Return whether a master saved a snapshot before the last write that a replica has.
+
+    Args:
+        snapshot: The RDB file. It has no offset if it was saved before any replica connected.
+        replica: The replica's INFO fields.
+    """
+    _, found, value = snapshot[:_RDB_FIELDS_BYTES].partition(b"\x0brepl-offset")
+    offset = 0
+    if found and (size := _RDB_INTEGER_BYTES.get(value[0])):
+        offset = int.from_bytes(value[1 : 1 + size], "little")
+    elif found:
+        offset = int(value[1 : 1 + value[0]])
+    has_synced = replica.get("master_link_down_since_seconds") != -1
+    return has_synced and offset < int(replica.get("master_repl_offset", 0))
+
+
+def _try_saving(client: redis.Redis) -> bool:
+    try:
+        client.save()
+    except redis.ResponseError as refusal:
+        if "already in progress" not in str(refusal):
+            raise
+        return False
+    return True
 
 
 def _has_written(info: Mapping[str, object]) -> bool:
