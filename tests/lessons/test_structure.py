@@ -112,3 +112,24 @@ def test_notebooks_hide_little_code():
     cells = [cell for lesson in LESSONS for cell in collapsed_cells(lesson)]
     lines = sum(len(cell.source.splitlines()) for cell in cells)
     assert lines / len(LESSONS) < HIDDEN_LINES_PER_LESSON_MAX
+
+
+@each_lesson
+def test_no_run_is_forced_into_a_choice(lesson):
+    """Each choice that a run can give has a condition of its own, so that none may fit."""
+    nodes = [node for cell in code_cells(lesson) for node in syntax_nodes(cell)]
+    has_choices = {
+        node.targets[0].id
+        for node in nodes
+        if isinstance(node, ast.Assign) and calls([node.value], "predict")
+        if node.value.args[1:] or "choices" in {each.arg for each in node.value.keywords}
+    }
+    for call in calls(nodes, "check"):
+        seen = next((each.value for each in call.keywords if each.arg == "seen"), None)
+        if seen is None or ast.unparse(call.args[0]) not in has_choices:
+            continue
+        if isinstance(seen, ast.IfExp) and ast.unparse(seen.body) == "None":  # there was no run
+            seen = seen.orelse
+        assert isinstance(seen, ast.Dict | ast.DictComp), ast.unparse(call)
+        conditions = seen.values if isinstance(seen, ast.Dict) else [seen.value]
+        assert not any(isinstance(each, ast.Constant) for each in conditions), ast.unparse(call)
