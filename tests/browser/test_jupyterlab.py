@@ -119,7 +119,7 @@ def test_lesson_1_runs_and_its_widgets_respond(workbench):
     workbench.within(question_cell, "input[inputmode=decimal]").send_keys("33")
     workbench.within(question_cell, ".rl-commit").click()
     workbench.wait_for_text(question_cell, ".redislab-view", "Locked in")
-    workbench.choose("talk = WireView")
+    workbench.choose("talk = requests_view")
     workbench.command("notebook:run-all-below")
 
     outputs = workbench.outputs()
@@ -127,7 +127,7 @@ def test_lesson_1_runs_and_its_widgets_respond(workbench):
     assert any(text.startswith("You said 33 bytes: right.") for _, _, text in outputs)
 
     # The wire view: typed commands go to the server, and the reply bytes are shown.
-    wire_view_cell = workbench.choose("talk = WireView")
+    wire_view_cell = workbench.choose("talk = requests_view")
     workbench.within(wire_view_cell, ".rl-form input").send_keys("ECHO hello\n")
     workbench.wait_for_text(wire_view_cell, ".rl-talk", "ECHO hello")
     workbench.wait_for_text(wire_view_cell, ".rl-message:last-of-type", "server → client")

@@ -35,19 +35,30 @@ from redislab.lessons.caching._interruptions import (
     interrupted_runs,
     story,
 )
-from redislab.views import Bar, Figure, Limit, Outcome, Slider, Table, expect, require
+from redislab.views import Bar, Figure, Limit, Outcome, Slider, StepperView, Table, expect, require
 
 __all__ = [
     "check_delay",
     "check_marker",
     "check_two_writers",
     "double_delete_figure",
+    "opening_view",
     "stale_set_table",
 ]
 
 _LAG_SECONDS = 0.3
 _TIMEOUT_SECONDS = 5
 _MARKER_SECONDS_MAX = 3.0  # a longer marker is outlasted only by a lone reader
+
+
+def opening_view(seed: int) -> StepperView:
+    """Show a slow reader that caches an old value after the writer's delete."""
+    view = StepperView("write, then delete", seed=seed)
+    for actor in ("reader", "reader", "writer", "writer", "reader", "reader"):
+        view.step(actor)
+    view.open_at(6)
+    view.recorder.set_meta(opening={"plays": True})
+    return view
 
 
 def double_delete_figure(get: Function, seed: int) -> Figure:

@@ -14,6 +14,7 @@ from redislab.experiments.cache_tuning import run_retried_delete
 from redislab.experiments.failed_delete import WORKER_FAULTS, Design, Store, Trial, run_trial
 from redislab.i18n import join_sentences, tr, tr_noop, trc
 from redislab.labs.core.arguments import WorldName
+from redislab.lessons._servers import print_server
 from redislab.lessons.caching import _change_deliveries
 from redislab.lessons.caching._checking import exercise
 from redislab.lessons.caching._killed_consumers import kill_consumers
@@ -132,6 +133,7 @@ def print_trial(name: str, design: Design, fault: str, world: WorldName, seed: i
 
 def repeat_outbox_trials(outbox: Design, world: WorldName, seed: int) -> None:
     """Run two of the lesson's trials again, and print the results."""
+    print_server(world)
     for fault in ("short outage", "failover"):
         print_trial("outbox", outbox, fault, world, seed)
 

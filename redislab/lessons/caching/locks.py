@@ -5,16 +5,25 @@ from itertools import product
 from typing import Any
 
 from redislab import ReplicationLab, SingleLab
-from redislab.caching.locks import LockStrategy, Row, find_failure
+from redislab.caching.locks import LockStrategy, Row, find_failure, run_trial
 from redislab.caching.locks.strategy import Fence
 from redislab.experiments.cache_tuning import run_handover
 from redislab.experiments.flash_sale import Run, Scenario
 from redislab.i18n import join_list, join_sentences, tr
+from redislab.labs.core.arguments import WorldName
+from redislab.lessons._servers import print_server
 from redislab.lessons.caching._checking import exercise
 from redislab.lessons.caching.searching import Function, dispatch, require_correct_runs
 from redislab.views import Bar, Figure, Limit, LockView, Outcome, Slider, expect, require
 
-__all__ = ["check_read_fence", "check_replicated", "check_watchdog", "opening_view", "ttl_figure"]
+__all__ = [
+    "check_read_fence",
+    "check_replicated",
+    "check_watchdog",
+    "opening_view",
+    "repeat_failovers",
+    "ttl_figure",
+]
 
 _TTL_MS = 2000
 _NEXT_TTL_SECONDS = 60  # of the next holder's key; so long that a renewal shows
@@ -79,6 +88,14 @@ def ttl_figure(release: Function, seed: int) -> Figure:
         unit="s",
         source=tr("Two simulated runs for each TTL. Time runs to the right."),
     )
+
+
+def repeat_failovers(world: WorldName, seed: int, **strategies: LockStrategy) -> None:
+    """Run each strategy through a failover, and print the results."""
+    print_server(world)
+    for name, strategy in strategies.items():
+        print(tr("{name}, with a failover", name=name))
+        print(run_trial(strategy, "failover", world, seed=seed).summary)
 
 
 @exercise

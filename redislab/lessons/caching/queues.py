@@ -5,6 +5,7 @@ from redislab.caching.handler import Function
 from redislab.experiments.failed_delete import Design
 from redislab.i18n import tr, trc
 from redislab.labs.core.arguments import WorldName
+from redislab.lessons._servers import print_server
 from redislab.lessons.caching._job_story import JobStory
 from redislab.lessons.caching._killed_consumers import kill_consumers
 from redislab.lessons.caching.failed_delete import check_flush, print_trial
@@ -12,13 +13,7 @@ from redislab.views import Bar, Figure, Outcome, Slider, Ticks, expect
 from redislab.views.diagrams.sequence import OrderView
 from redislab.views.sliders import Color
 
-__all__ = [
-    "check_flush",
-    "claim_figure",
-    "kill_consumers",
-    "opening_lab",
-    "repeat_queue_trials",
-]
+__all__ = ["check_flush", "claim_figure", "kill_consumers", "opening_lab", "repeat_queue_trials"]
 
 _JOB_SECONDS = 4
 _CRASH_SECONDS = 0.5  # before the email goes out, and before the earliest claim
@@ -96,6 +91,7 @@ def repeat_queue_trials(
     from_list: Function, from_stream: Function, write_behind: Design, world: WorldName, seed: int
 ) -> None:
     """Run the lesson's two queues and its failover again, and print the results."""
+    print_server(world)
     print("list:", kill_consumers(from_list, "list", world, seed=seed))
     print("stream:", kill_consumers(from_stream, "stream", world, seed=seed))
     print_trial("write_behind", write_behind, "failover", world, seed)

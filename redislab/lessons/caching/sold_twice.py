@@ -9,6 +9,7 @@ from redislab.experiments.cache_tuning import count_attempts
 from redislab.experiments.flash_sale import Run, Scenario, explore, limiter, run_failover, sale
 from redislab.i18n import join_sentences, tr
 from redislab.labs.core.arguments import WorldName
+from redislab.lessons._servers import print_server
 from redislab.lessons.caching._checking import exercise
 from redislab.lessons.caching.searching import Function, dispatch, require_correct_runs
 from redislab.views import Boxes, Figure, Outcome, SaleOrdersView, SaleView, Slider, require
@@ -103,6 +104,7 @@ def print_searches(
     buy: Function, buy_with_lua: Function, buy_once: Function, world: WorldName
 ) -> None:
     """Repeat the lesson's searches and its failover, and print each verdict."""
+    print_server(world)
     labels = {"": tr("no fault"), "lost reply": tr("lost reply")}
     searches = ((buy, ""), (buy_with_lua, ""), (buy_with_lua, "lost reply"))
     for function, fault in (*searches, (buy_once, "lost reply")):

@@ -26,6 +26,8 @@ from redislab.caching.schedules import STEPS_MAX
 from redislab.experiments import overload
 from redislab.experiments.overload import Function
 from redislab.i18n import join_sentences, tr, tr_noop, trc
+from redislab.labs.core.arguments import WorldName
+from redislab.lessons._servers import print_server
 from redislab.lessons.caching._checking import exercise
 from redislab.views import (
     ApplicationView,
@@ -49,6 +51,7 @@ __all__ = [
     "jitter_figure",
     "opening_view",
     "penetration_table",
+    "repeat_stampede",
     "stampede_table",
 ]
 
@@ -297,6 +300,21 @@ def jitter_figure(ttl: float, seed: int) -> Figure:
         unit=tr("queries"),
         source=tr("One simulated run for each setting."),
     )
+
+
+def repeat_stampede(world: WorldName, seed: int, *strategies: Function) -> None:
+    """Run a short stampede with each strategy, and print how many reads queried the database."""
+    print_server(world)
+    for strategy in strategies:
+        run = overload.run_stampede(strategy, world, seed, seconds=4)
+        print(
+            tr(
+                "{name}: {queries} of {reads} reads queried the database",
+                name=strategy.__name__,
+                queries=run.queries,
+                reads=run.reads,
+            )
+        )
 
 
 @exercise

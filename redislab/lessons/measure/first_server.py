@@ -25,6 +25,7 @@ __all__ = [
     "compare_replies",
     "key_bytes_figure",
     "opening_view",
+    "requests_view",
     "try_city_requests",
 ]
 
@@ -114,6 +115,21 @@ def compare_replies() -> None:
             verdict = trc("replies", "same") if is_same else trc("replies", "differs").upper()
             command = request.decode().strip().replace("\r\n", " ")
             print(f"{verdict:7} {command:25} {reply.decode().strip():.44}")
+
+
+def requests_view(lab: SingleLab) -> WireView:
+    """Show six requests and their replies, byte by byte."""
+    view = WireView(lab)
+    for request in (
+        "SET visits 41",
+        "INCR visits",
+        "GET greeting",
+        "GET nothing",
+        "LPUSH greeting oops",
+        "MGET greeting visits nothing",
+    ):
+        view.say(request)
+    return view
 
 
 @exercise

@@ -22,6 +22,7 @@ from redislab.experiments.pods import (
 )
 from redislab.i18n import join_list, join_sentences, tr, trc
 from redislab.labs.core.arguments import WorldName
+from redislab.lessons._servers import print_server
 from redislab.sentinel.configfile import DEFAULT_PORT, SentinelConfig
 from redislab.server.configuration.file import ConfigError
 from redislab.views import (
@@ -369,6 +370,7 @@ def published_ports_figure() -> Figure:
 
 def restart_empty(world: WorldName, orders: Callable[[SentinelLab], object]) -> None:
     """Restart a master without its data, and print the servers' `orders` before and after."""
+    print_server(world)
     with SentinelLab(world) as lab:
         lab.client().mset({f"order:{n}": "paid" for n in range(100)})
         lab.wait_until(lambda now: all(node.keys == 100 for node in now.nodes), 60)

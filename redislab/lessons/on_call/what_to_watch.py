@@ -9,6 +9,7 @@ from redislab import ReplicationLab
 from redislab.experiments.monitoring import SCRAPE_SECONDS, Night, fires_at, load_nights, rates
 from redislab.i18n import join_list, tr, trc
 from redislab.labs import WorldName
+from redislab.lessons._servers import print_server
 from redislab.views import (
     BacklogView,
     Bar,
@@ -194,6 +195,7 @@ def alert_times_table() -> Table:
 
 def cut_link(world: WorldName) -> None:
     """Print what a replica reports before and after it loses its link to the master."""
+    print_server(world)
     with ReplicationLab(world, replicas=1) as lab:
         master, replica = lab.nodes.values()
         client = lab.client(replica)

@@ -17,6 +17,7 @@ from redislab.views import (
     Limit,
     Outcome,
     Slider,
+    StaleReadMeter,
     TopologyView,
     exercise,
     expect,
@@ -33,6 +34,7 @@ __all__ = [
     "check_order",
     "check_stale_percent",
     "compare_both_ways",
+    "measure_other_lags",
     "opening_view",
     "replica_waiter",
     "scaling_figure",
@@ -180,6 +182,17 @@ def replica_waiter(lab: ReplicationLab) -> Callable[[], None]:
         lab.wait_until(lambda state: state.linked and state.in_sync, timeout=10)
 
     return wait_for_replicas
+
+
+def measure_other_lags(
+    meter: StaleReadMeter, lab: ReplicationLab, master: NodeHandle, replica: NodeHandle
+) -> StaleReadMeter:
+    """Add three more lags to the meter's chart, and remove the lag again."""
+    for lag in (0.0, 0.02, 0.2):
+        meter.measure(lag, rate=10)
+    lab.heal()
+    meter.suggest((master, "GET stale:0"), (replica, "GET stale:0"))
+    return meter
 
 
 @exercise

@@ -28,8 +28,8 @@ __all__ = [
     "permission_figure",
     "print_reaction",
     "restore_password",
+    "restore_sentinel_logins",
     "wait_for_city",
-    "wait_for_recovery",
 ]
 
 _SENTINEL_RULES = (
@@ -302,6 +302,13 @@ def wait_for_city(lab: SentinelLab, password: str) -> None:
         lambda _: len({lab.cli("GET city", node, password=password) for node in lab.servers}) == 1,
         timeout=20,
     )
+
+
+def restore_sentinel_logins(lab: SentinelLab, password: str) -> None:
+    """Give every Sentinel the right `auth-pass` again, and wait for the lab to settle."""
+    for node in lab.sentinels:
+        lab.client(node).sentinel_set("mymaster", "auth-pass", password)
+    wait_for_recovery(lab)
 
 
 @exercise

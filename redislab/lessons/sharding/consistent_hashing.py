@@ -52,13 +52,13 @@ __all__ = [
     "evenness_figure",
     "heirs_figure",
     "hit_rate_chart",
-    "hits_after_failure",
     "measures_table",
     "median_deviation",
     "opening_view",
     "pages_table",
     "print_misses",
     "reads_after_failure",
+    "repeat_failure",
     "skew_view",
     "virtual_nodes_view",
 ]
@@ -314,6 +314,14 @@ def print_misses(reads: Mapping[str, Sequence[tuple[float, bool]]]) -> dict[str,
             )
         )
     return misses
+
+
+def repeat_failure(read_page: _ReadPage, world: WorldName, seed: int) -> None:
+    """Kill one of four caches, and print how many pages each site still finds."""
+    with CacheLab(world=world, caches=4, seed=seed) as lab:
+        print(tr("The servers are {server}", server=lab.server))
+        for name, hits in hits_after_failure(read_page, lab, 500).items():
+            print(tr("{name}: {hits} of 500 pages are still found", name=name, hits=hits))
 
 
 @exercise

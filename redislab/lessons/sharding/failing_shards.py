@@ -1,5 +1,6 @@
 """The checkers and figures of lesson 5.4, When a Shard Fails."""
 
+import shutil
 from collections.abc import Callable
 from functools import partial
 
@@ -12,13 +13,13 @@ from redislab.labs.core.arguments import DistributionName, WorldName
 from redislab.views import Bar, Boxes, Figure, Outcome, ProxyView, Slider, exercise, expect, require
 
 __all__ = [
-    "add_fourth_shard",
     "check_cleanup",
     "check_reads",
     "check_retry_timeout",
+    "compare_distributions",
     "opening_view",
+    "print_stale_read",
     "retry_timeout_figure",
-    "stale_read_transcript",
 ]
 
 _OUTAGE_SECONDS = 9
@@ -132,6 +133,29 @@ def stale_read_transcript(world: WorldName, seed: int) -> str:
         lab.run_for(2.5)
         lines += [tr("(redis-2 restarts)"), send("GET test")]
     return "\n".join(lines)
+
+
+def print_stale_read(seed: int, *, has_redis: bool) -> None:
+    """Print the stale read on real ports, with nutcracker and Redis if both are installed."""
+    is_real = has_redis and shutil.which("nutcracker") is not None
+    if not is_real:
+        print(tr("nutcracker or Redis is missing, so these are the book's own."))
+    print(stale_read_transcript("redis" if is_real else "live", seed))
+
+
+def compare_distributions(world: WorldName, seed: int) -> tuple[ProxyView, float, float]:
+    """Add a fourth shard; return ketama's view, and the shares that ketama and modula move."""
+    _, modula = add_fourth_shard("modula", "sim", seed)
+    view, ketama = add_fourth_shard("ketama", world, seed)
+    print(
+        tr(
+            "keys that now map to another shard: {ketama:.0%} with ketama, "
+            "{modula:.0%} with modula",
+            ketama=ketama,
+            modula=modula,
+        )
+    )
+    return view, ketama, modula
 
 
 @exercise

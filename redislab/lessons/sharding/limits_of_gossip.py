@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from redis.crc import key_slot
 
-from redislab import SingleLab
+from redislab import SingleLab, server_here
 from redislab.experiments.gossip import analysis as gossip
 from redislab.i18n import tr, trc
 from redislab.labs.core.arguments import WorldName
@@ -35,6 +35,7 @@ __all__ = [
     "check_split",
     "compare_with_model",
     "discovery_runs",
+    "measure_migrations",
     "message_figure",
     "message_parts",
     "newcomer_view",
@@ -42,7 +43,6 @@ __all__ = [
     "opening_view",
     "print_growth",
     "time_detections",
-    "time_migrations",
     "traffic_curves",
     "traffic_table",
 ]
@@ -268,6 +268,15 @@ def time_detections(seed: int) -> dict[int, float]:
             )
         )
     return found
+
+
+def measure_migrations(world: WorldName, *, has_redis: bool) -> tuple[list[MigrationStall], str]:
+    """Time the migrations in real time, and print and return which server they ran on."""
+    if world == "sim":  # where commands take no time
+        world = "redis" if has_redis else "live"
+    server = server_here() if world == "redis" else tr("redislab's own server")
+    print(tr("Measured on {server}", server=server))
+    return time_migrations(world), str(server)
 
 
 @exercise

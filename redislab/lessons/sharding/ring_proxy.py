@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
@@ -36,8 +37,8 @@ __all__ = [
     "check_key_names",
     "check_reader",
     "check_servers",
+    "compare_proxies",
     "cost_figure",
-    "found_by_second_proxy",
     "hash_figure",
     "key_places_chart",
     "opening_view",
@@ -238,6 +239,16 @@ def found_by_second_proxy(keys: Sequence[str], seed: int, *, is_real: bool) -> i
         writer, reader = (lab.client(proxy) for proxy in lab.proxies)
         writer.mset(dict.fromkeys(keys, "x"))
         return sum(value is not None for value in reader.mget(keys))
+
+
+def compare_proxies(keys: Sequence[str], seed: int, *, has_redis: bool) -> None:
+    """Print how many keys a second proxy finds. The first is nutcracker, if that can run."""
+    is_real = has_redis and shutil.which("nutcracker") is not None
+    found = found_by_second_proxy(keys, seed, is_real=is_real)
+    if not is_real:
+        print(tr("nutcracker or Redis is missing, so both proxies are the book's."))
+    expect(found == 100, tr("The second proxy finds every key."))
+    print(tr("{found} of 100 keys found", found=found))
 
 
 @exercise
