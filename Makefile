@@ -152,7 +152,7 @@ coverage: venv-test ## run the tests of `make test`, and report the package's li
 	$(BIN)/coverage run $(PYTEST) -n $(UNIT_JOBS) $(BY_FILE) $(if $(filter tests,$(TESTS)),--tier unit) $(TESTS); status=$$?; \
 	$(BIN)/coverage combine --quiet && $(BIN)/coverage html --quiet && $(BIN)/coverage report && exit $$status
 
-lint: venv-test ## ruff, mypy and import-linter for Python, ESLint and tsc for JavaScript, and shellcheck
+lint: venv-test ## ruff, mypy and import-linter for Python, ESLint, Prettier and tsc for JavaScript, and shellcheck
 	@echo "Checking the code"
 	@$(BIN)/ruff check --quiet .
 	@$(BIN)/ruff format --quiet --check .
@@ -161,7 +161,8 @@ lint: venv-test ## ruff, mypy and import-linter for Python, ESLint and tsc for J
 	@$(PY) -m book.tools.jslint & javascript=$$!; \
 	$(BIN)/mypy --no-error-summary; python=$$?; wait $$javascript && exit $$python
 
-format: venv-test ## format the code with ruff
+format: venv-test ## format the Python with ruff, and new JavaScript with Prettier
+	@$(PY) -m book.tools.jslint --format
 	@$(BIN)/ruff check --quiet --fix .
 	@$(BIN)/ruff format --quiet .
 

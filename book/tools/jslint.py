@@ -1,9 +1,9 @@
-"""Check the project's JavaScript with ESLint, and its JSDoc types with `tsc --checkJs`.
+"""Check the project's JavaScript with ESLint and Prettier, and its JSDoc types with `tsc`.
 
-    python -m book.tools.jslint
+    python -m book.tools.jslint [--format]
 
-Every .js, .mjs and .cjs file is checked unless `lint/exempt.txt` lists it. A file gets the globals
-of the environment that it runs in:
+Every .js, .mjs and .cjs file is checked unless `lint/exempt.txt` lists it. Prettier also skips
+those in `lint/unformatted.txt`. A file gets the globals of the environment that it runs in:
 
 - `node` if it imports a `node:` module or ends in .cjs,
 - `worker` if its name or a folder's contains "worker",
@@ -50,15 +50,19 @@ def main(arguments: Sequence[str] | None = None) -> int:
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     parser.add_argument("--root", type=paths.expand, default=ROOT, help="the folder to check")
-    root = parser.parse_args(arguments).root.resolve()
+    parser.add_argument("--format", action="store_true", help="run Prettier, and check nothing")
+    options = parser.parse_args(arguments)
+    root = options.root.resolve()
     try:
         provide(LINT_REQUIREMENT)
         packages = install_packages()
     except NodeError as problem:
         print(f"JavaScript cannot be checked. {problem}", file=sys.stderr)
         return 1
+    files = checked_files(root)
+    layout = _prettier(root, files, "--write" if options.format else "--check")
     groups: dict[str, list[str]] = {}
-    for name in checked_files(root):
+    for name in () if options.format else files:
         text = (root / name).read_text(encoding="utf-8")
         groups.setdefault(environment(name, text), []).append(name)
     findings = [
@@ -70,14 +74,15 @@ def main(arguments: Sequence[str] | None = None) -> int:
         )
         if finding
     ]
+    findings += [layout] if layout else []
     if findings:
         print("\n".join(findings))
     return 1 if findings else 0
 
 
-def exempt_files() -> set[str]:
-    """Return the files that `lint/exempt.txt` exempts because they predate the checks."""
-    lines = (LINT_FOLDER / "exempt.txt").read_text(encoding="utf-8").splitlines()
+def exempt_files(listing: str = "exempt.txt") -> set[str]:
+    """Return the files that a list in `lint/` exempts because they predate a check."""
+    lines = (LINT_FOLDER / listing).read_text(encoding="utf-8").splitlines()
     return {line for line in lines if line and not line.startswith("#")}
 
 
@@ -114,6 +119,13 @@ def install_packages() -> Path:
     if problem := install(LINT_FOLDER) or install(packages):
         raise NodeError(problem)
     return packages / "node_modules"
+
+
+def _prettier(root: Path, names: Sequence[str], action: str) -> str:
+    newer = sorted(set(names) - exempt_files("unformatted.txt"))
+    options = ["--no-config", "--print-width=100", "--log-level=warn", action]
+    report = _run(root, "prettier/bin/prettier.cjs", *options, *newer) if newer else ""
+    return report and f"{report}\nRun: make format"
 
 
 def _eslint(root: Path, environment_name: str, names: Sequence[str]) -> str:

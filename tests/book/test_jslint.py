@@ -53,8 +53,10 @@ def test_correct_files_pass_in_every_environment(tmp_path):
 @pytest.mark.integration
 @pytest.mark.node
 def test_every_kind_of_mistake_is_reported_with_its_file(tmp_path):
-    done = run_jslint(tmp_path, {path: text for path, (text, _) in INVALID_FILES.items()})
+    untidy = {"untidy.js": f"export const numbers = {[1000] * 14};\n"}  # 108 columns
+    done = run_jslint(tmp_path, {path: text for path, (text, _) in INVALID_FILES.items()} | untidy)
     assert done.returncode == 1
+    assert "[warn] untidy.js" in done.stdout
     for path, (_, code) in INVALID_FILES.items():
         # tsc reports on the line with the file's name, ESLint on the next.
         assert re.search(rf"{re.escape(path)}(\(.*|\n.*){code}", done.stdout), (path, done.stdout)
@@ -64,6 +66,7 @@ def test_every_script_is_either_checked_or_exempt():
     scripts = {relative_name(path) for path in project_files(".js", ".mjs", ".cjs")}
     assert scripts - exempt_files() <= set(checked_files(ROOT))
     assert len(exempt_files()) <= 39, "new files are never exempt"
+    assert len(exempt_files("unformatted.txt")) <= 198, "new files are always formatted"
 
 
 def test_environment_comment_overrides_the_one_implied_by_the_file_name():
