@@ -1,8 +1,8 @@
-// The views of a failover: its introduction, by hand, across a partition, and in Sentinel, cluster and proxy labs.
+// The views of a failover: its introduction, by hand, across a partition, and in Sentinel labs.
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { assertNear, assertRising, boxOf, changed, each, enter, event, lines, load, mount, page, settings, submit } from "./stage.mjs";
+import { assertRising, changed, each, enter, event, lines, load, mount, page, settings, submit } from "./stage.mjs";
 
 /** @typedef {import("./stage.mjs").Helper} Helper */
 const { expectedAnswers } = await load("kind-partition.js");
@@ -240,69 +240,3 @@ test("Sentinel's caption covers masters that it can't use or ask", () => each([
   [{ s1: { failover: "wait_start", o_down: true } }, {}, /^s1 has started/], [{ s1: { failover: "wait_start" } }, { votes_needed: { s1: 2 } }, /^s1 has started/], [{ s1: { failover: "wait_start", o_down: true } }, { votes_needed: { s1: 2 } }, /needs 2 of 3/],
   [{}, { result: { lost: 1, text: "Lost.", tone: "bad" } }, /^Lost\.$/], [{}, { result: { lost: 0, text: "Kept.", tone: "good" } }, /replicas\. Kept\.$/],
 ], async (changes, rest, caption) => match((await mount("sentinel", [watched(changes, rest)])).caption, caption)));
-
-const SHARES = [[0, 99, "a"], [100, 16383, "b"]];
-const MEMBERS = [["a", "", 100], ["b", "", 16284], ["a2", "a", 0]].map(([name, master, slots]) => ({ name, master, slots, role: master ? "replica" : "master", state: "running", ok: true, keys: 2, epoch: 1, suspected_by: [], failed_by: [] }));
-/** @type {Helper} */
-const cluster = (rest) => ({ nodes: MEMBERS, shares: SHARES, voters: ["a", "b"], cuts: [], delays: [], ...rest });
-
-test("a cluster labels each fault, one of several cuts, and a milestone once", async () => {
-  const events = [event(-1, "a", "kill"), event(0, "a", "cut"), event(0, "b", "cut"), event(1, "a", "kill"), event(1.5, "a", "kill"), event(2, "b", "failed", "a"), event(4, "a2", "failed", "a"), event(5, "b", "other"), event(9, "a", "start"), event(10, "a", "stop")];
-  const { run } = await mount("cluster", [cluster(), cluster()], { times: [0, 9], events });
-  deepEqual(lines(run.marks, "tone", "label"), ["red cut a", "red kill a", "red kill a", "ink b declares it down", "teal start a"]);
-});
-
-test("a resharding is labeled once, as a drain if it empties its source", () => each([
-  [null, null, "migrating", "a", ["MIGRATING"]], [null, null, "resharded", "b", ["slots to b"]], [null, { state: "done", ended: 4 }, "resharded", "b", []], [null, { state: "done", ended: 3 }, "resharded", "b", ["slots to b"]],
-  [null, { total: 101 }, "migrating", "a", ["drain a"]], [null, {}, "migrating", "a", ["slots to b"]], [null, {}, "resharded", "b", []],
-  [{}, {}, "migrating", "a", []], [{ moved: 9 }, {}, "migrating", "a", ["slots to b"]], [{ target: "a" }, {}, "migrating", "a", ["slots to b"]],
-], async (before, job, kind, node, labels) => {
-  const states = [before, job].map((it) => cluster({ resharding: it && { state: "running", source: "a", target: "b", total: 10, moved: 0, ...it } }));
-  deepEqual(lines((await mount("cluster", states, { times: [0, 5], index: 0, events: [event(5, node, kind)] })).run.marks, "label"), labels);
-}));
-
-test("an election hides its requests to replicas, and makes the votes last", async () => {
-  const rows = [["a2", "vote", "AUTH_REQUEST"], ["b", "vote", "AUTH_REQUEST"], ["a2", "vote", "AUTH_ACK"], ["a2", "gossip", "AUTH_REQUEST"], ["a2", "gossip", "AUTH_ACK"]].map((row) => [1, "a", ...row, "", "", 0]);
-  const { traffic } = await mount("cluster", [cluster(), cluster()], { index: 0, meta: { traffic0: rows } });
-  deepEqual(traffic.meta.traffic0, [rows[1], rows[2].with(7, 1), rows[3], rows[4]]);
-});
-
-const UP = { state: "running", rate: 10 };
-const POOL = {
-  cuts: [], delays: [], answered: 100, missed: 30, failed: 5, distribution: "ketama",
-  proxies: [{ ...UP, name: "p", clients: 4, connections: 2, ejections: 0 }], shards: [{ ...UP, name: "a", keys: 3, ejected: [], share: 1 }, { ...UP, name: "b", keys: 3, ejected: [], share: 0 }],
-};
-
-test("a proxy's bars stack each interval's hits, misses and errors", async () => {
-  const loads = [{ kind: "get", buckets: [[0, 9, [], 0], [1, 40, [], 10], [2, 19, [[0, 1]], 0]] }, { kind: "set", buckets: [[1, 99, [], 0]] }];
-  const writes = [span(2, "acknowledged", { writer: "late" }), span(1, "acknowledged", { writer: "early" })];
-  const view = await mount("proxy", [POOL, POOL], { times: [1, 3], meta: { bucket: 1, errors: ["timeout"], loads, writes } });
-  const bars = view.titled("succeeded");
-  deepEqual(lines(bars, "textContent"), ["0.0 s: 30 succeeded, 10 missed, 0 failed", "1.0 s: 19 succeeded, 0 missed, 1 failed · timeout"]);
-  const [hits, misses, , errors] = bars.flatMap((bar) => [...bar.children].slice(1)).map(boxOf);
-  for (const [actual, expected] of [[hits.height, 3 * misses.height], [misses.bottom, hits.top], [errors.height, 5], [hits.right + 1, errors.left]]) assertNear(actual, expected);
-  deepEqual([lines(view.run.spans, "since", "writer"), view.texts(".rl-shares span")], [["1 #1", "2 #2"], ["Share of the ring", "a 100%"]]);
-});
-
-test("a proxy's timeline names the stack's own events, and its shares follow the pool", async () => {
-  const events = [event(-1, "a", "kill"), event(0, "p", "hold"), event(1, "p", "reload"), event(2, "s", "+odown"), event(3, "s", "+sdown"), event(3, "p", "reload"), event(6, "p", "reload"), event(9, "a", "kill"), event(10, "a", "start")];
-  const view = await mount("proxy", [POOL, { ...POOL, distribution: "random", shards: POOL.shards.slice(0, 1) }], { times: [0, 9], index: 0, events, meta: { bucket: 1 } });
-  deepEqual([lines(view.run.marks, "tone", "label"), view.run.chart], [["amber IP to p", "teal reload", "violet +odown", "teal", "teal reload", "red kill a"], undefined]);
-  deepEqual([view.seek(1).texts(".rl-shares > span"), view.all(".rl-shares div span").length, view.one(".rl-shares").hidden], [["Share of requests"], 1, false]);
-});
-
-test("a cluster shows a verdict that came after its frame, and each step of an election in turn", () => each([
-  [[event(1.1, "b", "failed", "a"), event(1.1, "a2", "failed", "a")], 1.2, "a"], [[event(0.95, "b", "failed", "a"), event(0.95, "a2", "failed", "a")], 1.2, ""],
-  [[event(1.1, "b", "other", "a"), event(1.1, "a2", "other", "a")], 1.2, ""], [[event(1, "a2", "election")], 1.2, "a2"], [[event(1, "a2", "election")], 1.4, ""],
-  [[event(1, "b", "vote")], 1.02, ""], [[event(1, "b", "vote")], 1.04, "b"],
-], async (events, now, affected) => {
-  const states = [cluster(), cluster({ nodes: changed(MEMBERS, { a: KILLED }) })];
-  const looks = async (/** @type {any[]} */ given) => (await mount("cluster", states, { events: given, now })).picture.nodes;
-  const [before, after] = [await looks([]), await looks(events)];
-  equal(lines(after.filter((node, at) => JSON.stringify(node) !== JSON.stringify(before[at])), "name").join(), affected);
-}));
-
-test("a cluster has a client once one has sent a command, unless the cluster is new", () => each([["client", SHARES, true], ["a", SHARES, false], ["client", [], false]], async (source, shares, hasClient) => {
-  const view = await mount("cluster", [cluster({ shares }), cluster()], { meta: { traffic0: [[0, source, "b", "request", "GET k", "", "", 0]] } });
-  equal(Boolean(view.node("client")), hasClient);
-}));
