@@ -19,6 +19,7 @@ import { detourOf, sidesOf, stretched, tiers } from "./network-layout.js";
 import { describeMessage, failureOf, messageLayer, readTraffic } from "./network-messages.js";
 import { linkElement, nodeElement, routeBetween } from "./network-nodes.js";
 import { clearBend, contains } from "./network-routes.js";
+import { simpleNeeds } from "./opening.js";
 import { showLegend } from "./signs.js";
 import { tr } from "./translate.js";
 
@@ -51,6 +52,7 @@ const CRACK_MARGIN = 10; // px beyond the edge of a side, where links and messag
 const JUMP_SECONDS = 2; // after a longer jump in time, nodes appear in place instead of gliding
 const LABEL_STEP = 8; // px; a label's ends are rounded to this, so that a changing count rarely moves a link
 const WIDTH_MIN = 240;
+const ROUTINE = ["ping", "gossip", "replication", "ack"];
 const CARD_FLOATS_WIDTH = 560; // in a narrower picture, a card beside its message would cover nodes
 
 /** @type {(a: import("./network-layout.js").Box, b: import("./network-layout.js").Box) => string} */
@@ -213,6 +215,9 @@ export function networkPicture(stage, { pick = null, player, opening }, { isExac
   let scene = { labels: [], nodes: [], width, height: 0 };
   /** @type {Map<string, Point>} the bends that were found in this scene */
   const bends = new Map();
+  /** @type {string[]} */
+  let omitted = [];
+  let hasTraffic = false;
   let drawnPanels = "";
   let glideRequest = 0;
   let movedAt = 0;
@@ -254,6 +259,7 @@ export function networkPicture(stage, { pick = null, player, opening }, { isExac
     const [from, to] = [points.get(source), points.get(target)];
     const link = linkBetween(source, target);
     const isBackground = !label && (category === "ping" || category === "gossip");
+    if (!label && ROUTINE.includes(category) && omitted.includes("routine")) return null;
     if (!from || !to || (isBackground && (!link || (link.hidesPings && category === "ping")))) return null;
     // A slowed message can outlast its sender or its link, although the real one arrived in time.
     const isOvertaken = model.nodes.some(({ name, state }) => name === source && state === "down")
@@ -329,7 +335,7 @@ export function networkPicture(stage, { pick = null, player, opening }, { isExac
     update({ meta }) {
       traffic = readTraffic(meta);
       player.motion = traffic;
-      legend.hidden = false;
+      hasTraffic = true;
     },
     /** @param {number} available */
     resize(available) {
@@ -340,6 +346,8 @@ export function networkPicture(stage, { pick = null, player, opening }, { isExac
     /** @param {Model} next */
     show(next) {
       model = next;
+      omitted = simpleNeeds(stage, player).omit ?? [];
+      legend.hidden = !hasTraffic || omitted.includes("legend");
       const { now } = player;
       if (Math.abs(now - drawnAt) > JUMP_SECONDS * Math.max(player.rate, 1)) points.clear();
       drawnAt = now;

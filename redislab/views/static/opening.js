@@ -13,9 +13,17 @@ const CHANGE = "redislab:opening";
  * @property {number} [buttons] how many of the featured buttons make up its action; one by default
  * @property {boolean} [prompt]
  * @property {boolean} [plays] overrides `playsByItself`
+ * @property {("lanes" | "counts" | "routine" | "legend")[]} [omit] parts of the network picture and its timeline
+ * @property {string[]} [flags] the only marks on the time axis, by the beginning of their labels
  *
  * @typedef {ReturnType<typeof openingOf>} Opening
  */
+
+/** @type {(stage: Element, player?: import("./player.js").Player) => Needs} Empty unless the view is a simple opening. */
+export function simpleNeeds(stage, player) {
+  const needs = player?.recording?.meta.opening;
+  return needs && stage.closest('[data-opening="simple"]') ? needs : {};
+}
 
 function hasExplored() {
   try {

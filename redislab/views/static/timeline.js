@@ -12,6 +12,7 @@ import { plainLabel } from "./event-text.js";
 import { fit, format } from "./format.js";
 import { LANE_PITCH, holdingLanes, laneNames } from "./holdings.js";
 import { joinPhrases } from "./node-labels.js";
+import { simpleNeeds } from "./opening.js";
 import { outcomeKey, outcomePaint } from "./signs.js";
 import { axisTicks, sliderOf } from "./time-axis.js";
 import { columns, joinList, tr, trNoop, trc } from "./translate.js";
@@ -232,18 +233,23 @@ export function writesTimeline(stage) {
   /** @type {ReturnType<typeof outagesOf>} those that are long enough for a label */
   let longOutages = [];
   let description = "";
+  let hasLanes = true;
 
   function build() {
     const writers = [...new Set(run.spans.map((span) => span.writer))];
-    const { names, count: laneCount } = laneNames(run.frames ?? []);
+    const { omit, flags } = simpleNeeds(stage, slider?.player);
+    hasLanes = !omit?.includes("lanes");
+    footer.hidden = Boolean(omit?.includes("counts"));
+    const { names, count: laneCount } = laneNames((hasLanes && run.frames) || []);
     const clients = stripNames(writers, run.frames?.at(-1)?.state.clients);
     const nameWidth = Math.max(4, ...[...names, ...(writers.length > 1 || laneCount ? clients : [])].map((name) => Math.min(columns(name) * LETTER_WIDTH + 8, width / 4)));
     const left = Math.max(run.chart?.left ?? 0, nameWidth);
     const seconds = run.end - run.start || 1;
     const xOf = (/** @type {number} */ time) => left + Math.min(Math.max((time - run.start) / seconds, 0), 1) * (width - left - 4);
     const hasLogNames = slider?.player.recording.meta.log_names;
-    const marks = hasLogNames ? run.marks : run.marks.map((mark) => ({ ...mark, label: plainLabel(mark.label) }));
-    const lanes = run.labelLanes ?? (hasLogNames ? LOG_LANES : LANES);
+    const marks = run.marks.filter(({ label }) => flags?.some((flag) => label?.startsWith(flag)) ?? true)
+      .map((mark) => (hasLogNames ? mark : { ...mark, label: plainLabel(mark.label) || (flags && mark.label) }));
+    const lanes = Math.min(run.labelLanes ?? (hasLogNames ? LOG_LANES : LANES), flags?.length ?? LOG_LANES);
     const labels = placeLabels(width < NARROW_WIDTH ? marks.map((mark) => ({ ...mark, label: mark.brief ?? mark.label })) : marks, xOf, width, lanes);
     const serversY = lanes * LANE_HEIGHT + 8;
     const stripsY = serversY + laneCount * LANE_PITCH + (laneCount && 2);
@@ -328,7 +334,7 @@ export function writesTimeline(stage) {
       const { acknowledged, refused, lost } = counts;
       updaters ??= build();
       for (const update of updaters) update(now);
-      const label = joinPhrases([description, ...longOutages.filter(({ since }) => since < now).map((each) => describeOutage(each, now)), servers.show(holdings, run.frames ?? [], now)]);
+      const label = joinPhrases([description, ...longOutages.filter(({ since }) => since < now).map((each) => describeOutage(each, now)), servers.show(hasLanes ? holdings : undefined, run.frames ?? [], now)]);
       if (canvas.getAttribute("aria-label") !== label) canvas.setAttribute("aria-label", label);
       const texts = [tr("{count} writes acknowledged", { count: exact(acknowledged) }), tr(COUNTS.failed, { count: exact(refused) }), lostText(counts, origin())];
       totals[2].dataset.outcome = lost === null ? "unknown" : "lost";
