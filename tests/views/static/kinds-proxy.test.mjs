@@ -2,7 +2,7 @@
 
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { boxOf, assertNear, event, lines, mount } from "./stage.mjs";
+import { boxOf, assertNear, assertRising, event, lines, mount } from "./stage.mjs";
 
 /** @type {import("./stage.mjs").Helper} */
 const span = (since, outcome, rest) => ({
@@ -60,10 +60,10 @@ test("a proxy's bars stack each interval's hits, misses and errors", async () =>
   for (const [actual, expected] of [
     [hits.height, 3 * misses.height],
     [misses.bottom, hits.top],
-    [errors.height, 5],
-    [hits.right + 1, errors.left],
   ])
     assertNear(actual, expected);
+  assertRising(hits.left, hits.right, errors.left);
+  assertRising(hits.height / 30, errors.height, hits.height); // a single error is enlarged
   deepEqual(
     [lines(view.run.spans, "since", "writer"), view.texts(".rl-shares span")],
     [
