@@ -8,33 +8,26 @@ const WORDS_FROM = 1e6; // the smallest number that is written with a word
 /** @type {[number, string][]} */
 const TIME_UNITS = [[86400, "days"], [3600, "hours"], [60, "minutes"]];
 
-/**
- * Return, for each unit that is counted, a function of the count and its formatted number.
- * @returns {Record<string, (count: number, number: string) => string>}
- */
-function countedUnits() {
-  return {
-    days: (count, number) => trn("{number} day", "{number} days", count, { number }),
-    hours: (count, number) => trn("{number} hour", "{number} hours", count, { number }),
-    minutes: (count, number) => trn("{number} minute", "{number} minutes", count, { number }),
-    seconds: (count, number) => trn("{number} second", "{number} seconds", count, { number }),
-    bytes: (count, number) => trn("{number} byte", "{number} bytes", count, { number }),
-    cores: (count, number) => trn("{number} core", "{number} cores", count, { number }),
-    keys: (count, number) => trn("{number} key", "{number} keys", count, { number }),
-    masters: (count, number) => trn("{number} master", "{number} masters", count, { number }),
-    nodes: (count, number) => trn("{number} node", "{number} nodes", count, { number }),
-    people: (count, number) => trn("{number} person", "{number} people", count, { number }),
-    processes: (count, number) => trn("{number} process", "{number} processes", count, { number }),
-    proxies: (count, number) => trn("{number} proxy", "{number} proxies", count, { number }),
-    replicas: (count, number) => trn("{number} replica", "{number} replicas", count, { number }),
-    Sentinels: (count, number) => trn("{number} Sentinel", "{number} Sentinels", count, { number }),
-    servers: (count, number) => trn("{number} server", "{number} servers", count, { number }),
-    shards: (count, number) => trn("{number} shard", "{number} shards", count, { number }),
-    writes: (count, number) => trn("{number} write", "{number} writes", count, { number }),
-  };
-}
-
-const counted = countedUnits();
+/** @type {Record<string, (count: number, number: string) => string>} For each unit that is counted. */
+const counted = {
+  days: (count, number) => trn("{number} day", "{number} days", count, { number }),
+  hours: (count, number) => trn("{number} hour", "{number} hours", count, { number }),
+  minutes: (count, number) => trn("{number} minute", "{number} minutes", count, { number }),
+  seconds: (count, number) => trn("{number} second", "{number} seconds", count, { number }),
+  bytes: (count, number) => trn("{number} byte", "{number} bytes", count, { number }),
+  cores: (count, number) => trn("{number} core", "{number} cores", count, { number }),
+  keys: (count, number) => trn("{number} key", "{number} keys", count, { number }),
+  masters: (count, number) => trn("{number} master", "{number} masters", count, { number }),
+  nodes: (count, number) => trn("{number} node", "{number} nodes", count, { number }),
+  people: (count, number) => trn("{number} person", "{number} people", count, { number }),
+  processes: (count, number) => trn("{number} process", "{number} processes", count, { number }),
+  proxies: (count, number) => trn("{number} proxy", "{number} proxies", count, { number }),
+  replicas: (count, number) => trn("{number} replica", "{number} replicas", count, { number }),
+  Sentinels: (count, number) => trn("{number} Sentinel", "{number} Sentinels", count, { number }),
+  servers: (count, number) => trn("{number} server", "{number} servers", count, { number }),
+  shards: (count, number) => trn("{number} shard", "{number} shards", count, { number }),
+  writes: (count, number) => trn("{number} write", "{number} writes", count, { number }),
+};
 
 /**
  * Format a number with at most three significant digits, or as an integer from 100 up.

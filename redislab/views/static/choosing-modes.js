@@ -4,6 +4,7 @@
 import { planDiagram } from "./choosing-diagram.js";
 import { ANY, formatFigure, formatNumber } from "./choosing-format.js";
 import { html } from "./dom.js";
+import { scale } from "./kit.js";
 import { tr, trc } from "./translate.js";
 
 /**
@@ -18,12 +19,11 @@ const brief = (value, unit) => (unit === "/s" ? `${formatNumber(value)}/s` : for
 function limitBar(gauge) {
   if (!gauge || gauge.most >= ANY) return [];
   const { figure, most, unit } = gauge;
-  const percent = (/** @type {number} */ value) => `${(100 * (value / Math.max(figure, most) || 0)).toFixed(1)}%`;
-  const within = percent(Math.min(figure, most));
+  const [needed, limit] = [figure, most].map(scale(0, Math.max(figure, most), 0, 100));
   return [
     html("span", { class: "rl-planner-bar" },
-      html("i", { style: `width: ${within}` }), figure > most ? html("s", { style: `left: ${within}` }) : null, html("u", { style: `left: ${percent(most)}` })),
-    html("span", { class: "rl-planner-limit" }, " ", tr("limit: {amount}", { amount: brief(most, unit) })),
+      html("i", { style: `width: ${Math.min(needed, limit)}%` }), figure > most ? html("s", { style: `left: ${limit}%` }) : null, html("u", { style: `left: ${limit}%` })),
+    html("span", { class: "rl-quiet" }, " ", tr("limit: {amount}", { amount: brief(most, unit) })),
   ];
 }
 

@@ -1,8 +1,9 @@
 // The miss-ratio curve of a trace, a table of some of its points, and a form for the reader's own trace.
 
-import { captionLine, html, svg, useStyle } from "./dom.js";
-import { format } from "./format.js";
-import { chartCanvas, note } from "./run-chart.js";
+import { captionLine, drawingSize, html, svg, useStyle } from "./dom.js";
+import { format, path } from "./format.js";
+import { note, scale, valueAxis } from "./kit.js";
+import { chartCanvas } from "./run-chart.js";
 import { tr, trc } from "./translate.js";
 
 useStyle("cache-size.css");
@@ -31,21 +32,19 @@ const percent = (/** @type {number} */ ratio) => `${(100 * ratio).toFixed(1)}%`;
 
 /** @type {(state: State, width: number) => SVGElement[]} */
 function curve({ points, rows }, width) {
-  const [left, right, top, bottom] = [42, width - 18, 26, HEIGHT - 38];
+  const [left, right, top, bottom] = [44, width - 18, 26, HEIGHT - 38];
   const largest = Math.max(points[points.length - 1][0], 2);
-  const xOf = (/** @type {number} */ size) => left + (Math.log(size) / Math.log(largest)) * (right - left);
-  const yOf = (/** @type {number} */ ratio) => bottom - ratio * (bottom - top);
+  const xOf = (/** @type {number} */ size) => scale(0, Math.log(largest), left, right)(Math.log(size));
+  const yOf = scale(0, 1, bottom, top);
   const parts = [
     svg("text", { x: 0, y: 12, class: "rl-chart-title" }, tr("Miss ratio with exact LRU")),
     note((left + right) / 2, HEIGHT - 4, tr("keys in the cache (logarithmic)"), "muted", "middle"),
+    ...valueAxis([0, 0.25, 0.5, 0.75, 1], yOf, { left, right }, (ratio) => `${100 * ratio}%`),
   ];
-  for (const ratio of [0, 0.25, 0.5, 0.75, 1]) {
-    parts.push(svg("path", { class: "rl-axis", d: `M${left},${yOf(ratio)}H${right}` }), note(left - 6, yOf(ratio) + 4, `${100 * ratio}%`, "muted", "end"));
-  }
   for (let size = 1; size <= largest; size *= 10) {
     parts.push(svg("path", { class: "rl-axis", d: `M${xOf(size)},${top}V${bottom + 4}` }), note(xOf(size), bottom + 17, count(size), "muted", "middle"));
   }
-  const d = points.map(([size, ratio], at) => `${at ? "L" : "M"}${xOf(size).toFixed(1)},${yOf(ratio).toFixed(1)}`).join("");
+  const d = path(points.map(([size, ratio]) => [xOf(size), yOf(ratio)]));
   return [
     ...parts,
     svg("path", { class: "rl-chart-line", d, "data-tone": "blue" }),
@@ -91,7 +90,7 @@ function traceForm({ live, perform }, bytesMax, status) {
     },
   }));
   return html(
-    "div", { class: "rl-trace-form" }, text,
+    "div", { class: "rl-form rl-trace-form" }, text,
     html("button", { type: "button", onclick: () => upload(tr("Your pasted trace"), new Blob([text.value])) }, tr("Use this text")),
     html("button", { type: "button", onclick: () => picker.click() }, tr("Choose a file")),
     picker,
@@ -107,13 +106,14 @@ export default {
     const status = html("p", { class: "rl-quiet rl-trace-status", role: "status" });
     stage.append(html("div", { class: "rl-scroll", tabindex: 0, role: "group", "aria-label": tr("Miss ratio by size") }, html("table", { class: "rl-trace-table" }, body)));
     if (context.perform) stage.append(traceForm(context, meta.bytes_max, status), status);
-    let width = 640;
+    const drawing = drawingSize();
     return {
-      resize(/** @type {number} */ available) { width = Math.max(available, 240); },
+      resize: drawing.resize,
       receive(/** @type {{type: string, text: string}} */ message) {
         if (message.type === "progress") status.textContent = message.text;
       },
       show(/** @type {{state: State}} */ { state }) {
+        const { width } = drawing;
         if (!canvas.isOutdated(state, width)) return;
         setCaption(tr("{trace}. {description}", { trace: state.name, description: state.description }));
         canvas.draw(width, HEIGHT, tr("The miss ratio falls as the cache grows. The table below has the numbers."), curve(state, width));

@@ -1,4 +1,4 @@
-// The deployment planner: the verdict, a form for the reader's needs, the modes, and one mode's plan.
+// The deployment planner: the verdict, the main needs and the modes. The other needs and one mode's plan are folded.
 // The page computes the plans itself. With a kernel, it also sends the needs to Python.
 //
 // meta: {rules, needs}, with the rules as `Rules.to_plain` returns them.
@@ -11,6 +11,8 @@ import { html, useStyle } from "./dom.js";
 import { joinSentences, tr, trc } from "./translate.js";
 
 useStyle("choosing.css");
+
+const MAIN_NEEDS = ["data_gb", "writes", "outage_s", "lost_writes"]; // they decide most cases
 
 /**
  * @typedef {import("./choosing-plans.js").Plan} Plan
@@ -84,8 +86,9 @@ function createField(need, onInput, base) {
     set(/** @type {number} */ amount) {
       if (amount === value || input.matches(":focus, [aria-invalid=true]")) return;
       value = amount;
-      isTyped = false;
-      input.value = isSwitch ? String(amount) : inputText(amount, need.unit);
+      // An amount that equals its base follows it, or a folded field would silently keep the old size.
+      isTyped = amount === base();
+      input.value = isTyped ? "1x" : inputText(amount, need.unit);
       note.textContent = need.hint ?? "";
     },
   };
@@ -186,17 +189,22 @@ function verdictText(all, rules, needs) {
   return [tr("Recommended: {mode}", { mode: best.name }), joinSentences([price, failure])];
 }
 
+/** @type {(summary: string, ...parts: any[]) => HTMLDetailsElement} */
+const fold = (summary, ...parts) => html("details", {}, html("summary", {}, summary), ...parts);
+
 /**
- * Arrange the fields: the ungrouped ones first, then a collapsed section for each group.
+ * Arrange the fields: the main ones, and a fold with the rest, in which each group has its own.
  * @param {ReturnType<typeof createField>[]} fields
  */
 function createForm(fields) {
-  const groups = [...new Set(fields.map(({ need }) => need.group))];
-  return html("div", { class: "rl-planner-form" }, groups.map((group) => {
-    const members = fields.filter(({ need }) => need.group === group).map(({ element }) => element);
-    const grid = html("div", { class: "rl-planner-fields" }, members);
-    return group ? html("details", {}, html("summary", {}, group), grid) : grid;
-  }));
+  /** @type {(members: typeof fields) => HTMLElement} */
+  const grid = (members) => html("div", { class: "rl-planner-fields" }, members.map(({ element }) => element));
+  const others = fields.filter(({ need }) => !MAIN_NEEDS.includes(need.name));
+  const groups = [...new Set(others.map(({ need }) => need.group))].map((group) => {
+    const members = grid(others.filter(({ need }) => need.group === group));
+    return group ? fold(group, members) : members;
+  });
+  return html("div", { class: "rl-planner-form" }, grid(fields.filter((field) => !others.includes(field))), fold(tr("More inputs"), groups));
 }
 
 /**
@@ -235,7 +243,9 @@ function createPlanner(stage, rules, onCommit) {
 
   const form = createForm(fields);
   form.addEventListener("change", () => onCommit({ ...needs }));
-  stage.replaceChildren(verdict, form, modes.element, details);
+  const planFold = fold(tr("Plan and settings"), details);
+  modes.element.addEventListener("click", () => { planFold.open = true; });
+  stage.replaceChildren(verdict, form, modes.element, planFold);
   return (/** @type {Figures} */ values) => {
     // Python's reply to one field may arrive while the reader is already typing in the next.
     const editing = fields.find(({ element }) => element.matches(":focus-within"))?.need.name;

@@ -62,22 +62,25 @@ function request(line) {
     const bytes = new TextEncoder().encode(text);
     const hex = [...bytes].map((byte) => byte.toString(16).padStart(2, "0")).join(" ");
     const shown = role === "crlf" ? "\\r\\n" : text;
-    segments.push({ text: shown, hex, size: bytes.length, start, role, about, depth: 0 });
+    segments.push({ text: shown, hex, size: bytes.length, start, role, about });
     start += bytes.length;
   };
-  take("*", "type", `*  ${tr("an array, starting with its number of elements")}`);
-  take(String(words.length), "length", trn("{count} element follows", "{count} elements follow", words.length, { count: words.length }));
-  take("\r\n", "crlf", tr("CR LF (0d 0a): ends the length"));
+  /** @type {(sign: string, meaning: string, length: number, about: string) => void} */
+  const header = (sign, meaning, length, about) => {
+    take(sign, "type", `${sign}  ${meaning}`);
+    take(String(length), "length", about);
+    take("\r\n", "crlf", tr("CR LF (0d 0a): ends the length"));
+  };
+  header("*", tr("an array, starting with its number of elements"), words.length, trn("{count} element follows", "{count} elements follow", words.length));
   words.forEach((word, at) => {
     const position = at ? tr("argument {number} of {total}", { number: at, total: words.length - 1 }) : tr("the command's name");
     const count = new TextEncoder().encode(word).length;
-    take("$", "type", `$  ${tr("a bulk string: its length, then its bytes ({position})", { position })}`);
-    take(String(count), "length", trn("{count} byte follows after the CRLF", "{count} bytes follow after the CRLF", count, { count }));
-    take("\r\n", "crlf", tr("CR LF (0d 0a): ends the length"));
-    if (count) take(word, "value", trn("{position}: {count} byte", "{position}: {count} bytes", count, { position, count }));
+    header("$", tr("a bulk string: its length, then its bytes ({position})", { position }), count,
+      trn("{count} byte follows after the CRLF", "{count} bytes follow after the CRLF", count));
+    if (count) take(word, "value", trn("{position}: {count} byte", "{position}: {count} bytes", count, { position }));
     take("\r\n", "crlf", tr("CR LF (0d 0a): ends the value, and doesn't count toward its length"));
   });
-  return { segments, size: start };
+  return { side: "request", label: line, size: start, segments };
 }
 
 /** @type {(parts: [string, number, string][]) => HTMLElement} One square for each byte. */
@@ -103,9 +106,7 @@ export default {
     let hex = false;
     let typed = null; // on a page without a kernel: the reader's own command
     const talk = html("div", { class: "rl-talk", role: "group", "aria-label": tr("Conversation") });
-    const note = html("div", { class: "rl-explain", "aria-live": "polite" });
-    const quiet = tr("Tap or click any bytes to see what they mean.");
-    const rest = () => note.replaceChildren(html("span", { class: "rl-quiet" }, quiet));
+    const note = html("div", { class: "rl-explain", "aria-live": "polite" }, html("span", { class: "rl-quiet" }, tr("Tap or click any bytes to see what they mean.")));
     const explain = (segment) => note.replaceChildren(
       html("b", {}, visible(segment)), "  ", segment.about, html("br"),
       html("span", { class: "rl-quiet" }, `${where(segment)} · ${tr("hex {digits}", { digits: segment.hex })}`),
@@ -155,8 +156,7 @@ export default {
           if (context.send && context.live) context.send({ type: "command", command: line });
           else {
             player.pause();
-            const { segments, size } = request(line);
-            typed = { side: "request", label: line, size, segments };
+            typed = request(line);
             status.textContent = tr("These are the bytes that a client sends. To get a reply from a server, run the lesson's code.");
             draw();
           }
@@ -181,7 +181,6 @@ export default {
       "span", {}, html("span", { class: `rl-byte rl-${role}` }, text), ` ${name}`,
     )));
     stage.append(legend, talk, note, form, status);
-    rest();
     draw();
     return {
       captionAt: ({ state }) => ({ caption: captionOf(state) }),

@@ -3,12 +3,13 @@
 
 import { html, svg } from "./dom.js";
 import { format, path, ticks } from "./format.js";
+import { legend, note, scale, valueAxis } from "./kit.js";
 import { drawSkipList } from "./slider-skip-list.js";
 import { drawCircle, drawNetwork } from "./slider-topology.js";
 import { columns, joinList, tr } from "./translate.js";
 
 const CHART_HEIGHT = 190;
-const MARGIN = { left: 46, right: 16, top: 24, bottom: 38 };
+const MARGIN = { left: 48, right: 16, top: 24, bottom: 38 };
 const TICK_SPACING = 70;
 
 /**
@@ -54,15 +55,11 @@ function scalesOf(marks) {
 /** @type {(marks: Mark[], scales: ReturnType<typeof scalesOf>, titles: {x: string, y: string}, width: number) => Element} */
 function chart(marks, { left, right, top }, titles, width) {
   const floor = CHART_HEIGHT - MARGIN.bottom;
-  const room = width - MARGIN.left - MARGIN.right;
-  const toX = (/** @type {number} */ x) => MARGIN.left + ((x - left) / (right - left || 1)) * room;
-  const toY = (/** @type {number} */ y) => floor - (y / top) * (floor - MARGIN.top);
-  /** @type {(y: number, name: string) => Element} */
-  const across = (y, name) => svg("path", { class: name, d: `M${MARGIN.left},${toY(y)}h${room}` });
-  /** @type {(x: number, y: number, anchor: string, words: string) => Element} */
-  const text = (x, y, anchor, words) => svg("text", { class: "rl-small", x, y, "text-anchor": anchor }, words);
+  const area = { left: MARGIN.left, right: width - MARGIN.right };
+  const toX = scale(left, right, area.left, area.right);
+  const toY = scale(0, top, floor, MARGIN.top);
   const number = (/** @type {number} */ value) => (value < 0 ? `−${format.count(-value)}` : format.count(value));
-  const step = ticks(right - left, Math.max(3, Math.floor(room / TICK_SPACING)))[1] ?? 1;
+  const step = ticks(right - left, Math.max(3, Math.floor((area.right - area.left) / TICK_SPACING)))[1] ?? 1;
   const xTicks = [];
   for (let at = Math.ceil(left / step); at * step <= right + step / 1000; at += 1) xTicks.push(at * step);
   const curves = ofKind(marks, "curve");
@@ -70,10 +67,10 @@ function chart(marks, { left, right, top }, titles, width) {
   const words = tr("Chart of {y} by {x}: {curves}", { y: titles.y, x: titles.x, curves: names });
   return svg(
     "svg", { viewBox: `0 0 ${width} ${CHART_HEIGHT}`, width, height: CHART_HEIGHT, role: "img", "aria-label": words },
-    ticks(top, 4).flatMap((/** @type {number} */ y) => [across(y, "rl-axis"), text(MARGIN.left - 6, toY(y) + 4, "end", number(y))]),
-    xTicks.map((x) => text(toX(x), floor + 16, "middle", number(x))),
-    text(0, 11, "start", titles.y), text(MARGIN.left + room / 2, CHART_HEIGHT - 5, "middle", titles.x),
-    ofKind(marks, "limit").map(({ value }) => across(value, "rl-threshold")),
+    valueAxis(ticks(top, 4), toY, area, number),
+    xTicks.map((x) => note(toX(x), floor + 16, number(x), "muted", "middle")),
+    note(0, 11, titles.y), note((area.left + area.right) / 2, CHART_HEIGHT - 5, titles.x, "muted", "middle"),
+    ofKind(marks, "limit").map(({ value }) => svg("path", { class: "rl-threshold", d: `M${area.left},${toY(value)}H${area.right}` })),
     curves.map(({ points, color, dot }) => svg(
       "g", { "data-color": color },
       svg("path", { class: "rl-curve", d: path(points.map(([x, y]) => [toX(x), toY(y)])) }),
@@ -84,7 +81,7 @@ function chart(marks, { left, right, top }, titles, width) {
 
 /** @type {(mark: Mark, limits: Mark[], length: number) => Element} */
 function row(mark, limits, length) {
-  const share = (/** @type {number} */ value) => `${(100 * value) / length}%`;
+  const share = (/** @type {number} */ value) => `${scale(0, length, 0, 100)(value)}%`;
   const parts = mark.kind === "boxes"
     ? mark.boxes.map(([text, color]) => html("span", { "data-color": color }, text || null))
     : [
@@ -108,6 +105,21 @@ function scaleRow(length, unit) {
   return html("div", { class: "rl-mark rl-scale", role: "img", "aria-label": words }, html("div", {}, labels), isShort ? null : html("span", {}, unit));
 }
 
+/** @type {(marks: Mark[]) => Element[]} The legend of the curves, the limits and the ticks, if there are any. */
+function legendOf(marks) {
+  /** @type {(name: string, color: string, d: string, look?: string) => [string, Element]} */
+  const entry = (name, color, d, look = "rl-curve") => [name, svg("path", { class: look, "data-color": color, d })];
+  /** @type {Record<string, string>} As in the rows, a teal tick is short and a gray one is dotted. */
+  const strokes = { teal: "M0,-3v6", gray: "M0,-8v4m0,2v4m0,2v4" };
+  const { element, show } = legend();
+  show([
+    ...ofKind(marks, "curve").map(({ label, color }) => entry(label, color, "M-8,0h16")),
+    ...ofKind(marks, "limit").map(({ label, color }) => entry(label, color, "M-7,0h14", "rl-threshold")),
+    ...ofKind(marks, "ticks").flatMap((mark) => mark.legend ?? []).map(([name, color]) => entry(name, color, strokes[color] ?? "M0,-8v16")),
+  ]);
+  return element.firstChild ? [element] : [];
+}
+
 /**
  * @param {Mark[][]} outcomes the marks of each outcome
  * @param {{x: string, y: string, unit?: string}} titles
@@ -123,21 +135,15 @@ export function markPicture(outcomes, titles) {
 
   /** @type {(marks: Mark[]) => Element[]} */
   function partsOf(marks) {
-    const limits = ofKind(marks, "limit");
-    const legend = [
-      ...[...ofKind(marks, "curve"), ...limits].map(({ label, color }) => html("span", {}, html("i", { "data-color": color }), label)),
-      ...ofKind(marks, "ticks").flatMap((mark) => mark.legend ?? []).map(([name, color]) => html("span", {}, html("b", { "data-color": color }), name)),
-    ];
-    const legendLine = legend.length ? [html("p", { class: "rl-key" }, legend)] : [];
     const rows = rowsOf(marks).flatMap((mark, at, all) => [
-      row(mark, scales.hasChart ? [] : limits, scales.length),
+      row(mark, scales.hasChart ? [] : ofKind(marks, "limit"), scales.length),
       ...(isOnTrack(mark) && !isOnTrack(all[at + 1]) ? [scaleRow(scales.length, titles.unit ?? "")] : []),
     ]);
     const topology = [
       ...ofKind(marks, "network").map((mark) => drawNetwork(mark, width)), ...ofKind(marks, "circle").map(drawCircle),
       ...ofKind(marks, "skiplist").map((mark) => drawSkipList(mark, width)),
     ];
-    return scales.hasChart ? [...topology, chart(marks, scales, titles, width), ...legendLine, ...rows] : [...topology, ...rows, ...legendLine];
+    return scales.hasChart ? [...topology, chart(marks, scales, titles, width), ...legendOf(marks), ...rows] : [...topology, ...rows, ...legendOf(marks)];
   }
 
   return {

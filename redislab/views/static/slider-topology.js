@@ -1,6 +1,7 @@
 // The topology in a slider figure: nodes and their links, or a hash ring (`Network` and `Circle` in views/sliders.py).
 
 import { html, svg } from "./dom.js";
+import { legend } from "./kit.js";
 import { GLYPHS, ROLE_TONES } from "./network-nodes.js";
 import { joinList, joinSentences, tr } from "./translate.js";
 
@@ -38,12 +39,14 @@ export function drawNetwork({ label, nodes, links, cut, box }, available) {
 }
 
 /** @type {(circle: Circle) => Element} */
-export function drawCircle({ label, arcs, dots, legend }) {
+export function drawCircle({ label, arcs, dots, legend: entries }) {
   /** @type {(place: number) => number[]} */
   const point = (place) => [Math.sin(2 * Math.PI * place) * RING_RADIUS, -Math.cos(2 * Math.PI * place) * RING_RADIUS];
   /** @type {(arc: Circle["arcs"][0]) => string} Two halves, because one SVG arc can't be a full circle. */
   const outline = ([start, length]) => `M${[0, 0.5, 1].map((share) => point(start + share * length)).join(`A${RING_RADIUS},${RING_RADIUS} 0 0 1 `)}`;
   const colors = [...new Set(arcs.map(([, , color]) => color))];
+  const { element, show } = legend();
+  show(entries.map(([name, color]) => [name, svg("circle", { "data-color": color, r: 7 })]));
   return html(
     "div", { class: "rl-topology rl-circle" },
     svg(
@@ -52,7 +55,7 @@ export function drawCircle({ label, arcs, dots, legend }) {
       colors.map((color) => svg("path", { "data-color": color, d: arcs.filter((arc) => arc[2] === color).map(outline).join("") })),
       dots.map(([place, color]) => svg("circle", { "data-color": color, r: 4.5, transform: `translate(${point(place)})` })),
     ),
-    html("p", { class: "rl-key" }, html("span", {}, label), legend.map(([name, color]) => html("span", {}, html("i", { "data-color": color }), name))),
+    html("div", {}, label, element),
   );
 }
 
@@ -83,6 +86,6 @@ function node([name, role, , row, status, color], center) {
   return svg(
     "g", { "data-role": role, "data-color": color ?? ROLE_TONES[role], transform: `translate(${center})` },
     svg("circle", { r: NODE_RADIUS }), svg("path", { d: GLYPHS[role], transform: "scale(0.72)" }),
-    lines.map((text, line) => svg("text", { y: baseline + line * LINE_HEIGHT, "text-anchor": "middle" }, text)),
+    lines.map((text, line) => svg("text", { class: "rl-halo", y: baseline + line * LINE_HEIGHT, "text-anchor": "middle" }, text)),
   );
 }

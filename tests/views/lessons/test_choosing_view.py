@@ -51,9 +51,11 @@ def test_phone_shows_the_verdict_with_the_form_and_replans_while_typing(show):
     driver = show(page_html(view.recording), width=390)
     assert driver.execute_script("return document.documentElement.scrollWidth") <= 390
     verdict = driver.find_element("css selector", ".rl-planner-verdict")
-    last_field = driver.find_element("css selector", "[data-need=budget]")
+    last_field = driver.find_element("css selector", "[data-need=lost_writes]")
     assert verdict.rect["y"] < last_field.rect["y"] < 600
     assert verdict.text.startswith("Recommended: Sentinel")
+    driver.find_element("css selector", ".rl-planner-form summary").click()
+    driver.find_element("css selector", "[data-mode=sentinel] input").click()
     for line in view.choice.best.config_text().splitlines():
         assert line.removeprefix("# ") in text_of(driver, PLAN)
     driver.find_element("css selector", "[data-mode=single] input").click()
@@ -88,6 +90,11 @@ def test_laptop_shows_all_modes_in_one_row_and_arrow_keys_choose_one(show):
     driver = show(page_html(view.recording), width=1000)
     cards = driver.find_elements("css selector", ".rl-planner-mode")
     assert len({card.rect["y"] for card in cards}) == 1
+    fields = driver.find_elements("css selector", "[data-need]")
+    shown = [field.get_attribute("data-need") for field in fields if field.is_displayed()]
+    assert shown == ["data_gb", "writes", "outage_s", "lost_writes"]
+    # At 1440 x 900, the lesson's heading leaves about 700 px of the first screen.
+    assert driver.find_element("css selector", ".redislab-view").rect["height"] < 700
     for card, plan in zip(cards, view.choice.plans, strict=True):
         assert card.text.startswith(plan.name)
         assert ("Ruled out" in card.text) != plan.fits
@@ -102,5 +109,6 @@ def test_recording_without_failures_config_and_notes_is_drawn(show):
     for mode in plain["meta"]["rules"]["modes"]:
         del mode["config"], mode["notes"]
     driver = show(page_html(Recording.from_json(json.dumps(plain))))
+    driver.find_element("css selector", ".rl-stage > details > summary").click()
     assert "down-after-milliseconds 30000" in text_of(driver, PLAN)
     assert "32 seconds" in text_of(driver, "[data-mode=sentinel] table")

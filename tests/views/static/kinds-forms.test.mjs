@@ -122,7 +122,7 @@ test("a typed command goes to the kernel, or else is encoded on the page", () =>
   const current = view.all(".rl-message:not(.rl-past) button");
   equal(current.map((chip) => chip.textContent).join(""), live ? "" : String.raw`*2\r\n$3\r\nGET\r\n$0\r\n\r\n`);
   equal(view.texts(".rl-talk > p").join(), live ? "No commands yet." : "");
-  if (!live) match(current.map((chip) => chip.getAttribute("aria-label")).join(), /GET: the command's name.*argument 1 of 1/);
+  if (!live) match(current.map((chip) => chip.getAttribute("aria-label")).join(), /2 elements follow.*3 bytes follow.*GET: the command's name: 3 bytes.*argument 1 of 1/);
   for (const type of ["tell", "other"]) view.mounted.receive({ type, text: type });
   equal(view.one("form + p").textContent, "tell");
 }));
@@ -143,9 +143,13 @@ test("a trace is uploaded in parts to a kernel, and not at all if it is too larg
 test("miss ratios fall along a logarithmic axis that spans the picture", async () => {
   const view = await mount("cache-size", [{ name: "T", description: "D", points: [[1, 1], [100, 0.5]], rows: [[10, 0.75]] }], { perform: null });
   const [first, middle, last] = ["1", "10", "100"].map((text) => boxOf(view.find(text)).x);
-  assertRising(first, 450, 800, last);
+  const [, , width] = numbersIn(view.one("svg"), "viewBox");
+  assertRising(first, 0.2 * width, 0.8 * width, last);
   for (const x of [middle, boxOf(view.one("circle")).x]) assertNear(x, (first + last) / 2);
-  match(view.one(".rl-chart-line").getAttribute("d"), /^M[^LM]+L[^LM]+$/);
+  const line = numbersIn(view.one(".rl-chart-line"));
+  equal(line.length, 4);
+  [first, boxOf(view.find("100%")).y, last, boxOf(view.find("50%")).y].forEach((place, at) => assertNear(line[at], place, 4));
+  assertRising(line[1], boxOf(view.one("circle")).y, line[3]);
   deepEqual([view.caption, view.one("textarea")], ["T. D", undefined]);
   assertLegible(view.one("svg"));
 });
@@ -189,7 +193,6 @@ test("the planner shows the best mode's files, and links a ruled-out one to its 
   deepEqual(modes(), ["fits false 2 servers 1,000 a month limit: 5,000", "best true 2 servers 200 a month limit: 5,000"]);
   deepEqual([view.texts("pre"), view.texts("li"), view.all("ul").length], [["port 6379\nHOST=a"], ["A note."], 1]);
   deepEqual(view.texts("[data-mode=Small] tbody tr"), ["A crash5 seconds3", "A cut5 seconds0"]);
-  deepEqual(view.texts(".rl-planner-form details label"), ["People", "CacheNoYes"]);
   page.document.documentElement.dataset.content_root = "../";
   enter(view.one("[data-need=budget]"), "100");
   deepEqual([modes(), view.texts("pre")], [["out false cost 1,000 > 100 limit: 100", "out true cost 200 > 100 limit: 100"], []]);
@@ -220,13 +223,28 @@ test("a field says how it was read, and a bad value isn't sent", () => each([
 
 test("typed growth follows today's size, and an update spares the field that has the focus", async () => {
   const view = await planner();
-  const [today, later, budget] = view.all("input");
+  const [today, later, budget] = ["data_gb", "data_year_gb", "budget"].map((name) => view.one(`[data-need=${name}]`));
   enter(later, "2x");
   enter(today, "10");
-  equal(view.texts(".rl-planner-note")[1], "= 20 GB");
+  equal(later.parentNode.nextSibling.textContent, "= 20 GB");
   budget.focus();
   view.mounted.update({ meta: { rules: RULES, needs: { ...NEEDS, data_year_gb: 20, budget: 1, outage_s: 9 } } });
-  deepEqual(view.all("input[type=text]").map((/** @type {any} */ it) => it.value), ["4 GB", "2x", "5,000", "50", "9 s", "1"]);
+  deepEqual(view.all("input[type=text]").map((/** @type {any} */ it) => it.value), ["4 GB", "50", "9 s", "2x", "5,000", "1"]);
+});
+
+test("next year's size follows today's if the two begin equal", () => each([[4, "1x", 1], [8, "8 GB", 8]], async (size, text, planned) => {
+  const view = await planner({ data_year_gb: size });
+  for (const type of ["input", "change"]) enter(view.one("[data-need=data_gb]"), "1", type);
+  deepEqual([view.one("[data-need=data_year_gb]").value, view.sent[0].needs.data_year_gb], [text, planned]);
+}));
+
+test("the planner begins with its main inputs, and a click on a mode unfolds the plan", async () => {
+  const view = await planner();
+  const inputs = (/** @type {string} */ parent) => view.values(`.rl-planner-form > ${parent} [data-need]`, "data-need");
+  deepEqual([inputs("div"), inputs("details > div"), inputs("details > details")], [["data_gb", "lost_writes", "outage_s"], ["data_year_gb", "budget"], ["people", "cache"]]);
+  deepEqual(view.texts("details[open] > summary"), []);
+  view.one("[data-mode=Small] input").click();
+  deepEqual([view.texts("details[open] > summary"), view.values("details[open] > div", "data-mode")], [["Plan and settings"], ["Small"]]);
 });
 
 test("the reader's choice of a mode stays until another one is recommended", async () => {
@@ -241,9 +259,9 @@ test("the reader's choice of a mode stays until another one is recommended", asy
 });
 
 test("a mode's bar compares what it needs with the limit that decides it", () => each([
-  [{}, {}, "2 servers 1,000 a month limit: 5,000", ["width: 20.0%", "left: 100.0%"]], [{ budget: 1e12 }, {}, "2 servers 1,000 a month", []],
-  [{ budget: 250 }, { name: "price" }, "price 1,000/s limit: 250/s", ["width: 25.0%", "left: 25.0%", "left: 25.0%"]],
-  [{ budget: 0 }, { name: "price" }, "price 1,000/s limit: 0/s", ["width: 0.0%", "left: 0.0%", "left: 0.0%"]],
+  [{}, {}, "2 servers 1,000 a month limit: 5,000", ["width: 20%", "left: 100%"]], [{ budget: 1e12 }, {}, "2 servers 1,000 a month", []],
+  [{ budget: 250 }, { name: "price" }, "price 1,000/s limit: 250/s", ["width: 25%", "left: 25%", "left: 25%"]],
+  [{ budget: 0 }, { name: "price" }, "price 1,000/s limit: 0/s", ["width: 0%", "left: 0%", "left: 0%"]],
   [{ budget: 0 }, { name: "never", says: "Never." }, "never", []], [{ budget: 0 }, { says: "Never." }, "Never.", []],
 ], async (needs, limit, text, bar) => {
   const units = { servers: "servers", cost: "name" in limit ? "/s" : "money" };
@@ -287,7 +305,7 @@ test("a partition runs between the nodes that it separates, with a panel on each
   const [a, b] = view.all("g circle").map(boxOf);
   const [left, right] = view.all("rect").map(boxOf);
   const crack = numbersIn(view.one("svg > path")).filter((_, at) => at % 2 === 0);
-  assertRising(left.left, a.x, left.right, Math.min(...crack), 125, Math.max(...crack), right.left, b.x, right.right);
+  assertRising(left.left, a.x, left.right, Math.min(...crack), NETWORK.cut * right.right, Math.max(...crack), right.left, b.x, right.right);
   deepEqual([left.left, right.right], [0, 500]);
 });
 
@@ -295,26 +313,32 @@ test("a network labels its top row above and the rest below, and marks broken an
   const view = await slide([{ ...NETWORK, cut: null, box: "one host" }], {}, 900);
   const [a, , c] = view.all("g circle").map(boxOf);
   assertRising(boxOf(view.find("a")).y, boxOf(view.find("cut off")).y, a.top, boxOf(view.one("rect")).top, c.top, c.bottom, boxOf(view.find("c")).y, boxOf(view.find("one host")).top);
-  deepEqual([view.description, view.values("g", "data-color")[0], view.values("svg", "width")], ["Net. a: cut off", "red", ["520"]]);
+  deepEqual([view.description, view.values("g", "data-color")[0]], ["Net. a: cut off", "red"]);
+  assertRising(a.x, c.x, Number(view.values("svg", "width")[0]), 900);
   deepEqual(view.values("svg > path", "d").map((/** @type {string} */ d) => d.replace(/[^a-z]/gi, "")), ["MHMHMlml", "MHmll", "MH"]);
   assertLegible(view.one("svg"));
   const plain = await slide([{ ...NETWORK, nodes: [NETWORK.nodes[1]], links: [], cut: null }]);
   assertRising(boxOf(plain.one("circle")).y, a.y);
-  assertNear(boxOf(plain.one("circle")).bottom, Number(plain.values("svg", "height")[0]), 10);
+  assertNear(boxOf(plain.one("circle")).bottom, Number(plain.values("svg", "height")[0]), boxOf(plain.one("circle")).height);
 });
 
 test("a circle has one outline for each color, and runs clockwise from the top", async () => {
   const view = await slide([{ kind: "circle", label: "Ring", arcs: [[0, 0.25, "blue"], [0.25, 0.25, "teal"], [0.5, 0.5, "blue"]], dots: [[0.25, "red"]], legend: [["a", "blue"]] }]);
   deepEqual(view.all("path").map((/** @type {any} */ it) => [it.dataset.color, it.getAttribute("d").split("M").length - 1]), [["blue", 2], ["teal", 1]]);
-  deepEqual(numbersIn(view.one("circle[data-color=red]"), "transform").map((value) => Math.round(value) || 0), [64, 0]);
+  const [dot, track] = [boxOf(view.one("circle[data-color=red]")), boxOf(view.one(".rl-circle-track"))];
+  assertNear(dot.x, track.right);
+  assertNear(dot.y, track.y);
+  deepEqual([view.texts(".rl-net-legend span"), view.values(".rl-net-legend circle", "data-color")], [["a"], ["blue"]]);
 });
 
 test("a skip list highlights the search's path, and its end", async () => {
   const view = await slide([{ kind: "skiplist", label: "", members: [[3, 1], [5, 2], [8, 1], [9, 2]], visited: [[0, 2], [2, 2], [2, 1], [3, 1]] }], {}, 900);
   deepEqual([view.texts(), view.texts("g.rl-taken"), view.texts(".rl-found")], [["L1", "L2", "3", "5", "5", "8", "9", "9"], ["L2", "5", "5", "8"], ["8"]]);
   deepEqual([view.all("path").length, view.values("path.rl-taken", "d").map((/** @type {string} */ d) => d.replace(/[^a-z]/gi, "")).sort()], [9, ["MHmll", "MHmll", "Mvmll"]]);
-  assertRising(boxOf(view.find("5")).x - 20, numbersIn(view.one("path.rl-taken"))[2], boxOf(view.find("5")).x);
-  deepEqual([view.values("svg", "width"), view.values("rect", "width")[0], view.values("rect", "rx").slice(1, 3)], [["700"], "28", ["0", "5"]]);
+  const [three, five, eight] = ["3", "5", "8"].map((score) => boxOf(view.find(score).previousSibling));
+  assertRising(three.right, numbersIn(view.one("path.rl-taken"))[2], five.left, five.right, eight.left, Number(view.values("svg", "width")[0]), 900);
+  assertRising(boxOf(view.find("L2")).y, boxOf(view.find("L1")).y);
+  deepEqual(view.values("rect", "rx").slice(1, 3).map((/** @type {string} */ radius) => Number(radius) > 0), [false, true]);
   assertLegible(view.one("svg"));
 });
 
@@ -325,14 +349,19 @@ test("bars, ticks and limits share a scale, which follows the last of them", () 
   const ticks = { kind: "ticks", label: "ticks", text: "", ticks: [[4, "teal"]], legend: [["tick", "teal"]] };
   const view = await slide([BAR, ticks, { kind: "boxes", label: "boxes", text: "", boxes: [["x", "red"]] }, LIMIT], { unit });
   deepEqual(view.values(".rl-mark i, .rl-mark u", "style"), ["left:12.5%;width:25%", "left:100%", "left:50%", "left:100%"]);
-  deepEqual(view.values(".rl-picture > *", "class"), ["rl-mark", "rl-mark", "rl-mark rl-scale", "rl-mark", "rl-key"]);
+  deepEqual(view.values(".rl-picture > *", "class"), ["rl-mark", "rl-mark", "rl-mark rl-scale", "rl-mark", "rl-net-legend"]);
   deepEqual([view.texts(".rl-scale div > span").slice(-2), view.values(".rl-scale", "aria-label")], [["7", last], [`Scale from 0 to ${end}`]]);
-  deepEqual([view.texts(".rl-scale > span"), view.texts(".rl-key span"), view.texts(".rl-mark-boxes")], [unit === "keys" ? [unit] : [], ["limit", "tick"], ["x"]]);
+  deepEqual([view.texts(".rl-scale > span"), view.texts(".rl-net-legend span"), view.texts(".rl-mark-boxes")], [unit === "keys" ? [unit] : [], ["limit", "tick"], ["x"]]);
 }));
 
 test("a chart includes its dot and its limit, and leaves the bars their own scale", async () => {
   const view = await slide([{ kind: "curve", label: "curve", color: "blue", points: [[-2, 0], [1, 2]], dot: [4, 4] }, LIMIT, { ...BAR, start: 0 }], { x: "X", y: "Y" });
-  deepEqual(view.texts(), ["0", "2", "4", "6", "8", "−2", "−1", "0", "1", "2", "3", "4", "Y", "X"]);
+  assertRising(...["8", "6", "0"].map((text) => boxOf(view.find(text)).y));
+  const end = view.all("text").findLast((/** @type {any} */ it) => it.textContent === "4");
+  assertNear(boxOf(view.one("circle")).x, boxOf(end).x);
+  assertNear(numbersIn(view.one(".rl-curve"))[0], boxOf(view.find("−2")).x);
+  assertRising(boxOf(view.find("Y")).y, boxOf(view.find("X")).y);
+  deepEqual([view.texts(".rl-net-legend span"), view.values(".rl-net-legend path", "class")], [["curve", "limit"], ["rl-curve", "rl-threshold"]]);
   const [[, floor], [, top], dot] = [numbersIn(view.one(".rl-curve")), numbersIn(view.one(".rl-threshold")), boxOf(view.one("circle"))];
   assertNear(dot.y, (floor + top) / 2);
   deepEqual([view.values(".rl-mark i, .rl-mark u", "style"), view.description], [["left:0%;width:100%"], "Chart of Y by X: curve"]);
