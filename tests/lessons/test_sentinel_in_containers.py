@@ -17,7 +17,12 @@ def test_opening_loses_writes_without_a_failover():
     view = lesson.opening_view(SEED)
     notes = [frame.state["discovery"] for frame in view.recording.frames]
     assert notes[0] == notes[-1] == ""
-    assert "about to copy it" in notes[view.recording.meta["open"]]
+    assert any("about to copy the master" in note for note in notes)
+    still = view.recording.frames[view.recording.meta["open"]].state
+    assert {name: status for name, (status, _) in still["emptied"].items()} == {
+        "redis-1": "master, restarted empty",
+        "redis-2": "wiped by its master",
+    }
     with view.watch.lab as lab:
         assert lab.writers[0].lost()
         assert [term.node for term in lab.master_history()] == ["redis-1"]

@@ -72,16 +72,19 @@ _FILE_DIRECTIVES = {"dir", "include", "logfile"}
 
 
 def opening_view(seed: int) -> SentinelView:
-    """Show a master that returns empty after two seconds, and wipes its replicas."""
-    lab = _pods(seed, "names", DOWN_AFTER_SECONDS)
+    """Show a master that returns empty after two seconds, and wipes its replica."""
+    lab = _pods(seed, "names", DOWN_AFTER_SECONDS, replicas=1)
     view = lab.view()
     writer = view.watch.start_writer(rate=10)
     view.watch.run_for(2.5)
     ContainerControls(view).reschedule("redis-1")
-    view.open_at(view.recording.frames[-1].time)
     returned = _keys(lab)
     view.watch.run_for(4)
-    # The lesson's text says that there is no failover, and that the replicas lose their keys.
+    view.open_at(lab.now)
+    view.recorder.set_meta(
+        opening={"omit": ["lanes", "routine", "legend"], "flags": ["kill", "start"]}
+    )
+    # The lesson's text says that there is no failover, and that the replica loses its keys.
     expect(lab.master.name == "redis-1")
     expect(returned["redis-1"] == 0 < returned["redis-2"])
     expect(max(_keys(lab).values()) <= len(writer.acknowledged) - returned["redis-2"])
@@ -571,8 +574,9 @@ def _require_recovery(lab: SentinelLab, waiting: list[str], story: str) -> None:
     expect(not lost, tr("Then {count} orders were lost.", count=lost))
 
 
-def _pods(seed: int, containers: Addressing, down_after: int) -> SentinelLab:
+def _pods(seed: int, containers: Addressing, down_after: int, replicas: int = 2) -> SentinelLab:
     return SentinelLab(
+        replicas=replicas,
         containers=containers,
         seed=seed,
         down_after_ms=down_after * 1000,

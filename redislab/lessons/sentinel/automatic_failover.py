@@ -65,8 +65,15 @@ def opening_view(seed: int) -> SentinelView:
     view.watch.run_for(1.0)
     view.watch.kill(lab.master.name)
     view.watch.run_for(7.0)
-    view.open_at(writer.failed[-1].sent + 1)  # the whole outage, and the first writes after it
-    view.recorder.set_meta(log_names=True)
+    # The lesson's text says "about three seconds".
+    expect(2 <= writer.failed[-1].sent - writer.failed[0].sent <= 4)
+    view.open_at(writer.failed[-1].sent + 2.5)  # the whole outage, and the calm after it
+    view.recorder.set_meta(
+        opening={
+            "omit": ["lanes", "counts", "routine", "legend"],
+            "flags": ["kill", "+sdown", "+switch-master"],
+        }
+    )
     view.feature("kill the master", "failover")
     view.suggest(
         ("sentinel-1", "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"),

@@ -52,6 +52,12 @@ def hang_view(seed: int) -> SentinelView:
     view.watch.run_for(7.0)
     view.open_at(writer.failed[-1].sent + 6.5)  # the write has failed, and the client has asked
     expect(writer.acknowledged[-1].node == lab.master.name != "redis-1")
+    view.recorder.set_meta(
+        opening={
+            "omit": ["lanes", "counts", "routine", "legend"],
+            "flags": ["freeze", "kill", "+switch-master", "client finds out"],
+        }
+    )
     view.feature("kill the master")
     view.suggest(("sentinel-1", "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"))
     return view

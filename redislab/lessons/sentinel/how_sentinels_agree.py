@@ -69,6 +69,12 @@ def opening_view(seed: int) -> SentinelView:
         view.watch.do(lambda: lab.partition([lab.master, "sentinel-1", "client"]))
         view.watch.run_for(6.0)
         view.open_at(lab.now)
+        view.recorder.set_meta(
+            opening={
+                "omit": ["routine", "legend"],
+                "flags": ["partition", "heal", "+switch-master", "+convert-to-slave"],
+            }
+        )
         view.feature("heal all", "kill the master", "run 10 s")
         view.suggest(
             ("sentinel-1", "SENTINEL CKQUORUM mymaster"),

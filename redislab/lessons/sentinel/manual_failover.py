@@ -20,6 +20,7 @@ from redislab.views import (
     Slider,
     Table,
     exercise,
+    expect,
     require,
 )
 from redislab.worlds.base import NodeHandle
@@ -61,10 +62,18 @@ def opening_view(seed: int) -> tuple[ManualFailoverView, ManualFailoverResult]:
     operator.follow(master, best)
     operator.think(1)
     result = operator.finish()
+    expect(round(result.downtime) == 7)  # as the lesson's text says
     view = ManualFailoverView(operator)
     view.guide()
-    view.open_at(incident.steps[2].time + 0.9)  # the whole outage, and what one replica lacks
-    view.recorder.set_meta(opening={"prompt": True, "buttons": 3})
+    view.open_at(incident.steps[3].time + 0.9)  # the whole outage, with the old master still down
+    view.recorder.set_meta(
+        opening={
+            "prompt": True,
+            "buttons": 3,
+            "omit": ["lanes", "counts", "routine", "legend"],
+            "flags": ["kill", "investigate", "promote replica", "repoint client"],
+        }
+    )
     return view, result
 
 

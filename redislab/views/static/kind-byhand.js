@@ -1,12 +1,12 @@
 // A manual failover: the servers and a client with a fixed address, above a timeline of all runs and the
 // counts of the current one. A server shows its offset only after the operator has read its INFO.
 
-import { drawingSize, html } from "./dom.js";
+import { drawingSize, html, redraw } from "./dom.js";
 import { eventTitle } from "./event-text.js";
 import { format } from "./format.js";
 import { linkSet } from "./network-links.js";
 import { networkPicture } from "./network.js";
-import { faultLabel, joinPhrases, linkLabel, outageLabel, stateLabel } from "./node-labels.js";
+import { faultLabel, joinPhrases, linkLabel, processOutage, stateLabel } from "./node-labels.js";
 import { compactLayout } from "./replication-model.js";
 import { OUTCOMES } from "./signs.js";
 import { detailLabel, writesTimeline } from "./timeline.js";
@@ -80,8 +80,8 @@ function runOf({ frames, events, meta }) {
   /** @type {Record<string, [label: string, tone: string]>} */
   const styles = {
     cut: [faultLabel("cut"), "red"], kill: [faultLabel("kill"), "red"], pause: [faultLabel("freeze"), "red"],
-    start: [trc("operator's step", "restart"), "teal"], look: ["INFO", "blue"], promote: [trc("operator's step", "promote"), "blue"],
-    point: [trc("operator's step", "repoint client"), "blue"], follow: [trc("operator's step", "follow"), "blue"],
+    start: [trc("operator's step", "restart"), "teal"], look: [tr("investigate"), "blue"], promote: [tr("promote replica"), "blue"],
+    point: [tr("repoint client"), "blue"], follow: [trc("operator's step", "follow"), "blue"],
   };
   const inRun = events.filter(({ kind }) => kind in styles);
   // A cut has an event for each direction.
@@ -106,15 +106,13 @@ function describeInfo({ at, offset, keys, link }, origin) {
 function serverNode(server, state, now, boot, origin) {
   const { name } = server;
   const role = server.role === "master" ? "master" : "replica";
-  if (server.state === "paused") return { name, role, state: "paused", status: outageLabel(server.state), tone: "amber" };
-  if (server.state !== "running") {
+  const outage = processOutage(server.state);
+  if (outage?.state === "down" && name === boot.name) {
     const since = state.fault ?? -Infinity;
-    const isBooting = name === boot.name && !state.over && now < since + boot.seconds;
-    return {
-      name, role: name === boot.name ? "master" : role, state: "down", status: stateLabel(server.state), tone: "red",
-      timer: isBooting ? { since, seconds: boot.seconds, label: tr("down, rebooting") } : undefined,
-    };
+    const isBooting = !state.over && now < since + boot.seconds;
+    return { name, role: "master", ...outage, timer: isBooting ? { since, seconds: boot.seconds, label: tr("down, rebooting") } : undefined };
   }
+  if (outage) return { name, role, ...outage };
   const info = infoOf(server, state);
   const isCompared = info && state.silent !== null;
   const detail = joinPhrases([server.follows && tr("Follows {master}", { master: server.follows }), info && describeInfo(info, origin)]);
@@ -213,7 +211,6 @@ export default {
     const timeline = writesTimeline(stage);
     const scores = stage.appendChild(html("div", { class: "rl-scroll" }));
     let recording = first;
-    let drawnResults = 0;
 
     /** @param {Recording} grown */
     function update(grown) {
@@ -254,8 +251,7 @@ export default {
         picture.show({ nodes, links: linksOf(state, nodes), cuts, layout: compactLayout(nodes, cuts), ...captionAt(frame, index, now) });
         timeline.show(now, { acknowledged: state.acknowledged + state.lost, refused: state.failed, lost: missingIn(state) }, state.holdings);
         // The caption reports a single run, so the table is only needed to compare several.
-        if (results.length !== drawnResults) scores.replaceChildren(...(results.length > 1 ? [scoreboard(results)] : []));
-        drawnResults = results.length;
+        redraw(scores, results.length > 1 ? [scoreboard(results)] : []);
       },
     };
   },

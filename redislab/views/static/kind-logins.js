@@ -1,11 +1,12 @@
 // The five kinds of connections of a Sentinel deployment, and who notices a wrong password (views/lessons/logins.py).
 // An arrow points from the side that sends a password to the side that checks it. A lane below shows when it is refused.
 
-import { setSize, svg, useStyle } from "./dom.js";
+import { drawingSize, redraw, setSize, svg, useStyle } from "./dom.js";
+import { note, scale } from "./kit.js";
 import { networkPicture } from "./network.js";
 import { routeBetween } from "./network-nodes.js";
 import { axisTicks, sliderOf } from "./time-axis.js";
-import { tr, trc, trn, trNoop } from "./translate.js";
+import { tr, trc, trn } from "./translate.js";
 
 useStyle("logins.css");
 
@@ -15,13 +16,16 @@ useStyle("logins.css");
  * @typedef {import("./network-layout.js").Layout} Layout
  */
 
-/** In the order of `up`. The tone stands for the password: the servers' or the Sentinels'. */
+/**
+ * In the order of `up`. The tone stands for the password: the servers' or the Sentinels'.
+ * @type {[a: string, b: string, tone: string, dx: number, dy: number, anchor: string][]} the last three place its label
+ */
 const CONNECTIONS = [
-  { a: "client", b: "master", setting: trNoop("server password"), tone: "blue" },
-  { a: "replica", b: "master", setting: "masterauth", tone: "blue" },
-  { a: "sentinel", b: "master", setting: "auth-pass", tone: "blue" },
-  { a: "sentinel", b: "peer", setting: "sentinel-pass", tone: "violet" },
-  { a: "client", b: "sentinel", setting: trNoop("Sentinel password"), tone: "violet" },
+  ["client", "master", "blue", 4, 30, "end"],
+  ["replica", "master", "blue", 0, -17, "middle"],
+  ["sentinel", "master", "blue", 15, 4, "start"],
+  ["sentinel", "peer", "violet", 0, -17, "middle"],
+  ["client", "sentinel", "violet", -12, -14, "end"],
 ];
 const HEIGHT = 290;
 const LANE_HEIGHT = 86;
@@ -77,31 +81,26 @@ const verdictMark = (x, y, isGood) => svg(
 function linkMarks({ up, typo, refused }, width) {
   const { places } = layout(width);
   const placeOf = (/** @type {string} */ name) => /** @type {import("./network-layout.js").Place} */ (places.get(name));
-  return CONNECTIONS.map(({ a, b, setting, tone }, at) => {
+  const settings = [tr("server password"), "masterauth", "auth-pass", "sentinel-pass", tr("Sentinel password")];
+  return CONNECTIONS.map(([a, b, tone, dx, dy, anchor], at) => {
     const route = routeBetween(placeOf(a), placeOf(b));
     const [start, middle, end] = [route(0), route(0.5), route(1)];
     const angle = (Math.atan2(end.y - start.y, end.x - start.x) * 180) / Math.PI;
-    const isWrong = setting === "masterauth" && typo;
-    const isLevel = start.y === end.y;
-    const isFromClient = a === "client";
     // A phone has no room for words beside the client's short links.
-    const label = !isFromClient ? `${at + 1}. ${setting}` : width < NARROW_WIDTH ? `${at + 1}` : `${at + 1}. ${tr(setting)}`;
-    const [dx, dy] = isLevel ? [0, -17] : !isFromClient ? [15, 4] : end.y < start.y ? [-12, -14] : [4, 30];
-    const anchor = isLevel ? "middle" : isFromClient ? "end" : "start";
-    const below = (/** @type {string} */ words) => svg("text", { "data-tone": "red", x: middle.x, y: middle.y + 26, "text-anchor": "middle" }, words);
+    const label = a === "client" && width < NARROW_WIDTH ? `${at + 1}` : `${at + 1}. ${settings[at]}`;
     return svg(
       "g", { class: "rl-logins-link", "data-tone": up[at] ? tone : "red" },
       svg("path", { class: "rl-logins-head", d: "M1,0l-11,-5.5v11z", transform: `translate(${end.x},${end.y}) rotate(${angle})` }),
       verdictMark(middle.x, middle.y, up[at]),
       svg("text", { x: middle.x + dx, y: middle.y + dy, "text-anchor": anchor }, label),
-      isWrong ? below(refused ? "WRONGPASS" : tr("now wrong")) : null,
+      a === "replica" && typo ? note(middle.x, middle.y + 26, refused ? "WRONGPASS" : tr("now wrong"), "red", "middle") : null,
     );
   });
 }
 
 /** @type {(frames: Frame[], index: number, now: number, axis: import("./time-axis.js").Axis) => Element[]} */
 function lane(frames, index, now, { left, right, y, start, end }) {
-  const toX = (/** @type {number} */ time) => left + ((time - start) / (end - start)) * (right - left);
+  const toX = scale(start, end, left, right);
   const past = frames.slice(0, index + 1);
   const [typo, drop] = [past.find(({ state }) => state.typo), past.find(({ state }) => !state.up[1])];
   const refusals = past.filter(({ state }, at) => state.refused > (past[at - 1]?.state.refused ?? 0));
@@ -127,26 +126,23 @@ export default {
     const strip = svg("svg", { role: "img" });
     picture.addLayer(marks);
     stage.append(strip);
-    let width = 640;
+    const size = drawingSize(picture);
     return {
       captionAt: (/** @type {Frame} */ { state }) => captionOf(state),
       /** @type {(frame: Frame, index: number) => void} */
       show({ state }, index) {
-        const links = CONNECTIONS.map(({ a, b, tone }, at) => /** @type {const} */ ({
+        const { width } = size;
+        const links = CONNECTIONS.map(([a, b, tone], at) => /** @type {const} */ ({
           a, b, kind: "data", bend: 0, state: state.up[at] ? "up" : "down", tone: state.up[at] ? tone : "red",
         }));
         picture.show({ ...captionOf(state), nodes: nodesOf(state), links, cuts: [], layout });
-        marks.replaceChildren(...linkMarks(state, width));
+        redraw(marks, linkMarks(state, width));
         const axis = { left: 12, right: width - 12, y: LANE_HEIGHT - 26, start: frames[0].time, end: frames[frames.length - 1].time };
-        strip.replaceChildren(...lane(frames, index, context.player.now, axis), ...axisTicks(axis, axis.start));
+        redraw(strip, [...lane(frames, index, context.player.now, axis), ...axisTicks(axis, axis.start)]);
         setSize(strip, width, LANE_HEIGHT, { "aria-label": tr("The replica's connection over time") });
         sliderOf(stage)?.moveTo(strip, axis, true);
       },
-      /** @param {number} available */
-      resize(available) {
-        width = Math.max(available, 260);
-        picture.resize(width);
-      },
+      resize: size.resize,
       destroy: picture.destroy,
     };
   },

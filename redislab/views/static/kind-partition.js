@@ -3,7 +3,7 @@
 
 import { drawingSize, html, useStyle } from "./dom.js";
 import { networkPicture } from "./network.js";
-import { cutCaption, partitionNetwork, partitionVerdict, twoSides } from "./partition-model.js";
+import { SIDES, cutCaption, partitionNetwork, partitionVerdict, twoSides } from "./partition-model.js";
 import { stateAt, totalOutage, writeCounts } from "./sentinel-model.js";
 import { writesTimeline } from "./timeline.js";
 import { joinSentences, tr, trc } from "./translate.js";
@@ -16,8 +16,6 @@ useStyle("partition.css");
  * @typedef {import("./partition-model.js").Answers} Answers
  * @typedef {{frames: {time: number, state: State}[], events: any[], meta: Record<string, any>}} Recording
  */
-
-const SIDES = ["A", "B"];
 
 /** @type {Map<string, Answers>} Answers about recorded rounds. They outlive a mount, to survive a takeover. */
 const pageAnswers = new Map();
@@ -135,7 +133,6 @@ export default {
     const isHidden = (/** @type {number} */ number) => roundOf(number).outcome !== null && !answersOf(number) && !watched.has(number);
     const firstFrame = (/** @type {number} */ number) => Math.max(0, recording.frames.findIndex(({ state }) => state.round === number));
     const lastFrame = (/** @type {number} */ number) => recording.frames.findLastIndex(({ state }) => state.round === number);
-    const cutFrames = (number = shown) => recording.frames.filter(({ state }) => state.round === number && state.cut);
     /** The frame before the cut, or the last one so far. */
     const setupFrame = (/** @type {number} */ number) => {
       const cut = recording.frames.findIndex(({ state }) => state.round === number && state.cut);
@@ -220,7 +217,7 @@ export default {
       const state = isVisible && frame.state.sentinels
         ? { ...frame.state, ...stateAt(frame, events, now), timers: { ...frame.state.timers, ...Object.fromEntries(next) } } : frame.state;
       const round = roundOf(number);
-      const cut = cutFrames(number);
+      const cut = frames.filter((each) => each.state.round === number && each.state.cut);
       const wasCut = isVisible && cut.length > 0 && now >= cut[0].time;
       // Before the cut, a write that is about to fail must not give the outcome away.
       const spans = (meta.writes ?? []).filter((/** @type {{outcome: string}} */ span) => wasCut || !round.outcome || span.outcome !== "failed");

@@ -6,7 +6,7 @@ import { eventTitle, faultTone, isTableFault } from "./event-text.js";
 import { isCut } from "./network-layout.js";
 import { networkPicture } from "./network.js";
 import { faultLabel, replicaCount, withFaults } from "./node-labels.js";
-import { isLeading, newAddresses, sentinelNetwork, stateAt, totalOutage, writeCounts } from "./sentinel-model.js";
+import { isLeading, isOut, newAddresses, sentinelNetwork, stateAt, totalOutage, writeCounts } from "./sentinel-model.js";
 import { writesTimeline } from "./timeline.js";
 import { joinSentences, tr, trn } from "./translate.js";
 import { verdictOf } from "./write-result.js";
@@ -18,7 +18,7 @@ import { verdictOf } from "./write-result.js";
  */
 
 const REPEAT_SECONDS = 4; // the slowest Sentinel logs a milestone this long after the first
-const FAULT = /^(kill|stop|crash|pause|cut|partition)$/;
+const FAULT_OR_HEAL = /^(heal|kill|stop|crash|pause|cut|partition)$/;
 const MILESTONE = /^(\+(sdown|odown|try-failover|elected-leader|selected-slave|promoted-slave|switch-master|convert-to-slave|tilt)|-failover-abort.*)$/;
 
 /** @type {(recording: Recording) => import("./timeline.js").Mark[]} */
@@ -40,7 +40,6 @@ function marksOf({ frames, events, meta }) {
       time, tone: !isLogged ? faultTone(kind) : isMilestone ? "violet" : "muted",
       label: !isFirst ? "" : isLogged ? kind : faultLabel(kind === "pause" ? "freeze" : kind, node, meta),
       title: eventTitle({ time, node, kind, detail }, meta),
-      ...(isFirst && kind === "+sdown" && meta.log_names && { label: tr("{sentinel} notices: +sdown", { sentinel: node }), brief: kind }),
     };
   });
 }
@@ -75,8 +74,7 @@ function failoverCaption(state) {
     return tr("{master} looks down (SDOWN) to at least {count} of {total} Sentinels. They ask each other, because the quorum is {quorum}.", values);
   }
   const master = state.nodes.find(({ name }) => name === state.master);
-  const isSilent = master && /^(killed|paused|silent|stopped)$/.test(master.state);
-  if (isSilent) return tr("{master} doesn't answer PING. Each Sentinel waits for down-after-milliseconds, because it may only be slow.", { master: state.master });
+  if (master && isOut(master)) return tr("{master} doesn't answer PING. Each Sentinel waits for down-after-milliseconds, because it may only be slow.", { master: state.master });
   if (watching.some(({ name }) => isCut(state.cuts, name, state.master))) {
     return tr("The network is cut between {master} and some of the Sentinels. They wait for down-after-milliseconds, because it may only be slow.", { master: state.master });
   }
@@ -94,7 +92,7 @@ function narrate(state, { events, meta }, now) {
   const caption = state.obstacle || failoverCaption(state);
   if (caption) return { caption };
   if (stale && masters.length > 1) {
-    const latest = events.findLast(({ time, kind }) => time <= now + 1e-6 && (kind === "heal" || FAULT.test(kind) || isTableFault(kind, meta)));
+    const latest = events.findLast(({ time, kind }) => time <= now + 1e-6 && (FAULT_OR_HEAL.test(kind) || isTableFault(kind, meta)));
     return {
       caption: latest?.kind === "heal" && !state.cuts.length
         ? tr("The network has healed, but there are two masters until the Sentinels demote the old one. Whatever {stale} accepts now is lost then.", { stale: stale.name })
@@ -105,8 +103,7 @@ function narrate(state, { events, meta }, now) {
     const outlook = tr("Unless that changes, they'll count it as down after down-after-milliseconds plus 20 to 30 seconds.");
     return { caption: joinSentences([tr("The Sentinels name {master} as the master, but it doesn't act as one.", { master }), outlook]) };
   }
-  const isMaster = tr("{master} is the master.", { master });
-  if (state.refusal) return { caption: joinSentences([isMaster, state.refusal]) };
+  if (state.refusal) return { caption: joinSentences([tr("{master} is the master.", { master }), state.refusal]) };
   // An attached lab doesn't query such a node, and its peers report no trouble.
   const isUnasked = (/** @type {string} */ process) => process === "not followed" || process === "not reached";
   const replicas = state.nodes.filter(({ name, follows, link, state: process }) => follows === state.master && (isUnasked(process) || (link === "up" && process === "running"))
@@ -128,7 +125,6 @@ export default {
   scenario: true,
   /** @type {(stage: HTMLElement, first: Recording, context: import("./network.js").Context) => object} */
   mount(stage, first, context) {
-    const words = { timer: tr("SDOWN in"), sdown: "SDOWN", odown: "ODOWN" };
     const picture = networkPicture(stage, context, { isExact: true });
     const timeline = writesTimeline(stage);
     let recording = first;
@@ -146,20 +142,23 @@ export default {
       timeline.update({ start: frames[0].time, end: frames[frames.length - 1].time, marks, spans: meta.writes ?? [], frames });
     }
     update(first);
+
+    /** @type {(state: State, now: number) => ReturnType<typeof sentinelNetwork>} */
+    const networkAt = (state, now) => sentinelNetwork(state, recording.meta.writes ?? [], now, undefined, recording.frames[0].state.master, answers);
+    /** @type {import("./player.js").Narrator} */
+    const captionAt = (frame, _, now) => withFaults(frame.state, narrate(stateAt(frame, recording.events, now), recording, now));
     return {
-      /** @type {import("./player.js").Narrator} */
-      captionAt: (frame, _, now) => withFaults(frame.state, narrate(stateAt(frame, recording.events, now), recording, now)),
+      captionAt,
       /** @param {{time: number, state: State}} frame */
-      heightAt: ({ time, state }) => picture.heightOf(sentinelNetwork(state, recording.meta.writes ?? [], time, words, recording.frames[0].state.master)),
+      heightAt: ({ time, state }) => picture.heightOf(networkAt(state, time)),
       update,
       destroy: picture.destroy,
       resize: drawingSize(picture, timeline).resize,
-      /** @param {{time: number, state: State}} frame */
-      show(frame) {
+      /** @type {(frame: {time: number, state: State}, index: number) => void} */
+      show(frame, index) {
         const { now } = context.player;
         const state = stateAt(frame, recording.events, now);
-        const spans = recording.meta.writes ?? [];
-        picture.show({ ...sentinelNetwork(state, spans, now, words, recording.frames[0].state.master, answers), ...withFaults(frame.state, narrate(state, recording, now)) });
+        picture.show({ ...networkAt(state, now), ...captionAt(frame, index, now) });
         timeline.show(now, writeCounts(state), state.holdings);
       },
     };

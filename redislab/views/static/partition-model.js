@@ -25,7 +25,7 @@ import { joinSentences, tr, trn } from "./translate.js";
  * @typedef {import("./network-nodes.js").NetworkNode} NetworkNode
  */
 
-const SIDES = ["A", "B"];
+export const SIDES = ["A", "B"];
 const CROSSING_BEND = -46; // px
 const HEADING_HEIGHT = 20; // px at the top of each side, for its name
 
@@ -80,7 +80,7 @@ export function cutCaption(state, nodes, { sides, master }) {
 /** @type {(state: State, round: Round, spans: import("./timeline.js").Span[], now: number) => Pick<import("./network.js").Model, "nodes" | "links" | "cuts">} */
 export function partitionNetwork(state, { sides, master }, spans, now) {
   if (!state.nodes) return { nodes: state.hosts.map((host) => hostNode(host, state.master, master)), links: [], cuts: [] };
-  const network = sentinelNetwork(state, spans, now, { timer: tr("SDOWN in"), sdown: "SDOWN", odown: "ODOWN" }, master);
+  const network = sentinelNetwork(state, spans, now, undefined, master);
   // A straight link to the other side would run through the nodes in between, so data links bend,
   // and the many monitoring links appear only as the stubs of a cut.
   const links = network.links.flatMap((link) => {

@@ -33,6 +33,7 @@ import { lostCount } from "./write-result.js";
  * @property {Record<string, [number, number]>} [timers] each waiting Sentinel's [since, seconds]
  * @property {import("./write-result.js").WriteResult} [result]
  * @property {number | null} [checked] when the writes were last looked up, in a frame without `result`
+ * @property {Record<string, [status: string, since: number]>} [emptied] the servers that have just lost their data to a restart
  * @property {string} [obstacle] why the Sentinels can't replace the master
  * @property {string} [discovery] a sentence about a node that a Sentinel has yet to find
  * @property {string} [refusal] a sentence about the error reply that a client's writes get
@@ -66,9 +67,10 @@ export function stateAt({ time, state }, events, now) {
 /** @type {(sentinel: Sentinel) => boolean} Whether it has won an election and runs the failover. */
 export const isLeading = ({ failover, state }) => state === "running" && Boolean(failover) && failover !== "wait_start";
 
+export const isOut = (/** @type {{state: string}} */ { state }) => /^(killed|crashed|stopped|paused|silent)$/.test(state);
+
 /** @type {(state: State) => string} Says so if every server or every Sentinel is out; otherwise "". */
 export function totalOutage({ nodes, sentinels }) {
-  const isOut = (/** @type {{state: string}} */ { state }) => /^(killed|crashed|stopped|paused|silent)$/.test(state);
   return joinSentences([
     nodes.every(isOut) && tr("No server answers. Nobody can take over until you start or resume one."),
     sentinels.every(isOut) && tr("No Sentinel answers, so clients can't find out which server is the master."),
@@ -83,7 +85,7 @@ export const writeCounts = (state) => ({
 /** @type {(server: Server, state: State, home: string) => NetworkNode} */
 function serverNode(server, state, home) {
   const role = server.role === "master" ? "master" : "replica";
-  const isReplaced = server.state !== "running" && state.master !== "" && server.name !== state.master;
+  const [emptied] = state.emptied?.[server.name] ?? [];
   const keys = server.keys === undefined || state.holdings ? "" : ` · ${keyCount(server.keys)}`;
   const detail = joinPhrases([
     server.follows && tr("Follows {master}, link {link}", { master: server.follows, link: linkLabel(server.link) }),
@@ -91,9 +93,9 @@ function serverNode(server, state, home) {
     server.behind && tr("{count} bytes behind", { count: server.behind }),
   ]);
   return {
-    name: server.name, role, tier: (home ? server.name === home : role === "master" && !isReplaced) ? "master" : "replica", detail, state: "running",
+    name: server.name, role, tier: server.name === home ? "master" : "replica", detail, state: "running",
     status: server.syncing ? tr("full resync") : stateLabel(server.role || "starting") + keys, tone: role === "master" ? "blue" : "muted",
-    ...processOutage(server.state),
+    ...(emptied && { status: emptied, tone: "red", bodyTone: "red" }), ...processOutage(server.state),
   };
 }
 
@@ -154,19 +156,15 @@ function clientsOf(state, spans, now) {
  * @param {State} state
  * @param {Span[]} spans
  * @param {number} now
- * @param {Words} words
- * @param {string} [home] the first master. It keeps the master's place, so that no server moves in a failover.
+ * @param {Words} [words]
+ * @param {string} [home] the first master, or else the first server. It keeps the master's place, so that no server moves in a failover.
  * @param {ReturnType<typeof newAddresses>} [answers] each is drawn for a moment, as a link to the Sentinel that gave it
  */
-export function sentinelNetwork(state, spans, now, words, home = "", answers = []) {
+export function sentinelNetwork(state, spans, now, words = { timer: tr("SDOWN in"), sdown: "SDOWN", odown: "ODOWN" }, home = "", answers = []) {
   const clients = clientsOf(state, spans, now);
-  // A master that was replaced stands next to the clients, and the reported one next to its replicas.
-  const rank = (/** @type {Server} */ { name, role }) => Number(role === "master" && (name === state.master || state.nodes.some(({ follows }) => follows === name)));
-  const isUsed = (/** @type {Server} */ { name }) => Number(clients.some(({ server }) => server === name));
-  const servers = home ? state.nodes : state.nodes.toSorted((a, b) => (a.role === "master" && b.role === "master" ? isUsed(b) - isUsed(a) || rank(a) - rank(b) : rank(a) - rank(b)));
   const nodes = [
     ...clients.map(({ node }) => node),
-    ...servers.map((server) => serverNode(server, state, home)),
+    ...state.nodes.map((server) => serverNode(server, state, home || state.nodes[0].name)),
     ...state.sentinels.map((sentinel) => sentinelNode(sentinel, state, words)),
   ];
   const { connect, withCuts } = linkSet(nodes, state);

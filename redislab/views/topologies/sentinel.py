@@ -33,7 +33,12 @@ from redislab.views.topologies.node_rows import node_rows
 from redislab.views.topologies.placements import sentinel_placement
 from redislab.views.topologies.replication import NodeState, node_states
 from redislab.views.topologies.sentinel_changes import SentinelChanges, discovery_note
-from redislab.views.topologies.sentinel_containers import ContainerControls, master_name, wipe_note
+from redislab.views.topologies.sentinel_containers import (
+    ContainerControls,
+    emptied_servers,
+    master_name,
+    wipe_note,
+)
 from redislab.views.topologies.sentinel_obstacles import failover_obstacle, votes_needed
 from redislab.views.topologies.sentinel_timers import (
     DownAfterTimer,
@@ -140,6 +145,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
         self._nodes: dict[str, NodeState] = {}
         self._sentinels: dict[str, SentinelState] = {}
         self._timers: dict[str, DownAfterTimer] = {}
+        self._emptied: dict[str, tuple[str, float]] = {}
         self._holdings = Holdings(lab)
         self.recorder = self._new_recorder()
 
@@ -159,6 +165,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
         """Return a frame's data, and bring the recording's writes and messages up to date."""
         nodes = node_states(snapshot, self._nodes)
         sentinels = sentinel_states(snapshot, self._sentinels)
+        self._emptied = emptied_servers(self._emptied, self._nodes, nodes, snapshot.time)
         self._nodes = {each.name: each for each in nodes}
         self._sentinels = {each.name: each for each in sentinels}
         names = self.traffic.names
@@ -167,6 +174,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
         spans = self._record_writes()
         self.traffic.record(self.recorder)
         self._update_timers(snapshot)
+        emptied: Json = {name: list(each) for name, each in self._emptied.items()}
         return {
             "master": snapshot.master_name,
             "nodes": [asdict(each) for each in nodes],
@@ -179,6 +187,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
             "clients": {**self._hosts},
             "connections": _connections(self.lab.writers, snapshot.time),
             "timers": {name: list(timer) for name, timer in self._timers.items()},
+            **({"emptied": emptied} if emptied else {}),
             **self._audit.lost.to_plain(),
             "unavailable": _unavailable(snapshot),
             "obstacle": failover_obstacle(snapshot, self.lab.log_events),
@@ -216,6 +225,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
         frame_state: Any = state
         self._nodes = {each["name"]: NodeState(**each) for each in frame_state["nodes"]}
         self._sentinels = {each["name"]: SentinelState(**each) for each in frame_state["sentinels"]}
+        self._emptied = dict(frame_state.get("emptied", {}))
         timers = frame_state.get("timers", {})
         self._timers = {name: DownAfterTimer(*timer) for name, timer in timers.items()}
 

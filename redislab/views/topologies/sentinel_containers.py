@@ -2,21 +2,24 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from redislab.i18n import tr, tr_noop
+from redislab.i18n import tr, tr_noop, trn
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.labs.sentinel.snapshot import SentinelSnapshot
 from redislab.views.core.controls import Control
 from redislab.views.core.lab_view import LabView
+from redislab.views.topologies.replication import NodeState
 from redislab.views.topologies.sentinel_obstacles import is_cut
 
 RESCHEDULE_MASTER_LABEL = tr_noop("reschedule the master")
 KEEP_VOLUME_LABEL = tr_noop("keep the volume")
 KEEP_CONFIG_LABEL = tr_noop("keep the config file")
 AWAY_SECONDS = 2.0  # the buttons' hint states it
+EMPTIED_SECONDS = 5.0  # for how long the picture points out a master that restarted empty
 _SLOW_DNS = "faults.slow_dns"
 
 
@@ -103,8 +106,46 @@ def wipe_note(lab: object, now: SentinelSnapshot) -> str:
         is_returning = each.master == master.name and each.link != "up"
         has_more = now.node(each.name).keys > master.keys
         if is_returning and has_more and not is_cut(now, each.name, master.name):
-            return tr("The other servers have more keys, but they are about to copy it.")
+            return trn(
+                "The other server has more keys, but it is about to copy the master.",
+                "The other servers have more keys, but they are about to copy the master.",
+                len(now.followers),
+            )
     return ""
+
+
+def emptied_servers(
+    known: Mapping[str, tuple[str, float]],
+    before: Mapping[str, NodeState],
+    nodes: Sequence[NodeState],
+    now: float,
+) -> dict[str, tuple[str, float]]:
+    """Return the masters that have just restarted without their keys, and the replicas they wiped.
+
+    Args:
+        known: The result for the previous frame.
+        before: The servers in the previous frame, by name.
+        nodes: The servers now.
+        now: The lab's time.
+
+    Returns:
+        For each of them, its status in words, and the time of the restart.
+    """
+    found = {}
+    running = [each for each in nodes if each.state == "running"]
+    for each in (x for x in running if x.role == "master"):
+        was = before.get(each.name, each)
+        if was.state in {"killed", "crashed", "stopped"} and was.keys and not each.keys:
+            found[each.name] = (tr("master, restarted empty"), now)
+        elif each.name in known and now < known[each.name][1] + EMPTIED_SECONDS:
+            found[each.name] = known[each.name]
+    return found | {
+        each.name: (tr("wiped by its master"), found[each.follows][1])
+        for each in running
+        if each.follows in found and each.link == "up"
+        # A replica that is cut off still reports its old link as up.
+        if each.name in known or before.get(each.name, each).link != "up"
+    }
 
 
 def _has_containers(lab: object) -> bool:

@@ -358,4 +358,4 @@ def test_replay_describes_the_incident_and_fits_phone_and_desktop_widths(show, p
     assert text_of(driver, ".rl-caption").startswith("Writes succeed again after 3.2 s.")
     assert text_of(driver, "[data-name=redis-6380] .rl-net-status") == "master"
     labels = {each.text for each in driver.find_elements("css selector", ".rl-strip text")}
-    assert {"cut", "kill", "INFO", "promote"} <= labels
+    assert {"cut", "kill", "investigate", "promote replica"} <= labels

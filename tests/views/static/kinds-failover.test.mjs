@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { assertRising, changed, each, enter, event, lines, load, mount, page, settings, submit } from "./stage.mjs";
 
 /** @typedef {import("./stage.mjs").Helper} Helper */
+const { tiers } = await load("network-layout.js");
 const { expectedAnswers } = await load("kind-partition.js");
 const { cutCaption, partitionNetwork, partitionVerdict, twoSides } = await load("partition-model.js");
 
@@ -101,7 +102,7 @@ test("a failover by hand shows the reboot, and the offsets that the reader has l
   const view = await mount("byhand", [byHand(), byHand(changes, rest)], { times: [0, now], events, meta: { boot_seconds: 5 } });
   equal(view.picture.nodes.map(({ timer, status, tone }) => `${timer?.label ?? status} ${tone}`).join("|"), statuses);
   deepEqual([view.node("r1").detail, view.node("m").role, view.node("r2").role, lines(view.picture.nodes, "tier")], [detail, "master", "replica", ["", "master", "replica", "replica"]]);
-  deepEqual(lines(view.run.marks, "label"), ["kill", "cut", "kill", "INFO", "INFO"]);
+  deepEqual(lines(view.run.marks, "label"), ["kill", "cut", "kill", "investigate", "investigate"]);
 }));
 
 test("the scoreboard appears once a second run has ended", async () => {
@@ -146,13 +147,15 @@ test("a partition of the first release is drawn from its hosts' words", () => {
 
 test("each side has its own panel, and only data and cut links cross between them", () => each([[340], [900]], (width) => {
   const { nodes, links } = partitionNetwork(watched({ r2: { follows: "r1" } }, { cuts: [["m", "s3"]] }), { ...ROUND, sides: sidesWith("r1 r2 s2 s3") }, [], 0);
-  deepEqual(lines(links, "a", "b", "bend").sort(), ["client m", "m r1 -46", "r1 r2 0", "s1 m", "s2 s3 0", "s3 m"]);
+  deepEqual(links.map((/** @type {any} */ { a, b, bend }) => `${a} ${b}${bend ? " bent" : bend === 0 ? " straight" : ""}`).sort(), ["client m", "m r1 bent", "r1 r2 straight", "s1 m", "s2 s3 straight", "s3 m"]);
   const { places, panels, height } = twoSides(nodes, ROUND, width);
   for (const [name, { x, y }] of places) {
     const panel = panels[Number(ROUND.sides[name] === "B")];
     assertRising(panel.x, x, panel.x + panel.width);
-    assertRising(panel.y + 40, y, panel.y + panel.height, height + 1);
+    assertRising(panel.y, y, panel.y + panel.height, height + 1);
   }
+  const plain = tiers(nodes, ["A", "B"].map((side) => Object.keys(ROUND.sides).filter((name) => ROUND.sides[name] === side)), width);
+  assertRising(plain.places.get("s2").y - plain.panels[1].y, places.get("s2").y - panels[1].y); // room for the side's name
   ok(panels[0].x === panels[1].x ? panels[1].y >= panels[0].y + panels[0].height : panels[1].y === panels[0].y);
 }));
 

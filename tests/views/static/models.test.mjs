@@ -45,7 +45,7 @@ test("a cluster's node shows its most urgent condition", () => assertLooks(clust
   [{ nodes: { a: { state: "silent" } } }, "a", "down, no answer, red"], [{ nodes: { a2: { election: "election" } } }, "a2", "asks for votes, ink"],
   [{ nodes: { a2: { election: "elected" } } }, "a2", "elected, ink, crowned"], [{ nodes: { a: { failed_by: ["b"] } } }, "a", "master · FAIL, red"],
   [{ nodes: { a: { suspected_by: ["b", "c", "a2"] } } }, "a", "master · PFAIL, amber"], [{ nodes: { a2: { slots: 5, suspected_by: ["b"] } } }, "b", "master · 5 slots, ink"],
-  [{ activity: { hasPrompt: true }, cross_slot: { node: "a", command: "MGET" } }, "client", "MGET fails, red"],
+  [{ activity: { hasPrompt: true }, cross_slot: { node: "a", command: "MGET" } }, "client", "keys in different slots · MGET fails, red"],
   [{ redirect: { node: "a" } }, "a", "master · MOVED, amber"], [{ cross_slot: { node: "a" } }, "a", "master · CROSSSLOT, red"],
   [{ nodes: { a2: { keys: null } } }, "a2", "replica, muted"], [{ holdings: {} }, "a2", "replica, muted"],
   [{ nodes: { a: { slots: 0 } } }, "a", "no slots, muted"], [{ nodes: { a: { slots: 0 } }, peers: { a: [] } }, "a", "alone, muted"],
@@ -62,9 +62,9 @@ test("a cluster's node has its details, its role and its shard's color", () => {
 });
 
 test("a cluster's links join masters that have met, and bend away from the labels", () => {
-  const bends = (/** @type {any} */ changes) => Object.fromEntries(cluster(changes).links.map((/** @type {any} */ { a, b, bend, hidesPings }) => [`${a} ${b}`, `${bend ?? "straight"}${hidesPings ? "" : " with pings"}`]));
+  const bends = (/** @type {any} */ changes) => Object.fromEntries(cluster(changes).links.map((/** @type {any} */ { a, b, bend, hidesPings }) => [`${a} ${b}`, `${bend ? Math.sign(bend) : "straight"}${hidesPings ? "" : " with pings"}`]));
   const drawn = bends({ client: { table: TABLE }, cuts: [["a2", "c2"], ["b2", "client"]] });
-  assert.deepEqual(["a a2", "a b", "a c", "a2 c2", "client a", "b2 client"].map((name) => drawn[name]), ["straight", "straight", "32", "-32", "14 with pings", "-14 with pings"]);
+  assert.deepEqual(["a a2", "a b", "a c", "a2 c2", "client a", "b2 client"].map((name) => drawn[name]), ["straight", "straight", "1", "-1", "1 with pings", "-1 with pings"]);
   const masters = MEMBERS.slice(0, 3);
   assert.deepEqual(linksOf(cluster({ members: masters, peers: { a: ["b"] }, redirect: { node: "c" }, activity: { hasPrompt: true } })), ["a b up", "b c up", "client c up"]);
   assert.deepEqual([{}, KILLED].map((a) => cluster({ members: masters, voters: ["b", "c"], nodes: { a } }).links.length), [3, 1]);
@@ -84,6 +84,7 @@ const TIMER = { s1: [0, 5] };
 
 test("a Sentinel, its servers and their clients each show their own condition", () => assertLooks(sentinel, [
   [{}, "m", "master, blue"], [{ nodes: { r1: { role: "" } } }, "r1", "starting, muted"], [{ nodes: { m: { keys: 2 } }, holdings: {} }, "m", "master, blue"],
+  [{ emptied: { m: ["empty", 0] } }, "m", "empty, red"], [{ emptied: { m: ["empty", 0] } }, "r1", "replica, muted"],
   [{ nodes: { s1: { tilt: true, s_down: true } } }, "s1", "TILT, amber"], [{ nodes: { s1: { failover: "select_slave" } } }, "s1", "leader, violet, crowned"],
   [{ nodes: { s1: { failover: "wait_start" } } }, "s1", "asks for votes, violet"], [{ nodes: { s1: { state: "unmonitored" } } }, "s1", "not monitoring, amber"],
   [{ timers: TIMER, cuts: [["s1", "s2"], ["s2", "m"]] }, "s1", "watching, muted"], [{ timers: TIMER, delays: [["s1", "m", 9]] }, "s1", "timer"], [{ timers: TIMER, nodes: { m: KILLED } }, "s1", "timer"],
@@ -96,19 +97,14 @@ test("a Sentinel lab's details say whom each node follows and has voted for", ()
   assert.deepEqual(["m", "r1", "s1", "s2"].map((name) => nodeIn(picture, name).detail), [
     "", "Follows m, link up. Offset 100. 7 bytes behind", "Reports m as the master. Epoch 1, quorum 2 of 3. Voted for s2 in epoch 3. Failover state: wait_start", "",
   ]);
-  assert.deepEqual(sentinel({ clients: { w: "c" } }).links.map((/** @type {any} */ { a, b, bend, hidesPings }) => `${a} ${b}${bend ? ` ${bend}` : ""}${hidesPings ? "" : " with pings"}`),
-    ["s1 s2", "s1 s3 34", "s1 m with pings", "s2 s3", "s2 m with pings", "s3 m with pings", "m r1", "m r2", "c m"]);
+  assert.deepEqual(sentinel({ clients: { w: "c" } }).links.map((/** @type {any} */ { a, b, bend, hidesPings }) => `${a} ${b}${bend ? " bent" : ""}${hidesPings ? "" : " with pings"}`),
+    ["s1 s2", "s1 s3 bent", "s1 m with pings", "s2 s3", "s2 m with pings", "s3 m with pings", "m r1", "m r2", "c m"]);
 });
 
-test("the first master keeps its place; without one, a replaced master stands next to its clients", () => {
+test("the first master keeps its place, which is otherwise the first server's", () => {
   const masters = (/** @type {any} */ changes) => sentinel(changes).nodes.filter((/** @type {any} */ { tier }) => tier === "master").map((/** @type {any} */ { name }) => name).join(" ");
   const promoted = { r1: { role: "master", follows: "" }, r2: { follows: "" } };
-  const writingTo = (/** @type {string} */ node) => [{ writer: "w", since: 0, node }];
-  const cases = [
-    { nodes: { m: KILLED } }, { master: "", nodes: { m: KILLED } }, { master: "r1", nodes: { ...promoted, m: KILLED } }, { master: "r1", nodes: { ...promoted, m: KILLED }, home: "m" },
-    { master: "r1", nodes: promoted }, { nodes: promoted }, { master: "", nodes: { r1: promoted.r1 } }, { master: "r1", nodes: promoted, spans: writingTo("r1") }, { nodes: promoted, spans: writingTo("m") },
-  ];
-  assert.deepEqual(cases.map(masters), ["m", "m", "r1", "m", "m r1", "r1 m", "r1 m", "r1 m", "m r1"]);
+  assert.deepEqual(["m", "r2", ""].map((home) => masters({ master: "r1", nodes: promoted, home })), ["m", "r2", "m"]);
 });
 
 test("only the log since the frame changes a Sentinel, and an outage is total only if all are out", () => {
@@ -244,12 +240,12 @@ test("a reader's name, which screen readers get with its link, is translated", (
 });
 
 test("readers stand right of their replicas, and on a phone the client moves below the master", () => {
-  for (const width of [560, 559]) {
+  for (const width of [900, 360]) {
     const { places, isExact } = withReaders({ reads: { r2: null } }).layout(width);
     const [client, master, first, second, reader] = ["client", "m", "r1", "r2", "client of r2"].map((name) => places.get(name));
     assert.deepEqual([places.size, isExact, first.label, second.label, reader.y, master.x < first.x && first.x < reader.x], [5, true, "above", "below", second.y, true]);
     assert.ok(second.room + reader.room <= 2 * (reader.x - second.x) && second.room >= reader.room);
-    if (width === 560) assert.deepEqual([client.x < master.x, client.y, master.y, master.label, second.room], [true, master.y, (first.y + second.y) / 2, "below", reader.room]);
+    if (width === 900) assert.deepEqual([client.x < master.x, client.y, master.y, master.label, second.room], [true, master.y, (first.y + second.y) / 2, "below", reader.room]);
     else assert.deepEqual([client.x, client.y > second.y, master.y, master.label], [master.x, true, first.y, "above"]);
   }
 });

@@ -51,9 +51,9 @@ test("the acknowledged total includes the lost writes, and the caption ends with
 
 test("a count that isn't current says so, also in a frame of an earlier release", async () => {
   const writes = { acknowledged: 90, failed: 0, lost: 10 };
-  const unsettled = await show({ writes, result: { ...RESULT, lost: null, text: "", tone: "", is_open: true } });
+  const unsettled = await show({ writes, result: { ...RESULT, lost: null, text: "", tone: "", is_open: true } }, { events: [event(0.5, "m", "kill")] });
   assert.deepEqual([unsettled.totals[2], unsettled.verdict], ["lost: not known yet", ""]);
-  assert.match((await show({ writes, checked: 0.5 })).totals[2], /^10 lost as of /);
+  assert.match((await show({ writes, checked: 0.5 })).totals.join(), /,10 lost as of /);
 });
 
 test("nodes and links show each one's own condition", async () => {

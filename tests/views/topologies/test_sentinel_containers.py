@@ -4,6 +4,7 @@ import pytest
 
 from redislab import SentinelLab
 from redislab.views.core.links import Link
+from redislab.views.topologies.sentinel_containers import EMPTIED_SECONDS
 from tests.views.link_samples import facts, opened
 
 pytestmark = pytest.mark.end_to_end
@@ -31,6 +32,22 @@ def test_master_is_rescheduled_as_the_checkbox_says(keep_volume):
         assert press(view, "reschedule the master") == ""
         assert lab.backend.network.resolve("redis-1") != "10.0.0.1"
         assert lab.snapshot().master.keys == keep_volume
+        assert ("emptied" in view.recorder.last.state) != keep_volume
+
+
+def test_only_a_replica_that_has_copied_the_empty_master_is_shown_as_wiped_and_not_for_long():
+    with SentinelLab(containers="names") as lab:
+        lab.cli("SET a 1")
+        lab.run_for(0.1)
+        view = lab.view()
+        lab.cut("redis-1", "redis-3")
+        assert press(view, "reschedule the master") == ""
+        view.watch.run_for(EMPTIED_SECONDS - 1)
+        state = view.recorder.last.state
+        empty = {each["name"] for each in state["nodes"] if not each["keys"]}
+        assert set(state["emptied"]) == empty == {"redis-1", "redis-2"}
+        view.watch.run_for(2)
+        assert "emptied" not in view.recorder.last.state
 
 
 def test_dns_is_slowed_down_once_and_a_link_repeats_it():
