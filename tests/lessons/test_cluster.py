@@ -13,6 +13,8 @@ from redislab.lessons.cluster import (
     maintenance,
     slots_and_redirection,
 )
+from redislab.lessons.cluster.common import type_at_prompt
+from tests.lessons.openings import taken_over
 from tests.tiers import sweep
 
 
@@ -52,7 +54,7 @@ def test_gossip_connects_every_node_that_was_introduced():
 @pytest.mark.end_to_end
 @pytest.mark.parametrize(
     ("lesson", "masters"),
-    sweep([(slots_and_redirection, "126"), (maintenance, "123"), (clients, "234")]),
+    sweep([(slots_and_redirection, "123"), (maintenance, "123"), (clients, "123")]),
 )
 def test_opening_replays_to_its_last_masters(lesson, masters):
     with replayed(lesson.opening_view(1)) as lab:
@@ -60,15 +62,21 @@ def test_opening_replays_to_its_last_masters(lesson, masters):
 
 
 @pytest.mark.end_to_end
-def test_opening_of_finding_a_key_stands_still_on_a_stale_map_and_keeps_its_client():
-    recording = slots_and_redirection.opening_view(1).recording
-    first, still, last = (recording.frames[at].state for at in (0, recording.meta["open"], -1))
-    assert first["client"]["table"] == first["shares"]
-    assert still["client"]["table"] != still["shares"]
-    assert (still["key_slots"], still["redirect"]["owner"]) == ({"city": 11479}, "redis-6")
-    assert still["followed"]["city"]["redis-6"] == {"value": "Paris"}
-    assert (last["client"]["stopped"], last["client"]["failed"]) == ([], 0)
-    assert last["result"]["lost"] == 0
+def test_opening_of_finding_a_key_stands_still_on_a_first_try_and_only_that_is_served():
+    view = slots_and_redirection.opening_view(1)
+    still, _ = still_and_last(view)
+    assert (still["served"]["node"], still["served"]["slot"]) == ("redis-3", 11479)
+    assert still["followed"] == {"city": {"redis-3": {"value": "Paris"}}}
+    with taken_over(view.recording, view.recording.frames[-1]) as live:
+        for node, line, is_served in (
+            ("redis-3", "TTL city", True),
+            ("redis-1", "GET city", False),
+            ("redis-3", "GET city", False),  # the second try
+            ("redis-3", "INCR city", False),
+            ("redis-1", "GET age", False),  # no longer followed
+        ):
+            type_at_prompt(live, node, line)
+            assert ("served" in live.recorder.last.state) == is_served, line
 
 
 @pytest.mark.end_to_end
@@ -85,11 +93,11 @@ def test_opening_of_maintenance_stands_still_once_the_new_server_has_come_and_go
 @pytest.mark.end_to_end
 def test_opening_of_clients_stands_still_on_a_refused_mget_and_a_fork_keeps_its_keys():
     view = clients.opening_view(1)
-    still, last = still_and_last(view)
+    still, _ = still_and_last(view)
     assert (still["cross_slot"]["command"], len({*still["key_slots"].values()})) == ("MGET", 2)
-    assert "cross_slot" not in last
+    assert [[*holders] for holders in still["followed"].values()] == [["redis-1"], ["redis-3"]]
     with view.fork(view.recording.frames[1].time):
-        assert view.watch.followed_keys == ("user:1", "user:3")
+        assert view.watch.followed_keys == ("user:3", "user:4")
 
 
 def test_target_serves_no_key_until_the_slot_is_reassigned():
@@ -128,7 +136,7 @@ def test_writer_of_the_opening_crash_can_be_asked_for_its_lost_writes():
     still, last = still_and_last(view)
     alive = [x.state for x in view.recording.frames if x.state["nodes"][0]["state"] == "running"]
     assert lane_kinds(alive[-1]) == {"redis-1": ["held"], "redis-4": ["held", "missing"]}
-    assert (still["holdings"]["master"], still["result"]["lost"]) == ("redis-4", None)
+    assert (still["holdings"]["master"], still["result"]["lost"]) == ("redis-4", len(writer.lost()))
     assert lane_kinds(last) == {"redis-1": None, "redis-4": ["held", "missing", "held"]}
     assert 3 <= len(writer.lost()) <= 9
 

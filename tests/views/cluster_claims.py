@@ -138,6 +138,7 @@ CLUSTER = {
     "slot #\\. @ doesn't own that slot, .* address of @": lambda f, slot, asked, owner: (
         f.now.owner(slot) == owner != asked
     ),
+    "slot #\\. @ owns that slot": lambda f, slot, name: f.now.owner(slot) == name,
     "@ doesn't have (.*), and its slot is migrating.* ASK: try @": lambda f, source, key, target: (
         (key_slot(str(key).encode()), source, target) in f.now.migrations()
     ),

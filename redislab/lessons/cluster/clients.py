@@ -15,12 +15,7 @@ from redislab.caching.interception import Call, intercept_calls
 from redislab.experiments.cluster_steps import RETRY_PAUSE_SECONDS, with_retries, write_attempts
 from redislab.i18n import tr, trc, trn
 from redislab.labs.core.arguments import WorldName
-from redislab.lessons.cluster.common import (
-    run_until_replaced,
-    store_and_follow,
-    type_at_prompt,
-    view_with_writer,
-)
+from redislab.lessons.cluster.common import ask_owner, store_and_follow, type_at_prompt
 from redislab.views import (
     Bar,
     Boxes,
@@ -30,7 +25,6 @@ from redislab.views import (
     Slider,
     Table,
     exercise,
-    expect,
     require,
 )
 from redislab.views.sliders import Color
@@ -54,30 +48,21 @@ _ATTEMPT_COLORS: dict[str, Color] = {"ok": "teal", "retried": "gray", "error": "
 
 
 def opening_view(seed: int) -> ClusterView:
-    """Record a client that writes through a resharding and a failover, and a refused MGET."""
-    with ClusterLab(seed=seed, node_timeout_ms=2000) as stage:
-        store_and_follow(stage, {"user:1": "Ann", "user:3": "Bob"})
-        view = view_with_writer(stage, rate=20)
-        (writer,) = stage.writers
+    """Record two keys that can be read one at a time, but not with one MGET."""
+    with ClusterLab(replicas=0, seed=seed) as stage:
+        store_and_follow(stage, {"user:3": "Bob", "user:4": "Ann"})
+        view = stage.view()
         view.watch.run_for(1)
-        view.watch.reshard("redis-2", 1000)
-        view.watch.run_for(1.5)
-        killed_at = stage.now
-        view.watch.kill("redis-1")
-        run_until_replaced(view, "redis-1")
-        view.watch.run_for(0.5)
-        type_at_prompt(view, "redis-2", "MGET user:1 user:3")
+        for key in view.watch.followed_keys:
+            ask_owner(view, key)
+            view.watch.run_for(1.5)
+        type_at_prompt(view, "redis-1", "MGET user:3 user:4")
         view.watch.run_for(0.75)
         view.open_at(stage.now)
-        view.watch.run_for(0.5)
-        for key in view.watch.followed_keys:
-            stage.cli(f"GET {key}", stage.owner(key))
-        view.watch.run_for(1.25)
-        view.feature("kill a master", "stop, fix or resume")
+        view.watch.run_for(1)
+        view.recorder.set_meta(opening={"omit": ["routine", "legend"], "flags": []})
+        view.feature("find a key", "start a client")
         view.guide("clients")
-    # The lesson's text says that writes fail, but only during the failover.
-    expect(writer.failed)
-    expect(all(write.ended is not None and write.ended > killed_at for write in writer.failed))
     return view
 
 

@@ -21,6 +21,11 @@ def type_at_prompt(view: ClusterView, node: object, line: str) -> None:
     view.take({"type": "cli", "node": str(node), "line": line})
 
 
+def ask_owner(view: ClusterView, key: str) -> None:
+    """Send GET straight to the master that owns a key, as a client with a slot map does."""
+    type_at_prompt(view, view.lab.owner(key).name, f"GET {key}")
+
+
 def view_with_writer(lab: ClusterLab, rate: float) -> ClusterView:
     """Start a client that keeps writing, and return a view whose first frame has its slot map."""
     lab.writer(rate=rate)

@@ -30,9 +30,12 @@ def opening_crash(seed: int, gap_seconds: float = 0.5) -> tuple[ClusterView, Clu
     view.watch.kill("redis-1")
     view.watch.run_for(2)
     run_until_replaced(view, "redis-1")
-    view.open_at(stage.now)
     view.watch.heal()
     view.watch.run_for(3)
+    view.open_at(stage.now)  # the lost writes have been counted
+    view.recorder.set_meta(
+        opening={"omit": ["slots", "routine", "legend"], "flags": ["cut", "kill", "new master"]}
+    )
     view.feature("kill a master", "heal all")
     view.guide("failover")
     return view, stage.writers[0]

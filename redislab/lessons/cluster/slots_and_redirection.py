@@ -9,7 +9,7 @@ from redislab import ClusterLab
 from redislab.experiments.cluster_commands import send_commands
 from redislab.experiments.cluster_steps import migration_steps
 from redislab.i18n import join_list, tr, trc
-from redislab.lessons.cluster.common import store_and_follow, type_at_prompt, view_with_writer
+from redislab.lessons.cluster.common import ask_owner, store_and_follow, type_at_prompt
 from redislab.views import Boxes, ClusterView, Figure, Outcome, Slider, exercise, require
 from redislab.views.lessons.key_slot import KeySlotFigure
 from redislab.views.sliders import Color, Link, Network, Node
@@ -30,20 +30,20 @@ _REPLY_COLORS: dict[str, Color] = {"value": "teal", "ASK": "amber", "MOVED": "vi
 
 
 def opening_view(seed: int) -> ClusterView:
-    """Record a switchover that makes a client's slot map stale, and the redirect for one key."""
-    with ClusterLab(seed=seed) as stage:
-        store_and_follow(stage, {"city": "Paris"})
-        view = view_with_writer(stage, rate=8)
-        view.watch.run_for(1.25)
-        view.watch.failover("redis-6")
-        view.watch.run_for(0.25)
-        type_at_prompt(view, "redis-3", "GET city")
-        view.watch.run_for(0.75)
-        view.open_at(stage.now)
-        view.watch.run_for(0.75)
-        stage.cli("GET city", "redis-6")
-        view.watch.run_for(2)
-        view.feature("find a key", "node", "failover")
+    """Record a client that goes from a key to its slot, and straight to that slot's master."""
+    with ClusterLab(replicas=0, seed=seed) as stage:
+        values = {"age": "41", "city": "Paris"}
+        store_and_follow(stage, values)
+        view = stage.view()
+        view.watch.run_for(1)
+        for key in values:
+            view.watch.followed_keys = (key,)
+            ask_owner(view, key)
+            view.watch.run_for(0.25)
+            view.open_at(stage.now)
+            view.watch.run_for(2)
+        view.recorder.set_meta(opening={"omit": ["routine", "legend"], "flags": []})
+        view.feature("find a key", "start a client")
         view.guide("redirects")
     return view
 

@@ -66,6 +66,12 @@ def opening_view(seed: int) -> ClusterView:
     # The lesson's text says that the replica takes over, and that no write is lost.
     expect(lab.owner(0).name == "redis-4")
     expect(not lab.writers[0].missing())
+    view.recorder.set_meta(
+        opening={
+            "omit": ["slots", "lanes", "routine", "legend"],
+            "flags": ["stop redis-4", "new master", "stop redis-1"],
+        }
+    )
     view.feature("continue the rolling restart")
     view.guide("switchover")
     return view

@@ -326,9 +326,10 @@ function calmCaption(state, news, isNew) {
   return { about: GOSSIP, caption: tr("A cluster of {members} serves all 16,384 slots. The nodes watch each other through gossip.", { members: membersOf(state) }) };
 }
 
-/** @type {(state: State) => Caption | null} Why the prompt's latest command wasn't served; null if it was. */
-function replyCaption({ redirect, cross_slot: crossSlot }) {
+/** @type {(state: State) => Caption | null} What became of the prompt's latest command; null if there is nothing to say. */
+function replyCaption({ redirect, cross_slot: crossSlot, served }) {
   if (crossSlot) return { about: REFUSALS, caption: tr("The keys of this {command} hash to different slots, so {node} replied CROSSSLOT.", crossSlot) };
+  if (served) return { about: WRITES, caption: tr("The key {key} hashes to slot {slot}. {node} owns that slot, so it answers at once.", served) };
   if (!redirect) return null;
   const caption = redirect.code === "ASK"
     ? tr("{node} doesn't have {key}, and its slot is migrating. So it replied ASK: try {owner}, for this request only.", redirect)

@@ -2,9 +2,10 @@
 // those that have just left. A lesson asks for both with `meta.opening.growth`.
 
 import { html, setText, svg } from "./dom.js";
+import { BOLD, scale, textWidth } from "./kit.js";
 import { slotCount } from "./node-labels.js";
 import { slotsIn } from "./slot-bars.js";
-import { columns, tr } from "./translate.js";
+import { tr } from "./translate.js";
 
 /**
  * @typedef {import("./cluster-model.js").Member} Member
@@ -14,9 +15,7 @@ import { columns, tr } from "./translate.js";
  */
 
 const CHART_HEIGHT = 62;
-const PLOT_HEIGHT = 43;
-const PEAK_LABEL_WIDTH = 84;
-const LETTER_WIDTH = 7;
+const PLOT_HEIGHT = 44;
 const DEPARTED_SECONDS = 5; // for which a removed server keeps its place in the picture
 
 /** @type {(frame: Frame, name: string) => boolean} */
@@ -67,7 +66,8 @@ export function growthChart() {
       draw(xOf, bottom) {
         const { names, samples } = growthOf(frames);
         const most = Math.max(1, ...samples.map(({ slots }) => slots ?? 0));
-        const yOf = (/** @type {number} */ slots) => bottom - 1 - (PLOT_HEIGHT * slots) / most;
+        const yOf = scale(0, most, bottom - 1, bottom - PLOT_HEIGHT);
+        const [left, right] = [-Infinity, Infinity].map(xOf);
         const title = names.length === 1 ? tr("Slots on {node}", { node: names[0] }) : tr("Slots on added servers");
         const [area, peakLabel] = [svg("path", {}), svg("text", {})];
         let shown = -1;
@@ -79,14 +79,14 @@ export function growthChart() {
           const slots = Math.max(0, ...past.map((sample) => sample.slots ?? 0));
           const x = xOf(past.find((sample) => sample.slots === slots)?.time ?? 0);
           area.setAttribute("d", outlineOf(past, xOf, yOf));
-          const titleEnd = slots > most / 2 ? xOf(-Infinity) + (columns(title) + 1) * LETTER_WIDTH : 0; // a low label passes under the title
-          peakLabel.setAttribute("x", String(Math.min(Math.max(x, titleEnd), xOf(Infinity) - PEAK_LABEL_WIDTH)));
+          const titleEnd = slots > most / 2 ? left + textWidth(title, BOLD) + 8 : 0; // a low label passes under the title
+          peakLabel.setAttribute("x", String(Math.min(Math.max(x, titleEnd), right - textWidth(slotCount(slots), BOLD))));
           peakLabel.setAttribute("y", String(yOf(slots) - 4));
           setText(peakLabel, slots ? slotCount(slots) : "");
           setText(summary, tr("{title}: {now} now, and {most} at the most.", { title, now: past.at(-1)?.slots ?? 0, most: slots }));
         };
-        const heading = svg("text", { x: xOf(-Infinity), y: bottom - CHART_HEIGHT + 13 }, title);
-        const axis = svg("path", { class: "rl-strip-axis", d: `M${xOf(-Infinity)},${bottom}H${xOf(Infinity)}` });
+        const heading = svg("text", { x: left, y: bottom - CHART_HEIGHT + 13 }, title);
+        const axis = svg("path", { class: "rl-strip-axis", d: `M${left},${bottom}H${right}` });
         const plot = svg("g", { class: "rl-growth", "data-tone": names.length === 1 ? toneOf(names[0]) : "ink" }, area, heading, peakLabel);
         return [axis, plot].map((element) => ({ element, time: -Infinity }));
       },

@@ -14,7 +14,7 @@ import { columns, joinList, tr, trc } from "./translate.js";
  * @typedef {[number, number, string]} Range the first slot, the last slot and their owner
  * @typedef {{name: string, state: string, role: string, master: string, slots: number, epoch: number,
  *   keys: number | null, ok: boolean, suspected_by: string[], failed_by: string[], on_their_way: number,
- *   election?: "election" | "vote" | "elected"}} Member the last is added from the log by kind-cluster.js
+ *   election?: string}} Member the last is "election", "vote" or "elected", and added from the log by kind-cluster.js
  * @typedef {{table: Range[], acknowledged: number, failed: number, moved: number, asked: number, hosts?: string[], stopped?: string[],
  *   lost?: number | null, checked?: number | null}} Client `stopped` are the hosts that no longer write; a `result` has replaced the last two
  * @typedef {{target: string, moved: number, total: number, state: "running" | "stopped" | "failed" | "done", node: string,
@@ -34,6 +34,7 @@ import { columns, joinList, tr, trc } from "./translate.js";
  * @property {import("./write-result.js").WriteResult} [result]
  * @property {{time: number, key: string, slot: number, node: string, owner: string, code?: "MOVED" | "ASK"} | null} [redirect] the reply to the prompt's latest command
  * @property {{time: number, node: string, command: string} | null} [cross_slot] that command, if it got CROSSSLOT
+ * @property {{time: number, node: string, key: string, slot: number} | null} [served] that command, if it went straight to the owner of a followed key
  * @property {import("./holdings.js").Holdings} [holdings] of the shard in which something last happened
  * @property {import("./key-tag.js").Followed} [followed]
  * @property {Record<string, number>} [key_slots] the slot of each followed key
@@ -94,6 +95,7 @@ function statusOf(node, state) {
   if (suspects.length) return { status: tr("suspects {node}", { node: suspects[0].name }), tone: "amber" };
   const code = state.redirect?.node === node.name ? state.redirect.code ?? "MOVED" : state.cross_slot?.node === node.name && "CROSSSLOT";
   if (code) return { status: `${stateLabel(node.role)} · ${code}`, tone: code === "CROSSSLOT" ? "red" : "amber" };
+  if (state.served?.node === node.name) return { status: tr("owns slot {slot}", state.served), tone: "teal" };
   const move = state.moving?.find((each) => each.includes(node.name) && !isClosedOn(state, each[0], node.name));
   if (move) return { status: move[1] === node.name ? trc("node", "migrating") : trc("node", "importing"), tone: "amber" };
   const isDone = hasRestarted(state, node.name);
@@ -127,7 +129,8 @@ export function clusterNetwork(state, { isFailing, hasPrompt, departed = [] }, {
   const clients = state.client ? state.client.hosts ?? ["client"] : hasPrompt && !isForming ? ["client"] : [];
   const activityOf = (/** @type {string} */ name) => (state.client?.stopped?.includes(name) ? { status: stateLabel("stopped") }
     : isFailing ? { status: tr("writes fail"), tone: OUTCOMES.failed.tone }
-      : state.cross_slot && name === "client" ? { status: tr("{command} fails", { command: state.cross_slot.command }), tone: "red" } : { status: state.client ? tr("writing") : "redis-cli" });
+      : state.cross_slot && name === "client" ? { status: `${tr("keys in different slots")} · ${tr("{command} fails", state.cross_slot)}`, tone: "red" }
+        : state.client ? { status: tr("writing") } : state.served ? { status: tr("{key} hashes to slot {slot}", state.served), tone: "teal" } : { status: "redis-cli" });
   /** @type {NetworkNode[]} */
   const nodes = [
     ...clients.map((name) => /** @type {NetworkNode} */ ({ name, role: "client", state: "running", tone: "muted", ...activityOf(name) })),
@@ -157,7 +160,7 @@ export function clusterNetwork(state, { isFailing, hasPrompt, departed = [] }, {
     for (const peer of peers) if (haveMet(state, name, peer.name)) connect(name, peer.name, "watch");
   });
   const owners = new Set(state.client?.table.map(([, , owner]) => owner));
-  for (const reply of [state.redirect, state.cross_slot]) if (reply) connect("client", reply.node, "data");
+  for (const reply of [state.redirect, state.cross_slot, state.served]) if (reply) connect("client", reply.node, "data");
   if (owners.size <= MESH_NODES_MAX) for (const name of clients) for (const owner of owners) connect(name, owner, "data");
   return {
     nodes, links: withCuts(), cuts: state.cuts,

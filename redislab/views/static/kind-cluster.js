@@ -8,6 +8,7 @@ import { drawingSize, useStyle } from "./dom.js";
 import { eventTitle, faultTone, isTableFault, plainLabel } from "./event-text.js";
 import { networkPicture } from "./network.js";
 import { faultLabel, withFaults } from "./node-labels.js";
+import { simpleNeeds } from "./opening.js";
 import { slotBars } from "./slot-bars.js";
 import { writesTimeline } from "./timeline.js";
 import { tr } from "./translate.js";
@@ -22,11 +23,13 @@ useStyle("cluster.css");
  */
 
 const ELECTION_SECONDS = 0.3; // how long a step of an election stays on its node
-const ELECTION_STEPS = /** @type {const} */ (["election", "vote", "elected"]); // kinds of events
-/** @type {Record<string, number>} These steps are shown once the slowed messages that cause them have landed. */
-const STEP_DELAYS = { vote: 0.03, elected: 0.06 };
+/** @type {Record<string, number>} The steps of an election, each shown once the slowed messages that cause it have landed. */
+const STEP_DELAYS = { election: 0, vote: 0.03, elected: 0.06 };
 const BURST_SECONDS = 2; // several nodes log the same milestone within this time
 const MARKED = /^(kill|stop|crash|pause|cut|partition|delay|drop|start|resume|heal|repair)$/;
+
+/** @type {(frames: Recording["frames"], time: number) => State | undefined} */
+const recordedAt = (frames, time) => frames.findLast((frame) => frame.time <= time)?.state;
 
 /**
  * Add what the log says by now, because an election fits between two frames. A later change outdates a reply at the prompt.
@@ -36,13 +39,13 @@ const MARKED = /^(kill|stop|crash|pause|cut|partition|delay|drop|start|resume|he
 function stateAt({ time, state }, past, now) {
   const recent = past.filter((event) => event.time > now - ELECTION_SECONDS);
   const nodes = state.nodes.map((node) => {
-    const step = recent.findLast((event) => event.node === node.name && ELECTION_STEPS.some((kind) => kind === event.kind) && event.time + (STEP_DELAYS[event.kind] ?? 0) <= now + 1e-6);
+    const step = recent.findLast((event) => event.node === node.name && event.time + (STEP_DELAYS[event.kind] ?? Infinity) <= now + 1e-6);
     const judges = recent.filter((event) => event.kind === "failed" && event.time > time && event.detail === node.name).map((event) => event.node);
-    return { ...node, election: ELECTION_STEPS.find((kind) => kind === step?.kind), failed_by: [...node.failed_by, ...judges] };
+    return { ...node, election: step?.kind, failed_by: [...node.failed_by, ...judges] };
   });
-  const isOver = past.some((event) => event.time > ((state.redirect ?? state.cross_slot)?.time ?? Infinity) && (MARKED.test(event.kind) || /^(elected|resharded)$/.test(event.kind)));
+  const isOver = past.some((event) => event.time > ((state.redirect ?? state.cross_slot ?? state.served)?.time ?? Infinity) && (MARKED.test(event.kind) || /^(elected|resharded)$/.test(event.kind)));
   const isClosed = state.redirect?.code === "ASK" && !state.moving?.some(([slot]) => slot === state.redirect?.slot);
-  return { ...state, nodes, shares: state.owners ?? state.shares, ...((isOver || isClosed) && { redirect: null, cross_slot: null }) };
+  return { ...state, nodes, shares: state.owners ?? state.shares, ...((isOver || isClosed) && { redirect: null, cross_slot: null, served: null }) };
 }
 
 /**
@@ -52,8 +55,8 @@ function stateAt({ time, state }, past, now) {
  * @type {(recording: Recording) => Recording["meta"]}
  */
 function withReadableElections({ frames, meta }) {
-  /** @type {(name: string, time: number) => boolean} */
-  const isReplica = (name, time) => Boolean(frames.findLast((frame) => frame.time <= time)?.state.nodes.find((node) => node.name === name)?.master);
+  /** @type {(name: string, time: number) => unknown} */
+  const isReplica = (name, time) => recordedAt(frames, time)?.nodes.some((node) => node.name === name && node.master);
   /** @type {(rows: any[][]) => any[][]} */
   const tidy = (rows) => rows
     .filter(([time, , target, category, text]) => category !== "vote" || !text.startsWith("AUTH_REQUEST") || !isReplica(target, time))
@@ -64,7 +67,7 @@ function withReadableElections({ frames, meta }) {
 /** @type {(event: LabEvent, frames: Recording["frames"]) => string} Where slots go; "" for an event about something else. */
 function migrationLabel({ time, node, kind }, frames) {
   if (kind !== "migrating" && kind !== "resharded") return "";
-  const [state, earlier] = [time + 1e-3, time - BURST_SECONDS].map((until) => frames.findLast((frame) => frame.time <= until)?.state);
+  const [state, earlier] = [time + 1e-3, time - BURST_SECONDS].map((until) => recordedAt(frames, until));
   const job = state?.resharding;
   if (!state || job?.state !== "running") {
     if (kind === "migrating") return "MIGRATING";
@@ -78,6 +81,14 @@ function migrationLabel({ time, node, kind }, frames) {
   return isDrained ? tr("drain {node}", { node }) : tr("slots to {node}", { node: job.target });
 }
 
+/** @type {(event: LabEvent, state?: State) => string} What an event means in this cluster; "" if its label says enough. */
+function plainWords({ node, kind, detail }, state) {
+  const replicas = state?.nodes.filter(({ master }) => master) ?? [];
+  if (kind === "failed") return tr("{node} declares it down", { node });
+  if (kind === "stop" && replicas.some(({ name }) => name === node)) return tr("stop replica {node}", { node });
+  return kind === "cut" && replicas.some(({ name, master }) => detail === `${master} -> ${name}`) ? tr("replica cut off") : "";
+}
+
 /** @type {(recording: Recording, departures: import("./cluster-growth.js").Departure[]) => import("./timeline.js").Mark[]} */
 function marksOf({ frames, events, meta }, departures) {
   /** @type {Record<string, string>} */
@@ -88,15 +99,17 @@ function marksOf({ frames, events, meta }, departures) {
   const seenAt = new Map();
   return events.filter(({ time }) => time >= frames[0].time && time <= frames[frames.length - 1].time).flatMap((event) => {
     const { time, node, kind } = event;
-    if (isRemoval(departures, event)) return [{ time, label: tr("remove {node}", { node }), tone: "teal", title: eventTitle(event, meta) }];
+    const title = eventTitle(event, meta);
+    if (isRemoval(departures, event)) return [{ time, label: tr("remove {node}", { node }), tone: "teal", title }];
     const isFault = MARKED.test(kind) || isTableFault(kind, meta);
     const label = isFault ? faultLabel(kind, node, meta) : milestones[kind] ?? migrationLabel(event, frames);
     // A cut has an event for each direction.
     const group = kind === "cut" ? kind : label;
     const isFirst = time - (seenAt.get(group) ?? -Infinity) > (isFault ? 0.01 : BURST_SECONDS);
     seenAt.set(group, time);
-    const named = kind === "failed" && !meta.log_names && { label: tr("{node} declares it down", { node }), brief: plainLabel(label) };
-    return label && isFirst ? [{ time, label, ...named, tone: isFault ? faultTone(kind) : "ink", title: eventTitle(event, meta) }] : [];
+    const words = !meta.log_names && plainWords(event, recordedAt(frames, time));
+    const named = words && { label: words, brief: plainLabel(label) };
+    return label && isFirst ? [{ time, label, ...named, tone: isFault ? faultTone(kind) : "ink", title }] : [];
   });
 }
 
@@ -116,7 +129,7 @@ export default {
     let departures = [];
     const size = drawingSize(picture, timeline);
     let hasPrompt = false;
-    let expectsClient = false;
+    let hasWriter = false;
     /** @type {import("./key-tag.js").KeyTag[]} */
     let mostKeys = [];
 
@@ -126,7 +139,7 @@ export default {
       const { frames, meta } = grown;
       picture.update({ meta: withReadableElections(grown) });
       bars.update(frames);
-      expectsClient = frames.some(({ state }) => state.client);
+      hasWriter = frames.some(({ state }) => state.client);
       mostKeys = frames.flatMap(({ state }) => (state.followed ? state.nodes.map(({ name }) => keysAt(state, name)) : []))
         .reduce((most, keys) => (keys.length > most.length ? keys : most), []);
       hasPrompt ||= Object.entries(meta).some(([key, rows]) => /^traffic\d+$/.test(key) && rows.some((/** @type {unknown[]} */ row) => row[1] === "client"));
@@ -145,13 +158,11 @@ export default {
       const isFailing = failure !== undefined && now - failure.until < ELECTION_SECONDS;
       const isNew = !recording.frames[0].state.shares.length;
       const narration = withFaults(state, narrateCluster(state, { past, isNew, isFailing }));
-      return { state, isFailing, isNew, narration, departed: justDeparted(departures, frame) };
+      return { state, isFailing, hasPrompt: hasPrompt && !isNew, narration, departed: justDeparted(departures, frame) };
     }
 
     /** @param {ReturnType<typeof momentOf>} moment */
-    const networkOf = ({ state, isFailing, isNew, departed }) => clusterNetwork(state, { isFailing, departed, hasPrompt: hasPrompt && !isNew }, {
-      toneOf: bars.toneOf, keys: mostKeys, expectsClient: expectsClient || (hasPrompt && !isNew),
-    });
+    const networkOf = (moment) => clusterNetwork(moment.state, moment, { toneOf: bars.toneOf, keys: mostKeys, expectsClient: hasWriter || moment.hasPrompt });
 
     update(first);
     return {
@@ -167,8 +178,13 @@ export default {
         const { now } = context.player;
         const moment = momentOf(frame, now);
         const { state, narration } = moment;
+        const { omit = [] } = simpleNeeds(stage, context.player);
+        bars.element.style.display = omit.includes("slots") ? "none" : "";
         bars.show(state, size.width);
-        picture.show({ ...networkOf(moment), ...narration });
+        const network = networkOf(moment);
+        // Without gossip, its links say nothing, unless they are cut.
+        if (omit.includes("routine")) network.links = network.links.filter((link) => link.kind === "data" || link.state === "cut" || link.note);
+        picture.show({ ...network, ...narration });
         const { acknowledged = 0, failed = 0, ...lastCheck } = state.client ?? {};
         timeline.show(now, { acknowledged, refused: failed, ...lostCount(state, lastCheck) }, state.holdings);
         growth.show(now);

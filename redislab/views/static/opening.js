@@ -13,7 +13,7 @@ const CHANGE = "redislab:opening";
  * @property {number} [buttons] how many of the featured buttons make up its action; one by default
  * @property {boolean} [prompt]
  * @property {boolean} [plays] overrides `playsByItself`
- * @property {("lanes" | "counts" | "routine" | "legend")[]} [omit] parts of the network picture and its timeline
+ * @property {("lanes" | "counts" | "routine" | "legend" | "slots")[]} [omit] parts of the network picture and its timeline, and a cluster's slot bars
  * @property {string[]} [flags] the only marks on the time axis, by the beginning of their labels
  *
  * @typedef {ReturnType<typeof openingOf>} Opening

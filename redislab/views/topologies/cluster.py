@@ -230,6 +230,8 @@ class ClusterWatch(WriterWatch[ClusterLab]):
                 state |= {"redirect": actions.latest_redirect(self.lab), **self._buttons(state)}
                 if cross_slot := actions.latest_cross_slot(self.lab):
                     state["cross_slot"] = cross_slot
+                if served := actions.latest_served(self.lab, state):
+                    state["served"] = served
             if (last := self.recorder.last) is not None:
                 self._changes += changes_between(last.state, state, snapshot.time, self._owners)
             self.add(self.recorder, Frame(snapshot.time, state))

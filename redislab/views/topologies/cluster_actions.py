@@ -109,6 +109,21 @@ def latest_cross_slot(lab: ClusterLab) -> Json:
     return None
 
 
+def latest_served(lab: ClusterLab, state: State) -> Json:
+    """Describe the prompt's latest command, if it went straight to the owner of a followed key."""
+    if state["redirect"] or "key_slots" not in state:
+        return None
+    if (time := _latest_prompt_time(lab)) is None:
+        return None
+    for entry in CliSessions.of(lab).entries[-1:]:
+        key = b"".join(request_words(entry.line)[1:2]).decode(errors="replace")
+        slot = state["key_slots"].get(key, -1)
+        owners = [name for first, last, name in state["shares"] if first <= slot <= last]
+        if entry.has_succeeded and owners == [entry.node]:
+            return {"time": time, "node": entry.node, "key": key, "slot": slot}
+    return None
+
+
 def _latest_prompt_time(lab: ClusterLab) -> float | None:
     """Return when the prompt sent its latest command; None if `lab.cli` has sent one since."""
     latest = next((each for each in reversed(lab.actions) if each.do == "cli"), None)

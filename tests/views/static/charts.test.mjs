@@ -1,4 +1,4 @@
-// The drawings around a network picture: the timeline and its lanes, the slot bars, line charts and key tags.
+// The drawings around a network picture: the timeline and its lanes, line charts and key tags.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,7 +6,6 @@ import { all, attached, load, numbers, numbersIn, texts } from "./page.mjs";
 
 const { barsOf, detailLabel, layersOf, outagesOf, placeLabels, writesTimeline } = await load("timeline.js");
 const { holdingLanes, notesOf } = await load("holdings.js");
-const { slotBars, slotTags, spread } = await load("slot-bars.js");
 const { chartCanvas, runChart } = await load("run-chart.js");
 const { describeTag, tagElement, tagRows, tagWidth } = await load("key-tag.js");
 const { timeSlider } = await load("time-axis.js");
@@ -162,76 +161,6 @@ test("each server has a lane, in which clients share the height, and a silent on
 test("the words on writes at risk stand in their widest stretch, or after the lane's end, or before it", () => {
   const at = (/** @type {number[][]} */ ...boxes) => Math.round(notesOf(boxes.map(([x, width, height = 14]) => ({ kind: "at risk", held: 1, x, width, height })), { master: "m" }, AREA)[0].x);
   assert.deepEqual([at([150, 10], [200, 110]), at([200, 110, 7]), at([200, 50], [300, 10]), at([600, 50]), at([500, 190, 7]), at([120, 50], [690, 5])], [200, 310, 310, 497, 500, 100]);
-});
-
-const SHARES = [[0, 8191, "a"], [8192, 16383, "b"]];
-const MEMBERS = ["a", "b"].map((name) => ({ name, state: "running", slots: 8192 }));
-
-/** @type {(changes?: object, width?: number, other?: object) => any} At 1149 px, 16 slots are 1 px from x = 124. */
-function barsFor(changes, width = 1149, other = {}) {
-  const [bars, state] = [slotBars(), { nodes: MEMBERS, shares: SHARES, client: null, ...changes }];
-  bars.update([{ state }, { state: { nodes: MEMBERS, ...other } }]);
-  bars.show(state, width);
-  const { element } = bars;
-  return {
-    element, redraw: () => bars.show(state, width), height: numbers(element, "height")[0], description: element.getAttribute("aria-label"),
-    ranges: all(element, ":scope > g:not(.rl-key)"), pointers: all(element, "path").filter((path) => path.firstChild).map((path) => `${path.textContent} ${numbersIn(path, "d").slice(0, 2)}`),
-  };
-}
-
-test("a master's slots are a part of the bar, with as much of a label as fits", () => {
-  const { ranges, description, element, redraw, height } = barsFor({ shares: [[0, 8191, "a"], [8192, 8511, "b"], [8512, 8512, "b"]] });
-  assert.deepEqual(ranges.map((/** @type {any} */ range) => [...boxOf(range.children[1]), range.lastChild.textContent]), [[124, 2, 512, 20, "a · 0–8191"], [636, 2, 20, 20, "b"], [656, 2, 2, 20, ""]]);
-  assert.deepEqual([numbers(ranges[0].lastChild, "x", "y"), numbers(element.querySelector(":scope > rect"), "x", "y", "width", "height"), numbers(textOf(element, "Slot owners"), "y"), height], [[380, 16], [124.5, 2.5, 1023, 19], [16], 25]);
-  assert.match(description, /^a serves slots 0 to 8191\. .*\. 7,871 slots without an owner$/);
-  assert.deepEqual([redraw() ?? ranges[0].parentNode === element, barsFor().description], [true, "a serves slots 0 to 8191. b serves slots 8192 to 16383"]);
-  const narrow = barsFor({}, 513);
-  assert.deepEqual([boxOf(narrow.ranges[1].children[1]), numbers(textOf(narrow.element, "Slot owners"), "y"), boxOf(barsFor({}, 560).ranges[0].children[1])[0]], [[256, 19, 256, 20], [14], 124]);
-});
-
-test("a dead master's slots fade, and say why", () => {
-  const { ranges, description } = barsFor({ nodes: [{ ...MEMBERS[0], state: "paused" }, MEMBERS[1]] });
-  assert.deepEqual(ranges.map((/** @type {any} */ range) => [all(range, "rect").length, range.lastChild.textContent, /ink/.test(range.lastChild.getAttribute("style"))]), [[2, "a · frozen", true], [1, "b · 8192–16383", false]]);
-  assert.match(description, /^a owns slots 0 to 8191, but doesn't answer\. b serves/);
-});
-
-test("the client's map is a second bar, in which stale slots are framed", () => {
-  const client = { table: [[0, 9791, "a"]] };
-  const { element, ranges, description, height } = barsFor({ client });
-  assert.deepEqual([ranges.length, all(element, ".rl-stale").map(boxOf), height, barsFor({}, 1149, { client }).height, barsFor({ client }, 513).height], [3, [[636, 24, 100, 22]], 48, 48, 82]);
-  assert.match(description, /1,600 slots out of date in the client's map$/);
-  const nodes = [MEMBERS[0], { ...MEMBERS[1], state: "not followed" }];
-  assert.deepEqual([[0, 8191], [0, 8192], [16383, 16383]].map((range) => barsFor({ nodes, client: { table: [[...range, "a"]] } }).ranges.length), [4, 3, 3]);
-});
-
-test("pointers mark open slots and the latest key, and a followed key has a tag above its slot", () => {
-  const redirect = { key: "city", slot: 1600 };
-  assert.deepEqual(barsFor({ redirect, moving: [[16383, "a", "b"]] }).pointers, ["Slot 16383 is migrating from a to b 1143,9", "city 224,9"]);
-  assert.deepEqual(barsFor({ redirect: { key: "k", slot: 0 } }, 513).pointers, ["k 6,26"]);
-  const { pointers, element, description } = barsFor({ redirect, key_slots: { city: 1600, far: 8192 } });
-  const tag = element.querySelector(".rl-key");
-  assert.deepEqual([pointers, numbersIn(element.firstChild, "d"), numbersIn(tag, "transform")[1]], [["city 224,32", "far 636,32"], [224, 20, 25], 1]);
-  assert.equal(Math.round(numbersIn(tag, "transform")[0] + numbers(tag.children[1], "width")[0] / 2), 224);
-  assert.match(description, /city \(slot 1600\)\. far \(slot 8192\)$/);
-  assert.deepEqual([slotTags({ redirect, key_slots: { far: 1 } }), slotTags({ key_slots: { "{k}1": 1 } })].map(([each]) => each.tag.name), ["city", "{k}1"]);
-  assert.deepEqual(spread([{ center: 0, width: 20 }, { center: 10, width: 20 }, { center: 100, width: 20 }], 300), [0, 23, 90]);
-});
-
-test("a gauge fills as slots move, with its words where there is room, and leads to a new master's slots", () => {
-  const shares = [[0, 15, "b"], [16, 16383, "a"]];
-  const gaugeOf = (/** @type {number} */ moved, changes = {}, width = 1149) => {
-    const { element, ranges } = barsFor({ shares, resharding: { target: "b", moved, total: 16 }, ...changes }, width);
-    const [heading, frame, filled, words, funnel] = element.children;
-    return { heading, frame, filled, words, ranges, funnel: /opacity/.test(funnel.getAttribute("style")) ? numbersIn(funnel, "d").map(Math.round) : null };
-  };
-  const looks = [8, 12].map((moved) => gaugeOf(moved)).map(({ filled, words }) => [boxOf(filled)[2], words.textContent, ...boxOf(words).slice(0, 2), words.getAttribute("text-anchor"), /ink/.test(words.getAttribute("style"))]);
-  assert.deepEqual(looks, [[512, "8 of 16 to b", 642, 16, "start", true], [767, "12 of 16 to b", 885, 16, "end", false]]);
-  const full = gaugeOf(16);
-  assert.deepEqual([numbers(full.frame, "x", "y", "width", "height"), numbers(full.filled, "x", "width"), full.funnel, boxOf(full.ranges[0].children[1])[1]], [[124.5, 2.5, 1023, 19], [124.5, 1023], [124, 22, 1023, 126, 34, 124], 34]);
-  const narrow = gaugeOf(8, {}, 513);
-  assert.deepEqual([numbers(full.heading, "y"), numbers(narrow.heading, "y"), boxOf(narrow.ranges[0].children[1])[1]], [[16], [14], 68]);
-  assert.deepEqual([narrow, gaugeOf(8, { shares: SHARES }), gaugeOf(8, { key_slots: { k: 1 } }), gaugeOf(8, { shares: [[0, 0, "b"], [5, 5, "b"]] })].map(({ funnel }) => funnel), [null, null, null, null]);
-  assert.equal(barsFor({}, 1149, { resharding: {} }).height, 57);
 });
 
 /** @type {(changes?: object) => any[]} A second is 100 px from x = 66. */

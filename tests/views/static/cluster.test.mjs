@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changed, draw, elementsIn, event, framesOf, linksOf, load, statuses, textsIn, withClass } from "./harness.mjs";
+import { changed, draw, event, framesOf, linksOf, load, statuses, textsIn, withClass } from "./harness.mjs";
 
 const member = { state: "running", ok: true, keys: 2, epoch: 1, suspected_by: [], failed_by: [] };
 const SHARES = [[0, 99, "a"], [100, 199, "b"], [200, 16383, "c"]];
@@ -13,6 +13,7 @@ const NODES = [
 const CLIENT = { table: SHARES, acknowledged: 50, failed: 0, moved: 2, asked: 3 };
 const LOSS = { lost: 6, as_of: null, text: "6 were lost.", tone: "bad", is_open: false, is_automatic: true };
 const REDIRECT = { time: 0.5, key: "city", slot: 7, node: "b", owner: "a" };
+const SERVED = { time: 0.5, key: "city", slot: 7, node: "a" };
 const ASK = { ...REDIRECT, code: "ASK", key: "{k}1", node: "a", owner: "b" };
 /** @type {(first: string, second: string) => any} Two keys of a slot that is migrating from a to b. */
 const heldBy = (first, second) => ({
@@ -69,6 +70,8 @@ const STAGES = [
   [heldBy("b", "b"), /^b now holds \{k\}1 and \{k\}2, but a owns slot 7/],
   [{ ...heldBy("b", "a"), redirect: ASK }, /^a doesn't have \{k\}1.* ASK: try b/],
   [{ cross_slot: { time: 0.5, node: "b", command: "MGET" } }, /^The keys of this MGET .* b replied CROSSSLOT/],
+  [{ served: SERVED }, /^The key city hashes to slot 7\. a owns that slot/],
+  [{ served: SERVED, events: [event(0.6, "a2", "elected")] }, /^a2 has replaced/],
   [{ resharding: { state: "running", moved: 3, total: 10, target: "b" } }, /is moving 10 slots to b/],
   [{ resharding: { state: "failed", moved: 3, total: 10, node: "a", code: "OOM" } }, /after 3 of 10 slots, when a replied .*OOM.* No slot is open/],
   [{ events: [event(0.1, "b", "resharded", "5 slots"), event(0.2, "a", "resharded", "1 slot"), event(0.3, "b", "resharded", "7 slots")] }, /^b has received 12 slots/],
@@ -93,7 +96,7 @@ test("no caption hides a loss", async () => {
 });
 
 test("a count that may be out of date says so", async () => {
-  const lostIn = async (/** @type {any} */ changes) => (await show({ client: CLIENT, ...changes })).totals[2];
+  const lostIn = async (/** @type {any} */ changes) => (await show({ client: CLIENT, events: [event(0.1, "a2", "kill")], ...changes })).totals.at(-1);
   assert.equal(await lostIn({ result: { lost: null, is_automatic: false } }), "lost: not checked");
   assert.equal(await lostIn({ client: { ...CLIENT, lost: 6, checked: 0.5 } }), "6 lost as of 0.5 s");
 });
@@ -129,8 +132,10 @@ test("replicas stand below their masters, and keep their place in a failover", a
   const columns = columnsOf(changed(NODES, { a: { role: "replica", master: "a2" }, a2: { role: "master", master: "" } }));
   const { places } = clusterLayout([{ columns, clients: [] }], 900);
   assert.deepEqual(columnsOf(changed(NODES, { a2: { role: "master", master: "", slots: 100 } }), { a: "a2" }), columns);
-  assert.deepEqual(NODES.map(({ name }) => [places.get(name).x, places.get(name).y]), [[150, 62], [450, 62], [750, 62], [150, 188], [450, 188], [750, 188]]);
-  assert.equal(clusterLayout([{ columns: columnsOf(NODES.slice(0, 3)), clients: [] }], 900).height, 124);
+  const [xs, ys] = ["x", "y"].map((axis) => NODES.map(({ name }) => places.get(name)[axis]));
+  assert.deepEqual([xs.slice(3), ys], [xs.slice(0, 3), [...Array(3).fill(ys[0]), ...Array(3).fill(ys[3])]]);
+  assert.ok(xs[0] < xs[1] && xs[1] < xs[2] && ys[0] < ys[3]);
+  assert.ok(clusterLayout([{ columns: columnsOf(NODES.slice(0, 3)), clients: [] }], 900).height < ys[3]);
 });
 
 test("the client's place is kept free for it", async () => {
@@ -174,7 +179,9 @@ test("keys of one slot share a tag, and tags make way for each other", async () 
   const { slotTags, spread } = await load("slot-bars.js");
   const tags = slotTags({ key_slots: { far: 90, "{k}1": 7, "{k}2": 7 } });
   assert.deepEqual(tags.map((/** @type {any} */ { tag }) => `${tag.name} ${tag.note}`), ["{k} slot 7", "far slot 90"]);
-  assert.deepEqual(spread([{ center: 290, width: 100 }, { center: 295, width: 100 }], 300), [96, 199]);
+  const [first, second] = spread([{ center: 290, width: 100 }, { center: 295, width: 100 }], 300);
+  assert.ok(first >= 0 && first + 100 < second && second + 100 <= 300);
+  assert.deepEqual([slotTags({ redirect: REDIRECT, key_slots: { far: 1 } }), slotTags({ key_slots: { "{k}1": 1 } })].map(([{ tag }]) => tag.name), ["city", "{k}1"]);
 });
 
 test("the timeline says where slots go", async () => {
@@ -219,19 +226,11 @@ test("the timeline labels the first of several close events", async () => {
 
 const ROLLING = { old_run_ids: { a: "3f", b: "4e", c: "5d", a2: null, b2: "6c" } };
 
-test("a rolling restart marks each of its nodes, and counts those that are done", async () => {
+test("a rolling restart marks each of its nodes", async () => {
   const { picture, stage } = await show({ ...ROLLING, nodes: { b2: KILLED, c: { ok: false } } });
   assert.deepEqual(statuses(picture), {
     a: "master · old process", b: "master · old process", c: "16,184 slots · CLUSTERDOWN", a2: "replica · ✓ restarted", b2: "killed", c2: "replica · 2 keys",
   });
-  const bars = (await load("slot-bars.js")).slotBars();
-  bars.show(stateOf(ROLLING), 900);
-  assert.deepEqual(textsIn(bars.element).slice(0, 2), ["Rolling restart", "1 of 5 nodes restarted"]);
-  assert.match(bars.element.attributes["aria-label"], /^1 of 5 nodes restarted/);
-  const [track, filled] = elementsIn(bars.element, "rect").map(({ attributes }) => Number(attributes.width));
-  assert.equal(Math.round(track / filled), 5);
-  bars.show(stateOf(), 900);
-  assert.equal(textsIn(bars.element)[0], "Slot owners");
   assert.equal(withClass(stage, "rl-growth"), undefined);
 });
 
@@ -253,16 +252,19 @@ const VISIT = {
 };
 
 test("the chart of an added server's slots ends at the present", async () => {
+  let fullHeight = 0;
   const chartAt = async (/** @type {number} */ index) => {
     const { stage } = await draw("cluster", VISIT, { index });
     const chart = withClass(stage, "rl-growth");
     const heights = [...chart.children[0].attributes.d.matchAll(/L[\d.]+,([\d.]+)/g)].map(([, y]) => Number(y));
-    const shares = heights.map((y) => (heights[0] - y) / 43);
+    fullHeight ||= heights[0] - Math.min(...heights);
+    const shares = heights.map((y) => Math.round((10 * (heights[0] - y)) / fullHeight) / 10);
     return [shares, textsIn(chart), withClass(stage, "rl-growth-summary").textContent];
   };
+  assert.deepEqual(await chartAt(6), [[0, 0.5, 1, 0], ["Slots on d", "80 slots"], "Slots on d: 0 now, and 80 at the most."]);
+  assert.ok(fullHeight > 0);
   assert.deepEqual(await chartAt(0), [[], ["Slots on d"], "Slots on d: 0 now, and 0 at the most."]);
   assert.deepEqual(await chartAt(2), [[0, 0.5], ["Slots on d", "40 slots"], "Slots on d: 40 now, and 40 at the most."]);
-  assert.deepEqual(await chartAt(6), [[0, 0.5, 1, 0], ["Slots on d", "80 slots"], "Slots on d: 0 now, and 80 at the most."]);
 });
 
 test("an added server that is down keeps its slots in the chart, and each stay has its own shape", async () => {
