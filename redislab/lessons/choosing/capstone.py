@@ -31,7 +31,7 @@ _FRAME_SECONDS = 0.5  # frames of a stack are large, and the drawing moves smoot
 
 def opening_views(seed: int) -> tuple[StackView, StatesView]:
     """Record a split between two racks and its repair; return the stack and proxy-2's states."""
-    with _stack("sim", seed) as lab:
+    with _stack("sim", seed, shards=1) as lab:
         writer = lab.writer(rate=40, clients=4)
         view = lab.view()
 
@@ -42,11 +42,11 @@ def opening_views(seed: int) -> tuple[StackView, StatesView]:
 
         run_for(2)
         view.watch.split_racks()
-        run_for(6)
+        run_for(6, every=0.25)  # the doomed writes pile up
         view.open_at(lab.now - _FRAME_SECONDS)
         view.watch.do(lab.heal)
         run_for(2)
-        run_for(8, every=1)  # the Sentinels wait before they demote the old masters
+        run_for(8, every=1)  # the Sentinels wait before they demote the old master
         run_for(4)
         # The lesson's text says that no write fails.
         expect(not writer.failed)
@@ -54,10 +54,16 @@ def opening_views(seed: int) -> tuple[StackView, StatesView]:
     view.suggest(
         ("sentinel-2", "SENTINEL get-master-addr-by-name shard-1"),
         ("proxy-1", "GET set-1:0"),
-        ("redis-4", "ROLE"),
+        ("redis-2", "ROLE"),
     )
     view.feature("split the racks", "heal all")
-    view.recorder.set_meta(opening={"buttons": 2})
+    view.recorder.set_meta(
+        opening={
+            "buttons": 2,
+            "omit": ["counts", "legend", "routine"],
+            "flags": ["partition", "heal"],
+        }
+    )
     return view, states
 
 

@@ -26,28 +26,28 @@ _OUTAGE_SECONDS = 9
 
 
 def opening_view(seed: int) -> ProxyView:
-    """Record a shard that dies under load and comes back."""
-    # This hash spreads the keys, and puts the named ones on redis-2. Its restart loses no data.
-    with RingLab(seed=seed, hash="crc32a", config={"appendonly": "yes"}) as stage:
-        for command in ("SET color red", "SET order new"):
-            stage.cli(command)
-        writer = stage.writer(rate=50, clients=4)
-        stage.run_for(0.01)  # until a client has connected
+    """Record a key that changes while its shard is down, and is read once the shard is back."""
+    # This hash puts the key on redis-2, whose restart loses no data.
+    with RingLab(
+        seed=seed, hash="crc32a", server_retry_timeout_ms=4000, config={"appendonly": "yes"}
+    ) as stage:
         view = stage.view()
-        view.watch.run_for(1.5)
+        view.watch.run_for(0.5)
+        stage.cli("SET color red")
+        view.watch.run_for(2)
         view.watch.kill("redis-2")
-        for command in ("SET color blue", "SET order paid"):
-            view.watch.run_for(1.25)
-            stage.cli(command)
-        view.watch.run_for(2.5)
-        view.open_at(stage.now - 0.2)
+        view.watch.run_for(1)
+        stage.cli("SET color blue")
+        view.watch.run_for(2)
         view.watch.restart("redis-2")
-        view.watch.run_for(4)
-    # The lesson's text says that hardly any writes fail.
-    expect(1 <= len(writer.failed) <= 5)
+        view.watch.run_for(1.5)
+        # The lesson's text says that the old value comes back.
+        expect(stage.cli("GET color") == '"red"')
+        view.watch.run_for(2)
+        view.open_at(stage.now)
     view.feature("kill a shard", "restart dead shards", "heal all")
-    view.recorder.set_meta(opening={"buttons": 2})
-    view.suggest(("proxy-1", "SET test new"), ("proxy-1", "GET test"), ("redis-2", "GET test"))
+    view.recorder.set_meta(opening={"buttons": 2, "omit": ["legend"], "flags": ["kill", "start"]})
+    view.suggest(("proxy-1", "GET color"), ("redis-1", "GET color"), ("proxy-1", "SET color green"))
     return view
 
 

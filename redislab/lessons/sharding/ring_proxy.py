@@ -62,6 +62,7 @@ def opening_view(seed: int) -> ProxyView:
         view.open_at(stage.now)
         view.watch.run_for(1.5)
     view.feature("start a client", "client", "add a shard")
+    view.recorder.set_meta(opening={"omit": ["legend"]})
     view.suggest(
         ("proxy-1", "SET test redis"),
         ("redis-2", "GET test"),

@@ -1,16 +1,17 @@
-// Clients, proxies and shards, and in a stack also replicas and Sentinels. Under the picture are the
-// shards' shares of the hash ring, and a timeline of faults and of what the clients saw.
+// Clients, proxies and shards, and in a stack also replicas and Sentinels. Under the picture is
+// a timeline of faults and of what the clients saw.
 //
 // The frames are described in proxy-model.js. `meta.loads` has each client's outcomes in buckets of
 // `meta.bucket` seconds: [number, answered, [[index into meta.errors, count]], missed].
 // Reads are drawn from those, and writes from `meta.writes` (timeline.js), unless the recording is too old to have it.
 
-import { drawingSize, html, setText, svg, useStyle } from "./dom.js";
+import { drawingSize, setText, svg, useStyle } from "./dom.js";
 import { eventTitle, faultTone } from "./event-text.js";
+import { scale } from "./kit.js";
 import { networkPicture } from "./network.js";
 import { faultLabel, withFaults } from "./node-labels.js";
 import { proxyCaption } from "./proxy-captions.js";
-import { grownHoldings, percent, poolChange, proxyNetwork, sentinelOpinions } from "./proxy-model.js";
+import { poolChange, proxyNetwork, sentinelOpinions } from "./proxy-model.js";
 import { outcomeKey } from "./signs.js";
 import { writesTimeline } from "./timeline.js";
 import { tr, trc, trn } from "./translate.js";
@@ -89,14 +90,14 @@ function outcomeChart(meta, start, end) {
   const seconds = Math.max(1, Math.ceil((end - start) / BARS_MAX / meta.bucket)) * meta.bucket;
   const bars = barsOf(meta, seconds).filter(({ since }) => since + seconds > start);
   const origin = meta.origin ?? start;
-  const most = Math.max(1, ...bars.map(({ hits, misses, errors }) => hits + misses + errors));
+  const heightOf = scale(0, Math.max(...bars.map(({ hits, misses, errors }) => hits + misses + errors)), 0, CHART_HEIGHT - BAR_HEIGHT_MIN);
   return !bars.length ? undefined : {
     height: CHART_HEIGHT,
     draw: (xOf, bottom, paint) => bars.map((bar) => {
       const [x, width] = [xOf(bar.since), Math.max(xOf(bar.since + seconds) - xOf(bar.since) - 1, 1)];
       let y = bottom;
       const blocks = READS.filter(([field]) => bar[field]).map(([field, outcome]) => {
-        const height = Math.max((bar[field] / most) * (CHART_HEIGHT - BAR_HEIGHT_MIN), outcome === "failed" ? BAR_HEIGHT_MIN : 0);
+        const height = Math.max(heightOf(bar[field]), outcome === "failed" ? BAR_HEIGHT_MIN : 0);
         y -= height;
         return paint(svg("rect", { x, y, width, height }), outcome);
       });
@@ -113,27 +114,6 @@ function stripsOf({ writes = [] }) {
   const spans = writes.toSorted((/** @type {any} */ a, /** @type {any} */ b) => a.since - b.since);
   const writers = [...new Set(spans.map(({ writer }) => writer))];
   return spans.map((span) => ({ ...span, writer: `#${writers.indexOf(span.writer) + 1}` }));
-}
-
-/** The hash ring laid out flat, with each shard's arcs gathered into one piece. */
-function shareBar() {
-  const [heading, bar] = [html("span", {}), html("div", {})];
-  const element = html("div", { class: "rl-shares", hidden: true }, heading, bar);
-  return {
-    element,
-    /** @param {State} state */
-    show({ shards, distribution, sentinels }) {
-      element.hidden = !distribution || Boolean(sentinels);
-      setText(heading, distribution === "ketama" ? tr("Share of the ring") : tr("Share of requests"));
-      while (bar.children.length > shards.length) bar.lastElementChild?.remove();
-      shards.forEach(({ name, share = 0 }, index) => {
-        const piece = /** @type {HTMLElement} */ (bar.children[index] ?? bar.appendChild(html("span", {})));
-        piece.style.flexGrow = String(share * 100);
-        piece.title = `${name} ${percent(share)}`;
-        setText(piece, share ? piece.title : "");
-      });
-    },
-  };
 }
 
 /** @type {(state: State, isReading: boolean) => import("./proxy-model.js").Counts} The reads and the writes so far. */
@@ -161,8 +141,6 @@ export default {
   /** @type {(stage: HTMLElement, first: Recording, context: import("./network.js").Context) => object} */
   mount(stage, first, context) {
     const picture = networkPicture(stage, context);
-    const shares = shareBar();
-    stage.append(shares.element);
     const timeline = writesTimeline(stage);
     const showReads = readTotals(timeline.footer);
     let recording = first;
@@ -200,8 +178,7 @@ export default {
         const { now } = context.player;
         const moment = momentOf({ time, state }, now);
         picture.show({ ...proxyNetwork(moment), ...withFaults(moment.state, proxyCaption(moment)) });
-        shares.show(state);
-        timeline.show(now, { ...moment.counts, ...lostCount(state, state) }, grownHoldings(state, recording.frames.find((frame) => frame.time > time)?.state, now));
+        timeline.show(now, { ...moment.counts, ...lostCount(state, state) }, state.holdings);
         showReads(moment.counts, moment.isReading);
       },
     };

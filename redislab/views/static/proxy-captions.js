@@ -5,7 +5,7 @@
 import { isCut } from "./network-layout.js";
 import { joinClauses } from "./node-labels.js";
 import { masterOf, poolChange } from "./proxy-model.js";
-import { joinList, joinSentences, tr, trc, trn } from "./translate.js";
+import { joinList, joinSentences, tr, trn } from "./translate.js";
 import { verdictOf } from "./write-result.js";
 
 /**
@@ -145,7 +145,7 @@ function addressTrouble({ state }) {
   const down = holders.find((proxy) => proxy.state !== "running");
   if (down) return tr("{condition}, but its host still has the virtual IP, until two health checks fail.", { condition: conditions([down]) });
   if (holders.length > 1) {
-    const proxies = holders.map(({ name }) => name).reduce((others, last) => trc("list", "{others} and {last}", { others, last }));
+    const proxies = joinList(holders.map(({ name }) => name));
     const areApart = holders.every((a) => holders.every((b) => a === b || isCut(state.cuts, a.name, b.name)));
     return areApart ? tr("{proxies} can't hear each other, so each claims the virtual IP.", { proxies }) : tr("{proxies} each claim the virtual IP.", { proxies });
   }

@@ -2,11 +2,10 @@
 //
 //   poolChange(event) -> what an event did to a shard
 //   sentinelOpinions(events, frameTime) -> what each Sentinel has concluded about a master
-//   grownHoldings(state, next, now) -> the servers' lanes between two frames
 //   proxyNetwork(moment) -> {nodes, links, cuts, layout}
 
-import { fit } from "./format.js";
 import { followedTags } from "./key-tag.js";
+import { fit } from "./kit.js";
 import { isCut, sidesOf } from "./network-layout.js";
 import { linkSet } from "./network-links.js";
 import { clientCount, joinPhrases, keyCount, processOutage as outage, stateLabel } from "./node-labels.js";
@@ -41,6 +40,7 @@ import { joinList, tr, trc, trn } from "./translate.js";
  * @property {import("./key-tag.js").Followed} [followed] the keys of the latest typed commands
  * @property {Record<string, string>} [routes] the shard to which a proxy has sent each of those keys, while that holds
  * @property {Record<string, string>} [written] the shard that got each key's latest SET
+ * @property {[key: string, value: string]} [read] what a typed GET has just returned
  * @property {[proxy: string, command: string]} [rejected] a typed command on which a proxy has just hung up
  * @property {import("./holdings.js").Holdings} [holdings] of the writes that were meant for `focus`
  * @property {string} [focus] a shard
@@ -68,11 +68,11 @@ import { joinList, tr, trc, trn } from "./translate.js";
  * @typedef {import("./network-nodes.js").NetworkNode & {shard?: string}} NetworkNode
  */
 
-const NOTE_KEY_COLUMNS = 12;
+const NOTE_KEY_WIDTH = 80;
 const CLIENTS_GLYPH = "M-11,-3h15v10h-15zM-13,10h19M-6,-6v-4h16v11h-3";
 const STAGES = ["+sdown", "+odown", "+try-failover", "+elected-leader"]; // log events, in the order of a failover
 
-export const percent = (/** @type {number} */ share) => `${Math.round(share * 100)}%`;
+const percent = (/** @type {number} */ share) => `${Math.round(share * 100)}%`;
 
 /** @type {(shard: Shard) => string} The server that should get the shard's requests. */
 export const masterOf = ({ name, master, servers }) => master || (servers?.find(({ role }) => role === "master") ?? servers?.[0])?.name || name;
@@ -115,21 +115,6 @@ export function sentinelOpinions(events, frameTime) {
   return opinions.sort((a, b) => STAGES.indexOf(b.kind) - STAGES.indexOf(a.kind));
 }
 
-/**
- * Let each stretch of writes grow toward its length in the next frame, so that the lanes keep up with the time axis.
- *
- * @type {(state: State, next: State | undefined, now: number) => State["holdings"]}
- */
-export function grownHoldings({ holdings }, next, now) {
-  if (!holdings || !next?.holdings) return holdings;
-  const later = next.holdings.lanes;
-  const lanes = Object.entries(holdings.lanes).map(([name, stretches]) => [name, stretches && stretches.map(([since, until, held, kind, client]) => {
-    const same = later[name]?.find((each) => each[0] === since && each[3] === kind && each[4] === client);
-    return [since, Math.max(until, Math.min(same?.[1] ?? until, now)), held, kind, client];
-  })]);
-  return { ...holdings, lanes: Object.fromEntries(lanes) };
-}
-
 /** @type {(shard: Shard, events: LabEvent[]) => Partial<NetworkNode>} */
 function ejection({ name, ejected }, events) {
   const event = ejected.length ? events.findLast((each) => each.kind === "eject" && poolChange(each)?.shard === name) : null;
@@ -137,15 +122,19 @@ function ejection({ name, ejected }, events) {
 }
 
 /** @type {(moment: Moment) => NetworkNode[]} */
-function clientNodes({ state, counts, before }) {
+function clientNodes(moment) {
+  const { state, counts, before } = moment;
   const recent = (/** @type {(keyof Counts)[]} */ ...names) => names.reduce((sum, name) => sum + counts[name] - before[name], 0);
   const [reads, writes, errors] = [recent("hits", "misses"), recent("acknowledged"), recent("errors", "refused")];
-  const activity = reads ? tr("{share} hits", { share: percent(recent("hits") / reads) }) : writes ? tr("writing") : "";
+  const activity = reads ? tr("{share} hits", { share: percent(recent("hits") / reads) }) : !writes ? "" : state.cuts.length ? tr("no errors") : tr("writing");
   const status = errors ? tr("{share} errors", { share: percent(errors / (reads + writes + errors)) }) : activity;
   const hosts = state.hosts?.length ? state.hosts : ["client"];
   const count = hosts.length > 1 || state.sentinels ? 1 : state.proxies.reduce((sum, { clients }) => sum + clients, 0);
   const several = count > 1 ? { title: clientCount(count), glyph: CLIENTS_GLYPH } : {};
-  return hosts.map((name) => ({ name, role: "client", state: "running", status, tone: errors ? OUTCOMES.failed.tone : "muted", ...several }));
+  const [key = "", value] = state.read ?? [];
+  const isStale = keysOf(state.routes?.[key] ?? "", moment).some((tag) => tag.name === key && tag.state === "stale");
+  const reading = value && !status ? { status: tr("reads {value}", { value }), tone: isStale ? OUTCOMES.stale.tone : "teal" } : {};
+  return hosts.map((name) => ({ name, role: "client", state: "running", status, tone: errors ? OUTCOMES.failed.tone : "muted", ...several, ...reading }));
 }
 
 /**
@@ -166,7 +155,7 @@ function keysOf(shard, { state: { followed = {}, written = {} }, frames, now }) 
 
 /** @type {(shard: Shard, moment: Moment) => NetworkNode[]} */
 function shardNodes(shard, moment) {
-  const { state, events } = moment;
+  const { state, events, opinions } = moment;
   const [keys, rate] = [keyCount(shard.keys), Math.round(shard.rate)];
   const detail = joinPhrases([
     shard.state !== "running" && tr("Its process is {state}", { state: shard.state === "paused" ? trc("process", "frozen") : stateLabel(shard.state) }),
@@ -182,11 +171,15 @@ function shardNodes(shard, moment) {
   const master = masterOf(shard);
   return shard.servers.map((server, index) => {
     const isMaster = server.role === "master" || (server.name === master && !server.role);
+    // During a failover, the second master is the replica that was just promoted.
+    const isDeposed = isMaster && server.name !== master && !opinions.some((each) => each.shard === shard.name);
+    const doomed = (state.holdings?.lanes[server.name] ?? []).reduce((sum, [, , held, kind]) => sum + (kind === "at risk" ? held : 0), 0);
     return {
       name: server.name, shard: shard.name, role: isMaster ? "master" : "replica", state: "running",
       tier: index ? "replica" : "master", // so that no server moves in a failover
       status: isMaster ? `${tr("master")} · ${shard.name}` : tr("replica"), tone: isMaster ? "blue" : "muted",
       detail: server.name === master ? joinPhrases([tr("The master of {shard}", { shard: shard.name }), detail]) : tr("Belongs to {shard}", { shard: shard.name }),
+      ...(isDeposed && doomed ? { status: trn("will lose {count} write", "will lose {count} writes", doomed), tone: OUTCOMES.lost.tone } : {}),
       ...outage(server.state), ...(server.name === master ? ejection(shard, events) : {}),
     };
   });
@@ -243,8 +236,9 @@ export function proxyNetwork(moment) {
     if (!isActive) return; // a standby proxy carries no requests, and its links would only clutter
     for (const { name } of clients) connect(name, proxy.name, "data", { tone: "blue" });
     for (const shard of state.shards) {
-      const routed = Object.entries(state.routes ?? {}).findLast(([, name]) => name === shard.name && state.proxies.length === 1);
-      const note = routed && !state.delays.length ? { note: `hash(${fit(routed[0], NOTE_KEY_COLUMNS, 1)})` } : {};
+      const routed = Object.entries(state.routes ?? {}).findLast(([, name]) => name === shard.name);
+      const share = shard.share && state.hosts?.length && !state.sentinels ? tr("share: {share}", { share: percent(shard.share) }) : "";
+      const note = state.proxies.length > 1 || state.delays.length ? {} : { note: routed ? `hash(${fit(routed[0], NOTE_KEY_WIDTH)})` : share };
       connect(proxy.name, shard.targets?.[proxy.name] ?? masterOf(shard), "data", { tone: "blue", isDown: shard.ejected.includes(proxy.name), ...note });
     }
   });

@@ -20,8 +20,9 @@ if TYPE_CHECKING:
 
 KEYS_MAX = 3
 COMMANDS_MAX = 20  # the latest, which are looked for in the journal
-REJECTION_SECONDS = 4.0  # for which a rejected command is shown
+REJECTION_SECONDS = 4.0  # for which a rejected command, or the reply to a GET, is shown
 FOCUS_SECONDS = 3.0  # for which a shard stays in focus after its trouble, to show the outcome
+_NOTHING = (-math.inf, "", "")
 
 
 class TypedCommands:
@@ -37,7 +38,7 @@ class TypedCommands:
         self._words: dict[bytes, list[str]] = {}  # by the bytes of the request
         self._routes: dict[str, str] = {}
         self._written: dict[str, str] = {}
-        self._rejected = (-math.inf, "", "")
+        self._rejected = self._read = _NOTHING
 
     def update(self) -> None:
         """Read the latest commands from the lab's history."""
@@ -66,9 +67,16 @@ class TypedCommands:
                 if name == "SET":
                     self._written[arguments[0]] = segment.target
 
+    def note_reply(self, request: Segment, value: str) -> None:
+        """Note the value with which a proxy has answered a request; "" if there was none."""
+        if words := self._words.get(request.data):
+            is_read = words[0] == "GET" and value
+            self._read = (request.sent, words[1], value) if is_read else _NOTHING
+
     def note_rejection(self, request: Segment) -> None:
         """Note that a proxy has answered a typed command by closing the connection."""
         self._rejected = (request.sent, request.target, self.name_of(request.data))
+        self._read = _NOTHING
 
     def state(self, ejected: Mapping[str, object]) -> dict[str, Json]:
         """Return what to add to a frame; `static/proxy-model.js` describes it.
@@ -84,7 +92,10 @@ class TypedCommands:
                 if not ejected.get(shard) and (shard == owner or ejected.get(owner)):
                     routes[key] = shard
         time, proxy, command = self._rejected
+        read_at, key, value = self._read
+        is_read = key in routes and self._lab.now < read_at + REJECTION_SECONDS
         state: dict[str, Json] = {
+            "read": [key, value] if is_read else None,
             "routes": routes,
             "written": {key: self._written[key] for key in self.keys if key in self._written},
             "rejected": [proxy, command] if self._lab.now < time + REJECTION_SECONDS else None,

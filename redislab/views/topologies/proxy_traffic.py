@@ -170,6 +170,7 @@ class ProxyTraffic(Traffic):
         decoded = asked and decode_reply(reply.data, asked._replace(category="request"), self.names)
         if asked is None or decoded is None:
             return
+        self.typed.note_reply(trip.request, "" if is_error or is_miss else decoded.text)
         is_prompt = reply.sent - trip.request.sent < PROMPT_REPLY_SECONDS
         time, hop = (trip.request.sent, 1 + bool(trip.forwarded)) if is_prompt else (reply.sent, 0)
         answer = trip.forwarded and self._replies.get((trip.forwarded.target, reply.source))

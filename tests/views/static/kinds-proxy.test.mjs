@@ -64,16 +64,10 @@ test("a proxy's bars stack each interval's hits, misses and errors", async () =>
     assertNear(actual, expected);
   assertRising(hits.left, hits.right, errors.left);
   assertRising(hits.height / 30, errors.height, hits.height); // a single error is enlarged
-  deepEqual(
-    [lines(view.run.spans, "since", "writer"), view.texts(".rl-shares span")],
-    [
-      ["1 #1", "2 #2"],
-      ["Share of the ring", "a 100%"],
-    ],
-  );
+  deepEqual(lines(view.run.spans, "since", "writer"), ["1 #1", "2 #2"]);
 });
 
-test("a proxy's timeline names the stack's own events, and its shares follow the pool", async () => {
+test("a proxy's timeline names the stack's own events", async () => {
   const events = [
     event(-1, "a", "kill"),
     event(0, "p", "hold"),
@@ -85,24 +79,12 @@ test("a proxy's timeline names the stack's own events, and its shares follow the
     event(9, "a", "kill"),
     event(10, "a", "start"),
   ];
-  const view = await mount(
-    "proxy",
-    [POOL, { ...POOL, distribution: "random", shards: POOL.shards.slice(0, 1) }],
-    { times: [0, 9], index: 0, events, meta: { bucket: 1 } },
-  );
+  const view = await mount("proxy", [POOL, POOL], { times: [0, 9], events, meta: { bucket: 1 } });
   deepEqual(
     [lines(view.run.marks, "tone", "label"), view.run.chart],
     [
       ["amber IP to p", "teal reload", "violet +odown", "teal", "teal reload", "red kill a"],
       undefined,
     ],
-  );
-  deepEqual(
-    [
-      view.seek(1).texts(".rl-shares > span"),
-      view.all(".rl-shares div span").length,
-      view.one(".rl-shares").hidden,
-    ],
-    [["Share of requests"], 1, false],
   );
 });

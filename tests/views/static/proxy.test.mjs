@@ -139,9 +139,22 @@ test("a dead shard keeps the keys that it was last seen with, and a newer copy m
   assert.deepEqual(picture.links.map((/** @type {any} */ { note }) => note), ["", "", "hash(x)"]);
 });
 
-test("a lane grows toward the next frame, but changes its kind only with that frame", async () => {
-  const { grownHoldings } = await load("proxy-model.js");
-  const now = { holdings: { master: "m", lanes: { m: [[0, 1, 4, "held", 0]], r: [[0, 1, 4, "held", 0]], s: null } } };
-  const next = { holdings: { master: "m", lanes: { m: [[0, 2, 8, "held", 0]], r: [[0, 2, 0, "missing", 0]], s: null } } };
-  assert.deepEqual(grownHoldings(now, next, 1.5).lanes, { ...now.holdings.lanes, m: [[0, 1.5, 4, "held", 0]] });
+test("the client shows what a typed GET returned, in red if that copy is stale", async () => {
+  const followed = { x: { a: { value: "1" }, b: { value: "2" } } };
+  for (const [shard, value, tone] of [["a", "1", "red"], ["b", "2", "teal"]]) {
+    const { picture: { nodes: [client] } } = await ring({ followed, written: { x: "b" }, routes: { x: shard }, read: ["x", value] });
+    assert.deepEqual([client.status, client.tone], [`reads ${value}`, tone]);
+  }
+});
+
+test("under load, the link to each shard on the ring has its share", async () => {
+  const { picture } = await ring({ hosts: ["client"], nodes: { a: { share: 0 }, b: { share: 1 } } });
+  assert.deepEqual(picture.links.map((/** @type {any} */ { note }) => note), ["", "", "share: 100%"]);
+});
+
+test("a master says what it will lose, but only once it has been replaced", async () => {
+  const holdings = { master: "r", lanes: { m: [[0, 1, 4, "held", 0], [1, 2, 7, "at risk", 0]], r: [[0, 1, 4, "held", 0]] } };
+  const split = { nodes: { r: { role: "master" }, a: { master: "r" } }, holdings };
+  const views = await Promise.all([split, { ...split, events: logged("+odown") }, { holdings }].map(stack));
+  assert.deepEqual(views.map(({ picture }) => statuses(picture).m), ["will lose 7 writes", "master · a", "master · a"]);
 });

@@ -36,6 +36,15 @@ def test_latest_typed_keys_are_followed_to_their_shards():
         assert list(state["written"]) == ["user", "cart"]
 
 
+def test_reply_to_a_get_is_shown_until_the_next_command_or_for_a_while():
+    with RingLab() as lab:
+        view = lab.view()
+        assert "read" not in state_after(view, "GET cart")
+        assert state_after(view, "SET cart 3", "GET cart")["read"] == ["cart", "3"]
+        assert "read" not in state_after(view, "SET cart 4")
+        assert "read" not in state_after(view, "GET cart", seconds=REJECTION_SECONDS + 0.1)
+
+
 def test_rejected_command_is_shown_for_a_while():
     with RingLab() as lab:
         view = lab.view()
