@@ -36,12 +36,13 @@ Step = Literal["read", "work", "command"]
 
 
 class Workers:
-    """Three workers that compete for one lock, and the row that they update.
+    """Workers that compete for one lock, and the row that they update.
 
     Args:
         lab: The lab with the Redis servers.
         strategy: The lock.
         servers: The names of the servers that the lock lives on.
+        names: The names of the workers.
 
     Attributes:
         lab: The lab with the Redis servers.
@@ -61,7 +62,13 @@ class Workers:
         error: The first error in the strategy's code, which has ended its worker.
     """
 
-    def __init__(self, lab: Lab, strategy: LockStrategy, servers: Sequence[str]) -> None:
+    def __init__(
+        self,
+        lab: Lab,
+        strategy: LockStrategy,
+        servers: Sequence[str],
+        names: Sequence[str] = WORKER_NAMES,
+    ) -> None:
         self.lab = lab
         self.strategy = strategy
         self.servers = list(servers)
@@ -77,7 +84,7 @@ class Workers:
         self.calls = LockCalls(lab, strategy)
         self._tasks: set[asyncio.Task[None]] = set()
         self._sequence = count(1).__next__
-        self.members = {name: Worker(self, name) for name in WORKER_NAMES}
+        self.members = {name: Worker(self, name) for name in names}
 
     @property
     def holders(self) -> list[Worker]:

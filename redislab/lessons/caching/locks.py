@@ -36,7 +36,8 @@ _TOKENS_IN_A_ROW = 4
 
 def opening_view(seed: int) -> LockView:
     """Freeze a lock's holder until it overwrites the next holder's work."""
-    view = LockView(seed)
+    view = LockView(seed, workers=2)
+    view.recorder.set_meta(opening={"omit": ["routine", "legend"]})
     view.watch.advance_time(1.8)
     view.watch.freeze_holder()
     view.watch.advance_time(5.0)

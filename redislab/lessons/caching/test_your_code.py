@@ -56,17 +56,10 @@ def opening_lab(seed: int) -> ApplicationView:
         "bad",
     )
     view.watch.run_for(5)
-    # The new master has begun to serve old prices, and most recent requests have failed.
-    stale: list[Any] = [x for x in view.recording.frames if _has_served_stale(x.state)]
-    failing = [x for x in stale if (x.state["failure_rate"] or 0) > 0.5]
-    view.open_at((failing[-1] if failing else stale[0]).time)
+    view.open_at(view.recording.frames[-1].time)  # both strips show their failure
     view.feature(action, "flush the cache", "traffic")
     view.suggest_on_master("ROLE", "GET product:1")
     return view
-
-
-def _has_served_stale(state: Any) -> bool:
-    return "failed_delete" in state and state["totals"]["stale"] > 0
 
 
 def seeds_figure() -> Figure:

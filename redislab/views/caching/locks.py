@@ -1,4 +1,4 @@
-"""The opening lab of the lesson on locks: three workers, the lock in Redis, and the protected row.
+"""The opening lab of the lesson on locks: workers, the lock in Redis, and the protected row.
 
 The lock is built in, because a recording carries no code. It always runs in a simulation. A task in
 the lab polls the servers, so recording a frame changes nothing and a replay is exact.
@@ -17,7 +17,7 @@ from redislab.caching.locks.faults import promote_replica, rejoin, restart_in_ro
 from redislab.caching.locks.report import overlapping
 from redislab.caching.locks.resource import Resource, Row
 from redislab.caching.locks.strategy import LockStrategy
-from redislab.caching.locks.workers import Worker, Workers
+from redislab.caching.locks.workers import WORKER_NAMES, Worker, Workers
 from redislab.i18n import tr, tr_label, tr_noop, trc
 from redislab.i18n.records import tr_record
 from redislab.labs.core.refusals import refusal, translated_refusal
@@ -58,6 +58,7 @@ class LockWatch(ScriptedLabWatch):
 
     Args:
         seed: The seed for all random choices.
+        workers: The number of workers, 2 or 3.
 
     Attributes:
         workers: The workers and their row.
@@ -67,15 +68,17 @@ class LockWatch(ScriptedLabWatch):
 
     lab: ReplicationLab
 
-    def __init__(self, seed: int = 0) -> None:
+    def __init__(self, seed: int = 0, *, workers: int = 3) -> None:
+        if workers not in {2, 3}:
+            raise ValueError(f"workers must be 2 or 3, not {workers!r}")
         super().__init__(ReplicationLab("sim", replicas=1, seed=seed, config={"save": '""'}))
-        self.script = Script(lambda: self.lab.now, {"seed": seed})
+        self.script = Script(lambda: self.lab.now, {"seed": seed, "workers": workers})
         self.is_fenced = False
         strategy = LockStrategy(_acquire, _release, on_read=self._fence, on_write=self._fence)
-        self.workers = Workers(self.lab, strategy, list(self.lab.nodes)[:1])
+        self.workers = Workers(self.lab, strategy, list(self.lab.nodes)[:1], WORKER_NAMES[:workers])
         self.recorder = Recorder(
             "locks",
-            tr("Three workers, one lock, and the counter that it protects"),
+            tr("Workers, one lock, and the counter that it protects"),
             now=lambda: self.lab.now,
             sample=dict,
             meta={"ttl": TTL_MS / 1000},
@@ -267,10 +270,11 @@ class LockWatch(ScriptedLabWatch):
 
 
 class LockView(LabView[Lab]):
-    """Three workers that share a lock with a two-second TTL, on a simulated master and replica.
+    """Workers that share a lock with a two-second TTL, on a simulated master and replica.
 
     Args:
         seed: The seed for all random choices.
+        workers: The number of workers, 2 or 3.
 
     Attributes:
         watch: The watch that records the lab and performs the reader's actions.
@@ -280,8 +284,8 @@ class LockView(LabView[Lab]):
     featured = ("freeze the holder", "fail over", "fencing tokens")
     hint = tr_noop("Click a worker or a server to freeze or kill it, or a link to cut it.")
 
-    def __init__(self, seed: int = 0) -> None:
-        watch = LockWatch(seed)
+    def __init__(self, seed: int = 0, *, workers: int = 3) -> None:
+        watch = LockWatch(seed, workers=workers)
         super().__init__(watch)
         self._prompt.keep_suggesting(
             lambda frame: [(str(frame.state["master"]), line) for line in _SUGGESTIONS]
@@ -290,7 +294,8 @@ class LockView(LabView[Lab]):
     @classmethod
     def from_script(cls, script_data: Mapping[str, Any], time: float) -> LockView:
         """Return the view that results from replaying a script up to a time of the lab's clock."""
-        view = cls(script_data["made"]["seed"])
+        made = script_data["made"]
+        view = cls(made["seed"], workers=made.get("workers", 3))
         try:
             replay_script(view.watch, script_data, time)
         except BaseException:

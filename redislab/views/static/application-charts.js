@@ -3,9 +3,10 @@
 
 import { svg } from "./dom.js";
 import { shownEvent } from "./event-text.js";
-import { fit, format } from "./format.js";
+import { format } from "./format.js";
+import { fit, note, scale, textWidth } from "./kit.js";
 import { MESSAGES, OUTCOMES } from "./signs.js";
-import { columns as columnsOf, joinList, tr, trc } from "./translate.js";
+import { joinList, tr, trc } from "./translate.js";
 
 /**
  * @typedef {import("./run-chart.js").Frame} Frame
@@ -24,27 +25,32 @@ import { columns as columnsOf, joinList, tr, trc } from "./translate.js";
 const GAP = 8;
 const HEIGHT = 88;
 const LETTER_HEIGHT = 10;
-const LETTER_WIDTH = 6.3;
-const WIDE_LETTER_EXTRA = 0.6; // in letters
 const MARK_GAP = 12; // so that two labels don't read as one phrase
+const MARK_WIDTH_MAX = 84;
 const MARK_LABEL_HEIGHT = 9; // that the labels take from a chart, besides its padding
 const NARROW_CHART_WIDTH = 170;
 const PADDING = 8;
 const SPAN_MIN = 5; // seconds on the time axis of a run that has just begun
 
-const percent = (/** @type {number} */ share) => (share > 0 && share < 0.005 ? "<1%" : `${Math.round(share * 100)}%`);
+/** @type {(share: number) => string} */
+export const percent = (share) => (share > 0 && share < 0.005 ? "<1%" : `${Math.round(share * 100)}%`);
+/** @type {(seconds: number) => string} */
+export const latency = (seconds) => format.seconds(Number(seconds.toPrecision(2)));
+
+/** @type {(d: string) => SVGElement} */
+const dotted = (d) => svg("path", { class: "rl-chart-mark", "data-tone": "muted", d });
 
 /**
- * Return the center and baseline of a limit's label: next to the limit, where the line crosses it least.
+ * Return the start and baseline of a limit's label: next to the limit, where the line crosses it least.
  *
  * @type {(points: number[][], width: number, limitY: number, area: {left: number, right: number, floor: number}) => {x: number, y: number}}
  */
 function labelSpot(points, width, limitY, { left, right, floor }) {
   const baselines = [limitY - 4, limitY + LETTER_HEIGHT + 2].filter((y) => y <= floor);
-  const spots = baselines.flatMap((y) => [1, 0, 0.75, 0.5, 0.25].map((share) => ({ x: left + width / 2 + share * (right - left - width), y })));
+  const spots = baselines.flatMap((y) => [1, 0, 0.75, 0.5, 0.25].map((share) => ({ x: left + share * (right - left - width), y })));
   const crossings = spots.map(({ x, y }) => points.slice(1).filter(([toX, toY], index) => {
     const [fromX, fromY] = points[index];
-    return toX >= x - width / 2 && fromX <= x + width / 2 && Math.max(fromY, toY) >= y - LETTER_HEIGHT && Math.min(fromY, toY) <= y;
+    return toX >= x && fromX <= x + width && Math.max(fromY, toY) >= y - LETTER_HEIGHT && Math.min(fromY, toY) <= y;
   }).length);
   return spots[crossings.indexOf(Math.min(...crossings))];
 }
@@ -53,7 +59,7 @@ function labelSpot(points, width, limitY, { left, right, floor }) {
 function markLabel(event, meta) {
   const { kind, detail } = shownEvent(event, meta);
   if (["command", "operator"].includes(event.kind)) return detail.split(" ")[0];
-  if (event.kind === "deploy") return fit(detail, 13, 1);
+  if (event.kind === "deploy") return fit(detail, MARK_WIDTH_MAX);
   /** @type {Record<string, string>} */
   const labels = { "+promoted-slave": tr("new master"), kill: trc("lock mark", "crash") };
   return labels[event.kind] ?? kind;
@@ -77,7 +83,7 @@ export function placeMarks(marks, left, right) {
   const placed = [];
   let end = right;
   for (const [at, { x, label }] of [...marks.entries()].toReversed()) {
-    const size = (columnsOf(label) + WIDE_LETTER_EXTRA * (label.match(/[mwA-Z]/g)?.length ?? 0)) * LETTER_WIDTH;
+    const size = textWidth(label);
     const before = marks[at - 1]?.x ?? -Infinity;
     const from = Math.max(Math.min(Math.max(x - size / 2, Math.min(before + MARK_GAP, x - 2)), end - size), left);
     if (from + size > end + 0.01 || from + size < x - 2) continue;
@@ -85,6 +91,19 @@ export function placeMarks(marks, left, right) {
     end = from - MARK_GAP;
   }
   return placed;
+}
+
+/**
+ * Return a dotted line and a label for each mark from `start` to `now`.
+ *
+ * @param {Mark[]} marks
+ * @param {(time: number) => number} xOf
+ * @param {{start: number, now: number, left: number, right: number, top: number, bottom: number, y: number}} area `y` is that of the labels
+ */
+export function markParts(marks, xOf, { start, now, left, right, top, bottom, y }) {
+  const past = marks.filter(({ time }) => time >= start && time <= now);
+  return placeMarks(past.map(({ time, label }) => ({ x: xOf(time), label })), left, right)
+    .flatMap(({ x, from, label }) => [dotted(`M${x},${top}V${bottom}`), note(from, y, label)]);
 }
 
 /** @type {(state: any, isNearCapacity: boolean) => Gauge[]} */
@@ -95,7 +114,7 @@ const gaugesOf = ({ database, timeout }, isNearCapacity) => [
     top: Math.min(database.capacity * 1.6, isNearCapacity ? Infinity : 40),
     limit: isNearCapacity ? { value: database.capacity, label: tr("capacity {rate}/s", { rate: format.exact(database.capacity) }) } : undefined,
   },
-  { title: tr("Latency p99"), shortTitle: "p99", field: "p99", tone: "violet", text: (seconds) => format.seconds(Number(seconds.toPrecision(2))), top: Math.min(timeout ?? 0.1, 0.1) },
+  { title: tr("Latency p99"), shortTitle: "p99", field: "p99", tone: "violet", text: latency, top: Math.min(timeout ?? 0.1, 0.1) },
   { title: trc("share of requests", "Failures"), field: "failure_rate", tone: OUTCOMES.failed.tone, text: percent, top: 1 },
 ];
 
@@ -103,33 +122,27 @@ const gaugesOf = ({ database, timeout }, isNearCapacity) => [
 function chart({ title, shortTitle = title, field, tone, text, top: topMin, limit }, frames, index, marks, box) {
   const [left, right, ceiling, floor] = [box.x + PADDING, box.x + box.width - PADDING, box.y + 30, box.y + box.height - PADDING - (marks.length ? MARK_LABEL_HEIGHT : 0)];
   const [start, now] = [frames[0].time, frames[index].time];
-  const span = Math.max(frames[frames.length - 1].time - start, SPAN_MIN);
-  const top = Math.max(topMin, ...frames.map(({ state }) => state[field] ?? 0));
-  const xOf = (/** @type {number} */ time) => (left + ((time - start) / span) * (right - left)).toFixed(1);
-  const yOf = (/** @type {number} */ value) => floor - (value / top) * (floor - ceiling);
-  /** @type {string[][][]} the points of each stretch without a gap */
-  const stretches = [[]];
-  for (const { time, state } of frames.slice(0, index + 1)) {
-    if (state[field] === null) stretches.push([]);
-    else stretches[stretches.length - 1].push([xOf(time), yOf(state[field]).toFixed(1)]);
-  }
-  const lines = stretches.filter((points) => points.length);
+  const xOf = scale(start, Math.max(frames[frames.length - 1].time, start + SPAN_MIN), left, right);
+  const yOf = scale(0, Math.max(topMin, ...frames.map(({ state }) => state[field] ?? 0)), floor, ceiling);
+  const points = frames.map(({ time, state }) => (state[field] === null ? null : [xOf(time), yOf(state[field])]));
+  /** @type {number[][][]} the points of each stretch without a gap */
+  const lines = [];
+  points.slice(0, index + 1).forEach((point, at) => {
+    if (point && points[at - 1]) lines[lines.length - 1].push(point);
+    else if (point) lines.push([point]);
+  });
   const latest = frames[index].state[field];
-  const run = frames.filter(({ state }) => state[field] !== null).map(({ time, state }) => [Number(xOf(time)), yOf(state[field])]);
-  const spot = limit && labelSpot(run, columnsOf(limit.label) * LETTER_WIDTH, yOf(limit.value), { left, right, floor });
-  const placed = placeMarks(marks.filter(({ time }) => time >= start && time <= now).map(({ time, label }) => ({ x: Number(xOf(time)), label })), box.x + 3, box.x + box.width - 3);
+  const spot = limit && labelSpot(points.filter((point) => point !== null), textWidth(limit.label), yOf(limit.value), { left, right, floor });
   return svg(
     "g", { "data-tone": tone },
     svg("rect", { class: "rl-app-card", rx: 8, ...box }),
-    svg("text", { class: "rl-app-title", x: left, y: box.y + 19 }, box.width < NARROW_CHART_WIDTH ? shortTitle : title),
+    note(left, box.y + 19, box.width < NARROW_CHART_WIDTH ? shortTitle : title),
     svg("text", { class: "rl-app-value", x: right, y: box.y + 20, "text-anchor": "end" }, latest === null ? "–" : text(latest)),
-    svg("path", { class: "rl-app-mark", d: placed.map(({ x }) => `M${x},${ceiling - 3}V${floor + 3}`).join("") }),
-    placed.map(({ from, label }) => svg("text", { class: "rl-app-title", x: from, y: floor + 13 }, label)),
-    svg("path", { class: "rl-app-area", d: lines.map((points) => `M${points[0][0]},${floor}L${points.join("L")}V${floor}z`).join("") }),
-    svg("path", { class: "rl-app-line", d: lines.map((points) => `M${points.join("L")}`).join("") }),
-    limit ? svg("path", { class: "rl-app-capacity", d: `M${left},${yOf(limit.value)}H${right}` }) : null,
-    limit && spot ? svg("text", { class: "rl-app-note", x: spot.x, y: spot.y, "text-anchor": "middle" }, limit.label) : null,
-    latest === null ? null : svg("circle", { class: "rl-app-now", cx: xOf(now), cy: yOf(latest), r: 3 }),
+    markParts(marks, xOf, { start, now, left: box.x + 3, right: box.x + box.width - 3, top: ceiling - 3, bottom: floor + 3, y: floor + 13 }),
+    svg("path", { class: "rl-app-area", d: lines.map((line) => `M${line[0][0]},${floor}L${line.join("L")}V${floor}z`).join("") }),
+    svg("path", { class: "rl-chart-line", "data-tone": tone, d: lines.map((line) => `M${line.join("L")}`).join("") }),
+    spot ? [dotted(`M${left},${yOf(limit.value)}H${right}`), svg("text", { class: "rl-lane-halo", "data-tone": "muted", ...spot }, limit.label)] : null,
+    latest === null ? null : svg("circle", { "data-tone": tone, cx: xOf(now), cy: yOf(latest), r: 3 }),
   );
 }
 
@@ -144,13 +157,15 @@ function chart({ title, shortTitle = title, field, tone, text, top: topMin, limi
 export function dashboard(frames, index, marks, width, { ownGauges, height = HEIGHT } = {}) {
   const { state } = frames[index];
   const gauges = ownGauges ?? gaugesOf(state, frames.some((frame) => frame.state.queries > state.database.capacity / 2));
-  const columns = width < 640 ? 2 : gauges.length % 4 ? 3 : 4;
+  const columns = width < 640 ? 2 : gauges.length;
   const size = (width - GAP * (columns - 1)) / columns;
-  const readings = gauges.map(({ title, field, text }) => tr("{title}: {value}", { title, value: state[field] === null ? tr("no data") : text(state[field]) }));
+  // Failures come last, and their place stays empty until there is one.
+  const shown = gauges.filter(({ field }) => field !== "failure_rate" || frames.some((frame, at) => at <= index && frame.state[field]));
+  const readings = shown.map(({ title, field, text }) => tr("{title}: {value}", { title, value: state[field] === null ? tr("no data") : text(state[field]) }));
   return {
     height: Math.ceil(gauges.length / columns) * (height + GAP) - GAP + 4,
     description: joinList(readings, { conjunction: false }),
-    parts: gauges.map((gauge, at) => chart(gauge, frames, index, marks, {
+    parts: shown.map((gauge, at) => chart(gauge, frames, index, marks, {
       x: (at % columns) * (size + GAP), y: Math.floor(at / columns) * (height + GAP), width: size, height,
     })),
   };

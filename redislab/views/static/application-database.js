@@ -2,9 +2,10 @@
 // and its queue, and the line behind a slow command at Redis. Each waiting request is a dot.
 
 import { svg } from "./dom.js";
-import { fit, format } from "./format.js";
+import { format } from "./format.js";
+import { fit, MONO, textWidth } from "./kit.js";
 import { messageSign } from "./signs.js";
-import { columns as columnsOf, tr, trc } from "./translate.js";
+import { tr, trc } from "./translate.js";
 
 /**
  * `database_state` in views/caching/frames.py.
@@ -13,7 +14,6 @@ import { columns as columnsOf, tr, trc } from "./translate.js";
  */
 
 const CELL = 10; // px from one dot of the queue to the next
-const LETTER_WIDTH = 7.3; // of 12 px monospace
 const ROWS = 4;
 const QUEUE_LINGER_SECONDS = 2; // so that a reader sees it empty, and it doesn't flicker
 const WORKERS_SHOWN_MAX = 12;
@@ -33,8 +33,7 @@ function cylinder({ workers, busy }, { x, y, width, height }) {
   const rows = Math.ceil(shown / columns);
   const pitch = Math.min((width - 8) / columns, (height - 22) / rows, 19);
   return [
-    svg("path", { class: "rl-app-database", d: `M${x},${y + lid}${arc(1, width)}v${height - 2 * lid}${arc(1, -width)}z` }),
-    svg("path", { class: "rl-app-lid", d: `M${x},${y + lid}${arc(0, width)}` }),
+    svg("path", { class: "rl-app-database", d: `M${x},${y + lid}v${height - 2 * lid}${arc(0, width)}V${y + lid}${arc(0, -width)}${arc(0, width)}` }),
     ...Array.from({ length: shown }, (_, index) => svg("circle", {
       class: index < Math.round((busy / workers) * shown) ? "rl-app-worker rl-app-busy" : "rl-app-worker",
       cx: x + radius + ((index % columns) - (columns - 1) / 2) * pitch,
@@ -53,7 +52,7 @@ function queue({ queued, abandoned, limit }, box) {
   // The users of the oldest queries have given up.
   const dots = Array.from({ length: shown }, (_, index) =>
     messageSign(index < firstLive ? "error" : "request", right - (Math.floor(index / ROWS) + 0.5) * CELL, box.y + 7 + (index % ROWS) * CELL, 0.6));
-  const parts = [svg("rect", { class: "rl-app-queue", rx: 6, ...box, "data-full": queued > shown }), ...dots];
+  const parts = [svg("rect", { class: "rl-chart-track", rx: 6, ...box, "data-full": queued > shown }), ...dots];
   if (limit !== null && limit <= columns * ROWS) {
     parts.push(svg("path", { class: "rl-app-limit", d: `M${right - Math.ceil(limit / ROWS) * CELL - 1},${box.y - 3}v${box.height + 6}` }));
   }
@@ -73,8 +72,8 @@ export function hasQueue(frames, index) {
 
 /** @type {(line: {command: string, waiting: number}, layout: import("./application-layout.js").ApplicationLayout) => SVGElement[]} */
 export function lineParts({ command, waiting }, { line, isNarrow }) {
-  const name = fit(isNarrow ? command.split(" ")[0] : command, line.width * 0.45, LETTER_WIDTH);
-  const width = columnsOf(name) * LETTER_WIDTH + 12;
+  const name = fit(isNarrow ? command.split(" ")[0] : command, line.width * 0.45, MONO);
+  const width = textWidth(name, MONO) + 12;
   const head = { ...line, x: line.x + line.width - width, width };
   const count = trc("requests", "{count} waiting", { count: format.exact(waiting) });
   return [svg("g", { role: "img", "aria-label": tr("{count} behind {command}", { count, command }) },
@@ -84,8 +83,8 @@ export function lineParts({ command, waiting }, { line, isNarrow }) {
     svg("text", { class: "rl-net-status", "data-tone": "red", x: line.x + 2, y: isNarrow ? line.y - 3 : line.y + line.height + 15 }, count))];
 }
 
-/** @type {(database: Database, layout: import("./application-layout.js").ApplicationLayout, showsQueue?: boolean) => SVGElement[]} */
-export function databaseParts(database, layout, showsQueue = true) {
+/** @type {(database: Database, layout: import("./application-layout.js").ApplicationLayout, showsQueue: boolean) => SVGElement[]} */
+export function databaseParts(database, layout, showsQueue) {
   const { workers, busy, queued, abandoned, limit, capacity } = database;
   const { isNarrow, queue: lane, database: box } = layout;
   const baseline = lane.y + lane.height / 2 + 41;

@@ -34,8 +34,7 @@ export function applicationLayout(names, width, sentinelCount = 0, extraHeight =
   const perRow = Math.max(2, Math.floor(width / (isNarrow ? 84 : 104)));
   const split = names.length - (names.length > perRow ? sentinelCount : 0);
   const rows = [names.slice(0, split), names.slice(split)].flatMap((group) => evenRows(group, perRow));
-  const rowCount = rows.length;
-  const y = extraHeight + (isNarrow ? 0 : 36) + (names.length === 1 ? 132 : 74 + rowCount * ROW_HEIGHT + (isNarrow ? 0 : tagHeight));
+  const y = extraHeight + (isNarrow ? 0 : 36) + (names.length === 1 ? 132 : 74 + rows.length * ROW_HEIGHT + (isNarrow ? 0 : tagHeight));
   const [usersX, applicationX] = isNarrow ? [30, width * 0.36] : [56, width * 0.3];
   /** @type {Map<string, Place>} */
   const places = new Map([
@@ -62,6 +61,6 @@ export function applicationLayout(names, width, sentinelCount = 0, extraHeight =
   const lineX = isNarrow ? 2 : usersX - 21;
   const line = { x: lineX, y: (isNarrow ? 37 : 34) + drop - QUEUE_HEIGHT / 2, width: (places.get(names[0])?.x ?? 0) - 26 - lineX, height: QUEUE_HEIGHT };
   // On a phone, the charts make room for a second row of nodes.
-  const chartHeight = isNarrow && rowCount > 1 ? SHORT_CHART_HEIGHT : undefined;
+  const chartHeight = isNarrow && rows.length > 1 ? SHORT_CHART_HEIGHT : undefined;
   return { places, panels: [], height: y + 62, queue, database, line, isNarrow, chartHeight };
 }

@@ -3,14 +3,14 @@
 
 import { svg } from "./dom.js";
 import { followedTags, TAG_GAP, TAG_HEIGHT, tagElement, tagWidth } from "./key-tag.js";
+import { MONO, textWidth } from "./kit.js";
 import { messageSign, OUTCOMES } from "./signs.js";
-import { columns, tr } from "./translate.js";
+import { tr } from "./translate.js";
 
 /** @typedef {import("./application-layout.js").ApplicationLayout} Layout */
 
 export const ROW_TAG_HEIGHT = TAG_HEIGHT + TAG_GAP;
 const DATABASE = "database";
-const LETTER_WIDTH = 7.3; // of 12 px monospace
 const LINE_HEIGHT = 15;
 
 /** @type {(left: number, size: number, width: number) => number} Move something until it is within the picture. */
@@ -22,7 +22,7 @@ function failedDelete(key, hasNoRetry, server, { places, isNarrow }, width) {
   if (!from || !to) return null;
   const text = tr("{command} failed", { command: isNarrow ? "DEL" : `DEL ${key}` });
   const outlook = hasNoRetry ? (isNarrow ? tr("no retry") : tr("no retry queued")) : "";
-  const size = Math.max(columns(text), columns(outlook)) * LETTER_WIDTH + 24;
+  const size = Math.max(textWidth(text, MONO), textWidth(outlook, MONO)) + 24;
   const height = TAG_HEIGHT + (outlook ? LINE_HEIGHT : 0);
   const [x, y] = [within((from.x + to.x) / 2 - size - 20, size, width), (from.y + to.y) / 2 - height / 2];
   const { tone } = OUTCOMES.failed;
@@ -41,6 +41,7 @@ function failedDelete(key, hasNoRetry, server, { places, isNarrow }, width) {
  * @returns {SVGElement[]}
  */
 export function rowParts(frame, layout, width, showsTtl) {
+  /** @type {import("./kind-application.js").State} */
   const { nodes, failed_delete: failedKey, no_retry: hasNoRetry = false } = frame.state;
   const { places, database, isNarrow } = layout;
   /** @type {(holder: string, leftOf: (size: number) => number, y: number, room: number) => SVGElement[]} */
@@ -52,13 +53,11 @@ export function rowParts(frame, layout, width, showsTtl) {
     const name = holder === DATABASE ? tr("database") : holder;
     return svg("g", { role: "group", "aria-label": isShort ? `${name} ${whole.name}` : name }, tagElement(tag, { x: within(leftOf(size), size, width), y, room }));
   });
-  /** @type {import("./kind-application.js").CacheNode[]} */
-  const servers = nodes;
-  const masters = servers.filter(({ role }) => role === "master");
+  const masters = nodes.filter(({ role }) => role === "master");
   // An old master that is down or cut off is where the delete went.
   const target = masters.find(({ state }) => state !== "running") ?? masters[0];
   return [
-    ...servers.flatMap(({ name }) => {
+    ...nodes.flatMap(({ name }) => {
       const { x = 0, y = 0, label } = places.get(name) ?? {};
       if (label === "right" && isNarrow) return tagsOf(name, (size) => x - size / 2, y - 22 - ROW_TAG_HEIGHT, width);
       return label === "right" ? tagsOf(name, () => x + 30, y + 20, width - x - 31) : tagsOf(name, (size) => x - size / 2, y - 60 - ROW_TAG_HEIGHT, width);

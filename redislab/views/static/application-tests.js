@@ -1,29 +1,26 @@
 // Two tests under the application picture (kind-application.js), in place of its dashboard. Each is a strip on
 // the time axis, which says whether its assertion held for the second of traffic up to that moment.
 
-import { placeMarks } from "./application-charts.js";
-import { NARROW_WIDTH } from "./application-layout.js";
+import { markParts } from "./application-charts.js";
 import { svg } from "./dom.js";
-import { format } from "./format.js";
-import { note } from "./run-chart.js";
+import { BOLD, scale, textWidth } from "./kit.js";
 import { OUTCOMES } from "./signs.js";
 import { axisTicks } from "./time-axis.js";
-import { columns, joinList, tr, trc } from "./translate.js";
+import { joinList, tr, trc, trNoop } from "./translate.js";
 
 /**
  * @typedef {import("./run-chart.js").Frame} Frame
  * @typedef {{failures: number, stale_reads: number}} Violations a frame's `tests`: the counts of its last second
- * @typedef {{start: number, end: number, hasFailed: boolean}} Stretch
+ * @typedef {{start: number, end: number, count: number}} Stretch `count` is that of its worst second
  */
 
-const LETTER_WIDTH = 7;
-const STRIP_HEIGHT = 20;
-const [NAME_WIDTH, RESULT_WIDTH] = [170, 124];
+const STRIP_HEIGHT = 28;
+const PITCH = 52;
 
-/** @type {{name: string, field: keyof Violations, tone: string, problem: (count: number) => string}[]} */
+/** @type {{name: string, field: keyof Violations, tone: string, problem: string}[]} */
 const TESTS = [
-  { name: "test_no_request_fails", field: "failures", tone: OUTCOMES.failed.tone, problem: (count) => tr("errors: {count}/s", { count: format.exact(count) }) },
-  { name: "test_no_stale_read", field: "stale_reads", tone: OUTCOMES.stale.tone, problem: (count) => tr("stale: {count}/s", { count: format.exact(count) }) },
+  { name: "test_no_request_fails", field: "failures", tone: OUTCOMES.failed.tone, problem: trNoop("fails: up to {count} errors/s") },
+  { name: "test_no_stale_read", field: "stale_reads", tone: OUTCOMES.stale.tone, problem: trNoop("fails: up to {count} stale reads/s") },
 ];
 
 /** @type {(frames: Frame[], field: keyof Violations) => Stretch[]} A frame's result holds until the next frame. */
@@ -31,25 +28,16 @@ function stretchesOf(frames, field) {
   /** @type {Stretch[]} */
   const stretches = [];
   frames.forEach(({ time, state: { tests } }, at) => {
-    if (!tests || at === frames.length - 1) return;
-    const [last, end, hasFailed] = [stretches.at(-1), frames[at + 1].time, tests[field] > 0];
-    if (last?.hasFailed === hasFailed) last.end = end;
-    else stretches.push({ start: time, end, hasFailed });
+    if (!tests) return;
+    const [last, end, count] = [stretches.at(-1), frames[at + 1]?.time ?? time, tests[field]];
+    if (last && !last.count === !count) Object.assign(last, { end, count: Math.max(last.count, count) });
+    else stretches.push({ start: time, end, count });
   });
   return stretches;
 }
 
-/** @type {(hasFailed: boolean) => string[]} From the longest to the shortest. */
-const verdictsOf = (hasFailed) => (hasFailed ? [`✗ ${trc("test", "fails")}`, "✗"] : [`✓ ${trc("test", "passes")}`, "✓"]);
-
-/** @type {(stretch: Stretch, tone: string, xOf: (time: number) => number, y: number) => SVGElement} */
-function stretchElement({ start, end, hasFailed }, tone, xOf, y) {
-  const [x, width] = [xOf(start), xOf(end) - xOf(start)];
-  const text = verdictsOf(hasFailed).find((each) => columns(each) * LETTER_WIDTH + 4 <= width);
-  return svg("g", { class: "rl-app-test", "data-tone": hasFailed ? tone : OUTCOMES.acknowledged.tone, "data-failed": hasFailed ? "" : null },
-    svg("rect", { x, y, width, height: STRIP_HEIGHT }),
-    text ? svg("text", { x: x + width / 2, y: y + 14, "text-anchor": "middle" }, text) : null);
-}
+/** @type {(count: number | undefined, problem: string) => string[]} From the longest to the shortest. */
+const verdictsOf = (count, problem) => (count ? [`✗ ${tr(problem, { count })}`, `✗ ${trc("test", "fails")}`, "✗"] : [`✓ ${trc("test", "passes")}`, "✓"]);
 
 /**
  * @param {Frame[]} frames
@@ -59,25 +47,22 @@ function stretchElement({ start, end, hasFailed }, tone, xOf, y) {
  * @param {number} origin the lab time from which the axis counts
  */
 export function testStrips(frames, index, marks, width, origin) {
-  const isNarrow = width < NARROW_WIDTH;
-  const [left, right] = isNarrow ? [4, width - 4] : [NAME_WIDTH, width - RESULT_WIDTH];
-  const [top, pitch] = isNarrow ? [33, 38] : [24, 26];
-  const axis = { left, right, y: top + (TESTS.length - 1) * pitch + STRIP_HEIGHT + 12, start: frames[0].time, end: frames[frames.length - 1].time };
-  const xOf = (/** @type {number} */ time) => left + ((time - axis.start) / (axis.end - axis.start || 1)) * (right - left);
-  const { time: now, state } = frames[index];
-  const placed = placeMarks(marks.filter(({ time }) => time >= axis.start && time <= now).map(({ time, label }) => ({ x: xOf(time), label })), left, right);
-  const marksY = 12;
+  const axis = { left: 4, right: width - 4, y: TESTS.length * PITCH + 24, start: frames[0].time, end: frames[frames.length - 1].time };
+  const xOf = scale(axis.start, axis.end, axis.left, axis.right);
   const rows = TESTS.map(({ name, field, tone, problem }, at) => {
-    const [y, count] = [top + at * pitch, state.tests?.[field] ?? 0];
-    const [verdict, sign] = verdictsOf(count > 0);
-    const textY = isNarrow ? y - 5 : y + 14;
+    const [y, stretches] = [36 + at * PITCH, stretchesOf(frames.slice(0, index + 1), field)];
     return {
-      words: tr("{title}: {value}", { title: name, value: count ? `${verdict} (${problem(count)})` : verdict }),
+      words: tr("{title}: {value}", { title: name, value: verdictsOf(stretches.at(-1)?.count, problem)[0] }),
       parts: [
-        svg("text", { class: "rl-app-code rl-lane-halo", "data-tone": "ink", x: 0, y: textY }, name),
-        svg("rect", { class: "rl-chart-track", x: left, y, width: right - left, height: STRIP_HEIGHT }),
-        ...stretchesOf(frames.slice(0, index + 1), field).map((stretch) => stretchElement(stretch, tone, xOf, y)),
-        note(isNarrow ? width : right + 10, textY, count ? `${sign} ${problem(count)}` : verdict, count ? tone : OUTCOMES.acknowledged.tone, isNarrow ? "end" : "start"),
+        svg("text", { class: "rl-app-code rl-lane-halo", "data-tone": "ink", x: axis.left, y: y - 6 }, name),
+        svg("rect", { class: "rl-chart-track", x: axis.left, y, width: axis.right - axis.left, height: STRIP_HEIGHT }),
+        ...stretches.map(({ start, end, count }) => {
+          const [x, size] = [xOf(start), xOf(end) - xOf(start)];
+          const text = verdictsOf(count, problem).find((each) => textWidth(each, BOLD) + 4 <= size);
+          return svg("g", { class: "rl-app-test", "data-tone": count ? tone : OUTCOMES.acknowledged.tone, "data-failed": count ? "" : null },
+            svg("rect", { class: "rl-app-command", x, y, width: size, height: STRIP_HEIGHT }),
+            svg("text", { x: x + size / 2, y: y + 18, "text-anchor": "middle" }, text));
+        }),
       ],
     };
   });
@@ -86,12 +71,8 @@ export function testStrips(frames, index, marks, width, origin) {
     height: axis.y + 24,
     description: joinList(rows.map(({ words }) => words), { conjunction: false }),
     parts: [
-      // A phone has to fit the strips on one screen with the picture.
-      ...(isNarrow ? [] : [svg("text", { class: "rl-chart-title", x: 0, y: marksY }, tr("The application's tests"))]),
-      svg("path", { class: "rl-app-mark", d: placed.map(({ x }) => `M${x},${marksY + 3}V${axis.y}`).join("") }),
-      ...placed.map(({ from, label }) => note(from, marksY, label, "ink")),
+      ...markParts(marks, xOf, { ...axis, now: frames[index].time, top: 15, bottom: axis.y, y: 12 }),
       ...rows.flatMap(({ parts }) => parts),
-      svg("path", { class: "rl-axis", d: `M${left},${axis.y}H${right}` }),
       ...axisTicks(axis, origin),
     ],
   };

@@ -25,6 +25,7 @@ useStyle("application.css");
  * @property {"master" | "replica" | "sentinel" | "proxy"} role
  * @property {"running" | "paused" | "silent" | "down"} state "silent" runs, but is slow to answer
  * @property {string} follows a replica's master
+ * @property {string} [replaces] the master that a promoted replica used to follow
  * @property {number | null} keys null for attached servers, which are drawn as one node
  * @property {number} hits since the view began
  * @property {number} misses
@@ -66,9 +67,12 @@ const CODE = "M-5,-6l-6,6l6,6M5,-6l6,6l-6,6M2,-8l-4,16";
 /** @type {Record<string, number>} Masters and replicas rank alike, so that no server moves in a failover. */
 const ROLE_RANKS = { proxy: 0, master: 1, replica: 1, sentinel: 2 };
 
+/** @type {(nodes: CacheNode[], role: string) => CacheNode[]} */
+const withRole = (nodes, role) => nodes.filter((node) => node.role === role);
+
 /** @type {(nodes: CacheNode[]) => CacheNode[]} The nodes that the application connects to. */
 function entryNodes(nodes) {
-  const proxies = nodes.filter(({ role }) => role === "proxy");
+  const proxies = withRole(nodes, "proxy");
   return proxies.length ? proxies : nodes.filter(({ role, hits, misses }) => role === "master" || (role === "replica" && hits + misses > 0));
 }
 
@@ -114,11 +118,10 @@ function linksOf({ nodes, cuts, delays }, { places }) {
     const state = isCut(cuts, a, b) ? "cut" : isDown(a) || isDown(b) ? "down" : "up";
     return { a, b, kind, tone, bend, state, note: delay ? `+${format.seconds(delay[2])}` : "" };
   }
-  const withRole = (/** @type {string} */ role) => nodes.filter((node) => node.role === role);
   return [
     ...entryNodes(nodes).map(({ name }) => link("client", name, "data", "muted")),
-    ...withRole("proxy").flatMap((proxy) => withRole("master").map(({ name }) => link(proxy.name, name, "watch", "muted"))),
-    ...withRole("replica").filter(({ follows }) => follows).map(({ name, follows }) => link(follows, name, "watch", "teal")),
+    ...withRole(nodes, "proxy").flatMap((proxy) => withRole(nodes, "master").map(({ name }) => link(proxy.name, name, "watch", "muted"))),
+    ...withRole(nodes, "replica").filter(({ follows }) => follows).map(({ name, follows }) => link(follows, name, "watch", "teal")),
   ];
 }
 
@@ -162,7 +165,7 @@ function flowsOf({ nodes, line }, links, { places, queue, database, line: lineBo
 /** @type {(state: State, width: number, extraHeight: number, showsQueue: boolean) => {model: import("./network.js").Model, layout: Layout, flows: Flow[], roads: string}} */
 function sceneOf(state, width, extraHeight, showsQueue) {
   const ordered = state.nodes.toSorted((a, b) => ROLE_RANKS[a.role] - ROLE_RANKS[b.role]);
-  const sentinelCount = ordered.filter(({ role }) => role === "sentinel").length;
+  const sentinelCount = withRole(ordered, "sentinel").length;
   const layout = applicationLayout(ordered.map(({ name }) => name), width, sentinelCount, extraHeight, state.followed ? ROW_TAG_HEIGHT : 0);
   const links = linksOf(state, layout).filter((link) => !state.line || link.state !== "up");
   /** @type {import("./network.js").Model["nodes"]} */
@@ -172,7 +175,7 @@ function sceneOf(state, width, extraHeight, showsQueue) {
       status: layout.isNarrow ? `${format.exact(state.rate)}/s` : tr("{rate} requests/s", { rate: format.exact(state.rate) }),
     },
     { name: "client", title: tr("application"), role: "client", glyph: CODE, state: "running", ...applicationStatus(state) },
-    ...ordered.map((node) => cacheNode(node, ordered.length === 1 || ordered.every(({ role }) => role === "master"))),
+    ...ordered.map((node) => cacheNode(node, ordered.every(({ role, replaces }) => role === "master" && !replaces))),
   ];
   const model = { caption: state.caption, verdict: state.verdict, nodes, links, cuts: [], layout: () => layout };
   return { model, layout, ...flowsOf(state, links, layout, showsQueue) };
@@ -190,6 +193,25 @@ function introductoryScene(state, width, showsQueue) {
   const unused = { state: "unknown", status: trc("cache node", "not in use"), tone: "muted" };
   const nodes = scene.model.nodes.map((node) => (node.role === "client" ? node : { ...node, title: "Redis", ...(!hasCache && node.state === "running" && unused) }));
   return { ...scene, model: { ...scene.model, nodes, links: hasCache ? scene.model.links : [] } };
+}
+
+/**
+ * Show only the failover that the tests go through: the application, each server that is or becomes a master,
+ * and a replica while there is only one such server.
+ *
+ * @type {(state: State, last: State, width: number) => ReturnType<typeof sceneOf>}
+ */
+function failoverScene(state, last, width) {
+  const masters = state.nodes.filter(({ role }, at) => role === "master" || last.nodes[at]?.role === "master");
+  const nodes = masters.length > 1 ? masters : state.nodes.filter((node, at) => masters.includes(node) || at < 2);
+  const scene = sceneOf({ ...state, nodes, status: "" }, width, 0, false);
+  const { layout, model } = scene;
+  const pitch = Math.min(200, width / nodes.length);
+  model.nodes.shift(); // the users
+  layout.height = 228;
+  layout.places = new Map([["client", { x: width / 2, y: 166, label: "below", room: width }]]);
+  nodes.forEach(({ name }, at) => layout.places.set(name, { x: width / 2 + (at - (nodes.length - 1) / 2) * pitch, y: 64, label: "above", room: pitch }));
+  return { ...scene, flows: [] };
 }
 
 export default {
@@ -228,11 +250,15 @@ export default {
         const recording = /** @type {Recording} */ (context.player.recording);
         const { frames, meta } = recording;
         const isIntroduction = Boolean(context.opening?.isIntroduction);
-        if (canvas.isOutdated(state, frames.at(-1), width, isIntroduction, isMonitoring, context.player.playing && context.player.isSlowed)) {
+        const last = frames[frames.length - 1].state;
+        const showsOnlyTests = Boolean(last.tests && context.opening?.isSimple);
+        if (canvas.isOutdated(state, frames.at(-1), width, isIntroduction, showsOnlyTests, isMonitoring, context.player.playing && context.player.isSlowed)) {
           const showsQueue = hasQueue(frames, index);
           const isCompact = isMonitoring && width >= NARROW_WIDTH;
-          const scene = isIntroduction ? introductoryScene(state, width, showsQueue) : sceneOf(state, width, isCompact ? COMPACT.pictureHeight : 0, showsQueue);
+          const scene = showsOnlyTests ? failoverScene(state, last, width)
+            : isIntroduction ? introductoryScene(state, width, showsQueue) : sceneOf(state, width, isCompact ? COMPACT.pictureHeight : 0, showsQueue);
           ({ flows } = scene);
+          for (const part of [database, row, legend]) part.style.display = showsOnlyTests ? "none" : "";
           const [before, next] = [frames.findLast((frame) => frame.time <= time - LEGEND_SECONDS) ?? frames[0], frames[index + 1] ?? frames[index]];
           showLegend(legend, flows.filter(({ countOf }) => countOf(next.state) > countOf(before.state)).map(({ dot }) => dot), { ok: tr("hit or answer") });
           sparseness = scene.layout.isNarrow ? 2 : 1;
@@ -244,10 +270,10 @@ export default {
           );
           row.replaceChildren(...rowParts({ time, state }, scene.layout, width, !isIntroduction));
           const marks = marksOf(recording);
-          const tests = frames.at(-1)?.state.tests ? testStrips(frames, index, marks, width, context.player.origin) : null;
+          const tests = last.tests ? testStrips(frames, index, marks, width, context.player.origin) : null;
           const { parts, height, description } = tests ?? dashboard(frames, index, marks, width, { height: isCompact ? COMPACT.chartHeight : scene.layout.chartHeight });
           canvas.draw(width, height, description, parts);
-          if (tests) sliderOf(stage)?.moveTo(/** @type {Element} */ (parts[0].parentNode), tests.axis);
+          if (tests) sliderOf(stage)?.moveTo(/** @type {Element} */ (parts[0].parentNode), tests.axis, true);
         }
         // Faster playback draws fewer dots at the same pace, instead of a blur.
         const pace = Math.max(context.player.rate, 1);

@@ -1,7 +1,7 @@
 // An incident to play (views/lessons/incident.py): the briefing, the alert with the clock, and one
 // dashboard that is the same for all incidents. When the game has ended, its debrief stands above them.
 
-import { dashboard } from "./application-charts.js";
+import { dashboard, latency, percent } from "./application-charts.js";
 import { captionLine, html, setText, useStyle } from "./dom.js";
 import { format } from "./format.js";
 import { incidentDebrief } from "./incident-debrief.js";
@@ -36,8 +36,8 @@ const rate = (/** @type {number} */ value) => `${value > 0 && value < 1 ? "<1" :
 const gauges = () => [
   { title: tr("Requests served"), shortTitle: trc("requests", "Served"), field: "served", tone: OUTCOMES.acknowledged.tone, text: rate, top: 12 },
   { title: tr("Requests failed"), shortTitle: trc("requests", "Failed"), field: "failed", tone: OUTCOMES.failed.tone, text: rate, top: 12 },
-  { title: tr("Hit rate"), field: "hit_rate", tone: OUTCOMES.acknowledged.tone, text: (share) => `${Math.round(share * 100)}%`, top: 1 },
-  { title: tr("Latency"), field: "latency", tone: "violet", text: (seconds) => format.seconds(Number(seconds.toPrecision(2))), top: 0.01 },
+  { title: tr("Hit rate"), field: "hit_rate", tone: OUTCOMES.acknowledged.tone, text: percent, top: 1 },
+  { title: tr("Latency"), field: "latency", tone: "violet", text: latency, top: 0.01 },
 ];
 
 /** @param {any} state */

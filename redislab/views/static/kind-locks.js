@@ -3,14 +3,13 @@
 // `meta.losses` a row [time, increments lost] for each overwrite, and `meta.expiries` a row [time, worker] for each
 // lock that ran out of time.
 
-import { drawingSize, html, setText, svg, useStyle } from "./dom.js";
+import { drawingSize, html, setText, svg } from "./dom.js";
+import { lane } from "./kit.js";
 import { holdSpans, lockCaption, lockLayout, lockNetwork, lossMark, overwriterAt, withNewestKey } from "./locks-model.js";
 import { networkPicture } from "./network.js";
 import { OUTCOMES, outcomeKey } from "./signs.js";
 import { writesTimeline } from "./timeline.js";
-import { tr, trc, trn } from "./translate.js";
-
-useStyle("locks.css");
+import { joinList, tr, trc, trn } from "./translate.js";
 
 /**
  * @typedef {import("./locks-model.js").State} State
@@ -18,43 +17,9 @@ useStyle("locks.css");
  * @typedef {{frames: {time: number, state: State}[], events: import("./locks-model.js").LabEvent[], meta: Record<string, any>}} Recording
  */
 
-const LANE_PITCH = 15;
+const LANE_HEIGHT = 16;
+const LANE_PITCH = 20;
 const LABEL_WIDTH = 62;
-
-/** @type {() => Record<string, {label: string, tone: string}>} The timeline's marks, by the kind of event. */
-const markStyles = () => ({
-  freeze: { label: trc("lock mark", "freeze"), tone: "amber" },
-  resume: { label: trc("lock mark", "wake up"), tone: "amber" },
-  kill: { label: trc("lock mark", "crash"), tone: "red" },
-  failover: { label: trc("lock mark", "failover"), tone: "violet" },
-  overwrite: { label: trc("lock mark", "overwrite"), tone: OUTCOMES.lost.tone },
-  refused: { label: trc("lock mark", "refused"), tone: OUTCOMES.failed.tone },
-});
-
-/** A lane for each worker, with a bar for each job that grows as the player moves. */
-function holdLanes() {
-  /** @type {((now: number) => void)[]} */
-  let updaters = [];
-  return {
-    /** @type {(names: string[], holds: Hold[], start: number) => import("./timeline.js").Chart} */
-    chart: (names, holds, start) => ({
-      height: names.length * LANE_PITCH,
-      left: LABEL_WIDTH,
-      draw(xOf, bottom, paint) {
-        const yOf = (/** @type {string} */ name) => bottom - (names.length - names.indexOf(name)) * LANE_PITCH;
-        const lanes = names.map((name) => svg("g", {},
-          svg("rect", { class: "rl-strip-track", x: xOf(start), y: yOf(name), width: xOf(Infinity) - xOf(start), height: 12 }),
-          svg("text", { y: yOf(name) + 10 }, name)));
-        const spans = holdSpans(holds);
-        const bars = spans.map(({ name, since, isShared }) => paint(svg("rect", { x: xOf(since), y: yOf(name), height: 12 }), isShared ? "stale" : "acknowledged"));
-        updaters = spans.map(({ since, until }, index) => (now) =>
-          bars[index].setAttribute("width", String(Math.max(xOf(Math.min(until, now)) - xOf(since), 0))));
-        return [...lanes, ...bars].map((element) => ({ element, time: -Infinity }));
-      },
-    }),
-    show(/** @type {number} */ now) { for (const update of updaters) update(now); },
-  };
-}
 
 export default {
   player: true,
@@ -63,11 +28,23 @@ export default {
   mount(stage, first, context) {
     const picture = networkPicture(stage, context);
     const timeline = writesTimeline(stage);
-    const lanes = holdLanes();
     const totals = html("div", {});
-    timeline.footer.append(outcomeKey("acknowledged", tr("one holder")), outcomeKey("stale", tr("two holders")), totals);
-    const styles = markStyles();
+    const sharedKey = outcomeKey("stale", tr("two holders"));
+    timeline.footer.append(outcomeKey("acknowledged", tr("one holder")), sharedKey, totals);
+    /** @type {Record<string, {label: string, tone: string}>} The timeline's marks, by the kind of event. */
+    const styles = {
+      freeze: { label: trc("lock mark", "freeze"), tone: "amber" },
+      resume: { label: trc("lock mark", "wake up"), tone: "amber" },
+      kill: { label: trc("lock mark", "crash"), tone: "red" },
+      failover: { label: trc("lock mark", "failover"), tone: "violet" },
+      overwrite: { label: trc("lock mark", "overwrite"), tone: OUTCOMES.lost.tone },
+      refused: { label: trc("lock mark", "refused"), tone: OUTCOMES.failed.tone },
+    };
     let recording = first;
+    /** @type {(ReturnType<typeof holdSpans>[0] & {grow?: (now: number) => void})[]} */
+    let spans = [];
+    /** @type {import("./player.js").Narrator} */
+    const captionAt = ({ time, state }) => lockCaption(state, recording.events, time, recording.frames);
 
     /** @param {Recording} grown */
     function update(grown) {
@@ -80,19 +57,38 @@ export default {
       // A long run keeps only its latest holds, so the axis begins with them.
       const start = Math.max(frames[0].time, (holds[0]?.[1] ?? 0) - 1);
       const marks = events.filter(({ time, kind }) => time >= start && kind in styles)
-        .map(({ time, node, kind, detail }) => ({ time, ...styles[kind], ...(kind === "overwrite" && lossMark(meta.losses, time)), title: `${node} ${detail}` }));
+        .map(({ time, node, kind, detail }) => {
+          const [title, { label, tone }] = [`${node} ${detail}`, styles[kind]];
+          return { time, title, tone, label, ...(tone === "amber" && { label: title, brief: label }), ...(kind === "overwrite" && lossMark(meta.losses, time)) };
+        });
       for (const [time, worker] of meta.expiries ?? []) {
         const label = tr("{worker}'s lock expires", { worker });
         if (time >= start) marks.push({ time, label, tone: "red", title: label });
       }
       marks.sort((a, b) => a.time - b.time);
-      const chart = lanes.chart(frames[0].state.workers.map(({ name }) => name), holds, start);
+      const names = frames[0].state.workers.map(({ name }) => name);
+      spans = holdSpans(holds);
+      /** @type {import("./timeline.js").Chart} A lane for each worker, with a bar for each job. */
+      const chart = {
+        height: names.length * LANE_PITCH,
+        left: LABEL_WIDTH,
+        draw(xOf, bottom, paint) {
+          const rowOf = (/** @type {string} */ name) => ({ y: bottom - (names.length - names.indexOf(name)) * LANE_PITCH, height: LANE_HEIGHT });
+          const lanes = names.map((name) => lane({ name, ...rowOf(name) }, { left: xOf(start), right: xOf(Infinity) }));
+          const bars = spans.map((span) => {
+            const x = xOf(span.since);
+            const bar = svg("rect", { x, ...rowOf(span.name) });
+            span.grow = (now) => bar.setAttribute("width", String(Math.max(xOf(Math.min(span.until, now)) - x, 0)));
+            return paint(bar, span.isShared ? "stale" : "acknowledged");
+          });
+          return [...lanes, ...bars].map((element) => ({ element, time: -Infinity }));
+        },
+      };
       timeline.update({ start, end: frames[frames.length - 1].time, marks, spans: [], chart });
     }
     update(first);
     return {
-      /** @type {import("./player.js").Narrator} */
-      captionAt: ({ time, state }) => lockCaption(state, recording.events, time, recording.frames),
+      captionAt,
       update,
       destroy: picture.destroy,
       resize: drawingSize(picture, timeline).resize,
@@ -100,15 +96,22 @@ export default {
       show({ time, state }) {
         const { now } = context.player;
         const { ttl } = recording.meta;
+        // The replica matters only for a failover, which waits behind "Explore".
+        const shown = { ...state, servers: state.servers.filter(({ name }) => !context.opening?.isSimple || name === state.master) };
         picture.show({
-          ...lockNetwork(withNewestKey({ time, state }, ttl), ttl, now, overwriterAt(recording.events, time)),
-          ...lockCaption(state, recording.events, time, recording.frames),
-          layout: (width) => lockLayout(state, width),
+          ...lockNetwork(withNewestKey({ time, state: shown }, ttl), ttl, now, overwriterAt(recording.events, time)),
+          ...captionAt({ time, state }),
+          layout: (width) => lockLayout(shown, width),
         });
         timeline.show(now, { acknowledged: 0, refused: 0, lost: null }); // hides the timeline's own counts
-        lanes.show(now);
+        for (const { grow } of spans) grow?.(now);
         const { acknowledged, refused, value } = state;
-        setText(totals, trn("{count} increment acknowledged, {refused} refused, {lost} lost", "{count} increments acknowledged, {refused} refused, {lost} lost", acknowledged, { refused, lost: acknowledged - value }));
+        setText(totals, joinList([
+          acknowledged ? trn("{count} increment acknowledged", "{count} increments acknowledged", acknowledged) : "",
+          refused ? tr("{count} refused", { count: refused }) : "",
+          acknowledged === value ? "" : tr("{count} lost", { count: acknowledged - value }),
+        ].filter(Boolean), { conjunction: false }));
+        sharedKey.style.visibility = spans.some(({ since, isShared }) => isShared && since <= now) ? "" : "hidden";
       },
     };
   },

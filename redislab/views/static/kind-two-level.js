@@ -1,6 +1,7 @@
 // Three application processes with a local copy of a price, above the writer and Redis.
 
 import { drawingSize } from "./dom.js";
+import { scale } from "./kit.js";
 import { linkSet } from "./network-links.js";
 import { networkPicture } from "./network.js";
 import { OUTCOMES } from "./signs.js";
@@ -25,16 +26,12 @@ const STALE_AFTER_SECONDS = 0.2; // until then, its invalidation may be in fligh
 /** @type {(state: State, width: number) => import("./network-layout.js").Layout} Processes, servers, and below them the rest. */
 function layoutOf({ processes, nodes }, width) {
   const span = Math.min(width, 640);
-  const xOf = (/** @type {number} */ share) => (width - span) / 2 + span * share;
-  const room = span / 3 - 4;
-  const [first, second] = nodes;
+  const xOf = scale(0, 1, (width - span) / 2, (width + span) / 2);
   /** @type {Map<string, import("./network-layout.js").Place>} */
   const places = new Map();
-  processes.forEach(({ name }, column) => places.set(name, { x: xOf((2 * column + 1) / 6), y: 68, label: "above", room }));
-  places.set(first.name, { x: xOf(0.36), y: 172, label: "left", room: span * 0.36 - 34 });
-  places.set(second.name, { x: xOf(0.64), y: 172, label: "right", room: span * 0.36 - 34 });
-  places.set(WRITER, { x: xOf(0.36), y: 266, label: "left", room: span * 0.36 - 34 });
-  places.set(SENTINEL, { x: xOf(0.64), y: 266, label: "right", room: span * 0.36 - 34 });
+  processes.forEach(({ name }, column) => places.set(name, { x: xOf((2 * column + 1) / 6), y: 68, label: "above", room: span / 3 - 4 }));
+  [nodes[0].name, nodes[1].name, WRITER, SENTINEL].forEach((name, at) =>
+    places.set(name, { x: xOf(at % 2 ? 0.64 : 0.36), y: at < 2 ? 172 : 266, label: at % 2 ? "right" : "left", room: span * 0.36 - 34 }));
   return { places, panels: [], height: 300 };
 }
 

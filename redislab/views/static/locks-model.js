@@ -1,6 +1,8 @@
 // Turns a frame of the lock lab into nodes, links, a layout and a caption. Pure functions, without any DOM.
 
+import { scale } from "./kit.js";
 import { linkSet } from "./network-links.js";
+import { GLYPHS } from "./network-nodes.js";
 import { OUTCOMES } from "./signs.js";
 import { joinList, joinSentences, tr, trc } from "./translate.js";
 
@@ -16,14 +18,13 @@ import { joinList, joinSentences, tr, trc } from "./translate.js";
  * @typedef {import("./network-nodes.js").NetworkNode} NetworkNode
  */
 
-const WORKER_GLYPH = "M-9,-8h18v12h-18zM-12,8.5h24";
 const TABLE_GLYPH = "M-10,-9h20v18h-20zM-10,-3h20M-10,3h20M-3,-3v12";
 const NEWS_SECONDS = 2; // for which a failover, or a damaging or refused write, comes before other trouble
 const OVERWRITE_SECONDS = 1; // for which the picture shows a write that has lost an update
 const POLL_LAG_SECONDS = 0.15; // a frame can show a new holder before it shows the key
 const POLL_SECONDS = 0.052; // as in locks.py, plus a round trip
 const TIME_ROUNDING = 0.0015;
-const NARROW_WIDTH = 560;
+const ROW_PITCH = 90;
 
 /** @type {(state: string) => NetworkNode["state"]} */
 const processState = (state) => (state === "running" || state === "paused" ? state : "down");
@@ -57,17 +58,18 @@ export function holdSpans(holds) {
   return [...jobs, ...overlaps.filter(({ since, until }) => since < until)];
 }
 
-/** @type {(state: State, width: number) => import("./network-layout.js").Layout} Workers on top; the database and Redis below. */
+/** @type {(state: State, width: number) => import("./network-layout.js").Layout} Redis, the workers and the database each have a column. */
 export function lockLayout({ workers, servers }, width) {
-  const isNarrow = width < NARROW_WIDTH;
   const span = Math.min(width, 720);
-  const xOf = (/** @type {number} */ column) => (width - span) / 2 + (span * (2 * column + 1)) / 6;
-  const room = span / 3 - (isNarrow ? 0 : 8);
+  const xOf = scale(-0.5, 2.5, (width - span) / 2, (width + span) / 2);
+  const bottom = 62 + (workers.length - 1) * ROW_PITCH;
   /** @type {Map<string, import("./network-layout.js").Place>} */
   const places = new Map();
-  workers.forEach(({ name }, column) => places.set(name, { x: xOf(column), y: 62, label: "above", room }));
-  ["database", ...servers.map(({ name }) => name)].forEach((name, column) => places.set(name, { x: xOf(column), y: 172, label: "below", room }));
-  return { places, panels: [], height: 236 };
+  [servers, workers, [{ name: "database" }]].forEach((members, column) => members.forEach(({ name }, row) => {
+    const y = 62 + (bottom - 62) * (members.length > 1 ? row / (members.length - 1) : 0.5);
+    places.set(name, { x: xOf(column), y, label: y < bottom ? "above" : "below", room: span / 3 });
+  }));
+  return { places, panels: [], height: bottom + 64 };
 }
 
 /** @type {(worker: Worker, state: State, holderTone: string) => NetworkNode} */
@@ -77,18 +79,18 @@ function workerNode({ name, state, holds, token, read }, { token: rowToken }, ho
   const activity = state === "paused" ? trc("worker", "frozen") : holds ? trc("worker", "holder") : trc("worker", "waiting");
   const status = state === "killed" ? trc("worker", "crashed") : holds && job ? `${activity} · ${job}` : activity;
   // The picture lets the reader click any role but "client", and these workers can be frozen.
-  return { name, role: "proxy", glyph: WORKER_GLYPH, state: processState(state), status, tone: holds ? holderTone : "muted" };
+  return { name, role: "proxy", glyph: GLYPHS.client, bodyTone: "ink", state: processState(state), status, tone: holds ? holderTone : "muted" };
 }
 
-/** @type {(server: Server, ttl: number, now: number) => NetworkNode} */
-function serverNode(server, ttl, now) {
+/** @type {(server: Server, ttl: number, now: number, isAlone: boolean) => NetworkNode} */
+function serverNode(server, ttl, now, isAlone) {
   const [owner, state] = [ownerOn(server, now), processState(server.state)];
   const role = server.is_master ? "master" : "replica";
   const seconds = Math.max(ttl, (server.expires ?? 0) - now);
   const timer = owner && server.expires ? { since: server.expires - seconds, seconds, label: `${owner},` } : undefined;
   const detail = server.is_master ? trc("cache node", "master") : trc("cache node", "replica");
   const lock = owner ? tr("{owner}, no TTL", { owner }) : tr("no lock");
-  return { name: server.name, role, state, timer, detail, status: state === "down" ? trc("cache node", "down") : lock };
+  return { name: server.name, title: isAlone ? tr("lock in Redis") : undefined, role, state, timer, detail, status: state === "down" ? trc("cache node", "down") : lock };
 }
 
 /**
@@ -120,10 +122,10 @@ export function lockNetwork(state, ttl, now, overwriter = "") {
   };
   const culprit = workers.find(({ name, holds, state: process }) => name === overwriter && !holds && process === "running");
   const blame = { status: trc("worker", "outdated write"), tone: OUTCOMES.lost.tone };
-  const nodes = [...workers.map((worker) => ({ ...workerNode(worker, state, toneOf(worker)), ...(worker === culprit && blame) })), ...servers.map((server) => serverNode(server, ttl, now)), database];
+  const nodes = [...workers.map((worker) => ({ ...workerNode(worker, state, toneOf(worker)), ...(worker === culprit && blame) })), ...servers.map((server) => serverNode(server, ttl, now, servers.length === 1)), database];
   const { connect, links } = linkSet(nodes, state);
   for (const { name } of workers) connect(name, master, "watch");
-  connect(servers[0].name, servers[1].name, "data", { tone: "teal" });
+  connect(servers[0].name, servers[1]?.name, "data", { tone: "teal" });
   for (const worker of workers.filter(({ holds }) => holds)) connect(worker.name, "database", "data", { tone: toneOf(worker) });
   if (culprit) connect(culprit.name, "database", "data", { tone: blame.tone, note: trc("link", "overwrites") });
   return { nodes, links, cuts };

@@ -124,13 +124,22 @@ def test_the_line_names_only_a_command_that_is_running():
 
 
 @pytest.mark.end_to_end
-@pytest.mark.parametrize("make", [failed_delete.opening_lab, test_your_code.opening_lab])
-def test_a_lost_delete_opens_on_the_old_price_and_on_failing_requests(make):
-    state = still_frame(make)
+def test_a_lost_delete_opens_on_the_old_price_and_on_failing_requests():
+    state = still_frame(failed_delete.opening_lab)
     assert len({each["value"] for each in state["followed"][state["failed_delete"]].values()}) == 2
     assert state["failure_rate"] > 0.5
-    assert make is test_your_code.opening_lab or state["no_retry"]
-    assert make is failed_delete.opening_lab or all(state["tests"].values())
+    assert state["no_retry"]
+
+
+@pytest.mark.end_to_end
+def test_the_tests_open_after_a_failover_has_failed_both():
+    with closed_afterward(test_your_code.opening_lab(1)) as view:
+        recording = view.recording
+    frames = recording.frames[: recording.meta["open"] + 1]
+    shown = [each.state for each in frames if "tests" in each.state]
+    assert not any(shown[0]["tests"].values())
+    assert all(any(state["tests"][name] for state in shown) for name in shown[0]["tests"])
+    assert [each["replaces"] for each in shown[-1]["nodes"] if each["replaces"]] == ["redis-1"]
 
 
 @pytest.mark.end_to_end

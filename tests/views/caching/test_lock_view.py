@@ -92,6 +92,19 @@ def test_resumed_recording_continues_exactly_like_the_original(view):
         assert state_of(resumed) == state_of(view)
 
 
+def test_two_workers_are_resumed_as_two():
+    with closing(LockView(seed=1, workers=2)) as view:
+        view.watch.freeze_holder()
+        with closing(resume_recording(view.recording.to_json(), view.watch.lab.now)) as resumed:
+            assert list(resumed.watch.workers.members) == ["worker-1", "worker-2"]
+            assert resumed.watch.workers.events == view.watch.workers.events
+
+
+def test_a_lock_needs_two_or_three_workers():
+    with pytest.raises(ValueError, match="workers must be 2 or 3, not 1"):
+        LockView(workers=1)
+
+
 def test_signal_that_cannot_apply_is_refused(view):
     with pytest.raises(ValueError, match="Can't resume worker-1: it is running"):
         view.watch.signal("worker-1", "resume")

@@ -7,6 +7,7 @@ import { assertLegible, assertNear, assertRising, boxOf, changed, each, event, l
 /** @typedef {import("./stage.mjs").Helper} Helper */
 const { applicationLayout } = await load("application-layout.js");
 const { marksOf, placeMarks } = await load("application-charts.js");
+const { textWidth } = await load("kit.js");
 const { holdSpans, lockCaption, lockLayout, lockNetwork, lossMark, overwriterAt, withNewestKey } = await load("locks-model.js");
 
 const CACHE = { name: "m", role: "master", state: "running", keys: 3, hits: 0, misses: 0, follows: "" };
@@ -63,14 +64,31 @@ test("a test's strip fails from the frame that finds a violation, and replaces t
   const track = boxOf(view.one(".rl-chart-track"));
   const stretches = () => view.all(".rl-app-test").map((stretch) => {
     const { left, right } = boxOf(stretch.firstChild);
-    return [...[left, right].map((x) => Math.round(4 * (x - track.left) / track.width)), stretch.dataset.tone, stretch.textContent].join(" ");
+    return [...[left, right].map((x) => Math.round(4 * (x - track.left) / track.width)), stretch.dataset.tone, stretch.textContent.replace(/: .* stale.*/, "")].join(" ");
   });
-  deepEqual(stretches(), ["0 2 teal ✓ passes", "2 4 amber ✗ fails", "0 3 teal ✓ passes", "3 4 red ✗ fails"]);
-  equal(view.description, "test_no_request_fails: ✓ passes, test_no_stale_read: ✗ fails (stale: 1/s)");
-  deepEqual([view.all(".rl-app-card").length, Boolean(view.find("crash")), view.find("✗ stale: 1/s").dataset.tone], [0, true, "red"]);
+  deepEqual(stretches(), ["0 2 teal ✓ passes", `2 4 amber ✗ fails${width > 400 ? ": up to 3 errors/s" : ""}`, "4 4 teal ", "0 3 teal ✓ passes", "3 4 red ✗ fails"]);
+  equal(view.description, "test_no_request_fails: ✓ passes, test_no_stale_read: ✗ fails: up to 1 stale reads/s");
+  deepEqual([view.all(".rl-app-card").length, Boolean(view.find("crash"))], [0, true]);
   assertLegible(view.one("svg.rl-chart"));
   view.seek(1);
   deepEqual([stretches(), view.find("crash")], [["0 1 teal ✓ passes", "0 1 teal ✓ passes"], undefined]);
+}));
+
+test("a simple opening with tests shows only the application and the servers of the failover", () => each([[900], [340]], async (width) => {
+  const nodes = [CACHE, { ...REPLICA, name: "idle" }, REPLICA, { ...CACHE, name: "s", role: "sentinel" }];
+  const after = changed(nodes, { m: { state: "down" }, r: { role: "master", follows: "", replaces: "m" } });
+  const states = [nodes, after].map((servers, arrived) => site({ nodes: servers, totals: { arrived }, tests: { failures: 0, stale_reads: 0 } }));
+  const opening = { isSimple: true };
+  const view = await mount("application", states, { width, opening });
+  const shown = () => [lines(view.picture.nodes, "name", "status"), view.all(".rl-app-dots path").length, view.one(".rl-app-road").parentNode.style.display];
+  deepEqual(shown(), [["client", "m down", "r master · 3 keys"], 0, "none"]);
+  const { places } = view.picture.layout(width);
+  assertRising(0, ...["m", "client", "r"].map((name) => places.get(name).x), width);
+  view.seek(0);
+  deepEqual(shown()[0], ["client", "m master · 3 keys", "r replica · 3 keys"]);
+  opening.isSimple = false;
+  view.seek(0);
+  deepEqual([view.picture.nodes.length, shown()[2]], [6, ""]);
 }));
 
 test("an introduction calls the cache Redis, and shows when it isn't used", () => each([["no cache", "running", "not in use", 0], ["no cache", "down", "down", 0], ["aside", "running", "cache · 3 keys", 1]], async (strategy, state, status, links) => {
@@ -86,7 +104,7 @@ test("the database counts its queue, and marks the queries of users who left", (
   const layer = view.one(".rl-app-road").parentNode;
   equal(within(layer, "text").map((text) => `${text.textContent} ${text.dataset.tone ?? ""}`.trim()).join("|"), labels);
   deepEqual(["[data-tone=blue]", ".rl-net-shape[data-tone=amber]", ".rl-app-limit", ".rl-app-busy", "[data-full]"].map((selector) => within(layer, selector).length), [live, abandoned, Number(database.limit === 8), database.busy ?? 0, 0]);
-  equal(numbersIn(view.one(".rl-app-road")).at(-1), boxOf(view.one(".rl-app-queue")).left);
+  equal(numbersIn(view.one(".rl-app-road")).at(-1), boxOf(view.one(".rl-chart-track")).left);
 }));
 
 test("the database's workers fit inside it, however many there are", () => each([[3, 3, 1], [4, 4, 2], [40, 12, 3]], async (workers, shown, rows) => {
@@ -108,18 +126,20 @@ test("the followed row is drawn at each holder, with the command that failed or 
   ok(width === 900 && count === 1 ? copy.left > places.get("m").x : copy.bottom < places.get("m").y && copy.top >= 0);
   assertNear(original.x, database.x + database.width / 2, 1);
   assertNear(boxOf(view.one(".rl-app-command")).y, (places.get("client").y + places.get("m").y) / 2);
-  if (width === 900) assertNear(boxOf(view.one(".rl-app-command")).right + 20, (places.get("client").x + places.get(nodes.at(-1)?.name).x) / 2);
+  const ends = ["client", nodes.at(-1)?.name].map((name) => places.get(name).x);
+  const [box, middle] = [boxOf(view.one(".rl-app-command")), (ends[0] + ends[1]) / 2];
+  if (width === 900) assertRising(middle - box.width / 2, box.right, middle);
   assertRising(0, line.x, line.x + line.width, places.get("m").x);
   const blocked = await show({ line: { command: "KEYS *", waiting: 900 } }, { width });
   deepEqual([blocked.texts(".rl-app-code"), blocked.picture.links, blocked.all("[data-full]").length], [[command], [], 1]);
-  equal(boxOf(blocked.find("900 waiting")).y < boxOf(blocked.one(".rl-app-queue")).y, width === 340);
+  equal(boxOf(blocked.find("900 waiting")).y < boxOf(blocked.one(".rl-chart-track")).y, width === 340);
 }));
 
 test("every node of an application has its own room, above the road to the database", () => each([340, 560, 900].flatMap((width) => [1, 2, 5, 9].map((count) => [width, count])), (width, count) => {
   const names = [..."abcdefghi"].slice(0, count);
   const { places, height, queue, database, isNarrow, chartHeight } = applicationLayout(names, width, count > 2 ? 3 : 0);
   const [users, client, ...nodes] = ["users", "client", ...names].map((name) => places.get(name));
-  assertRising(0, users.x - users.room / 2 + 6, users.x, client.x - 27, client.x + 27, queue.x, queue.x + 40, database.x, database.x + database.width, width);
+  assertRising(0, users.x, client.x, queue.x, queue.x + queue.width, database.x, database.x + database.width, width);
   for (const node of nodes) {
     assertRising(20, node.y, client.y - 60, client.y + 40, height);
     ok(count === 1 ? node.label === "right" && node.x + node.room < width : node.x > node.room / 2 && node.x + node.room / 2 < width && node.room > 70);
@@ -132,36 +152,47 @@ test("every node of an application has its own room, above the road to the datab
 }));
 
 test("a chart's line has a gap where there is no data, and the capacity shows once it is near", () => each([[340, 50, false], [900, 51, true]], async (width, queries, isNear) => {
-  const states = [1, null, 0.004, 0].map((share) => site({ hit_rate: share, queries }));
+  const states = [1, null, 0.004, 0].map((share) => site({ hit_rate: share, queries, failure_rate: 0.5 }));
   const view = await mount("application", states, { width, meta: { marks: [0, 3] }, events: [event(0, "m", "kill"), event(3, "m", "late")] });
-  deepEqual([0, 1, 2].map((at) => [view.seek(at).texts(".rl-app-value")[0], view.all(".rl-app-now").length]), [["100%", 4], ["–", 3], ["<1%", 4]]);
-  deepEqual([view.one(".rl-app-line").getAttribute("d").replace(/[^ML]/g, ""), view.texts(".rl-app-note"), view.texts(".rl-app-title").slice(0, 6)], ["MM", isNear ? ["capacity 100/s"] : [], ["Hit rate", "crash", "Queries", "crash", isNear ? "Latency p99" : "p99", "crash"]]);
+  const dots = () => view.all(".rl-chart circle").map(boxOf);
+  deepEqual([0, 1, 2].map((at) => [view.seek(at).texts(".rl-app-value")[0], dots().length]), [["100%", 4], ["–", 3], ["<1%", 4]]);
+  deepEqual([view.one(".rl-chart-line").getAttribute("d").replace(/[^ML]/g, ""), view.texts(".rl-chart text:not(.rl-app-value)").slice(0, 6)],
+    ["MM", ["Hit rate", "crash", "Queries", "crash", ...(isNear ? ["capacity 100/s", "Latency p99"] : ["p99", "crash"])]]);
   const cards = view.all(".rl-app-card").map(boxOf);
   equal(new Set(cards.map(({ y }) => y)).size, isNear ? 1 : 2);
-  view.all(".rl-app-now").map(boxOf).forEach(({ x, y }, at) => {
-    assertRising(cards[at].top + 25, y, boxOf(view.all(".rl-app-title")[2 * at + 1]).top);
-    assertNear(x, cards[at].left + 8 + 0.4 * (cards[at].width - 16));
-  });
   assertLegible(view.one(".rl-chart"));
+  // The axis spans five seconds, and half of all requests fail.
+  const [late, early] = [dots(), view.seek(0) && dots()];
+  late.forEach(({ x, y }, at) => {
+    assertRising(cards[at].top, y, cards[at].bottom);
+    assertNear((x - early[at].x) / (2 * (cards[at].x - early[at].x)), 2 / 5, 0.01);
+  });
+  assertRising(early[0].y, late[0].y);
+  assertNear(late[3].y - cards[3].top, (early[0].y + late[0].y) / 2 - cards[0].top);
 }));
+
+test("the chart of failures waits for the first one, and moves no other", async () => {
+  const view = await mount("application", [0, 0.1, 0].map((share) => site({ failure_rate: share })));
+  const [before, during, after] = [0, 1, 2].map((at) => view.seek(at).all(".rl-app-card").map(boxOf));
+  deepEqual([during.length, before, after], [4, during.slice(0, 3), during]);
+});
 
 test("the capacity's label moves away from the line of queries", () => each([[[60, 60], "above right"], [[60, 60, 60, 60, 115, 115], "above left"], [[115, 115, 115, 115, 115, 115], "below right"]], async (rates, expected) => {
   const view = await mount("application", rates.map((/** @type {number} */ queries) => site({ queries })));
-  const [label, [left, y, right]] = [boxOf(view.one(".rl-app-note")), numbersIn(view.one(".rl-app-capacity"))];
+  const [label, [left, y, right]] = [boxOf(view.find(/^capacity/)), numbersIn(view.one(".rl-chart-mark"))];
   equal(`${label.y < y ? "above" : "below"} ${label.x < (left + right) / 2 ? "left" : "right"}`, expected);
 }));
 
 test("marks are named after commands and deployments, and a crowded label is left out", () => {
   const events = [event(1, "m", "command", "FLUSHALL ASYNC"), event(1, "s", "+sdown"), event(2, "", "deploy", "v2"), event(3, "s", "+promoted-slave"), event(4, "s", "voted")];
   deepEqual(lines(marksOf({ events, meta: { marks: [1, 1, 2, 3, 4] } }), "time", "label"), ["1 FLUSHALL", "2 v2", "3 new master"]);
-  const placed = (/** @type {number[]} */ ...xs) => placeMarks(xs.map((x) => ({ x, label: "0123456789" })), 0, 200).map((/** @type {any} */ { from }) => Math.round(from * 2) / 2);
-  deepEqual([placed(100), placed(0), placed(200), placed(10, 20), placed(70, 90)], [[68.5], [0], [137], [18], [82, 7]]);
+  const label = "0123456789";
+  const size = textWidth(label);
+  const placed = (/** @type {number[]} */ ...xs) => placeMarks(xs.map((x) => ({ x: x * size, label })), 0, 3 * size).map((/** @type {any} */ { from }) => from / size);
+  deepEqual([placed(1.5), placed(0), placed(3), placed(0.1, 0.3).length], [[1], [0], [2], 1]);
+  const [later, earlier] = placed(1.2, 1.5);
+  assertRising(0, earlier + 1, later, 1.5);
 });
-
-test("a label with wide letters keeps its distance from the next one", () => each([["new master", 71], ["FLUSHALL", 60]], (label, pixels) => {
-  const [next, wide] = placeMarks([{ x: 200, label }, { x: 230, label: "crash" }], 0, 400);
-  ok(next.from - wide.from - pixels >= 10);
-}));
 
 test("a failed delete says so if no retry is queued", () => each([[340], [900]], async (width) => {
   const view = await show({ failed_delete: "k", no_retry: true, followed: { k: { m: { value: "1" }, database: { value: "2" } } } }, { width });
@@ -292,16 +323,33 @@ test("losses, overwrites and new keys belong to their own moment", () => {
   const owners = (/** @type {number} */ time, /** @type {any[]} */ delays) => lines(withNewestKey({ time, state: lock({ w2: HOLDS }, { delays }) }, 3).servers, "owner", "expires");
   deepEqual([owners(0, []), owners(1, []), owners(0, [["w2", "m", 1]])], [["w2 3", ""], ["", ""], ["", ""]]);
   deepEqual(holdSpans([["a", 0, 1, true], ["b", 1, 2, true]]).length, 2);
-  deepEqual([340, 1000].map((width) => ["w1", "w3"].map((name) => Math.round(lockLayout(lock(), width).places.get(name).x))), [[57, 283], [260, 740]]);
+  for (const width of [340, 1000]) {
+    const { places, height } = lockLayout(lock(), width);
+    assertRising(0, ...["m", "w1", "database"].map((name) => places.get(name).x), width);
+    for (const column of [["w1", "w2", "w3"], ["m", "database", "r"]]) assertRising(0, ...column.map((name) => places.get(name).y), height);
+  }
 });
 
 test("a lock's lanes grow until now, from just before the first job", async () => {
   const meta = { ttl: 3, holds: [["w1", 3, 6, true], ["w2", 5, null, true]], losses: [[6, 2]], expiries: [[1, "w2"], [5, "w1"]] };
-  const events = [event(1, "w1", "kill"), event(2, "w1", "freeze"), event(4, "w1", "write"), event(6, "w1", "overwrite"), event(6, "w1", "resume")];
+  const events = [event(1, "w1", "kill"), event(2, "w1", "freeze", "freezes"), event(4, "w1", "write"), event(6, "w1", "overwrite"), event(6, "w1", "resume", "wakes up")];
   const view = await mount("locks", [lock(), lock()], { times: [0, 12], meta, events, now: 8 });
-  deepEqual([view.run.start, lines(view.run.marks, "label")], [2, ["freeze", "w1's lock expires", "2 lost", "wake up"]]);
-  const [second, bars] = [boxOf(view.find("w1", ".rl-strip text").previousSibling).width / 10, view.all(".rl-strip rect[data-tone][height='12']")];
+  deepEqual([view.run.start, lines(view.run.marks, "label", "brief")], [2, ["w1 freezes freeze", "w1's lock expires", "2 lost", "w1 wakes up wake up"]]);
+  const [second, bars] = [boxOf(view.one(".rl-lane rect")).width / 10, view.all(".rl-strip > rect[data-tone]")];
   deepEqual(bars.map((bar) => `${bar.dataset.tone} ${Math.round(boxOf(bar).width / second)}`), ["teal 3", "teal 3", "red 1", "red 1"]);
+  deepEqual(bars.map((bar) => boxOf(bar).y), [0, 1, 0, 1].map((at) => boxOf(view.all(".rl-lane rect")[at]).y));
+  deepEqual([4, 5].map((now) => view.seek(1, now).find("two holders", "span").style.visibility), ["hidden", ""]);
+});
+
+test("a lock's counts wait until they have something to say", () => each([
+  [{ acknowledged: 0, value: 0 }, ""], [{}, "5 increments acknowledged"], [{ refused: 1 }, "5 increments acknowledged, 1 refused"], [{ value: 3 }, "5 increments acknowledged, 2 lost"],
+], async (counts, text) => equal((await mount("locks", [lock({}, counts)], { meta: { ttl: 3 } })).one(".rl-tally div").textContent, text)));
+
+test("a simple opening shows the lock on its master, and leaves the replica for later", async () => {
+  await each([[true, "m", ["m lock in Redis"]], [true, "r", ["r lock in Redis"]], [false, "m", ["m", "r"]]], async (isSimple, master, servers) => {
+    const view = await mount("locks", [lock({}, { master })], { meta: { ttl: 3 }, opening: { isSimple } });
+    deepEqual(lines(view.picture.nodes.slice(3, -1), "name", "title"), servers);
+  });
 });
 
 test("a local copy is stale once its invalidation is overdue", () => each([
@@ -312,7 +360,9 @@ test("a local copy is stale once its invalidation is overdue", () => each([
   const view = await mount("two-level", [{ master: "m", caption: "", cuts: [], delays, nodes, processes: [{ name: "p", server: "m", copy: "1", stale_since: null, ...process }] }], { times: [1], width: 340 });
   deepEqual([view.node("p").keys[0].state, view.node("p").bodyTone, lines(view.picture.links, "b", "state", "note")[0]], [tag, tag === "stale" ? "red" : undefined, link]);
   deepEqual(view.picture.nodes.slice(1, 4).map(({ role, state, status, keys = [] }) => [role, state, status, ...lines(keys, "state")].filter(Boolean).join(" ")), ["master running held", "replica paused missing", tag === "held" ? "sentinel running" : "sentinel down down"]);
-  assertNear(view.picture.layout(340).places.get("p").x, 340 / 6);
+  const { places, height } = view.picture.layout(340);
+  assertRising(0, ...["p", "m", "r"].map((name) => places.get(name).x), 340);
+  assertRising(0, ...["p", "m", "sentinel-1"].map((name) => places.get(name).y), height);
 }));
 
 test("a link bends within a row of servers, and on a long way past the others", async () => {

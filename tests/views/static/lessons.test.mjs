@@ -4,6 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { changed, draw, elementsIn, event, framesOf, linksOf, load, statuses, svg, textsIn, withClass } from "./harness.mjs";
 
+const { textWidth } = await load("kit.js");
+
 test("durability says what each kind of failure would lose", async () => {
   const show = (/** @type {object} */ state) => draw("durability", { frames: framesOf({ acknowledged: 100, cached: 90, stored: 60, ...state }), meta: { fault: "kill -9" } });
   const running = await show({});
@@ -101,7 +103,7 @@ test("an incident's alert is red for symptoms, and amber for a warning", async (
 test("the database shows its busy workers and its queue", async () => {
   const { databaseParts } = await load("application-database.js");
   const { applicationLayout } = await load("application-layout.js");
-  const picture = svg("g", {}, databaseParts({ workers: 24, busy: 6, queued: 30, abandoned: 4, limit: 50, capacity: 100 }, applicationLayout(["r"], 900)));
+  const picture = svg("g", {}, databaseParts({ workers: 24, busy: 6, queued: 30, abandoned: 4, limit: 50, capacity: 100 }, applicationLayout(["r"], 900), true));
   assert.deepEqual(textsIn(picture), ["queue, limit 50", "30 waiting, 4 for users who left", "database", "6 of 24 busy"]);
   assert.equal(elementsIn(picture, "circle").filter(({ attributes }) => /busy/.test(attributes.class)).length, 3);
 });
@@ -193,7 +195,7 @@ test("a chart's marks are named after their events, and none is drawn without it
   assert.deepEqual(marksOf({ events, meta: { marks: [1, 2, 3, 4, 4] } }), [{ time: 1, label: "crash" }, { time: 3, label: "new master" }, { time: 4, label: "heal" }]);
   const placed = placeMarks([20, 100, 101, 102, 199].map((x) => ({ x, label: "flush" })), 0, 200);
   assert.deepEqual(placed.map((/** @type {{x: number}} */ { x }) => x), [199, 102, 20]);
-  for (const { x, from } of placed) assert.ok(from >= 0 && from <= x && from + 31.5 <= 200);
+  for (const { x, from } of placed) assert.ok(from >= 0 && from <= x && from + textWidth("flush") <= 200);
 });
 
 test("the database's queue is drawn only around a backlog, or with a limit", async () => {
@@ -285,13 +287,15 @@ test("a sequence diagram's arrows point at the called lane, and a stale row is r
   const rows = [["reader", "cache", "GET k"], ["writer", "cache", "SET k", "stale"]];
   const { stage } = await draw("sequence", { frames: framesOf({ lanes: ["reader", "cache", "writer"], rows, caption: "" }), meta: { rows: 2 } });
   const heads = elementsIn(stage, "path").map(({ attributes }) => attributes).filter(({ d }) => d.endsWith("z"));
-  assert.deepEqual(heads.map(({ d, style }) => [d, style]), [["M450,57l-9,-4v8z", "fill: var(--rl-blue)"], ["M450,88l9,-4v8z", "fill: var(--rl-red)"]]);
+  const [first, second] = heads.map(({ transform }) => transform.match(/-?[\d.]+/g).map(Number));
+  assert.deepEqual([first[0], first[2], second[2], first[1] < second[1]], [second[0], 0, 180, true]);
+  assert.deepEqual(heads.map(({ style }) => style), ["fill: var(--rl-blue)", "fill: var(--rl-red)"]);
 });
 
 test("a call that is too long for a sequence diagram keeps its reply", async () => {
   const { shorten } = await load("kind-sequence.js");
-  assert.equal(shorten("SET product:1 lease:3ba449c10218 NX EX 10 → OK", 326), "SET product:1 lease:3ba449c10… NX EX 10 → OK");
-  assert.equal(shorten("DEL a b c d e f g h i j → 10", 150), "DEL a b c d e … → 10");
+  const cases = [["SET product:1 lease:3ba449c10218 NX EX 10 → OK", "SET product:1 lease:3ba449c10… NX EX 10 → OK"], ["DEL a b c d e f g h i j → 10", "DEL a b c d e … → 10"]];
+  for (const [whole, short] of cases) assert.equal(shorten(whole, textWidth(short) + 1), short);
 });
 
 test("an application's Sentinels share a row with its servers only if all of them fit", async () => {
@@ -302,7 +306,7 @@ test("an application's Sentinels share a row with its servers only if all of the
     return names.filter((name) => places.get(name).y === places.get("s3").y);
   };
   assert.deepEqual([topRow(334), topRow(900)], [["s1", "s2", "s3"], names]);
-  assert.ok(applicationLayout(names, 334, 3).places.get("r2").room > 6.3 * "replica · 1,000 keys".length);
+  assert.ok(applicationLayout(names, 334, 3).places.get("r2").room > textWidth("replica · 1,000 keys"));
 });
 
 test("a typed command is encoded with its lengths in bytes", async () => {
