@@ -16,12 +16,14 @@ const anything = new Proxy(function ignore() {}, {
   },
   set: () => true, apply: () => anything, construct: () => anything,
 });
-Object.assign(globalThis, { document: anything, Option: anything, ResizeObserver: anything, matchMedia: anything, localStorage: anything });
+Object.assign(globalThis, { Option: anything, ResizeObserver: anything, matchMedia: anything, localStorage: anything });
 
 /** @type {{caption?: string, verdict?: string}} */
 let shown = {};
 /** @type {(own: object) => any} */
 const partly = (own) => new Proxy(own, { get: (target, key) => (key in target ? Reflect.get(target, key) : anything) });
+// Without a canvas, the kit estimates the widths of texts.
+Object.assign(globalThis, { document: partly({ createElement: () => partly({ getContext: () => null }) }) });
 const captionElement = partly({
   set textContent(/** @type {string} */ text) { shown.caption = text; },
   dataset: { set verdict(/** @type {string} */ verdict) { shown.verdict = verdict; } },
