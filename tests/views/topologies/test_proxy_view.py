@@ -242,10 +242,10 @@ def test_page_shows_ejections_cuts_and_client_errors(run, show, width):
     def text(time, selector):
         return text_at(driver, recording, time, selector)
 
-    assert "share" in text(1, "[data-name='proxy-1 - redis-2']")
+    assert "Its share is" in text(1, ".rl-net-node[data-name='redis-2']")
     assert text(3.6, ".rl-net-caption").startswith("proxy-1 has ejected redis-2")
     assert text(3.6, "[data-name='redis-2'] .rl-net-status") == "retry in 0.4 s"
-    assert "share" not in text(3.6, "[data-name='proxy-1 - redis-2']")
+    assert "Its share is" not in text(3.6, ".rl-net-node[data-name='redis-2']")
     assert driver.execute_script(OVERLAPPING_TEXTS_JS) == []
     link = driver.find_element("css selector", "[data-name='proxy-1 - redis-1']")
     assert link.get_attribute("data-state") == "up"
