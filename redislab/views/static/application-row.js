@@ -63,6 +63,6 @@ export function rowParts(frame, layout, width, showsTtl) {
       return label === "right" ? tagsOf(name, () => x + 30, y + 20, width - x - 31) : tagsOf(name, (size) => x - size / 2, y - 60 - ROW_TAG_HEIGHT, width);
     }),
     ...tagsOf(DATABASE, (size) => database.x + (database.width - size) / 2, database.y - ROW_TAG_HEIGHT - 1, width),
-    failedKey && target && failedDelete(failedKey, hasNoRetry, target.name, layout, width),
-  ].filter(Boolean);
+    failedKey && target ? failedDelete(failedKey, hasNoRetry, target.name, layout, width) : null,
+  ].filter((part) => part !== null);
 }

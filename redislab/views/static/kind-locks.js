@@ -43,7 +43,7 @@ export default {
     let recording = first;
     /** @type {(ReturnType<typeof holdSpans>[0] & {grow?: (now: number) => void})[]} */
     let spans = [];
-    /** @type {import("./player.js").Narrator} */
+    /** @param {{time: number, state: State}} frame */
     const captionAt = ({ time, state }) => lockCaption(state, recording.events, time, recording.frames);
 
     /** @param {Recording} grown */
