@@ -97,28 +97,6 @@ export function captionLine(stage) {
   };
 }
 
-/** @type {CanvasRenderingContext2D | null} */
-let ruler = null;
-
-/**
- * Condense a label that is wider than its room, as bold capitals can be, and return its width. A canvas measures it,
- * because measuring the element would force a layout whenever a count changes.
- *
- * @param {Element} label
- * @param {string} font its weight and size, as in the stylesheet
- * @param {number} room in px
- */
-export function condense(label, font, room) {
-  ruler ??= document.createElement("canvas").getContext("2d");
-  if (!ruler) return room;
-  ruler.font = `${font} system-ui, sans-serif`;
-  const { width } = ruler.measureText(label.textContent ?? "");
-  const isTooWide = room > 0 && width > room; // a hidden picture has no room
-  if (isTooWide) label.setAttribute("textLength", String(room));
-  else label.removeAttribute("textLength");
-  return isTooWide ? room : width;
-}
-
 /**
  * Keep a drawing's width in CSS px, and pass it on to its parts. A kind returns this `resize` from `mount`.
  * @param {{resize(width: number): void}[]} parts

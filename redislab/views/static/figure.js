@@ -1,7 +1,8 @@
 // The frame of a figure that is not a network: a caption above one SVG drawing, and a legend below.
 // It shares its colors, message marks and caption style with the network picture.
 
-import { captionLine, html, setSize, svg, useStyle } from "./dom.js";
+import { captionLine, setSize, svg, useStyle } from "./dom.js";
+import { legend } from "./kit.js";
 import { sliderOf } from "./time-axis.js";
 
 useStyle("network.css");
@@ -14,9 +15,17 @@ useStyle("figure.css");
  * @property {string} words the text alternative
  * @property {string} caption
  * @property {string} [verdict] "good" or "bad"
- * @property {(Node | string)[]} [legend]
+ * @property {[name: string, ...shapes: Element[]][]} [legend] an empty one keeps its line
  * @property {import("./time-axis.js").Axis} [axis] takes the player's slider
  */
+
+/** @type {(d: string, tone: string, width?: number, isDashed?: boolean, ...children: any[]) => SVGElement} */
+export const stroke = (d, tone, width = 1, isDashed = false, ...children) =>
+  svg("path", { d, "stroke-dasharray": isDashed ? "4 4" : null, style: `fill: none; stroke: var(--rl-${tone}); stroke-width: ${width}` }, ...children);
+
+/** @type {(x: number, y: number, degrees: number, tone: string) => SVGElement} Its tip is at x, y. At 0°, it points right. */
+export const arrowHead = (x, y, degrees, tone) =>
+  svg("path", { d: "M0,0l-9,-4v8z", transform: `translate(${x},${y}) rotate(${degrees})`, style: `fill: var(--rl-${tone})` });
 
 /**
  * @param {HTMLElement} stage
@@ -26,9 +35,9 @@ export function figure(stage, draw) {
   let width = 640;
   const setCaption = captionLine(stage);
   const picture = svg("svg", { height: 0, preserveAspectRatio: "xMidYMin" });
-  const legend = html("p", { class: "rl-net-legend", hidden: true });
+  const key = legend();
   stage.classList.add("rl-figure");
-  stage.append(picture, legend);
+  stage.append(picture, key.element);
   return {
     picture,
     /** @type {(frame: any, index: number) => void} */
@@ -42,8 +51,8 @@ export function figure(stage, draw) {
       setSize(picture, width, drawing.height, { "aria-label": drawing.words, role: controls.length ? "group" : "img" });
       if (drawing.axis) sliderOf(stage)?.moveTo(picture, drawing.axis);
       setCaption(drawing.caption, drawing.verdict);
-      legend.replaceChildren(...drawing.legend ?? []);
-      legend.hidden = !drawing.legend;
+      key.show(drawing.legend ?? []);
+      key.element.hidden = !drawing.legend;
     },
     /** @param {number} available */
     resize(available) { width = Math.max(available, 260); },

@@ -1,6 +1,4 @@
-// Numbers, axes and labels for the views.
-
-import { columns } from "./translate.js";
+// Numbers and axes for the views.
 
 // Three significant digits and a unit: what a reader can take in at a glance.
 function significant(/** @type {number} */ value) {
@@ -57,12 +55,3 @@ export function ticks(/** @type {number} */ top, many = 3, base = 10) {
 
 export const path = (/** @type {number[][]} */ points) =>
   points.map(([x, y], at) => `${at ? "L" : "M"}${x.toFixed(1)},${y.toFixed(1)}`).join("");
-
-// As much of a text as there is room for, in px, with letters of this width.
-export function fit(/** @type {string} */ text, /** @type {number} */ room, letter = 5.9) {
-  const letters = Math.max(Math.floor(room / letter), 3);
-  if (columns(text) <= letters) return text;
-  let kept = text.slice(0, letters - 1);
-  while (columns(kept) >= letters) kept = kept.slice(0, -1);
-  return `${kept}…`;
-}

@@ -2,9 +2,10 @@
 // timeline.js draws the lanes above its strips, from a frame's `holdings` (views/core/holdings.py).
 
 import { redraw, svg, useStyle } from "./dom.js";
-import { fit, format } from "./format.js";
+import { format } from "./format.js";
+import { lane, textWidth } from "./kit.js";
 import { joinPhrases } from "./node-labels.js";
-import { columns, tr, trc, trn } from "./translate.js";
+import { tr, trc, trn } from "./translate.js";
 
 useStyle("holdings.css");
 
@@ -20,11 +21,13 @@ export const LANE_PITCH = 16;
 const LANE_HEIGHT = 14;
 const BASELINE = 11;
 const PADDING = 4;
-const LETTER_WIDTH = 6.8;
 const WIDTH_MIN = 2;
 const GAP_SECONDS = 0.5; // a stretch reaches to the next one if that begins so soon
 
-const sizeOf = (/** @type {string} */ words) => columns(words) * LETTER_WIDTH + 2 * PADDING;
+const sizeOf = (/** @type {string} */ words) => textWidth(words) + 2 * PADDING;
+
+/** @type {(boxes: Box[], left: number) => number} */
+const endOf = (boxes, left) => Math.max(left, ...boxes.map(({ x, width }) => x + width));
 
 /** @type {(frames: Frame[]) => {names: string[], count: number}} All names, and the most lanes of one frame. */
 export function laneNames(frames) {
@@ -57,17 +60,22 @@ export function boxesOf(stretches, y, { xOf }, clients) {
 
 /**
  * Return the words in a lane. Where they have the room, a gap is named, and the widest stretch counts all that the
- * server holds. Writes at risk are always named, and then nothing else.
+ * server holds. Writes at risk are always named, and then nothing else: in their stretch, after the lane's end, or with an
+ * arrow in a stretch before them. No words run from one stretch into the next, so in a crowded lane only their number is left.
  *
  * @type {(boxes: Box[], holdings: Omit<Holdings, "lanes">, area: Area) => {words: string, kind: string, x: number}[]}
  */
 export function notesOf(boxes, { master, is_shard: isShard }, { left, right }) {
   const atRisk = boxes.filter(({ kind }) => kind === "at risk").toSorted((a, b) => b.width - a.width);
   if (atRisk.length) {
-    const words = trn("{count} that {master} lacks", "{count} that {master} lacks", atRisk.reduce((sum, { held }) => sum + held, 0), { master });
-    const [{ x, width, height }, end, size] = [atRisk[0], Math.max(...boxes.map((box) => box.x + box.width)), sizeOf(words)];
-    const fitsInside = width >= size && height === LANE_HEIGHT;
-    return [{ words, kind: "at risk", x: fitsInside ? x : end + size <= right ? end : Math.max(left, width >= size ? x : x - size) }];
+    const count = atRisk.reduce((sum, { held }) => sum + held, 0);
+    const words = trn("{count} that {master} lacks", "{count} that {master} lacks", count, { master });
+    const [{ x, width }, end, pointing] = [atRisk[0], endOf(boxes, left), `${words} →`];
+    const before = boxes.findLast((box) => box.kind === "held" && box.x < x && box.width >= sizeOf(pointing));
+    if (width >= sizeOf(words)) return [{ words, kind: "at risk", x }];
+    if (end + sizeOf(words) <= right) return [{ words, kind: "at risk", x: end }];
+    if (before) return [{ words: pointing, kind: before.height === LANE_HEIGHT ? "held" : "at risk", x: before.x + before.width - sizeOf(pointing) }];
+    return [{ words: String(count), kind: "at risk", x: Math.min(x, right - sizeOf(String(count))) }];
   }
   const total = boxes.reduce((sum, { held }) => sum + held, 0);
   const count = isShard ? tr("{count} of this shard's writes", { count: format.exact(total) }) : trn("holds {count} write", "holds {count} writes", total);
@@ -88,8 +96,7 @@ export function lastSeen(frames, now, name) {
 /** @type {(boxes: Box[], area: Area) => ReturnType<typeof notesOf>} The words after what a silent server last held. */
 function silentNote(boxes, { left, right }) {
   const words = trc("process", "no answer");
-  const end = Math.max(left, ...boxes.map(({ x, width }) => x + width));
-  return [{ words, kind: "unknown", x: Math.min(end, right - sizeOf(words)) }];
+  return [{ words, kind: "unknown", x: Math.min(endOf(boxes, left), right - sizeOf(words)) }];
 }
 
 /** @type {(name: string, holdings: Holdings, last: Stretch[], y: number, area: Area, clients: number[]) => SVGElement} */
@@ -98,12 +105,10 @@ function drawLane(name, holdings, last, y, area, clients) {
   const stretches = lanes[name];
   const boxes = boxesOf(stretches ?? last, y, area, clients).map((box) => (stretches ? box : { ...box, kind: "last seen" }));
   const notes = stretches ? notesOf(boxes, holdings, area) : silentNote(boxes, area);
-  return svg("g", { class: "rl-lane", "data-name": name },
+  return lane({ name, tone: name === master && stretches ? "blue" : "muted", y, height: LANE_HEIGHT }, area,
     svg("title", {}, describeLane(name, stretches, master)),
-    svg("text", { class: name === master && stretches ? "rl-lane-master" : "", y: y + BASELINE }, fit(name, area.left, LETTER_WIDTH)),
-    svg("rect", { class: "rl-strip-track", x: area.left, y, width: area.right - area.left, height: LANE_HEIGHT }),
     boxes.map(({ kind, x, y: top, width, height }) => svg("rect", { "data-kind": kind, x, y: top, width, height })),
-    notes.map(({ words, kind, x }) => svg("text", { "data-kind": kind, x: x + PADDING, y: y + BASELINE }, words)));
+    notes.map(({ words, kind, x }) => svg("text", { class: kind === "at risk" ? "rl-lane-halo" : "", "data-kind": kind, x: x + PADDING, y: y + BASELINE }, words)));
 }
 
 export function holdingLanes() {
@@ -129,7 +134,8 @@ export function holdingLanes() {
       const names = Object.keys(lanes).sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
       const known = names.map((name) => lanes[name] ?? lastSeen(frames, now, name));
       const clients = [...new Set(known.flat().map((each) => each[4]))].sort();
-      redraw(element, names.map((name, row) => drawLane(name, shown, known[row], area.top + row * LANE_PITCH, area, clients)));
+      // A lane waits in its place for its first write. A silent server may hold any that the others do.
+      redraw(element, names.flatMap((name, row) => ((lanes[name] ?? clients).length ? drawLane(name, shown, known[row], area.top + row * LANE_PITCH, area, clients) : [])));
       description = joinPhrases([shown.is_shard && tr("The lanes show only one shard's writes"), ...names.map((name) => describeLane(name, lanes[name], master))]);
       return description;
     },

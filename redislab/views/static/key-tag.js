@@ -4,15 +4,15 @@
 //   const tags = followedTags(frame, "redis-2", {source: "redis-1", now: player.now});   // -> KeyTag[]
 //   picture.show({nodes: [{name: "redis-2", ..., keys: tags}]});   // under the node's label (network-nodes.js)
 //   canvas.append(tagElement(tags[0], {x, y, anchor: "middle", room: 160}));   // in any other SVG
-//   tagWidth(tag, room), TAG_HEIGHT, tagRows(tags, room)           // for layouts; they need no DOM
+//   tagWidth(tag, room), TAG_HEIGHT, tagRows(tags, room)           // for layouts
 //   describeTag(tag)                                               // its text for screen readers
 //
 // A KeyTag is plain data, so a kind can change or make one: `{...tag, value: "$" + tag.value}`.
 // A frame without `followed`, as in an older recording or an attached lab, has no tags.
 
 import { svg, useStyle } from "./dom.js";
-import { fit } from "./format.js";
-import { columns, tr, trc } from "./translate.js";
+import { MONO, fit, textWidth } from "./kit.js";
+import { tr, trc } from "./translate.js";
 
 useStyle("key-tag.css");
 
@@ -31,9 +31,7 @@ useStyle("key-tag.css");
 
 export const TAG_HEIGHT = 20;
 export const TAG_GAP = 3;
-const LETTER_WIDTH = 7.3; // of 12 px monospace
 const PADDING = 5;
-const NAME_COLUMNS_MIN = 4;
 const WIDTH_MAX = 280;
 
 /**
@@ -59,7 +57,7 @@ export function followedTags({ time, state: { followed = {} } }, holder, { sourc
 const secondsText = (/** @type {number} */ seconds) => `${seconds < 10 ? seconds.toFixed(1) : Math.ceil(seconds)} s`;
 /** @type {(tag: KeyTag) => string} */
 const noteOf = ({ state, note }) => note ?? { stale: trc("key", "stale"), missing: trc("key", "missing"), unknown: "?", held: "" }[state];
-const widthOf = (/** @type {string} */ text) => (text ? columns(text) * LETTER_WIDTH + PADDING : 0);
+const widthOf = (/** @type {string} */ text) => (text ? textWidth(text, MONO) + PADDING : 0);
 
 /** @type {(tag: KeyTag) => string} */
 export function describeTag(tag) {
@@ -79,12 +77,12 @@ export function describeTag(tag) {
 function textsOf(tag, room) {
   const note = noteOf(tag);
   let left = Math.min(room, WIDTH_MAX) - PADDING - widthOf(note) - (note ? PADDING : 0);
-  const fitted = (/** @type {string} */ text, /** @type {number} */ width) => fit(text, width - PADDING + 0.01, LETTER_WIDTH);
+  const fitted = (/** @type {string} */ text, /** @type {number} */ width) => fit(text, width - PADDING + 0.01, MONO);
   const value = tag.value === undefined ? "" : fitted(tag.value || '""', Math.max(left - widthOf(tag.name), left / 2));
   left -= widthOf(value);
   const seconds = tag.ttl === undefined ? "" : secondsText(tag.ttl);
   const ttl = widthOf(seconds) + widthOf(tag.name) <= left ? seconds : "";
-  const hasRoom = left >= Math.min(widthOf(tag.name), NAME_COLUMNS_MIN * LETTER_WIDTH + PADDING);
+  const hasRoom = left >= widthOf(fitted(tag.name, 0));
   return { name: hasRoom || !(value || note) ? fitted(tag.name, left) : "", value, ttl, note };
 }
 

@@ -65,17 +65,17 @@ export const valueAxis = (values, yOf, { left, right }, formatValue) =>
 /**
  * Return a legend's line. It keeps its height while it is empty, so that the picture doesn't jump.
  * An entry has a name, and the shapes of its sign, centered in a box of 16 px.
+ *
+ * @param {HTMLElement} [element]
  */
-export function legend() {
-  const element = html("p", { class: "rl-net-legend" });
-  let shown = "";
+export function legend(element = html("p", { class: "rl-net-legend" })) {
   return {
     element,
     /** @param {[name: string, ...shapes: Element[]][]} entries only what the picture shows */
     show(entries) {
       const names = entries.map(([name]) => name).join();
-      if (names === shown) return;
-      shown = names;
+      if (names === element.dataset.names) return;
+      element.dataset.names = names;
       const box = { viewBox: "-8 -8 16 16", width: 14, height: 14, "aria-hidden": "true" };
       element.replaceChildren(
         ...entries.map(([name, ...shapes]) => html("span", {}, svg("svg", box, shapes), name)),

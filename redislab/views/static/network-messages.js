@@ -14,8 +14,9 @@
 // second, so display time runs faster than lab time after each decisive message.
 
 import { onActivate, svg } from "./dom.js";
+import { BOLD, textWidth } from "./kit.js";
 import { MESSAGES } from "./signs.js";
-import { columns, tr } from "./translate.js";
+import { tr } from "./translate.js";
 
 /**
  * @typedef {import("./network-layout.js").Box} Box
@@ -211,10 +212,10 @@ export function messageLayer(onSelect) {
       const direction = isPointing ? arrowPath(route, Math.max(share - reach, 0), share + reach) : "";
       mark.arrow.setAttribute("d", message.label ? arrowPath(route, 0, end) : direction);
       if (!message.label) continue;
-      const half = columns(message.label) * 3.8 + 2;
+      const half = textWidth(message.label, BOLD) / 2 + 2;
       const isSagging = route(0.5).y > Math.max(route(0).y, route(1).y) + 8; // a node may be above it
       const box = { x: Math.min(Math.max(x, half), width - half), y: y + (isSagging ? 20 : -11), half };
-      box.y = clearBaseline({ ...box, half: half * 1.2 }, nodeLabels, height); // capitals are wider
+      box.y = clearBaseline(box, nodeLabels, height);
       const isCovered = labels.some((other) => Math.abs(other.x - box.x) < other.half + half && Math.abs(other.y - box.y) < 14);
       if (!isCovered) labels.push(box);
       mark.label.setAttribute("x", String(box.x - x));

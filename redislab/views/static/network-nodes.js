@@ -6,10 +6,10 @@
 //   routeBetween(from, to, bend, lane) -> a curve from the edge of one node to the edge of another
 //   keysHeight(node, room) -> the px that a node's keys add to its label, which its layout has to leave free
 
-import { condense, onActivate, setText, svg } from "./dom.js";
-import { fit } from "./format.js";
+import { onActivate, setText, svg } from "./dom.js";
 import { describeTag, TAG_GAP, TAG_HEIGHT, tagElement, tagRows, tagWidth } from "./key-tag.js";
-import { columns, tr, trNoop } from "./translate.js";
+import { BOLD, PLAIN, fit, textWidth } from "./kit.js";
+import { tr, trNoop } from "./translate.js";
 
 /**
  * @typedef {object} NetworkNode
@@ -45,7 +45,7 @@ import { columns, tr, trNoop } from "./translate.js";
 
 const RADIUS = 21;
 const RING_RADIUS = 26;
-const LETTER_WIDTH = 6.3; // of 12 px text, on average
+const CONDENSE_MAX = 1.15; // a label that is wider than its room by more is cut off
 const LINE_HEIGHT = 15;
 const ASCENT = 11.5; // px from the top of a line to its baseline
 const PANEL_PADDING = 3;
@@ -88,6 +88,15 @@ export function routeBetween(from, to, bend = 0, lane = 0) {
     x: (1 - t) ** 2 * start.x + 2 * t * (1 - t) * control.x + t ** 2 * end.x + shift.x,
     y: (1 - t) ** 2 * start.y + 2 * t * (1 - t) * control.y + t ** 2 * end.y + shift.y,
   });
+}
+
+/** @type {(label: Element, font: string, room: number) => number} Condense a label that is wider than its room, and return its width. */
+function condense(label, font, room) {
+  const width = textWidth(label.textContent ?? "", font);
+  const isTooWide = room > 0 && width > room; // a hidden picture has no room
+  if (isTooWide) label.setAttribute("textLength", String(room));
+  else label.removeAttribute("textLength");
+  return isTooWide ? room : width;
 }
 
 /** Return a function that reports whether its argument differs from the last one, to save redrawing. */
@@ -192,10 +201,10 @@ export function nodeElement(name, pick) {
       badge.dataset.tone = mark?.tone;
       badgeShape.setAttribute("d", mark?.shape ?? "");
       status.dataset.tone = timer ? "amber" : node.tone ?? "muted";
-      setText(title, fit(node.title ?? name, room, LETTER_WIDTH + 0.7));
+      setText(title, fit(node.title ?? name, room));
       // Where there is little room, whole clauses are dropped first.
-      setText(status, fit(columns(words) * LETTER_WIDTH > room ? words.split(" · ").at(-1) ?? "" : words, room, LETTER_WIDTH));
-      const fonts = ["600 13px", status.dataset.tone === "muted" ? "12px" : "600 12px"];
+      setText(status, fit(textWidth(words) > room * CONDENSE_MAX ? words.split(" · ").at(-1) ?? "" : words, room * CONDENSE_MAX));
+      const fonts = [BOLD.replace("12px", "13px"), status.dataset.tone === "muted" ? PLAIN : BOLD];
       const [x, usualTop] = LABEL_OFFSETS[label];
       // Keys make a label grow away from its node.
       const top = usualTop - keysHeight(node, widthMax) * (label === "above" ? 1 : label.startsWith("below") ? 0 : 0.5);

@@ -6,8 +6,9 @@
 
 import { html, setSize, svg, useStyle } from "./dom.js";
 import { ticks } from "./format.js";
+import { BOLD, note, scale, textWidth, valueAxis } from "./kit.js";
 import { axisTicks, sliderOf } from "./time-axis.js";
-import { columns, tr } from "./translate.js";
+import { tr } from "./translate.js";
 
 useStyle("network.css");
 useStyle("run-chart.css");
@@ -38,24 +39,23 @@ useStyle("run-chart.css");
  * @property {Mark[]} [marks] in time order
  */
 
-const LETTER_WIDTH = 7;
 const LINE_HEIGHT = 16;
 const AXIS_WIDTH = 56;
 
 /** @type {WeakMap<SVGElement, import("./time-axis.js").Axis>} By the title of their chart. */
 const axes = new WeakMap();
 
-/** @type {(x: number, y: number, text: string, tone?: string, anchor?: string) => SVGElement} */
-export const note = (x, y, text, tone = "muted", anchor = "start") => svg("text", { x, y, "data-tone": tone, "text-anchor": anchor }, text);
+/** @type {(d: string, tone: string, isDashed?: boolean) => SVGElement} */
+const line = (d, tone, isDashed) => svg("path", { class: "rl-chart-line", d, "data-tone": tone, "stroke-dasharray": isDashed && "4 3" });
 
 /** @type {(chart: Chart) => {parts: SVGElement[], bottom: number}} The title and the legend, which wraps. */
 function heading({ box, title, series }) {
   const parts = [svg("text", { x: box.x, y: box.y + 12, class: "rl-chart-title" }, title)];
-  let [x, y] = [box.x + columns(title) * LETTER_WIDTH + 26, box.y + 12];
+  let [x, y] = [box.x + textWidth(title, BOLD) + 26, box.y + 12];
   for (const { name, tone, isDashed } of series.filter((each) => each.name)) {
-    const size = 18 + columns(name) * LETTER_WIDTH;
+    const size = 18 + textWidth(name);
     if (x + size > box.x + box.width) [x, y] = [box.x, y + LINE_HEIGHT];
-    parts.push(svg("path", { class: "rl-chart-line", d: `M${x},${y - 4}h14`, "data-tone": tone, "stroke-dasharray": isDashed ? "4 3" : null }), note(x + 18, y, name, tone));
+    parts.push(line(`M${x},${y - 4}h14`, tone, isDashed), note(x + 18, y, name, tone));
     x += size + 14;
   }
   return { parts, bottom: y + 4 };
@@ -69,18 +69,14 @@ export function runChart(chart) {
   const [ceiling, floor] = [headingBottom + (chart.marks ? LINE_HEIGHT + 2 : 8), box.y + box.height - 20];
   const [start, end, now] = [frames[0].time, frames[frames.length - 1].time, frames[index].time];
   const top = Math.max(chart.top ?? 2, ...series.flatMap(({ valueOf }) => frames.map(({ state }) => valueOf(state) ?? 0)));
-  const xOf = (/** @type {number} */ time) => left + (Math.max(time - start, 0) / (end - start || 1)) * (right - left);
-  const yOf = (/** @type {number} */ value) => floor - (value / top) * (floor - ceiling);
-  for (const value of ticks(top, 2, chart.base)) {
-    parts.push(svg("path", { class: "rl-axis", d: `M${left},${yOf(value)}H${right}` }), note(left - 10, yOf(value) + 4, formatValue(value), "muted", "end"));
-  }
+  const [xOf, yOf] = [scale(start, end, left, right), scale(0, top, floor, ceiling)];
   const axis = { left, right, y: floor, start, end };
   axes.set(parts[0], axis);
-  parts.push(...axisTicks(axis, start));
+  parts.push(...valueAxis(ticks(top, 2, chart.base), yOf, axis, formatValue), ...axisTicks(axis, start));
   // Of labels that would overlap, the newest stays, since it answers the reader's last action.
   let labelsStart = Infinity;
   for (const { time, label, tone } of marks.filter((mark) => mark.time <= now).reverse()) {
-    const [x, size] = [xOf(time), columns(label) * LETTER_WIDTH];
+    const [x, size] = [xOf(time), textWidth(label)];
     parts.push(svg("path", { class: "rl-chart-mark", d: `M${x},${ceiling - 2}V${floor}`, "data-tone": tone }, svg("title", {}, label)));
     const from = Math.min(x - size / 2, right - size);
     if (from + size > labelsStart) continue;
@@ -96,7 +92,7 @@ export function runChart(chart) {
       if (chart.isRate) return `V${y}H${x}`;
       return chart.isStepped ? `H${x}V${y}` : `L${x},${y}`;
     }).join("");
-    parts.push(svg("path", { class: "rl-chart-line", d, "data-tone": tone, "stroke-dasharray": isDashed ? "4 3" : null }));
+    parts.push(line(d, tone, isDashed));
     const latest = values[index];
     if (latest !== null && !isDashed) parts.push(svg("circle", { cx: xOf(now), cy: yOf(latest), r: 3, "data-tone": tone }));
   }

@@ -2,6 +2,7 @@
 // Amber is a failure that the client sees as an error, and red is silent damage.
 
 import { html, svg } from "./dom.js";
+import { legend } from "./kit.js";
 import { trc } from "./translate.js";
 
 /** @typedef {keyof typeof OUTCOMES} Outcome */
@@ -39,17 +40,9 @@ export const MESSAGES = {
 export const messageSign = (category, x = 0, y = 0, scale = 1) =>
   svg("path", { class: "rl-net-shape", d: MESSAGES[category].shape, "data-tone": MESSAGES[category].tone, transform: `translate(${x},${y}) scale(${scale})` });
 
-/** @type {(text: string, ...shapes: Element[]) => HTMLElement} The shapes are centered in a 16 px box. */
-export const legendEntry = (text, ...shapes) =>
-  html("span", {}, svg("svg", { viewBox: "-8 -8 16 16", width: 14, height: 14, "aria-hidden": "true" }, shapes), text);
-
-/** @type {(legend: HTMLElement, present: string[], names?: Record<string, string>) => void} List each of these categories once. */
-export function showLegend(legend, present, names = {}) {
-  const categories = Object.keys(MESSAGES).filter((category) => present.includes(category));
-  if (legend.dataset.categories === categories.join()) return;
-  legend.dataset.categories = categories.join();
-  legend.replaceChildren(...categories.map((category) => legendEntry(names[category] ?? MESSAGES[category].name(), messageSign(category))));
-}
+/** @type {(element: HTMLElement, present: string[], names?: Record<string, string>) => void} List each of these categories once. */
+export const showLegend = (element, present, names = {}) => legend(element).show(
+  Object.keys(MESSAGES).filter((category) => present.includes(category)).map((category) => [names[category] ?? MESSAGES[category].name(), messageSign(category)]));
 
 /** @param {number} top Where the tiles of the patterns begin. The drawing must include `patterns`. */
 export function outcomePaint(top) {

@@ -9,17 +9,16 @@
 
 import { html, setSize, setText, svg, useStyle } from "./dom.js";
 import { plainLabel } from "./event-text.js";
-import { fit, format } from "./format.js";
+import { format } from "./format.js";
 import { LANE_PITCH, holdingLanes, laneNames } from "./holdings.js";
-import { joinPhrases } from "./node-labels.js";
+import { fit, note, scale, textWidth } from "./kit.js";
+import { faultLabel, joinPhrases } from "./node-labels.js";
 import { simpleNeeds } from "./opening.js";
 import { outcomeKey, outcomePaint } from "./signs.js";
 import { axisTicks, sliderOf } from "./time-axis.js";
-import { columns, joinList, tr, trNoop, trc } from "./translate.js";
+import { joinList, tr, trNoop, trc } from "./translate.js";
 
 useStyle("network.css");
-
-const { exact } = format;
 
 /**
  * @typedef {{time: number, tone: string, title: string, label?: string, brief?: string}} Mark an event. Its label, or on a phone
@@ -58,12 +57,10 @@ const STRIP_HEIGHT = 12;
 const LAYER_HEIGHT_MIN = 3;
 const NARROW_WIDTH = 480;
 const NARROW_SPAN = 12; // px; a pattern needs that much
-const OUTAGE_LETTER_WIDTH = 6.2;
 const OUTAGE_WIDTH_MIN = 50; // px, for its seconds
 const OUTAGE_MARGIN = 8; // px of pattern on each side of them
 const MIXED_SPANS_MIN = 4;
 const OUTAGE_GAP_SECONDS = 1; // SPAN_GAP_SECONDS in writers.py
-const LETTER_WIDTH = 7;
 const ACTION_TONES = ["amber", "teal", "blue", "red"]; // of marks, from the least important
 
 /**
@@ -107,7 +104,7 @@ function staircase(marks, xOf, width, toRight, lanes) {
   const collide = (a, b) => (a.lane === b.lane && a.from < b.to + 6 && b.from < a.to + 6) || isCrossed(a, b) || isCrossed(b, a);
   for (const mark of toRight ? marks.toReversed() : marks) {
     const x = xOf(mark.time);
-    const size = columns(mark.label ?? "") * LETTER_WIDTH;
+    const size = textWidth(mark.label ?? "");
     const options = (toRight ? [x + 4, x - 4 - size] : [x - 4 - size, x + 4])
       .flatMap((from, side) => lanes[side].map((lane) => ({ mark, x, from, to: from + size, lane })))
       .filter(({ from, to }) => from >= 0 && to <= width);
@@ -209,11 +206,21 @@ export function stripNames(writers, hosts = {}) {
   return new Set(names).size === names.length ? names : writers;
 }
 
+/** @type {(mark: Mark, flag: string) => boolean} A flag is English, but a label may be translated. */
+const isFlagged = ({ label, brief }, flag) =>
+  [flag, tr(flag), flag.replace(/^\S+/, (kind) => faultLabel(kind))].some((words) => label?.startsWith(words) || brief === words);
+
+/** @type {(run: Run) => number} When the first fault or labeled event happened. */
+const disturbedAt = ({ marks, frames }) => Math.min(
+  marks.find(({ label }) => label)?.time ?? Infinity,
+  frames?.find(({ state }) => state.cuts?.length || state.nodes?.some((/** @type {any} */ node) => (node.state ?? "running") !== "running"))?.time ?? Infinity,
+);
+
 /** @type {(counts: Counts, origin: number) => string} */
 function lostText({ lost, lostAsOf = null, isCheckedOnRequest }, origin) {
   if (lost === null) return isCheckedOnRequest ? tr("lost: not checked") : tr("lost: not known yet");
-  if (lostAsOf === null) return tr(COUNTS.lost, { count: exact(lost) });
-  return tr("{count} lost as of {time} s", { count: exact(lost), time: Math.max(lostAsOf - origin, 0).toFixed(1) });
+  if (lostAsOf === null) return tr(COUNTS.lost, { count: format.exact(lost) });
+  return tr("{count} lost as of {time} s", { count: format.exact(lost), time: Math.max(lostAsOf - origin, 0).toFixed(1) });
 }
 
 /** @param {HTMLElement} stage */
@@ -234,20 +241,22 @@ export function writesTimeline(stage) {
   let longOutages = [];
   let description = "";
   let hasLanes = true;
+  let calmUntil = Infinity;
 
   function build() {
     const writers = [...new Set(run.spans.map((span) => span.writer))];
     const { omit, flags } = simpleNeeds(stage, slider?.player);
+    calmUntil = disturbedAt(run);
     hasLanes = !omit?.includes("lanes");
     footer.hidden = Boolean(omit?.includes("counts"));
     const { names, count: laneCount } = laneNames((hasLanes && run.frames) || []);
     const clients = stripNames(writers, run.frames?.at(-1)?.state.clients);
-    const nameWidth = Math.max(4, ...[...names, ...(writers.length > 1 || laneCount ? clients : [])].map((name) => Math.min(columns(name) * LETTER_WIDTH + 8, width / 4)));
+    const nameWidth = Math.max(4, ...[...names, ...(writers.length > 1 || laneCount ? clients : [])].map((name) => Math.min(textWidth(name) + 8, width / 4)));
     const left = Math.max(run.chart?.left ?? 0, nameWidth);
-    const seconds = run.end - run.start || 1;
-    const xOf = (/** @type {number} */ time) => left + Math.min(Math.max((time - run.start) / seconds, 0), 1) * (width - left - 4);
+    const right = width - 4;
+    const xOf = scale(run.start, run.end, left, right);
     const hasLogNames = slider?.player.recording.meta.log_names;
-    const marks = run.marks.filter(({ label }) => flags?.some((flag) => label?.startsWith(flag)) ?? true)
+    const marks = run.marks.filter((mark) => flags?.some((flag) => isFlagged(mark, flag)) ?? true)
       .map((mark) => (hasLogNames ? mark : { ...mark, label: plainLabel(mark.label) || (flags && mark.label) }));
     const lanes = Math.min(run.labelLanes ?? (hasLogNames ? LOG_LANES : LANES), flags?.length ?? LOG_LANES);
     const labels = placeLabels(width < NARROW_WIDTH ? marks.map((mark) => ({ ...mark, label: mark.brief ?? mark.label })) : marks, xOf, width, lanes);
@@ -255,7 +264,7 @@ export function writesTimeline(stage) {
     const stripsY = serversY + laneCount * LANE_PITCH + (laneCount && 2);
     const dotsY = serversY - 4;
     const axisY = stripsY + Math.max(writers.length * STRIP_PITCH + (run.chart?.height ?? -3), 12);
-    const axis = { left, right: width - 4, y: axisY, start: run.start, end: run.end };
+    const axis = { left, right, y: axisY, start: run.start, end: run.end };
     /** @type {((now: number) => void)[]} */
     const parts = [];
     /** @type {(element: SVGElement, time: number) => SVGElement} */
@@ -268,7 +277,7 @@ export function writesTimeline(stage) {
       const y = dotsY - 5 - lane * LANE_HEIGHT;
       return from(svg("g", { "data-tone": mark.tone }, svg("title", {}, mark.title),
         svg("path", { class: "rl-strip-stem", d: `M${x},${y - 9}V${serversY}` }),
-        svg("text", { y, ...(textX > x ? { x: x + 4 } : { x: x - 4, "text-anchor": "end" }) }, mark.label)), mark.time);
+        svg("text", { x: textX, y }, mark.label)), mark.time);
     });
     // A fault or a repair keeps a dot if it has no label.
     const dots = marks.filter((mark) => /^(red|teal)$/.test(mark.tone) && !labels.some((label) => label.mark.time === mark.time))
@@ -294,8 +303,8 @@ export function writesTimeline(stage) {
       const label = svg("g", { class: "rl-outage", "data-outcome": "failed" }, backing, text);
       parts.push((now) => {
         const brief = `${(Math.min(outage.until, now) - outage.since).toFixed(1)} s`;
-        const words = [describeOutage(outage, now), brief].find((each) => columns(each) * OUTAGE_LETTER_WIDTH + 3 * OUTAGE_MARGIN <= roomAt(now)) ?? "";
-        const [x, size] = [xOf(outage.since) + OUTAGE_MARGIN, words ? columns(words) * OUTAGE_LETTER_WIDTH + OUTAGE_MARGIN : 0];
+        const words = [describeOutage(outage, now), brief].find((each) => textWidth(each) + 3 * OUTAGE_MARGIN <= roomAt(now)) ?? "";
+        const [x, size] = [xOf(outage.since) + OUTAGE_MARGIN, words ? textWidth(words) + OUTAGE_MARGIN : 0];
         setText(text, words);
         text.setAttribute("x", String(x + size / 2));
         backing.setAttribute("x", String(x));
@@ -304,10 +313,10 @@ export function writesTimeline(stage) {
       return [label];
     }));
     const rows = writers.flatMap((writer, index) => [
-      svg("rect", { class: "rl-strip-track", x: left, y: stripsY + index * STRIP_PITCH, width: width - left - 4, height: STRIP_HEIGHT }),
-      writers.length > 1 || laneCount ? svg("text", { y: stripsY + index * STRIP_PITCH + 10 }, fit(clients[index], left, LETTER_WIDTH)) : null,
+      svg("rect", { class: "rl-strip-track", x: left, y: stripsY + index * STRIP_PITCH, width: right - left, height: STRIP_HEIGHT }),
+      writers.length > 1 || laneCount ? note(0, stripsY + index * STRIP_PITCH + 10, fit(clients[index], left)) : null,
     ]);
-    servers.place({ left, right: width - 4, top: serversY, xOf });
+    servers.place({ left, right, top: serversY, xOf });
     const chart = run.chart?.draw(xOf, axisY, paint).map(({ element, time }) => from(element, time)) ?? [];
     canvas.replaceChildren(...[...patterns, ...labeled, ...dots, servers.element, ...rows, ...strips, ...outages, ...chart, ...axisTicks(axis, origin())].filter((part) => part !== null));
     setSize(canvas, width, axisY + 22);
@@ -336,10 +345,13 @@ export function writesTimeline(stage) {
       for (const update of updaters) update(now);
       const label = joinPhrases([description, ...longOutages.filter(({ since }) => since < now).map((each) => describeOutage(each, now)), servers.show(hasLanes ? holdings : undefined, run.frames ?? [], now)]);
       if (canvas.getAttribute("aria-label") !== label) canvas.setAttribute("aria-label", label);
-      const texts = [tr("{count} writes acknowledged", { count: exact(acknowledged) }), tr(COUNTS.failed, { count: exact(refused) }), lostText(counts, origin())];
+      const texts = [tr("{count} writes acknowledged", { count: format.exact(acknowledged) }), tr(COUNTS.failed, { count: format.exact(refused) }), lostText(counts, origin())];
       totals[2].dataset.outcome = lost === null ? "unknown" : "lost";
+      // A zero is news only after a fault, or if the reader has asked for it.
+      const isNews = acknowledged + refused > 0 && (now >= calmUntil || refused > 0);
+      const isShown = [acknowledged || isNews, isNews, isNews || lost || (lost === 0 && counts.isCheckedOnRequest)];
       totals.forEach((total, index) => {
-        total.hidden = acknowledged + refused === 0 && !run.spans.length;
+        total.hidden = !isShown[index];
         setText(total, texts[index]);
       });
     },

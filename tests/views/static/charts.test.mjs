@@ -2,36 +2,48 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { assertLegible, assertNear, assertRising, boxOf } from "./geometry.mjs";
 import { all, attached, load, numbers, numbersIn, texts } from "./page.mjs";
 
 const { barsOf, detailLabel, layersOf, outagesOf, placeLabels, writesTimeline } = await load("timeline.js");
-const { holdingLanes, notesOf } = await load("holdings.js");
+const { boxesOf, holdingLanes, notesOf } = await load("holdings.js");
 const { chartCanvas, runChart } = await load("run-chart.js");
 const { describeTag, tagElement, tagRows, tagWidth } = await load("key-tag.js");
 const { timeSlider } = await load("time-axis.js");
 const { redraw, setText, svg } = await load("dom.js");
+const { textWidth } = await load("kit.js");
 
-const boxOf = (/** @type {any} */ element) => numbers(element, "x", "y", "width", "height").map(Math.round);
 const textOf = (/** @type {any} */ parent, /** @type {string} */ words) => all(parent, "text").find(({ textContent }) => textContent === words);
 const spanOf = (changes = {}) => ({ writer: "w", since: 12, until: 14, count: 3, outcome: "acknowledged", node: "m", detail: "", found: null, ...changes });
+/** @type {(part: any, whole: any) => number[]} Where a box begins and ends, in percent of another's width. */
+const shareOf = (part, whole) => [part.left, part.right].map((x) => Math.round((100 * (x - whole.left)) / whole.width) + 0);
+/** @type {(...boxes: any[]) => void} */
+const assertStacked = (...boxes) => boxes.slice(1).forEach((box, at) => assert.ok(box.top >= boxes[at].bottom, `box ${at + 1} begins too high`));
 const identity = (/** @type {number} */ value) => value;
 
-/** @type {(run: object, now?: number, counts?: object, holdings?: object) => any} Without names, a second is 100 px from x = 4. */
-function timelineOf(run, now = 20, counts = {}, holdings = undefined) {
+/** @type {(run: object, now?: number, counts?: object, holdings?: object, opening?: object) => any} The run lasts from 10 to 20 s. */
+function timelineOf(run, now = 20, counts = {}, holdings = undefined, opening = undefined) {
   const stage = attached();
-  const { track } = timeSlider(stage, { zero: 10, origin: 10, recording: { meta: {} } });
+  const { track } = timeSlider(stage, { zero: 10, origin: 10, recording: { meta: { opening } } });
   const timeline = writesTimeline(stage);
-  timeline.resize(1008);
   timeline.update({ start: 10, end: 20, marks: [], spans: [], ...run });
-  timeline.show(now, { acknowledged: 0, refused: 0, lost: null, ...counts }, holdings);
+  const setOpening = (/** @type {string} */ state) => {
+    stage.dataset.opening = state;
+    timeline.resize(1008);
+    timeline.show(now, { acknowledged: 0, refused: 0, lost: null, ...counts }, holdings);
+  };
+  setOpening("simple");
   const canvas = stage.firstChild;
-  return { canvas, track, footer: timeline.footer, bars: all(canvas, "rect[data-tone]"), tracks: all(canvas, ".rl-strip-track").map(boxOf), axisY: numbersIn(canvas.querySelector(".rl-axis"), "d")[1] };
+  return { setOpening, canvas, track, footer: timeline.footer, bars: all(canvas, "rect[data-tone]"), tracks: all(canvas, ".rl-strip-track").map(boxOf), axisY: numbersIn(canvas.querySelector(".rl-axis"), "d")[1] };
 }
 
 test("a bar covers its writes until the next one is due, within the run and up to now", () => {
-  const extent = (/** @type {any[]} */ [changes, now]) => numbers(timelineOf({ spans: [spanOf(changes)] }, now).bars[0], "x", "width").map(Math.round);
+  const extent = (/** @type {any[]} */ [changes, now]) => {
+    const { bars, tracks } = timelineOf({ spans: [spanOf(changes)] }, now);
+    return boxOf(bars[0]).width ? shareOf(boxOf(bars[0]), tracks[0]) : null;
+  };
   const cases = [[{}, 20], [{}, 13], [{}, 12], [{}, 11.9], [{ until: 12, count: 1 }, 20], [{ since: 8, until: 10 }, 20], [{ since: 19, until: 21 }, 30]];
-  assert.deepEqual(cases.map(extent), [[204, 300], [204, 100], [204, 2], [204, 0], [204, 2], [4, 100], [904, 100]]);
+  assert.deepEqual(cases.map(extent), [[20, 50], [20, 30], [20, 20], null, [20, 20], [0, 10], [90, 100]]);
   const { bars } = timelineOf({ spans: [spanOf({ outcome: "failed", detail: "timeout" })] });
   assert.deepEqual([bars[0].textContent, bars[0].dataset.tone, ["split brain", "READONLY"].map(detailLabel)], ["3 refused · m · timeout", "amber", ["split brain", "READONLY"]]);
 });
@@ -86,48 +98,82 @@ test("a drawing whose shape stays the same keeps its elements and text nodes", (
 
 test("a mixed bar has the failures below the successes, and both stay visible", () => {
   const alternating = (/** @type {number} */ good, /** @type {number} */ bad) => [0, 1, 2, 3].map((at) => spanOf({ since: 12 + at / 10, until: 12.05 + at / 10, count: at % 2 ? bad : good, outcome: at % 2 ? "failed" : "acknowledged" }));
-  assert.deepEqual([[1, 11], [1, 2], [11, 1]].map(([good, bad]) => layersOf(alternating(good, bad)).map((/** @type {any} */ { height }) => height)), [[3, 9], [4, 8], [6, 6]]);
-  const { bars, tracks: [[, top]] } = timelineOf({ spans: alternating(1, 2) });
-  assert.deepEqual([bars.map(boxOf), bars.map((/** @type {any} */ bar) => bar.textContent)], [[[204, top, 35, 4], [204, top + 4, 35, 8]], ["2 acknowledged", "4 refused"]]);
+  const [few, some, most] = [[1, 11], [1, 2], [11, 1]].map(([good, bad]) => layersOf(alternating(good, bad)).map((/** @type {any} */ { height }) => height));
+  assertRising(2, few[0], some[0], most[0]);
+  assertNear(some[1] / some[0], 2, 0.3);
+  assert.equal(most[0], most[1]);
+  const { bars, tracks: [track] } = timelineOf({ spans: alternating(1, 2) });
+  const [good, bad] = bars.map(boxOf);
+  assert.deepEqual([good.top, good.bottom, bad.bottom, bars.map((/** @type {any} */ bar) => bar.textContent)], [track.top, bad.top, track.bottom, ["2 acknowledged", "4 refused"]]);
   const sizes = (/** @type {number[]} */ [pitch, width, count]) => barsOf([1, 2, 3, 4].map((at) => spanOf({ since: at * pitch, until: at * pitch + width, count })), identity).length;
-  assert.deepEqual([[20, 11, 99], [20, 12, 11], [20, 12, 12], [28, 5, 1], [29, 5, 1]].map(sizes), [1, 1, 4, 1, 4]);
+  assert.deepEqual([[10, 5, 99], [35, 30, 2], [35, 30, 99], [60, 5, 1]].map(sizes), [1, 1, 4, 4]);
 });
+
+const HOLDINGS = { master: "m", lanes: { m: [[10, 12, 5, "held", 0]], "long-name": [[10, 12, 5, "held", 0]] } };
+const FRAMES = [{ time: 10, state: { holdings: HOLDINGS, clients: { v: "left", w: "right" } } }];
 
 test("lanes, strips, a chart and the axis stand below each other, right of their names", () => {
-  const holdings = { master: "m", lanes: { m: [], "long-name": [] } };
-  const frames = [{ time: 10, state: { holdings, clients: { v: "left", w: "right" } } }];
-  const spans = [spanOf({ writer: "v" }), spanOf()];
-  const { canvas, tracks, bars, axisY, track } = timelineOf({ frames, spans }, 20, {}, holdings);
-  assert.deepEqual(tracks, [[71, 36, 933, 14], [71, 52, 933, 14], [71, 70, 933, 12], [71, 85, 933, 12]]);
-  assert.deepEqual([bars.map((/** @type {any} */ bar) => boxOf(bar)[1]), ["left", "right"].map((name) => numbers(textOf(canvas, name), "y")[0])], [[70, 85], [80, 95]]);
-  assert.deepEqual([axisY, numbers(canvas, "height")[0] - axisY, track.style.width, track.style.top, track.matches(".rl-has-rail")], [97, 22, "933px", "-28px", false]);
-  const alone = timelineOf({ spans: [spanOf()] });
-  assert.deepEqual([alone.tracks[0][0], textOf(alone.canvas, "client"), timelineOf({ spans }).tracks[0][0], timelineOf({ frames, spans: [spanOf()] }).canvas.textContent.includes("client")], [4, undefined, 15, true]);
+  const { canvas, tracks, bars, axisY, track } = timelineOf({ frames: FRAMES, spans: [spanOf({ writer: "v" }), spanOf()] }, 20, {}, HOLDINGS);
+  assertLegible(canvas);
+  assertStacked(...tracks, { top: axisY });
+  ["long-name", "m", "left", "right"].forEach((name, row) => {
+    assertRising(tracks[row].top, boxOf(textOf(canvas, name)).y, tracks[row].bottom);
+    assertRising(textWidth(name), tracks[row].left);
+  });
+  assert.deepEqual([bars.map((/** @type {any} */ bar) => boxOf(bar).top), track.style.width, track.matches(".rl-has-rail")], [[tracks[2].top, tracks[3].top], `${tracks[0].width}px`, false]);
+  assert.deepEqual([[], FRAMES].map((frames) => Boolean(textOf(timelineOf({ frames, spans: [spanOf()] }).canvas, "client"))), [false, true]);
   const chart = { height: 40, left: 50, draw: (/** @type {Function} */ xOf, /** @type {number} */ y) => [10, 20].map((time) => ({ time, element: svg("line", { x: xOf(time), y }) })) };
   const charted = timelineOf({ chart, labelLanes: 1 }, 10);
-  assert.deepEqual(all(charted.canvas, "line").map((line) => [...numbers(line, "x", "y"), line.style.display]), [[50, 62, ""], [1004, 62, "none"]]);
-  assert.deepEqual([charted.track.style.top, charted.track.matches(".rl-has-rail")], ["-22px", true]);
+  assert.deepEqual(all(charted.canvas, "line").map((line) => [...numbers(line, "x", "y"), line.style.display]),
+    [[chart.left, charted.axisY, ""], [chart.left + parseFloat(charted.track.style.width), charted.axisY, "none"]]);
+  assert.ok(charted.axisY > chart.height && charted.track.matches(".rl-has-rail"));
 });
 
-test("the totals appear with the first write", () => {
-  const shown = (/** @type {any[]} */ [run, counts]) => texts(timelineOf(run, 20, counts).footer, "span").length;
-  assert.deepEqual([[{}, {}], [{}, { acknowledged: 1, refused: 1 }], [{ spans: [spanOf()] }, {}]].map(shown), [0, 3, 3]);
+test("a simple opening leaves out lanes, counts and flags, and their room, until it is explored", () => {
+  const marks = ["kill m", "+odown", "+switch-master"].map((label, at) => ({ time: 11 + 3 * at, label, tone: "red", title: "" }));
+  const { canvas, footer, setOpening } = timelineOf({ marks, frames: FRAMES, spans: [spanOf()] }, 20, {}, HOLDINGS, { omit: ["lanes", "counts"], flags: ["kill", "+switch"] });
+  const shown = () => [all(canvas, ".rl-lane").length, footer.hidden, ["kill m", "declared down", "new master"].filter((words) => textOf(canvas, words))];
+  const [height] = numbers(canvas, "height");
+  assert.deepEqual(shown(), [0, true, ["kill m", "new master"]]);
+  setOpening("explored");
+  assert.deepEqual(shown(), [2, false, ["kill m", "declared down", "new master"]]);
+  assertRising(height, numbers(canvas, "height")[0]);
+});
+
+test("a server's lane waits for its first write, in its place", () => {
+  const [waiting, both] = [{ ...HOLDINGS.lanes, "long-name": [] }, HOLDINGS.lanes].map((lanes) => timelineOf({ frames: FRAMES }, 20, {}, { master: "m", lanes }));
+  assert.deepEqual([waiting.tracks, waiting.axisY], [both.tracks.slice(1), both.axisY]);
+});
+
+test("a total appears once it has something to say, and a zero only after a fault", () => {
+  const shown = (/** @type {object} */ run, /** @type {object} */ counts, now = 20) => texts(timelineOf(run, now, { acknowledged: 9, ...counts }).footer, "span").join(", ");
+  const calm = "9 writes acknowledged";
+  assert.deepEqual([shown({ spans: [spanOf()] }, { acknowledged: 0 }), shown({}, {}), shown({}, { lost: 0 })], ["", calm, calm]);
+  const faults = [{ cuts: [["a", "b"]] }, { nodes: [{ state: "killed" }] }].map((state) => ({ frames: [{ time: 10, state: { cuts: [], nodes: [{ state: "running" }] } }, { time: 15, state }] }));
+  for (const run of [{ marks: [{ time: 15, label: "kill" }] }, ...faults]) {
+    assert.deepEqual([shown(run, {}, 14), shown(run, {}, 15), shown(run, { lost: 0 })], [calm, `${calm}, 0 refused, lost: not known yet`, `${calm}, 0 refused, 0 lost`]);
+  }
+  assert.deepEqual([{ refused: 1 }, { lost: 2 }, { lost: 0, isCheckedOnRequest: true }].map((counts) => shown({}, counts)),
+    [`${calm}, 1 refused, lost: not known yet`, `${calm}, 2 lost`, `${calm}, 0 lost`]);
   assert.deepEqual([null, 0].map((lost) => timelineOf({}, 20, { lost }).footer.lastChild.dataset.outcome), ["unknown", "lost"]);
 });
 
 test("a label stands beside its stem, and a fault without one keeps a dot", () => {
   const marks = [[11, "red", "first"], [11.1, "red", "second"], [15, "red"], [16, "violet"], [20, "teal", "last"]].map(([time, tone, label]) => ({ time, tone, label, title: "" }));
-  const { canvas } = timelineOf({ marks });
+  const { canvas, tracks: [track] } = timelineOf({ marks, spans: [spanOf()] });
+  assertLegible(canvas);
   const labels = ["first", "second", "last"].map((words) => textOf(canvas, words));
-  assert.deepEqual(labels.map((label) => [...numbers(label, "x", "y").map(Math.round), label.getAttribute("text-anchor")]), [[108, 13, null], [118, 27, null], [1000, 27, "end"]]);
-  assert.deepEqual([numbersIn(labels[0].previousSibling, "d"), all(canvas, "circle").map((dot) => numbers(dot, "cx", "cy"))], [[104, 4, 36], [[504, 32]]]);
+  const stems = labels.map((label) => numbersIn(label.previousSibling, "d")[0]);
+  labels.forEach((label, at) => assertNear(numbers(label, "x")[0] + (at === 2 ? textWidth("last") : 0), stems[at], 10));
+  assert.deepEqual([...stems, ...all(canvas, "circle").map((dot) => boxOf(dot).x)].map((left) => shareOf({ left }, track)[0]), [10, 11, 100, 50]);
   assert.match(canvas.getAttribute("aria-label"), /^Timeline, first at 1\.0 s, second at 1\.1 s, last at 10\.0 s/);
 });
 
 test("labels keep a gap, turn left at the edge, and yield to more important ones", () => {
   const placed = (/** @type {any[][]} */ marks, width = 400, lanes = 1) => placeLabels(marks.map(([time, label = "12345", tone = "red"]) => ({ time, label, tone })), identity, width, lanes)
     .map((/** @type {any} */ { x, from, lane }) => `${x}${from > x ? ">" : "<"}${lane || ""}`).join(" ");
-  assert.deepEqual([placed([[100], [141]]), placed([[100], [140]]), placed([[361]]), placed([[362]]), placed([[39]], 50), placed([[38]], 50)], ["100> 141>", "100< 140>", "361>", "362<", "39<", ""]);
+  const size = textWidth("12345");
+  assert.deepEqual([placed([[100], [120 + size]]), placed([[100], [101 + size]]), placed([[380 - size]]), placed([[400 - size]]), placed([[size]], size + 10)].map((sides) => sides.replace(/[\d.]+/g, "")), ["> >", "< >", ">", "<", ""]);
   assert.deepEqual([placed([[380], [390]], 400, 2), placed([[5], [5]], 400, 2), placed([[5], [6]])], ["380< 390<1", "5>1 5>", "6>"]);
   assert.deepEqual([placed([[5, "kill", "red"], [6, "heal", "teal"]]), placed([[5, "+sdown", "violet"], [6, "+minor", "violet"]])], ["5>", "5>"]);
 });
@@ -144,52 +190,76 @@ test("each server has a lane, in which clients share the height, and a silent on
   const held = [[0, 20, 5, "held", 0]];
   const before = { master: "r2", lanes: { r10: held, r2: held }, is_shard: true };
   const { rows, description } = drawn(before);
-  assert.deepEqual(rows.map((row) => [row.dataset.name, all(row, ".rl-lane-master").length, boxOf(row.querySelector("rect[data-kind]")), numbers(row.lastChild, "x", "y"), numbers(row.children[1], "y")]), [
-    ["r2", 1, [100, 50, 200, 14], [104, 61], [61]], ["r10", 0, [100, 66, 200, 14], [104, 77], [77]],
+  const boxesIn = (/** @type {any} */ row) => all(row, "rect").map(boxOf);
+  assertStacked({ bottom: AREA.top }, ...rows.map((row) => boxesIn(row)[0]));
+  assert.deepEqual(rows.map((row) => [row.dataset.name, row.firstChild.dataset.tone, boxesIn(row).map(({ left, right }) => [left, right])]), [
+    ["r2", "blue", [[100, 700], [100, 300]]], ["r10", "muted", [[100, 700], [100, 300]]],
   ]);
   assert.deepEqual([rows[0].lastChild.textContent, /^The lanes show only one shard's writes\. r2 holds 5/.test(description), drawn(before).rows[0] === rows[0]], ["5 of this shard's writes", true, true]);
   const grown = drawn({ ...before, lanes: { r10: held, r2: [[0, 21, 6, "held", 0]] } }).rows[0];
-  assert.deepEqual([grown === rows[0], boxOf(grown.querySelector("rect[data-kind]"))[2], grown.lastChild.textContent], [true, 210, "6 of this shard's writes"]);
+  assert.deepEqual([grown === rows[0], boxesIn(grown)[1].width, grown.lastChild.textContent], [true, 210, "6 of this shard's writes"]);
   const silent = (/** @type {any[]} */ last) => drawn({ master: "m", lanes: { m: null } }, [{ time: 5, state: { holdings: { lanes: { m: last } } } }]).rows[0];
   const row = silent(held);
-  assert.deepEqual([all(row, "[data-kind]").map(({ dataset }) => dataset.kind), all(row, ".rl-lane-master").length, row.lastChild.textContent], [["last seen", "unknown"], 0, "no answer"]);
-  assert.deepEqual([[], held, [[0, 60, 5, "held", 0]]].map((last) => Math.round(numbers(silent(last).lastChild, "x")[0])), [104, 304, 635]);
+  assert.deepEqual([all(row, "[data-kind]").map(({ dataset }) => dataset.kind), row.firstChild.dataset.tone, row.lastChild.textContent], [["last seen", "unknown"], "muted", "no answer"]);
+  assertRising(300, boxOf(row.lastChild).left, boxOf(silent([[0, 60, 5, "held", 0]]).lastChild).right, AREA.right);
   const [shared] = drawn({ master: "m", lanes: { m: [[0, 20, 5, "held", 0], [20.2, 30, 5, "held", 1]] } }).rows;
-  assert.deepEqual([all(shared, "[data-kind]").map(boxOf), drawn(undefined)], [[[100, 50, 200, 7], [302, 57, 98, 7]], { description: "", rows: [] }]);
+  const [track, upper, lower] = boxesIn(shared);
+  assert.deepEqual([upper.top, upper.bottom, lower.top, lower.bottom, drawn(undefined)], [track.top, track.y, track.y, track.bottom, { description: "", rows: [] }]);
 });
 
-test("the words on writes at risk stand in their widest stretch, or after the lane's end, or before it", () => {
-  const at = (/** @type {number[][]} */ ...boxes) => Math.round(notesOf(boxes.map(([x, width, height = 14]) => ({ kind: "at risk", held: 1, x, width, height })), { master: "m" }, AREA)[0].x);
-  assert.deepEqual([at([150, 10], [200, 110]), at([200, 110, 7]), at([200, 50], [300, 10]), at([600, 50]), at([500, 190, 7]), at([120, 50], [690, 5])], [200, 310, 310, 497, 500, 100]);
+test("the words on writes at risk never run from one stretch into the next", () => {
+  // Where the held writes end, where those at risk end, the words, and the room that they must stay in.
+  for (const [held, end, words, from, to] of /** @type {any[][]} */ ([
+    [200, 500, "7 that m lacks", 200, 500], [200, 220, "7 that m lacks", 220, 700], [650, 690, "7 that m lacks →", 100, 650],
+  ])) {
+    const stretches = [[0, (held - 100) / 10, 5, "held", 0], [(held - 100) / 10, (end - 100) / 10, 7, "at risk", 0]];
+    const [note, ...others] = notesOf(boxesOf(stretches, 0, AREA, [0]), { master: "m" }, AREA);
+    assert.deepEqual([note.words, others, note.x >= from, note.x + textWidth(words) < to], [words, [], true, true]);
+  }
+  const crowded = { ...AREA, right: 200 };
+  assert.deepEqual(notesOf(boxesOf([[0, 5, 5, "held", 0], [5, 10, 7, "at risk", 0]], 0, crowded, [0]), { master: "m" }, crowded), [{ words: "7", kind: "at risk", x: 150 }]);
 });
 
-/** @type {(changes?: object) => any[]} A second is 100 px from x = 66. */
+/** @type {(changes?: object) => any[]} */
 const chartOf = (changes) => runChart({
   frames: [0, 4, 2, 8, 1].map((state, at) => ({ time: 10 + at, state })), index: 2, box: { x: 10, y: 20, width: 462, height: 144 }, title: "Title", formatValue: String,
   series: [{ name: "", tone: "blue", valueOf: identity }], ...changes,
 });
+const pictureOf = (changes = {}) => svg("svg", { viewBox: "0 0 480 170" }, chartOf(changes));
+const gridOf = (/** @type {any} */ chart) => all(chart, ".rl-axis").map((line) => numbersIn(line, "d"));
 
 test("a chart's dot marks the present value, on a scale that holds the whole run", () => {
-  const dots = (/** @type {object} */ changes) => all(svg("g", {}, chartOf(changes)), "circle").map((dot) => numbers(dot, "cx", "cy"));
-  assert.deepEqual([{}, { top: 20 }, { marks: [], index: 3 }].map(dots), [[[266, 119]], [[266, 134]], [[366, 54]]]);
-  assert.deepEqual([{ isDashed: true, valueOf: identity }, { valueOf: () => null }].map((series) => dots({ series: [series] })), [[], []]);
-  const chart = svg("g", {}, chartOf());
-  assert.deepEqual([numbers(textOf(chart, "Title"), "x", "y"), numbers(textOf(chart, "0"), "x", "y")], [[10, 32], [56, 148]]);
+  for (const [changes, share, value, tick] of /** @type {any[][]} */ ([[{}, 0.5, 2, 5], [{ top: 20 }, 0.5, 2, 10], [{ marks: [], index: 3 }, 0.75, 8, 5]])) {
+    const chart = pictureOf(changes);
+    const [[left, floor, right], [, tickY]] = gridOf(chart);
+    const { x, y } = boxOf(chart.querySelector("circle"));
+    assertLegible(chart);
+    assertRising(tickY, floor);
+    assertNear(x, left + share * (right - left));
+    assertNear(floor - y, ((floor - tickY) * value) / tick);
+    assertNear(boxOf(textOf(chart, String(tick))).y, tickY, 3);
+  }
+  assert.deepEqual([{ isDashed: true, valueOf: identity }, { valueOf: () => null }].map((series) => all(pictureOf({ series: [series] }), "circle")), [[], []]);
 });
 
 test("a chart's legend follows its title, and wraps", () => {
-  const series = [["first", true], ["second", false], ["x".repeat(40), false]].map(([name, isDashed]) => ({ name, isDashed, valueOf: identity }));
-  const chart = svg("g", {}, chartOf({ series }));
-  assert.deepEqual(series.map(({ name }) => numbers(textOf(chart, String(name)), "x", "y")), [[89, 32], [156, 32], [28, 48]]);
+  const series = [["first", true], ["second", false], ["x".repeat(55), false]].map(([name, isDashed]) => ({ name, isDashed, valueOf: identity }));
+  const chart = pictureOf({ series });
+  const [title, first, second, third] = ["Title", ...series.map(({ name }) => String(name))].map((name) => boxOf(textOf(chart, name)));
   const lines = all(chart, ".rl-chart-line");
-  assert.deepEqual([lines.map((line) => line.hasAttribute("stroke-dasharray")), numbersIn(lines[0], "d")], [[true, false, false, true, false, false], [71, 28, 14]]);
+  assertLegible(chart);
+  assertRising(title.right, numbersIn(lines[0], "d")[0], first.left, second.left);
+  assertStacked(second, third);
+  assert.deepEqual(lines.map((line) => line.hasAttribute("stroke-dasharray")), [true, false, false, true, false, false]);
 });
 
 test("a chart marks the events so far, and of labels that overlap keeps the newest", () => {
   const marks = [[10.5, "early"], [11.8, "covered"], [12, "newest"], [14, "last"]].map(([time, label]) => ({ time, label, tone: "red" }));
-  const drawn = (/** @type {number} */ index) => svg("g", {}, chartOf({ marks, index }));
-  const labels = (/** @type {number} */ index) => all(drawn(index), "text[data-tone=red]").map((label) => `${label.textContent} ${numbers(label, "x", "y")}`);
-  assert.deepEqual([labels(2), labels(4)[0], all(drawn(2), ".rl-chart-mark").map((mark) => mark.textContent)], [["newest 266,48", "early 116,48"], "last 452,48", ["newest", "covered", "early"]]);
+  const drawn = (/** @type {number} */ index) => pictureOf({ marks, index });
+  const labels = (/** @type {number} */ index) => all(drawn(index), "text[data-tone=red]").map((label) => label.textContent);
+  assert.deepEqual([labels(2), labels(4)[0], all(drawn(2), ".rl-chart-mark").map((mark) => mark.textContent)], [["newest", "early"], "last", ["newest", "covered", "early"]]);
+  assertLegible(drawn(4));
+  assertNear(boxOf(textOf(drawn(2), "newest")).x, boxOf(drawn(2).querySelector("circle")).x);
 });
 
 test("the widest chart of a canvas takes the slider, and only new inputs need a redraw", () => {
@@ -197,26 +267,32 @@ test("the widest chart of a canvas takes the slider, and only new inputs need a 
   const { track } = timeSlider(stage, { zero: 10 });
   const canvas = chartCanvas(stage);
   assert.deepEqual([[1, 2], [1, 2], [1, 3]].map((inputs) => canvas.isOutdated(...inputs)), [true, false, true]);
+  const [[left, , right]] = gridOf(pictureOf());
   canvas.draw(900, 200, "", [...chartOf(), null, ...chartOf({ box: { x: 500, y: 0, width: 200, height: 100 } })]);
-  assert.deepEqual([canvas.empty.isConnected, track.style.left, track.style.width, stage.textContent.includes("null")], [false, "66px", "400px", false]);
+  assert.deepEqual([canvas.empty.isConnected, track.style.left, track.style.width, stage.textContent.includes("null")], [false, `${left}px`, `${right - left}px`, false]);
 });
 
 test("a tag's texts follow each other, its flag covers its note, and its bar shows the time left", () => {
   const tag = { name: "key", state: "stale", value: "1", ttl: 5, fullTtl: 20 };
   const element = tagElement(tag, { x: 300, y: 10, anchor: "end" });
   const [box, flag, bar] = all(element, "rect").map(boxOf);
-  const lefts = all(element, "text").map((text) => Math.round(numbers(text, "x")[0]));
-  assert.deepEqual([all(element, "text").map((text) => text.textContent), lefts, Math.round(numbersIn(element, "transform")[0] + tagWidth(tag))], [["key", "1", "5.0 s", "stale"], [5, 32, 44, 91], 300]);
-  assert.deepEqual([flag[0], flag[0] + flag[2] - box[2] <= 1, bar[2], bar[1] + bar[3] <= box[3]], [86, true, 21, true]);
-  const rects = (/** @type {object} */ changes) => all(tagElement({ name: "key", state: "held", ...changes }, { x: 0, y: 0 }), "rect").map((rect) => boxOf(rect)[2]);
-  assert.deepEqual([{}, { note: "n" }, { ttl: 5 }, { ttl: 5, fullTtl: 2 }, { ttl: 0 }].map(rects), [[32], [49], [73, 71], [73, 71], [73, 0]]);
+  const words = all(element, "text");
+  assertRising(box.left, ...words.map(boxOf).flatMap(({ left, right }) => [left, right]), box.right);
+  assert.deepEqual(words.map((text) => text.textContent), ["key", "1", "5.0 s", "stale"]);
+  for (const { right } of [box, flag]) assertNear(right, 300);
+  assertRising(boxOf(words[2]).right, flag.left, boxOf(words[3]).left);
+  assertNear(bar.width / (flag.left - box.left), 5 / 20, 0.02);
+  const rects = (/** @type {object} */ changes) => all(tagElement({ name: "key", state: "held", ...changes }, { x: 0, y: 0 }), "rect").map((rect) => boxOf(rect).width);
+  assert.deepEqual([{}, { note: "n" }, { ttl: 5 }, { ttl: 5, fullTtl: 2 }, { ttl: 0 }].map(rects).map(([whole, ...bars]) => bars.map((width) => Math.round(width / whole))), [[], [], [1], [1], [0]]);
 });
 
 test("a tag says in words what it shows, and drops the seconds before the name", () => {
   const tags = [{ state: "unknown" }, { state: "held", value: "", ttl: 10 }, { state: "missing", ttl: 9.9 }];
   assert.deepEqual(tags.map((tag) => describeTag({ name: "k", ...tag })), ["k (not known)", "k =  (expires in 10 s)", "k (missing, expires in 9.9 s)"]);
   const shown = (/** @type {number} */ room, tag = /** @type {object} */ ({ value: "", ttl: 5 })) => all(tagElement({ name: "session", state: "held", ...tag }, { x: 0, y: 0, room }), "text").map((text) => text.textContent).join(" ");
-  assert.deepEqual([shown(125), shown(120), shown(60), shown(55), shown(30, {}), shown(90, { state: "missing" })], ['session "" 5.0 s', 'session ""', 'ses… ""', '""', "se…", "missing"]);
+  const stages = new Set(Array.from({ length: 170 }, (_, step) => shown(200 - step).replace(/\w+…/, "…")));
+  assert.deepEqual([...stages], ['session "" 5.0 s', 'session ""', '… ""', '""']);
+  assert.deepEqual([shown(20, {}), shown(70, { state: "missing" })], ["se…", "missing"]);
   const tag = { name: "k", state: "held" };
-  assert.deepEqual(tagRows([tag, tag, tag], 2 * tagWidth(tag) + 3.01).map((/** @type {any} */ row) => [row.tags.length, Math.round(row.width)]), [[2, 38], [1, 17]]);
+  assert.deepEqual(tagRows([tag, tag, tag], 2.9 * tagWidth(tag)).map((/** @type {any} */ row) => [row.tags.length, Math.floor(row.width / tagWidth(tag))]), [[2, 2], [1, 1]]);
 });

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { event, framesOf, grow, load } from "./harness.mjs";
 
-const { fit, format, path, ticks } = await load("format.js");
+const { format, path, ticks } = await load("format.js");
 const { joinList, trn } = await load("translate.js");
 
 test("a number changes its unit where it would round to the next one", () => {
@@ -26,10 +26,6 @@ test("a time axis counts from its first frame, with the digits that tell its tic
   }).map((/** @type {any} */ part) => part.textContent).filter(Boolean);
   assert.deepEqual(labels(0.004_75, 0.005_3), ["0 s", "200 µs", "400 µs"]);
   assert.deepEqual(labels(0.05, 0.33), ["0 s", "100 ms", "200 ms"]);
-});
-
-test("a text is shortened to its room, where a Chinese character takes two columns", () => {
-  assert.deepEqual(["abcde", "abcdef", "主节点"].map((text) => fit(text, 50, 10)), ["abcde", "abcd…", "主节…"]);
 });
 
 test("plurals and lists are English", () => {

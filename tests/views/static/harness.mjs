@@ -37,6 +37,7 @@ class Element {
     if (name === "hidden") this.hidden = true;
     if (name === "value") Object.assign(this, { value });
   }
+  removeAttribute(/** @type {string} */ name) { delete this.attributes[name]; }
   addEventListener(/** @type {string} */ type, /** @type {Function} */ listener) { this.listeners[type] = listener; }
   append(/** @type {(Element | string)[]} */ ...children) {
     for (const child of children) if (child instanceof Element) child.parentNode = this;

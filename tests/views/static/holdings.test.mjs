@@ -9,6 +9,7 @@ const { boxesOf, describeLane, laneNames, lastSeen, notesOf } = await load("hold
 const { barsOf, layersOf, stripNames } = await load("timeline.js");
 
 const AREA = { left: 0, right: 600, top: 0, xOf: (/** @type {number} */ time) => time * 60 };
+const FULL = layersOf([{ outcome: "acknowledged", count: 1 }])[0].height;
 const OLD_MASTER = [[0, 1.9, 20, "held", 0], [2, 7, 50, "at risk", 0]];
 const frameOf = (/** @type {number} */ time, /** @type {object} */ lanes) => ({ time, state: { holdings: { master: "a", lanes } } });
 const notes = (/** @type {unknown[]} */ stretches, isShard = false) => notesOf(boxesOf(stretches, 0, AREA, [0]), { master: "b", is_shard: isShard }, AREA).map((/** @type {any} */ { words, x }) => [words, x]);
@@ -43,13 +44,13 @@ test("alternating outcomes become one bar with a layer for each", () => {
   const span = (/** @type {number} */ since, /** @type {string} */ outcome, count = 1) => ({ since, until: since + 0.05 * count, outcome, count, node: "a" });
   const flapping = (/** @type {number} */ from, /** @type {string} */ other) => [0, 1, 2, 3, 4, 5].map((at) => span(from + at / 20, at % 2 ? "acknowledged" : other));
   const bars = barsOf([span(0, "acknowledged", 40), ...flapping(2, "lost"), ...flapping(2.3, "failed"), span(2.6, "failed", 40)], AREA.xOf);
-  const layers = bars.map((/** @type {unknown[]} */ bar) => layersOf(bar).map((/** @type {any} */ { outcome, count, height }) => `${count} ${outcome} ${height}`));
-  assert.deepEqual(layers, [["40 acknowledged 12"], ["3 acknowledged 6", "3 lost 6"], ["3 acknowledged 6", "3 failed 6"], ["40 failed 12"]]);
+  const layers = bars.map((/** @type {unknown[]} */ bar) => layersOf(bar).map((/** @type {any} */ { outcome, count, height }) => `${count} ${outcome} ${height / FULL}`));
+  assert.deepEqual(layers, [["40 acknowledged 1"], ["3 acknowledged 0.5", "3 lost 0.5"], ["3 acknowledged 0.5", "3 failed 0.5"], ["40 failed 1"]]);
   // A total outage follows a partial one, and its errors alternate. The proxy view sorts its spans by outcome.
   const spans = [...flapping(0, "failed"), ...Array.from({ length: 60 }, (_, at) => span(0.3 + at / 20, "failed"))];
   for (const given of [spans, spans.toSorted((a, b) => a.outcome.localeCompare(b.outcome))]) {
-    const drawn = barsOf(given, AREA.xOf).flatMap(layersOf).map((/** @type {any} */ { outcome, until, height }) => `${outcome} ${until.toFixed(1)} ${height}`);
-    assert.deepEqual(drawn, ["acknowledged 0.3 6", "failed 0.3 6", "failed 3.3 12"]);
+    const drawn = barsOf(given, AREA.xOf).flatMap(layersOf).map((/** @type {any} */ { outcome, until, height }) => `${outcome} ${until.toFixed(1)} ${height / FULL}`);
+    assert.deepEqual(drawn, ["acknowledged 0.3 0.5", "failed 0.3 0.5", "failed 3.3 1"]);
   }
 });
 

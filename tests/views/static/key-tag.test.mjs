@@ -21,11 +21,12 @@ test("an older recording, and a holder that isn't followed, have no tags", () =>
 test("a tag fits its room, and keeps its value and its mark the longest", () => {
   const [tag] = followedTags(frame, "old", { source: "master" });
   const texts = (/** @type {number} */ room) => textsIn(tagElement(tag, { x: 0, y: 0, room }), "text").join(" ");
-  assert.deepEqual([200, 125, 90].map(texts), ["price 10 4.0 s stale", "price 10 stale", "10 stale"]);
+  const stages = new Set(Array.from({ length: 230 }, (_, step) => texts(300 - step).replace(/\w+…/, "…")));
+  assert.deepEqual([...stages], ["price 10 4.0 s stale", "price 10 stale", "… 10 stale", "10 stale"]);
   for (let room = 90; room < 400; room += 7) assert.ok(tagWidth({ ...tag, name: "长".repeat(30), value: "<b>".repeat(14) }, room) <= room, `${room} px`);
 });
 
 test("tags wrap into rows", () => {
   const tags = ["a", "b", "c"].map((name) => ({ name, state: "held" }));
-  assert.deepEqual(tagRows(tags, 40).map((/** @type {any} */ row) => row.tags.length), [2, 1]);
+  assert.deepEqual(tagRows(tags, 2.9 * tagWidth(tags[0])).map((/** @type {any} */ row) => row.tags.length), [2, 1]);
 });

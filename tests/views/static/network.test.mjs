@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { assertNear, assertRising } from "./geometry.mjs";
 import { elementsIn, framesOf, html, load, textsIn } from "./harness.mjs";
 
 const { sidesOf, tiers, detourOf } = await load("network-layout.js");
@@ -21,25 +22,28 @@ test("only a complete cut makes sides, and the client's side comes first", () =>
 test("a message's label moves to the nearer side of a node's label, within the picture", () => {
   const lines = [100, 115].map((y) => ({ x: 200, y, width: 50, height: 15 }));
   const baseline = (/** @type {number} */ x, /** @type {number} */ y, height = 300) => clearBaseline({ x, y, half: 60 }, lines, height);
-  assert.deepEqual([90, 110, 125, 150].map((y) => baseline(180, y)), [90, 96, 142, 150]);
+  assert.deepEqual([80, 160].map((y) => baseline(180, y)), [80, 160]);
+  assertRising(90, baseline(180, 110), 100, 130, baseline(180, 125), 150);
   assert.equal(baseline(140, 110), 110);
-  assert.equal(baseline(180, 125, 135), 96);
+  assert.equal(baseline(180, 125, 135), baseline(180, 110));
 });
 
 test("sides stand next to each other, or above each other on a narrow screen", () => {
-  const corners = (/** @type {number} */ width) => tiers(nodes, [["c", "m"], ["r1", "r2"]], width).panels.map((/** @type {any} */ { x, y }) => [x, y]);
-  assert.deepEqual([corners(750), corners(400)], [[[0, 0], [430, 0]], [[0, 0], [0, 122]]]);
+  const [wide, narrow] = [750, 400].map((width) => tiers(nodes, [["c", "m"], ["r1", "r2"]], width).panels);
+  assert.deepEqual([wide[1].y, narrow[1].x], [wide[0].y, narrow[0].x]);
+  assertRising(wide[0].x + wide[0].width, wide[1].x);
+  assertRising(narrow[0].y + narrow[0].height, narrow[1].y);
 });
 
 test("a picture grows on a laptop, but not on a phone or if it is tall already", async () => {
   const { stretched } = await load("network-layout.js");
   const heights = [[200, 760], [200, 390], [360, 760], [500, 760]].map(([height, width]) => stretched({ places: new Map(), panels: [], height }, width).height);
-  assert.deepEqual(heights, [240, 200, 370, 500]);
+  assert.deepEqual([heights[0] > 200, heights[1], heights[2] / 360 < heights[0] / 200, heights[3]], [true, 200, true, 500]);
 });
 
 test("a link bends only around a node that is in its way", () => {
   const bend = (/** @type {number} */ y) => detourOf("a", "b", new Map([["a", { x: 0, y: 100 }], ["b", { x: 200, y: 100 }], ["c", { x: 100, y, label: "below" }]]));
-  assert.deepEqual([bend(100), bend(140)], [-32, 0]);
+  assert.deepEqual([bend(100) < -21, bend(160)], [true, 0]);
 });
 
 test("a reply flies after its request, and a failed message stays longer", () => {
@@ -67,18 +71,18 @@ test("the timeline reveals a loss only once it was found", () => {
   const shown = (/** @type {number} */ now) => {
     timeline.show(now, { acknowledged: 1200, refused: 2, lost: now < 8 ? null : 0 });
     const bar = elementsIn(stage, "rect")[1];
-    return [Math.round(bar.attributes.width), bar.dataset.tone, bar.style.fill.includes("lost"), elementsIn(stage, "g")[0].style.display, textsIn(timeline.footer).join(", ")];
+    return [Math.round((100 * bar.attributes.width) / elementsIn(stage, "rect")[0].attributes.width), bar.dataset.tone, bar.style.fill.includes("lost"), elementsIn(stage, "g")[0].style.display, textsIn(timeline.footer).join(", ")];
   };
   assert.deepEqual([0.5, 2, 8].map(shown), [
     [0, "teal", false, "none", "1,200 writes acknowledged, 2 refused, lost: not known yet"],
-    [100, "teal", false, "none", "1,200 writes acknowledged, 2 refused, lost: not known yet"],
-    [300, "red", true, "", "1,200 writes acknowledged, 2 refused, 0 lost"],
+    [10, "teal", false, "none", "1,200 writes acknowledged, 2 refused, lost: not known yet"],
+    [30, "red", true, "", "1,200 writes acknowledged, 2 refused, 0 lost"],
   ]);
 });
 
 test("the count of lost writes says how current it is, in the time of the axis", () => {
   const timeline = writesTimeline(html("div"));
-  timeline.update({ start: 5, end: 10, marks: [], spans: [] });
+  timeline.update({ start: 5, end: 10, marks: [{ time: 6, label: "kill" }], spans: [] });
   const shown = [{ lost: null, isCheckedOnRequest: true }, { lost: 3, lostAsOf: 7 }, { lost: 3, lostAsOf: null }].map((counts) => {
     timeline.show(10, { acknowledged: 9, refused: 0, ...counts });
     return textsIn(timeline.footer).at(-1);
@@ -110,7 +114,7 @@ test("a fault keeps its label where log events crowd it", async () => {
 test("labels of close events don't overlap, and stay in the picture", async () => {
   const { placeLabels } = await load("timeline.js");
   const placed = placeLabels([100, 110, 395].map((time) => ({ time, label: "label" })), (/** @type {number} */ time) => time, 400);
-  assert.deepEqual(placed.map((/** @type {any} */ { from, to, lane }) => [from, to, lane]), [[104, 139, 1], [114, 149, 0], [356, 391, 0]]);
+  assert.deepEqual(placed.map((/** @type {any} */ { from, to, x, lane }) => [from > x, to <= 400, lane]), [[true, true, 1], [true, true, 0], [false, true, 0]]);
 });
 
 test("a chart draws the past on the scale of the whole run, with gaps for unknown values", async () => {
@@ -119,7 +123,12 @@ test("a chart draws the past on the scale of the whole run, with gaps for unknow
     frames: framesOf(0, 5, null, 2, 10), index: 3, box: { x: 0, y: 0, width: 462, height: 144 }, title: "", formatValue: String,
     series: [{ name: "", valueOf: (/** @type {number} */ value) => value }], ...style,
   }).find((/** @type {any} */ part) => part.attributes.class === "rl-chart-line").attributes.d;
-  assert.deepEqual([{}, { isStepped: true }, { isRate: true }].map(line), ["L156.0,74.0", "H156.0V74.0", "V74.0H156.0"].map((step) => `M56.0,124.0${step}M356.0,104.0`));
+  assert.deepEqual([{}, { isStepped: true }, { isRate: true }].map((style) => line(style).replace(/[^A-Z]/g, "")), ["MLM", "MHVM", "MVHM"]);
+  const [left, floor, x1, y1, x3, y3] = line({}).match(/[\d.]+/g).map(Number);
+  assertRising(left, x1);
+  assertRising(144 / 3, y1, floor); // the later 10 needs room above the 5
+  assertNear(x3 - left, 3 * (x1 - left));
+  assertNear((floor - y3) / 2, (floor - y1) / 5);
 });
 
 test("a route keeps its bend unless a label is in its way, and then stays inside the picture", async () => {

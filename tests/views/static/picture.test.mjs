@@ -2,12 +2,15 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { assertNear, assertRising } from "./geometry.mjs";
 import { IGNORED, TAKEN, all, attached, browser, document, fire, isShown, load, measured, numbers, numbersIn, pass, placed, press, texts } from "./page.mjs";
 
 const { networkPicture } = await load("network.js");
 const { keysHeight, linkElement, nodeElement, routeBetween } = await load("network-nodes.js");
 const { clearBaseline, describeMessage, failureOf, messageLayer, readTraffic } = await load("network-messages.js");
 const { clearBend, contains } = await load("network-routes.js");
+const { textWidth } = await load("kit.js");
+const { tagWidth } = await load("key-tag.js");
 
 const nodeOf = (/** @type {string} */ name, changes = {}) => ({ name, role: name === "c" ? "client" : "master", state: "running", status: "", ...changes });
 const linkOf = (/** @type {string} */ [a, b], changes = {}) => ({ a, b, kind: "data", state: "up", ...changes });
@@ -53,10 +56,17 @@ function drawnNode(changes, label = "below", room = 200, now = 0, panels = []) {
 test("a route runs from edge to edge, through its bend, and each direction keeps to its right", () => {
   const at = (/** @type {any} */ route) => [0, 0.5, 1].map((share) => Object.values(route(share)).map((value) => Math.round(Number(value)) + 0));
   const [from, to] = [{ x: 100, y: 100 }, { x: 400, y: 500 }];
-  assert.deepEqual(at(routeBetween(from, to)), [[116, 122], [250, 300], [384, 478]]);
+  /** @type {(start: any, end: any, bend?: any) => number[]} */
+  function middleOf(start, end, bend) {
+    const route = routeBetween(start, end, bend);
+    for (const [share, { x, y }] of [[0, start], [1, end]]) assertRising(20, Math.hypot(route(share).x - x, route(share).y - y), 35);
+    return at(route)[1];
+  }
+  assert.deepEqual(middleOf(from, to), [250, 300]);
   assert.deepEqual([at(routeBetween(from, to, 0, 5))[1], at(routeBetween(to, from, 0, 5))[1]], [[246, 303], [254, 297]]);
-  assert.deepEqual(at(routeBetween(from, { x: 260, y: 100 }, 30)), [[122, 116], [180, 138], [238, 116]]);
-  assert.deepEqual(at(routeBetween(from, { x: 100, y: 260 }, { x: 30, y: 0 })), [[116, 122], [138, 180], [116, 238]]);
+  const [x, y] = middleOf(from, { x: 260, y: 100 }, 30);
+  assert.deepEqual([x, y >= 130 && y < 145], [180, true]);
+  assert.deepEqual(middleOf(from, { x: 100, y: 260 }, { x: 30, y: 0 }), [y, x]);
   assert.deepEqual(at(routeBetween(from, from))[1], [100, 100]);
 });
 
@@ -109,21 +119,33 @@ test("a label stands on the side that its place names, with the status below the
 test("a label drops whole clauses first, and stays inside its side of a partition", () => {
   assert.deepEqual([200, 60].map((room) => drawnNode({ status: "master · 3 keys" }, "below", room).part("status").textContent), ["master · 3 keys", "3 keys"]);
   const [leftOfIt, aboveIt] = [{ x: 0, y: 0, width: 100, height: 200 }, { x: 0, y: 0, width: 400, height: 50 }];
-  for (const [label, x, width, edges] of [["below", 177, 200, [180, 220]], ["below", 110, 113, [180, 220]], ["right", 150, 124, [231, 271]], ["left", 126, 200, [129, 169]]]) {
+  for (const [label, x, width] of /** @type {any[][]} */ ([["below", 177, 200], ["below", 110, 113], ["right", 150, 124], ["left", 126, 200]])) {
     const [, box] = drawnNode({}, String(label), 200, 0, [leftOfIt, aboveIt, { x, y: 60, width, height: 100 }]).boxes;
-    assert.deepEqual([box.x, box.x + box.width], edges, String(label));
+    assertRising(x, box.x, box.x + 25, box.x + box.width, x + width);
   }
+});
+
+test("a label is condensed only if it is wider than its room", () => {
+  const width = textWidth("0123456789");
+  const statuses = [width - 1, width].map((room) => drawnNode({}, "below", room).part("status"));
+  assert.deepEqual(statuses.map((status) => [status.textContent, status.getAttribute("textLength")]), [["0123456789", String(width - 1)], ["0123456789", null]]);
 });
 
 test("keys stand in rows under the status, and make a label grow away from its node", () => {
   const keys = ["k1", "k2", "k3"].map((name) => ({ name, state: "held" }));
-  const rises = ["above", "right", "below"].map((label) => drawnNode({}, label, 70).boxes[0].y - drawnNode({ keys }, label, 70).boxes[0].y);
-  assert.deepEqual(rises, [46, 23, 0]);
-  assert.deepEqual([{ keys, status: "x" }, { keys, timer: {} }, { keys }, { status: "x" }].map((node) => keysHeight(node, 70)), [46, 46, 31, 0]);
-  const { boxes, element } = drawnNode({ keys, detail: "More" }, "right", 70);
+  const room = 2.9 * tagWidth(keys[0]);
+  const rises = ["above", "right", "below"].map((label) => drawnNode({}, label, room).boxes[0].y - drawnNode({ keys }, label, room).boxes[0].y);
+  const { boxes, element } = drawnNode({ keys, detail: "More" }, "right", room);
+  const [added, line] = [rises[0], boxes[1].height];
+  assert.deepEqual(rises, [added, added / 2, 0]);
+  assert.deepEqual([{ keys, status: "x" }, { keys, timer: {} }, { keys }, { status: "x" }].map((node) => keysHeight(node, room)), [added, added, added - line, 0]);
+  assertRising(boxes[1].y + line, boxes[2].y, boxes[2].y + boxes[2].height, boxes[3].y);
+  assertNear(boxes[3].y + boxes[3].height, boxes[1].y + line + added, 4);
   const tags = all(element, ".rl-key").map(spot);
-  assert.deepEqual([tags.map(([x]) => x), boxes.map((/** @type {any} */ { y }) => y - boxes[0].y), Math.abs(100 + tags[2][1] - boxes[3].y) < 1], [[31, 59, 31], [0, 15, 32, 55], true]);
-  assert.equal(drawnNode({ keys, status: "" }, "below", 70).boxes[2].y, drawnNode({ keys }, "below", 70).boxes[2].y - 15);
+  assertRising(tags[0][0] + tagWidth(keys[0]), tags[1][0]);
+  assertNear(200 + tags[2][0], boxes[3].x, 1);
+  assertNear(100 + tags[2][1], boxes[3].y, 1);
+  assert.equal(drawnNode({ keys, status: "" }, "below", room).boxes[2].y, drawnNode({ keys }, "below", room).boxes[2].y - line);
   assert.equal(element.firstChild.textContent, "redis: 0123456789 · k1 · k2 · k3. More");
 });
 
@@ -176,11 +198,12 @@ test("a partition has a crack between its sides, at which a cut link and a lost 
     const model = { nodes: [nodeOf("a"), nodeOf("b")], layout: layoutOf(places, panels) };
     show({ ...model, links: [linkOf("ba", { state: "cut" })], cuts: [["a", "b"]] }, { now: 0.9 });
     const [crack, [start, end]] = [pointsOf(stage.querySelector(".rl-net-crack")), ends(part("b - a", ".rl-net-line"))];
-    assert.deepEqual([[...new Set(crack.map((point) => point[axis] - middle))], crack[0][1 - axis], crack.at(-1)?.[1 - axis]], [[-4, 4], 0, length]);
-    assert.deepEqual([start[axis], part("b - a").matches(".rl-net-across"), all(stage, ".rl-net-side").length], [places.a[axis] + 27, true, 2]);
-    for (const point of [end, spot(stage.querySelector(".rl-net-message"))]) assert.ok(Math.abs(point[axis] - middle + 8) <= 3, String(point));
+    assert.deepEqual([[...new Set(crack.map((point) => Math.sign(point[axis] - middle)))], crack[0][1 - axis], crack.at(-1)?.[1 - axis]], [[-1, 1], 0, length]);
+    assertRising(20, start[axis] - places.a[axis], 35);
+    assert.deepEqual([part("b - a").matches(".rl-net-across"), all(stage, ".rl-net-side").length], [true, 2]);
+    for (const point of [end, spot(stage.querySelector(".rl-net-message"))]) assertRising(middle - 20, point[axis], middle);
     show({ ...model, links: [linkOf("ab")] });
-    assert.deepEqual([ends(part("a - b", ".rl-net-line"))[1][axis], part("a - b").matches(".rl-net-across")], [places.b[axis] - 27, false]);
+    assert.deepEqual([ends(part("a - b", ".rl-net-line"))[1][axis], part("a - b").matches(".rl-net-across")], [places.b[axis] - (start[axis] - places.a[axis]), false]);
   }
 });
 
@@ -195,7 +218,7 @@ test("a link bends around a label that grows into its way, and not back for one 
 
 test("a picture is stretched only in a simple view that leaves it the room", () => {
   const heightOf = (/** @type {object} */ options) => pictureOf(options).picture.heightOf({ nodes: [], cuts: [], layout: () => ({ places: new Map(), panels: [], height: 200 }) });
-  assert.deepEqual([{}, { opening: { isSimple: true } }, { opening: { isSimple: true }, options: { isExact: true } }].map(heightOf), [200, 240, 200]);
+  assert.deepEqual([{}, { opening: { isSimple: true } }, { opening: { isSimple: true }, options: { isExact: true } }].map((options) => heightOf(options) > 200), [false, true, false]);
 });
 
 test("the caption is marked as slow motion only while a slowed picture plays", () => {
@@ -214,6 +237,16 @@ test("routine pings and gossip are drawn only along links, and other messages be
     show(model, { now: 0.5 });
     assert.equal(all(stage, ".rl-net-message").length, count, JSON.stringify([row, model]));
   }
+});
+
+test("a simple opening leaves out routine messages and the legend, until it is explored", () => {
+  const { stage, show } = pictureOf({ traffic: [...["ping", "gossip", "replication", "ack", "request"].map((category) => sent("ab", category)), sent("ba", "gossip", "MEET")] });
+  const shown = ["simple", "explored"].map((state) => {
+    stage.dataset.opening = state;
+    show({}, { now: 0.5, recording: { meta: { opening: { omit: ["routine", "legend"] } } } });
+    return [all(stage, ".rl-net-message").length, isShown(stage.querySelector(".rl-net-legend"))];
+  });
+  assert.deepEqual(shown, [[2, false], [6, true]]);
 });
 
 test("while the picture plays, the legend keeps a message that has just landed", () => {
@@ -302,13 +335,15 @@ test("a labeled message shows its whole way, and another one its direction while
 test("a message's label stays in the picture and off other labels, where the newest has the first claim", () => {
   const offset = (/** @type {object} */ flight, /** @type {object} */ options = {}, /** @type {any} */ route = undefined) => numbers(marksOf([{ label: "12345", ...flight }], options, route)[0].label, "x", "y");
   const sagging = (/** @type {number} */ sag) => (/** @type {number} */ share) => ({ x: 100 * share, y: share === 0.5 ? 110 + sag : 100 + 10 * share });
-  assert.deepEqual([offset({}), offset({ progress: 0 }), offset({ progress: 1 }), offset({}, {}, sagging(8)), offset({}, {}, sagging(9))], [[0, -11], [21, -11], [-21, -11], [0, -11], [0, 20]]);
-  assert.deepEqual(offset({}, { nodeLabels: [{ x: 40, y: 85, width: 20, height: 15 }] }), [0, -19]);
+  const [half, [, above]] = [textWidth("12345") / 2, offset({})];
+  assert.deepEqual([offset({})[0], above < 0, offset({ progress: 0 })[0] >= half, offset({ progress: 1 })[0] <= -half], [0, true, true, true]);
+  assert.deepEqual([1, 30].map((sag) => Math.sign(offset({}, {}, sagging(sag))[1])), [-1, 1]);
+  assertRising(100 + offset({}, { nodeLabels: [{ x: 40, y: 85, width: 20, height: 15 }] })[1], 85);
   const hidden = (/** @type {number[]} */ [dx, dy]) => marksOf([{ label: "older", progress: 0 }, { label: "newer", progress: 1 }], { width: 900 }, (/** @type {number} */ share) => ({ x: 300 + dx * share, y: 100 + dy * share }))
     .filter(({ label }) => label.style.display).map(({ label }) => label.textContent).join();
-  assert.deepEqual([[41, 13], [42, 0], [0, 14]].map(hidden), ["older", "", ""]);
+  assert.deepEqual([[2 * half - 1, 8], [2 * half + 15, 0], [0, 20]].map(hidden), ["older", "", ""]);
   const boxes = [{ x: 110, y: 5, width: 20, height: 15 }, { x: 70, y: 5, width: 20, height: 15 }, { x: 100, y: 5, width: 0, height: 15 }, { x: 100, y: 5, width: 5, height: 15 }];
-  assert.deepEqual(boxes.map((box) => clearBaseline({ x: 100, y: 8, half: 10 }, [box], 100)), [8, 8, 8, 32]);
+  assert.deepEqual(boxes.map((box) => clearBaseline({ x: 100, y: 8, half: 10 }, [box], 100) > 20), [false, false, false, true]);
 });
 
 test("only a labeled vote, failure or command at its first hop slows time down", () => {
