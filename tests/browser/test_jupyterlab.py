@@ -362,7 +362,7 @@ def test_benchmark_dashboard_starts_and_stops_and_an_interrupt_leaves_no_worker(
 @pytest.mark.exhaustive(repeats="test_lesson_1_runs_and_its_widgets_respond")
 def test_replication_view_buttons_and_stale_read_slider_work(workbench):
     workbench.open(READ_WRITE_SPLIT_LESSON)
-    view = workbench.choose("view = opening_view")
+    view = workbench.choose("shares_view(seed)")
     workbench.command("notebook:run-all-above")
     workbench.command("notebook:run-cell")
     drawing = ".rl-stage > svg"

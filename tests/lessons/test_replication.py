@@ -22,8 +22,8 @@ def test_replica_that_was_cut_off_has_caught_up_when_the_animation_ends():
         assert lab.snapshot().in_sync
     frames = view.recording.frames
     still = frames[view.recording.meta["open"]].state
-    assert [each["value"] for each in still["followed"]["price"].values()] == ["11", "10", "11"]
-    assert still["reads"] == {"redis-6380": {"value": "10"}, "redis-6381": {"value": "11"}}
+    assert [each["value"] for each in still["followed"]["price"].values()] == ["11", "10"]
+    assert still["reads"] == {"redis-6380": {"value": "10"}}
     assert frames[-1].state["reads"]["redis-6380"] == {"value": "11"}
 
 
@@ -35,7 +35,7 @@ def requests_between(before, after):
 
 @pytest.mark.end_to_end
 def test_replicas_answer_nine_requests_in_ten_until_none_is_left():
-    view = read_write_split.opening_view(SEED)
+    view = read_write_split.shares_view(SEED)
     view.watch.lab.close()
     recording = view.recording
     still = recording.frames[recording.meta["open"]]
@@ -68,7 +68,7 @@ def test_backlog_reaches_back_for_the_shorter_of_two_outages():
     view = how_replicas_sync.opening_view(SEED)
     with view.watch.lab as lab:
         frames, meta = view.recording.frames, view.recording.meta
-        away, still = frames[meta["open"] - 1 : meta["open"] + 1]
+        away, _, still = frames[meta["open"] - 2 : meta["open"] + 1]
         downtimes = {"redis-6380": 240, "redis-6381": 120}
         assert away.state["link_down"] == pytest.approx(downtimes, abs=1)
         assert [each["room"] > 0 for each in away.state["replicas"]] == [False, True]

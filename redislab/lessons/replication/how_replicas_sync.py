@@ -67,11 +67,15 @@ def opening_view(seed: int) -> TopologyView | BacklogView:
     while not lab.snapshot().in_sync:
         lab.run_for(1.0)
     view.watch.sample()
-    view.open_at(lab.now)  # with both requests and the master's answers
-    lab.run_for(5.0)
+    lab.run_for(9.0)
     view.watch.sample()
+    view.open_at(lab.now)  # with the master's answers on their way
     view.feature("cut off a replica", "heal all", "writes")
-    view.recorder.set_meta(speed=10, flight_seconds=6, opening={"buttons": 2, "ring": False})
+    view.recorder.set_meta(
+        speed=10,
+        flight_seconds=6,
+        opening={"buttons": 2, "ring": False, "omit": ["routine", "legend"]},
+    )
     view.suggest((master, "INFO replication"), (master, "CONFIG SET repl-backlog-size 4mb"))
     return view
 

@@ -38,6 +38,7 @@ __all__ = [
     "opening_view",
     "replica_waiter",
     "scaling_figure",
+    "shares_view",
     "simulate_scaling",
 ]
 
@@ -48,45 +49,59 @@ _SATURATED = 0.999  # not 1, because of rounding errors
 
 
 def opening_view(seed: int) -> TopologyView | BacklogView:
-    """Show two replicas that take over a master's reads, until one returns an old price."""
-    lab = ReplicationLab("sim", replicas=2, seed=seed)
-    master, cut_off, other = lab.nodes.values()
+    """Show a replica that misses a new price, and keeps returning the old one."""
+    lab = ReplicationLab("sim", replicas=1, seed=seed)
+    master, replica = lab.nodes.values()
 
     def change_and_read(price: int) -> None:
         send_command(lab, master.name, f"SET price {price}")
         lab.run_for(0.01)
-        for replica in (cut_off, other):
-            send_command(lab, replica.name, "GET price")
+        send_command(lab, replica.name, "GET price")
 
-    def serve(seconds: int, *readers: NodeHandle) -> None:
+    def wait(seconds: int) -> None:
+        watch.sample()
         for _ in range(seconds):
-            lab.write_for(0.56, _WRITE_RATE)  # four of this second's seven writes
-            watch.sample()
-            lab.write_for(0.44, _WRITE_RATE)
-            load.send_if_due([each.name for each in readers])
+            lab.run_for(1.0)
             watch.sample()
 
     change_and_read(10)
     watch = ReplicationWatch.of(lab)
-    load = watch.read_load = ReadLoad(lab)
     view = lab.view()
-    serve(3, master)
-    serve(2, cut_off, other)
-    watch.cut(master.name, cut_off.name)
-    serve(1, cut_off, other)
+    wait(2)
+    lab.drop(master, replica)
+    lab.cut(master, replica)
+    wait(1)
     change_and_read(11)
-    serve(2, cut_off, other)
+    wait(2)
     view.open_at(lab.now)  # with the old price read from the replica
-    watch.run_for(0.1)
-    watch.heal()
+    wait(1)
+    lab.heal()
     while not lab.snapshot().in_sync:
-        serve(1, cut_off, other)
-    send_command(lab, cut_off.name, "GET price")
-    serve(1, cut_off, other)
+        wait(1)
+    send_command(lab, replica.name, "GET price")
+    wait(2)
     view.panel["writes"].value = _WRITE_RATE
     view.feature("cut off a replica", "heal all", "writes")
-    view.recorder.set_meta(opening={"buttons": 2})
-    view.suggest((master, "INCR price"), (cut_off, "GET price"), (master, "INFO replication"))
+    view.recorder.set_meta(opening={"buttons": 2, "omit": ["lanes", "routine", "legend"]})
+    view.suggest((master, "INCR price"), (replica, "GET price"), (master, "INFO replication"))
+    return view
+
+
+def shares_view(seed: int) -> TopologyView | BacklogView:
+    """Show two replicas that take over a master's reads."""
+    lab = ReplicationLab("sim", replicas=2, seed=seed)
+    master, *replicas = lab.nodes
+    watch = ReplicationWatch.of(lab)
+    load = watch.read_load = ReadLoad(lab)
+    view = lab.view()
+    for readers in ([master], [master], replicas, replicas):
+        lab.write_for(1.0, _WRITE_RATE)
+        load.send_if_due(readers)
+        watch.sample()
+    view.open_at(lab.now)
+    view.panel["writes"].value = _WRITE_RATE
+    view.feature("add a replica", "writes")
+    view.suggest((master, "INFO commandstats"))
     return view
 
 

@@ -2,15 +2,16 @@
 // byte of the stream lies at its offset modulo the size. An arrow marks where the master writes
 // next, a dot the next byte that a replica needs, and an arc what that replica is missing.
 // Beside the ring, the backlog is unrolled for each replica, with the writes that it missed at the end.
-// With `meta.opening.ring` false, only that is drawn, and after a resync also the replica's PSYNC and the answer.
+// With `meta.opening.ring` false, only the missed writes are drawn against the backlog, with the master's answer after a resync.
 
 import { drawingSize, html, setText, svg } from "./dom.js";
 import { format } from "./format.js";
+import { note, scale, textWidth } from "./kit.js";
 import { networkPicture } from "./network.js";
 import { joinPhrases } from "./node-labels.js";
-import { narrate, outagesOf, replicationNetwork, replicationTraffic, stuckCaption, withDamage } from "./replication-model.js";
-import { chartCanvas, note } from "./run-chart.js";
-import { columns, joinSentences, tr, trc, trn } from "./translate.js";
+import { narrate, outagesOf, replicationNetwork, replicationTraffic, rowsOf, stuckCaption, withDamage } from "./replication-model.js";
+import { chartCanvas } from "./run-chart.js";
+import { joinSentences, tr, trc, trn } from "./translate.js";
 
 /**
  * `BacklogState` and `BacklogPosition` in views/topologies/replication.py, all in bytes. A frame also
@@ -29,8 +30,9 @@ const TURN = 2 * Math.PI;
 const RADIUS = 76;
 const THICKNESS = 20;
 const RING_BOX = 2 * RADIUS + THICKNESS + 20;
-const BAR_HEIGHT = 16;
-const LETTER_WIDTH = 6.6;
+const BAR_HEIGHT = 20;
+const ROW_HEIGHT = 70;
+const BACKLOG_SHARE = 2 / 3; // of the width, without the ring
 const RATES = [1e3, 1e4, 3e4, 1e5, 3e5, 1e6, 3e6, 1e7, 3e7, 1e8]; // bytes per second
 const OUTAGE_SECONDS_MAX = 300;
 const RESYNC_SHOWN_SECONDS = 15;
@@ -69,9 +71,9 @@ function topologyOf(state) {
 
 const { exact } = format;
 
-/** @type {(frames: Recording["frames"], traffic: Record<string, any>) => Resync[]} */
-function resyncsOf(frames, traffic) {
-  const rows = Object.values(traffic).filter(Array.isArray).flat(); // see `Row` in views/core/traffic.py
+/** @type {(frames: Recording["frames"], meta: Record<string, any>) => Resync[]} */
+function resyncsOf(frames, meta) {
+  const rows = rowsOf(meta);
   return rows.filter((row) => /^(CONTINUE|FULLRESYNC)$/.test(row[5]) && !row[6]).flatMap(([time, , name, , , answer]) => {
     const request = rows.findLast((row) => row[5] === "PSYNC" && row[1] === name && row[0] <= time);
     const before = request && frames.findLast((frame) => frame.time < request[0])?.state;
@@ -79,11 +81,8 @@ function resyncsOf(frames, traffic) {
   });
 }
 
-/** @type {(resync: Resync) => string[]} */
-const exchangeOf = ({ request, isFull }) => [
-  tr("Replica asks: {request}", { request }),
-  isFull ? tr("Master decides: FULLRESYNC, all the data") : tr("Master decides: CONTINUE, only what it missed"),
-];
+/** @type {(resync: Resync) => {text: string, tone: string}} */
+const outcomeOf = ({ isFull }) => (isFull ? { text: tr("It had to copy all the data again"), tone: "red" } : { text: tr("It got only what it missed"), tone: "teal" });
 
 /** @type {(position: Position) => {text: string, tone: string}} */
 function statusOf({ room, connected, cut }) {
@@ -96,9 +95,8 @@ function statusOf({ room, connected, cut }) {
 function describe({ master, first, length, size, replicas }) {
   const held = tr("The backlog of {master} holds bytes {first} to {last}, {length} of {size}",
     { master, first: exact(first), last: exact(first + length - 1), length: format.bytes(length), size: format.bytes(size) });
-  const items = [held, ...replicas.map((each) =>
-    tr("{replica} needs byte {offset}: {status}", { replica: each.name, offset: exact(each.offset + 1), status: statusOf(each).text }))];
-  return joinSentences(items.map((item, at) => (at < replicas.length ? trc("sentence", "{clause}.", { clause: item }) : item)));
+  return joinPhrases([held, ...replicas.map((each) =>
+    tr("{replica} needs byte {offset}: {status}", { replica: each.name, offset: exact(each.offset + 1), status: statusOf(each).text }))]);
 }
 
 /** @type {(state: Backlog, cx: number, cy: number) => (SVGElement | null)[]} */
@@ -112,12 +110,11 @@ function ring({ size, first, length, offset, replicas }, cx, cy) {
   }));
   const [slowest] = replicas.toSorted((a, b) => a.room - b.room);
   const missing = slowest ? Math.max(offset - slowest.offset, 0) : 0;
-  const tone = slowest && statusOf(slowest).tone;
   const laps = Math.floor(offset / size);
   return [
     arc(0, size, RADIUS, { "data-tone": "muted", "stroke-width": THICKNESS, opacity: 0.14 }),
     arc(first, length, RADIUS, { "data-tone": "teal", "stroke-width": THICKNESS, opacity: 0.4 }),
-    missing ? arc(slowest.offset + 1, missing, RADIUS - THICKNESS / 2 - 4, { "data-tone": tone, "stroke-width": 4 }) : null,
+    missing ? arc(slowest.offset + 1, missing, RADIUS - THICKNESS / 2 - 4, { "data-tone": statusOf(slowest).tone, "stroke-width": 4 }) : null,
     at(offset + 1, svg("path", { "data-tone": "blue", d: `M-1.5,${-RADIUS + THICKNESS / 2 + 3}v${-THICKNESS - 14}l12,5l-9,4v${THICKNESS + 5}z` })),
     ...replicas.map((each) => at(each.offset + 1, svg("circle", {
       cy: -RADIUS, r: 6, "data-tone": statusOf(each).tone, style: "stroke: var(--rl-surface); stroke-width: 2",
@@ -128,66 +125,76 @@ function ring({ size, first, length, offset, replicas }, cx, cy) {
 }
 
 /**
- * Draw the stream up to its newest byte: the backlog, and over it what a replica has missed. All
- * replicas share one scale, so what has been overwritten sticks out on the left.
+ * Draw the newest `span` bytes of the stream: the backlog, and over it what a replica has missed.
+ * What has been overwritten sticks out on the left. Without words for it, the rest of the backlog stays empty.
  *
- * @type {(state: Backlog, position: Position, x: number, y: number, width: number) => (SVGElement | null)[]}
+ * @type {(state: Backlog, missed: number, box: {x: number, y: number, width: number, span: number}, rest?: string) => (SVGElement | null)[]}
  */
-function unrolled({ size, length, offset, replicas }, position, x, y, width) {
-  const span = Math.min(Math.max(size, ...replicas.map((each) => offset - each.offset)), 2 * size);
-  const xOf = (/** @type {number} */ back) => x + width * (1 - Math.min(back / span, 1));
-  /** @type {(from: number, to: number, attributes: object) => SVGElement} From and to so many bytes ago. */
-  const bar = (from, to, attributes) => svg("rect", { x: xOf(from), y, width: xOf(to) - xOf(from), height: BAR_HEIGHT, ...attributes });
-  const missed = Math.max(offset - position.offset, 0);
-  /** @type {(from: number, to: number, words: string, color: string) => SVGElement | null} Inside a bar, if it fits. */
-  const label = (from, to, words, color) => (xOf(to) - xOf(from) < columns(words) * LETTER_WIDTH ? null
-    : svg("text", { x: (xOf(from) + xOf(to)) / 2, y: y + 12, "text-anchor": "middle", style: `fill: var(--rl-${color})` }, words));
+function unrolled({ size, length }, missed, { x, y, width, span }, rest) {
+  const xOf = scale(0, span, x + width, x);
+  /** @type {(from: number, to: number, attributes: object, color?: string, ...labels: string[]) => (SVGElement | null)[]} From and to so many bytes ago, with the first label that fits. */
+  function bar(from, to, attributes, color, ...labels) {
+    const room = xOf(to) - xOf(from);
+    const label = labels.find((words) => textWidth(words) < room);
+    return from > to ? [
+      svg("rect", { x: xOf(from), y, width: room, height: BAR_HEIGHT, ...attributes }),
+      label ? svg("text", { x: xOf(from) + room / 2, y: y + 14, "text-anchor": "middle", style: `fill: var(--rl-${color})` }, label) : null,
+    ] : [];
+  }
   const kept = Math.min(missed, length);
   return [
-    bar(size, 0, { class: "rl-chart-track" }), bar(length, 0, { "data-tone": "teal", opacity: 0.4 }),
-    bar(kept, 0, { "data-tone": "amber" }),
-    missed > length ? bar(missed, length, { class: "rl-chart-mark", "data-tone": "red", "stroke-width": 2 }) : null,
-    label(missed, kept, trc("writes", "overwritten"), "red") ?? label(missed, kept, "✕", "red"),
-    label(length, kept, tr("already received"), "ink"), label(kept, 0, tr("missed, still in the backlog"), "surface") ?? label(kept, 0, trc("writes", "missed"), "surface"),
+    ...bar(size, 0, { class: "rl-chart-track" }),
+    ...bar(missed, kept, { class: "rl-chart-mark", "data-tone": "red", "stroke-width": 2 }, "red", trc("writes", "overwritten"), "✕"),
+    ...rest ? bar(length, kept, { "data-tone": "teal", opacity: 0.4 }, "ink", rest) : [],
+    ...bar(kept, 0, { "data-tone": "amber" }, "surface", tr("missed, still in the backlog"), trc("writes", "missed")),
   ];
 }
 
-/** @type {(resync: Resync, x: number, y: number, width: number) => (SVGElement | null)[]} What a replica had missed, between its request and the answer. */
-function decision(resync, x, y, width) {
-  const { name, request, isFull, before } = resync;
-  const [question, answer] = exchangeOf(resync);
-  const seconds = before.link_down?.[name];
-  // After a restart or a change of master, something else than the backlog has decided.
-  const position = before.replicas.find((each) => each.name === name && request.endsWith(` ${each.offset + 1}`) && isFull === each.room < 0);
-  return [
-    seconds ? note(x + width, y, tr("was away for {seconds} s", { seconds }), "muted", "end") : null,
-    note(x, y + 17, question, "blue"), ...position ? unrolled(before, position, x, y + 23, width) : [],
-    svg("text", { x, y: y + (position ? 54 : 34), class: "rl-chart-title", "data-tone": isFull ? "red" : "teal" }, answer),
-  ];
+/** @type {(x: number, y: number, text: string, tone?: string) => SVGElement} */
+const title = (x, y, text, tone) => svg("text", { x, y, class: "rl-chart-title", "data-tone": tone }, text);
+
+/** @type {(state: Backlog, width: number, resyncs: Resync[]) => (SVGElement | null)[]} The backlog, and under it what each replica has missed and what follows from that. */
+function comparison(state, width, resyncs) {
+  const box = { x: 0, y: 2, width, span: state.size / BACKLOG_SHARE };
+  const rows = state.replicas.flatMap((position, row) => {
+    const { name } = position;
+    const y = ROW_HEIGHT * row + 46;
+    const resync = resyncs.find((each) => each.name === name);
+    const { text, tone } = resync ? outcomeOf(resync) : statusOf(position);
+    const then = resync?.before ?? state;
+    const seconds = resync?.before.link_down?.[name];
+    // After a restart or a change of master, something else than the backlog has decided.
+    const asked = resync ? then.replicas.find((each) => each.name === name && resync.request.endsWith(` ${each.offset + 1}`) && resync.isFull === each.room < 0) : position;
+    return [
+      title(0, y, seconds ? tr("{replica} was away for {seconds} s", { replica: name, seconds }) : name),
+      ...asked ? unrolled(then, Math.max(then.offset - asked.offset, 0), { ...box, y: y + 6 }) : [],
+      title(0, y + 42, text, tone),
+    ];
+  });
+  return [...unrolled(state, 0, box, tr("backlog: the last {size} of writes", { size: format.bytes(state.length) })), ...rows];
 }
 
-/** @type {(state: Backlog, x: number, top: number, width: number, resyncs?: Resync[]) => {parts: (SVGElement | null)[], bottom: number}} */
-function facts(state, x, top, width, resyncs) {
+/** @type {(state: Backlog, x: number, top: number, width: number) => {parts: (SVGElement | null)[], bottom: number}} */
+function facts(state, x, top, width) {
+  const { offset, replicas } = state;
   /** @type {(y: number, name: string, value: string, tone: string) => SVGElement[]} */
   const row = (y, name, value, tone) => [note(x, y, name, tone), note(x + width, y, value, tone, "end")];
+  const span = Math.min(Math.max(state.size, ...replicas.map((each) => offset - each.offset)), 2 * state.size); // one scale for all
   /** @type {(SVGElement | null)[]} */
   const parts = [
-    svg("text", { x, y: top, class: "rl-chart-title" }, tr("Backlog of {master}", { master: state.master })), note(x + width, top, format.bytes(state.size), "ink", "end"),
+    title(x, top, tr("Backlog of {master}", { master: state.master })), note(x + width, top, format.bytes(state.size), "ink", "end"),
     ...row(top + 20, tr("Oldest byte"), exact(state.first), "teal"),
-    ...row(top + 38, tr("Next byte to write"), exact(state.offset + 1), "blue"),
+    ...row(top + 38, tr("Next byte to write"), exact(offset + 1), "blue"),
   ];
   let y = top + 62;
-  for (const position of state.replicas) {
+  for (const position of replicas) {
     const { text, tone } = statusOf(position);
     const size = format.bytes(Math.abs(position.room));
     const room = position.room < 0 ? tr("{size} too late", { size }) : tr("{size} to spare", { size });
-    const resync = resyncs?.find(({ name }) => name === position.name);
-    parts.push(svg("text", { x, y, class: "rl-chart-title" }, position.name), ...resync ? decision(resync, x, y, width) : [
-      note(x + width, y, text, tone, "end"),
+    parts.push(title(x, y, position.name), note(x + width, y, text, tone, "end"),
       ...row(y + 17, tr("Needs byte {offset}", { offset: exact(position.offset + 1) }), room, "muted"),
-      ...unrolled(state, position, x, y + 23, width),
-    ]);
-    y += resyncs ? 78 : 58;
+      ...unrolled(state, Math.max(offset - position.offset, 0), { x, y: y + 23, width, span }, tr("already received")));
+    y += 60;
   }
   return { parts, bottom: y - 16 };
 }
@@ -237,10 +244,10 @@ export default {
   scenario: true,
   /** @type {(stage: HTMLElement, first: Recording, context: import("./network.js").Context) => object} */
   mount(stage, first, context) {
-    const picture = networkPicture(stage, context, { isExact: first.meta.opening?.ring === false });
+    const hasRing = first.meta.opening?.ring !== false;
+    const picture = networkPicture(stage, context, { isExact: !hasRing });
     const canvas = chartCanvas(stage);
     const form = outageForm(drawRing);
-    const hasRing = first.meta.opening?.ring !== false;
     if (hasRing) stage.append(form.element);
     let outages = outagesOf([], {});
     const size = drawingSize(picture);
@@ -261,23 +268,22 @@ export default {
       if (!hasRing) {
         const recent = state.replicas.filter(({ connected, cut }) => connected && !cut)
           .flatMap((each) => resyncs.findLast(({ name, time }) => name === each.name && time <= now && now - time < RESYNC_SHOWN_SECONDS) ?? []);
-        const { parts, bottom } = facts(state, 0, 14, width, recent);
-        canvas.draw(width, bottom, joinPhrases([describe(state), ...recent.flatMap((each) => [each.name, ...exchangeOf(each)])]), parts);
+        const description = joinPhrases([describe(state), ...recent.flatMap((each) => [each.name, outcomeOf(each).text])]);
+        canvas.draw(width, ROW_HEIGHT * state.replicas.length + 26, description, comparison(state, width, recent));
         return;
       }
       const isWide = width >= 520;
       const left = isWide ? Math.max((width - RING_BOX - 420) / 2, 0) : (width - RING_BOX) / 2;
       const x = isWide ? left + RING_BOX + 30 : 0;
-      const { parts, bottom } = facts(state, x, isWide ? 70 - 27 * Math.min(state.replicas.length, 2) : RING_BOX + 14, Math.min(width - x, isWide ? 390 : width));
+      const { parts, bottom } = facts(state, x, isWide ? 70 - 28 * Math.min(state.replicas.length, 2) : RING_BOX + 14, isWide ? Math.min(width - x, 390) : width);
       canvas.draw(width, Math.max(bottom, RING_BOX), describe(state), [...ring(state, left + RING_BOX / 2, RING_BOX / 2), ...parts]);
     }
 
     /** @param {Recording} grown */
     function update({ frames, meta }) {
       outages = outagesOf(frames.map(({ time, state }) => ({ time, state: topologyOf(state) })), meta);
-      const traffic = replicationTraffic(meta);
-      if (!hasRing) resyncs = resyncsOf(frames, traffic.meta);
-      picture.update(traffic);
+      resyncs = resyncsOf(frames, meta);
+      picture.update(replicationTraffic(meta));
     }
 
     /** @param {{time: number, state: Backlog}} frame */

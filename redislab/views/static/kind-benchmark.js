@@ -8,15 +8,16 @@
 import { html, svg } from "./dom.js";
 import { figure } from "./figure.js";
 import { format, path, ticks } from "./format.js";
-import { columns, joinSentences, tr, trc } from "./translate.js";
+import { note, scale, textWidth, valueAxis } from "./kit.js";
+import { joinSentences, tr, trc } from "./translate.js";
 
 const COLORS = ["blue", "teal", "amber", "violet"];
 const PERCENTILES = [["p50", null], ["p95", "6 3"], ["p99", "2 3"]]; // dash patterns, because a color means a run
-const LETTER_WIDTH = 7; // px, with some to spare
 const LABEL_SPACING = 52; // px between the middles of two labels under an axis
 
 const runLabel = (run) => trc("benchmark", "run {number}", { number: run + 1 });
-const color = (run) => `var(--rl-${COLORS[run % COLORS.length]})`;
+const toneOf = (run) => COLORS[run % COLORS.length];
+const color = (run) => `var(--rl-${toneOf(run)})`;
 const ms = (value) => format.seconds(value / 1000);
 
 // The frames of each run up to (and with) frame `upto`.
@@ -34,14 +35,13 @@ const heading = (box, text) => svg("text", { x: box.x - 44, y: box.y - 12, style
 // A window's value holds from its start, so even a run of one window is a line.
 const curve = (states, name, px, py) => path([[px(0), py(states[0][name])], ...states.map((state) => [px(state.elapsed), py(state[name])])]);
 
-function axes(box, px, py, xs, ys, xText, yText) {
-  return [
-    ...ys.map((value) => svg("path", { class: "rl-axis", d: `M${box.x},${py(value)}h${box.width}`, opacity: 0.6 })),
-    ...ys.map((value) => svg("text", { x: box.x - 6, y: py(value) + 4, "text-anchor": "end", class: "rl-small" }, yText(value))),
-    ...thinned(xs, px).map((value) => svg("text", { x: px(value), y: box.y + box.height + 17, "text-anchor": "middle", class: "rl-small" }, xText(value))),
-    svg("path", { class: "rl-strip-axis", d: `M${box.x},${box.y + box.height}h${box.width}${xs.map((value) => `M${px(value)},${box.y + box.height}v4`).join("")}` }),
-  ];
-}
+const grid = (box, py, values, formatValue) => valueAxis(values, py, { left: box.x, right: box.x + box.width }, formatValue);
+const below = (box, x, text, tone) => note(x, box.y + box.height + 17, text, tone, "middle");
+
+const baseline = (box, px, values, formatValue) => [
+  ...thinned(values, px).map((value) => below(box, px(value), formatValue(value))),
+  svg("path", { class: "rl-strip-axis", d: `M${box.x},${box.y + box.height}h${box.width}${values.map((value) => `M${px(value)},${box.y + box.height}v4`).join("")}` }),
+];
 
 /** @type {(values: number[], px: (value: number) => number) => number[]} Every nth value, so that their labels stay apart. */
 function thinned(values, px) {
@@ -52,71 +52,66 @@ function thinned(values, px) {
 // The runs follow each other, because curves on top of each other would hide those of about the same rate.
 function throughput(box, runs, allRuns, current) {
   const top = Math.max(...[...allRuns.values()].flat().map((state) => state.rps), 1) * 1.08;
-  const py = (rps) => box.y + box.height - (rps / top) * box.height;
+  const py = scale(0, top, box.y + box.height, box.y);
   const slot = box.width / allRuns.size;
-  const parts = [heading(box, tr("Requests per second")), ...axes(box, () => 0, py, [], ticks(top, 4), String, format.count)];
+  const parts = [heading(box, tr("Requests per second")), ...grid(box, py, ticks(top, 4), format.count)];
   [...runs].forEach(([run, states], at) => {
     const seconds = allRuns.get(run).at(-1).elapsed || 1;
-    const px = (elapsed) => box.x + slot * (at + 0.04 + (0.92 * elapsed) / seconds);
-    const label = columns(runLabel(run)) * LETTER_WIDTH < slot ? runLabel(run) : String(run + 1);
+    const px = scale(0, seconds, box.x + slot * (at + 0.04), box.x + slot * (at + 0.96));
+    const label = textWidth(runLabel(run)) + 6 < slot ? runLabel(run) : String(run + 1);
     parts.push(
       svg("path", { class: "rl-curve", style: `stroke: ${color(run)}; stroke-width: ${run === current ? 2.5 : 1.5}`, d: curve(states, "rps", px, py) }),
-      svg("text", { x: px(seconds / 2), y: box.y + box.height + 17, "text-anchor": "middle", class: "rl-small", style: `fill: ${color(run)}` }, label),
+      below(box, px(seconds / 2), label, toneOf(run)),
     );
   });
   return parts;
 }
 
-const decades = (low, high) => {
-  const values = [];
-  for (let power = Math.floor(Math.log10(low)); power <= Math.ceil(Math.log10(high)); power += 1) values.push(10 ** power);
-  return values;
-};
+const range = (first, last) => Array.from({ length: last - first + 1 }, (_, at) => first + at);
 
 // Latencies differ by powers of ten, so their axis counts powers of ten.
 function percentiles(box, states, all) {
-  const seen = all.flatMap((state) => [state.p50, state.p99]).filter((value) => value > 0);
-  const marks = decades(Math.min(...seen, 1), Math.max(...seen, 1));
-  const [low, high] = [Math.log10(marks[0]), Math.log10(marks.at(-1)) || 1];
+  const seen = all.flatMap((state) => [state.p50, state.p99]).filter((value) => value > 0).map(Math.log10);
+  const [low, high] = [Math.floor(Math.min(...seen, 0)), Math.ceil(Math.max(...seen, 0))];
+  const last = states.at(-1);
+  const stroke = color(last.run);
   const longest = Math.max(...all.map((state) => state.elapsed), 0.01);
-  const px = (elapsed) => box.x + (elapsed / longest) * box.width;
-  const py = (value) => box.y + box.height - ((Math.log10(Math.max(value, marks[0])) - low) / (high - low || 1)) * box.height;
-  const parts = [heading(box, tr("Latency during run {number}", { number: states[0].run + 1 })),
-    ...axes(box, px, py, ticks(longest, 3), marks, format.seconds, ms)];
+  const px = scale(0, longest, box.x, box.x + box.width);
+  const powerY = scale(low, high || 1, box.y + box.height, box.y);
+  const py = (value) => powerY(Math.log10(value));
+  const parts = [heading(box, tr("Latency during run {number}", { number: last.run + 1 })),
+    ...grid(box, powerY, range(low, high), (power) => ms(10 ** power)), ...baseline(box, px, ticks(longest, 3), format.seconds)];
   let above = Infinity;
   for (const [at, [name, dashes]] of PERCENTILES.entries()) {
-    const stroke = color(states[0].run);
-    const end = py(states.at(-1)[name]);
+    const end = py(last[name]);
     above = Math.max(Math.min(end + 4, above - 13), box.y + 4 + 13 * (PERCENTILES.length - 1 - at));
     parts.push(
       svg("path", { class: "rl-curve", style: `stroke: ${stroke}`, "stroke-dasharray": dashes, d: curve(states, name, px, py) }),
-      svg("circle", { cx: px(states.at(-1).elapsed), cy: end, r: 3, style: `fill: ${stroke}` }),
-      svg("text", { x: px(states.at(-1).elapsed) + 7, y: above, class: "rl-small", style: `fill: ${stroke}` }, name),
+      svg("circle", { cx: px(last.elapsed), cy: end, r: 3, style: `fill: ${stroke}` }),
+      note(px(last.elapsed) + 7, above, name, toneOf(last.run)),
     );
   }
   return parts;
 }
 
-function histogram(box, state, all, perDecade, run, width) {
-  const used = all.flatMap((one) => [one.histogram[0]?.[0], one.histogram.at(-1)?.[0]]).filter((at) => at !== undefined);
-  const first = Math.floor(Math.min(...used, 20) / perDecade) * perDecade;
-  const last = Math.ceil((Math.max(...used, 30) + 1) / perDecade) * perDecade;
-  const slot = box.width / (last - first);
+function histogram(box, state, all, perDecade, width) {
+  const { run } = state;
+  const used = all.flatMap((one) => [one.histogram[0]?.[0], one.histogram.at(-1)?.[0]]).filter(Number.isFinite);
+  const decades = range(Math.floor(Math.min(...used, 20) / perDecade), Math.ceil((Math.max(...used, 30) + 1) / perDecade)).map((power) => power * perDecade);
   const top = Math.max(...state.histogram.map(([, count]) => count), 1);
-  const px = (bucket) => box.x + (bucket - first) * slot;
-  const marks = [];
-  for (let bucket = first; bucket <= last; bucket += perDecade) marks.push(bucket);
+  const px = scale(decades[0], decades.at(-1), box.x, box.x + box.width);
+  const latencyOf = (bucket) => ms(10 ** (bucket / perDecade) / 1000);
   const parts = [heading(box, tr("Latency histogram of run {number}", { number: run + 1 })),
-    ...axes(box, px, () => 0, marks, [], (bucket) => ms(10 ** (bucket / perDecade) / 1000))];
+    ...baseline(box, px, decades, latencyOf)];
   for (const [bucket, count] of state.histogram) {
     const height = Math.max((count / top) * (box.height - 18), 1);
     parts.push(svg("rect", {
-      x: px(bucket) + 0.5, y: box.y + box.height - height, width: Math.max(slot - 1, 1), height, style: `fill: ${color(run)}`,
-    }, svg("title", {}, tr("{count} requests from {latency}", { count: format.exact(count), latency: ms(10 ** (bucket / perDecade) / 1000) }))));
+      x: px(bucket) + 0.5, y: box.y + box.height - height, width: Math.max(px(bucket + 1) - px(bucket) - 1, 1), height, style: `fill: ${color(run)}`,
+    }, svg("title", {}, tr("{count} requests from {latency}", { count: format.exact(count), latency: latencyOf(bucket) }))));
   }
   const [median, tail] = ["p50", "p99"].map((name) => {
     const text = `${name} ${ms(state.total[name])}`;
-    return { text, room: text.length * LETTER_WIDTH, x: px(Math.log10(Math.max(state.total[name] * 1000, 1)) * perDecade) };
+    return { text, room: textWidth(text), x: px(Math.log10(state.total[name] * 1000) * perDecade) };
   });
   // The labels stand above their lines and point away from each other, as far as the edges allow.
   const medianEnd = Math.max(Math.min(median.x - 2, width - tail.room - 16), median.room);
@@ -124,7 +119,7 @@ function histogram(box, state, all, perDecade, run, width) {
   for (const [{ text, x }, labelX, anchor] of [[median, medianEnd, "end"], [tail, tailStart, "start"]]) {
     parts.push(
       svg("path", { d: `M${x},${box.y + 12}V${box.y + box.height}`, "stroke-dasharray": "3 3", style: "stroke: var(--rl-ink)" }),
-      svg("text", { x: labelX, y: box.y + 8, "text-anchor": anchor, class: "rl-small" }, text),
+      note(labelX, box.y + 8, text, "muted", anchor),
     );
   }
   return parts;
@@ -147,13 +142,12 @@ function table(runs, allRuns, meta, current) {
   const head = [trc("run number", "run"), trc("benchmark", "load"), tr("requests/s"), "p50", "p95", "p99", trc("benchmark", "max"), trc("benchmark", "errors")];
   const rows = [...allRuns].map(([run, states]) => {
     const { total, errors } = (runs.get(run) ?? states).at(-1);
-    const cells = [total.rps, total.p50, total.p95, total.p99, total.max];
-    const texts = cells.map((value, at) => (at ? ms(value) : Math.round(value).toLocaleString("en-US")));
+    const texts = [format.exact(total.rps), ...[total.p50, total.p95, total.p99, total.max].map(ms), String(errors)];
     return html(
       "tr", { style: !runs.has(run) ? "visibility: hidden" : run === current ? "font-weight: 600" : null },
       html("td", { style: `color: ${color(run)}` }, String(run + 1)),
       html("td", {}, meta.runs[run]?.label ?? ""),
-      [...texts, String(errors)].map((text) => html("td", { class: "rl-number" }, text)),
+      texts.map((text) => html("td", { class: "rl-number" }, text)),
     );
   });
   return html("table", {},
@@ -163,7 +157,6 @@ function table(runs, allRuns, meta, current) {
 
 export default {
   player: true,
-  events: false,
   mount(stage, recording) {
     let { frames, meta } = recording;
     const drawing = figure(stage, draw);
@@ -190,7 +183,7 @@ export default {
         parts: [
           ...throughput(boxes.throughput, runs, allRuns, state.run),
           ...percentiles(boxes.percentiles, answered.length ? answered : states, all),
-          ...histogram(boxes.histogram, state, all, meta.buckets_a_decade, state.run, width),
+          ...histogram(boxes.histogram, state, all, meta.buckets_a_decade, width),
         ],
         height: wide ? 266 : 398,
         caption: captionOf(frames, state, meta),

@@ -4,7 +4,8 @@
 
 import { captionLine, drawingSize, svg } from "./dom.js";
 import { format } from "./format.js";
-import { chartCanvas, note, runChart } from "./run-chart.js";
+import { note, scale } from "./kit.js";
+import { chartCanvas, runChart } from "./run-chart.js";
 import { OUTCOMES, outcomePaint } from "./signs.js";
 import { joinSentences, tr, trNoop, trn } from "./translate.js";
 
@@ -52,7 +53,7 @@ function captionOf(state, fault) {
 
 /** @type {(state: State, most: number, width: number) => SVGElement[]} */
 function bars(state, most, width) {
-  const widthOf = (/** @type {number} */ count) => (Math.max(count, 0) / most) * width;
+  const widthOf = scale(0, most, 0, width);
   return PLACES.flatMap(([field, label, tone], row) => {
     const y = 26 + row * BAR_PITCH;
     const { patterns, paint } = outcomePaint(y + 2);
@@ -60,7 +61,7 @@ function bars(state, most, width) {
     const gap = { x: widthOf(state[field]), y, width: widthOf(missing), height: 16 };
     const shortfall = state.over ? tr("{count} lost", { count: exact(missing) }) : tr("{count} not here yet", { count: exact(missing) });
     return [
-      svg("text", { x: 0, y: y - 6, class: "rl-chart-title" }, tr(label, { count: exact(state[field]) })),
+      svg("text", { y: y - 6, class: "rl-chart-title" }, tr(label, { count: exact(state[field]) })),
       note(width, y - 6, missing > 0 ? shortfall : "", state.over ? OUTCOMES.lost.tone : "muted", "end"),
       svg("rect", { y, width, height: 16, rx: 3, class: "rl-chart-track" }),
       ...(state.over ? [...patterns, paint(svg("rect", gap), "lost")] : [svg("rect", { ...gap, "data-tone": "muted", opacity: 0.35 })]),

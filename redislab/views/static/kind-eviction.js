@@ -1,11 +1,12 @@
-// A full cache: a square for each of the application's keys, a bar for what occupies the memory,
-// bars for the memory that the reads need, and the hit rate over time.
+// A full cache: what occupies its memory, above the hit rate over time. Unless it is a simple opening,
+// it also has a square for each of the application's keys, and bars for the memory that the reads need.
 
 import { captionLine, drawingSize, svg } from "./dom.js";
 import { format } from "./format.js";
-import { chartCanvas, note, runChart } from "./run-chart.js";
+import { legend, note, scale, textWidth } from "./kit.js";
+import { chartCanvas, runChart } from "./run-chart.js";
 import { OUTCOMES, messageSign } from "./signs.js";
-import { columns, joinList, joinSentences, tr, trc, trn } from "./translate.js";
+import { joinList, joinSentences, tr, trc, trn } from "./translate.js";
 
 /**
  * The frames of views/lessons/eviction.py. `keys` has a letter per key, the most popular first:
@@ -24,7 +25,7 @@ const WIDE_WIDTH_MIN = 560;
 const CHART_HEIGHT = 132;
 const NEED_ROW_HEIGHT = 18;
 const NEED_LABEL_WIDTH = 90;
-const LETTER_WIDTH = 7;
+const [MEMORY_COLUMNS, MEMORY_ROWS] = [25, 4];
 const DIP_POINTS_MIN = 15; // less is within the noise of the hit rate
 
 const { exact } = format;
@@ -57,57 +58,67 @@ function narrate(state, scanKeys) {
     return [caption, "bad"];
   }
   if (state.scan_left) return [tr("A batch job reads {total} other keys through the cache, once each.", { total: exact(scanKeys) }), ""];
-  if (!state.evicted) return scanVerdict(state) ?? [tr("Every miss stores its key, so the cache fills up. Nothing has been evicted yet."), ""];
-  return scanVerdict(state) ?? [tr("Once memory is full, every new key pushes out another one."), ""];
+  const caption = state.evicted ? tr("Once memory is full, every new key pushes out another one.") : tr("Every miss stores its key, so the cache fills up. Nothing has been evicted yet.");
+  return scanVerdict(state) ?? [caption, ""];
 }
 
-/** @type {(state: State, width: number) => {parts: SVGElement[], bottom: number}} */
-function keyGrid({ keys, fits }, width) {
-  const isWide = width >= WIDE_WIDTH_MIN;
-  const perRow = isWide ? 50 : 40;
+/** @type {Record<string, object>} By a key's letter. Violet is pale with an outline, because without color it is as dark as teal. */
+const LOOKS = {
+  c: { fill: "var(--tone)", "data-tone": OUTCOMES.acknowledged.tone },
+  other: { "data-tone": "violet", style: "fill-opacity: 0.3; stroke: var(--rl-violet)" },
+};
+
+/** @type {(x: number, y: number, width: number, height: number, look: string) => SVGElement} */
+const tile = (x, y, width, height, look) => svg("rect", { x, y, width, height, rx: 1, ...LOOKS[look] ?? { class: "rl-chart-track" } });
+
+/** @type {(x: number, y: number, size: number, letter: string) => SVGElement} */
+function keySign(x, y, size, letter) {
+  const [cx, cy] = [x + size / 2, y + size / 2];
+  if (letter === "m") return messageSign("miss", cx, cy, size / 12);
+  return letter === "s"
+    ? svg("g", {}, tile(x, y, size, size, "c"), svg("circle", { cx, cy, r: size / 4, style: `fill: none; stroke: var(--rl-surface); stroke-width: ${size / 9}` }))
+    : tile(x, y, size, size, letter);
+}
+
+/** @typedef {{parts: SVGElement[], height: number, words?: string[]}} Panel */
+/** @type {Panel} */
+const NOTHING = { parts: [], height: 0 };
+
+/** @type {(state: State, width: number) => Panel} */
+function keyGrid({ keys }, width) {
+  const perRow = width >= WIDE_WIDTH_MIN ? 50 : 40;
   const pitch = width / perRow;
-  const top = isWide ? 22 : 40;
-  const [legendX, legendY] = isWide ? [width - 260, 12] : [0, 30];
-  /** @type {(x: number, y: number, size: number, letter: string) => SVGElement} */
-  const square = (x, y, size, letter) => (letter === "m" ? messageSign("miss", x + size / 2, y + size / 2, size / 12) : svg("rect", {
-    x, y, width: size, height: size, rx: 1, ...(letter === "c" ? { "data-tone": OUTCOMES.acknowledged.tone } : { class: "rl-chart-track" }),
-    style: letter === "k" ? `stroke: var(--rl-${OUTCOMES.acknowledged.tone}); stroke-width: ${size / 9}` : null,
-  }));
-  /** @type {typeof square} */
-  const cell = (x, y, size, letter) => (letter === "s" ? svg("g", {}, square(x, y, size, "c"),
-    svg("circle", { cx: x + size / 2, cy: y + size / 2, r: size / 4, style: `fill: none; stroke: var(--rl-surface); stroke-width: ${size / 9}` })) : square(x, y, size, letter));
-  // The best use of the room is the most popular keys, so those that are absent get an outline.
-  const letters = [...keys].map((letter, at) => (letter === "." && at < (fits ?? 0) ? "k" : letter));
-  const [absent, absentName] = fits ? ["k", trc("key", "worth keeping")] : [".", trc("key", "not cached")];
-  const legend = /** @type {const} */ ([["c", trc("key", "cached"), 0], ["m", trc("key", "missed"), 76], [absent, absentName, 152]])
-    .flatMap(([letter, name, offset]) => [square(legendX + offset, legendY - 10, 11, letter), note(legendX + offset + 16, legendY, name)]);
   return {
-    bottom: top + Math.ceil(keys.length / perRow) * pitch,
+    height: 28 + Math.ceil(keys.length / perRow) * pitch,
     parts: [
-      svg("text", { x: 0, y: 12, class: "rl-chart-title" }, tr("{count} keys, the most popular first", { count: keys.length })),
-      ...legend,
-      ...letters.map((letter, at) => cell(1 + (at % perRow) * pitch, top + Math.floor(at / perRow) * pitch, pitch - 2.5, letter)),
+      svg("text", { y: 12, class: "rl-chart-title" }, tr("{count} keys, the most popular first", { count: keys.length })),
+      svg("g", {}, [...keys].map((letter, at) => keySign(1 + (at % perRow) * pitch, 22 + Math.floor(at / perRow) * pitch, pitch - 2.5, letter))),
     ],
   };
 }
 
-/** @type {(state: State, y: number, width: number) => SVGElement[]} */
-function memoryBar({ useful, other, fits, control_values: { room } }, y, width) {
-  const scale = width / Math.max(fits ?? room ?? 0, useful + other, 1);
-  return [
-    svg("text", { x: 0, y, class: "rl-chart-title" }, tr("Memory")),
-    note(66, y, trn("{count} useful key", "{count} useful keys", useful), "teal"),
-    note(width, y, other ? tr("{count} never read again", { count: exact(other) }) : "", "violet", "end"),
-    svg("rect", { y: y + 6, width, height: 14, class: "rl-chart-track" }),
-    svg("rect", { y: y + 6, width: useful * scale, height: 14, "data-tone": "teal" }),
-    // Pale with an outline, because without color violet is as dark as teal.
-    svg("rect", { x: width - other * scale, y: y + 6, width: other * scale, height: 14, "data-tone": "violet", style: "fill-opacity: 0.3; stroke: var(--rl-violet)" }),
-  ];
+/** @type {(state: State, before: number, y: number, width: number, rowHeight: number) => Panel} A tile for each percent. `before` is the useful keys before the others came. */
+function memoryTiles({ useful, other, fits, control_values: { room } }, before, y, width, rowHeight) {
+  const count = MEMORY_COLUMNS * MEMORY_ROWS;
+  const tilesOf = scale(0, Math.max(fits ?? room ?? 0, useful + other), 0, count);
+  const [pitch, height] = [width / MEMORY_COLUMNS, 48 + MEMORY_ROWS * rowHeight];
+  const tiles = Array.from({ length: count }, (_, at) => tile(1 + Math.floor(at / MEMORY_ROWS) * pitch, y + 20 + (at % MEMORY_ROWS) * rowHeight, pitch - 3, rowHeight - 3,
+    at + 0.5 < tilesOf(useful) ? "c" : count - at - 0.5 <= tilesOf(other) ? "other" : ""));
+  const kept = trn("{count} useful key", "{count} useful keys", useful);
+  return {
+    height,
+    parts: [
+      svg("text", { y: y + 12, class: "rl-chart-title" }, tr("What the memory holds")),
+      svg("g", {}, tiles),
+      note(0, y + height - 15, before > useful ? tr("{keys}, down from {before}", { keys: kept, before }) : kept, "teal"),
+      note(width, y + height - 15, other ? tr("{count} never read again", { count: exact(other) }) : "", "violet", "end"),
+    ],
+  };
 }
 
-/** @type {(state: State, keyBytes: number, y: number, width: number) => {parts: SVGElement[], height: number, words: string[]}} */
+/** @type {(state: State, keyBytes: number, y: number, width: number) => Panel} */
 function neededBars({ keys, needed, fits = null }, keyBytes, y, width) {
-  if (!needed) return { parts: [], height: 0, words: [] };
+  if (!needed) return NOTHING;
   const title = tr("Memory needed to serve");
   const rows = [
     ...needed.map(([percent, count]) => ({ label: tr("{percent}% of reads", { percent }), count })),
@@ -117,7 +128,7 @@ function neededBars({ keys, needed, fits = null }, keyBytes, y, width) {
   /** @type {(count: number) => string} */
   const sizeOf = (count) => (isWide ? `${trn("{count} key", "{count} keys", count, { count: exact(count) })} · ` : "") + format.bytes(count * keyBytes);
   const length = width - NEED_LABEL_WIDTH - (isWide ? 130 : 64);
-  const xOf = (/** @type {number} */ count) => NEED_LABEL_WIDTH + length * Math.min(count / keys.length, 1);
+  const xOf = scale(0, keys.length, NEED_LABEL_WIDTH, NEED_LABEL_WIDTH + length);
   const [top, floor] = [y + 20, y + 20 + rows.length * NEED_ROW_HEIGHT];
   const bars = rows.flatMap(({ label, count }, at) => {
     const bar = { x: NEED_LABEL_WIDTH, y: top + at * NEED_ROW_HEIGHT, height: 12 };
@@ -132,11 +143,11 @@ function neededBars({ keys, needed, fits = null }, keyBytes, y, width) {
   const room = fits === null ? "" : tr("room for data: {size}", { size: sizeOf(fits) });
   const limit = fits === null ? [] : [
     svg("path", { d: `M${xOf(fits)},${top - 3}V${floor}`, style: "stroke: var(--rl-ink); stroke-width: 2" }),
-    note(Math.min(xOf(fits), width - columns(room) * LETTER_WIDTH / 2), floor + 12, room, "ink", "middle"),
+    note(Math.min(xOf(fits), width - textWidth(room) / 2), floor + 12, room, "ink", "middle"),
   ];
   const needs = rows.map(({ label, count }) => tr("{title}: {value}", { title: label, value: sizeOf(count) }));
   return {
-    parts: [svg("text", { x: 0, y: y + 12, class: "rl-chart-title" }, title), ...bars, ...limit],
+    parts: [svg("text", { y: y + 12, class: "rl-chart-title" }, title), ...bars, ...limit],
     height: floor + 22 - y,
     words: [trc("sentence", "{clause}.", { clause: tr("{title}: {value}", { title, value: joinList([...needs, room].filter(Boolean), { conjunction: false }) }) })],
   };
@@ -144,25 +155,32 @@ function neededBars({ keys, needed, fits = null }, keyBytes, y, width) {
 
 export default {
   player: true,
-  /** @type {(stage: HTMLElement, first: Recording, context: {player: {recording: Recording}}) => object} */
-  mount(stage, _first, { player }) {
+  /** @type {(stage: HTMLElement, first: Recording, context: {player: {recording: Recording}, opening?: import("./opening.js").Opening}) => object} */
+  mount(stage, _first, { player, opening }) {
     const setCaption = captionLine(stage);
+    const signs = legend();
+    signs.show([[trc("key", "cached"), keySign(-6, -6, 12, "c")], [trc("key", "missed"), messageSign("miss")]]);
+    stage.append(signs.element);
     const canvas = chartCanvas(stage);
     const size = drawingSize();
     return {
       /** @type {import("./player.js").Narrator} */
-      captionAt: (_, index) => ({ caption: narrate(player.recording.frames[index].state, player.recording.meta.scan_keys)[0] }),
+      captionAt: ({ state }) => ({ caption: narrate(state, player.recording.meta.scan_keys)[0] }),
       resize: size.resize,
       /** @type {(frame: {state: State}, index: number) => void} */
       show({ state }, index) {
         const { frames, events, meta } = player.recording;
         const { width } = size;
-        if (!canvas.isOutdated(state, frames.at(-1), width)) return;
+        const isSimple = Boolean(opening?.isSimple);
+        if (!canvas.isOutdated(state, frames.at(-1), width, isSimple)) return;
+        signs.element.hidden = isSimple;
         const [caption, verdict] = narrate(state, meta.scan_keys);
         setCaption(caption, verdict);
-        const { parts, bottom } = keyGrid(state, width);
-        const needs = neededBars(state, meta.key_bytes, bottom + 48, width);
-        const y = bottom + 48 + needs.height;
+        const grid = isSimple ? NOTHING : keyGrid(state, width);
+        const before = frames.findLast((frame, at) => at <= index && !frame.state.other)?.state.useful;
+        const memory = memoryTiles(state, before, grid.height, width, isSimple ? width / MEMORY_COLUMNS : 8);
+        const needs = isSimple ? NOTHING : neededBars(state, meta.key_bytes, grid.height + memory.height, width);
+        const y = grid.height + memory.height + needs.height;
         const title = state.hit_rate === null
           ? tr("Hit rate over {seconds} s", { seconds: meta.window })
           : tr("Hit rate over {seconds} s: {percent}%", { seconds: meta.window, percent: exact(state.hit_rate) });
@@ -174,8 +192,8 @@ export default {
           marks: events.map(({ time, kind, detail }) => ({ time, label: kind === "config" ? detail : markLabels[kind] ?? kind, tone: kind === "scan" ? "violet" : "muted" })),
         });
         const counts = { useful: exact(state.useful), total: state.keys.length, other: exact(state.other) };
-        const description = joinSentences([tr("{useful} of the application's {total} keys are cached, and {other} others.", counts), ...needs.words, title]);
-        canvas.draw(width, y + CHART_HEIGHT, description, [...parts, ...memoryBar(state, bottom + 18, width), ...needs.parts, ...chart]);
+        const description = joinSentences([tr("{useful} of the application's {total} keys are cached, and {other} others.", counts), ...needs.words ?? [], title]);
+        canvas.draw(width, y + CHART_HEIGHT, description, [...grid.parts, ...memory.parts, ...needs.parts, ...chart]);
       },
     };
   },

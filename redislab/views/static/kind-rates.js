@@ -4,6 +4,7 @@
 import { html, setText, svg, useStyle } from "./dom.js";
 import { figure } from "./figure.js";
 import { format } from "./format.js";
+import { BOLD, scale, textWidth } from "./kit.js";
 import { GLYPHS } from "./network-nodes.js";
 import { tr } from "./translate.js";
 
@@ -18,7 +19,6 @@ const CLIENTS_PER_COLUMN = 5;
 const CLIENT_PITCH = 4;
 const HEADROOM = 1.12; // of the scale, beyond the fastest run
 const NARROW_WIDTH = 560;
-const RATE_LABEL_WIDTH = 70;
 
 const { exact } = format;
 
@@ -50,7 +50,7 @@ function sketch({ clients, payload, network_ms: networkMs }, y, width) {
 /** @type {(rate: number, promised: number, toX: (rate: number) => number, y: number) => Element[]} */
 function bar(rate, promised, toX, y) {
   const isKept = rate >= promised;
-  const isInside = toX(rate) - toX(0) > RATE_LABEL_WIDTH;
+  const isInside = toX(rate) - toX(0) > textWidth(exact(rate), BOLD) + 20;
   const box = (/** @type {number} */ from, /** @type {number} */ to) => ({ x: toX(from), y, width: Math.max(toX(to) - toX(from), 2), height: BAR_HEIGHT });
   return [
     ...(isKept ? [] : [svg("rect", { class: "rl-rates-shortfall", ...box(rate, promised) })]),
@@ -65,7 +65,6 @@ function bar(rate, promised, toX, y) {
 
 export default {
   player: true,
-  events: false,
   /** @type {(stage: HTMLElement, recording: {frames: {state: Run}[]}, context: {player: {index: number}}) => object} */
   mount(stage, { frames }, { player }) {
     const runs = frames.map(({ state }) => state);
@@ -85,7 +84,7 @@ export default {
       setText(output, promise);
       input.setAttribute("aria-valuetext", promise);
       const left = width < NARROW_WIDTH ? 116 : 170;
-      const toX = (/** @type {number} */ rate) => left + (rate / (fastest * HEADROOM)) * (width - left);
+      const toX = scale(0, fastest * HEADROOM, left, width);
       const shown = runs.slice(0, index + 1);
       const height = TOP + runs.length * ROW_HEIGHT;
       const isLabelLeft = toX(promised) > width / 2;

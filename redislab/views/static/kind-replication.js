@@ -5,17 +5,18 @@
 import { drawingSize, svg } from "./dom.js";
 import { faultTone } from "./event-text.js";
 import { format } from "./format.js";
+import { scale } from "./kit.js";
 import { isCut } from "./network-layout.js";
 import { networkPicture } from "./network.js";
 import { faultLabel, joinPhrases, linkLabel, stateLabel } from "./node-labels.js";
+import { simpleNeeds } from "./opening.js";
 import { alertBoard, alertCaption, alertFields } from "./replication-alerts.js";
 import { LOAD_PITCH, LOAD_TOP, loadLanes, loadPeriods } from "./replication-load.js";
 import { narrate, outagesOf, replicationNetwork, replicationTraffic, withDamage } from "./replication-model.js";
 import { readerTraffic, withFollowedKey } from "./replication-readers.js";
-import { chartCanvas, note, runChart } from "./run-chart.js";
+import { chartCanvas, runChart } from "./run-chart.js";
 import { drawLanes, LANE_PITCH, streamLanes } from "./stream-lanes.js";
-import { axisTicks, sliderOf } from "./time-axis.js";
-import { columns, joinSentences, tr, trc } from "./translate.js";
+import { joinSentences, tr, trc } from "./translate.js";
 
 /**
  * @typedef {import("./replication-model.js").State} State
@@ -25,8 +26,8 @@ import { columns, joinSentences, tr, trc } from "./translate.js";
 
 const CHART_HEIGHT = 124;
 const LANES_LEFT = 80;
-const LANES_TOP = 32;
-const LETTER_WIDTH = 7;
+const LANES_TOP = 34;
+const AXIS_WIDTH = 56; // as in run-chart.js
 const TONES = ["teal", "amber", "violet", "blue"];
 
 /** @type {(state: State) => string} The servers in words, for screen readers. */
@@ -50,18 +51,11 @@ function lagSeries({ frames }) {
   return names.map((name, at) => ({ name, tone: TONES[at], valueOf: (state) => serversOf(state).find((each) => each.name === name)?.behind ?? null }));
 }
 
-/** @type {(marks: Mark[], xOf: (time: number) => number, right: number, top: number, bottom: number) => SVGElement[]} Of labels that would overlap, the newest stays. */
-function laneMarks(marks, xOf, right, top, bottom) {
-  let labelsStart = Infinity;
-  return marks.toReversed().flatMap(({ time, label, tone }) => {
-    const [x, size] = [xOf(time), columns(label) * LETTER_WIDTH];
-    const stem = svg("path", { class: "rl-chart-mark", d: `M${x},${top - 3}V${bottom}`, "data-tone": tone }, svg("title", {}, label));
-    const from = Math.min(x - size / 2, right - size);
-    if (from + size > labelsStart) return [stem];
-    labelsStart = from - 2;
-    return [stem, note(from + size / 2, top - 5, label, tone, "middle")];
-  });
-}
+/** @type {(frames: Recording["frames"], index: number, area: {left: number, right: number, top: number, bottom: number}, marks?: Mark[]) => SVGElement[]} A chart with only its time axis and its marks. */
+const timeAxis = (frames, index, { left, right, top, bottom }, marks) => runChart({
+  frames, index, marks, title: "", series: [], top: 0, formatValue: () => "",
+  box: { x: left - AXIS_WIDTH, y: top - LANES_TOP, width: right - left + AXIS_WIDTH + 6, height: bottom - top + LANES_TOP + 20 },
+});
 
 export default {
   player: true,
@@ -97,15 +91,14 @@ export default {
       return [...faults, ...resyncs].sort((a, b) => a.time - b.time);
     }
 
-    /** @param {number} index */
-    function drawChart(index) {
+    /** @type {(index: number, omitsLanes?: boolean) => void} */
+    function drawChart(index, omitsLanes) {
       const { frames } = recording;
       const { width } = size;
-      const { time: now, state } = frames[index];
+      const { state } = frames[index];
       if (fields.length) {
-        const { parts, axis, description } = alertBoard(fields, frames, index, width);
-        canvas.draw(width, axis.y + 20, joinPhrases([describe(state), description]), parts);
-        sliderOf(stage)?.moveTo(/** @type {Element} */ (parts[0].parentNode), axis);
+        const { parts, area, description } = alertBoard(fields, frames, index, width);
+        canvas.draw(width, area.bottom + 20, joinPhrases([describe(state), description]), [...parts, ...timeAxis(frames, index, area)]);
         return;
       }
       const lanes = streamLanes(frames, index);
@@ -117,20 +110,20 @@ export default {
         }));
         return;
       }
-      const [start, end, left, right] = [frames[0].time, frames[frames.length - 1].time, LANES_LEFT, width - 6];
-      const xOf = (/** @type {number} */ time) => left + ((time - start) / (end - start || 1)) * (right - left);
-      const rows = Math.max(...frames.map((frame) => frame.state.nodes.length));
+      const [left, right] = [omitsLanes ? 6 : LANES_LEFT, width - 6];
+      const xOf = scale(frames[0].time, frames[frames.length - 1].time, left, right);
+      const rows = omitsLanes ? 0 : Math.max(...frames.map((frame) => frame.state.nodes.length));
       const load = state.requests && loadLanes(periods, state, { left, right, xOf });
       const top = LANES_TOP + (load ? LOAD_TOP + LOAD_PITCH * rows + 2 : 0);
       const bottom = top + LANE_PITCH * rows + 6;
-      const drawn = drawLanes(lanes, state.master, { left, right, top, xOf });
-      const axis = { left, right, y: bottom, start, end };
-      const title = svg("text", { y: top - LANES_TOP + 12, class: "rl-chart-title" }, tr("Writes that each server has received"));
       canvas.draw(width, bottom + 20, joinPhrases([load?.description ?? "", description]), [
-        ...load?.parts ?? [], title, drawn, svg("path", { class: "rl-axis", d: `M${left},${bottom}H${right}` }), ...axisTicks(axis, start),
-        ...laneMarks(marksOf().filter(({ time }) => time <= now), xOf, right, top, bottom),
+        ...load?.parts ?? [],
+        ...omitsLanes ? [] : [
+          svg("text", { y: top - LANES_TOP + 12, class: "rl-chart-title" }, tr("Writes that each server has received")),
+          drawLanes(lanes, state.master, { left, right, top, xOf }),
+        ],
+        ...timeAxis(frames, index, { left, right, top, bottom }, marksOf()),
       ]);
-      sliderOf(stage)?.moveTo(/** @type {Element} */ (title.parentNode), axis);
     }
 
     /** @param {{time: number, state: State}} frame */
@@ -153,7 +146,8 @@ export default {
       /** @type {(frame: {time: number, state: State}, index: number) => void} */
       show(frame, index) {
         picture.show({ ...networkAt(frame), ...captionAt(frame) });
-        if (canvas.isOutdated(frame, outages, size.width)) drawChart(index);
+        const omitsLanes = simpleNeeds(stage, context.player).omit?.includes("lanes");
+        if (canvas.isOutdated(frame, outages, size.width, omitsLanes)) drawChart(index, omitsLanes);
       },
     };
   },

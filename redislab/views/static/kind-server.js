@@ -6,6 +6,7 @@ import { drawingSize } from "./dom.js";
 import { faultTone, isTableFault } from "./event-text.js";
 import { format } from "./format.js";
 import { followedTags } from "./key-tag.js";
+import { legend } from "./kit.js";
 import { memoryBars } from "./memory-bars.js";
 import { networkPicture } from "./network.js";
 import { clientCount, faultLabel, keyCount } from "./node-labels.js";
@@ -121,6 +122,8 @@ export default {
   mount(stage, first, context) {
     const picture = networkPicture(stage, context);
     const canvas = first.meta.charts === false ? null : chartCanvas(stage);
+    const signs = first.meta.charts === "memory" && legend();
+    if (signs) stage.append(signs.element);
     const name = first.meta.node ?? "redis";
     const size = drawingSize(picture);
     picture.update(first);
@@ -141,9 +144,10 @@ export default {
         const { recording } = context.player;
         picture.show({ ...network(name, state, followedTags(frame, name, { now: context.player.now })), ...captionAt(frame, index, frame.time) });
         if (!canvas?.isOutdated(state, recording.frames.at(-1), width)) return;
-        if (first.meta.charts === "memory") {
+        if (signs) {
           const bars = memoryBars(recording.frames, index, width);
           canvas.draw(width, bars.height, bars.description, bars.parts);
+          signs.show(bars.signs);
           return;
         }
         const { parts, height } = charts(recording, index, width);

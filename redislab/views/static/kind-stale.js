@@ -1,12 +1,13 @@
 // The stale-read meter: a gauge with the share of stale reads in the current run, one mark for each
 // of the latest reads, and a chart of that share over all runs. Above them, one read as an example.
 
-import { captionLine, svg } from "./dom.js";
+import { captionLine, drawingSize, svg } from "./dom.js";
 import { format } from "./format.js";
 import { describeTag, tagElement } from "./key-tag.js";
-import { chartCanvas, note, runChart } from "./run-chart.js";
+import { legend, note } from "./kit.js";
+import { chartCanvas, runChart } from "./run-chart.js";
 import { OUTCOMES } from "./signs.js";
-import { joinSentences, tr, trc, trn } from "./translate.js";
+import { joinSentences, tr, trn } from "./translate.js";
 
 /**
  * The frames of views/lessons/stale_reads.py. Times are in seconds, and shares run from 0 to 1.
@@ -19,7 +20,7 @@ import { joinSentences, tr, trc, trn } from "./translate.js";
 
 const GAUGE_WIDTH = 250;
 const RADIUS = 92;
-const HEIGHT = 196;
+const HEIGHT = 180;
 const MARK_PITCH = 7;
 const EXAMPLE_HEIGHT = 46;
 
@@ -57,17 +58,12 @@ function gauge({ total, expected }, cx, cy) {
 }
 
 /** @type {(isStale: boolean, x: number, y: number) => SVGElement} A stale read is taller, so color isn't the only cue. */
-const readMark = (isStale, x, y) => svg("rect", { x, y: y - (isStale ? 9 : 4), width: 5, height: isStale ? 9 : 4, rx: 1.5, "data-tone": OUTCOMES[isStale ? "stale" : "acknowledged"].tone });
+const readMark = (isStale, x, y) => svg("rect", { x, y: y - (isStale ? 9 : 4), width: 5, height: isStale ? 9 : 4, rx: 1.5, fill: "var(--tone)", "data-tone": OUTCOMES[isStale ? "stale" : "acknowledged"].tone });
 
 /** @type {(recent: string, x: number, y: number) => SVGElement[]} */
 function latestReads(recent, x, y) {
   const perRow = Math.floor((GAUGE_WIDTH - 16) / MARK_PITCH);
-  return [
-    ...[...recent.slice(-2 * perRow)].map((read, at) => readMark(read === "1", x + (at % perRow) * MARK_PITCH, y + Math.floor(at / perRow) * 13)),
-    note(x, y + 32, tr("Latest reads:")),
-    readMark(true, x + 96, y + 32), note(x + 105, y + 32, trc("read", "stale")),
-    readMark(false, x + 146, y + 32), note(x + 155, y + 32, trc("read", "fresh")),
-  ];
+  return [...recent.slice(-2 * perRow)].map((read, at) => readMark(read === "1", x + (at % perRow) * MARK_PITCH, y + Math.floor(at / perRow) * 13));
 }
 
 /** @type {(state: State) => {label: string, tag: import("./key-tag.js").KeyTag}[]} */
@@ -87,17 +83,21 @@ export default {
     const setCaption = captionLine(stage);
     const canvas = chartCanvas(stage);
     canvas.empty.textContent = tr("Nothing measured yet. Choose a lag, and press Measure.");
-    let width = 640;
+    const signs = legend();
+    stage.append(signs.element);
+    const size = drawingSize();
     return {
       /** @type {import("./player.js").Narrator} */
       captionAt: ({ state }) => ({ caption: captionOf(state) }),
-      resize(/** @type {number} */ available) { width = Math.max(available, GAUGE_WIDTH); },
+      resize: size.resize,
       /** @type {(frame: {state: State}, index: number) => void} */
       show({ state }, index) {
         const { frames, events } = player.recording;
+        const { width } = size;
         if (!canvas.isOutdated(state, frames.at(-1), width)) return;
         const caption = captionOf(state);
         setCaption(caption);
+        signs.show([[tr("stale read"), readMark(true, -2, 4)], [tr("fresh read"), readMark(false, -2, 4)]]);
         const isWide = width >= 560;
         const left = isWide ? 0 : (width - GAUGE_WIDTH) / 2;
         const example = exampleOf(state);

@@ -3,9 +3,9 @@
 
 import { svg } from "./dom.js";
 import { format } from "./format.js";
+import { note, scale, textWidth } from "./kit.js";
 import { keyCount } from "./node-labels.js";
-import { note } from "./run-chart.js";
-import { columns, joinSentences, tr, trc } from "./translate.js";
+import { joinSentences, tr, trc } from "./translate.js";
 
 /**
  * @typedef {import("./run-chart.js").Frame} Frame
@@ -16,8 +16,7 @@ const SIZES_MAX = 4;
 const REST_SECONDS = 0.5;
 const [KEYS_FLOOR, KEYS_HEIGHT] = [72, 50];
 const [MEMORY_FLOOR, MEMORY_HEIGHT] = [248, 110];
-const LETTER_WIDTH = 7;
-const EMPTY = { "data-tone": "muted", opacity: 0.35 };
+const EMPTY = { fill: "var(--rl-muted)", opacity: 0.35, "data-tone": "muted" };
 
 /** @type {(frames: Frame[]) => Size[]} The last state at each number of keys that lasted or was a turning point, and the present one. */
 function restingSizes(frames) {
@@ -40,7 +39,7 @@ const doubled = ({ keys }, before) => (before?.keys && keys === 2 * before.keys 
 /** @type {(ratio: number) => string} */
 const change = (ratio) => (ratio >= 1 ? `×${Number(ratio.toFixed(ratio < 10 ? 2 : 0))}` : `−${Math.min(Math.round(100 - 100 * ratio), ratio ? 99 : 100)}%`);
 
-/** @type {(frames: Frame[], index: number, width: number) => {parts: SVGElement[], height: number, description: string}} */
+/** @type {(frames: Frame[], index: number, width: number) => {parts: SVGElement[], height: number, description: string, signs: [string, Element][]}} */
 export function memoryBars(frames, index, width) {
   const past = frames.slice(0, index + 1);
   const sizes = restingSizes(past).slice(-SIZES_MAX);
@@ -48,23 +47,18 @@ export function memoryBars(frames, index, width) {
   const all = [restingSizes(frames), sizes];
   const keysTop = Math.max(1, ...all.flat().map(({ keys }) => keys));
   const memoryTop = Math.max(1, ...all.flatMap((list) => list.map((size, at) => Math.max(size.used, doubled(size, list[at - 1])))));
-  const keysHeight = (/** @type {number} */ keys) => (keys / keysTop) * KEYS_HEIGHT;
-  const memoryHeight = (/** @type {number} */ bytes) => (bytes / memoryTop) * MEMORY_HEIGHT;
+  const keysHeight = scale(0, keysTop, 0, KEYS_HEIGHT);
+  const memoryHeight = scale(0, memoryTop, 0, MEMORY_HEIGHT);
   const lastDoubling = sizes.findLastIndex((size, at) => doubled(size, sizes[at - 1])); // two labels would collide
   const empty = Math.min(...past.filter(({ state }) => state.up && !state.keys).map(({ state }) => state.used));
   const pitch = width / SIZES_MAX;
   const barWidth = Math.min(pitch - 50, 110);
 
-  const [title, titleY] = [tr("Memory (used_memory)"), KEYS_FLOOR + 42];
   const parts = [
-    svg("text", { x: 0, y: 12, class: "rl-chart-title" }, tr("Data (keys)")),
-    svg("text", { x: 0, y: titleY, class: "rl-chart-title" }, title),
+    svg("text", { y: 12, class: "rl-chart-title" }, tr("Data (keys)")),
+    svg("text", { y: KEYS_FLOOR + 42, class: "rl-chart-title" }, tr("Memory (used_memory)")),
     svg("path", { class: "rl-axis", d: `M0,${KEYS_FLOOR}H${width}M0,${MEMORY_FLOOR}H${width}` }),
   ];
-  if (Number.isFinite(empty)) {
-    const x = columns(title) * LETTER_WIDTH + 36;
-    parts.push(svg("rect", { x, y: titleY - 9, width: 10, height: 10, ...EMPTY }), note(x + 15, titleY, tr("an empty server")));
-  }
   const sentences = sizes.map((size, at) => {
     const [x, before] = [(at + 0.5) * pitch, sizes[at - 1]];
     if (!size.up) {
@@ -75,14 +69,14 @@ export function memoryBars(frames, index, width) {
     const bar = (floor, height, more) => svg("rect", { x: x - barWidth / 2, y: floor - height, width: barWidth, height, ...more });
     /** @type {(floor: number, from: number, to: number, label: string, tone: string) => void} */
     function outline(floor, from, to, label, tone) {
-      const middle = Math.min(x, width - (columns(label) * LETTER_WIDTH) / 2);
+      const middle = Math.min(x, width - textWidth(label) / 2);
       if (to > from) parts.push(bar(floor - from, to - from, { class: "rl-chart-mark", "data-tone": tone }), note(middle, floor - to - 5, label, tone, "middle"));
     }
     const [keys, memory] = [keyCount(size.keys), format.bytes(size.used)];
     const [used, base] = [memoryHeight(size.used), Number.isFinite(empty) ? memoryHeight(Math.min(empty, size.used)) : 0];
     parts.push(
       bar(KEYS_FLOOR, keysHeight(size.keys), { "data-tone": "teal" }),
-      note(x, KEYS_FLOOR + 16, columns(keys) * LETTER_WIDTH > pitch ? format.count(size.keys) : keys, "teal", "middle"),
+      note(x, KEYS_FLOOR + 16, textWidth(keys) + 6 > pitch ? format.count(size.keys) : keys, "teal", "middle"),
       bar(MEMORY_FLOOR, base, EMPTY), bar(MEMORY_FLOOR - base, used - base, { "data-tone": "blue" }),
       note(x, MEMORY_FLOOR + 16, memory, "blue", "middle"));
     if (at === lastDoubling) outline(MEMORY_FLOOR, used, memoryHeight(doubled(size, before)), tr("if it had doubled"), "amber");
@@ -99,5 +93,8 @@ export function memoryBars(frames, index, width) {
     }
     return tr("With {keys}, it uses {memory}.", { keys, memory });
   });
-  return { parts, height: MEMORY_FLOOR + 22, description: joinSentences(sentences) };
+  return {
+    parts, height: MEMORY_FLOOR + 22, description: joinSentences(sentences),
+    signs: Number.isFinite(empty) ? [[tr("an empty server"), svg("circle", { r: 6, ...EMPTY })]] : [],
+  };
 }

@@ -4,13 +4,12 @@
 //
 //   alertFields(limit, frames) -> the fields, where a link may be down for `limit` seconds
 //   alertCaption(fields, state) -> a sentence on the most urgent alert, or ""
-//   alertBoard(fields, frames, index, width) -> {parts, axis, description}
+//   alertBoard(fields, frames, index, width) -> {parts, area, description}
 
 import { svg } from "./dom.js";
+import { BOLD, note, scale, textWidth } from "./kit.js";
 import { joinPhrases } from "./node-labels.js";
-import { note } from "./run-chart.js";
-import { axisTicks } from "./time-axis.js";
-import { columns, tr } from "./translate.js";
+import { tr } from "./translate.js";
 
 /**
  * @typedef {import("./replication-model.js").State} State
@@ -31,7 +30,6 @@ const WIDE_WIDTH_MIN = 700;
 const [NAME_WIDTH, VERDICT_WIDTH] = [252, 170];
 const LINE_HEIGHT = 16;
 const ROW_GAP = 6;
-const LETTER_WIDTH = 7;
 // RedisDown and RedisReplicaDown: a server has answered under 60% of the scrapes of two minutes, for 30 seconds.
 const DOWN_RULE = { window: 120, share: 0.6, wait: 30 };
 const MISSED_SECONDS_MAX = DOWN_RULE.window * (1 - DOWN_RULE.share);
@@ -132,7 +130,7 @@ function drawTrack(field, frames, index, { left, right, top, xOf }) {
   const { height, valueOf, rule, words } = field;
   const past = frames.slice(0, index + 1);
   const most = Math.max(rule?.isTimer ? rule.limit * 1.5 : 1, ...frames.map(({ state }) => (valueOf(state) ?? 0) * (rule ? 1 : 1.5)));
-  const yOf = (/** @type {number} */ value) => (top + height - 3 - (value / most) * (height - 6)).toFixed(1);
+  const yOf = scale(0, most, top + height - 3, top + 3);
   const d = past.map(({ time, state }, at) => {
     const [value, x] = [valueOf(state), xOf(time).toFixed(1)];
     if (value === undefined) return "";
@@ -145,7 +143,7 @@ function drawTrack(field, frames, index, { left, right, top, xOf }) {
   for (const { since, until, fired, hasRecovered } of rule ? episodesOf(field, past).reverse() : []) {
     if (!rule || (fired === undefined && !hasRecovered)) continue;
     const [text, row] = fired === undefined ? [tr("too short: no alert"), rule.isTimer ? 1 : 0] : [rule.delay, 0];
-    const size = columns(text) * LETTER_WIDTH;
+    const size = textWidth(text, BOLD);
     const from = Math.max(left + 4, fired === undefined ? Math.min((xOf(since) + xOf(until) - size) / 2, right - size) : xOf(fired) - size - 6);
     if (fired !== undefined) {
       parts.push(svg("rect", { class: "rl-firing", "data-tone": rule.tone, x: xOf(fired), y: top, width: Math.max(xOf(until) - xOf(fired), 2), height }));
@@ -158,12 +156,12 @@ function drawTrack(field, frames, index, { left, right, top, xOf }) {
   return [...parts, svg("path", { class: "rl-chart-line", d, "data-tone": rule?.tone ?? "muted" }), ...labels];
 }
 
-/** @type {(fields: Field[], frames: Frame[], index: number, width: number) => {parts: SVGElement[], axis: import("./time-axis.js").Axis, description: string}} */
+/** @type {(fields: Field[], frames: Frame[], index: number, width: number) => {parts: SVGElement[], area: {left: number, right: number, top: number, bottom: number}, description: string}} */
 export function alertBoard(fields, frames, index, width) {
   const isWide = width >= WIDE_WIDTH_MIN;
   const [left, right] = isWide ? [NAME_WIDTH, width - VERDICT_WIDTH] : [6, width - 6];
-  const [start, end, { state }] = [frames[0].time, frames[frames.length - 1].time, frames[index]];
-  const xOf = (/** @type {number} */ time) => left + (Math.max(time - start, 0) / (end - start || 1)) * (right - left);
+  const { state } = frames[index];
+  const xOf = scale(frames[0].time, frames[frames.length - 1].time, left, right);
   const title = tr("INFO, worst value on any server");
   const parts = [svg("text", { y: 12, class: "rl-chart-title" }, title)];
   const phrases = [title];
@@ -171,11 +169,10 @@ export function alertBoard(fields, frames, index, width) {
   for (const field of fields.filter(({ valueOf }) => frames.some((frame) => valueOf(frame.state) !== undefined))) {
     const { name, height, words, rule } = field;
     const value = field.valueOf(state);
-    const fires = isFiring(field, state) ? rule : undefined;
     const label = `${name}: ${value === undefined ? "?" : words?.[value] ?? value}`;
     const { verdict, tone } = verdictOf(field, state);
     // A narrow row has its words above its track, and a long verdict on a line of its own.
-    const lines = isWide ? 0 : 1 + Number((columns(name) + columns(rule?.pending?.verdict(rule.limit) ?? rule?.verdict ?? tr("not known")) + 6) * LETTER_WIDTH > width);
+    const lines = isWide ? 0 : 1 + Number(textWidth(`${name}: 000`) + textWidth(rule?.pending?.verdict(rule.limit) ?? rule?.verdict ?? tr("not known"), BOLD) + 12 > width);
     const [nameY, verdictY] = isWide ? Array(2).fill(top + height / 2 + 4) : [top + 11, top + lines * LINE_HEIGHT - 5];
     const look = { class: tone ? "rl-chart-title" : null, "data-tone": tone ?? "muted" };
     top += lines * LINE_HEIGHT;
@@ -183,10 +180,8 @@ export function alertBoard(fields, frames, index, width) {
       svg("text", { y: nameY, "data-tone": tone ?? null }, label),
       svg("text", { ...look, x: isWide ? right + 14 : right, y: verdictY, "text-anchor": isWide ? "start" : "end" }, verdict),
       drawTrack(field, frames, index, { left, right, top, xOf })));
-    phrases.push(label, verdict, fires?.delay ?? "");
+    phrases.push(label, verdict, rule && isFiring(field, state) ? rule.delay : "");
     top += height + ROW_GAP;
   }
-  const axis = { left, right, y: top + 2, start, end };
-  parts.push(svg("path", { class: "rl-axis", d: `M${left},${axis.y}H${right}` }), ...axisTicks(axis, start));
-  return { parts, axis, description: joinPhrases(phrases) };
+  return { parts, area: { left, right, top, bottom: top + 2 }, description: joinPhrases(phrases) };
 }

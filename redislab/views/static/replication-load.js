@@ -5,10 +5,9 @@
 //   loadLanes(periods, state, area) -> {parts, description}
 
 import { svg } from "./dom.js";
-import { fit } from "./format.js";
+import { BOLD, lane, textWidth } from "./kit.js";
 import { joinPhrases } from "./node-labels.js";
-import { note } from "./run-chart.js";
-import { columns, tr } from "./translate.js";
+import { tr } from "./translate.js";
 
 /**
  * @typedef {import("./replication-model.js").State} State
@@ -19,9 +18,6 @@ import { columns, tr } from "./translate.js";
 export const LOAD_TOP = 20;
 export const LOAD_PITCH = 31;
 const LANE_HEIGHT = 28;
-const LETTER_WIDTH = 6.4;
-const BOLD_WIDTH = 7.2;
-const FULL_SHARE_WIDTH_MIN = 42;
 
 /** @type {(frames: {state: State}[]) => Period[]} */
 export function loadPeriods(frames) {
@@ -67,20 +63,18 @@ export function loadLanes(periods, { nodes, master, requests }, { left, right, x
     const totalIn = (/** @type {Period} */ { shares }) => (shares[name]?.reads ?? 0) + (shares[name]?.writes ?? 0);
     const outline = past.map((period) => `V${(top + LANE_HEIGHT * (1 - totalIn(period))).toFixed(1)}H${xOf(period.until).toFixed(1)}`).join("");
     const text = latest ? shareText(latest.shares[name]) : "";
-    const size = columns(text) * BOLD_WIDTH + 12;
+    const size = textWidth(text, BOLD) + 12;
     const textStart = Math.min(xOf(latest?.until ?? 0), right - size) + 6;
     // If it began by answering everything, that is what its share is compared with.
     const alone = past[past.findIndex((period) => totalIn(period) < 0.995) - 1];
-    const aloneEnd = alone ? Math.min(xOf(alone.until), textStart) : left;
-    return svg("g", { class: "rl-load" },
-      note(0, top + 18, fit(name, left, LETTER_WIDTH), name === master ? "blue" : "muted"),
-      svg("rect", { class: "rl-strip-track", x: left, y: top, width: right - left, height: LANE_HEIGHT }),
-      latest ? svg("path", { "data-tone": "blue", d: `M${Math.max(left, xOf(past[0].since))},${top + LANE_HEIGHT}${outline}V${top + LANE_HEIGHT}Z` }) : null,
-      aloneEnd - left >= FULL_SHARE_WIDTH_MIN ? svg("text", { class: "rl-chart-title", style: "fill: var(--rl-surface)", x: left + 4, y: top + 18 },
-        aloneEnd - left >= columns(shareText(alone.shares[name])) * BOLD_WIDTH + 4 ? shareText(alone.shares[name]) : "100%") : null,
+    const aloneText = alone && [shareText(alone.shares[name]), "100%"].find((each) => left + textWidth(each, BOLD) + 8 <= Math.min(xOf(alone.until), textStart));
+    return lane({ name, tone: name === master ? "blue" : "muted", y: top, height: LANE_HEIGHT }, { left, right }, latest && [
+      svg("path", { "data-tone": "blue", d: `M${xOf(past[0].since)},${top + LANE_HEIGHT}${outline}V${top + LANE_HEIGHT}Z` }),
+      aloneText && svg("text", { class: "rl-chart-title", style: "fill: var(--rl-surface)", x: left + 4, y: top + 18 }, aloneText),
       // Near the end of the axis, the label lies over the bar.
-      latest ? svg("rect", { class: "rl-share-plate", style: "fill: var(--rl-surface)", x: textStart - 4, y: top + 6, width: size - 2, height: 16, rx: 3 }) : null,
-      latest ? svg("text", { class: "rl-share rl-chart-title", x: textStart, y: top + 18 }, text) : null);
+      svg("rect", { class: "rl-share-plate", style: "fill: var(--rl-surface)", x: textStart - 4, y: top + 6, width: size - 4, height: 16, rx: 3 }),
+      svg("text", { class: "rl-share rl-chart-title", x: textStart, y: top + 18 }, text),
+    ]);
   });
   const shares = nodes.map(({ name }) => tr("{label}: {text}", { label: name, text: shareText(latest?.shares[name]) }));
   return {

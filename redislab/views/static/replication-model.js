@@ -50,6 +50,12 @@ const WIDE_WIDTH_MIN = 560; // NARROW_WIDTH in network-layout.js
 /** @type {(meta: Record<string, any>) => [string, any[][]][]} */
 const pagesOf = (meta) => Object.entries(meta).filter(([key]) => /^traffic\d+$/.test(key));
 
+/** @type {(meta: Record<string, any>) => any[][]} All messages; see `Row` in views/core/traffic.py. */
+export const rowsOf = (meta) => pagesOf(meta).flatMap(([, rows]) => rows);
+
+/** @type {(meta: Record<string, any>, adjust: (row: any[]) => any[]) => {meta: Record<string, any>}} */
+export const adjustRows = (meta, adjust) => ({ meta: { ...meta, ...Object.fromEntries(pagesOf(meta).map(([key, rows]) => [key, rows.map(adjust)])) } });
+
 /**
  * Return the messages with REPLCONF ACK as an acknowledgment rather than a ping, and with a snapshot
  * that was sent at once drawn after the PSYNC and its reply.
@@ -57,16 +63,13 @@ const pagesOf = (meta) => Object.entries(meta).filter(([key]) => /^traffic\d+$/.
  * @type {(meta: Record<string, any>) => {meta: Record<string, any>}}
  */
 export function replicationTraffic(meta) {
-  const pages = pagesOf(meta);
-  const requests = pages.flatMap(([, rows]) => rows).filter((row) => row[5] === "PSYNC");
-  /** @param {any[]} row see `Row` in views/core/traffic.py */
-  const adjust = (row) => {
+  const requests = rowsOf(meta).filter((row) => row[5] === "PSYNC");
+  return adjustRows(meta, (row) => {
     const [time, , target, , text, label] = row;
     if (text.startsWith("REPLCONF ACK")) return row.with(3, "ack");
     const request = label === "RDB" && requests.find(([sent, source]) => source === target && Math.abs(time - sent) < PROMPT_SECONDS);
     return request ? row.with(0, request[0]).with(7, 2) : row;
-  };
-  return { meta: { flight_seconds: meta.flight_seconds, ...Object.fromEntries(pages.map(([key, rows]) => [key, rows.map(adjust)])) } };
+  });
 }
 
 /**
@@ -75,7 +78,7 @@ export function replicationTraffic(meta) {
  * @type {(outage: Outage, meta: Record<string, any>, wasConnected: boolean) => Outage["outcome"]}
  */
 function outcomeOf({ name, since, until }, meta, wasConnected) {
-  const rows = pagesOf(meta).flatMap(([, page]) => page);
+  const rows = rowsOf(meta);
   const received = rows.filter(([time, , target]) => target === name && time >= since && time <= until).map((row) => row[4]);
   if (received.some((text) => text.startsWith("FULLRESYNC"))) return "full resync";
   if (received.some((text) => text.startsWith("CONTINUE"))) return "partial resync";
@@ -83,7 +86,7 @@ function outcomeOf({ name, since, until }, meta, wasConnected) {
 }
 
 /** @type {(server: Server, state: State) => boolean} */
-export const isFollowing = ({ name, follows, link, state: process }, { cuts, nodes }) => process === "running" && link === "up"
+const isFollowing = ({ name, follows, link, state: process }, { cuts, nodes }) => process === "running" && link === "up"
   && !isCut(cuts, name, follows) && !nodes.some((node) => node.name === follows && node.state !== "running");
 
 /** @type {(state: State, a: string, b: string) => number} */

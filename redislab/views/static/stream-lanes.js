@@ -4,10 +4,10 @@
 // A server that was seen empty has none of the earlier ones. Single deletions can't be seen.
 
 import { svg, useStyle } from "./dom.js";
-import { fit, format } from "./format.js";
-import { columns, tr, trc } from "./translate.js";
+import { format } from "./format.js";
+import { lane, textWidth } from "./kit.js";
+import { tr, trc } from "./translate.js";
 
-useStyle("network.css");
 useStyle("holdings.css");
 
 /**
@@ -21,7 +21,6 @@ useStyle("holdings.css");
 
 export const LANE_PITCH = 15;
 const LANE_HEIGHT = 13;
-const LETTER_WIDTH = 6.4;
 const WIDTH_MIN = 2;
 const GAP_SECONDS = 0.05; // as between the frames before and after an action
 const PING_BYTES = 14; // an idle master's stream grows too
@@ -136,14 +135,12 @@ export function drawLanes(lanes, master, { left, right, top, xOf }) {
   return svg("g", { class: "rl-strip" }, lanes.map(({ name, stretches, note }, row) => {
     const y = top + row * LANE_PITCH;
     const boxes = stretches.map(({ since, until, kind }) => ({ "data-kind": kind, x: xOf(since), width: Math.max(xOf(until) - xOf(since), WIDTH_MIN) }));
-    const [size, end] = [columns(note) * LETTER_WIDTH + 8, Math.max(left, ...boxes.map(({ x, width }) => x + width))];
+    const [size, end] = [textWidth(note) + 8, Math.max(left, ...boxes.map(({ x, width }) => x + width))];
     // Inside its stretch if it fits, or else in the free part of the lane, or else at the end of a solid stretch.
     const inside = boxes.findLast((box) => box["data-kind"] !== "held" && box.width >= size);
     const solid = inside || end + size <= right ? undefined : boxes.findLast((box) => box["data-kind"] === "held" && box.width >= size);
     const place = solid ? { style: "fill: var(--rl-surface)", x: solid.x + solid.width - size + 4 } : { class: "rl-lane-halo", x: (inside?.x ?? Math.min(end, right - size)) + 4 };
-    return svg("g", { class: "rl-lane", "data-name": name },
-      svg("text", { "data-tone": name === master ? "blue" : "muted", y: y + 10.5 }, fit(name, left, LETTER_WIDTH)),
-      svg("rect", { class: "rl-strip-track", x: left, y, width: right - left, height: LANE_HEIGHT }),
+    return lane({ name, tone: name === master ? "blue" : "muted", y, height: LANE_HEIGHT }, { left, right },
       boxes.map((box) => svg("rect", { ...box, y, height: LANE_HEIGHT })),
       note ? svg("text", { ...place, y: y + 10.5 }, note) : null);
   }));

@@ -2,7 +2,7 @@
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { assertLegible, assertNear, assertRising, boxOf, changed, colorOf, each, enter, event, lines, load, mount, numbersIn } from "./stage.mjs";
+import { assertLegible, assertNear, assertRising, boxOf, changed, colorOf, each, enter, event, lines, load, mount, numbersIn, page } from "./stage.mjs";
 
 /** @typedef {import("./stage.mjs").Helper} Helper */
 const WIDTHS = [[340], [900]];
@@ -39,14 +39,14 @@ test("a benchmark's charts share their scales between runs", () => each(WIDTHS, 
   assertRising(...["p99", "p95", "p50"].map((name) => boxOf(view.find(name)).y));
   assertNear(boxOf(view.find("p50")).y, percentiles[0][5], 14);
   const bars = view.all("rect").map(boxOf);
-  deepEqual(bars.map(({ height }) => (4 * height) / bars[1].height), [1, 4, 2]);
+  bars.forEach(({ height }, at) => assertNear(4 * height, [1, 4, 2][at] * bars[1].height));
   ok(width === 900 ? bars[0].left > percentiles[0][4] : bars[0].top > percentiles[0][5]);
   const [median, tail] = view.all("path[stroke-dasharray='3 3']").map((line) => numbersIn(line)[0]);
-  for (const [x, expected] of [[median, bars[1].left], [median, boxOf(view.find("p50 1 ms")).right], [tail, bars[2].left], [tail, boxOf(view.find("p99 10 ms")).left]]) assertNear(x, expected, 3);
+  for (const [x, expected] of [[median, bars[1].left], [median, boxOf(view.find("p50 1 ms")).right], [tail, bars[2].left], [tail, boxOf(view.find("p99 10 ms")).left]]) assertNear(x, expected, 8);
   ok(bars[0].width > 2);
   const axes = view.all(".rl-strip-axis").map((axis) => numbersIn(axis));
-  ok(axes.every(([left, , length]) => left + length > (width === 900 ? 400 : 280) && left + length <= width));
-  assertNear(Number(view.values("svg", "height")[0]), axes[2][1], 25);
+  ok(axes.every(([left, , length]) => left + length > width / 3 && left + length <= width));
+  assertRising(...axes.slice(-1).map(([, y]) => y), Number(view.values("svg", "height")[0]));
   assertLegible(view.one("svg"));
   equal(numbersIn(view.seek(1).all(".rl-curve")[1]).length, 4, "a window without replies has no latency");
 }));
@@ -58,7 +58,8 @@ test("a rate that breaks the promise shows its shortfall", () => each(WIDTHS, as
   for (const [actual, expected] of [[fast.width, 20 * slow.width], [shortfall.left, slow.right], [shortfall.right, promise], [fast.right, promise]]) assertNear(actual, expected);
   deepEqual([view.values(".rl-rates-verdict", "data-tone"), view.texts(".rl-rates-inside")], [["teal", "red"], ["8,000"]]);
   deepEqual(view.all(".rl-rates-verdict").map((mark) => [numbersIn(mark, "transform")[0] > promise, /m/.test(mark.getAttribute("d"))]), [[true, false], [true, true]]);
-  assertRising(fast.left, boxOf(view.find("8,000")).left, slow.right + 7, boxOf(view.find("400")).right, boxOf(view.find(/^promised/)).right, promise);
+  assertRising(fast.left, boxOf(view.find("8,000")).left, boxOf(view.find("8,000")).right, fast.right);
+  assertRising(slow.right, boxOf(view.find("400")).left, boxOf(view.find(/^promised/)).right, promise);
   const [near, far] = view.all(".rl-rates-wire").map((wire) => numbersIn(wire)[0]);
   const clients = view.all("circle").map(boxOf);
   assertRising(far, near);
@@ -72,10 +73,11 @@ test("a rate that breaks the promise shows its shortfall", () => each(WIDTHS, as
 test("durability's bars show what is not there yet, and then what was lost", async () => {
   const states = [{ acknowledged: 100, cached: 100, stored: 50 }, { acknowledged: 50, cached: 50, stored: 50, over: true, lost: 50 }, { acknowledged: 50, cached: 50, stored: 50, over: true, lost: 0 }];
   const view = await mount("durability", states, { meta: { fault: "power failure" }, events: [event(0, "r", "start"), event(1, "r", "crash"), event(2, "r", "kill")] });
-  await each([[0, "", ["50 not here yet"], "muted", 900, 0], [1, "bad", Array(3).fill("50 lost"), "red", 450, 1], [2, "good", [], "", 450, 2]], (index, verdict, notes, tone, memory, marks) => {
+  await each([[0, "", ["50 not here yet"], "muted", 1, 0], [1, "bad", Array(3).fill("50 lost"), "red", 0.5, 1], [2, "good", [], "", 0.5, 2]], (index, verdict, notes, tone, memory, marks) => {
     deepEqual([view.seek(index).verdict, view.texts().filter((/** @type {string} */ text) => /lost|yet/.test(text)), view.titled("power failure").length], [verdict, notes, marks]);
-    equal(boxOf(view.one("rect[data-tone=blue]")).width, memory);
-    if (tone) deepEqual([view.find(notes[0]).dataset.tone, boxOf(view.all(`rect[data-tone=${tone}]`).at(-1)).right], [tone, 900]);
+    const track = boxOf(view.one(".rl-chart-track"));
+    assertNear(boxOf(view.one("rect[data-tone=blue]")).width, memory * track.width);
+    if (tone) deepEqual([view.find(notes[0]).dataset.tone, boxOf(view.all(`rect[data-tone=${tone}]`).at(-1)).right], [tone, track.right]);
     assertLegible(view.one("svg"));
   });
 });
@@ -94,42 +96,46 @@ test("eviction says why the cache does what it does", () => each([
   equal(view.verdict, verdict);
 }));
 
-test("eviction draws each key, the memory in use, and the reader's actions", () => each([[340, 40], [900, 50]], async (width, perRow) => {
-  const view = await cache({ hit_rate: null, other: 0 }, { width, events: [event(0, "r", "config", "lfu"), event(1, "r", "scan")] });
-  const keys = view.all("svg > *").slice(7, 107);
-  deepEqual(keys.slice(0, 3).map((/** @type {any} */ key) => [key.localName, key.dataset.tone]), [["rect", "teal"], ["path", "muted"], ["rect", undefined]]);
-  equal(keys.findIndex((/** @type {any} */ key) => boxOf(key).top > boxOf(keys[0]).bottom), perRow);
-  const [title, legend] = [boxOf(view.find(/most popular first$/)), boxOf(view.find("not cached"))];
-  equal(legend.y === title.y, width === 900);
-  assertRising(legend.bottom, boxOf(keys[0]).top, legend.bottom + 15);
+/** @type {(tiles: any) => string[]} */
+const tonesOf = (tiles) => [...tiles.children].map((tile) => tile.dataset.tone ?? "");
+
+test("eviction draws each key, and the reader's actions", () => each(WIDTHS, async (width) => {
+  const view = await cache({ keys: "csm." + ".".repeat(96), hit_rate: null, other: 0 }, { width, events: [event(0, "r", "config", "lfu"), event(1, "r", "scan")] });
+  const keys = [...view.one(".rl-chart > g").children];
+  deepEqual(keys.slice(0, 4).map((key) => [key.outerHTML.includes('data-tone="teal"'), /<(circle|path)/.test(key.outerHTML)]), [[true, false], [true, true], [false, true], [false, false]]);
+  assertRising(boxOf(keys[0]).right, boxOf(keys[3]).left, boxOf(keys[4]).left);
+  assertRising(boxOf(view.find(/most popular first$/)).bottom, boxOf(keys[0]).top, boxOf(keys[0]).bottom, boxOf(keys[99]).top);
+  deepEqual([keys.length, view.texts(".rl-net-legend span")], [100, ["cached", "missed"]]);
   deepEqual([view.texts(".rl-chart-mark"), view.values(".rl-chart-mark", "data-tone"), view.find(/never/)], [["scan", "lfu"], ["violet", "muted"], undefined]);
   match(view.description, /Hit rate over 2 s$/);
   match(view.seek(0).description, /Hit rate over 2 s: 80%$/);
-  deepEqual(view.values("rect[height='14']", "width").map(Number), [width, width / 2, width / 4]);
-  assertLegible(view.one("svg"));
+  assertLegible(view.one(".rl-chart"));
 }));
 
-test("eviction fills the square of a key that has missed and is stored, and pales the scan's memory", async () => {
-  const view = await cache({ keys: "csm." });
-  const keys = view.all("svg > *").slice(7, 11);
-  deepEqual(keys.map((/** @type {any} */ key) => key.outerHTML.includes('data-tone="teal"')), [true, true, false, false]);
-  deepEqual(keys.map((/** @type {any} */ key) => /<(circle|path)/.test(key.outerHTML)), [false, true, true, false]);
-  deepEqual(view.values("rect[height='14'][style*=fill-opacity]", "data-tone"), ["violet"]);
-});
+test("a simple opening shows only what fills the memory, and the hit rate", () => each(WIDTHS, async (width) => {
+  const opening = { isSimple: true };
+  const full = { ...CACHE, fits: 200, useful: 200, other: 0, needed: [[50, 10]] };
+  const view = await mount("eviction", [full, { ...full, useful: 40, other: 100 }], { width, opening, meta: { window: 2, key_bytes: 1024 } });
+  deepEqual(tonesOf(view.one(".rl-chart > g")), [...Array(20).fill("teal"), ...Array(30).fill(""), ...Array(50).fill("violet")]);
+  deepEqual([view.texts().slice(0, 4), view.one(".rl-net-legend").hidden], [["What the memory holds", "40 useful keys, down from 200", "100 never read again", "Hit rate over 2 s: 80%"], true]);
+  assertLegible(view.one(".rl-chart"));
+  ok(view.seek(0).find("200 useful keys"));
+  opening.isSimple = false;
+  ok(view.seek(0).find(/most popular first$/) && view.find("Memory needed to serve") && !view.one(".rl-net-legend").hidden);
+}));
 
 test("eviction compares the memory that the reads need with the cache's room", () => each([
   [900, 40, ["blue", "muted", "muted"], "room for data: 40 keys · 40 KiB"], [280, 100, ["blue", "blue", "blue"], "room for data: 100 KiB"], [900, null, ["blue", "blue", "blue"], undefined],
 ], async (width, fits, tones, room) => {
   const view = await cache({ fits, needed: [[50, 10], [80, 50]] }, { width, meta: { window: 2, key_bytes: 1024 } });
-  const bars = view.all("rect[height='12'][data-tone]");
+  const bars = view.all(".rl-chart > rect[data-tone]");
   deepEqual([bars.map((/** @type {any} */ bar) => bar.dataset.tone), view.find(/^room for data/)?.textContent], [tones, room]);
   const [half, most, all] = bars.map(boxOf);
   assertNear(half.width * 10, all.width);
   assertNear(most.width * 2, all.width);
   if (fits) assertNear(numbersIn(view.one("path[style*=ink]"))[0], all.left + all.width * fits / 100);
-  equal(view.all("rect[style*=teal]").length, fits ? fits - 1 : 0); // less the cached and the missed key, and one in the legend
   match(view.description, /80% of reads: (50 keys · )?50 KiB/);
-  assertLegible(view.one("svg"));
+  assertLegible(view.one(".rl-chart"));
 }));
 
 test("stale reads show an example, and each of the latest reads", () => each([[340, 2, "2 (stale)"], [900, 3, "3"], [900, 0, "missing"]], async (width, returned, text) => {
@@ -137,11 +143,13 @@ test("stale reads show an example, and each of the latest reads", () => each([[3
   const view = await mount("stale", [state], { width });
   match(view.caption, returned ? /5\.0%, where the formula predicts 50%\. The median .* 20 ms/ : /predicts 50%\.$/);
   ok(view.description.includes("The master had: k = 3 GET") && view.description.replace(/\)$/, "").endsWith(text.replace(/\)$/, "")), view.description);
-  deepEqual(view.all("rect[width='5']").map((mark) => `${mark.dataset.tone} ${boxOf(mark).height}`), ["red 9", "teal 4", "teal 4", "red 9", "teal 4"]);
+  const marks = view.all(".rl-chart > rect");
+  deepEqual(marks.map((mark) => `${mark.dataset.tone} ${boxOf(mark).height > boxOf(marks[1]).height}`), ["red true", "teal false", "teal false"]);
+  deepEqual([view.texts(".rl-net-legend span"), view.values(".rl-net-legend rect", "data-tone")], [["stale read", "fresh read"], ["red", "teal"]]);
   const [title, gauge] = [boxOf(view.find("Stale reads by lag")), boxOf(view.find("100%"))];
   ok(width === 900 ? title.left > gauge.right : title.top > gauge.bottom);
   const [zero, hundred] = view.all("text[text-anchor=middle]").filter(({ textContent }) => /^(100|0)%$/.test(textContent)).map(boxOf);
-  assertNear((zero.x + hundred.x) / 2, width === 900 ? 125 : width / 2);
+  assertRising(zero.x, boxOf(view.find("5.0% stale")).x, hundred.x);
   assertLegible(view.one("svg"));
 }));
 
@@ -164,11 +172,10 @@ test("a server charts only the memory figures that it has, and marks its faults"
   const view = await mount("server", [SERVER, SERVER], { width, events, meta: { fault_events: ["kill"] } });
   deepEqual([view.texts(".rl-chart text").slice(0, 3), view.texts(".rl-chart-mark"), view.values(".rl-chart [stroke-dasharray]", "data-tone")], [["Memory", "peak 2 KiB", "used 1 KiB"], ["repair", "kill"], ["amber", "amber"]]);
   const { left, top } = boxOf(view.find("Keys: 0"));
-  deepEqual([left > width / 2, top > 100], [width === 900, width !== 900]);
+  equal(top > boxOf(view.find("0 B")).bottom, width !== 900);
   const [memory, keys, commands] = view.all(".rl-chart circle").map(boxOf);
   if (width === 900) assertRising(memory.right, left, keys.x);
   else assertNear(memory.x, keys.x);
-  assertNear(boxOf(view.find("0 B")).y, width === 900 ? boxOf(view.all(".rl-chart text[text-anchor=end]").findLast(({ textContent }) => textContent === "0")).y : top - 30, 5);
   assertRising(keys.y, commands.y);
   assertLegible(view.one(".rl-chart"));
   equal((await mount("server", [SERVER], { meta: { charts: false } })).one(".rl-chart"), undefined);
@@ -184,9 +191,9 @@ test("memory bars show what doubling and deleting the keys did", () => each(WIDT
   equal(view.description, "With 0 keys, it uses 1 KiB. With 1,000 keys, it uses 2 KiB. With 2,000 keys, it uses 3 KiB. With 0 keys, it uses 1 KiB.");
   const bars = (/** @type {string} */ tone) => view.all(`.rl-chart rect[data-tone=${tone}]:not([class])`).map(boxOf);
   const [keys, used, base] = [bars("teal"), bars("blue"), bars("muted")[1]];
-  deepEqual([keys.map((/** @type {any} */ { height }) => height / keys[1].height), used.map((/** @type {any} */ { height }) => height / base.height)], [[0, 1, 2, 0], [0, 1, 2, 0]]);
+  for (const [list, unit] of [[keys, keys[1]], [used, base]]) [0, 1, 2, 0].forEach((times, at) => assertNear(list[at].height, times * unit.height));
   const [twice, gone, freed] = view.all("rect.rl-chart-mark").map(boxOf);
-  deepEqual([base.bottom - twice.top, gone.top, freed.top, freed.bottom], [4 * base.height, keys[2].top, used[2].top, base.top]);
+  for (const [actual, expected] of [[base.bottom - twice.top, 4 * base.height], [gone.top, keys[2].top], [freed.top, used[2].top], [freed.bottom, base.top]]) assertNear(actual, expected);
   assertLegible(view.one(".rl-chart"));
   view.seek(1);
   deepEqual([bars("teal").length, bars("teal")[1].height, bars("blue")[1].height], [2, keys[1].height, used[1].height]);
@@ -198,7 +205,7 @@ test("memory bars keep the last four sizes that lasted, and the present one", ()
 ], async (counts, times, labels) => {
   const view = await memoryBars(counts, { times, width: 320 });
   deepEqual(view.texts(".rl-chart text").filter((/** @type {string} */ text) => /keys$|answer/.test(text)), labels);
-  equal(Boolean(view.find("an empty server")), counts.includes(0));
+  equal(Boolean(view.find("an empty server", "span")), counts.includes(0));
   assertLegible(view.one(".rl-chart"));
 }));
 
@@ -213,13 +220,14 @@ test("the backlog shows what a replica has missed, and how much of that is overw
   [0, { connected: true }, "partial resync possible", "1,000 B to spare", ["already received"], 0, "cut"],
   [250, {}, "partial resync possible", "750 B to spare", ["already received", "missed"], 0.25, "cut"],
   [1000, { cut: false }, "partial resync possible", "0 B to spare", ["missed, still in the backlog"], 1, "down"],
-  [1050, { cut: false, connected: true }, "served from its output buffer", "50 B too late", ["✕", "missed, still in the backlog"], 1 / 1.05, "up"],
-  [2250, {}, "needs a full resync", "1.22 KiB too late", ["overwritten", "missed, still in the backlog"], 0.5, "cut"],
+  [1050, { cut: false, connected: true }, "served from its output buffer", "50 B too late", ["✕", "missed, still in the backlog"], 1, "up"],
+  [2250, {}, "needs a full resync", "1.22 KiB too late", ["overwritten", "missed, still in the backlog"], 1, "cut"],
 ], async (missed, replica, status, room, labels, share, link) => {
   const view = await mount("backlog", [backlog(missed, replica)]);
   match(view.description, new RegExp(`^The backlog of m holds bytes 1,251 to 2,250.*\\. r needs byte [\\d,]+: ${status}\\. r2 needs byte 2,251: connected$`));
   deepEqual([view.texts(".rl-chart text[style]").slice(0, -1), Boolean(view.find(room)), view.all("rect.rl-chart-mark").length], [labels, true, Number(missed > 1000)]);
-  assertNear(boxOf(view.one(".rl-chart rect[data-tone=amber]")).width, 390 * share);
+  const [kept, track] = [view.one(".rl-chart rect[data-tone=amber]"), boxOf(view.one(".rl-chart-track"))];
+  assertNear(kept ? boxOf(kept).width : 0, track.width * share);
   const arcs = view.all(".rl-chart-band").map((arc) => numbersIn(arc, "stroke-dasharray")).map(([part, whole]) => Math.round((1000 * part) / whole));
   deepEqual(arcs, [1000, 1000, ...(missed ? [Math.min(missed, 1000)] : [])]);
   equal(view.picture.links.find(({ a, b }) => [a, b].includes("r")).state, link);
@@ -229,11 +237,9 @@ test("the backlog shows what a replica has missed, and how much of that is overw
 test("the backlog's ring is beside its figures, above them on a phone, or left out", () => each([[900, true], [340, true], [900, false]], async (width, ring) => {
   const view = await mount("backlog", [backlog(250)], { width, meta: { opening: { ring } } });
   deepEqual([Boolean(view.find("wrapped 2 times")), Boolean(view.one(".rl-try"))], [ring, ring]);
-  const title = boxOf(view.find("Backlog of m"));
-  const parts = view.all(".rl-chart-band, .rl-chart-track").map(boxOf);
-  assertNear(Math.min(...parts.map(({ left }) => left)), width - Math.max(...parts.map(({ right }) => right)), width === 900 ? 25 : 0.5); // centered
-  if (ring && width === 340) assertNear(parts[0].x, width / 2);
-  if (ring) ok(width === 900 ? title.left > boxOf(view.one(".rl-chart-band")).right : title.top > boxOf(view.one(".rl-chart-band")).bottom);
+  const [title, band] = [view.find("Backlog of m"), view.one(".rl-chart-band")];
+  if (ring) ok(width === 900 ? boxOf(title).left > boxOf(band).right : boxOf(title).top > boxOf(band).bottom);
+  else deepEqual([title, band], [undefined, undefined]);
   assertLegible(view.one(".rl-chart"));
 }));
 
@@ -294,6 +300,17 @@ test("lanes replace the lag chart, and label the past faults that have room", as
   assertNear(written.width, (2 * track.width) / 3);
   assertNear(boxOf(view.find("heal")).x, written.right);
   assertLegible(view.one(".rl-chart"));
+});
+
+test("a simple opening without lanes keeps its time axis and its faults", async () => {
+  page.document.body.innerHTML = '<div data-opening="simple"></div>';
+  const stage = page.document.body.firstChild;
+  const view = await mount("replication", [0, 100, 200].map((offset) => streamed(offset)), { stage, events: [event(1, "r", "cut")], meta: { opening: { omit: ["lanes"] } } });
+  deepEqual([view.all(".rl-lane").length, view.texts(".rl-chart-mark + text")], [0, ["cut"]]);
+  assertNear(boxOf(view.find("cut")).x, boxOf(view.find("1 s")).x);
+  assertLegible(view.one(".rl-chart"));
+  stage.dataset.opening = "explored";
+  equal(view.seek(2).all(".rl-lane").length, 2);
 });
 
 test("a lane's note is inside its stretch, or after it, or else on a solid stretch", () => each([

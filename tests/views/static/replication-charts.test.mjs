@@ -33,8 +33,8 @@ test("a share's label has a plate of its own where it lies over the bar", () => 
 
 test("a lane is filled as high as its share, beside what the master carried alone", () => each(WIDTHS, async (width) => {
   const view = await mount("replication", COUNTED.slice(0, 3), { width });
-  const track = boxOf(view.one(".rl-load rect"));
-  const [, floor, alone, change, shared, end] = numbersIn(view.one(".rl-load path"));
+  const track = boxOf(view.one(".rl-lane rect"));
+  const [, floor, alone, change, shared, end] = numbersIn(view.one(".rl-lane path"));
   for (const [actual, expected] of [[alone, track.top], [change, track.x], [floor - shared, track.height / 10], [end, track.right]]) assertNear(actual, expected);
   ok(boxOf(view.find(/^100%/)).right < change);
   assertLegible(view.one(".rl-chart"));
@@ -109,7 +109,7 @@ test("a server that is down alerts when and how the book's rules do, even if it'
   equal(await rowAt(missed - 1, 3), "no alert | too short: no alert");
 }));
 
-test("after a resync, the backlog shows the request, what was missed and the master's answer", () => each(WIDTHS, async (width) => {
+test("after a resync, the backlog shows what was missed, on the backlog's scale, and what followed from it", () => each(WIDTHS, async (width) => {
   /** @type {Helper} */
   const backlog = (offset, connected) => ({
     ...BASE, active: true, size: 1000, length: 1000, first: 1501, offset: 2500, link_down: connected ? {} : { r: 120 },
@@ -120,12 +120,15 @@ test("after a resync, the backlog shows the request, what was missed and the mas
     const traffic0 = [[1, "r", "m", "control", request, "PSYNC", "", 0], [1, "m", "r", "replication", `${answer} A`, answer, "", 1]];
     const view = await mount("backlog", [backlog(offset, false), backlog(2500, true), backlog(2500, true)], { width, index, times: [0, 2, 30], meta: { opening: { ring: false }, traffic0 } });
     assertLegible(view.one(".rl-chart"));
-    equal(/Replica asks.*Master decides/.test(view.description), index === 1);
-    return view.texts(".rl-chart text").slice(7).join(" | ");
+    equal(/It (got|had)/.test(view.description), index === 1);
+    const [whole, kept] = ["teal", "amber"].map((tone) => view.one(`.rl-chart rect[data-tone=${tone}]`));
+    if (kept) assertNear(boxOf(kept).width, (boxOf(whole).width * Math.min(2500 - offset, 1000)) / 1000);
+    if (kept) assertNear(boxOf(kept).right, boxOf(whole).right);
+    return view.texts(".rl-chart text").slice(view.find(/^backlog/) ? 1 : 0).join(" | ");
   }
-  match(await textsAt(1, 1600, "PSYNC A 1601", "CONTINUE"), /^was away for 120 s \| Replica asks: PSYNC A 1601 \| missed, still in the backlog \| Master decides: CONTINUE/);
-  match(await textsAt(1, 1000, "PSYNC A 1001", "FULLRESYNC"), /PSYNC A 1001 \| overwritten \| missed.* \| Master decides: FULLRESYNC/);
-  match(await textsAt(1, 1600, "PSYNC ? -1", "FULLRESYNC"), /PSYNC \? -1 \| Master decides: FULLRESYNC/);
-  match(await textsAt(0, 1600, "PSYNC A 1601", "CONTINUE"), /^partial resync possible/);
-  match(await textsAt(2, 1600, "PSYNC A 1601", "CONTINUE"), /^connected/);
+  match(await textsAt(1, 1600, "PSYNC A 1601", "CONTINUE"), /^r was away for 120 s \| missed.* \| It got only what it missed$/);
+  match(await textsAt(1, 1000, "PSYNC A 1001", "FULLRESYNC"), /120 s \| overwritten \| missed.* \| It had to copy all the data again$/);
+  match(await textsAt(1, 1600, "PSYNC ? -1", "FULLRESYNC"), /120 s \| It had to copy all the data again$/);
+  match(await textsAt(0, 1600, "PSYNC A 1601", "CONTINUE"), /^r \| missed.* \| partial resync possible$/);
+  equal(await textsAt(2, 1600, "PSYNC A 1601", "CONTINUE"), "r | connected");
 }));
