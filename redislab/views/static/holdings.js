@@ -105,10 +105,11 @@ function drawLane(name, holdings, last, y, area, clients) {
   const stretches = lanes[name];
   const boxes = boxesOf(stretches ?? last, y, area, clients).map((box) => (stretches ? box : { ...box, kind: "last seen" }));
   const notes = stretches ? notesOf(boxes, holdings, area) : silentNote(boxes, area);
+  // Words that may lie on held writes get a halo.
   return lane({ name, tone: name === master && stretches ? "blue" : "muted", y, height: LANE_HEIGHT }, area,
     svg("title", {}, describeLane(name, stretches, master)),
     boxes.map(({ kind, x, y: top, width, height }) => svg("rect", { "data-kind": kind, x, y: top, width, height })),
-    notes.map(({ words, kind, x }) => svg("text", { class: kind === "at risk" ? "rl-lane-halo" : "", "data-kind": kind, x: x + PADDING, y: y + BASELINE }, words)));
+    notes.map(({ words, kind, x }) => svg("text", { class: kind === "at risk" && (clients.length > 1 || /^\d+$/.test(words)) && "rl-lane-halo", "data-kind": kind, x: x + PADDING, y: y + BASELINE }, words)));
 }
 
 export function holdingLanes() {
