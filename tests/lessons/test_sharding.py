@@ -23,8 +23,13 @@ def event_kinds(view):
     return {event.kind for event in view.recording.events}
 
 
-def test_frozen_node_fails_and_a_newcomer_does_not():
-    assert "n4: fail" in event_kinds(limits_of_gossip.opening_view(7))
+def test_growing_cluster_opens_with_132_connections():
+    recording = limits_of_gossip.opening_view(7).recording
+    letters = "".join(recording.frames[recording.meta["open"]].state["how"])
+    assert letters.count("p") + letters.count("g") == 132
+
+
+def test_newcomer_does_not_fail():
     joining = limits_of_gossip.newcomer_view(7)
     assert event_kinds(joining)
     assert not any("fail" in kind for kind in event_kinds(joining))

@@ -84,15 +84,12 @@ _SHARD_COLORS: dict[str, Color] = {
 
 
 def opening_view() -> RingView:
-    """Record a ring of three nodes, which one node joins and another leaves."""
+    """Record an evenly divided ring of four caches, one of which dies."""
     view = RingView(
-        ["A", "B", "C"],
-        places={"A": 1 / 8, "D": 3 / 8, "B": 5 / 8, "C": 7 / 8},
-        keys=_FILMS,
+        list(_QUARTERS), places=_QUARTERS, keys=_FILMS, title=tr("Four caches on a hash ring")
     )
-    view.add("D")
     view.remove("B")
-    view.open_at(2)  # B is gone, and it had a quarter of the keys
+    view.open_at(1)
     return view
 
 

@@ -50,16 +50,24 @@ __all__ = [
 _KeyFor = Callable[[int], str | bytes]
 """A reader's function that returns the key of a player's sorted set."""
 
+_MEETING_SECONDS_MAX = 20  # until all nodes know each other
 _NOT_MODELED = "\N{EN DASH}"
 
 
 def opening_view(seed: int) -> GossipView:
-    """Record twelve nodes that notice that one of them has frozen."""
-    view = GossipView(12, 5.0, seed=seed, title=tr("A node freezes"))
+    """Record a cluster that doubles twice, from three nodes to twelve."""
+    view = GossipView(3, 5.0, seed=seed, title=tr("Every node connects to every other node"))
+    view.recorder.set_meta(growth=True)
     view.run_for(1)
-    view.silence("n4")
-    view.run_for(9)
-    expect(any(event.kind == "n4: fail" for event in view.recording.events))
+    for newcomers in (3, 6):
+        for _ in range(newcomers):
+            view.add()
+        for _ in range(_MEETING_SECONDS_MAX):
+            view.run_for(1)
+            if all(all(node.knows) for node in view.bus.nodes):
+                break
+    view.run_for(1)
+    expect(sum(sum(node.knows) - 1 for node in view.bus.nodes) == gossip.links(12))
     view.open_at(view.now)
     view.suggest(("n1", "CLUSTER NODES"), ("n1", "CLUSTER INFO"))
     return view

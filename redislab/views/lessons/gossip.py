@@ -152,7 +152,8 @@ class GossipView(View):
             )
         seed_node = talking[0]
         new = name_of(add_node(self.bus, seed_node))
-        self.recorder.set_meta(names=self.names)
+        most = max_messages_per_node(len(self.bus.nodes), self.bus.timeout)
+        self.recorder.set_meta(names=self.names, most=most)
         self._joined_at = self.now
         self._record_action(
             new, "joins", tr("introduced to {node} by MEET", node=name_of(seed_node))

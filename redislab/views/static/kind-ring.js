@@ -2,7 +2,8 @@
 // top clockwise to 2^32; a node has points on it, and an arc has the color of the node at its end,
 // which owns the keys on it. Keys are dots inside. What changed hands in this step is red: arcs on an
 // outer circle, keys by a ring around them. Beside it how many of all keys moved, how many each node
-// has, and where the drawn keys are if the node is the hash modulo the number of nodes.
+// has, and where the drawn keys are if the node is the hash modulo the number of nodes. An opening
+// lab begins with only the circle and the keys that moved.
 //
 // meta: {names: [every node that there ever was], points: {"A 4": [hash]}, keys: [[key, hash]], sample:
 // how many keys are counted, hash}. state: {step, nodes: [{name, weight, points: "A 4", share, keys,
@@ -11,11 +12,11 @@
 // from: [name], to: [name]} or null, looked: {key, hash, point, node, modulo} or null, control_values: {points}, which shell.js shows on the slider}.
 
 import { html, svg } from "./dom.js";
-import { figure } from "./figure.js";
-import { fit as shorten, format } from "./format.js";
+import { figure, stroke } from "./figure.js";
+import { format } from "./format.js";
+import { BOLD, fit, lane, note, scale, textWidth } from "./kit.js";
 import { joinPhrases } from "./node-labels.js";
-import { legendEntry } from "./signs.js";
-import { columns, joinList, joinSentences, tr, trc, trn } from "./translate.js";
+import { joinList, joinSentences, tr, trc, trn } from "./translate.js";
 
 const { exact } = format;
 
@@ -29,7 +30,6 @@ const NAMED_KEYS = 10; // and so many keys, or keys that moved, theirs
 const BAND = 13; // px
 const MARGIN = 44; // px around the circle, for names
 const POINT_LEAST = 2.5; // px of the circle for each point: with less, what parts the arcs would cover them
-const LETTER = 7.2; // px: as wide as most letters are at most
 const DRAGS = new Map(); // by ring, because a page draws a ring anew when its lab starts
 
 // Older recordings have no `change`, only the step's description, which is always in English.
@@ -44,7 +44,6 @@ function upgradedChange(step) {
 
 const percent = (share) => `${(100 * share).toFixed(1)}%`;
 const pointCount = (count) => trn("{count} point", "{count} points", count);
-const fit = (text, room) => shorten(text, room, LETTER);
 
 // The points of nodes as [hash, name], around the circle. Where two are the same, the first one's counts.
 function around(nodes, points) {
@@ -76,31 +75,8 @@ function ownerOf(circle, hash) {
 
 // The arcs that have another owner than before.
 function changed(before, now) {
-  if (!before.length || !now.length) return [];
-  const ends = [...new Set([...before, ...now].map(([at]) => at))].sort((a, b) => a - b);
-  const found = [];
-  let from = ends.at(-1) - WHOLE;
-  for (const at of ends) {
-    if (ownerOf(before, at) !== ownerOf(now, at)) {
-      if (found.length && found.at(-1)[1] === from) found.at(-1)[1] = at;
-      else found.push([from, at]);
-    }
-    from = at;
-  }
-  return found;
-}
-
-const angle = (hash) => (hash / WHOLE) * 2 * Math.PI - Math.PI / 2;
-
-function arcPath(cx, cy, r, from, to) {
-  const [a, b] = [angle(from), angle(to)];
-  const xy = (at) => `${(cx + r * Math.cos(at)).toFixed(2)},${(cy + r * Math.sin(at)).toFixed(2)}`;
-  // A whole circle has no two ends: half of it, and the other half.
-  if (b - a > 2 * Math.PI - 1e-6) {
-    const half = (a + b) / 2;
-    return `M${xy(a)}A${r},${r} 0 0 1 ${xy(half)}A${r},${r} 0 0 1 ${xy(b)}`;
-  }
-  return `M${xy(a)}A${r},${r} 0 ${b - a > Math.PI ? 1 : 0} 1 ${xy(b)}`;
+  const ends = [...before, ...now].map(([at]) => at).sort((a, b) => a - b);
+  return arcs(ends.map((at) => [at, ownerOf(before, at) !== ownerOf(now, at)])).filter(([, , hasChanged]) => hasChanged && before.length);
 }
 
 const anchor = (x, cx) => (Math.abs(x - cx) < 14 ? "middle" : x > cx ? "start" : "end");
@@ -108,10 +84,12 @@ const anchor = (x, cx) => (Math.abs(x - cx) < 14 ? "middle" : x > cx ? "start" :
 /** @type {(state: {before: string[][], nodes: {name: string}[]}) => string[][]} The [name, points] of the nodes that this step removed. */
 const goneNodes = ({ before, nodes }) => before.filter(([name]) => !nodes.some((node) => node.name === name));
 
-/** @type {(x: number, y: number, reach: number) => SVGElement} */
-const cross = (x, y, reach) => svg("path", {
-  d: `M${x - reach},${y - reach}l${2 * reach},${2 * reach}m0,${-2 * reach}l${-2 * reach},${2 * reach}`, style: "stroke: var(--rl-red); stroke-width: 3; stroke-linecap: round",
-});
+/** @type {(x: number, y: number) => SVGElement} */
+const cross = (x, y) => stroke(`M${x - 5},${y - 5}l10,10m0,-10l-10,10`, "red", 3);
+
+/** @type {(cx: number, cy: number, color: string, hasMoved: boolean, title?: string) => SVGElement} */
+const keyDot = (cx, cy, color, hasMoved, title) =>
+  svg("circle", { cx, cy, r: 4.5, style: `fill: ${color}; stroke: ${hasMoved ? "var(--rl-red)" : "none"}; stroke-width: 2.5` }, title && svg("title", {}, title));
 
 function words(state, meta) {
   const nodes = state.nodes.map((node) => tr("{node}: {points}, {ring} of the keys on the ring and {modulo} by modulo", {
@@ -164,7 +142,7 @@ function sentence(state, meta) {
 export default {
   player: true,
   events: false,
-  mount(stage, recording, { pick }) {
+  mount(stage, recording, { pick, opening }) {
     let { meta } = recording;
 
     const tone = (name) => COLORS[meta.names.indexOf(name) % COLORS.length];
@@ -173,27 +151,28 @@ export default {
       const [cx, cy, r] = [size / 2, size / 2, size / 2 - MARGIN];
       const now = around(state.nodes.map((node) => [node.name, node.points]), meta.points);
       const before = around(state.before, meta.points);
-      const at = (hash, radius) => [cx + radius * Math.cos(angle(hash)), cy + radius * Math.sin(angle(hash))];
+      const at = (hash, radius) => [cx + radius * Math.sin((2 * Math.PI * hash) / WHOLE), cy - radius * Math.cos((2 * Math.PI * hash) / WHOLE)];
+      // In two halves, because a whole circle has no two ends.
+      const arcPath = (radius, from, to) => `M${at(from, radius)}${[(from + to) / 2, to].map((hash) => `A${radius},${radius} 0 0 1 ${at(hash, radius)}`).join("")}`;
       const parts = [svg("circle", { cx, cy, r, style: `fill: none; stroke: var(--rl-line); stroke-width: ${BAND}` })];
 
       // Arcs by owner: one path for each node.
       const mine = new Map();
-      for (const [from, to, name] of arcs(now)) mine.set(name, (mine.get(name) ?? "") + arcPath(cx, cy, r, from, to));
+      for (const [from, to, name] of arcs(now)) mine.set(name, (mine.get(name) ?? "") + arcPath(r, from, to));
       for (const [name, d] of mine) parts.push(svg("path", { d, style: `fill: none; stroke: ${tone(name)}; stroke-width: ${BAND}` }, svg("title", {}, tr("the keys of {node}", { node: name }))));
 
       if (state.moved) {
-        const d = changed(before, now).map(([from, to]) => arcPath(cx, cy, r + BAND / 2 + 6, from, to)).join("");
-        if (d) parts.push(svg("path", { d, style: "fill: none; stroke: var(--rl-red); stroke-width: 4" }, svg("title", {}, tr("these hashes changed owner"))));
+        const d = changed(before, now).map(([from, to]) => arcPath(r + BAND / 2 + 6, from, to)).join("");
+        if (d) parts.push(stroke(d, "red", 4, false, svg("title", {}, tr("these hashes changed owner"))));
       }
 
       // Zero, where the circle closes.
-      parts.push(svg("path", { d: `M${cx},${cy - r + BAND / 2}v-${BAND}`, style: "stroke: var(--rl-ink); stroke-width: 1" }),
-        svg("text", { x: cx, y: 11, "text-anchor": "middle", class: "rl-small" }, "0 = 2³²"));
+      if (!opening?.isSimple) parts.push(stroke(`M${cx},${cy - r + BAND / 2}v-${BAND}`, "ink"), note(cx, 11, "0 = 2³²", "muted", "middle"));
 
       // A label that would cover an earlier one is left out. Its name is in its tooltip.
       const taken = state.moved || state.looked ? [[cx - 56, cy - 20, cx + 56, cy + 38]] : [];
-      function addLabel(text, x, y, side, letterWidth, look) {
-        const room = columns(text) * letterWidth;
+      function addLabel(text, x, y, side, look) {
+        const room = textWidth(text, BOLD);
         const left = { start: x, end: x - room, middle: x - room / 2 }[side];
         const [top, right, bottom] = [y - 6, left + room, y + 6];
         if (taken.some((one) => left < one[2] && right > one[0] && top < one[3] && bottom > one[1])) return;
@@ -201,18 +180,22 @@ export default {
         parts.push(svg("text", { x, y: y + 4, "text-anchor": side, ...look }, text));
       }
 
+      function addName(name, hash, color) {
+        const [x, y] = at(hash, r + BAND / 2 + 18);
+        addLabel(fit(name, MARGIN + 8, BOLD), x, y, anchor(x, cx), { class: "rl-halo", style: `font-weight: 600; fill: ${color}` });
+      }
+
       // A node that has just left stays in sight, crossed out, at the end of the arc that it had.
       for (const [hash, name] of before.length <= NAMED_POINTS ? around(goneNodes(state), meta.points) : []) {
-        const [[x, y], [tx, ty]] = [at(hash, r), at(hash, r + BAND / 2 + 20)];
-        parts.push(svg("circle", { cx: x, cy: y, r: 12, style: "fill: var(--rl-surface); stroke: var(--rl-red); stroke-width: 2" }, svg("title", {}, tr("{node} is gone", { node: name }))), cross(x, y, 5));
-        addLabel(fit(name, MARGIN + 8), tx, ty, anchor(tx, cx), 8.5, { class: "rl-halo", style: "font-weight: 600; fill: var(--rl-red)" });
+        const [x, y] = at(hash, r);
+        parts.push(svg("circle", { cx: x, cy: y, r: 12, style: "fill: var(--rl-surface); stroke: var(--rl-red); stroke-width: 2" }, svg("title", {}, tr("{node} is gone", { node: name }))), cross(x, y));
+        addName(name, hash, "var(--rl-red)");
       }
 
       // Points: with names while there are few, and then a reader may move them.
       if (now.length <= NAMED_POINTS) {
         for (const [hash, name] of now) {
           const [x, y] = at(hash, r);
-          const [tx, ty] = at(hash, r + BAND / 2 + 16);
           parts.push(
             svg("circle", {
               cx: x, cy: y, r: 8, class: "rl-drag", tabindex: 0, role: "slider", "aria-label": tr("Point of {node}", { node: name }),
@@ -221,14 +204,11 @@ export default {
               onpointerdown: (event) => own.drag(event, name, hash), onkeydown: (event) => own.key(event, name, hash),
             }, svg("title", {}, tr("{node} at {hash}. Drag it, or use the arrow keys.", { node: name, hash: exact(hash) }))),
           );
-          addLabel(fit(name, MARGIN + 8), tx, ty, anchor(tx, cx), 8.5, { class: "rl-halo", style: `font-weight: 600; fill: ${tone(name)}` });
+          addName(name, hash, tone(name));
         }
       } else if (now.length <= (2 * Math.PI * r) / POINT_LEAST) {
-        const d = now.map(([hash]) => {
-          const [[x1, y1], [x2, y2]] = [at(hash, r - BAND / 2), at(hash, r + BAND / 2)];
-          return `M${x1.toFixed(1)},${y1.toFixed(1)}L${x2.toFixed(1)},${y2.toFixed(1)}`;
-        }).join("");
-        parts.push(svg("path", { d, style: `stroke: var(--rl-surface); stroke-width: ${now.length > 200 ? 0.5 : 1}` }));
+        const d = now.map(([hash]) => `M${at(hash, r - BAND / 2)}L${at(hash, r + BAND / 2)}`).join("");
+        parts.push(stroke(d, "surface", now.length > 200 ? 0.5 : 1));
       }
 
       // Keys: which have a name beside them, follows from how many there are.
@@ -236,28 +216,22 @@ export default {
       const isNamed = (place) => meta.keys.length <= NAMED_KEYS || (moved.size <= NAMED_KEYS && moved.has(place));
       const inner = r - BAND / 2 - 13;
       meta.keys.forEach(([key, hash], place) => {
-        const [x, y] = at(hash, inner);
         const values = { key, hash: exact(hash), node: state.owners[place] };
-        const said = svg("title", {}, moved.has(place) ? tr("{key}: hash {hash}, on {node}, moved", values) : tr("{key}: hash {hash}, on {node}", values));
-        parts.push(svg("circle", {
-          cx: x, cy: y, r: moved.has(place) ? 6 : 4.5,
-          style: `fill: ${tone(state.owners[place])}; stroke: ${moved.has(place) ? "var(--rl-red)" : "none"}; stroke-width: 2.5`,
-        }, said));
-        if (!isNamed(place)) return;
+        const title = moved.has(place) ? tr("{key}: hash {hash}, on {node}, moved", values) : tr("{key}: hash {hash}, on {node}", values);
+        parts.push(keyDot(...at(hash, inner), tone(values.node), moved.has(place), title));
+        if (opening?.isSimple || !isNamed(place)) return;
         const [tx, ty] = at(hash, inner - 12);
         const inward = { start: "end", end: "start", middle: "middle" }[anchor(tx, cx)];
-        addLabel(fit(key, inner * 0.7), tx, ty, inward, 6.6, { class: "rl-small" });
+        addLabel(fit(key, inner * 0.7), tx, ty, inward, { class: "rl-small" });
       });
 
       // A key that was asked for: from its hash clockwise to the point that owns it.
       if (state.looked) {
         const { hash, point, key } = state.looked;
         const reach = point >= hash ? point : point + WHOLE;
-        const [[x1, y1], [x2, y2]] = [at(hash, 0.28 * r), at(hash, inner - 8)];
-        const [px, py] = at(point, inner - 8);
         const [qx, qy] = at(point, r - BAND / 2);
         parts.push(
-          svg("path", { d: `M${x1},${y1}L${x2},${y2}${arcPath(cx, cy, inner - 8, hash, reach).replace("M", "L")}M${px},${py}L${qx},${qy}`, style: "fill: none; stroke: var(--rl-ink); stroke-width: 2" }),
+          stroke(`M${at(hash, 0.28 * r)}${arcPath(inner - 8, hash, reach).replace("M", "L")}L${qx},${qy}`, "ink", 2),
           svg("circle", { cx: qx, cy: qy, r: 3.5, style: "fill: var(--rl-ink)" }),
           svg("text", { x: cx, y: cy + 34, "text-anchor": "middle", class: "rl-halo" }, fit(`${key} → ${state.looked.node}`, 1.3 * inner)),
         );
@@ -265,10 +239,10 @@ export default {
       if (state.moved) {
         parts.push(
           svg("text", { x: cx, y: cy + 2, "text-anchor": "middle", class: "rl-big rl-halo", style: `fill: var(--rl-${state.moved.ring ? "red" : "muted"})` }, percent(state.moved.ring / meta.sample)),
-          svg("text", { x: cx, y: cy + 18, "text-anchor": "middle", class: "rl-small" }, tr("of the keys moved")),
+          note(cx, cy + 18, tr("of the keys moved"), "muted", "middle"),
         );
-      } else {
-        parts.push(svg("text", { x: cx, y: cy + 4, "text-anchor": "middle", class: "rl-small" }, pointCount(now.length)));
+      } else if (!opening?.isSimple) {
+        parts.push(note(cx, cy + 4, pointCount(now.length), "muted", "middle"));
       }
       return parts;
     }
@@ -378,68 +352,69 @@ export default {
       return { ...state, ...ring, moved: state.moved && { ...state.moved, ...ring.moved }, looked: state.looked && { ...state.looked, point, node } };
     }
 
-    const heading = (text, x, y) => svg("text", { x, y, style: "font-weight: 600" }, text);
-
-    function bar(x, y, room, share, color, mark, label) {
-      const most = room - 50;
-      return [
-        svg("rect", { x, y, width: most, height: 12, rx: 2, style: "fill: var(--rl-panel)" }),
-        svg("rect", { class: "rl-ease", x, y, width: Math.max(most * Math.min(share, 1), share > 0 ? 1 : 0), height: 12, rx: 2, style: `fill: ${color}` }),
-        mark === null ? null : svg("path", { d: `M${x + most * mark},${y - 2}v16`, style: "stroke: var(--rl-ink); stroke-width: 1.5" }, svg("title", {}, tr("fair share: {share}", { share: percent(mark) }))),
-        svg("text", { x: x + room, y: y + 10, "text-anchor": "end" }, label),
-      ];
-    }
-
-    // The figures beside the circle, or under it; returns parts and where they end.
-    function panel(state, x, top, room) {
+    // The figures beside the circle, or under it.
+    function panel(state, room) {
+      const isSimple = opening?.isSimple;
       const parts = [];
-      const label = Math.min(86, Math.max(54, ...state.nodes.map(({ name }) => columns(name) * LETTER + 20)));
-      const named = (name, y) => [
-        svg("circle", { cx: x + 5, cy: y + 6, r: 5, style: `fill: ${tone(name)}` }),
-        svg("text", { x: x + 15, y: y + 10 }, fit(name, label - 16)),
-      ];
-      let y = top + 12;
-      parts.push(heading(tr("Keys that moved in this step"), x, y));
-      y += 10;
-      for (const [name, count] of [[trc("hash ring", "ring"), state.moved?.ring ?? null], [trc("hash ring", "modulo"), state.moved?.modulo ?? null]]) {
-        parts.push(svg("text", { x, y: y + 10 }, name), ...bar(x + label, y, room - label, (count ?? 0) / meta.sample, "var(--rl-red)", null, count === null ? "–" : percent(count / meta.sample)));
-        y += 18;
+      const area = { left: 86, right: room - 50 };
+      const xOf = scale(0, 1, area.left, area.right);
+      const height = isSimple ? 20 : 12;
+      let y = 0;
+      function addHeading(text) {
+        parts.push(svg("text", { y: y + 16, style: "font-weight: 600" }, text));
+        y += 26;
       }
-      y += 16;
-      parts.push(heading(tr("Shares on the ring"), x, y), svg("text", { x: x + room, y, "text-anchor": "end", class: "rl-small" }, `| ${tr("fair share")}`));
-      y += 10;
-      for (const node of state.nodes) {
-        parts.push(...named(node.name, y), ...bar(x + label, y, room - label, node.keys / meta.sample, tone(node.name), node.fair, percent(node.keys / meta.sample)));
-        y += 18;
+      function addBar(name, count, color, ...marks) {
+        const share = count / meta.sample;
+        parts.push(lane({ name, tone: "ink", y, height }, area,
+          svg("rect", { class: "rl-ease", x: area.left, y, width: xOf(share) - area.left, height, style: `fill: ${color}` }),
+          note(room, y + height / 2 + 4, percent(share), "ink", "end"), ...marks));
+        y += height + 6;
       }
-      for (const [name] of goneNodes(state)) {
-        parts.push(cross(x + 5, y + 6, 4), svg("text", { x: x + 15, y: y + 10, style: "fill: var(--rl-red)" }, tr("{node} is gone", { node: fit(name, room / 2) })));
-        y += 18;
+
+      if (!isSimple) {
+        parts.push(note(room, 16, `| ${tr("fair share")}`, "muted", "end"));
+        addHeading(tr("Shares on the ring"));
+        for (const { name, keys, fair } of state.nodes) {
+          addBar(name, keys, tone(name), stroke(`M${xOf(fair)},${y - 2}v16`, "ink", 1.5, false, svg("title", {}, tr("fair share: {share}", { share: percent(fair) }))));
+        }
+        const total = state.nodes.reduce((sum, node) => sum + node.weight, 0);
+        addHeading(tr("The {count} example keys by hash mod {divisor}", { count: meta.keys.length, divisor: total }));
+        const across = Math.max(1, Math.floor((room - area.left) / 14));
+        for (const { name } of state.nodes) {
+          parts.push(note(0, y + 10, fit(name, area.left), "ink"));
+          const here = meta.keys.map(([key], place) => [key, place]).filter(([, place]) => state.modulo[place] === name);
+          here.forEach(([key, place], at) => {
+            const hasMoved = state.modulo_moved.includes(place);
+            const title = hasMoved ? tr("{key}: on {node}, moved", { key, node: name }) : tr("{key}: on {node}", { key, node: name });
+            parts.push(keyDot(area.left + 6 + (at % across) * 14, y + 6 + Math.floor(at / across) * 14, tone(name), hasMoved, title));
+          });
+          y += 5 + 14 * Math.max(1, Math.ceil(here.length / across));
+        }
       }
-      y += 16;
-      const total = state.nodes.reduce((sum, node) => sum + node.weight, 0);
-      parts.push(heading(tr("The {count} example keys by hash mod {divisor}", { count: meta.keys.length, divisor: total }), x, y));
-      y += 10;
-      const moved = new Set(state.moved ? state.modulo_moved : []);
-      const across = Math.max(1, Math.floor((room - label) / 14));
-      for (const { name } of state.nodes) {
-        parts.push(...named(name, y));
-        const here = meta.keys.map(([key], place) => [key, place]).filter(([, place]) => state.modulo[place] === name);
-        here.forEach(([key, place], at) => parts.push(svg("circle", {
-          cx: x + label + 6 + (at % across) * 14, cy: y + 6 + Math.floor(at / across) * 14, r: 4.5,
-          style: `fill: ${tone(name)}; stroke: ${moved.has(place) ? "var(--rl-red)" : "none"}; stroke-width: 2.5`,
-        }, svg("title", {}, moved.has(place) ? tr("{key}: on {node}, moved", { key, node: name }) : tr("{key}: on {node}", { key, node: name })))));
-        y += 5 + 14 * Math.max(1, Math.ceil(here.length / across));
+      if (state.moved) {
+        const { ring, modulo, from } = state.moved;
+        const gone = goneNodes(state).map(([name]) => name);
+        const spared = state.before.map(([name]) => name).filter((name) => !from.includes(name));
+        addHeading(gone.length ? tr("{node} is gone. Which keys move?", { node: fit(joinList(gone), room / 3) }) : tr("Keys that moved in this step"));
+        addBar(tr("hash ring"), ring, "var(--rl-red)");
+        if (isSimple && from.length && spared.length > 1) {
+          parts.push(note(area.left, y + 10, fit(tr("{nodes} keep all of theirs", { nodes: joinList(spared) }), room - area.left), "teal"));
+          y += 26;
+        }
+        if (modulo !== null) addBar(trc("hash ring", "modulo"), modulo, "var(--rl-red)");
       }
       return { parts, end: y };
     }
 
     function arrange(state, width) {
       const wide = width >= 560;
-      const size = Math.min(wide ? width * 0.5 : width, wide ? 300 : 256);
+      const size = Math.min(wide ? width * 0.5 : width, 300);
       const left = wide ? Math.max(0, (width - size - 400) / 2) : (width - size) / 2;
-      const beside = wide ? panel(state, left + size + 24, 16, width - 2 * left - size - 24) : panel(state, 0, size + 10, width);
-      return { size, left, beside, height: Math.max(size, beside.end) };
+      const { parts, end } = panel(state, wide ? width - 2 * left - size - 24 : width);
+      const top = wide ? Math.max(size - end, 0) / 2 : size;
+      const beside = svg("g", { transform: `translate(${wide ? left + size + 24 : 0},${top})` }, parts);
+      return { size, left, beside, height: Math.max(size, top + end) };
     }
 
     let middle = { x: 0, y: 0 }; // of the circle, in the picture
@@ -448,15 +423,15 @@ export default {
       const { size, left, beside, height } = arrange(state, width);
       middle = { x: left + size / 2, y: size / 2 };
       return {
-        parts: [svg("g", { transform: `translate(${left},0)` }, ...circle(state, size)), ...beside.parts.filter(Boolean)],
+        parts: [svg("g", { transform: `translate(${left},0)` }, ...circle(state, size)), beside],
         height,
         words: words(state, meta),
         caption: sentence(state, meta) || looked(state),
         legend: [
-          legendEntry(tr("one of {count} example keys", { count: meta.keys.length }), svg("circle", { r: 4.5, style: "fill: var(--rl-muted)" })),
-          legendEntry(trc("hash ring", "moved"), svg("circle", { r: 5, style: "fill: none; stroke: var(--rl-red); stroke-width: 2.5" })),
-          html("span", {}, state !== recorded ? tr("Ring percentages are shares of the circle.") : tr("Percentages are measured on {count} keys.", { count: exact(meta.sample) })),
-        ],
+          [tr("one of {count} example keys", { count: meta.keys.length }), keyDot(0, 0, "var(--rl-muted)", false)],
+          state.moved && [trc("hash ring", "moved"), keyDot(0, 0, "none", true)],
+          !opening?.isSimple && [state !== recorded ? tr("Ring percentages are shares of the circle.") : tr("Percentages are measured on {count} keys.", { count: exact(meta.sample) })],
+        ].filter(Boolean),
       };
     }
 

@@ -3,10 +3,10 @@
 // A job queue adds the places where each job has been.
 
 import { svg } from "./dom.js";
-import { figure } from "./figure.js";
-import { fit } from "./format.js";
+import { arrowHead, figure, stroke } from "./figure.js";
+import { BOLD, fit, MONO, textWidth } from "./kit.js";
 import { MESSAGES, messageSign, OUTCOMES } from "./signs.js";
-import { columns, joinList, joinSentences, tr, trc } from "./translate.js";
+import { joinList, joinSentences, tr, trc } from "./translate.js";
 
 /**
  * The frames of views/diagrams/sequence.py and views/lessons/stepper.py. `meta.rows` is the number of rows
@@ -19,8 +19,7 @@ import { columns, joinList, joinSentences, tr, trc } from "./translate.js";
  */
 
 const ROW = 31; // px
-const LETTER = 7.3; // px of a monospace letter at 12 px
-const WORD_MIN = 10; // letters of a shortened word
+const WORD_MIN = 73; // px of a shortened word
 const LANE_MAX = 150; // px of a lane's box
 const TRAIL_PLACES = 3; // that there is room for
 const TRAIL_WIDTH = 560; // px; in less, a trail's label is above it
@@ -37,12 +36,12 @@ const withArrow = (text) => text.replace(" -> ", " → ");
 
 /** @type {(text: string, room: number) => string} Cut a call's longest word, such as a token, then its end, and its reply last. */
 export function shorten(text, room) {
-  const excess = columns(text) - Math.floor(room / LETTER);
+  const excess = textWidth(text, MONO) - room;
   const [, call, reply] = text.match(/^(.*?)( → .*)$/s) ?? [];
-  if (excess <= 0 || !call) return fit(text, room, LETTER);
+  if (excess <= 0 || !call) return fit(text, room, MONO);
   const [longest] = call.split(" ").toSorted((a, b) => b.length - a.length);
-  const shorter = call.replace(longest, () => fit(longest, Math.max(columns(longest) - excess, WORD_MIN), 1));
-  return fit(fit(shorter, Math.max(room - columns(reply) * LETTER, room / 2), LETTER) + reply, room, LETTER);
+  const shorter = call.replace(longest, () => fit(longest, Math.max(textWidth(longest, MONO) - excess, WORD_MIN), MONO));
+  return fit(fit(shorter, Math.max(room - textWidth(reply, MONO), room / 2), MONO) + reply, room, MONO);
 }
 
 /** @type {(lane: string) => string} Like `actor_label` in caching/wording.py. */
@@ -82,12 +81,12 @@ function describe({ holds = {}, next = [], trails = [] }, shown) {
 /** @type {(lane: string, x: number, width: number, height: number, held?: [string, string]) => Element[]} */
 function laneHead(lane, x, width, height, held) {
   const tone = `var(--rl-${held?.[1] ?? toneOf(lane)})`;
-  const name = columns(labelOf(lane)) * LETTER > width ? shortLabelOf(lane) : labelOf(lane);
+  const name = textWidth(labelOf(lane), BOLD) > width ? shortLabelOf(lane) : labelOf(lane);
   const centered = { x, "text-anchor": "middle" };
   return [
     svg("rect", { x: x - width / 2, y: 1, width, height, rx: 6, style: `fill: var(--rl-panel); stroke: ${tone}; stroke-width: 1.5` }),
     svg("text", { ...centered, y: held ? 18 : height / 2 + 5, style: `fill: ${held ? "var(--rl-ink)" : tone}; font: 600 12px var(--rl-sans)` }, name),
-    held && svg("text", { ...centered, y: 37, style: `fill: ${tone}; font: 600 12px var(--rl-mono)` }, fit(held[0], width - 4, LETTER)),
+    held && svg("text", { ...centered, y: 37, style: `fill: ${tone}; font: 600 12px var(--rl-mono)` }, fit(held[0], width - 4, MONO)),
   ].filter((part) => !!part);
 }
 
@@ -95,9 +94,9 @@ function laneHead(lane, x, width, height, held) {
 function drawRow(row, y, xOf, width, look) {
   const [actor, target, whole] = row;
   const isNext = look === "next";
-  const tone = `var(--rl-${isNext ? "muted" : isStale(row) ? OUTCOMES.stale.tone : target ? MESSAGES.request.tone : "ink"})`;
+  const tone = isNext ? "muted" : isStale(row) ? OUTCOMES.stale.tone : target ? MESSAGES.request.tone : "ink";
   const text = shorten(isNext ? tr("next: {step}", { step: withArrow(whole) }) : withArrow(whole), width - 8);
-  const length = columns(text) * LETTER;
+  const length = textWidth(text, MONO);
   const from = xOf(actor);
   const to = target ? xOf(target) : from;
   const direction = Math.sign(to - from);
@@ -107,17 +106,14 @@ function drawRow(row, y, xOf, width, look) {
   const baseline = direction ? y - 7 : y - 2;
   const label = [
     svg("rect", { x: x - 2, y: baseline - 12, width: length + 4, height: 16, style: "fill: var(--rl-surface)" }),
-    svg("text", { x, y: baseline, style: `fill: ${tone}; font: ${look === "latest" ? 700 : 400} 12px var(--rl-mono)` }, text),
+    svg("text", { x, y: baseline, style: `fill: var(--rl-${tone}); font: ${look === "latest" ? 700 : 400} 12px var(--rl-mono)` }, text),
   ];
   if (!direction) return label;
   return [
     ...label,
-    svg("path", {
-      d: `M${from},${y}H${to - 8 * direction}`, "stroke-dasharray": isNext ? "4 4" : null,
-      style: `stroke: ${tone}; stroke-width: ${look === "latest" ? 2.5 : 1.25}`,
-    }),
-    svg("path", { d: `M${to},${y}l${-9 * direction},-4v8z`, style: `fill: ${tone}` }),
-    svg("circle", { cx: from, cy: y, r: 3, style: `fill: ${tone}` }),
+    stroke(`M${from},${y}H${to - 8 * direction}`, tone, look === "latest" ? 2.5 : 1.25, isNext),
+    arrowHead(to, y, direction > 0 ? 0 : 180, tone),
+    svg("circle", { cx: from, cy: y, r: 3, style: `fill: var(--rl-${tone})` }),
   ];
 }
 
@@ -139,7 +135,7 @@ function drawTrails(trails, top, width) {
       const [x, size, isNow] = [left + at * (unit + gap), at === TRAIL_PLACES - 1 ? OUTCOME_SIZE * unit : unit, at === shown.length - 1];
       const tone = `var(--rl-${isNow ? color : "muted"})`;
       return [
-        ...(at ? [svg("path", { d: `M${x - gap + 3},${y + 13}H${x - 3}m-5,-4l5,4l-5,4`, style: "fill: none; stroke: var(--rl-muted); stroke-width: 1.5" })] : []),
+        ...(at ? [stroke(`M${x - gap + 3},${y + 13}H${x - 3}m-5,-4l5,4l-5,4`, "muted", 1.5)] : []),
         svg("rect", { x, y, width: size, height: 26, rx: 13, style: `fill: color-mix(in srgb, ${tone} ${isNow ? 12 : 0}%, var(--rl-surface)); stroke: ${tone}; stroke-width: ${isNow ? 2 : 1}` }),
         svg("text", { x: x + size / 2, y: y + 17, "text-anchor": "middle", style: `fill: ${tone}; font: ${isNow ? 700 : 400} 12px var(--rl-sans)` }, text),
       ];
@@ -167,7 +163,7 @@ function draw(state, room, width) {
   }
   const below = drawTrails(trails, height, width);
   const parts = [
-    ...lanes.map((lane) => svg("path", { d: `M${xOf(lane)},${head}V${endOf(lane)}`, style: "stroke: var(--rl-line); stroke-width: 2" })),
+    ...lanes.map((lane) => stroke(`M${xOf(lane)},${head}V${endOf(lane)}`, "line", 2)),
     ...lanes.flatMap((lane) => laneHead(lane, xOf(lane), Math.min(pitch - 4, LANE_MAX), head, holds?.[lane])),
     ...shown.flatMap((row, at) => (row[3] === "crash" ? drawCrash(row[2], xOf(row[0]), yOf(at)) : drawRow(row, yOf(at), xOf, width, at === shown.length - 1 ? "latest" : ""))),
     ...next.flatMap((row, at) => drawRow(row, yOf(shown.length + at), xOf, width, "next")),

@@ -7,14 +7,13 @@
 // lost, category, event}. The player steps from one to the next; what is still to come is not drawn. A diagram that
 // is too long for its frame opens at the last step that is in sight. With `whole`, the frame grows to fit; on a phone, it scrolls.
 
-import { captionLine, condense, html, setSize, svg, useStyle } from "./dom.js";
+import { captionLine, html, setSize, svg } from "./dom.js";
 import { faultTone } from "./event-text.js";
-import { fit, format } from "./format.js";
-import { MESSAGES, messageSign, showLegend } from "./signs.js";
-import { columns, joinList, joinSentences, tr, trc, trn } from "./translate.js";
-
-useStyle("network.css");
-useStyle("figure.css");
+import { arrowHead, stroke } from "./figure.js";
+import { format } from "./format.js";
+import { BOLD, fit, legend, note, textWidth } from "./kit.js";
+import { MESSAGES, messageSign } from "./signs.js";
+import { joinList, joinSentences, tr, trc, trn } from "./translate.js";
 
 const TOP = 22; // px above the first arrow
 const ROW = 21; // px between two arrows that leave at the same time
@@ -22,8 +21,7 @@ const NARROW = 480; // px: below this width, a label may need a whole row
 const STEP = 24; // px for the usual time of travel
 const GAP = 40; // px for any silence
 const WORDS = 19; // px between a message that arrives and the next word at that host
-const LETTER = 7.6; // px of a letter on an arrow
-const LETTER_MIN = 5.5; // px: a label in a row of its own is condensed this far before it is cut off
+const CONDENSED = 0.75; // of its width: a label in a row of its own is condensed this far before it is cut off
 // The message category of each tone, for recordings that have no categories.
 const CATEGORY_BY_TONE = { request: "request", reply: "ok", data: "replication", error: "error", quiet: "ping" };
 
@@ -108,9 +106,10 @@ export default {
     const scroll = html("div", { class: "rl-timeline", tabindex: "0", role: "group", "aria-label": tr("Scrollable diagram") }, heads, picture);
     if (meta.whole) scroll.classList.add("rl-whole");
     const setCaption = captionLine(stage);
-    const legend = html("p", { class: "rl-net-legend rl-net-changing" });
+    const key = legend();
+    key.element.classList.add("rl-net-changing");
     stage.classList.add("rl-figure");
-    stage.append(scroll, legend);
+    stage.append(scroll, key.element);
 
     const left = () => (width >= NARROW ? 86 : 74);
     const xOf = (host) => {
@@ -126,12 +125,7 @@ export default {
       let from = 0;
       let how = "runs";
       const draw = (to) => {
-        if (how !== "down") {
-          parts.push(svg("path", {
-            d: `M${x},${from}V${to}`, "stroke-dasharray": how === "paused" ? "2 4" : null,
-            style: `stroke: var(--rl-${how === "paused" ? "amber" : "line"}); stroke-width: 2`,
-          }));
-        }
+        if (how !== "down") parts.push(stroke(`M${x},${from}V${to}`, how === "paused" ? "amber" : "line", 2, how === "paused"));
         from = to;
       };
       frames.slice(0, upto + 1).forEach(({ state }, at) => {
@@ -147,61 +141,54 @@ export default {
 
     // Words on a ground of their own: arrows and lines pass behind them.
     // On a narrow screen, a label that doesn't fit beside its mark goes above it.
-    function words(beside, whole, room, markY, current) {
+    function words(beside, whole, room, markY) {
       const ground = (x, y, long) => svg("rect", { x: x - 2, y: y - 11, width: long + 4, height: 14, style: "fill: var(--rl-surface)" });
-      if (width >= NARROW || columns(whole) * LETTER <= room) {
-        const text = fit(whole, room, LETTER);
-        const long = columns(text) * LETTER;
+      if (width >= NARROW || textWidth(whole, BOLD) <= room) {
+        const text = fit(whole, room, BOLD);
+        const long = textWidth(text, BOLD);
         return [ground(beside["text-anchor"] === "end" ? beside.x - long : beside.x, beside.y, long), svg("text", beside, text)];
       }
       const row = width - left() - 8;
       const y = markY - 10;
-      const label = svg("text", { ...beside, y, "text-anchor": "start" }, fit(whole, row, LETTER_MIN));
-      const long = condense(label, current ? "600 12px" : "12px", row);
+      const text = fit(whole, row / CONDENSED, BOLD);
+      const long = Math.min(textWidth(text, BOLD), row);
       const x = Math.max(left() + 4, Math.min(beside.x - long / 2, width - 4 - long));
-      label.setAttribute("x", String(x));
-      return [ground(x, y, long), label];
+      return [ground(x, y, long), svg("text", { ...beside, x, y, "text-anchor": "start", textLength: long < row ? null : row }, text)];
     }
 
     // A drawing and its words, which are laid over all drawings: a later arrow crosses out no earlier word.
     function arrow({ state }, at, current) {
       const y1 = line.sent.get(at);
-      const tone = `var(--rl-${toneOf(state)})`;
+      const tone = toneOf(state);
       const go = { onclick: () => { player.pause(); player.seek(at); }, class: "rl-pick" };
+      const look = { ...go, class: "rl-halo rl-pick", style: `fill: var(--rl-${tone}); ${current ? "font-weight: 600" : ""}` };
       if (state.kind === "event") {
         const x = state.source ? xOf(state.source) : left();
         const right = !state.source || x - left() < width - x;
         const room = right ? width - x - 20 : x - left() - 20;
         const sign = svg(
           "g", go,
-          state.source ? svg("circle", { cx: x, cy: y1, r: 4, style: `fill: ${tone}` })
-            : svg("path", { d: `M${left()},${y1}H${width - 8}`, "stroke-dasharray": "3 4", style: `stroke: ${tone}` }),
+          state.source ? svg("circle", { cx: x, cy: y1, r: 4, style: `fill: var(--rl-${tone})` })
+            : stroke(`M${left()},${y1}H${width - 8}`, tone, 1, true),
           svg("title", {}, sentence({ state })),
         );
         return [
           sign,
           ...words({
-            ...go, x: state.source ? x + (right ? 10 : -10) : left() + 2, y: state.source ? y1 + 4 : y1 - 4,
-            "text-anchor": right ? "start" : "end", class: "rl-halo rl-pick",
-            style: `fill: ${tone}; ${current ? "font-weight: 600" : ""}`,
-          }, state.text, room, y1, current),
+            ...look, x: state.source ? x + (right ? 10 : -10) : left() + 2, y: state.source ? y1 + 4 : y1 - 4,
+            "text-anchor": right ? "start" : "end",
+          }, state.text, room, y1),
         ];
       }
       const [x1, whole] = [xOf(state.source), xOf(state.target)];
       const there = state.delivered !== null;
       const x2 = there ? whole : x1 + (whole - x1) * 0.6;
       const y2 = there ? line.arrived.get(at) : y1 + STEP * 0.6;
-      const turn = Math.atan2(y2 - y1, x2 - x1);
-      const head = (by) => `${x2 - 9 * Math.cos(turn + by)},${y2 - 9 * Math.sin(turn + by)}`;
       const drawing = svg(
         "g", go,
         svg("path", { d: `M${x1},${y1}L${x2},${y2}`, style: "stroke: transparent; stroke-width: 14" }),
-        svg("path", {
-          d: `M${x1},${y1}L${x2},${y2}`, "stroke-dasharray": there ? null : "4 4",
-          style: `stroke: ${tone}; stroke-width: ${current ? 2.5 : 1.25}`,
-        }),
-        there ? svg("path", { d: `M${head(0.4)}L${x2},${y2}L${head(-0.4)}z`, style: `fill: ${tone}` })
-          : messageSign("lost", x2, y2),
+        stroke(`M${x1},${y1}L${x2},${y2}`, tone, current ? 2.5 : 1.25, !there),
+        there ? arrowHead(x2, y2, (180 * Math.atan2(y2 - y1, x2 - x1)) / Math.PI, tone) : messageSign("lost", x2, y2),
         categoryOf(state) in MESSAGES ? messageSign(categoryOf(state), x1, y1) : null, // TCP's own have no sign
         svg("title", {}, sentence({ state })),
       );
@@ -209,9 +196,8 @@ export default {
       return [
         drawing,
         ...words({
-          ...go, x: x1 + (x2 > x1 ? 11 : -11), y: y1 - 3, "text-anchor": x2 > x1 ? "start" : "end", class: "rl-halo rl-pick",
-          style: `fill: ${tone}; ${current ? "font-weight: 600" : ""}`,
-        }, state.text, x2 > x1 ? width - x1 - 14 : x1 - left() - 14, y1, current),
+          ...look, x: x1 + (x2 > x1 ? 11 : -11), y: y1 - 3, "text-anchor": x2 > x1 ? "start" : "end",
+        }, state.text, x2 > x1 ? width - x1 - 14 : x1 - left() - 14, y1),
       ];
     }
 
@@ -221,7 +207,8 @@ export default {
       if (width !== before) line = timeline(frames, width);
       const last = Math.max(line.sent.get(index), line.arrived.get(index) ?? 0);
       const shown = frames.slice(0, index + 1);
-      showLegend(legend, shown.flatMap(({ state }) => (state.kind === "message" ? [categoryOf(state), state.delivered === null && "lost"] : [])));
+      const present = shown.flatMap(({ state }) => (state.kind === "message" ? [categoryOf(state), state.delivered === null && "lost"] : []));
+      key.show(Object.keys(MESSAGES).filter((category) => present.includes(category)).map((category) => [MESSAGES[category].name(), messageSign(category)]));
       const arrows = shown.map((one, at) => arrow(one, at, at === index));
       // The clock where something begins, and how much later what follows is.
       const times = [];
@@ -234,7 +221,7 @@ export default {
         if (fresh) begun = state.sent;
         above = y;
         const text = fresh ? clock(state.sent) : `+${format.seconds(state.sent - begun)}`;
-        times.push(svg("text", { x: left() - 10, y: y + 4, "text-anchor": "end", class: fresh ? null : "rl-small" }, text),
+        times.push(note(left() - 10, y + 4, text, fresh ? "ink" : "muted", "end"),
           svg("path", { class: "rl-strip-axis", d: `M${left() - 6},${y}h5` }));
       });
       heads.replaceChildren(...meta.hosts.map((host) => {
@@ -253,7 +240,7 @@ export default {
         ...meta.hosts.flatMap((host) => life(host, index)),
         ...line.gaps.filter(({ y }) => y < last).flatMap(({ y, passed }) => [
           svg("rect", { x: left(), y: y - 7, width: width - left() - 8, height: 14, style: "fill: var(--rl-surface)" }),
-          svg("text", { x: left() - 10, y: y + 4, "text-anchor": "end", class: "rl-small rl-inside", style: "font-style: italic" }, `⋮ ${format.seconds(passed)}`),
+          note(left() - 10, y + 4, `⋮ ${format.seconds(passed)}`, "muted", "end"),
         ]),
         ...times,
         ...arrows.map(([drawing]) => drawing),

@@ -7,12 +7,11 @@
 // and `answers`, the texts to show in place of states and answers, and `story`, a caption for each state.
 
 import { html, svg } from "./dom.js";
-import { figure } from "./figure.js";
-import { fit } from "./format.js";
-import { columns, joinList, joinSentences, tr, trc } from "./translate.js";
+import { arrowHead, figure, stroke } from "./figure.js";
+import { BOLD, fit, note, textWidth } from "./kit.js";
+import { joinList, joinSentences, tr, trc } from "./translate.js";
 
 const LINE = 14; // px between two lines of text
-const LETTER = 6.7; // px
 const GAP = 30; // px between two states; more where words need it
 const LINES = 8; // of an answer's words, at most
 // What a line never breaks inside, with the space before it: a word, or a Chinese character, with its punctuation.
@@ -55,18 +54,17 @@ export default {
 
     // Words in as many lines as they need; the last one that there is room for is cut.
     function lines(text, room, most) {
-      const letters = Math.max(Math.floor(room / LETTER), 3);
       const found = [""];
       for (const word of text.match(UNBREAKABLE).filter(Boolean)) {
         const longer = found.at(-1) + word;
-        if (columns(longer) <= letters || !found.at(-1) || found.length === most) found[found.length - 1] = longer;
+        if (textWidth(longer) <= room || !found.at(-1) || found.length === most) found[found.length - 1] = longer;
         else found.push(word.trimStart());
       }
-      return found.map((line) => fit(line, room + 12, LETTER));
+      return found.map((line) => fit(line, room + 12));
     }
 
     const label = (found, x, y, anchor, color) => found.map((text, line) => svg("text", {
-      x, y: y + LINE * line, "text-anchor": anchor, class: "rl-halo", style: `fill: ${color}`,
+      x, y: y + LINE * line, "text-anchor": anchor, class: "rl-halo", style: `fill: var(--rl-${color})`,
     }, text));
 
     function draw(frame, index, width) {
@@ -108,7 +106,7 @@ export default {
       // A state is as high as its words; the gap under it has room for the words on its arrows.
       const saying = states.map((name) => lines(says[name] ?? "", boxWidth - 12, 6));
       const titles = states.map((state) => shown(meta.names, state))
-        .map((name) => (columns(name) * 8 > boxWidth ? name.replace(/^(.+?[-_])/, "$1\n").split("\n") : [name]));
+        .map((name) => (textWidth(name, BOLD.replace("12px", "13px")) > boxWidth - 8 ? name.replace(/^(.+?[-_])/, "$1\n").split("\n") : [name]));
       const textHeights = saying.map((found, place) => LINE * titles[place].length + (found[0] ? 13 + LINE * found.length : 18));
       const heights = states.map((name, place) => Math.max(textHeights[place], span(name, true) + 30, span(name, false) + 30));
       const onward = (name) => lines(words(edges.filter(([state, , target]) => state === name && at(target) === at(name) + 1)), (rails(false).length ? railAt(false, rails(false).length - 1) : width) - spine - 18, 5);
@@ -128,10 +126,9 @@ export default {
       const walked = new Set(frames.slice(0, index + 1).map(({ state }) => `${state.before}/${state.answer}`));
       const visited = new Set(frames.slice(0, index + 1).map(({ state }) => state.state));
       const here = frame.state.state;
-      const tone = (group) => (group.some(([state, answer]) => walked.has(`${state}/${answer}`)) ? "var(--rl-blue)" : "var(--rl-muted)");
-      const thick = (group) => (tone(group) === "var(--rl-blue)" ? 2.25 : 1.25);
+      const tone = (group) => (group.some(([state, answer]) => walked.has(`${state}/${answer}`)) ? "blue" : "muted");
+      const track = (d, group) => stroke(d, tone(group), tone(group) === "blue" ? 2.25 : 1.25);
       const parts = [];
-      const head = (px, py, turn, color) => svg("path", { d: "M0,0L-8,-4L-8,4z", transform: `translate(${px},${py}) rotate(${turn})`, style: `fill: ${color}` });
 
       // Straight down.
       states.forEach((name, place) => {
@@ -140,8 +137,8 @@ export default {
         if (!group.length) return;
         const [cx, y1, y2] = [spine, top(name) + heights[place], top(next)];
         parts.push(
-          svg("path", { d: `M${cx},${y1}V${y2 - 6}`, style: `stroke: ${tone(group)}; stroke-width: ${thick(group)}` }),
-          head(cx, y2 - 1, 90, tone(group)),
+          track(`M${cx},${y1}V${y2 - 6}`, group),
+          arrowHead(cx, y2 - 1, 90, tone(group)),
         );
         const text = onward(name);
         parts.push(...label(text, cx + 9, (y1 + overhang(name, [false]) + y2) / 2 + 11 - (LINE / 2) * text.length, "start", tone(group)));
@@ -157,14 +154,14 @@ export default {
           const sources = [...new Set(group.map(([state]) => state))];
           const far = sources.reduce((one, two) => (Math.abs(at(two) - at(target)) > Math.abs(at(one) - at(target)) ? two : one));
           parts.push(
-            svg("path", { d: `M${rail},${portAt(far, back, target).y}V${end}H${side + (back ? -7 : 7)}`, style: `fill: none; stroke: ${tone(group)}; stroke-width: ${thick(group)}` }),
-            head(side + (back ? -1 : 1), end, back ? 0 : 180, tone(group)),
+            track(`M${rail},${portAt(far, back, target).y}V${end}H${side + (back ? -7 : 7)}`, group),
+            arrowHead(side + (back ? -1 : 1), end, back ? 0 : 180, tone(group)),
           );
           for (const source of sources) {
             const mine = group.filter(([state]) => state === source);
             const { text, y } = portAt(source, back, target);
             parts.push(
-              svg("path", { d: `M${side},${y}H${rail}`, style: `stroke: ${tone(mine)}; stroke-width: ${thick(mine)}` }),
+              track(`M${side},${y}H${rail}`, mine),
               ...label(text.slice(0, 1), back ? side - 6 : side + 6, y - 4, back ? "end" : "start", tone(mine)),
               ...label(text.slice(1), back ? side - 6 : side + 6, y + LINE, back ? "end" : "start", tone(mine)),
             );
@@ -185,9 +182,7 @@ export default {
           ...titles[place].map((text, line) => svg("text", {
             x: x + boxWidth / 2, y: textTop + (says[name] ? 17 : 21) + LINE * line, "text-anchor": "middle", style: "font-size: 13px; font-weight: 600",
           }, text)),
-          ...saying[place].map((text, line) => svg("text", {
-            x: x + boxWidth / 2, y: textTop + 19 + LINE * (titles[place].length + line), "text-anchor": "middle", class: "rl-small rl-inside",
-          }, text)),
+          ...saying[place].map((text, line) => note(x + boxWidth / 2, textTop + 19 + LINE * (titles[place].length + line), text, "muted", "middle")),
         );
       }
       const height = tops.at(-1) + heights.at(-1) + overhang(states.at(-1)) + 4;

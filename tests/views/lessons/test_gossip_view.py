@@ -194,3 +194,9 @@ def test_page_shows_each_nodes_knowledge_of_the_others(show):
     assert sum("FAIL (broadcast)" in one for one in titles()) == 5
     seek(0)
     assert aria_label().startswith("6 nodes, timeout 2 s, gossip is trusted.")
+
+
+def test_reference_rate_follows_the_size_of_the_cluster():
+    view = GossipView(3, 5.0)
+    view.add()
+    assert view.recording.meta["most"] == GossipView(4, 5.0).recording.meta["most"]

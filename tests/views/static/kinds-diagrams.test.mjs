@@ -44,7 +44,7 @@ test("arrows run down from sender to receiver, and a lost one ends on the way", 
 test("a silence is shortened and restarts the clock, and only the past is drawn", async () => {
   const view = await mount("spacetime", EXCHANGE, { index: 3, meta: { ...HOSTS, roles: { "redis-1": "master" }, story: [[1, "Early."], [3, "Now."], [4, "Late."]] } });
   deepEqual(view.texts(), ["⋮ 1.98 s", "5.000 s", "+10 ms", "7.000 s", "+10 ms", "GET", "+OK", "pause", "PING"]);
-  deepEqual([view.caption, view.texts("text[style*='600']"), view.texts("[class=rl-small]")], ["Now.", ["PING"], ["+10 ms", "+10 ms"]]);
+  deepEqual([view.caption, view.texts("text[style*='600']"), view.texts("text[data-tone=ink]")], ["Now.", ["PING"], ["5.000 s", "7.000 s"]]);
   match(view.description, /^2 hosts: client, redis-1 \(master\)\. Step 4 of 7\./);
   deepEqual(view.texts(".rl-net-legend span"), ["request", "reply", "lost"]);
   deepEqual(view.seek(0).texts(".rl-net-legend span"), ["request"]);
@@ -68,7 +68,7 @@ test("a tall diagram opens at the last step in sight, and then scrolls to the cu
   view.seek(6);
   equal(scroll.scrollTop, y - 5);
   view.seek(0);
-  ok(scroll.scrollTop < 22);
+  assertRising(scroll.scrollTop, boxOf(view.find("GET")).y);
 }));
 
 const MACHINE = {
@@ -104,18 +104,18 @@ test("transitions go back on the left and skip ahead on the right, with all of t
   assertRising(idle.bottom, at(/^a timer/).y, asking.top, at("asking").y, at(/^Asks/).y, at(/replies$/).y, asking.bottom, at(/^yes, or/).y, voting.top, at("won").y, done.top);
   for (const text of ["no", "again", /^nobody/, /over$/]) assertRising(at(text).right, idle.left);
   assertRising(idle.right, at("forced").left);
-  for (const text of view.all(".rl-inside").filter(({ textContent }) => textContent)) assertRising(asking.left, boxOf(text).left, boxOf(text).right, asking.right);
+  for (const text of view.all("text[data-tone]").filter(({ textContent }) => textContent)) assertRising(asking.left, boxOf(text).left, boxOf(text).right, asking.right);
   for (const words of [MACHINE.says.asking, MACHINE.edges[5][1]]) ok(view.texts().join(" ").includes(words), words);
   const rowOf = (/** @type {number} */ y) => [idle, asking, voting, done].findIndex(({ top, bottom }) => y >= top - 2 && y <= bottom);
   const sideOf = (/** @type {number} */ x) => (x < idle.left ? "left" : x > idle.right ? "right" : "top");
   deepEqual(view.all("path[transform]").map((head) => numbersIn(head, "transform")).map(([x, y, turn]) => `${rowOf(y)} ${sideOf(x)} ${turn}`), ["1 top 90", "2 top 90", "3 top 90", "0 left 0", "1 left 0", "3 right 180"]);
-  deepEqual(view.all("path[style*='fill: none']").map((rail) => numbersIn(rail)).map(([x, from, to, end]) => `${sideOf(x)} ${rowOf(from)} ${rowOf(to)} ${sideOf(end)}`), ["left 2 0 left", "left 3 1 left", "right 0 3 right"]);
-  equal(idle.width, width === 900 ? 280 : 128);
-  assertNear(numbersIn(view.one("path[transform]"), "transform")[0], width === 900 ? idle.x : idle.left + 16);
-  for (const rail of view.all("path[style*='fill: none']")) assertRising(0, numbersIn(rail)[0], width);
+  const rails = view.all("path[d*=V][d*=H]").map((rail) => numbersIn(rail));
+  deepEqual(rails.map(([x, from, to, end]) => `${sideOf(x)} ${rowOf(from)} ${rowOf(to)} ${sideOf(end)}`), ["left 2 0 left", "left 3 1 left", "right 0 3 right"]);
+  assertRising(idle.left, numbersIn(view.one("path[transform]"), "transform")[0], idle.right);
+  for (const [x] of rails) assertRising(0, x, width);
   for (const text of ["no", "again", "forced"]) {
-    const { x, bottom } = at(text);
-    ok(view.all("path").some((line) => /^M[^A-Z]+H[^A-Z]+$/.test(line.getAttribute("d")) && numbersIn(line)[1] === bottom + 4 && (x - numbersIn(line)[0]) * (x - numbersIn(line)[2]) < 0), `"${text}" is on its line`);
+    const { x, bottom, height } = at(text);
+    ok(view.all("path").some((line) => /^M[^A-Z]+H[^A-Z]+$/.test(line.getAttribute("d")) && Math.abs(numbersIn(line)[1] - bottom - height / 2) <= height / 2 && (x - numbersIn(line)[0]) * (x - numbersIn(line)[2]) < 0), `"${text}" is on its line`);
   }
   assertLegible(view.one("svg"));
 }));
@@ -130,7 +130,7 @@ test("a sequence diagram shows what each lane holds, the latest step in bold, an
   deepEqual([view.texts("text[style*='700']"), view.all("[stroke-dasharray]").length, view.all("path[style*='2.5']").length], [["SET"], 1, 1]);
   const x = (/** @type {string} */ text) => boxOf(view.find(text)).x;
   assertRising(x(heads[0]), x("GET"), x("waits"), x("SET"), x(heads[4]));
-  assertNear(x("waits"), x("v1"), 8);
+  assertRising(boxOf(view.find("waits")).left, x("v1"), boxOf(view.find("waits")).right);
   assertLegible(view.one("svg"));
 }));
 
@@ -158,12 +158,21 @@ const RING = { nodes: [ringNode("A", 750), ringNode("B", 250)], before: [], owne
 const MOVED = { ring: 250, modulo: 600, from: ["C"], to: ["A"] };
 /** @type {Helper} */
 const ring = (state, options) => mount("ring", [{ ...RING, ...state }], { meta: ringMeta(), ...options });
-/** @type {Helper} The eighths of the circle at which a path's arcs begin and end, and whether each takes the long way. */
-function arcsOf(view, title) {
-  const center = boxOf(view.one("circle")).width / 2 + 44;
-  const eighth = (/** @type {number} */ x, /** @type {number} */ y) => (Math.round((4 * Math.atan2(x - center, center - y)) / Math.PI) + 8) % 8;
-  return view.titled(title).map((/** @type {any} */ path) => numbersIn(path)).map((/** @type {number[]} */ d) => `${eighth(d[0], d[1])}-${eighth(d[d.length - 2], d[d.length - 1])}${d[5] ? " long" : ""}`);
+/** @type {Helper} The eighths of the circle that a path's arcs pass through, clockwise. */
+function eighthsOf(view, path) {
+  const center = Number(view.one("circle").getAttribute("cx"));
+  const steps = path.getAttribute("d").match(/[MLA][^MLA]*/g);
+  ok(steps.every((/** @type {string} */ step) => step[0] !== "A" || step.includes(" 0 0 1 ")), "arcs run clockwise");
+  return steps.map((/** @type {string} */ step) => step.slice(1).split(/[ ,]/).slice(-2).map(Number))
+    .map((/** @type {number[]} */ [x, y]) => (Math.round((4 * Math.atan2(x - center, center - y)) / Math.PI) + 8) % 8).join("-");
 }
+/** @type {Helper} */
+const arcsOf = (view, title) => view.titled(title).map((/** @type {any} */ path) => eighthsOf(view, path));
+/** @type {Helper} Each bar's name, its length in percent of its track, and its label. */
+const barsOf = (view) => view.all(".rl-lane").map((/** @type {any} */ lane) => {
+  const [track, bar] = within(lane, "rect").map(boxOf);
+  return `${lane.dataset.name} ${Math.round((100 * bar.width) / track.width)} ${within(lane, "text")[1].textContent}`;
+});
 
 test("the ring's caption says what changed, and where the keys went", () => each([
   [{}, /^A and B share the keys\. On the ring/], [{ nodes: [ringNode("A", 1000)] }, /^A has all the keys/],
@@ -178,26 +187,36 @@ test("the ring's caption says what changed, and where the keys went", () => each
 
 test("a node owns the arc before its point, and a removed node's arc and keys are marked", () => each([[320], [900]], async (width) => {
   const view = await ring({ step: "remove C", moved: MOVED, before: [..."ABC"].map((name) => [name, name]), ring_moved: [2], modulo_moved: [1] }, { width });
-  deepEqual([arcsOf(view, "the keys of"), arcsOf(view, "changed owner")], [["3-1 long", "1-3"], ["3-5"]]);
+  deepEqual([arcsOf(view, "the keys of"), arcsOf(view, "changed owner")], [["3-6-1", "1-2-3"], ["3-4-5"]]);
   deepEqual(view.texts("circle[style*='stroke: var(--rl-red)'] title"), ["C is gone", "k4: hash 2,147,483,648, on A, moved", "k2: on B, moved"]);
-  deepEqual([view.texts("g text").slice(1), colorOf(view.one(".rl-big"))], [["C", "A", "B", "k0", ...(width === 900 ? ["k2"] : []), "k4", "25.0%", "of the keys moved"], "red"]);
-  const [track, ...bars] = view.all("rect").slice(0, 1).concat(view.all(".rl-ease")).map(boxOf);
-  deepEqual(bars.map((/** @type {any} */ bar) => Math.round((100 * bar.width) / track.width)), [25, 60, 75, 25]);
-  deepEqual([view.titled("fair share").length, view.texts("svg > text").filter((/** @type {string} */ text) => text.endsWith("%"))], [2, ["25.0%", "60.0%", "75.0%", "25.0%"]]);
-  const circle = boxOf(view.one("circle"));
-  equal(circle.width, width === 900 ? 212 : 168);
-  assertNear(width === 900 ? circle.left - 44 : circle.x, width === 900 ? width - boxOf(view.find("75.0%")).right : width / 2); // centered
+  deepEqual([view.one(".rl-big").textContent, colorOf(view.one(".rl-big")), view.titled("fair share").length], ["25.0%", "red", 2]);
+  deepEqual(barsOf(view), ["A 75 75.0%", "B 25 25.0%", "hash ring 25 25.0%", "modulo 60 60.0%"]);
+  const [circle, track] = [boxOf(view.one("circle")), boxOf(view.one("rect"))];
+  assertNear(numbersIn(view.titled("fair share")[0])[0], Number(view.one("rect").getAttribute("x")) + track.width / 2);
   ok(width === 900 ? track.left > circle.right : track.top > circle.bottom);
   assertRising(boxOf(view.find("C")).right, boxOf(view.titled("C is gone")[0]).left, circle.x, boxOf(view.one(".rl-drag")).x, boxOf(view.find("A")).left);
   if (width === 900) assertRising(circle.x, boxOf(view.find("k2")).right, boxOf(view.titled("k2: hash")[0]).left);
   assertLegible(view.one("svg"));
 }));
 
+test("a simple opening shows only which keys moved, and who keeps theirs", () => each([[320], [900]], async (width) => {
+  const before = [..."ABC"].map((name) => [name, name]);
+  const options = { width, opening: { isSimple: true } };
+  const view = await ring({ step: "remove C", moved: MOVED, before, ring_moved: [2] }, options);
+  deepEqual(barsOf(view), ["hash ring 25 25.0%", "modulo 60 60.0%"]);
+  deepEqual(view.texts().filter((/** @type {string} */ text) => /k\d|keep|gone|mod /.test(text)), ["C is gone. Which keys move?", "A and B keep all of theirs"]);
+  deepEqual(view.texts(".rl-net-legend span"), ["one of 3 example keys", "moved"]);
+  assertLegible(view.one("svg"));
+  view.press("Add a node");
+  equal(view.find(/keep/), undefined);
+  const calm = await ring({}, options);
+  deepEqual([calm.texts(), calm.texts(".rl-net-legend span")], [["A", "B"], ["one of 3 example keys"]]);
+}));
+
 test("a ring that hasn't changed counts its points, which can be dragged only if they are few", async () => {
   const view = await ring({ nodes: [ringNode("A", 1000, "many")] }, { pick() {} });
-  deepEqual([view.all(".rl-drag").length, view.one(".rl-tools").hidden, view.texts("button"), view.all("g path").length], [0, true, ["Reset"], 3]);
-  deepEqual([Boolean(view.find("17 points")), view.values(".rl-ease", "width").slice(0, 2), view.texts().filter((/** @type {string} */ text) => text === "–").length], [true, ["0", "0"], 2]);
-  equal(view.titled("the keys of A")[0].getAttribute("d").split("A").length, 3, "a whole circle takes two arcs");
+  deepEqual([view.all(".rl-drag").length, view.one(".rl-tools").hidden, view.texts("button"), numbersIn(view.one("path[style*=surface]")).length], [0, true, ["Reset"], 17 * 4]);
+  deepEqual([Boolean(view.find("17 points")), barsOf(view), arcsOf(view, "the keys of A")], [true, ["A 100 100.0%"], ["4-0-4"]]);
 });
 
 test("a reader can add, move and remove nodes, and undo it all", async () => {
@@ -257,6 +276,11 @@ test("gossip says who is frozen, suspected, failed or still unknown", () => each
   equal(view.texts(".rl-net-legend span").join(" ").replace("?", ""), legend);
 }));
 
+test("a cluster that has doubled counts its nodes and connections, until one freezes", () => each([
+  [{}, /^All 3 nodes know each other, which takes 6 connections\.$/], [{ how: ["-p.", "p-p", ".p-"] }, /^The cluster has grown to 3 nodes/],
+  [{ silent: [0] }, /^n1 is frozen/], [{ how: ["-ps", "p-p", "pp-"] }, /suspect n3/],
+], async (state, caption) => match((await gossip(state, { meta: { ...GOSSIP, founders: 1 } })).caption, caption)));
+
 test("a cell of the matrix has the age and the source of a node's news", () => each([
   [{}, "n1's view of n2: latest PONG 0.5 s ago, received directly", "0", "blue"], [{}, "n1's view of n3: .*gossip", "1", "violet"], [{}, "n2's view of n1", "2", "blue"], [{}, "n2's view of n3", "2", "amber"],
   [{}, "n3's view of n1: no PONG yet", "", undefined], [{}, "n1 itself", "", "line"], [{ silent: [0] }, "n1's view of n2", "", "panel"],
@@ -276,22 +300,38 @@ test("gossip draws unanswered pings dashed, marks past events, and opens a node'
   deepEqual(view.titled(/^n\d to /).map((/** @type {any} */ it) => [it.textContent, /dasharray/.test(it.innerHTML)]), [
     ["n2 to n3: PING, answered (to a random node)", false], ["n2 to n1: PING, unanswered (no PONG for half a timeout)", true], ["n3 to n2: FAIL (broadcast)", false],
   ]);
-  deepEqual([view.texts("svg > path > title"), view.texts("svg > text[style^='fill']").slice(2)], [["n3 joins", "n1 freezes", "n1: FAIL"], ["n3 joins", "n1: FAIL"]]);
+  deepEqual([view.texts("svg > path > title"), view.texts("svg > text:is([data-tone=teal], [data-tone=red])")], [["n3 joins", "n1 freezes", "n1: FAIL"], ["n3 joins", "n1: FAIL"]]);
   deepEqual(view.texts(".rl-net-legend span").slice(0, 3), ["random PING", "overdue PING", "broadcast"]);
   match(view.description, /gossip is trusted.* 1 of the 6 latest PONGs .* sends 1\.5 messages per second\.$/);
   view.all(".rl-pick").forEach(click);
   deepEqual(picks, ["n1 paused", "n2 running", "n3 running"]);
   const [node, cell] = [boxOf(view.all("g > circle")[1]), boxOf(view.titled("n1 itself")[0].children[1])];
   ok(width === 900 ? cell.left > node.right : cell.top > node.bottom);
-  deepEqual([view.texts("g > text").slice(-5), view.one("svg > path").getAttribute("d").split("M").length], [["500 nodes", "249,500", "250 nodes", "62,250", "↑ 3 nodes: 6"], 4]);
+  deepEqual([barsOf(view), view.one("svg > path").getAttribute("d").split("M").length], [[], 4]);
   const [heading, key] = [boxOf(view.find(/^Messages per/)), boxOf(view.find(/^average before/))];
   equal(key.y === heading.y, width === 900);
-  assertRising(key.bottom, boxOf(view.find("n3 joins")).top, key.bottom + 20);
-  deepEqual(view.all("g > rect").slice(-3).map((/** @type {any} */ square) => [boxOf(square).width, /fill: var/.test(square.getAttribute("style"))]), [[150, false], [75, false], [0.9, true]]);
-  assertRising(node.right, boxOf(view.find("500 nodes")).left);
-  deepEqual(view.all(".rl-curve").map((/** @type {any} */ line) => numbersIn(line).length), [2, 2]);
+  assertRising(key.bottom, boxOf(view.find("n3 joins")).top);
+  const flags = view.titled(/^n\d:? (joins|freezes|FAIL)$/).filter((/** @type {any} */ it) => it.localName === "path").map((/** @type {any} */ flag) => numbersIn(flag));
+  const [end, rate] = numbersIn(view.all("svg > path[style*=violet]").at(-1));
+  const [zero, most] = numbersIn(view.one("svg > path[stroke-dasharray]"));
+  flags.forEach((/** @type {number[]} */ [x], /** @type {number} */ at) => assertNear((10 * (x - zero)) / (end - zero), events[at].time, 0.05));
+  assertNear((flags[0][2] - rate) / (flags[0][2] - most), CALM.rate / GOSSIP.most, 0.02);
   assertLegible(view.one("svg"));
   deepEqual([view.seek(0).texts(".rl-net-legend span"), /messages per second/.test(view.description)], [["direct", "gossip", "overdue"], false]);
+}));
+
+test("a simple opening has only the mesh, and its connections beside those of larger clusters", () => each([[300], [900]], async (width) => {
+  const opening = { isSimple: true };
+  const view = await gossip({ how: ["-p.", "s-g", ".p-"], sent: [[0, 1, "r", true]] }, { width, opening });
+  const bars = barsOf(view).map((/** @type {string} */ bar) => bar.split(" "));
+  deepEqual(bars.map((/** @type {string[]} */ [nodes, , , links]) => `${nodes}: ${links}`), ["3: 4", "100: 9,900", "200: 39,800", "400: 159,600"]);
+  [0, 6, 25, 100].forEach((percent, at) => assertNear(Number(bars[at][2]), percent, 1));
+  deepEqual([view.titled(/PING|itself/), view.find(/^Messages per/), view.one(".rl-net-legend").hidden], [[], undefined, true]);
+  assertLegible(view.one("svg"));
+  opening.isSimple = false;
+  view.seek(1);
+  deepEqual([view.titled(/PING|itself/).length, barsOf(view).length, view.one(".rl-net-legend").hidden], [4, 4, false]);
+  assertLegible(view.one("svg"));
 }));
 
 test("a wrong password shows only once the replica has to log in again", () => each([[340, "1"], [900, "1. server password"]], async (width, label) => {
@@ -306,7 +346,7 @@ test("a wrong password shows only once the replica has to log in again", () => e
   ], (index, caption, verdict, statuses, warning, flags) => {
     match(view.seek(index).caption, caption);
     deepEqual([view.verdict, lines(view.picture.nodes, "status", "tone").join("|"), view.texts(".rl-logins-link text[data-tone]")], [verdict, statuses, warning]);
-    const timeOf = (/** @type {number} */ x) => Math.round((4 * (x - 12)) / (width - 24));
+    const timeOf = (/** @type {number} */ x) => Math.round((4 * x) / width);
     deepEqual([view.all(".rl-logins-flag").map((flag) => timeOf(numbersIn(flag)[0])), timeOf(boxOf(view.one(".rl-logins-session")).right)], [flags, Math.min(index, 2)]);
     equal(within(view.stage.lastChild, ".rl-net-badge").length, states[index].refused);
     for (const tones of [view.values(".rl-logins-link", "data-tone"), view.values(".rl-logins-link g", "data-tone"), lines(view.picture.links, "tone")]) deepEqual(tones.map((tone) => tone !== "red"), states[index].up);
@@ -319,9 +359,9 @@ test("a wrong password shows only once the replica has to log in again", () => e
   deepEqual([view.texts(".rl-logins-link text").slice(0, 2), view.values(".rl-logins-link text:not([data-tone])", "text-anchor")], [[label, "2. masterauth"], ["end", "middle", "start", "middle", "end"]]);
 }));
 
-test("a looked-up key leads clockwise to the next point, past zero if it has to", () => each([[2 * EIGHTH, 3 * EIGHTH, 0], [4 * EIGHTH, EIGHTH, 1], [EIGHTH, EIGHTH, 0]], async (hash, point, isLongWay) => {
+test("a looked-up key leads clockwise to the next point, past zero if it has to", () => each([[EIGHTH, 3 * EIGHTH, "1-1-2-3-3"], [3 * EIGHTH, EIGHTH, "3-3-6-1-1"], [EIGHTH, EIGHTH, "1-1-1-1-1"]], async (hash, point, route) => {
   const view = await ring({ looked: { key: "k", hash, point, node: "A", modulo: "B" } });
-  match(view.one("g path[style*='fill: none; stroke: var(--rl-ink)']").getAttribute("d"), new RegExp(`^[^A]*A\\S+ 0 ${isLongWay} 1 [^A]*$`));
+  equal(eighthsOf(view, view.one("path[d*=A][style*=ink]")), route);
   ok(view.find("k → A"));
 }));
 
@@ -338,19 +378,21 @@ test("a new node gets a color of its own, and the widest arc wherever that is", 
   deepEqual(view.all(".rl-drag").map((/** @type {any} */ point) => `${point.getAttribute("aria-valuenow")} ${colorOf(point, "stroke")}`), ["13 blue", "50 teal", "88 amber"]);
 });
 
-test("a machine without side arrows uses the whole width of a phone, and breaks a long name", () => each([[260, ["wait_", "for_the_promotion_of_a_replica"]], [900, ["wait_for_the_promotion_of_a_replica"]]], async (width, title) => {
-  const states = ["start", "wait_for_the_promotion_of_a_replica"];
+test("a machine without side arrows uses the whole width of a phone, and breaks a long name", () => each([[260, "wait_for_the_promotion_of_a_replica_of_the_master", 2], [900, "wait_for_it", 1]], async (width, name, rows) => {
+  const states = ["start", name];
   const view = await mount("states", [{ state: "start", time: 0 }], { width, meta: { states, says: {}, edges: [[states[0], "the timer fires after a while", states[1]]], story: { start: "A story." } } });
-  deepEqual([view.texts(), view.caption, boxOf(view.one("rect")).width], [["the timer fires after a while", "start", ...title], "A story.", width === 900 ? 280 : 240]);
+  const title = view.texts("text[style*='600']").slice(1);
+  deepEqual([title.join(""), title.length, view.caption], [name, rows, "A story."]);
+  equal(boxOf(view.one("rect")).width > 0.8 * width, width === 260);
   assertLegible(view.one("svg"));
 }));
 
-test("a small picture of a large cluster numbers its columns, and leaves out the larger clusters", async () => {
+test("a small picture of a large cluster numbers its columns", async () => {
   const names = Array.from({ length: 10 }, (_, at) => `n${at}`);
   const state = { ...CALM, how: names.map((_, at) => `${"p".repeat(at)}-`.padEnd(10, "p")), ages: Array(10).fill(Array(10).fill(0)), trusts: false };
   const view = await mount("gossip", [state], { width: 280, meta: { ...GOSSIP, names } });
-  deepEqual([Boolean(view.find("9")), view.find("500 nodes"), view.one(".rl-pick")], [true, undefined, undefined]);
-  assertNear(boxOf(view.one("g > circle")).x, 140);
+  deepEqual([Boolean(view.find("9")), view.one(".rl-pick")], [true, undefined]);
+  assertNear(boxOf(view.one("g > circle")).x, 280 / 2);
   match(view.description, /gossip is not trusted/);
   assertLegible(view.one("svg"));
 });
