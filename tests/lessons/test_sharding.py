@@ -115,7 +115,7 @@ def test_only_modulo_and_jump_move_keys_between_old_nodes():
 
 
 @pytest.mark.end_to_end
-@pytest.mark.parametrize(("lesson", "seconds"), [(ring_proxy, 8.5), (failing_shards, 10.5)])
+@pytest.mark.parametrize(("lesson", "seconds"), [(ring_proxy, 8.5), (failing_shards, 9)])
 def test_proxy_animation_covers_the_whole_story(lesson, seconds):
     frames = lesson.opening_view(7).recording.frames
     assert frames[-1].time - frames[0].time == pytest.approx(seconds, abs=0.3)
@@ -139,20 +139,11 @@ def test_default_hash_spreads_the_load_of_a_client_unevenly():
 
 
 @pytest.mark.end_to_end
-def test_failing_shard_opens_while_it_is_ejected_and_ends_with_the_stranded_writes():
+def test_failing_shard_opens_with_a_stale_read_and_the_new_value_stranded():
     recording = failing_shards.opening_view(7).recording
-    shard = recording.frames[recording.meta["open"]].state["shards"][1]
-    assert (shard["name"], shard["state"], shard["ejected"]) == ("redis-2", "killed", ["proxy-1"])
-    followed = recording.frames[recording.meta["open"]].state["followed"]
-    assert (followed["color"]["redis-1"], followed["order"]["redis-3"]) == (
-        {"value": "blue"},
-        {"value": "paid"},
-    )
-    result = recording.frames[-1].state["result"]
-    assert result["text"].endswith(
-        f"{result['lost']} acknowledged writes were lost."
-        " They went to a shard where the proxy no longer looks."
-    )
+    state = recording.frames[recording.meta["open"]].state
+    assert state["read"] == ["color", "red"]
+    assert [copy["value"] for copy in state["followed"]["color"].values()] == ["blue", "red", None]
 
 
 def test_hashes_that_the_text_warns_about_clump_the_keys():

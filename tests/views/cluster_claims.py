@@ -251,6 +251,10 @@ RING = {
 }
 
 GOSSIP = {
+    "has grown to # nodes": lambda f, count: len(f.view.bus.nodes) == count,
+    "which takes # connections": lambda f, count: (
+        sum(sum(node.knows) - 1 for node in f.view.bus.nodes) == count
+    ),
     "every running node to hear about (n\\d+)": lambda f, name: all(opinions(f, name, "knows")),
     "All # nodes know each other": lambda f, count: len(f.view.bus.nodes) == count,
     "hasn't heard about for ([\\d.]+) (m?s)": lambda f, time, unit: is_close(

@@ -6,7 +6,7 @@ import { changed, event, framesOf, linksOf, load, statuses } from "./harness.mjs
 
 const { clusterNetwork, keysAt } = await load("cluster-model.js");
 const { sentinelNetwork, stateAt, totalOutage } = await load("sentinel-model.js");
-const { grownHoldings, masterOf, poolChange, proxyNetwork, sentinelOpinions } = await load("proxy-model.js");
+const { masterOf, poolChange, proxyNetwork, sentinelOpinions } = await load("proxy-model.js");
 const { outagesOf, replicationNetwork, replicationTraffic, withDamage } = await load("replication-model.js");
 const { readerTraffic, withFollowedKey } = await load("replication-readers.js");
 const { linkSet } = await load("network-links.js");
@@ -179,9 +179,6 @@ test("the journal tells what happened to a shard, and a Sentinel withdraws only 
     ["-sdown", "slave a", everything], ["-odown", "slave a", everything], ["+sdown", "slave a", everything], ["pause", "", everything],
   ];
   assert.deepEqual(cases.map(after), cases.map((each) => each[2]));
-  const holdings = { lanes: { m: [[1, 2, 4, "held", 0]] } };
-  const next = { holdings: { lanes: { m: [[0, 9, 4, "held", 0], [1, 9, 4, "held", 1], [1, 3, 4, "held", 0]] } } };
-  assert.deepEqual([grownHoldings({ holdings }, next, 5).lanes.m[0][1], grownHoldings({ holdings }, {}, 5), grownHoldings({}, next, 5)], [3, holdings, undefined]);
 });
 
 const replicationState = (/** @type {any} */ { nodes, ...rest } = {}) => ({ ...NETWORK, master: "m", nodes: changed(SERVERS, nodes), ...rest });
