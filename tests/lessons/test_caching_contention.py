@@ -134,7 +134,8 @@ def test_only_wide_jitter_fits_the_database():
 def test_locks_open_with_an_overwritten_counter():
     watch = locks.opening_view(1).watch
     with watch.lab:
-        assert [event.kind for event in watch.workers.events].count("overwrite") >= 1
+        kinds = [event.kind for event in watch.workers.events]
+        assert kinds[: kinds.index("overwrite")].count("acquire") == 2  # one turn each
 
 
 @pytest.mark.end_to_end

@@ -53,6 +53,7 @@ def opening_lab(seed: int) -> ApplicationView:
         workload=Workload(rate=40, keys=40, zipf=0, writes=0.15, timeout=0.5, prices=True),
     )
     view.watch.follow()
+    view.recorder.set_meta(is_introduction=True)  # the charts wait behind "Explore"
     action, seconds = tr_noop("cut the connection"), 2.5
     hint = tr("Redis is out of reach for {seconds:g} s", seconds=seconds)
     view.add_button(action, "cut_for", lab.node.name, seconds, hint=hint)

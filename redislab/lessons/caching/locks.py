@@ -38,9 +38,13 @@ def opening_view(seed: int) -> LockView:
     """Freeze a lock's holder until it overwrites the next holder's work."""
     view = LockView(seed, workers=2)
     view.recorder.set_meta(opening={"omit": ["routine", "legend"]})
-    view.watch.advance_time(1.8)
+    view.watch.advance_time(0.4)
     view.watch.freeze_holder()
-    view.watch.advance_time(5.0)
+    (frozen,) = view.watch.workers.holders
+    while not view.watch.workers.row.value:
+        view.watch.advance_time(0.1)
+    view.watch.signal(frozen.name, "resume")  # before the other worker's second turn
+    view.watch.advance_time(1.5)
     # The lesson's text says that an increment vanishes.
     overwrites = [event.time for event in view.watch.workers.events if event.kind == "overwrite"]
     expect(overwrites)
