@@ -1,9 +1,6 @@
 """The checkers and figures of lesson 8.1, What to Watch. `nights.jsonl` has its recordings."""
 
 from collections.abc import Callable, Mapping
-from contextlib import suppress
-
-import redis
 
 from redislab import ReplicationLab
 from redislab.experiments.monitoring import SCRAPE_SECONDS, Night, fires_at, load_nights, rates
@@ -77,8 +74,6 @@ def opening_view(seed: int) -> TopologyView | BacklogView:
     view.watch.sample()
     for _ in range(3):
         lab.run_for(_FRAME_SECONDS)
-        with lab.client(master) as client, suppress(redis.ResponseError):  # MISCONF
-            client.set("order", "tea")
         view.watch.sample()
     view.open_at(lab.now)
     lab.run_for(_FRAME_SECONDS / 2)
@@ -87,7 +82,7 @@ def opening_view(seed: int) -> TopologyView | BacklogView:
     view.panel["writes"].value = _WRITE_RATE
     view.feature("cut off a replica", "heal all", "writes")
     view.recorder.set_meta(
-        opening={"prompt": True, "buttons": 2},
+        opening={"prompt": True, "buttons": 2, "omit": ["routine", "legend"]},
         link_alert_seconds=LINK_ALERT_SECONDS,
         speed=15,
         flight_seconds=6,

@@ -53,7 +53,7 @@ def opening_view(seed: int) -> DurabilityView:
         _mode("everysec"), "power failure", 6.9, seed=seed, rate=40, unsynced_fraction=0.0
     )
     view.open_at(view.recording.frames[-1].time)
-    view.recorder.set_meta(opening={"prompt": True})
+    view.recorder.set_meta(opening={"prompt": True, "omit": ["lanes"]})
     view.suggest((view.lab.node, "GET writes"), (view.lab.node, "INFO persistence"))
     return view
 

@@ -71,7 +71,7 @@ def opening_view(seed: int) -> SentinelView:
         view.open_at(lab.now)
         view.recorder.set_meta(
             opening={
-                "omit": ["routine", "legend"],
+                "omit": ["counts", "routine", "legend"],
                 "flags": ["partition", "heal", "+switch-master", "+convert-to-slave"],
             }
         )

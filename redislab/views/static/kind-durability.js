@@ -1,10 +1,11 @@
 // Writes on their way to the disk. Three bars end at the latest write that has reached the server's
 // memory, the page cache and the disk, so what a bar lacks is what a crash would lose. After the
-// crash, all three end at what the server recovered.
+// crash, all three end at what the server recovered. A simple opening with `omit` draws only the disk.
 
 import { captionLine, drawingSize, svg } from "./dom.js";
 import { format } from "./format.js";
 import { note, scale } from "./kit.js";
+import { simpleNeeds } from "./opening.js";
 import { chartCanvas, runChart } from "./run-chart.js";
 import { OUTCOMES, outcomePaint } from "./signs.js";
 import { joinSentences, tr, trNoop, trn } from "./translate.js";
@@ -29,18 +30,8 @@ const PLACES = /** @type {const} */ ([
 /** @type {(fault: string) => string} The other fault is a command, kill -9. */
 const faultName = (fault) => (fault === "power failure" ? tr("power failure") : fault);
 
-/** @type {(state: State) => string} Say which faults would lose writes. The bars say how many. */
-function riskOf({ acknowledged, cached, stored }) {
-  if (acknowledged <= stored) return tr("All of them are on disk.");
-  // Saying that kill -9 would lose nothing would give away a prediction of lesson 2.3.
-  return acknowledged > cached
-    ? tr("A power failure now could lose those that aren't on disk yet, and even kill -9 would lose some.")
-    : tr("A power failure now could lose those that aren't on disk yet.");
-}
-
 /** @type {(state: State, fault: string) => string} */
-function captionOf(state, fault) {
-  const { acknowledged, over, lost } = state;
+function captionOf({ acknowledged, cached, stored, over, lost }, fault) {
   if (over) {
     return joinSentences([
       trn("After the {fault}, the server came back with {recovered} of its {count} write.", "After the {fault}, the server came back with {recovered} of its {count} writes.",
@@ -48,13 +39,17 @@ function captionOf(state, fault) {
       lost ? trn("{count} acknowledged write didn't survive.", "{count} acknowledged writes didn't survive.", lost) : tr("No acknowledged write was lost."),
     ]);
   }
-  return joinSentences([tr("The client has received OK for the writes in memory."), riskOf(state)]);
+  if (acknowledged <= stored) return tr("All writes are on disk.");
+  // Saying that kill -9 would lose nothing would give away a prediction of lesson 2.3.
+  return acknowledged > cached
+    ? tr("A power failure now could lose the writes that aren't on disk yet, and even kill -9 would lose some.")
+    : tr("A power failure now could lose the writes that aren't on disk yet.");
 }
 
-/** @type {(state: State, most: number, width: number) => SVGElement[]} */
-function bars(state, most, width) {
+/** @type {(places: (typeof PLACES)[number][], state: State, most: number, width: number) => SVGElement[]} */
+function bars(places, state, most, width) {
   const widthOf = scale(0, most, 0, width);
-  return PLACES.flatMap(([field, label, tone], row) => {
+  return places.flatMap(([field, label, tone], row) => {
     const y = 26 + row * BAR_PITCH;
     const { patterns, paint } = outcomePaint(y + 2);
     const missing = state.over ? state.lost : state.acknowledged - state[field];
@@ -73,7 +68,7 @@ function bars(state, most, width) {
 export default {
   player: true,
   events: true,
-  /** @type {(stage: HTMLElement, first: Recording, context: {player: {recording: Recording}}) => object} */
+  /** @type {(stage: HTMLElement, first: Recording, context: {player: import("./player.js").Player}) => object} */
   mount(stage, _first, { player }) {
     const setCaption = captionLine(stage);
     const canvas = chartCanvas(stage);
@@ -86,14 +81,15 @@ export default {
       show({ state }, index) {
         const { frames, events, meta } = player.recording;
         const { width } = size;
-        if (!canvas.isOutdated(state, frames.at(-1), width)) return;
+        const places = PLACES.slice(simpleNeeds(stage, player).omit ? -1 : 0);
+        if (!canvas.isOutdated(state, frames.at(-1), width, places.length)) return;
         const caption = captionOf(state, meta.fault);
         setCaption(caption, !state.over ? "" : state.lost ? "bad" : "good");
         const most = Math.max(1, ...frames.map((frame) => frame.state.acknowledged));
-        const y = PLACES.length * BAR_PITCH + 14;
-        canvas.draw(width, y + CHART_HEIGHT, caption, [...bars(state, most, width), ...runChart({
-          frames, index, box: { x: 0, y, width, height: CHART_HEIGHT }, title: tr("Writes in each place"), formatValue: format.count, isStepped: true,
-          series: PLACES.map(([field, , tone]) => ({ name: "", tone, valueOf: (each) => each[field] })),
+        const y = places.length * BAR_PITCH + 14;
+        canvas.draw(width, y + CHART_HEIGHT, caption, [...bars(places, state, most, width), ...runChart({
+          frames, index, box: { x: 0, y, width, height: CHART_HEIGHT }, title: tr("Writes over time"), formatValue: format.count, isStepped: true,
+          series: places.map(([field, , tone]) => ({ name: "", tone, valueOf: (each) => each[field] })),
           marks: events.filter(({ kind }) => kind === "kill" || kind === "crash").map(({ time }) => ({ time, label: faultName(meta.fault), tone: "red" })),
         })]);
       },

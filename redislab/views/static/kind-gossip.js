@@ -131,7 +131,7 @@ function growth(state, width) {
       svg("rect", { x: area.left, y, width: lengthOf(links), height: 20, style: `fill: ${color("blue")}` }),
       note(width, y + 14, format.exact(links), tone, "end"));
   });
-  return { parts: [heading(12, tr("Connections between the nodes")), ...bars, note(0, 168, tr("Twice the nodes, four times the connections"), "ink")], height: 174 };
+  return { parts: [heading(12, tr("Connections, two for each pair")), ...bars, note(0, 168, tr("Twice the nodes, four times the connections"), "ink")], height: 174 };
 }
 
 export default {

@@ -106,7 +106,8 @@ def test_healing_a_split_brain_shows_the_lost_writes_without_another_click(chrom
     page.open(SPLIT_BRAIN_LESSON)
     page.wait("return document.querySelector('.redislab-view[data-alive]')")
     chromium.find_element("css selector", ".rl-slider").send_keys(Keys.END)
-    assert "lost: not known yet" in chromium.find_element("css selector", ".rl-tally").text
+    tally = "return document.querySelector(arguments[0] + ' .rl-tally').textContent"  # in Explore
+    assert "lost: not known yet" in chromium.execute_script(tally, "[data-alive]")
     chromium.find_element("css selector", "[data-control='heal all']").click()
     verdict = "return document.querySelector('.lab-living .rl-caption[data-verdict=bad]')"
     caption = page.wait(verdict, 2 * LAB_START_TIMEOUT_SECONDS).text
@@ -117,7 +118,7 @@ def test_healing_a_split_brain_shows_the_lost_writes_without_another_click(chrom
         view.lab.run_for(30)
         lost = len(view.lab.writers[0].missing())
     assert f"{lost} acknowledged writes were lost" in caption
-    assert f"{lost} lost" in chromium.find_element("css selector", ".lab-living .rl-tally").text
+    assert f"{lost} lost" in chromium.execute_script(tally, ".lab-living")
     assert page.browser_errors() == []
 
 

@@ -9,9 +9,9 @@ const { textWidth } = await load("kit.js");
 test("durability says what each kind of failure would lose", async () => {
   const show = (/** @type {object} */ state) => draw("durability", { frames: framesOf({ acknowledged: 100, cached: 90, stored: 60, ...state }), meta: { fault: "kill -9" } });
   const running = await show({});
-  assert.match(running.caption, /could lose those that aren't on disk yet, and even kill -9 would lose some\./);
+  assert.match(running.caption, /could lose the writes that aren't on disk yet, and even kill -9 would lose some\./);
   assert.deepEqual(running.texts.slice(1, 6), ["In Redis's memory: 100", "In the page cache: 90", "10 not here yet", "On disk: 60", "40 not here yet"]);
-  assert.match((await show({ cached: 100, stored: 101 })).caption, /All of them are on disk\.$/);
+  assert.match((await show({ cached: 100, stored: 101 })).caption, /All writes are on disk\.$/);
   const { caption, verdict } = await show({ over: true, lost: 8 });
   assert.match(caption, /back with 100 of its 108 writes\. 8 acknowledged writes/);
   assert.deepEqual([verdict, (await show({ over: true, lost: 0 })).verdict], ["bad", "good"]);
