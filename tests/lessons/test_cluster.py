@@ -87,7 +87,7 @@ def test_opening_of_maintenance_stands_still_once_the_new_server_has_come_and_go
     assert (slots[0], max(slots), slots[-1]) == (0, 500, 0)
     assert (len(still["nodes"]), still["client"]["failed"], still["result"]["lost"]) == (3, 0, 0)
     assert "redis-4" not in {owner for _, _, owner in still["client"]["table"]}
-    assert recording.meta["opening"] == {"growth": True}
+    assert recording.meta["opening"] == {"growth": True, "omit": ["slots", "routine", "legend"]}
 
 
 @pytest.mark.end_to_end
@@ -139,6 +139,15 @@ def test_writer_of_the_opening_crash_can_be_asked_for_its_lost_writes():
     assert (still["holdings"]["master"], still["result"]["lost"]) == ("redis-4", len(writer.lost()))
     assert lane_kinds(last) == {"redis-1": None, "redis-4": ["held", "missing", "held"]}
     assert 3 <= len(writer.lost()) <= 9
+
+
+@pytest.mark.end_to_end
+def test_opening_crash_with_one_shard_loses_the_writes_of_the_gap():
+    view, writer = failure_and_consistency.opening_crash(1, 1.5, one_shard=True)
+    assert {write.node for write in writer.acknowledged} == {"redis-1", "redis-4"}
+    assert 13 <= still_and_last(view)[0]["result"]["lost"] == len(writer.lost()) <= 17
+    with replayed(view) as lab:
+        assert lab.writers[0].missing() == writer.missing()
 
 
 @pytest.mark.end_to_end

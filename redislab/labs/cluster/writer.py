@@ -1,7 +1,7 @@
 """A client that writes numbered keys to a cluster and records the outcome of each write.
 
-The keys are spread over all slots. Like every cluster client, it keeps a slot map. It also counts
-its redirects (`slot_client.py`).
+The keys are spread over all slots, unless they have a hash tag. Like every cluster client, it keeps
+a slot map. It also counts its redirects (`slot_client.py`).
 """
 
 from __future__ import annotations
@@ -89,16 +89,25 @@ class ClusterWriter(NumberedWriter):
         name: The writer's name, used as the key prefix.
         rate: Writes per second. The writer does not catch up after an outage.
         at: The host that the client runs on.
+        hash_tag: If given, the name starts with it, in braces, so all keys share one slot.
         options: Arguments for its redis-py connections.
     """
 
     _lab: ClusterLab
 
     def __init__(
-        self, lab: ClusterLab, name: str, *, rate: float, at: str = CLIENT, **options: Any
+        self,
+        lab: ClusterLab,
+        name: str,
+        *,
+        rate: float,
+        at: str = CLIENT,
+        hash_tag: str = "",
+        **options: Any,
     ) -> None:
         # The slot client connects lazily. This client never connects; it checks the options now.
         lab._world.async_client(next(iter(lab.nodes)), at=at, **options)
+        name = f"{{{hash_tag}}}{name}" if hash_tag else name
         super().__init__(lab, lab.slot_client(at=at, **options), name=name, rate=rate)
 
     @property

@@ -15,7 +15,7 @@ from redislab.labs.core.faults.faults import Faults
 from redislab.labs.core.faults.table import FAULT_TYPES
 from redislab.labs.proxy.pool import PoolChanges
 from redislab.labs.scenarios.actions import Action
-from redislab.labs.scenarios.kinds import SENTINEL, LabKind
+from redislab.labs.scenarios.kinds import CLUSTER, SENTINEL, LabKind
 from redislab.labs.scenarios.validation import require, require_number
 
 # The actions whose options are not simply the arguments of the lab's method of the same name.
@@ -47,7 +47,7 @@ def check_options(action: Action, kind: LabKind) -> None:
     elif do == "write":
         for name, field in _FIELDS_OF_WRITE.items():
             require(name not in options, f"write has no option {name!r}: use its field {field!r}")
-        known, required = [], []
+        known, required = ["hash_tag"] if kind is CLUSTER else [], []
     else:
         known, required = _arguments(action, kind)
     listed = ", ".join(known)

@@ -265,6 +265,8 @@ class _KnownNames:
         host = {"write": action.a, "host": action.a, "say": action.b}.get(action.do, "")
         if action.do in {"write", "load"}:
             kind = "write" if action.do == "write" else action.options.get("kind", "set")
+            if tag := action.options.get("hash_tag"):
+                kind = f"{{{tag}}}{kind}"
             self.clients[f"{kind}-{len(self.clients) + 1}"] = None
             host = host or str(action.options.get("at", ""))
         elif action.do in {"add_shard", "add_master", "add_replica", "start_node"}:

@@ -6,24 +6,26 @@ from redislab import ClusterLab
 from redislab.experiments.cluster_steps import failover_times
 from redislab.i18n import join_sentences, tr, trc
 from redislab.labs.cluster.writer import ClusterWriter
-from redislab.lessons.cluster.common import (
-    require_no_lost_writes,
-    run_until_replaced,
-    view_with_writer,
-)
+from redislab.lessons.cluster.common import require_no_lost_writes, run_until_replaced
 from redislab.views import Bar, ClusterView, Figure, Outcome, Slider, exercise, require
 from redislab.views.sliders import Color
 
 __all__ = ["check_barrier", "check_cache", "check_switchover", "failover_figure", "opening_crash"]
 
 
-def opening_crash(seed: int, gap_seconds: float = 0.5) -> tuple[ClusterView, ClusterWriter]:
+def opening_crash(
+    seed: int, gap_seconds: float = 0.5, *, one_shard: bool = False
+) -> tuple[ClusterView, ClusterWriter]:
     """Record a master that loses its replica's link and then dies; return the view and the writer.
 
     The simulated lab stays open, because the lesson asks the writer for its lost writes later.
+    With `one_shard`, the writer sends only that master's third of the writes.
     """
     stage = ClusterLab(seed=seed, node_timeout_ms=3000)
-    view = view_with_writer(stage, rate=30)
+    # This hash tag belongs to a slot of redis-1.
+    writer = stage.writer(rate=10, hash_tag="age") if one_shard else stage.writer(rate=30)
+    stage.run_for(0.1)
+    view = stage.view()
     view.watch.run_for(1)
     view.watch.cut("redis-1", "redis-4")
     view.watch.run_for(gap_seconds)
@@ -33,12 +35,11 @@ def opening_crash(seed: int, gap_seconds: float = 0.5) -> tuple[ClusterView, Clu
     view.watch.heal()
     view.watch.run_for(3)
     view.open_at(stage.now)  # the lost writes have been counted
-    view.recorder.set_meta(
-        opening={"omit": ["slots", "routine", "legend"], "flags": ["cut", "kill", "new master"]}
-    )
+    omit = ["slots", "routine", "legend", "lanes"]
+    view.recorder.set_meta(opening={"omit": omit, "flags": ["cut", "kill", "new master"]})
     view.feature("kill a master", "heal all")
     view.guide("failover")
-    return view, stage.writers[0]
+    return view, writer
 
 
 def failover_figure(seed: int) -> Figure:

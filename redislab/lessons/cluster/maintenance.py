@@ -55,9 +55,9 @@ def opening_view(seed: int) -> ClusterView:
         while any(owner == fourth for _, _, owner in writer.slot_ranges):  # it has yet to get MOVED
             watch.run_for(0.25)
         watch.do(lambda: stage.remove(fourth))
-        watch.run_for(2.5)
+        watch.run_for(2)
         view.open_at(stage.now)  # the server has come and gone, and the writes have been checked
-        view.recorder.set_meta(opening={"growth": True})
+        view.recorder.set_meta(opening={"growth": True, "omit": ["slots", "routine", "legend"]})
         view.update_choices()
         # The lesson's text says that no request fails.
         expect(not writer.failed)
