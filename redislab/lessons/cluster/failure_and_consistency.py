@@ -35,7 +35,7 @@ def opening_crash(
     view.watch.heal()
     view.watch.run_for(3)
     view.open_at(stage.now)  # the lost writes have been counted
-    omit = ["slots", "routine", "legend", "lanes"]
+    omit = ("slots", "routine", "legend", "lanes")
     view.recorder.set_meta(opening={"omit": omit, "flags": ["cut", "kill", "new master"]})
     view.feature("kill a master", "heal all")
     view.guide("failover")
