@@ -1,4 +1,4 @@
-"""Leave the comments out of the views' published files, to save a quarter.
+"""Leave the comments out of the published scripts and stylesheets, to save a quarter.
 
 This is no minifier, because a build must work without Node.js. Every line keeps its number, so an
 error in a browser's console still leads to the source.

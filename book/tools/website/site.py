@@ -250,8 +250,10 @@ class Site:
             for file in matching_files(folder, patterns):
                 files[f"{destination}/{file.relative_to(folder).as_posix()}"] = file.read_bytes()
         for file in matching_files(root / "redislab" / "views" / "static", ("*.js", "*.css")):
-            text = without_comments(file.read_text(encoding="utf-8"))
-            files[f"_extra/{STATIC_PATH}{file.name}"] = text.encode()
+            files[f"_extra/{STATIC_PATH}{file.name}"] = file.read_bytes()
+        for name, content in files.items():
+            if name.startswith(("_static/", "_extra/")) and name.endswith((".js", ".css")):
+                files[name] = without_comments(content.decode()).encode()
         # A lesson's link to one of these becomes a download.
         files |= {x.relative_to(root).as_posix(): x.read_bytes() for x in lesson_files(root)}
         files |= {x: (root / x).read_bytes() for x in LINKED_FILES if (root / x).exists()}

@@ -1,4 +1,4 @@
-"""The views' files mean the same on the website as in the package."""
+"""The scripts mean the same on the website as in the repository."""
 
 import json
 import subprocess
@@ -9,7 +9,7 @@ from book.tools.jslint import install_packages
 from book.tools.node import ROOT
 from book.tools.website.comments import without_comments
 
-STATIC = ROOT / "redislab" / "views" / "static"
+SCRIPTS = [*ROOT.glob("redislab/views/static/*.js"), *ROOT.glob("book/static/*.js")]
 # Print each token with its line, which decides where a semicolon is implied.
 TOKENS_SCRIPT = """
 const { tokenize } = require("espree");
@@ -27,7 +27,7 @@ def test_comments_go_but_lines_and_strings_stay():
 @pytest.mark.node
 def test_every_script_keeps_its_tokens_on_their_lines():
     install_packages()
-    scripts = {each.name: each.read_text("utf-8") for each in STATIC.glob("*.js")}
+    scripts = {str(each): each.read_text("utf-8") for each in SCRIPTS}
     given = json.dumps([x for text in scripts.values() for x in (text, without_comments(text))])
     command = ["node", "--eval", TOKENS_SCRIPT]
     tokens = json.loads(subprocess.check_output(command, input=given.encode(), cwd=ROOT / "lint"))

@@ -238,6 +238,8 @@ test("a chart's dot marks the present value, on a scale that holds the whole run
     assertNear(x, left + share * (right - left));
     assertNear(floor - y, ((floor - tickY) * value) / tick);
     assertNear(boxOf(textOf(chart, String(tick))).y, tickY, 3);
+    const [endX, endY] = numbersIn(all(chart, ".rl-chart-line").at(-1), "d").slice(-2);
+    assertNear(Math.hypot(endX - x, endY - y), 0); // the line ends at the dot
   }
   assert.deepEqual([{ isDashed: true, valueOf: identity }, { valueOf: () => null }].map((series) => all(pictureOf({ series: [series] }), "circle")), [[], []]);
 });
