@@ -70,8 +70,12 @@ _MICROSECOND = 1e-6
 # Version 2 adds client traffic and labs without Sentinels. A run that uses neither is still saved
 # as version 1, which older releases can read.
 # Version 3 adds changes to the nodes and settings of a running lab, and `redis-cli --cluster`.
-# Version 4 adds the methods of `lab.faults`, and each later one more of them, as their table says.
-FORMAT_VERSIONS = tuple(range(1, max(row.scenario_format for row in FAULT_TYPES.values()) + 1))
+# Version 4 adds the methods of `lab.faults`, and version 5 more of them, as their table says.
+# Version 6 adds a cluster writer's hash tag.
+_HASH_TAG_VERSION = 6
+FORMAT_VERSIONS = tuple(
+    range(1, max(_HASH_TAG_VERSION, *(row.scenario_format for row in FAULT_TYPES.values())) + 1)
+)
 _VERSION_2_ACTIONS = frozenset({"say", "cli", "write_for", "promote", "follow"})
 _VERSION_2_LABS = frozenset({SINGLE.name, REPLICATION.name})
 _VERSION_3_ACTIONS_BY_LAB = {
@@ -275,6 +279,8 @@ class Scenario:
         ]
         if self.setup.get("containers"):
             needed.append(5)
+        if any("hash_tag" in each.options for each in self.actions if each.do == "write"):
+            needed.append(_HASH_TAG_VERSION)
         if needed:
             return max(needed)
         has_new_actions = not done.isdisjoint(_VERSION_3_ACTIONS_BY_LAB.get(self.lab, ()))

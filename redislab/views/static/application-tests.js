@@ -14,8 +14,8 @@ import { joinList, tr, trc, trNoop } from "./translate.js";
  * @typedef {{start: number, end: number, count: number}} Stretch `count` is that of its worst second
  */
 
-const STRIP_HEIGHT = 28;
-const PITCH = 52;
+const STRIP_HEIGHT = 22;
+const PITCH = 40;
 
 /** @type {{name: string, field: keyof Violations, tone: string, problem: string}[]} */
 const TESTS = [
@@ -47,10 +47,10 @@ const verdictsOf = (count, problem) => (count ? [`✗ ${tr(problem, { count })}`
  * @param {number} origin the lab time from which the axis counts
  */
 export function testStrips(frames, index, marks, width, origin) {
-  const axis = { left: 4, right: width - 4, y: TESTS.length * PITCH + 24, start: frames[0].time, end: frames[frames.length - 1].time };
+  const axis = { left: 4, right: width - 4, y: TESTS.length * PITCH + 22, start: frames[0].time, end: frames[frames.length - 1].time };
   const xOf = scale(axis.start, axis.end, axis.left, axis.right);
   const rows = TESTS.map(({ name, field, tone, problem }, at) => {
-    const [y, stretches] = [36 + at * PITCH, stretchesOf(frames.slice(0, index + 1), field)];
+    const [y, stretches] = [32 + at * PITCH, stretchesOf(frames.slice(0, index + 1), field)];
     return {
       words: tr("{title}: {value}", { title: name, value: verdictsOf(stretches.at(-1)?.count, problem)[0] }),
       parts: [
@@ -61,7 +61,7 @@ export function testStrips(frames, index, marks, width, origin) {
           const text = verdictsOf(count, problem).find((each) => textWidth(each, BOLD) + 4 <= size);
           return svg("g", { class: "rl-app-test", "data-tone": count ? tone : OUTCOMES.acknowledged.tone, "data-failed": count ? "" : null },
             svg("rect", { class: "rl-app-command", x, y, width: size, height: STRIP_HEIGHT }),
-            svg("text", { x: x + size / 2, y: y + 18, "text-anchor": "middle" }, text));
+            svg("text", { x: x + size / 2, y: y + 15, "text-anchor": "middle" }, text));
         }),
       ],
     };

@@ -126,7 +126,7 @@ def test_stale_read_meter_shows_the_lag_and_the_expected_share(show, recordings)
 
 def test_durability_view_shows_what_each_fault_would_lose(show, recordings):
     driver = show(page_html(recordings["durability"]))
-    assert "A power failure now could lose those" in caption(driver)
+    assert "A power failure now could lose the writes" in caption(driver)
     assert "kill -9" not in caption(driver)
     seek(driver, 99)
     assert "acknowledged writes didn't survive" in caption(driver)
