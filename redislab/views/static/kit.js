@@ -18,7 +18,7 @@ let ruler;
  * @type {(text: string, font?: string) => number}
  */
 export function textWidth(text, font = PLAIN) {
-  ruler ??= document.createElement("canvas").getContext("2d");
+  ruler ??= globalThis.document?.createElement("canvas").getContext("2d");
   if (!ruler) return columns(text) * LETTER_WIDTH;
   ruler.font = font;
   return ruler.measureText(text).width;
