@@ -263,7 +263,7 @@ export function writesTimeline(stage) {
     const serversY = lanes * LANE_HEIGHT + 8;
     const stripsY = serversY + laneCount * LANE_PITCH + (laneCount && 2);
     const dotsY = serversY - 4;
-    const axisY = stripsY + Math.max(writers.length * STRIP_PITCH + (run.chart?.height ?? -3), 12);
+    const axisY = stripsY + Math.max(writers.length * STRIP_PITCH + (run.chart?.height ?? -3), 12, 28 - stripsY); // the slider must not cover the picture
     const axis = { left, right, y: axisY, start: run.start, end: run.end };
     /** @type {((now: number) => void)[]} */
     const parts = [];
