@@ -50,6 +50,8 @@ for (const picture of document.querySelectorAll('.redislab-view, .lab-chart')) {
   await new Promise(requestAnimationFrame);
 }
 scrollTo({top: 0, behavior: 'instant'});
+// Unless the page sees this position, it takes the next one for a scroll up, and shows its header.
+await new Promise(requestAnimationFrame);
 """
 
 IS_SEEN = """
