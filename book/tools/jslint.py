@@ -123,7 +123,7 @@ def install_packages() -> Path:
 
 def _prettier(root: Path, names: Sequence[str], action: str) -> str:
     newer = sorted(set(names) - exempt_files("unformatted.txt"))
-    options = ["--no-config", "--print-width=100", "--log-level=warn", action]
+    options = ["--no-config", "--no-color", "--print-width=100", "--log-level=warn", action]
     report = _run(root, "prettier/bin/prettier.cjs", *options, *newer) if newer else ""
     return report and f"{report}\nRun: make format"
 
