@@ -41,7 +41,7 @@ LESSON_FILES = {
         f"06-choosing/stack/*.{kind}" for kind in ("conf", "env", "service", "sh", "timer", "yml")
     ),
     "08-on-call/what-to-watch": ("08-on-call/alerts/*.yml",),
-    "08-on-call/sentinel-in-containers": ("08-on-call/containers/README.md",),
+    "08-on-call/sentinel-in-containers": ("08-on-call/containers/*",),
 }
 """The files that a lesson uses even if it doesn't name them. All paths are under `notebooks`."""
 
