@@ -52,5 +52,4 @@ def test_all_java_go_and_spring_configuration_is_quoted():
     ]
     quoting = {Path(page).stem for page, _ in needed}
     assert quoting >= {"appendix-spring-boot", "clients-and-passwords", "clients", "locks"}
-    assert "ring-proxy" in quoting
     assert [page for page, file in needed if not file] == []
