@@ -217,7 +217,8 @@ class Rules:
         for name, rule in _named_rules(self.sheet):
             if "most" in rule:
                 formula = f"{rule['figure']} <= {rule['most']}"
-                yield name, formula, rule["says"], rule["lesson"]
+                # Not "says", which is a template that only a plan can fill in.
+                yield name, formula, rule.get("why") or rule.get("name", ""), rule["lesson"]
             elif "asks" not in rule:
                 yield name, str(rule["is"]), rule.get("why", ""), rule.get("lesson", "")
 

@@ -106,3 +106,6 @@ def test_rules_have_text_and_html_representations():
     assert "sentinel.down_s" in str(RULES)
     assert repr(RULES).startswith("<Rules for single, replicas, sentinel, cluster, proxy")
     assert "<td>3.2</td>" in RULES._repr_html_()
+    for rules in (RULES, PRODUCTION_RULES):
+        assert "{" not in rules._repr_html_()
+        assert "<td></td>" not in rules._repr_html_()
