@@ -29,6 +29,15 @@ def test_growing_cluster_opens_with_132_connections():
     assert letters.count("p") + letters.count("g") == 132
 
 
+@pytest.mark.parametrize("world", ["sim", "live"])
+def test_without_redis_a_recording_shows_that_a_list_migrates_faster(world, capsys):
+    stalls, server = limits_of_gossip.measure_migrations(world, has_redis=False)
+    assert f"Recorded earlier on {server}" in capsys.readouterr().out
+    big_list, big_set = (stall for stall in stalls if stall.elements == 200_000)
+    assert big_set.source > big_set.target
+    assert big_set.source > 5 * big_list.source
+
+
 def test_newcomer_does_not_fail():
     joining = limits_of_gossip.newcomer_view(7)
     assert event_kinds(joining)

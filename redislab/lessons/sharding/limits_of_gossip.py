@@ -47,6 +47,16 @@ __all__ = [
     "traffic_table",
 ]
 
+# The fields of `MigrationStall` after `world`, from `time_migrations` on Redis 7.0.15.
+_RECORDED_MIGRATIONS: tuple[tuple[ValueType, int, int, float, float, float], ...] = (
+    ("list", 2000, 10_084, 0.0017, 0.0005, 0.0026),
+    ("list", 20_000, 99_588, 0.0037, 0.0028, 0.0018),
+    ("list", 200_000, 999_461, 0.0259, 0.0239, 0.0188),
+    ("sorted set", 2000, 58_013, 0.0017, 0.0004, 0.0012),
+    ("sorted set", 20_000, 580_016, 0.0092, 0.0085, 0.0024),
+    ("sorted set", 200_000, 5_800_016, 0.1491, 0.1444, 0.0914),
+)
+
 _KeyFor = Callable[[int], str | bytes]
 """A reader's function that returns the key of a player's sorted set."""
 
@@ -279,12 +289,18 @@ def time_detections(seed: int) -> dict[int, float]:
 
 
 def measure_migrations(world: WorldName, *, has_redis: bool) -> tuple[list[MigrationStall], str]:
-    """Time the migrations in real time, and print and return which server they ran on."""
-    if world == "sim":  # where commands take no time
-        world = "redis" if has_redis else "live"
-    server = server_here() if world == "redis" else tr("redislab's own server")
+    """Time the migrations on Redis, or return a recording, and print and return the server.
+
+    Our own server has no packed lists, so it can't show what a key's type costs.
+    """
+    from redislab.experiments.big_key import MigrationStall
+
+    if world != "redis" and not has_redis:
+        print(tr("Recorded earlier on Redis 7.0.15, which isn't installed here"))
+        return [MigrationStall("redis", *row) for row in _RECORDED_MIGRATIONS], "Redis 7.0.15"
+    server = server_here()
     print(tr("Measured on {server}", server=server))
-    return time_migrations(world), str(server)
+    return time_migrations("redis"), str(server)
 
 
 @exercise
