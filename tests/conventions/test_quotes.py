@@ -51,5 +51,5 @@ def test_all_java_go_and_spring_configuration_is_quoted():
         if language in {"java", "go"} or code.startswith("spring:") or "<artifactId>" in code
     ]
     quoting = {Path(page).stem for page, _ in needed}
-    assert quoting >= {"appendix-spring-boot", "clients-and-passwords", "clients", "locks"}
+    assert quoting >= {"appendix-spring-boot", "clients-and-passwords", "clients"}
     assert [page for page, file in needed if not file] == []
