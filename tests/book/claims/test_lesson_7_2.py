@@ -12,10 +12,11 @@ import pytest
 import redis.asyncio
 
 from book.tools.solutions import read_notebook
-from redislab import SingleLab
+from redislab import ReplicationLab, SingleLab
 from redislab.experiments.flash_sale import explore, limiter, run_failover, sale
 from tests.conventions.source_files import ROOT
 from tests.tiers import sweep
+from tests.versions.advice import REDIS_8, on_every_server
 
 pytestmark = pytest.mark.redis
 
@@ -169,12 +170,26 @@ def test_wait_prevents_the_second_yes_only_if_the_confirming_replica_is_promoted
     assert run_failover(buy, "redis", replicas=2).answers == {"alice": True, "bob": True}
 
 
-def test_wait_that_times_out_leaves_the_order_in_place_and_the_item_sold_out(lab):
-    lab.client().set("stock", 1)
-    with pytest.raises(redis.TimeoutError, match="may or may not"):
-        lab.run(lesson()["buy_and_wait"](lab.async_client(), "alice"))
-    assert lab.run(lesson()["buy_and_wait"](lab.async_client(), "bob")) is False
-    assert lab.client().lrange("orders", 0, -1) == [b"alice"]
+@on_every_server(in_ci=[REDIS_8])
+def test_order_stays_in_place_but_no_retry_confirms_it_until_a_replica_has_it():
+    with ReplicationLab("redis", replicas=1) as lab:
+        master, replica = lab.master, lab.replicas[0]
+
+        def buy(order):
+            """Buy over a new connection, which has written nothing yet."""
+            return lab.run(lesson()["buy_and_wait"](lab.async_client(master), order))
+
+        assert lab.client(master).pipeline(False).set("stock", 1).wait(1, 30_000).execute()[1]
+        lab.pause(replica)
+        for _attempt in range(2):
+            with pytest.raises(redis.TimeoutError, match="may or may not"):
+                buy("alice")
+        assert buy("bob") is False
+        lab.resume(replica)
+        assert lab.client(master).pipeline(False).set("awake", 1).wait(1, 30_000).execute()[1]
+        assert buy("alice") is True
+        for node in (master, replica):
+            assert lab.client(node).lrange("orders", 0, -1) == [b"alice"]
 
 
 async def buy_through_a_breaking_relay(node, connect, buy):
