@@ -127,6 +127,27 @@ def test_a_master_that_restarts_at_once_without_persistence_wipes_its_replica():
         assert lab.owner("age").name == "redis-1"
 
 
+@on_every_server()
+def test_a_whole_cluster_restarts_with_its_keys_and_roles(advice_server):
+    with ClusterLab(world="redis", masters=2, replicas=0, config={"save": ""}) as lab:
+        replica = lab.add_replica("redis-1").name
+        keys = {"redis-1": "age", "redis-2": "city"}
+        for master, key in keys.items():
+            send(lab, master, f"SET {key} 41")
+        for node in (replica, *keys):
+            redis_cli("-p", lab.find(node).port, "SHUTDOWN", "SAVE")
+        for master in keys:
+            lab.restart(master)
+        lab.wait_until(
+            lambda _: all("cluster_state:ok" in lab.cli("CLUSTER INFO", each) for each in keys),
+            timeout=60,
+        )
+        assert [lab.cli(f"GET {key}", master) for master, key in keys.items()] == ['"41"'] * 2
+        lab.restart(replica)
+        wait_for_role(lab, replica, "slave")
+        wait_for_keys(lab, replica, 1)
+
+
 def test_a_stale_replica_runs_for_election_only_with_a_validity_factor_of_zero():
     config = {"cluster-replica-validity-factor": 1, "repl-ping-replica-period": 1}
     with ClusterLab(world="redis", replicas=0, node_timeout_ms=1000, config=config) as lab:
