@@ -17,14 +17,15 @@ from tests.versions.advice import VALKEY, on_every_server
 
 CELLS = read_notebook(ROOT / "notebooks/08-on-call/what-to-watch.ipynb").cells
 TEXT = "\n".join(cell.source for cell in CELLS)
-(SHOWN_RULE,) = re.findall(r"(?ms)^```yaml\n(.*?)^```", TEXT)
+GUIDE = (ROOT / "book/alerts.md").read_text(encoding="utf-8")
+(SHOWN_RULE,) = re.findall(r"(?ms)^```yaml\n(- alert: .*?)^```", GUIDE)
 
 
-def test_the_rules_that_the_lesson_quotes_are_those_of_the_file():
+def test_the_rules_that_the_guide_quotes_are_those_of_the_file():
     (shown,) = yaml.safe_load(SHOWN_RULE)
     assert shown.items() <= rules()[shown["alert"]].items()
     assert f'err=~"{SERVER_ERRORS}"' in rules()["RedisRejectsCommands"]["expr"]
-    assert rules()["RedisDown"]["expr"] in TEXT
+    assert rules()["RedisDown"]["expr"] in GUIDE
 
 
 def test_the_table_of_fields_has_every_incident_with_a_metric_that_fires_in_it():
