@@ -7,14 +7,15 @@ import MiniSearch from "minisearch";
 import SearchableMap from "minisearch/SearchableMap";
 import { stemmer } from "stemmer";
 
-/** @typedef {{page: string, anchor: string, pageTitle: string, title: string, text: string, terms: string, code: string}} Section */
+/** @typedef {{page: string, anchor: string, pageTitle: string, title: string, text: string, terms: string, code: string, isAnswer?: boolean}} Section */
 /** @typedef {{stopWords: string[], synonyms: string[][], english: Record<string, string>}} WordLists */
 /** @typedef {WordLists & {sections: Section[]}} SearchData */
 /** @typedef {{text: string, isMatch: boolean}} Piece */
-/** @typedef {{page: string, anchor: string, pageTitle: string, title: string, excerpt: Piece[], words: string[]}} Result */
-/** @typedef {{term: string, start: number, end: number}} Token */
+/** @typedef {{typed: string, word: string}} Correction A word that the book doesn't have, and the one searched instead. */
+/** @typedef {{page: string, anchor: string, pageTitle: string, title: string, excerpt: Piece[], words: string[], corrections?: Correction[]}} Result */
+/** @typedef {{term: string, word?: string, start: number, end: number}} Token */
 /** @typedef {{terms: string[], weight: number}} Form One way to write something. A section needs all of its terms. */
-/** @typedef {{forms: Form[], weight: number}} Concept A part of a query. */
+/** @typedef {{forms: Form[], weight: number, correction?: Correction}} Concept A part of a query. */
 
 const BOOSTS = { title: 2, pageTitle: 1, terms: 1.5, text: 1, code: 0.4 };
 const BM25 = { k: 1.2, b: 0.5, d: 0.5 };
@@ -23,6 +24,7 @@ const PAGE_BM25 = { k: 8, b: 0.75 };
 const PAGE_EVIDENCE = 7;
 const PHRASE_BONUS = 0.5;
 const PHRASE_GAP = 8; // characters between two English words, which leaves room for "to the"
+const STEM_WEIGHT = 0.6;
 const SYNONYM_WEIGHT = 0.7;
 const PREFIX_WEIGHT = 0.6;
 const MINOR_WEIGHT = 0.3;
@@ -49,6 +51,13 @@ const isReference = (/** @type {string} */ page) => /^book\/api(-|$)/.test(page)
 const termOf = (word) => (isCapitals(word) ? word : stemmer(plain(word).replaceAll("_", "-")));
 
 /**
+ * Return the term that tells a word from the others of its stem, such as "monitoring" from "monitor". A plural is the
+ * same word.
+ * @param {string} word
+ */
+const exactTerm = (word) => `=${plain(word).replaceAll("_", "-").replace(/ies$/, "y").replace(/(?<=ss|x|sh)es$|(?<!s)s$/, "")}`;
+
+/**
  * Spell Chinese characters with a small alphabet. MiniSearch's tree scans a node's children one by one, which is slow
  * if there are thousands.
  * @param {string} characters
@@ -73,8 +82,8 @@ function tokenize(text, termOfWord) {
       continue;
     }
     const end = start + word.length;
-    tokens.push({ term: termOfWord(word), start, end });
-    if (/[-_]/.test(word)) for (const part of word.split(/[-_]/)) tokens.push({ term: termOfWord(part), start, end });
+    tokens.push({ term: termOfWord(word), word, start, end });
+    if (/[-_]/.test(word)) for (const part of word.split(/[-_]/)) tokens.push({ term: termOfWord(part), word: part, start, end });
   }
   return tokens;
 }
@@ -161,7 +170,8 @@ function findTerms(text, weights, termOfWord) {
 }
 
 /**
- * Return the stretch of a section that has the most of a query, and the section's words that match.
+ * Return the stretch of a section that has the most of a query, and the section's words that match. A folded answer
+ * can be found, but isn't shown.
  * @param {Section} section
  * @param {Map<string, number>} weights The weight of each of the query's terms.
  * @param {(word: string) => string} termOfWord
@@ -169,6 +179,7 @@ function findTerms(text, weights, termOfWord) {
 function describe(section, weights, termOfWord) {
   const [title, prose, code] = [section.title, section.text, section.code].map((text) => findTerms(text, weights, termOfWord));
   const words = [...new Set([title, prose, code].flatMap(({ text, places }) => places.map(({ start, end }) => text.slice(start, end))))];
+  if (section.isAnswer) return { words, excerpt: [] };
   const { text, tokens, places } = prose.text && (prose.places.length || title.places.length || !code.places.length) ? prose : code;
   const length = /[\u3400-\u9fff]/.test(text) ? EXCERPT_LENGTH / 2 : EXCERPT_LENGTH;
   const lead = (LEAD_LENGTH * length) / EXCERPT_LENGTH;
@@ -217,13 +228,17 @@ export function createSearch(data) {
   /** @type {Map<string, {counts: Map<string, number>, length: number}>} The same for each page. */
   const wholePages = new Map(sections.map(({ page }) => [page, { counts: new Map(), length: 0 }]));
   let [current] = wholePages.values();
+  /** @type {Map<string, string[]>} The terms under which each word is indexed. */
+  const indexed = new Map();
   const index = new MiniSearch({
     fields: Object.keys(BOOSTS),
-    tokenize: (text) => tokenize(text, termOfWord).map(({ term }) => term).filter(Boolean),
-    processTerm: (term) => {
-      for (const each of [counts, current.counts]) each.set(term, (each.get(term) ?? 0) + 1);
+    tokenize: (text) => tokenize(text, termOfWord).filter(({ term }) => term).map(({ term, word }) => word ?? term),
+    processTerm: (word) => {
+      let terms = indexed.get(word);
+      if (!terms) indexed.set(word, terms = word.startsWith("#") || isCapitals(word) ? [word] : [termOfWord(word), exactTerm(word)]);
+      for (const term of terms) for (const each of [counts, current.counts]) each.set(term, (each.get(term) ?? 0) + 1);
       current.length++;
-      return term;
+      return terms;
     },
     searchOptions: { boost: BOOSTS, bm25: BM25, combineWith: "AND", tokenize: (text) => text.split(" "), processTerm: (term) => term },
   });
@@ -253,16 +268,26 @@ export function createSearch(data) {
   }
 
   /**
-   * Return the forms of the most common among the book's words that are closest to a misspelled one.
+   * Return the known forms of a query's word. If the book has it as it was typed, the rest of its stem counts less.
    * @param {string} word
    */
-  function correctedForms(word) {
-    if (!/^[a-z-]{5,30}$/.test(word)) return [];
+  function typedForms(word) {
+    const [stem, exact] = [termOf(plain(word)), exactTerm(word)];
+    const hasBoth = count(exact) > 0 && count(exact) < count(stem);
+    return knownForms(word).flatMap((each) => (hasBoth && each.terms[0] === stem ? [form(exact), form(stem, STEM_WEIGHT)] : each));
+  }
+
+  /**
+   * Return the most common among the book's words that are closest to a misspelled one.
+   * @param {string} word
+   */
+  function corrected(word) {
+    if (!/^[a-z-]{5,30}$/.test(word)) return undefined;
     const swaps = [...word.slice(1)].map((next, at) => word.slice(0, at) + next + word[at] + word.slice(at + 2));
     const close = [...spellings.fuzzyGet(word, word.length > 7 ? 2 : 1)].map(([other, [term, distance]]) => ({ other, term, distance }));
     for (const other of swaps) if (spellings.has(other)) close.push({ other, term: spellings.get(other) ?? "", distance: 1 });
     const [best] = close.sort((a, b) => a.distance - b.distance || count(b.term) - count(a.term));
-    return best ? knownForms(best.other) : [];
+    return best?.other;
   }
 
   /**
@@ -314,9 +339,11 @@ export function createSearch(data) {
         const words = terms.length > 1 ? terms : []; // a section with only some of them still counts a little
         return [{ forms: [{ terms, weight: 1 }, ...synonyms], weight: Math.sqrt(terms.length) }, ...words.map((term) => ({ forms: [form(term)], weight: MINOR_WEIGHT / 2 }))];
       }
-      const forms = [...knownForms(text), ...synonyms];
+      const forms = [...typedForms(text), ...synonyms];
       if (isLast && !spellings.has(plain(text))) forms.push(...completions(plain(text)));
-      if (!forms.length) forms.push(...correctedForms(plain(text)));
+      const word = forms.length ? undefined : corrected(plain(text));
+      if (word) forms.push(...typedForms(word));
+      const correction = word ? { typed: text, word } : undefined;
       // "back up" is also "backup".
       for (const [left, right] of [[parts[at - 1], parts[at]], [parts[at], parts[at + 1]]]) {
         const joined = left && right && plain(left.text + right.text);
@@ -324,8 +351,8 @@ export function createSearch(data) {
       }
       // An unknown name in camel case is read as words only if nothing else was typed.
       const pieces = text.split(forms.length || parts.length > 1 ? /[-_]/ : /[-_]|(?<=[a-z])(?=[A-Z])/).filter((piece) => !stops.has(piece)).map(knownForms);
-      if (pieces.length < 2) return [{ forms, weight: 1 }];
-      if (forms.length) return [{ forms: [...forms, { terms: pieces.flatMap((each) => each[0]?.terms ?? []), weight: MINOR_WEIGHT }], weight: 1 }];
+      if (pieces.length < 2) return [{ forms, weight: 1, correction }];
+      if (forms.length) return [{ forms: [...forms, { terms: pieces.flatMap((each) => each[0]?.terms ?? []), weight: MINOR_WEIGHT }], weight: 1, correction }];
       // The parts of an unknown identifier say nothing about it, but "read-replica" is two words.
       return text.includes("_") ? [] : pieces.map((each) => ({ forms: each, weight: 1 }));
     }).slice(0, MAX_CONCEPTS);
@@ -335,7 +362,7 @@ export function createSearch(data) {
    * Score a concept in the sections that have it. A rare form counts no more than a common one.
    * @param {Concept} concept
    */
-  function lookUp({ forms, weight }) {
+  function lookUp({ forms, weight, correction }) {
     const found = forms.filter(({ terms }) => terms.length).map((each) => ({ ...each, hits: index.search(each.terms.join(" ")) }));
     const importance = weight * rarity(new Set(found.flatMap(({ hits }) => hits.map(({ id }) => id))).size);
     /** @type {Map<number, number>} */
@@ -345,7 +372,7 @@ export function createSearch(data) {
       const scale = (importance * each.weight) / rarity(each.hits.length) / new Set(each.terms).size ** 2;
       for (const { id, score } of each.hits) scores.set(id, Math.max(scores.get(id) ?? 0, score * scale));
     }
-    return { scores, importance, forms: found, terms: forms.flatMap(({ terms }) => terms) };
+    return { scores, importance, correction, forms: found, terms: forms.flatMap(({ terms }) => terms) };
   }
 
   /**
@@ -355,7 +382,9 @@ export function createSearch(data) {
    */
   function pageShare(name, forms) {
     const page = wholePages.get(name) ?? current;
-    const mentions = sum(forms.map(({ terms, weight }) => weight * Math.min(...terms.map((term) => page.counts.get(term) ?? 0))));
+    // A word as it was typed is also counted with its stem.
+    const mentions = sum(forms.map(({ terms, weight }) => (terms[0].startsWith("=") ? weight - STEM_WEIGHT : weight)
+      * Math.min(...terms.map((term) => page.counts.get(term) ?? 0))));
     return mentions / (mentions + PAGE_BM25.k * (1 - PAGE_BM25.b + (PAGE_BM25.b * page.length) / meanLength));
   }
 
@@ -403,9 +432,10 @@ export function createSearch(data) {
       return { section: sections[best.id], score: weight * (best.score + PAGE_EVIDENCE * evidence) };
     });
     const weights = new Map(concepts.flatMap(({ terms, importance }) => terms.map((term) => [term, importance])));
+    const corrections = concepts.flatMap(({ correction }) => correction ?? []);
     return ranked.sort(byScore).slice(0, MAX_RESULTS).map(({ section }) => {
       const { page, anchor, pageTitle, title } = section;
-      return { page, anchor, pageTitle, title, ...describe(section, weights, termOfWord) };
+      return { page, anchor, pageTitle, title, corrections, ...describe(section, weights, termOfWord) };
     });
   };
 }

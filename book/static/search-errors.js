@@ -31,6 +31,10 @@
   /** How a message without a frame begins: with a server's code, or with a failure. */
   const OPENING = /^(-[A-Z]{3,}|(NO|WRONG|BUSY)[A-Z]{4,}|WARNING|Can't|Cannot|Could not|Error|Failed|Fatal|Invalid|Unable to|Unexpected|Unknown|Unrecognized)( \S+){3}/;
 
+  const TRACEBACK = /Traceback \(most recent call last\)|File "[^"]+", line \d|\bat [\w$.<>/]+ ?\(\S+:\d+\)/;
+  /** The name of an exception before its message, or at the very end. A search field has no line breaks to go by. */
+  const EXCEPTION = /(?<![\w.])(?:(?:\w+\.)+[A-Z]\w*|[A-Z]\w*(?:Error|Exception|Interrupt|Exit|Timeout))(?=: |$)/g;
+
   /** @param {string} text Redis's mark before a line of its configuration counts as a word. */
   const wordsOf = (text) => [...text.toLowerCase().match(/[a-z]+|>>>(?= ')/g) ?? []];
 
@@ -115,6 +119,16 @@
   }
 
   /**
+   * Return the last line of a traceback, which says what went wrong. Any other query stays as it is.
+   * @param {string} pasted
+   */
+  function lastLine(pasted) {
+    const query = pasted.trim();
+    const last = TRACEBACK.test(query) && [...query.matchAll(EXCEPTION)].at(-1);
+    return last ? query.slice(last.index).split(/\sat \S+ ?\(/)[0].trim() : pasted; // Java and Node.js list the calls after it
+  }
+
+  /**
    * Return what a section scores if a text has one of its lines in full.
    * @param {Section} section
    */
@@ -155,5 +169,5 @@
     return found.filter(({ score }) => score).sort((a, b) => b.score - a.score);
   }
 
-  Object.assign(globalThis, { redislabFindErrors: findErrors, redislabLooksLikeError: looksLikeError });
+  Object.assign(globalThis, { redislabFindErrors: findErrors, redislabLooksLikeError: looksLikeError, redislabLastLine: lastLine });
 }

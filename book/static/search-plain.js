@@ -58,6 +58,7 @@ export function createSearch({ sections, stopWords }) {
     }
     const ranked = [...scores.keys()].filter((at) => scores[at]).sort((a, b) => scores[b] - scores[a]).map((at) => sections[at]);
     const pages = ranked.map(({ page }) => page);
-    return ranked.filter(({ page }, at) => pages.indexOf(page) === at).map((section) => ({ ...section, ...describe(section.text || section.code, words) }));
+    return ranked.filter(({ page }, at) => pages.indexOf(page) === at)
+      .map((section) => ({ ...section, ...describe(section.text || section.code, words), ...(section.isAnswer && { excerpt: [] }) }));
   };
 }

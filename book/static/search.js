@@ -56,7 +56,7 @@
       const named = found.filter((entry) => !pasted.includes(entry));
       const isUnknownError = isError && entries.length > 0 && !found.length;
       // An entry that only shares some words with an unknown message would be taken for its explanation.
-      const ordinary = search(pasted[0]?.words || query)
+      const ordinary = search(pasted[0]?.words || site.redislabLastLine(query))
         .filter(({ page, anchor }) => !isUnknownError || !entries.some((/** @type {Entry} */ entry) => entry.page === page && entry.id === anchor));
       const all = [...pasted.map(asResult), ...ordinary.slice(0, 1), ...named.map(asResult), ...ordinary.slice(1)];
       const addresses = all.map(addressOf);
@@ -91,13 +91,15 @@
       });
     }
     const parts = excerpt.map(({ text, isMatch }) => (isMatch ? create("mark", {}, text) : text));
-    return create("li", {}, link, create("p", { className: "context" }, ...parts));
+    return create("li", {}, link, ...(parts.length ? [create("p", { className: "context" }, ...parts)] : []));
   }
 
   /** @param {Answer} answer */
-  function describe({ results: { length }, isUnknownError }) {
+  function describe({ results, isUnknownError }) {
+    const { length } = results;
     const count = length ? trn("{count} result.", "{count} results.", length) : tr("Nothing found. Try other words.");
-    return isUnknownError ? window.redislabI18n.joinSentences([tr("Redis Errors has no entry for this message."), count]) : count;
+    const corrections = (results[0]?.corrections ?? []).map(({ typed, word }) => tr("Searched for “{word}” instead of “{typed}”.", { typed, word }));
+    return window.redislabI18n.joinSentences([...(isUnknownError ? [tr("Redis Errors has no entry for this message.")] : []), ...corrections, count]);
   }
 
   /** Move the focus through the field and the results with the arrow keys. @param {KeyboardEvent} event @param {HTMLElement[]} stops */
@@ -174,11 +176,12 @@
    */
   async function highlight(hash, { title, words }) {
     const scope = document.getElementById(decodeURIComponent(hash.slice(1)))?.closest("section") ?? document.querySelector("article");
-    // A fold, such as a review's question, has only its section's anchor.
-    const summary = [...scope?.querySelectorAll("summary") ?? []].find((each) => each.textContent?.replace(/\s+/g, " ").trim() === title);
-    if (summary) {
-      summary.parentElement?.setAttribute("open", "");
-      const reveal = () => setTimeout(() => summary.scrollIntoView({ block: "center" })); // after the jump to the anchor
+    // A tab, or a fold such as a review's question, has only its section's anchor.
+    const label = [...scope?.querySelectorAll("summary, .sd-tab-label") ?? []].find((each) => each.textContent?.replace(/\s+/g, " ").trim() === title);
+    if (label) {
+      if (label.matches("summary")) label.parentElement?.setAttribute("open", "");
+      else /** @type {HTMLInputElement} */ (label.previousElementSibling).checked = true;
+      const reveal = () => setTimeout(() => label.scrollIntoView({ block: "center" })); // after the jump to the anchor
       if (document.readyState === "complete") reveal();
       else addEventListener("load", reveal);
     }

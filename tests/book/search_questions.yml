@@ -22,6 +22,23 @@ questions:
   how do i grade a class: instructors
   which metrics should i alert on: what-to-watch alerts review-on-call
 
+# For each edition, the terms of the trade. Each has to find one of its pages among the first three results.
+standard_terms:
+  en:
+    monitoring: what-to-watch alerts
+    performance: benchmark hot-keys
+    authentication: passwords
+    setnx: locks
+    zset: inside-a-key
+    nodejs: your-client
+    golang: your-client
+    keys are gone after a restart: persistence
+    failback: &sentinel manual-failover automatic-failover how-sentinels-agree clients-and-passwords passwords
+  zh:
+    重启后数据丢失: persistence
+    哨兵模式: *sentinel
+    扩容: maintenance
+
 # For each edition, the queries that have to find a page among the first three results.
 en:
   meet-redis: [data type, sorted set]

@@ -92,6 +92,14 @@ def test_the_terms_of_the_course_find_their_lessons(search, language):
     assert {query: found[query] for query in expected if expected[query] not in found[query]} == {}
 
 
+@pytest.mark.parametrize("language", EDITIONS)
+def test_the_standard_terms_find_their_pages(search, language):
+    expected = EXPECTED["standard_terms"][language]
+    found = {query: first_three(results) for query, results in search(language, expected).items()}
+    missed = [query for query in expected if found[query].isdisjoint(expected[query].split())]
+    assert {query: found[query] for query in missed} == {}
+
+
 def test_words_and_names_match_as_a_reader_expects(search):
     setting = "min-replicas-to-write"
     ordinary = ["failover", "timeout", "slots moved", "hash slot", "connection pool", "MOVED"]
@@ -127,7 +135,9 @@ def test_each_page_has_one_result_with_the_word_marked(search, language, word):
     assert len({result["page"] for result in results}) == len(results) > 2
     for result in results:
         marked = [piece["text"] for piece in result["excerpt"] if piece["isMatch"]]
-        assert marked or any(each in result["title"] for each in result["words"]), result
+        is_in_title = any(each in result["title"] for each in result["words"])
+        is_folded_answer = result["page"].startswith("book/review-") and not result["excerpt"]
+        assert marked or is_in_title or is_folded_answer, result
         assert set(marked) <= set(result["words"])
 
 

@@ -1,7 +1,8 @@
 """Collect the sections of the built pages for `book/alive/search-engine.mjs`.
 
 Reading the HTML, not the sources, covers the translations and the generated pages too. Whatever a
-page holds back until the reader has answered stays out, so that no excerpt can show it.
+page holds back until the reader has answered stays out, so that no excerpt can show it. The
+answer to a folded question is indexed, and marked so that it gets no excerpt.
 """
 
 import gzip
@@ -10,9 +11,11 @@ import json
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from html import escape, unescape
 from html.parser import HTMLParser
 from pathlib import Path
 from typing import Any
+from xml.etree import ElementTree as ET
 
 import yaml
 
@@ -20,7 +23,7 @@ from book.tools.generated.function_sources import FUNCTIONS_PAGE
 
 BOOK = Path(__file__).resolve().parents[2]
 
-_SKIPPED_TAGS = {"script", "style", "svg", "math", "template", "noscript", "button", "select"}
+_SKIPPED_TAGS = {"script", "style", "svg", "template", "noscript", "button", "select"}
 _SKIPPED_CLASSES = {
     # Answers. An output may be a check, or be covered until the reader has made a prediction.
     *("cell_output", "lab-answer", "lab-hidden-code", "lab-solution", "tag_hide-cell"),
@@ -31,6 +34,9 @@ _SKIPPED_CLASSES = {
 }
 # Each box on this page is a sheet's question with its answer.
 _PAGE_OF_WORKED_EXAMPLES = "book/exercise-sheets"
+# Each fold on these pages is a question or a task, with its answer.
+_REVIEW_PAGES = "book/review-"
+_FORMULAS = {"mfrac": "{}/{}", "msub": "{}_{}", "msup": "{}^{}", "msubsup": "{}_{}^{}"}
 _INLINE_TAGS = {"a", "abbr", "b", "code", "em", "i", "kbd", "span", "strong", "sub", "sup"}
 _VOID_TAGS = {"br", "col", "hr", "img", "input", "link", "meta", "source", "wbr"}
 _HEADINGS = {"h1", "h2", "h3", "h4", "h5", "h6"}
@@ -38,7 +44,7 @@ _BLOCK_END = "\0"
 _ENDS_BLOCK = {"p", "li", "tr", "dd", "pre", "summary"}
 _PARTS = ("title", "text", "terms", "code")
 
-_cache: dict[Path, tuple[bytes, list[dict[str, str]]]] = {}
+_cache: dict[Path, tuple[bytes, list[dict[str, Any]]]] = {}
 
 
 def search_index(pages: Path, names: Sequence[str], language: str) -> bytes:
@@ -72,21 +78,26 @@ def word_lists(language: str) -> dict[str, Any]:
     }
 
 
-def page_sections(html: str, name: str) -> list[dict[str, str]]:
+def page_sections(html: str, name: str) -> list[dict[str, Any]]:
     """Return a page's sections, each without its subsections.
 
-    A glossary entry, an API name and a folded question count as sections. `text` has a line for
-    each paragraph, `terms` repeats what is bold, and `code` has the listings.
+    A glossary entry, an API name, a tab and a folded question count as sections. `text` has a line
+    for each paragraph, `terms` repeats what is bold, and `code` has the listings. A folded answer
+    has `isAnswer`.
     """
     reader = _SectionReader({"admonition"} if name == _PAGE_OF_WORKED_EXAMPLES else set())
-    reader.feed(_article(html))
+    reader.feed(re.sub(r"<math\b.*?</math>", _plain_formula, _article(html), flags=re.DOTALL))
     reader.close()
     if name == FUNCTIONS_PAGE:  # whose code would match most searches for a runbook
         del reader.sections[1:]
-    found = [
+    found: list[dict[str, Any]] = [
         {"anchor": section.anchor} | {part: _tidy(section.parts[part]) for part in _PARTS}
         for section in reader.sections
     ]
+    for section, parts in zip(reader.sections, found, strict=True):
+        is_question = name.startswith(_REVIEW_PAGES) or parts["title"].endswith(("?", "\uff1f"))
+        if section.is_folded and is_question:
+            parts["isAnswer"] = True
     return [
         {"pageTitle": found[0]["title"], **section}
         for section in found
@@ -94,7 +105,7 @@ def page_sections(html: str, name: str) -> list[dict[str, str]]:
     ]
 
 
-def _cached_sections(file: Path, name: str) -> list[dict[str, str]]:
+def _cached_sections(file: Path, name: str) -> list[dict[str, Any]]:
     html = file.read_text(encoding="utf-8")
     digest = hashlib.sha256(_article(html).encode()).digest()
     if file not in _cache or _cache[file][0] != digest:
@@ -107,6 +118,28 @@ def _article(html: str) -> str:
     return html[start : html.rfind("</article>")] if start >= 0 else ""
 
 
+def _plain_formula(mathml: re.Match[str]) -> str:
+    xml = re.sub(r"&\w+;", lambda entity: escape(unescape(entity[0])), mathml[0])
+    return escape(_on_one_line(ET.fromstring(xml)))  # noqa: S314 - the book's own formulas
+
+
+def _on_one_line(formula: ET.Element) -> str:
+    """Write a MathML element as plain text, such as "1/√v" or "e^(-pt)"."""
+    tag = formula.tag.rpartition("}")[2]
+    parts = [_on_one_line(child) for child in formula]
+    if tag in _FORMULAS:
+        return _FORMULAS[tag].format(*map(_grouped, parts))
+    if tag == "msqrt":
+        return "√" + _grouped("".join(parts))
+    if tag == "mspace":
+        return " "
+    return "".join(parts) if parts else formula.text or ""
+
+
+def _grouped(part: str) -> str:
+    return part if re.fullmatch(r".|log|[\d.]+|\([^()]*\)", part) else f"({part})"
+
+
 def _tidy(pieces: list[str]) -> str:
     blocks = (" ".join(block.split()) for block in "".join(pieces).split(_BLOCK_END))
     return "\n".join(filter(None, (re.sub(r"^· | ·$|^·$", "", block) for block in blocks)))
@@ -116,6 +149,7 @@ def _tidy(pieces: list[str]) -> str:
 class _Section:
     anchor: str
     parts: dict[str, list[str]] = field(default_factory=lambda: {part: [] for part in _PARTS})
+    is_folded: bool = False
     has_asked: bool = False  # whether a prediction or an exercise has come up
 
 
@@ -158,6 +192,10 @@ class _SectionReader(HTMLParser):
             element.section = self._begin(anchor if self.sections else "")
         elif tag == "details":
             element.section = self._begin(anchor or parent.section.anchor)
+            element.section.is_folded = True
+        elif "sd-tab-label" in classes:  # which its tab's content follows
+            element.section = parent.section = self._begin(parent.section.anchor)
+            element.part = "title"
         elif tag == "dt" and anchor:
             # The definition follows the term, so the rest of the list belongs to the new section.
             element.section = parent.section = self._begin(anchor)

@@ -41,6 +41,20 @@ test("a word in capitals is a command if the book has it, and stop words count o
   finds({ synonym: "timeout", command: "EXPIRE" }, { EXPIRE: "command synonym" });
 });
 
+test("a word as it was typed outranks the rest of its stem, and a plural is the same word", () => {
+  finds({ stem: "monitor monitor", typed: "Monitoring x" }, { monitoring: "typed stem", "monitor ": "stem typed", "monitors ": "stem typed", "monitored ": "stem typed" });
+  finds({ plural: "locks locks", singular: "lock x" }, { lock: "plural singular" });
+});
+
+test("a result says which typos were corrected", () => {
+  const search = searchIn({ page: "fallback cluster" });
+  assert.deepEqual(["Failback cluster", "fallbacks clus"].map((query) => search(query)[0].corrections), [[{ typed: "Failback", word: "fallback" }], []]);
+});
+
+test("a folded answer is found, but not shown", () => {
+  assert.equal(excerpt({ title: "Why?", text: "The quorum.", isAnswer: true }, "quorum"), "");
+});
+
 test("a synonym ranks below the word itself", () => {
   finds({ slave: "slave", replica: "replica", split: "split", partition: "partition", brain: "split brain" }, {
     replica: "replica slave", slave: "slave replica", partition: "partition brain", "split brain": "brain partition split",

@@ -72,6 +72,24 @@ test("a pasted message finds its entries, best first, and the words to look for 
   assert.deepEqual(titles([lines[1], SYNC.replace("Unable", "Hard")]), ["OOM", "Sync"]);
 });
 
+test("the plain search shows no folded answer", () => {
+  const sections = [{ ...section("Review", "Why?", "Quorum."), isAnswer: true }];
+  assert.deepEqual(plain.createSearch({ ...DATA, sections })("quorum")[0].excerpt, []);
+});
+
+const CALLS = `Traceback (most recent call last):\n${'  File "/app/shop.py", line 7, in buy\n    raise LostError("x")\n'.repeat(9)}`;
+test("a traceback is cut to its last line, with or without its line breaks", () => {
+  run("search-errors.js");
+  for (const [before, line, after = ""] of [
+    [CALLS, "redis.exceptions.LockNotOwnedError: Cannot release a lock"], [CALLS, "KeyboardInterrupt"], [CALLS, "shop.SoldOut: no stock"],
+    [`${CALLS}KeyError: 1\n\nDuring handling of the above exception, another exception occurred:\n\n${CALLS}`, "OSError: Error 5 writing"],
+    ["java.lang.IllegalStateException: x\n at a.B.c(B.java:1)\nCaused by: ", "a.PoolException: empty", "\n at a.B.d(B.java:2)"],
+    ["", "why is there a KeyError: 1"],
+  ]) {
+    for (const separator of ["\n", " "]) assert.equal(window.redislabLastLine((before + line + after).replaceAll("\n", separator)), line);
+  }
+});
+
 const FORM = '<form><input name="q"></form>';
 const ARTICLE = '<article><p>lag</p><section id="lag"><details><summary>Other</summary></details><details><summary>Lag</summary>Lag and Lag</details></section></article>';
 const SAVED = `redislab-search-words ${SITE}`;
@@ -109,6 +127,7 @@ cases("the search page answers", {
   "a pasted error with its entry first": ["(error) READONLY Scripts may not write here.", "3 results.", ["errors#readonly", "Writes", "Notes#readonly"]],
   "a pasted error without a frame": ["Scripts may not write here", "3 results.", ["errors#readonly", "Writes", "Notes#readonly"]],
   "an error's name with its entry second": ["master OOM", "2 results.", ["Copies", "errors#oom"]],
+  "a long traceback by its last line": [`${CALLS}OddError: quorum`.replaceAll("\n", " "), "Redis Errors has no entry for this message. 1 result.", ["Votes#votes"]],
   "an unknown error without a similar entry": ["(error) strange", "Redis Errors has no entry for this message. 1 result.", ["Notes#readonly"]],
 }, async (query, summary, expected) => {
   await open({ path: `search.html?${new URLSearchParams({ q: query })}` });
@@ -137,6 +156,13 @@ test("the engine is preferred, and at most 20 results are shown", async () => {
   await open({ engine: { createSearch: () => () => found, inEnglish: () => "master" } });
   await type("主节点");
   assert.deepEqual([status(), window.redislabQueryInEnglish("主节点")], ["20 results.", "master"]);
+});
+
+test("a corrected typo is shown as such", async () => {
+  const found = [{ page: "p", excerpt: [], corrections: [{ typed: "clustr", word: "cluster" }] }];
+  await open({ engine: { createSearch: () => () => found } });
+  await type("clustr");
+  assert.equal(status(), "Searched for “cluster” instead of “clustr”. 1 result.");
 });
 
 cases("the search loads once, with the first finished word", { "on its page": ["search.html", "?q=lag"], "in the dialog": ["Copies.html", ""] }, async (path, search) => {
@@ -191,6 +217,14 @@ test("a result on this page is unfolded and highlighted until Escape", async () 
   assert.equal((await highlighted()).length, 3);
   fire(window, "keydown", { key: "Escape" });
   assert.deepEqual(await highlighted(), []);
+});
+
+test("a result's tab is selected", async () => {
+  await open({ path: "Copies.html" });
+  one("#lag").innerHTML = '<input type="radio"><label class="sd-tab-label">Lag</label>';
+  await type("lag");
+  fire(one(".search a"), "auxclick");
+  assert.equal(one("#lag input").checked, true);
 });
 
 cases("a result's words are handed to", { "its page": ["Copies.html#lag", 3], "no other": ["Votes.html#lag", 0] }, async (path, count) => {

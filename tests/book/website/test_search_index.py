@@ -50,6 +50,35 @@ def test_terms_api_names_and_folded_questions_are_sections():
     ]
 
 
+def test_a_tab_is_a_section():
+    tabs = "".join(f'<input><label class="sd-tab-label">{x}</label><div>{x}!</div>' for x in "ab")
+    body = f'<section id="pick"><h2>Pick</h2><div>{tabs}</div><p>End</p></section>'
+    assert outline(body)[1:] == [("pick", "Pick", "End"), ("pick", "a", "a!"), ("pick", "b", "b!")]
+
+
+@pytest.mark.parametrize(
+    ("name", "summary", "is_answer"),
+    [("book/review-a", "Explain.", True), ("a", "Why?", True), ("a", "More", False)],
+)
+def test_the_answer_to_a_folded_question_is_marked(name, summary, is_answer):
+    body = f"<p>Lead</p><details><summary>{summary}</summary><p>So.</p></details>"
+    marks = [each.get("isAnswer", False) for each in page_sections(page(body), name)]
+    assert marks == [False, is_answer]
+
+
+@pytest.mark.parametrize(
+    ("mathml", "text"),
+    [
+        ("<msup><mi>e</mi><mrow><mo>-</mo><mi>t</mi></mrow></msup>", "e^(-t)"),
+        ("<mfrac><mn>10</mn><msqrt><mi>v</mi></msqrt></mfrac>", "10/(√v)"),
+        ("<msub><mi>t</mi><mn>0</mn></msub><mspace/><mo>&lt;</mo><mi>&beta;</mi>", "t_0 <β"),
+    ],
+)
+def test_a_formula_stays_in_its_sentence(mathml, text):
+    formula = f'<math xmlns="http://www.w3.org/1998/Math/MathML">\n  {mathml}\n</math>'
+    assert outline(f"<p>It is {formula}.</p>") == [("", "Title", f"It is {text}.")]
+
+
 @pytest.mark.parametrize(
     "answer",
     [
