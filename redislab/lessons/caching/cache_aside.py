@@ -75,7 +75,7 @@ def double_delete_figure(get: Function, seed: int) -> Figure:
                 served=served,
             )
         else:
-            end, served = 2.5, tr("for good")  # to the edge of the picture
+            end, served = 2.5, tr("forever")  # to the edge of the picture
             sentence = tr(
                 "The second DEL comes {seconds:.1f} s before the stale set and finds nothing, so "
                 "the old value stays.",
@@ -137,7 +137,7 @@ def check_two_writers(order: object) -> str:
             stored=stored,
         ),
     )
-    return tr("The cache keeps {cached} for good, unlike the database.", cached=cached)
+    return tr("The cache keeps {cached} forever, unlike the database.", cached=cached)
 
 
 @exercise
