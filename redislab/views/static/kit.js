@@ -32,7 +32,7 @@ export function fit(text, room, font) {
   const letters = [...text];
   if (letters.length <= 3 || textWidth(text, font) <= room) return text;
   // A value can be long, and no letter is narrower than 2 px.
-  letters.length = Math.max(Math.min(letters.length - 1, Math.ceil(room / 2)), 2);
+  letters.splice(Math.max(Math.min(letters.length - 1, room / 2), 2));
   while (letters.length > 2 && textWidth(`${letters.join("")}…`, font) > room) letters.pop();
   return `${letters.join("")}…`;
 }
