@@ -14,7 +14,7 @@ import { alertBoard, alertCaption, alertFields } from "./replication-alerts.js";
 import { LOAD_PITCH, LOAD_TOP, loadLanes, loadPeriods } from "./replication-load.js";
 import { narrate, outagesOf, replicationNetwork, replicationTraffic, withDamage } from "./replication-model.js";
 import { readerTraffic, withFollowedKey } from "./replication-readers.js";
-import { chartCanvas, runChart } from "./run-chart.js";
+import { AXIS_WIDTH, chartCanvas, runChart } from "./run-chart.js";
 import { drawLanes, LANE_PITCH, streamLanes } from "./stream-lanes.js";
 import { joinSentences, tr, trc } from "./translate.js";
 
@@ -27,7 +27,6 @@ import { joinSentences, tr, trc } from "./translate.js";
 const CHART_HEIGHT = 124;
 const LANES_LEFT = 80;
 const LANES_TOP = 34;
-const AXIS_WIDTH = 56; // as in run-chart.js
 const TONES = ["teal", "amber", "violet", "blue"];
 
 /** @type {(state: State) => string} The servers in words, for screen readers. */

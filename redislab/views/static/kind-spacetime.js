@@ -12,7 +12,7 @@ import { faultTone } from "./event-text.js";
 import { arrowHead, stroke } from "./figure.js";
 import { format } from "./format.js";
 import { BOLD, fit, legend, note, textWidth } from "./kit.js";
-import { MESSAGES, messageSign } from "./signs.js";
+import { MESSAGES, messageSign, showLegend } from "./signs.js";
 import { joinList, joinSentences, tr, trc, trn } from "./translate.js";
 
 const TOP = 22; // px above the first arrow
@@ -208,7 +208,7 @@ export default {
       const last = Math.max(line.sent.get(index), line.arrived.get(index) ?? 0);
       const shown = frames.slice(0, index + 1);
       const present = shown.flatMap(({ state }) => (state.kind === "message" ? [categoryOf(state), state.delivered === null && "lost"] : []));
-      key.show(Object.keys(MESSAGES).filter((category) => present.includes(category)).map((category) => [MESSAGES[category].name(), messageSign(category)]));
+      showLegend(key.element, present);
       const arrows = shown.map((one, at) => arrow(one, at, at === index));
       // The clock where something begins, and how much later what follows is.
       const times = [];

@@ -40,7 +40,7 @@ useStyle("run-chart.css");
  */
 
 const LINE_HEIGHT = 16;
-const AXIS_WIDTH = 56;
+export const AXIS_WIDTH = 56;
 
 /** @type {WeakMap<SVGElement, import("./time-axis.js").Axis>} By the title of their chart. */
 const axes = new WeakMap();
