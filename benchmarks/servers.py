@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import shutil
 import socket
 import subprocess
 import sys
@@ -32,10 +31,10 @@ class MissingError(Exception):
 
 def find_program(name: str) -> str:
     """Return the path of an installed program."""
-    path = shutil.which(name)
+    path = paths.which(name)
     if path is None:
         raise MissingError(f"{name} is not installed")
-    return paths.program(path)  # the PATH may be relative, and servers run in other folders
+    return path
 
 
 @contextlib.contextmanager

@@ -8,6 +8,7 @@ absolute at once. Links stay as they are, because Redis decides by its program's
 from __future__ import annotations
 
 import os
+import shutil
 from contextlib import suppress
 from pathlib import Path
 
@@ -35,6 +36,12 @@ def program(name: str | os.PathLike[str], folder: Path | None = None) -> str:
     if isinstance(name, str) and not os.path.dirname(name):  # noqa: PTH120 - likewise
         return name
     return str(absolute(name, folder))
+
+
+def which(name: str, search_path: str | None = None) -> str | None:
+    """Find a program. The result is absolute even if the PATH isn't: nodes run in other folders."""
+    found = shutil.which(name, path=search_path)
+    return found and str(Path(found).absolute())
 
 
 def server_variable() -> dict[str, str]:

@@ -14,6 +14,8 @@ from typing import TYPE_CHECKING, Any, Literal
 
 import redis
 
+from redislab.wire.info import parse_info
+
 if TYPE_CHECKING:
     from redislab.attached.directory import Endpoint, Node
 
@@ -80,7 +82,7 @@ def verification(node: Node) -> Generator[tuple[str, ...], str, None]:
         UnverifiedError: If it is a different server. The node gets a `problem` until it is verified
             again.
     """
-    info = _parse_info((yield ("INFO",)))
+    info = parse_info((yield ("INFO",)))
     known = node.evidence
     assert known is not None, "a node without a problem has been verified"
     if known.accepts(info):
@@ -115,8 +117,3 @@ def unrelated_reason(endpoint: Endpoint) -> str:
 def as_text(info: Mapping[str, Any]) -> dict[str, str]:
     """Undo redis-py's conversion of numbers, so that its INFO compares with a raw one."""
     return {name: str(value) for name, value in info.items()}
-
-
-def _parse_info(info: str) -> dict[str, str]:
-    pairs = (line.partition(":") for line in info.splitlines())
-    return {name: value for name, colon, value in pairs if colon}

@@ -17,7 +17,6 @@ from __future__ import annotations
 
 import os
 import re
-import shutil
 import subprocess
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
@@ -158,7 +157,7 @@ def server_here() -> Server | None:
 
 def real_proxy() -> str:
     """Return the path of nutcracker; raise ProgramMissingError with install hints if missing."""
-    path = _which("nutcracker") or _which("nutcracker", _SBIN_DIRECTORY)
+    path = paths.which("nutcracker") or paths.which("nutcracker", _SBIN_DIRECTORY)
     if path is None:
         raise ProgramMissingError(_NO_PROXY_MESSAGE + _NO_PROGRAM_HINT)
     return path
@@ -167,8 +166,8 @@ def real_proxy() -> str:
 def _named_server(named: str, error_prefix: str) -> Server:
     """Return the server that was requested by name or by absolute path."""
     if named == "valkey":
-        named = "valkey-server" if shutil.which("valkey-server") else PACKAGED
-    path = _packaged_path() if named == PACKAGED else _which(named)
+        named = "valkey-server" if paths.which("valkey-server") else PACKAGED
+    path = _packaged_path() if named == PACKAGED else paths.which(named)
     if path is None:
         raise ProgramMissingError(f"{error_prefix}{named!r}, and {_why_missing(named)}.")
     return _identify(path)
@@ -188,16 +187,10 @@ def _why_missing(named: str) -> str:
     return "that is a folder" if S_ISDIR(mode) else "that file is not executable (see chmod +x)"
 
 
-def _which(name: str, search_path: str | None = None) -> str | None:
-    """Find a program. The result is absolute even if the PATH isn't: nodes run in other folders."""
-    found = shutil.which(name, path=search_path)
-    return found and str(Path(found).absolute())
-
-
 def _installed_paths() -> Iterator[str]:
     """Yield the paths of the installed servers, in order of preference."""
     for name in _SERVER_PROGRAM_NAMES:
-        path = _which(name)
+        path = paths.which(name)
         if path is not None:
             yield path
     packaged = _packaged_path()

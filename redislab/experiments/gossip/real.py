@@ -21,6 +21,7 @@ from typing import Any
 from redislab.experiments.gossip.analysis import Detection, Traffic
 from redislab.labs.core.limits import MAX_CLUSTER_NODES, check_amount, check_duration
 from redislab.labs.lab import Lab
+from redislab.wire.info import parse_info
 from redislab.worlds.base import BUS_PORT_OFFSET, OBSERVER, NodeSpec
 from redislab.worlds.real.ports import LOCALHOST, free_port
 from redislab.worlds.real.processes import RedisWorld
@@ -388,8 +389,7 @@ class BusLab(Lab):
 
     def _info(self, name: str) -> dict[str, str]:
         """Return the fields of CLUSTER INFO."""
-        lines = self._cluster_command(name, "INFO").splitlines()
-        return dict(line.split(":", 1) for line in lines if ":" in line)
+        return parse_info(self._cluster_command(name, "INFO"))
 
 
 def _nodes_conf(ids: Sequence[str], ports: Sequence[int], buses: Sequence[int], myself: int) -> str:

@@ -11,6 +11,7 @@ from typing import Any
 from redislab.labs.lab import Lab
 from redislab.server.info import report
 from redislab.views.core.recording import Json
+from redislab.wire.info import parse_info
 
 _GAUGES = ("connected_clients", "instantaneous_ops_per_sec")
 _SAVE_STATUS = "rdb_last_bgsave_status"
@@ -40,8 +41,4 @@ def command_counts(lab: Lab, servers: Iterable[str]) -> dict[str, Json]:
 def _read_info(lab: Lab, servers: Iterable[str], *sections: str) -> dict[str, dict[str, str]]:
     world: Any = lab.backend
     running = [x for x in servers if lab.world == "sim" and world.state(x) == "running"]
-    texts = {name: report(world.running(name), sections) for name in running}
-    return {
-        name: dict(line.split(":", 1) for line in text.splitlines() if ":" in line)
-        for name, text in texts.items()
-    }
+    return {name: parse_info(report(world.running(name), sections)) for name in running}
