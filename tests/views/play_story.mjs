@@ -6,7 +6,7 @@
 
 import { json } from "node:stream/consumers";
 
-import { elementsIn, html, load } from "./static/harness.mjs";
+import { attached, elementsIn, load } from "./static/page.mjs";
 
 const TICK_MS = 200;
 const TICKS_MAX = 600;
@@ -18,8 +18,6 @@ const { messages, recordings } = /** @type {any} */ (await json(process.stdin));
 Object.assign(globalThis, {
   redislabMessages: messages,
   requestAnimationFrame(/** @type {typeof nextFrame} */ callback) { nextFrame = callback; },
-  IntersectionObserver: class { observe() {} },
-  ResizeObserver: class { observe() {} disconnect() {} },
 });
 performance.now = () => clockMs;
 const { mount } = await load("redislab-view.js");
@@ -27,9 +25,9 @@ const { playsByItself } = await load("opening.js");
 
 /** @param {any} recording */
 async function play(recording) {
-  const element = Object.assign(html("div"), { isConnected: true });
+  const element = attached();
   const { player } = await mount(element, recording);
-  const line = elementsIn(element, "p").find(({ attributes }) => /rl-caption/.test(attributes.class));
+  const line = elementsIn(element, ".rl-caption")[0];
   const seen = () => [line?.textContent ?? "", player.clock];
   if (playsByItself(player)) player.seek(0);
   player.play();

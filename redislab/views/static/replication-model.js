@@ -85,9 +85,10 @@ function outcomeOf({ name, since, until }, meta, wasConnected) {
   return wasConnected && rows.length ? "no resync" : "";
 }
 
-/** @type {(server: Server, state: State) => boolean} */
-const isFollowing = ({ name, follows, link, state: process }, { cuts, nodes }) => process === "running" && link === "up"
-  && !isCut(cuts, name, follows) && !nodes.some((node) => node.name === follows && node.state !== "running");
+/** @type {(server: Server, state: State) => boolean} Just after its master's restart, a replica still reports its link as up. */
+const isFollowing = ({ name, follows, link, state: process }, { cuts, nodes, histories: ids }) => process === "running" && link === "up"
+  && !isCut(cuts, name, follows) && !nodes.some((node) => node.name === follows && node.state !== "running")
+  && !(ids?.[name] && ids[follows] && ids[name][0] !== ids[follows][0]);
 
 /** @type {(state: State, a: string, b: string) => number} */
 const delayOf = ({ delays }, a, b) => delays.find((each) => each.includes(a) && each.includes(b))?.[2] ?? 0;

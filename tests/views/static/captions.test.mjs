@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changed, event, load } from "./harness.mjs";
+import { changed, event, load } from "./stage.mjs";
 
 const { narrateCluster } = await load("cluster-captions.js");
 const { proxyCaption } = await load("proxy-captions.js");

@@ -3,7 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { assertLegible, assertNear, assertRising, boxOf } from "./geometry.mjs";
-import { all, attached, load, numbers, numbersIn, texts } from "./page.mjs";
+import { all, attached, isolateTests, load, numbers, numbersIn, texts } from "./page.mjs";
+
+isolateTests();
 
 const { barsOf, detailLabel, layersOf, outagesOf, placeLabels, writesTimeline } = await load("timeline.js");
 const { boxesOf, holdingLanes, notesOf } = await load("holdings.js");

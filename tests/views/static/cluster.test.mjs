@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changed, draw, event, framesOf, linksOf, load, statuses, textsIn, withClass } from "./harness.mjs";
+import { changed, draw, event, framesOf, linksOf, load, statuses, textsIn, withClass } from "./stage.mjs";
 
 const member = { state: "running", ok: true, keys: 2, epoch: 1, suspected_by: [], failed_by: [] };
 const SHARES = [[0, 99, "a"], [100, 199, "b"], [200, 16383, "c"]];
@@ -185,7 +185,7 @@ test("keys of one slot share a tag, and tags make way for each other", async () 
 });
 
 test("the timeline says where slots go", async () => {
-  const labelOf = async (/** @type {any} */ changes) => withClass((await show(changes)).stage, "rl-strip").attributes["aria-label"];
+  const labelOf = async (/** @type {any} */ changes) => withClass((await show(changes)).stage, "rl-strip").getAttribute("aria-label");
   const [events, job] = [[event(1, "a", "migrating")], { state: "running", moved: 3, target: "b" }];
   assert.match(await labelOf({ events }), /MIGRATING/);
   assert.match(await labelOf({ events, resharding: { ...job, total: 10 } }), /slots to b/);
@@ -221,7 +221,7 @@ test("the client links to the owners in its map, and fails only just after a fai
 
 test("the timeline labels the first of several close events", async () => {
   const { stage } = await show({ events: [event(0.1, "a", "kill"), event(0.5, "b", "failed"), event(0.6, "c", "failed"), event(0.7, "b", "vote")] });
-  assert.equal(withClass(stage, "rl-strip").attributes["aria-label"], "Timeline, kill a at 0.1 s, b declares it down at 0.5 s");
+  assert.equal(withClass(stage, "rl-strip").getAttribute("aria-label"), "Timeline, kill a at 0.1 s, b declares it down at 0.5 s");
 });
 
 const ROLLING = { old_run_ids: { a: "3f", b: "4e", c: "5d", a2: null, b2: "6c" } };
@@ -256,7 +256,7 @@ test("the chart of an added server's slots ends at the present", async () => {
   const chartAt = async (/** @type {number} */ index) => {
     const { stage } = await draw("cluster", VISIT, { index });
     const chart = withClass(stage, "rl-growth");
-    const heights = [...chart.children[0].attributes.d.matchAll(/L[\d.]+,([\d.]+)/g)].map(([, y]) => Number(y));
+    const heights = [...chart.children[0].getAttribute("d").matchAll(/L[\d.]+,([\d.]+)/g)].map(([, y]) => Number(y));
     fullHeight ||= heights[0] - Math.min(...heights);
     const shares = heights.map((y) => Math.round((10 * (heights[0] - y)) / fullHeight) / 10);
     return [shares, textsIn(chart), withClass(stage, "rl-growth-summary").textContent];
@@ -283,7 +283,7 @@ test("a removed server stays in the picture for a while, without links", async (
 });
 
 test("the timeline calls the end of a process a removal only if the server left with it", async () => {
-  const labelOf = async (/** @type {any} */ changes) => withClass((await draw("cluster", { ...VISIT, ...changes })).stage, "rl-strip").attributes["aria-label"];
+  const labelOf = async (/** @type {any} */ changes) => withClass((await draw("cluster", { ...VISIT, ...changes })).stage, "rl-strip").getAttribute("aria-label");
   assert.equal(await labelOf({}), "Timeline, remove d at 4.5 s");
   assert.equal(await labelOf({ events: [event(1.5, "d", "kill"), event(4.5, "a", "kill")] }), "Timeline, kill d at 1.5 s, kill a at 4.5 s");
 });

@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { connect, elementsIn, framesOf, html, load } from "./harness.mjs";
+import { attached, elementsIn, fire, framesOf, html, load } from "./stage.mjs";
 
+const { connect } = await load("redislab-view.js");
 const { Shell } = await load("shell.js");
 
 /** Returns a live view's shell, and the list of everything that it sends or starts. */
@@ -44,17 +45,15 @@ test("a setting neither forks nor starts the lab, and skipping ahead leaves it p
 
 test("the simple view hides a button while it is unavailable, and shows one that the hint names", () => {
   const { shell } = shellOf();
-  const classes = new Set();
   const featured = ["kill", "heal", "freeze"];
   for (const name of featured) {
-    const toggle = (/** @type {string} */ flag, /** @type {boolean} */ isOn) => classes[isOn ? "add" : "delete"](`${name} ${flag}`);
-    shell.controls.set(name, { control: { name, label: name, kind: "button" }, element: Object.assign(html("button"), { classList: { toggle } }) });
+    shell.controls.set(name, { control: { name, label: name, kind: "button" }, element: html("button") });
   }
   const classesWith = (/** @type {object} */ state, meta = {}, hint = "") => {
     Object.assign(shell.player, { last: 1, recording: { frames: framesOf(state), meta } });
     shell.panel = { featured, hint };
     shell.showSimpleControls();
-    return [...classes].sort().join();
+    return featured.flatMap((name) => [...shell.controls.get(name).element.classList].map((flag) => `${name} ${flag}`)).sort().join();
   };
   assert.equal(classesWith({ unavailable: ["kill"] }), "freeze rl-extra,heal rl-extra,kill rl-unavailable");
   assert.equal(classesWith({}, { opening: { buttons: 2 } }), "freeze rl-extra");
@@ -70,7 +69,7 @@ test("a slider sends its option's value, not its position", async () => {
   const [input] = elementsIn(element, "input");
   assert.deepEqual([input.value, input.max, element.textContent], ["1", "1", "Write ratefast"]);
   input.value = 0;
-  input.listeners.change();
+  fire(input, "change");
   assert.deepEqual(sent, [{ type: "set", control: "rate", value: 5 }]);
 });
 
@@ -95,14 +94,13 @@ test("the menu knows the state of a node or a link from the frame", async () => 
 test("the prompt's history skips repeats and keeps the unfinished line", async () => {
   const prompt = (await load("cli-prompt.js")).cliPrompt(() => {});
   const [input] = elementsIn(prompt.element, "input");
-  const preventDefault = () => {};
   for (const line of ["GET a", "GET b", "GET b "]) {
     input.value = line;
-    elementsIn(prompt.element, "form")[0].listeners.submit({ preventDefault });
+    fire(elementsIn(prompt.element, "form")[0], "submit");
   }
   input.value = "SE";
   const press = (/** @type {string} */ direction) => {
-    input.listeners.keydown({ key: `Arrow${direction}`, preventDefault });
+    fire(input, "keydown", { key: `Arrow${direction}` });
     return input.value;
   };
   assert.deepEqual(["Up", "Up", "Up", "Down", "Down", "Down"].map(press), ["GET b", "GET a", "GET a", "GET b", "SE", "SE"]);
@@ -144,7 +142,7 @@ test("a widget adds frames only on top of a whole recording, and asks again afte
   const sent = [];
   /** @type {(message: object) => void} */
   let receive = () => {};
-  const el = Object.assign(html("div"), { isConnected: true });
+  const el = attached();
   const recording = { kind: "sequence", frames: [], events: [], meta: { rows: 1 } };
   const model = {
     get: (/** @type {"recording" | "live"} */ name) => ({ recording: JSON.stringify(recording), live: true })[name],
@@ -154,7 +152,8 @@ test("a widget adds frames only on top of a whole recording, and asks again afte
   const { view } = await connect({ model, el });
   const frames = framesOf({ lanes: [], rows: [], caption: "" });
   const countAfter = (/** @type {string} */ type, isConnected = true) => {
-    el.isConnected = isConnected;
+    if (isConnected) attached(el);
+    else el.remove();
     receive({ type, frames, recording: { frames: [...frames] } });
     return view.player.recording.frames.length;
   };
@@ -187,7 +186,7 @@ test("the next step takes the place of an unavailable main button, but only in t
     return [...featured.filter((name) => !extra.has(name)), ...(shell.repairButton.hidden ? [] : ["repair"])];
   };
   assert.deepEqual([shown("heal"), shown("repair")], [["heal"], ["repair"]]);
-  shell.repairButton.listeners.click();
+  fire(shell.repairButton, "click");
   assert.deepEqual(sent[0], { type: "act", target: "", action: "repair" });
   shell.player.following = false;
   assert.deepEqual(shown("repair"), ["kill"]);

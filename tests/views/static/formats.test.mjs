@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { event, framesOf, grow, load } from "./harness.mjs";
+import { event, framesOf, load } from "./stage.mjs";
 
+const { grow } = await load("redislab-view.js");
 const { format, path, ticks } = await load("format.js");
 const { joinList, trn } = await load("translate.js");
 

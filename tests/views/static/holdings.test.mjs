@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { load } from "./harness.mjs";
+import { load } from "./page.mjs";
 
 const { boxesOf, describeLane, laneNames, lastSeen, notesOf } = await load("holdings.js");
 const { barsOf, layersOf, stripNames } = await load("timeline.js");

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { load, textsIn } from "./harness.mjs";
+import { load, textsIn } from "./page.mjs";
 
 const { describeTag, followedTags, tagElement, tagRows, tagWidth } = await load("key-tag.js");
 const price = { master: { value: "11" }, old: { value: "10", ttl: 4, full_ttl: 10 }, empty: { value: null }, dead: null };

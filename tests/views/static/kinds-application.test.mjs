@@ -2,7 +2,7 @@
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { assertLegible, assertNear, assertRising, boxOf, changed, each, event, lines, load, mount, numbersIn, page, settings, within } from "./stage.mjs";
+import { assertLegible, assertNear, assertRising, boxOf, browser, changed, each, event, lines, load, mount, numbersIn, page, within } from "./stage.mjs";
 
 /** @typedef {import("./stage.mjs").Helper} Helper */
 const { applicationLayout } = await load("application-layout.js");
@@ -50,12 +50,12 @@ test("a dot stands for more requests on a phone and at speed, and none moves und
     deepEqual([view.seek(1).all(".rl-app-dots path").length, view.node("users").status], [count, width === 900 ? "50 requests/s" : "50/s"]);
   });
   await each([[false, true, 1], [true, true, 0], [true, false, 1]], async (reducesMotion, playing, count) => {
-    settings.reducesMotion = reducesMotion;
+    browser.reducesMotion = reducesMotion;
     const view = await show({ totals: { arrived: 1 } });
     view.player.playing = playing;
     equal(view.seek(1).all(".rl-app-dots path").length, count);
   });
-  settings.reducesMotion = false;
+  browser.reducesMotion = false;
 });
 
 test("a test's strip fails from the frame that finds a violation, and replaces the charts", () => each([[900], [340]], async (width) => {

@@ -2,7 +2,7 @@
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { assertLegible, assertNear, assertRising, boxOf, click, colorOf, each, event, lines, mount, numbersIn, page, pressKey, within } from "./stage.mjs";
+import { assertLegible, assertNear, assertRising, boxOf, colorOf, each, event, fire, lines, mount, numbersIn, page, press, within } from "./stage.mjs";
 
 /** @typedef {import("./stage.mjs").Helper} Helper */
 
@@ -37,7 +37,7 @@ test("arrows run down from sender to receiver, and a lost one ends on the way", 
   const life = view.all("svg > path").filter((path) => numbersIn(path)[0] === server);
   deepEqual(life.map((path) => [colorOf(path, "stroke"), path.hasAttribute("stroke-dasharray")]), [["line", false], ["amber", true], ["line", false]]);
   deepEqual([numbersIn(life[1])[2], numbersIn(life[2])[1]], view.all("g > circle").slice(1).map((dot) => boxOf(dot).y));
-  click(view.find("+OK"));
+  fire(view.find("+OK"), "click");
   deepEqual(view.calls, ["pause", "seek 1"]);
 });
 
@@ -229,9 +229,9 @@ test("a reader can add, move and remove nodes, and undo it all", async () => {
   match(view.description, /A: 1 point, 37\.5% .* B: 1 point, 25\.0% .* C: 1 point, 37\.5% of the keys on the ring and 66\.7% by modulo/);
   deepEqual(view.texts("title").filter((/** @type {string} */ text) => /hash.*moved/.test(text)), ["k4: hash 2,147,483,648, on C, moved"]);
   match(view.texts(".rl-net-legend").join(), /shares of the circle/);
-  deepEqual(["ArrowLeft", "ArrowDown", "ArrowRight", "a"].map((key) => pressKey(view.all(".rl-drag")[1], key)), [false, false, false, true]);
+  deepEqual(["ArrowLeft", "ArrowDown", "ArrowRight", "a"].map((key) => press(view.all(".rl-drag")[1], key).isPrevented), [true, true, true, false]);
   deepEqual([points(), page.document.activeElement.getAttribute("aria-label")], [[12.5, 36.5, 75], "Point of B"]);
-  pressKey(view.one(".rl-drag"), "Delete");
+  press(view.one(".rl-drag"), "Delete");
   view.seek(0);
   deepEqual(points(), [36.5, 75]);
   view.press("Remove a node");
@@ -249,7 +249,7 @@ test("a dragged point stays where it is when the lab starts and a node joins", a
   const joined = { ...RING, step: "add C", before, nodes: [...RING.nodes, ringNode("C", 250)], moved: { ...MOVED, from: ["A"], to: ["C"] } };
   const draw = (/** @type {any[]} */ states) => mount("ring", states, { meta: ringMeta(), pick() {} });
   const recorded = await draw([RING]);
-  for (let step = 0; step < 30; step++) pressKey(recorded.all(".rl-drag")[1], "ArrowRight"); // B passes the place of C
+  for (let step = 0; step < 30; step++) press(recorded.all(".rl-drag")[1], "ArrowRight"); // B passes the place of C
   const view = await draw([RING, joined]);
   const points = () => view.values(".rl-drag", "aria-valuetext").map(parseFloat);
   deepEqual([points(), view.caption], [[12.5, 62.5, 67.5], "C joins. The ring moves 50.0% of the keys, all from B to C. Modulo moves 60.0%."]);
@@ -303,7 +303,7 @@ test("gossip draws unanswered pings dashed, marks past events, and opens a node'
   deepEqual([view.texts("svg > path > title"), view.texts("svg > text:is([data-tone=teal], [data-tone=red])")], [["n3 joins", "n1 freezes", "n1: FAIL"], ["n3 joins", "n1: FAIL"]]);
   deepEqual(view.texts(".rl-net-legend span").slice(0, 3), ["random PING", "overdue PING", "broadcast"]);
   match(view.description, /gossip is trusted.* 1 of the 6 latest PONGs .* sends 1\.5 messages per second\.$/);
-  view.all(".rl-pick").forEach(click);
+  for (const each of view.all(".rl-pick")) fire(each, "click");
   deepEqual(picks, ["n1 paused", "n2 running", "n3 running"]);
   const [node, cell] = [boxOf(view.all("g > circle")[1]), boxOf(view.titled("n1 itself")[0].children[1])];
   ok(width === 900 ? cell.left > node.right : cell.top > node.bottom);

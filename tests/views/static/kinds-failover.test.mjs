@@ -2,7 +2,7 @@
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { assertRising, changed, each, enter, event, lines, load, mount, page, settings, submit } from "./stage.mjs";
+import { assertRising, browser, changed, each, enter, event, fire, lines, load, mount, page } from "./stage.mjs";
 
 /** @typedef {import("./stage.mjs").Helper} Helper */
 const { tiers } = await load("network-layout.js");
@@ -177,16 +177,16 @@ function partition(rounds, options = {}, meta = {}) {
 /** @type {Helper} */
 function answerSideB(view) {
   for (const select of view.all("select")) enter(select, "side B");
-  submit(view.one("form"));
+  fire(view.one("form"), "submit");
 }
 
 test("a recorded partition stays hidden until it is predicted, and then grades the answers", () => each([[false, ["seek 1", "play"]], [true, ["seek 5"]]], async (reducesMotion, calls) => {
   const view = await partition([PLAYED], { index: 3 });
   match(view.caption, /^3 Sentinels, quorum 2\. The network is about to be cut/);
   deepEqual([view.stage.dataset.cut, view.one(".rl-tabs").hidden, view.one(".rl-evidence").hidden, view.traffic, view.node("client").status], ["false", true, true, { meta: {} }, "writing"]);
-  settings.reducesMotion = reducesMotion;
+  browser.reducesMotion = reducesMotion;
   answerSideB(view);
-  settings.reducesMotion = false;
+  browser.reducesMotion = false;
   deepEqual([view.calls, view.sent], [calls, []]);
   const [open, graded] = [["You said side B", "You said side B"], ["✓ side B", "✗ side A, not side B"]];
   await each([[1, /about to be cut/, open], [2, /get no reply/, open], [3, /get no reply/, graded], [4, /m stays a master until/, graded], [5, /3 acknowledged writes were lost/, graded]], (index, caption, results) => {

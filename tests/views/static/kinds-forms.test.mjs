@@ -2,7 +2,7 @@
 
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { assertLegible, assertNear, assertRising, boxOf, each, enter, lines, load, mount, numbersIn, page, pressKey, submit, within } from "./stage.mjs";
+import { assertLegible, assertNear, assertRising, boxOf, each, enter, fire, lines, load, mount, numbersIn, page, press, within } from "./stage.mjs";
 
 /** @typedef {import("./stage.mjs").Helper} Helper */
 
@@ -20,7 +20,7 @@ test("a prediction is locked in only once it is a choice or a number", () => eac
   equal(view.one(".rl-skip").hidden, live);
   if (!choices.length) enter(view.one("input"), typed);
   else view.one(`input[value="${typed}"]`)?.click();
-  submit(view.one("form"));
+  fire(view.one("form"), "submit");
   const isRefused = expected instanceof RegExp;
   match(view.one("[role=status]").textContent, isRefused ? expected : /^Locked in/);
   deepEqual([view.one("fieldset").disabled, answers.get("q")], isRefused ? [false, undefined] : [true, expected]);
@@ -102,11 +102,11 @@ test("a conversation highlights its current message, and explains the bytes that
   const chips = within(view.one(".rl-bytes"), "button");
   deepEqual(chips.map((chip) => [chip.textContent, chip.tabIndex]), [["+", 0], ["OK …", -1]]);
   await each([[0, "ArrowRight", 1, /bytes 1 to 5/], [1, "ArrowRight", 1, /bytes 1 to 5/], [1, "ArrowLeft", 0, /byte 0 · hex 2b/], [0, "ArrowLeft", 0, /byte 0/]], (from, key, to, text) => {
-    equal(pressKey(chips[from], key), false);
+    ok(press(chips[from], key).isPrevented);
     equal(chips.findIndex((chip) => chip.tabIndex === 0), to);
     match(view.one(".rl-explain").textContent, text);
   });
-  ok(pressKey(chips[0], "a"));
+  ok(!press(chips[0], "a").isPrevented);
   view.press("Hex");
   equal(view.one(".rl-bytes").textContent, "+2bOK …4f 4b");
 });
@@ -114,10 +114,10 @@ test("a conversation highlights its current message, and explains the bytes that
 test("a typed command goes to the kernel, or else is encoded on the page", () => each([[true, "Send"], [false, "Show the bytes"]], async (live, label) => {
   const view = await mount("wire", live ? [] : TALK, { live });
   equal(view.texts("[type=submit]")[0], label);
-  submit(view.one("form"));
+  fire(view.one("form"), "submit");
   match(view.one("form + p").textContent, /^Type a command first/);
   enter(view.one("input"), 'GET ""');
-  submit(view.one("form"));
+  fire(view.one("form"), "submit");
   deepEqual(view.sent, live ? [{ type: "command", command: 'GET ""' }] : []);
   const current = view.all(".rl-message:not(.rl-past) button");
   equal(current.map((chip) => chip.textContent).join(""), live ? "" : String.raw`*2\r\n$3\r\nGET\r\n$0\r\n\r\n`);

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { test } from "node:test";
-import { load } from "./harness.mjs";
+import { load } from "./page.mjs";
 
 const { fit, scale, textWidth } = await load("kit.js");
 const FOLDER = new URL("../../../redislab/views/static/", import.meta.url);

@@ -2,8 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { load } from "./harness.mjs";
-import { assertNear, assertRising } from "./stage.mjs";
+import { assertNear, assertRising, load } from "./stage.mjs";
 
 const { arrangeSides, detourOf, sidesOf, stretched, tiers } = await load("network-layout.js");
 const { clusterLayout, columnsOf } = await load("cluster-layout.js");

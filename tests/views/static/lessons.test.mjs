@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changed, draw, elementsIn, event, framesOf, linksOf, load, statuses, svg, textsIn, withClass } from "./harness.mjs";
+import { changed, draw, elementsIn, event, fire, framesOf, linksOf, load, numbersIn, statuses, svg, textsIn, withClass } from "./stage.mjs";
 
 const { textWidth } = await load("kit.js");
 
@@ -57,14 +57,14 @@ test("a rate keeps a promise that it reaches, and the reader can lower the promi
   assert.equal(caption, "far: the same server handles 2,000 requests per second, 25% of what the benchmark printed.");
   assert.ok(withClass(stage, "rl-rates-shortfall"));
   const [input] = elementsIn(stage, "input");
-  Object.assign(input, { value: 25 }).listeners.input();
+  fire(Object.assign(input, { value: 25 }), "input");
   assert.equal(withClass(stage, "rl-rates-shortfall"), undefined);
 });
 
 test("a space-time diagram names the roles of its columns", async () => {
   const message = { kind: "message", source: "a", target: "b", sent: 0, delivered: 0.001, text: "PING", tone: "request", category: "request" };
   const { stage } = await draw("spacetime", { frames: framesOf(message), meta: { hosts: ["a", "b"], roles: { b: "master" } } });
-  assert.deepEqual(withClass(stage, "rl-hosts").children.map((/** @type {any} */ { textContent }) => textContent), ["a", "bmaster"]);
+  assert.deepEqual([...withClass(stage, "rl-hosts").children].map((/** @type {any} */ { textContent }) => textContent), ["a", "bmaster"]);
 });
 
 test("the table of cache sizes shows miss ratios as percentages", async () => {
@@ -91,7 +91,7 @@ test("a slider's bars share one scale, which has round ticks", async () => {
   const bar = (/** @type {number} */ value) => [{ kind: "bar", label: "", text: "", start: 40, value }];
   const picture = markPicture([bar(50), bar(151)], { unit: "ms" });
   picture.show(bar(50));
-  assert.deepEqual([elementsIn(picture.element, "i")[0].attributes.style, textsIn(picture.element)], [`left:${(40 / 191) * 100}%;width:${(50 / 191) * 100}%`, ["0", "50", "100", "150 ms"]]);
+  assert.deepEqual([elementsIn(picture.element, "i")[0].getAttribute("style"), textsIn(picture.element)], [`left:${(40 / 191) * 100}%;width:${(50 / 191) * 100}%`, ["0", "50", "100", "150 ms"]]);
 });
 
 test("an incident's alert is red for symptoms, and amber for a warning", async () => {
@@ -105,7 +105,7 @@ test("the database shows its busy workers and its queue", async () => {
   const { applicationLayout } = await load("application-layout.js");
   const picture = svg("g", {}, databaseParts({ workers: 24, busy: 6, queued: 30, abandoned: 4, limit: 50, capacity: 100 }, applicationLayout(["r"], 900), true));
   assert.deepEqual(textsIn(picture), ["queue, limit 50", "30 waiting, 4 for users who left", "database", "6 of 24 busy"]);
-  assert.equal(elementsIn(picture, "circle").filter(({ attributes }) => /busy/.test(attributes.class)).length, 3);
+  assert.equal(elementsIn(picture, "circle[class*=busy]").length, 3);
 });
 
 const { holdSpans, lockNetwork, lockCaption, withNewestKey } = await load("locks-model.js");
@@ -280,16 +280,16 @@ test("a sequence diagram's text alternative says who called what, and what it re
   const rows = [["reader", "cache", "GET k -> nil"], ["writer", "cache", "DEL k"]];
   const state = { lanes: ["reader", "writer", "cache"], rows, next: [["reader", "cache", "SET k"]], holds: { cache: ["empty", "muted"] }, caption: "" };
   const { stage } = await draw("sequence", { frames: framesOf(state), meta: { rows: 3 } });
-  assert.equal(elementsIn(stage, "svg")[0].attributes["aria-label"], "cache: empty. reader: GET k returns nil. writer: DEL k. next for reader: SET k");
+  assert.equal(elementsIn(stage, "svg")[0].getAttribute("aria-label"), "cache: empty. reader: GET k returns nil. writer: DEL k. next for reader: SET k");
 });
 
 test("a sequence diagram's arrows point at the called lane, and a stale row is red", async () => {
   const rows = [["reader", "cache", "GET k"], ["writer", "cache", "SET k", "stale"]];
   const { stage } = await draw("sequence", { frames: framesOf({ lanes: ["reader", "cache", "writer"], rows, caption: "" }), meta: { rows: 2 } });
-  const heads = elementsIn(stage, "path").map(({ attributes }) => attributes).filter(({ d }) => d.endsWith("z"));
-  const [first, second] = heads.map(({ transform }) => transform.match(/-?[\d.]+/g).map(Number));
+  const heads = elementsIn(stage, "path").filter((path) => path.getAttribute("d").endsWith("z"));
+  const [first, second] = heads.map((head) => numbersIn(head, "transform"));
   assert.deepEqual([first[0], first[2], second[2], first[1] < second[1]], [second[0], 0, 180, true]);
-  assert.deepEqual(heads.map(({ style }) => style), ["fill: var(--rl-blue)", "fill: var(--rl-red)"]);
+  assert.deepEqual(heads.map((head) => head.getAttribute("style")), ["fill: var(--rl-blue)", "fill: var(--rl-red)"]);
 });
 
 test("a call that is too long for a sequence diagram keeps its reply", async () => {
@@ -312,7 +312,7 @@ test("an application's Sentinels share a row with its servers only if all of the
 test("a typed command is encoded with its lengths in bytes", async () => {
   const { stage } = await draw("wire", { frames: framesOf({ side: "request", size: 0, segments: [] }) });
   Object.assign(elementsIn(stage, "input")[0], { value: 'SET "é b" \'\'', select() {} });
-  elementsIn(stage, "form")[0].listeners.submit({ preventDefault() {} });
+  fire(elementsIn(stage, "form")[0], "submit");
   const typed = withClass(stage, "rl-talk").children[1];
   assert.equal(textsIn(typed, "button").join("").replaceAll("\\r\\n", "|"), "*3|$3|SET|$4|é b|$0||");
   assert.equal(textsIn(typed, "span")[1], "29 bytes");

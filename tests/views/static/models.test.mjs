@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changed, event, framesOf, linksOf, load, statuses } from "./harness.mjs";
+import { changed, event, framesOf, linksOf, load, statuses } from "./stage.mjs";
 
 const { clusterNetwork, keysAt } = await load("cluster-model.js");
 const { sentinelNetwork, stateAt, totalOutage } = await load("sentinel-model.js");

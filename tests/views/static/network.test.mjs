@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { assertNear, assertRising } from "./geometry.mjs";
-import { elementsIn, framesOf, html, load, textsIn } from "./harness.mjs";
+import { elementsIn, framesOf, html, load, textsIn } from "./stage.mjs";
 
 const { sidesOf, tiers, detourOf } = await load("network-layout.js");
 const { clearBaseline, readTraffic } = await load("network-messages.js");
@@ -71,7 +71,7 @@ test("the timeline reveals a loss only once it was found", () => {
   const shown = (/** @type {number} */ now) => {
     timeline.show(now, { acknowledged: 1200, refused: 2, lost: now < 8 ? null : 0 });
     const bar = elementsIn(stage, "rect")[1];
-    return [Math.round((100 * bar.attributes.width) / elementsIn(stage, "rect")[0].attributes.width), bar.dataset.tone, bar.style.fill.includes("lost"), elementsIn(stage, "g")[0].style.display, textsIn(timeline.footer).join(", ")];
+    return [Math.round((100 * bar.getAttribute("width")) / elementsIn(stage, "rect")[0].getAttribute("width")), bar.dataset.tone, bar.style.fill.includes("lost"), elementsIn(stage, "g")[0].style.display, textsIn(timeline.footer).join(", ")];
   };
   assert.deepEqual([0.5, 2, 8].map(shown), [
     [0, "teal", false, "none", "1,200 writes acknowledged, 2 refused, lost: not known yet"],
@@ -122,7 +122,7 @@ test("a chart draws the past on the scale of the whole run, with gaps for unknow
   const line = (/** @type {object} */ style) => runChart({
     frames: framesOf(0, 5, null, 2, 10), index: 3, box: { x: 0, y: 0, width: 462, height: 144 }, title: "", formatValue: String,
     series: [{ name: "", valueOf: (/** @type {number} */ value) => value }], ...style,
-  }).find((/** @type {any} */ part) => part.attributes.class === "rl-chart-line").attributes.d;
+  }).find((/** @type {any} */ part) => part.getAttribute("class") === "rl-chart-line").getAttribute("d");
   assert.deepEqual([{}, { isStepped: true }, { isRate: true }].map((style) => line(style).replace(/[^A-Z]/g, "")), ["MLM", "MHVM", "MVHM"]);
   const [left, floor, x1, y1, x3, y3] = line({}).match(/[\d.]+/g).map(Number);
   assertRising(left, x1);

@@ -1,17 +1,34 @@
-// The views' scripts on a page with events and selectors. Its clock, its sizes and its observers obey the test.
+// Loads the views' scripts on a page with events and selectors. Its clock, its sizes and its observers obey the test.
 // environment: node
 
 import { beforeEach, mock } from "node:test";
 import { openPage } from "../../dom.mjs";
+import { within as all } from "./geometry.mjs";
 import { scriptLoader } from "./loader.mjs";
+
+export { numbersIn, within as all } from "./geometry.mjs";
 
 export const page = openPage();
 export const { document } = page;
-export const load = scriptLoader();
+let spy = {};
+/** @type {() => any} Returns an object that keeps what the next view last gave to its network picture and its timeline. */
+export const spyOnNextView = () => (spy = {});
+/** @type {(real: any, fields: Record<string, [string, number]>, latest?: any) => any} */
+const spied = (real, fields, latest = spy) => ({
+  ...real,
+  ...Object.fromEntries(Object.entries(fields).map(([method, [field, at]]) => [method, (/** @type {any[]} */ ...given) => {
+    latest[field] = given[at];
+    return real[method](...given);
+  }])),
+});
+export const load = scriptLoader({
+  "network.js": "const real = networkPicture; networkPicture = (...given) => spied(real(...given), { show: ['picture', 0], update: ['traffic', 0] });",
+  "timeline.js": "const real = writesTimeline; writesTimeline = (...given) => spied(real(...given), { update: ['run', 0], show: ['counts', 1] });",
+});
 
 export const browser = {
   now: 0,
-  reducesMotion: true,
+  reducesMotion: false,
   /** @type {Map<number, (now: number) => void>} */
   frames: new Map(),
   /** @type {Set<{kind: string, target: any, callback: Function}>} */
@@ -26,10 +43,13 @@ const observerOf = (/** @type {string} */ kind) => class {
 
 let frameCount = 0;
 Object.assign(globalThis, {
+  spied,
+  Blob: page.Blob,
+  FormData: page.FormData,
   innerHeight: 800,
   ResizeObserver: observerOf("size"),
   IntersectionObserver: observerOf("sight"),
-  matchMedia: () => ({ matches: browser.reducesMotion }),
+  matchMedia: () => ({ matches: browser.reducesMotion, addEventListener() {} }),
   requestAnimationFrame(/** @type {(now: number) => void} */ callback) {
     browser.frames.set(frameCount += 1, callback);
     return frameCount;
@@ -42,17 +62,21 @@ Object.assign(globalThis, {
   },
 });
 performance.now = () => browser.now;
-// Every letter is 6 px wide.
-page.HTMLCanvasElement.prototype.getContext = () => ({ measureText: (/** @type {string} */ text) => ({ width: 6 * text.length }) });
-mock.timers.enable({ apis: ["setTimeout"] });
+await load("i18n.js");
+export const { html, svg } = await load("dom.js");
 
-beforeEach(() => {
-  document.body.replaceChildren();
-  page.localStorage.clear();
-  browser.frames.clear();
-  browser.observed.clear();
-  browser.reducesMotion = true;
-});
+/** Gives each test of a file an empty page, timers that `pass` fires, and letters that are 6 px wide. */
+export function isolateTests() {
+  page.HTMLCanvasElement.prototype.getContext = () => ({ measureText: (/** @type {string} */ text) => ({ width: 6 * text.length }) });
+  mock.timers.enable({ apis: ["setTimeout"] });
+  beforeEach(() => {
+    document.body.replaceChildren();
+    page.localStorage.clear();
+    browser.frames.clear();
+    browser.observed.clear();
+    browser.reducesMotion = true;
+  });
+}
 
 /** @param {number} ms Moves the clock, fires the timers that are due, and draws one animation frame. */
 export function pass(ms) {
@@ -97,8 +121,14 @@ export const placed = (element, x, y, width, height) => measured(element, { getB
 /** @type {(element: any) => boolean} */
 export const isShown = (element) => Boolean(element?.isConnected) && !element.closest("[hidden]");
 
-/** @type {(parent: any, selector: string) => any[]} */
-export const all = (parent, selector) => [...parent.querySelectorAll(selector)];
+/** @type {(element: any, selector?: string) => any[]} The elements below this one that aren't hidden within it, in order. */
+export const elementsIn = (element, selector = "*") => all(element, selector).filter((each) => !each.closest("[hidden]") || each.closest("[hidden]").contains(element));
+
+/** @type {(element: any, selector?: string) => string[]} The texts of those that have no children. */
+export const textsIn = (element, selector) => elementsIn(element, selector).filter(({ children }) => !children.length).map(({ textContent }) => textContent).filter(Boolean);
+
+/** @type {(element: any, name: string) => any} The first of them whose only class is this one. */
+export const withClass = (element, name) => elementsIn(element, `[class="${name}"]`)[0];
 
 /** @type {(parent: any, selector: string) => string[]} The texts of the matching elements that aren't hidden. */
 export const texts = (parent, selector) => all(parent, selector).filter(isShown).map(({ textContent }) => textContent);
@@ -108,9 +138,6 @@ export const button = (parent, text) => all(parent, "button").find(({ textConten
 
 /** @type {(element: any, ...names: string[]) => number[]} */
 export const numbers = (element, ...names) => names.map((name) => Number(element.getAttribute(name)));
-
-/** @type {(element: any, name: string) => number[]} The numbers in an attribute such as a path or a transform. */
-export const numbersIn = (element, name) => (element.getAttribute(name).match(/-?\d+(\.\d+)?(e-?\d+)?/g) ?? []).map(Number);
 
 /** Lets pending promises settle. */
 export const settled = () => new Promise((resolve) => { setImmediate(resolve); });

@@ -3,7 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { assertNear, assertRising } from "./geometry.mjs";
-import { IGNORED, TAKEN, all, attached, browser, document, fire, isShown, load, measured, numbers, numbersIn, pass, placed, press, texts } from "./page.mjs";
+import { IGNORED, TAKEN, all, attached, browser, document, fire, isShown, isolateTests, load, measured, numbers, numbersIn, pass, placed, press, texts } from "./page.mjs";
+
+isolateTests();
 
 const { networkPicture } = await load("network.js");
 const { keysHeight, linkElement, nodeElement, routeBetween } = await load("network-nodes.js");

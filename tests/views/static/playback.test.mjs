@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { load } from "./harness.mjs";
+import { load } from "./page.mjs";
 
 const { Player } = await load("player.js");
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { elementsIn, event, html, load, textsIn } from "./harness.mjs";
+import { elementsIn, event, fire, html, load, textsIn } from "./stage.mjs";
 
 const { Player } = await load("player.js");
 const { playerBar, eventList, onKey } = await load("player-bar.js");
@@ -110,8 +110,8 @@ test("the clock and the axis count from the first frame", () => {
   update();
   slider.drawRail(300);
   show();
-  assert.equal(slider.input.attributes["aria-valuetext"], "1.0 s / 4.0 s, frame 2 of 4");
-  assert.deepEqual([slider.input.min, slider.input.max, textsIn(slider.element, "text").join()], [0, 4, "0 s,1 s,2 s,3 s,4 s"]);
+  assert.equal(slider.input.getAttribute("aria-valuetext"), "1.0 s / 4.0 s, frame 2 of 4");
+  assert.deepEqual([slider.input.min, slider.input.max, textsIn(slider.element, "text").join()], ["0", "4", "0 s,1 s,2 s,3 s,4 s"]);
   player.seek(3);
   show();
   assert.deepEqual(elementsIn(bar, "button").map(({ disabled }) => Boolean(disabled)), [false, false, true]);
@@ -126,7 +126,7 @@ test("the event list has the past, newest first, and each entry seeks to its mom
     return textsIn(box, "b");
   };
   assert.deepEqual([0.9, 1, 4].map(kindsAt), [[], ["kill"], ["start", "kill"]]);
-  elementsIn(box, "button")[0].listeners.click();
+  fire(elementsIn(box, "button")[0], "click");
   assert.equal(player.now, 13);
 });
 

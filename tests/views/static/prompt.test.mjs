@@ -2,7 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { IGNORED, TAKEN, all, attached, button, document, fire, isShown, load, measured, notify, placed, press, texts } from "./page.mjs";
+import { IGNORED, TAKEN, all, attached, button, document, fire, isShown, isolateTests, load, measured, notify, placed, press, texts } from "./page.mjs";
+
+isolateTests();
 
 const { cliPrompt } = await load("cli-prompt.js");
 const { completeLine } = await load("cli-completion.js");

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changed, draw, event, framesOf, linksOf, load, statuses, textsIn, withClass } from "./harness.mjs";
+import { changed, draw, event, framesOf, linksOf, load, statuses, textsIn, withClass } from "./stage.mjs";
 
 const up = { state: "running", rate: 10 };
 const shardOf = (/** @type {string} */ name) => ({ ...up, name, keys: 3, ejected: [], share: 0.5 });
@@ -125,7 +125,7 @@ test("a Sentinel keeps its opinion until the frame has the new master", async ()
 
 test("the timeline labels ejections, but not a repeated one", async () => {
   const { stage } = await ring({ events: [event(0.1, "a", "kill"), event(0.5, "p", "eject", "a for 5 s"), event(0.6, "p", "eject", "a for 5 s")] });
-  assert.equal(withClass(stage, "rl-strip").attributes["aria-label"], "Timeline, kill a at 0.1 s, eject a at 0.5 s");
+  assert.equal(withClass(stage, "rl-strip").getAttribute("aria-label"), "Timeline, kill a at 0.1 s, eject a at 0.5 s");
 });
 
 test("a dead shard keeps the keys that it was last seen with, and a newer copy makes them stale", async () => {

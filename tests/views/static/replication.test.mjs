@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changed, draw, framesOf, linksOf, load, statuses, textsIn, withClass } from "./harness.mjs";
+import { changed, draw, framesOf, linksOf, load, statuses, textsIn, withClass } from "./stage.mjs";
 
 const { outagesOf } = await load("replication-model.js");
 const replica = { state: "running", role: "replica", offset: 100, follows: "m", link: "up", behind: 0 };
@@ -25,6 +25,7 @@ const STAGES = [
   [{ nodes: { r1: { state: "killed" } } }, /^r1 doesn't answer/],
   [{ nodes: { r1: { link: "down", syncing: true } } }, /^r1 is getting a full resync/],
   [{ nodes: { r1: { link: "down" } } }, /^r1 is trying to reconnect/],
+  [{ histories: { m: ["new"], r1: ["old"], r2: ["new"] } }, /^r1 is trying to reconnect to m/],
   [{ cuts: CUT }, /won't notice until repl-timeout/],
   [{ cuts: CUT, nodes: { r1: { link: "down" } } }, /can't reconnect while the link is cut/],
   [{ nodes: { r1: { link: "down" } }, refusals: { r1: "wrong password" } }, /m rejects its password/],

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changed, draw, event, framesOf, linksOf, load, statuses, textsIn, withClass } from "./harness.mjs";
+import { changed, draw, event, framesOf, linksOf, load, statuses, textsIn, withClass } from "./stage.mjs";
 
 const server = { state: "running", role: "replica", follows: "m", link: "up" };
 const SERVERS = [{ ...server, name: "m", role: "master", follows: "", keys: 1 }, { ...server, name: "r1" }, { ...server, name: "r2" }];
@@ -108,14 +108,14 @@ test("log events between two frames take effect at their own time", async () => 
 test("a milestone is labeled once and in plain words, however many Sentinels log it", async () => {
   const events = [event(0.1, "m", "pause"), event(0.2, "s1", "+sdown", "slave r1"), event(0.4, "s1", "+sdown", "master x"), event(0.9, "s2", "+sdown", "master x")];
   const { stage } = await show({}, { events });
-  assert.equal(withClass(stage, "rl-strip").attributes["aria-label"], "Timeline, freeze m at 0.1 s, looks down at 0.4 s");
+  assert.equal(withClass(stage, "rl-strip").getAttribute("aria-label"), "Timeline, freeze m at 0.1 s, looks down at 0.4 s");
   assert.equal(textsIn(withClass(stage, "rl-strip"), "title").length, 2);
 });
 
 test("a switch that a Sentinel learns of later isn't labeled as another one", async () => {
   const events = [event(0.1, "s1", "+switch-master", "x a b"), event(29, "s2", "+switch-master", "x a b")];
   const { stage } = await draw("sentinel", { frames: [0, 30].map((time) => ({ time, state: stateOf() })), events });
-  assert.equal(withClass(stage, "rl-strip").attributes["aria-label"], "Timeline, new master at 0.1 s");
+  assert.equal(withClass(stage, "rl-strip").getAttribute("aria-label"), "Timeline, new master at 0.1 s");
 });
 
 test("a partition's caption tells a quorum from a majority", async () => {

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import "./harness.mjs";
+import "./page.mjs"; // with the translations
 
 const { readSheet, identityOf, rolesOf } = await import(new URL("../../../book/alive/sheet-file.mjs", import.meta.url).href);
 

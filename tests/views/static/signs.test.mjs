@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { test } from "node:test";
-import { html, load } from "./harness.mjs";
+import { html, load } from "./page.mjs";
 
 const { MESSAGES, OUTCOMES, showLegend } = await load("signs.js");
 const FOLDER = new URL("../../../redislab/views/static/", import.meta.url);
@@ -37,6 +37,6 @@ test("a legend lists each present category once, in a fixed order, and is left a
   showLegend(legend, ["lost", "ok", "request", "ok"]);
   const [first] = legend.children;
   showLegend(legend, ["request", "lost", "ok"]);
-  assert.deepEqual(legend.children.map((/** @type {any} */ entry) => entry.textContent), ["request", "reply", "lost"]);
+  assert.deepEqual([...legend.children].map((/** @type {any} */ entry) => entry.textContent), ["request", "reply", "lost"]);
   assert.equal(legend.children[0], first);
 });

@@ -1,42 +1,18 @@
-// Mounts a view on a page that has selectors, forms and events, and measures what the view draws.
+// Mounts a view on the page of `page.mjs`, and reads what the view draws.
 
 import assert from "node:assert/strict";
-import { openPage } from "../../dom.mjs";
 import { within } from "./geometry.mjs";
-import { scriptLoader } from "./loader.mjs";
+import { elementsIn, fire, load, page, spyOnNextView, textsIn, withClass } from "./page.mjs";
 
-export { assertLegible, assertNear, assertRising, boxOf, numbersIn, within } from "./geometry.mjs";
+export { assertLegible, assertNear, assertRising, boxOf, within } from "./geometry.mjs";
+export * from "./page.mjs";
 
 /** @typedef {(...given: any[]) => any} Helper */
 
 const NONSENSE = /NaN|undefined|Infinity|\[object|>(null|false|true)<|(width|height)="-/;
 
-export const page = openPage();
-/** @type {any} What a view last gave to its network picture and its timeline. */
-const latest = {};
-/** @type {Helper} */
-const observed = (real, fields) => ({
-  ...real,
-  ...Object.fromEntries(Object.entries(fields).map(([method, [field, at]]) => [method, (/** @type {any[]} */ ...given) => {
-    latest[field] = given[at];
-    return real[method](...given);
-  }])),
-});
-/** @type {Helper} */
-function Option(text, value) {
-  return Object.assign(page.document.createElement("option"), { textContent: text, value });
-}
-export const settings = { reducesMotion: false };
-Object.assign(globalThis, {
-  observed, Option, Blob: page.Blob, FormData: page.FormData, requestAnimationFrame() {},
-  matchMedia: () => ({ matches: settings.reducesMotion, addEventListener() {} }),
-});
-
-export const load = scriptLoader({
-  "network.js": "const real = networkPicture; networkPicture = (...given) => observed(real(...given), { show: ['picture', 0], update: ['traffic', 0] });",
-  "timeline.js": "const real = writesTimeline; writesTimeline = (...given) => observed(real(...given), { update: ['run', 0], show: ['counts', 1] });",
-});
-
+/** @type {(...states: any[]) => any[]} Frames that are a second apart, from time 0. */
+export const framesOf = (...states) => states.map((state, time) => ({ time, state }));
 /** @type {(time: number, node: string, kind: string, detail?: string) => any} */
 export const event = (time, node, kind, detail = "") => ({ time, node, kind, detail });
 /** @type {(members: any[], changes?: any) => any[]} Changes some members, by name. */
@@ -52,9 +28,10 @@ export const lines = (items, ...fields) => items.map((item) => fields.map((field
  * Mounts a view, and shows its last frame or the one at `index`. Frames are a second apart, unless `times` says otherwise.
  * @param {string} kind
  * @param {any[]} states
- * @param {any} [options] `meta`, `events`, `times`, `width`, `index`, `now`, `stage`; the rest goes into the view's context
+ * @param {any} [options] `meta`, `events`, `times`, `width`, `index`, `now`, `stage`, and `isPartial` if the states
+ * leave out fields, so that the view may show "undefined"; the rest goes into the view's context
  */
-export async function mount(kind, states, { meta = {}, events = [], times, width = 900, index = states.length - 1, now, stage, ...context } = {}) {
+export async function mount(kind, states, { meta = {}, events = [], times, width = 900, index = states.length - 1, now, stage, isPartial = false, ...context } = {}) {
   const recording = { frames: states.map((state, at) => ({ time: times?.[at] ?? at, state })), events, meta };
   if (!stage) {
     page.document.body.innerHTML = "<div></div>";
@@ -67,7 +44,9 @@ export async function mount(kind, states, { meta = {}, events = [], times, width
   const commands = ["pause", "play", "seek", "seekTime", "follow"].map((name) => [name, (to = "") => calls.push(`${name} ${to}`.trim())]);
   const player = { recording, index, now: 0, origin: 0, zero: 0, rate: 1, playing: false, retell() {}, ...Object.fromEntries(commands) };
   const send = (/** @type {any} */ message) => sent.push(message);
-  const mounted = (await load(`kind-${kind}.js`)).default.mount(stage, recording, { player, send, perform: send, ...context });
+  const script = await load(`kind-${kind}.js`);
+  const latest = spyOnNextView();
+  const mounted = script.default.mount(stage, recording, { player, send, perform: send, ...context });
   const all = (/** @type {string} */ selector) => within(stage, selector);
   const view = {
     stage, player, sent, calls, mounted, recording, all,
@@ -94,7 +73,7 @@ export async function mount(kind, states, { meta = {}, events = [], times, width
       mounted.show(recording.frames[at], at, player);
       const markup = stage.innerHTML.replace(/<g [^>]*display: none[^>]*>/g, "");
       const found = markup.search(NONSENSE);
-      assert.ok(found < 0, markup.slice(Math.max(found - 90, 0), found + 30));
+      assert.ok(isPartial || found < 0, markup.slice(Math.max(found - 90, 0), found + 30));
       return view;
     },
   };
@@ -103,16 +82,25 @@ export async function mount(kind, states, { meta = {}, events = [], times, width
   return states.length ? view.seek(index, now) : view;
 }
 
-/** @type {Helper} */
-export function enter(input, value, type = "input") {
-  input.value = value;
-  input.dispatchEvent(new page.Event(type, { bubbles: true }));
+/**
+ * Mounts a recording whose states may be partial, and returns what one frame shows, by default the last.
+ * @type {(kind: string, recording: any, moment?: {index?: number, now?: number}) =>
+ *   Promise<{stage: any, picture: any, caption: string, verdict: string, totals: string[], texts: string[]}>}
+ */
+export async function draw(kind, { frames, events, meta }, moment = {}) {
+  const column = (/** @type {string} */ name) => frames.map((/** @type {any} */ frame) => frame[name]);
+  const { stage, picture = {} } = await mount(kind, column("state"), { times: column("time"), events, meta, isPartial: true, ...moment });
+  const [line] = elementsIn(stage, ".rl-caption");
+  const tally = withClass(stage, "rl-tally");
+  return { stage, picture, caption: line?.textContent, verdict: line?.dataset.verdict || "", totals: tally ? textsIn(tally) : [], texts: textsIn(stage) };
 }
-/** @type {Helper} Returns whether the page may still use the key. */
-export const pressKey = (element, key) => element.dispatchEvent(new page.KeyboardEvent("keydown", { key, bubbles: true, cancelable: true }));
+
+/** @type {(picture: any) => Record<string, string>} Each node's timer label, or else its status. */
+export const statuses = ({ nodes }) => Object.fromEntries(nodes.map((/** @type {any} */ node) => [node.name, node.timer?.label ?? node.status]));
+/** @type {(picture: any) => string[]} */
+export const linksOf = ({ links }) => lines(links, "a", "b", "state", "note");
+
 /** @type {Helper} */
-export const click = (element) => element.dispatchEvent(new page.Event("click", { bubbles: true }));
-/** @type {Helper} */
-export const submit = (form) => form.dispatchEvent(new page.Event("submit", { cancelable: true }));
+export const enter = (input, value, type = "input") => fire(Object.assign(input, { value }), type);
 /** @type {Helper} The name of the theme's color that an element's style gives to a property. */
 export const colorOf = (element, property = "fill") => element.getAttribute("style")?.match(`${property}: [^;]*?--rl-(\\w+)`)?.[1];

@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { connect, elementsIn, html, load, textsIn, withClass } from "./harness.mjs";
+import { attached, elementsIn, fire, load, textsIn, withClass } from "./page.mjs";
 
+const { connect } = await load("redislab-view.js");
 const { extendStory, pace, readingSeconds, wordingOf } = await load("story.js");
 
 const TICK_MS = 20;
@@ -38,7 +39,7 @@ async function open({ mock }, mode) {
     if (type === "step" || type === "act") replies.push({ type: "grow", frames: [frameAt(lab.tenths += lab.haste, lab.word, lab.haste)] });
     if (mode === "simulation" && (type === "step" || type === "play")) replies.push({ type: "clock", turn: lab.tenths });
   }
-  const el = Object.assign(html("div"), { isConnected: true });
+  const el = attached();
   const get = (/** @type {string} */ name) => (name === "live" ? mode !== "replay" : JSON.stringify(recording));
   const { view } = await connect({ el, model: { get, send, on(/** @type {string} */ _, /** @type {any} */ listener) { receive = listener; } } });
   mock.timers.enable({ apis: ["setTimeout"] });
@@ -134,7 +135,7 @@ test("the step buttons stop late in each caption, and then at either end", async
   const { el, player } = await open(context, "replay");
   const [back, , forward] = elementsIn(withClass(el, "rl-buttons"), "button");
   const press = (/** @type {any} */ button) => {
-    button.listeners.click();
+    fire(button, "click");
     return player.index;
   };
   assert.deepEqual([forward, forward, forward, back, back, back, back].map(press), [3, 5, 9, 5, 3, 2, 0]);
@@ -180,10 +181,10 @@ test("the list has only the captions that were reached, and keeps them after a c
   player.seek(0);
   player.play();
   pass(10);
-  toggle.listeners.click();
-  elementsIn(list, "button")[1].listeners.click();
+  fire(toggle, "click");
+  fire(elementsIn(list, "button")[1], "click");
   assert.deepEqual([word(), player.playing], ["doubt", false]);
   assert.deepEqual(textsIn(list, "button"), ["calm", "doubt", "vote"].map(captionOf));
-  elementsIn(list, "button")[2].listeners.click();
+  fire(elementsIn(list, "button")[2], "click");
   assert.equal(player.index, 5);
 });

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { draw, framesOf, load } from "./harness.mjs";
+import { draw, framesOf, load } from "./stage.mjs";
 
 const { streamLanes } = await load("stream-lanes.js");
 

@@ -2,7 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { IGNORED, TAKEN, all, attached, button, document, fire, isShown, load, measured, numbers, page, pass, placed, press, settled, texts } from "./page.mjs";
+import { IGNORED, TAKEN, all, attached, button, document, fire, isShown, isolateTests, load, measured, numbers, page, pass, placed, press, settled, texts } from "./page.mjs";
+
+isolateTests();
 
 const { html, svg, onActivate, captionLine, drawingSize } = await load("dom.js");
 const { actionMenu, menuItems } = await load("action-menu.js");

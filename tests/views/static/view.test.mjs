@@ -2,7 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { all, attached, browser, button, document, fire, isShown, load, measured, notify, page, pass, placed, press, settled, texts, until } from "./page.mjs";
+import { all, attached, browser, button, document, fire, isShown, isolateTests, load, measured, notify, page, pass, placed, press, settled, texts, until } from "./page.mjs";
+
+isolateTests();
 
 const { html } = await load("dom.js");
 const { connect, mount, mountAll, render, style, use } = await load("redislab-view.js");
