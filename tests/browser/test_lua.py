@@ -12,7 +12,6 @@ from tests.browser import lua_programs
 from tests.browser.packages import RUNTIME
 from tests.browser.test_pyodide import ROOT, run_command
 from tests.differential.harness import read_cases
-from tests.tiers import sweep
 
 pytestmark = [pytest.mark.end_to_end, pytest.mark.node, pytest.mark.timeout(300)]
 
@@ -53,10 +52,11 @@ PLATFORM_CALLS = [
     ),
 ]
 
+KILLED = "Script killed: it ran for more than 0.3 seconds in the browser"
 RUNAWAY_SCRIPTS = {
-    "while true do end": "Script killed",
-    "while true do redis.call('ping') end": "Script killed",
-    "while true do pcall(function() while true do end end) end": "Script killed",
+    "while true do end": KILLED,
+    "while true do redis.call('ping') end": KILLED,
+    "while true do pcall(function() while true do end end) end": KILLED,
     "local function f() return 1 + f() end return f()": "stack overflow",
     "local function f() string.gsub('a', 'a', f) end f()": "stack overflow",
     "return string.find(('a'):rep(1e6), ('a?'):rep(1e6))": "call stack",
@@ -121,11 +121,8 @@ def encoded(cases):
 
 
 @pytest.fixture(scope="module")
-def cases(pytestconfig):
-    """Return the conversations to compare. CI has only those that are about WebAssembly."""
-    return (
-        [PLATFORM_CALLS] if pytestconfig.getoption("--tier") == "integration" else conversations()
-    )
+def cases():
+    return conversations()
 
 
 @pytest.fixture(scope="module")
@@ -150,11 +147,8 @@ def in_pyodide(tmp_path_factory, cases):
     return json.loads(printed.rstrip("\n").rpartition("\n")[2])
 
 
-@pytest.mark.parametrize(
-    "calls_min", sweep([len(PLATFORM_CALLS), SCRIPTING_CALLS_MIN], always=[len(PLATFORM_CALLS)])
-)
 def test_every_script_of_the_differential_tests_gets_the_same_bytes_as_with_lupa(
-    in_pyodide, cases, calls_min, record_property
+    in_pyodide, cases, record_property
 ):
     expected = lua_programs.raw_replies(encoded(cases))
     compared = [
@@ -164,7 +158,7 @@ def test_every_script_of_the_differential_tests_gets_the_same_bytes_as_with_lupa
     ]
     answered = [words for words, reply, _ in compared if is_scripting(words) and reply]
     record_property("scripting calls", len(answered))
-    assert len(answered) >= calls_min
+    assert len(answered) >= SCRIPTING_CALLS_MIN
     different = [f"{w!r:.200}: {a!r:.200} != {b!r:.200}" for w, a, b in compared if a != b]
     assert not different, "\n".join(different)
 

@@ -274,6 +274,15 @@ def test_endless_script_is_killed_in_a_simulation(
         assert lab.cli("EVAL 'return 7' 0") == "(integer) 7"
 
 
+def test_a_loop_is_killed_whatever_its_number_of_instructions(monkeypatch):
+    """Reading a global runs the sandbox's code, where the time limit isn't checked."""
+    monkeypatch.setattr(slow, "RUN_TIME_LIMIT_S", 0.002)
+    with SingleLab(world="sim") as lab:
+        for padding in range(40):
+            loop = f"local n for i = 1, 1e6 do n = math {'n = 1 ' * padding} end"
+            assert "Script killed" in lab.cli(f'EVAL "{loop}" 0'), padding
+
+
 @pytest.mark.integration
 def test_scripts_run_in_the_thread_of_the_node() -> None:
     before = threading.active_count()

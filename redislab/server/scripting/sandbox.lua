@@ -117,9 +117,18 @@ end
 
 -- -- the time limit -----------------------------------------------------------------------------
 
+local skipped_ticks = 0
+
 -- Once a script is to end, the error is raised at every line, so that no pcall can hold it up.
-local function tick()
-  if getinfo(2, 'S').source == SANDBOX then return end
+local function tick(event)
+  if getinfo(2, 'S').source == SANDBOX then
+    -- At a fixed interval, every tick could fall on the same place of a loop, and be skipped.
+    if event == 'count' then
+      skipped_ticks = (skipped_ticks + 1) % 997
+      sethook(tick, '', host.instructions_per_tick + skipped_ticks ^ 2 % 997)
+    end
+    return
+  end
   local message = calls.tick()
   if message then
     sethook(tick, 'l')
