@@ -6,15 +6,16 @@ name.
 
 A deterministic tier must mean the same on every machine. So while it runs, each of `OTHER_PROGRAMS`
 is replaced by a script that fails, whether the program is installed or not, and so is every world
-that runs in real time.
+that runs in real time. Its tests also start with the same seed in `random`.
 """
 
 from __future__ import annotations
 
 import os
+import random
 import re
 import tempfile
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from functools import wraps
 from pathlib import Path
 
@@ -147,6 +148,17 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         config.hook.pytest_deselected(items=others)
         selected = [item for item in items if tier_of(item) == _selected_tier]
         items[:] = sorted(selected, key=lambda item: item.path.name not in LONGEST_FILES)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
+    """Seed `random` for a deterministic test, because the examples draw their TTLs from it."""
+    if tier_of(item) in DETERMINISTIC_TIERS:
+        random.seed(0)
+    try:
+        return (yield)
+    finally:
+        random.seed()
 
 
 def _is_after_selected(tier: str) -> bool:

@@ -5,6 +5,7 @@ import multiprocessing
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AsyncExitStack, ExitStack, closing, contextmanager
+from functools import partial
 from itertools import count, product
 from types import SimpleNamespace
 
@@ -342,7 +343,9 @@ def test_both_follow_a_failover_and_repeat_their_invalidations(new_cache, db, th
         db.rows = dict.fromkeys(keys, 2)
         assert not any(threads.map(lambda n: caches[n % 2].invalidate(str(n)), range(THREADS)))
         deployment.end_the_hang()
-        for cache in caches:
-            until(lambda cache=cache: set(threads.map(cache.get, keys)) == {2}, seconds=30)
+        # A cache bypasses a key until it has repeated its DEL. Before that, the other one may read
+        # the old value.
+        for cache, own in zip(caches, (keys[0::2], keys[1::2]), strict=True):
+            until(partial(all_are_hits, cache, db, threads, own), seconds=30)
         for cache in caches:
             until(lambda cache=cache: all_are_hits(cache, db, threads, keys), seconds=30)

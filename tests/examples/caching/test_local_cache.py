@@ -112,7 +112,8 @@ def test_process_reads_its_own_write_despite_reads_during_it(lab, db, method):
 
 
 @pytest.mark.end_to_end
-def test_failover_that_loses_the_delete_stays_within_the_stated_total(db):
+def test_failover_that_loses_the_delete_stays_within_the_stated_total(db, monkeypatch):
+    monkeypatch.setattr("random.uniform", max)  # the longest TTL, since a short one ends too soon
     with SentinelLab() as lab:
         reader, writer = new_process(lab, db), new_process(lab, db)
         lab.run(reader.get("tea"))
@@ -123,7 +124,7 @@ def test_failover_that_loses_the_delete_stays_within_the_stated_total(db):
         assert not writer.cache.counts["failed_invalidations"]
         updated_at = lab.now
         lab.kill(lab.master)
-        assert 20 < staleness(lab, reader, updated_at, seconds=70) < 68
+        assert 55 < staleness(lab, reader, updated_at, seconds=70) < 68
 
 
 def test_page_states_the_totals_of_the_defaults():
