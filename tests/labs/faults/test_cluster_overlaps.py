@@ -174,6 +174,15 @@ def test_a_takeover_does_not_wait_for_a_node_that_is_cut_off(fault):
         assert (lab.owner("b").name, lab.now - began < 10) == (REPLICA, True)
 
 
+def test_a_failover_waits_for_a_slow_node_that_can_reach_only_one_of_the_replicas():
+    with ClusterLab(replicas=2, node_timeout_ms=1000 * NODE_TIMEOUT_SECONDS) as lab:
+        heir, other = lab.replicas_of(SOURCE)
+        lab.cut(other, TARGET)  # so that it can't win a majority
+        lab.delay(heir, TARGET, 0.2)
+        lab.faults.failover(SOURCE)
+        assert lab.cli("GET b", TARGET).endswith(f"MOVED 3300 {heir.host}:{heir.port}")
+
+
 @pytest.mark.parametrize("fault", ["failover", "switchover"])
 def test_a_takeover_is_no_error_in_a_cluster_that_stays_down(fault, short_timeout):
     with cluster() as lab:

@@ -82,6 +82,12 @@ def test_merged_stretches_keep_their_count_and_say_that_they_are_mixed():
     assert list(coarsen(stretches[:3])) == stretches[:3]
 
 
+def test_merged_stretches_leave_no_gap_in_a_lane_that_had_none():
+    merged = list(coarsen([Stretch(at, at + 1, 1, HELD, 0) for at in range(100)]))
+    assert [each.until - each.since for each in merged] == [each.held for each in merged]
+    assert [each.until for each in merged] == [*(each.since for each in merged[1:]), 100]
+
+
 def test_the_check_of_random_controls_notices_a_false_lane(view):
     assert false_holdings(view) == ([], 3)
     view.watch.sample()

@@ -95,6 +95,14 @@ def test_the_repair_undoes_every_kind_of_damage(view):
     assert (act(view, "", REPAIR), view.lab.faults.active) == ("", [])
 
 
+def test_the_repair_ends_the_delay_of_a_link(view):
+    view.watch.delay(REPLICA, MASTER, 5)
+    assert act(view, "", REPAIR) == ""
+    view.lab.cli("SET a 1", MASTER)
+    view.watch.run_for(0.1)
+    assert (view.lab.cli("GET a", REPLICA), view.lab.delays) == ('"1"', ())
+
+
 @pytest.mark.parametrize(
     ("fault", "unavailable", "step"),
     [
