@@ -103,7 +103,8 @@ def stale_reads(
         keys: The number of keys.
         wait: If not 0, a write counts as acknowledged once this many replicas have it (WAIT).
         settle: Seconds of writing before the first read. The formula needs at least the lag.
-        on_window: Called with the statistics of each `WINDOW_SECONDS` interval as it ends.
+        on_window: Called with the statistics of each `WINDOW_SECONDS` interval as it ends. The last
+            call has all the reads that are left.
 
     Raises:
         redis.RedisError: A node does not respond.
@@ -170,6 +171,7 @@ class _Experiment:
         self.recent: list[bool] = []
         self.writes = 0
         self.last_reads: dict[bool, Read] = {}  # by whether it was stale
+        self.reported = (0, 0, 0)  # the reads, stale reads and writes of the windows so far
 
     async def run(
         self,
@@ -190,6 +192,7 @@ class _Experiment:
             tasks.append(asyncio.ensure_future(self._report_windows(loop.time(), deadline)))
             await self._read(replica, read_rate, deadline)
             await asyncio.gather(*tasks)
+            self._report_window()
         finally:
             for task in tasks:
                 task.cancel()
@@ -232,15 +235,19 @@ class _Experiment:
             due += 1 / rate
 
     async def _report_windows(self, begun: float, deadline: float) -> None:
-        """Call `on_window` with the statistics of every `WINDOW_SECONDS` until the deadline."""
+        """Report each window as it ends, except the last one, which waits for the last read."""
         loop = asyncio.get_running_loop()
-        windows = reads = stale = writes = 0
+        windows = 0
         while loop.time() < deadline - WINDOW_SECONDS / 2:
             windows += 1
             await asyncio.sleep(max(0.0, begun + windows * WINDOW_SECONDS - loop.time()))
-            if self.on_window is not None:
-                self.on_window(self._stats_since(reads, stale, writes, WINDOW_SECONDS))
-            reads, stale, writes = len(self.recent), len(self.ages), self.writes
+            if loop.time() < deadline - WINDOW_SECONDS / 2:
+                self._report_window()
+
+    def _report_window(self) -> None:
+        if self.on_window is not None:
+            self.on_window(self._stats_since(*self.reported, WINDOW_SECONDS))
+        self.reported = len(self.recent), len(self.ages), self.writes
 
     def _stats_since(self, reads: int, stale: int, writes: int, seconds: float) -> ReadStats:
         """Return the statistics since the counters had the given values."""

@@ -62,6 +62,13 @@ def false_histories(view):
         return []
     state = frames[-1].state
     offsets = {each["name"]: each["offset"] for each in state["nodes"]}
+    # On a delayed link, whole batches of writes are in flight, and one may arrive meanwhile.
+    delayed = {frozenset(each[:2]) for each in facts.lab.delays}
+    in_flight = {
+        each["name"]: each["behind"] or 0
+        for each in state["nodes"]
+        if {each["name"], each["follows"]} in delayed
+    }
     problems = []
     for name, (history, *_) in state["histories"].items():
         info = facts.servers[name].info if name in facts.servers else None
@@ -71,7 +78,7 @@ def false_histories(view):
         offset = info.get("slave_repl_offset", info["master_repl_offset"])
         if not str(info["master_replid"]).startswith(history):
             problems.append(f"{name} is drawn in the history {history}")
-        elif not 0 <= offset - offsets[name] <= IN_FLIGHT_BYTES:
+        elif not 0 <= offset - offsets[name] <= IN_FLIGHT_BYTES + in_flight.get(name, 0):
             problems.append(f"{name} is drawn at the offset {offsets[name]}")
     return problems
 

@@ -68,6 +68,11 @@ class Facts:
         linked = [x.name for x in self.now.followers if (x.master, x.link) == (master, "up")]
         return [x for x in linked if not self.is_cut(x, master) and not self.linked_too_late(x)]
 
+    def has_missed_a_restart(self, replica):
+        """Whether a replica is still in the history that its master had before a restart."""
+        names = (replica, self.now.follower(replica).master)
+        return len({self.servers[x].info["master_replid"] for x in names if x in self.servers}) > 1
+
     def has_copies(self, master, count):
         """Whether `count` replicas were copying a master when the last frame asked them.
 

@@ -413,6 +413,12 @@ class Monkey(logging.Handler):
         return getattr(self.view.watch.lab if hasattr(self.view, "watch") else self.view, "now", 0)
 
     @property
+    def round_trip(self):
+        """The time that the slowest of the client's links adds to a request."""
+        delays = self.view.watch.lab.delays if hasattr(self.view, "watch") else ()
+        return 2 * max((seconds for *ends, seconds in delays if "client" in ends), default=0)
+
+    @property
     def has_forks(self):
         return getattr(self.view, "_forks", None) is not None
 
@@ -439,7 +445,10 @@ class Monkey(logging.Handler):
             self.check(self.turn not in {None, turn}, f"time stopped: {self.messages[-1:]}")
         due = steps * TICK_SECONDS * speed
         self.check(self.now > before, "the clock is stuck")
-        self.check(self.now - before < due + 1, f"the clock jumped by {self.now - before} s")
+        # A step can't end before its last batch of writes has been answered.
+        waited = max(steps, due / TICK_SECONDS) * self.round_trip
+        jump = self.now - before
+        self.check(jump < due + waited + 1, f"the clock jumped by {jump} s")
 
 
 def exercise(make, seed, moves, captions=None):

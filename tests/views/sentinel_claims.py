@@ -158,7 +158,9 @@ REPLICATION = {
     "@ and @ are independent masters": lambda f, a, b: f.is_master(a) and f.is_master(b),
     "@ is cut off, but": lambda f, name: f.is_cut(name, f.now.follower(name).master),
     "@ (?:has lost its connection|is trying to reconnect)": lambda f, name: (
-        name not in f.copying(f.now.follower(name).master) or f.is_out(f.now.follower(name).master)
+        name not in f.copying(f.now.follower(name).master)
+        or f.is_out(f.now.follower(name).master)
+        or f.has_missed_a_restart(name)
     ),
     "@ can't sync": lambda f, name: f.now.follower(name).link == "down",
     "@ can't sync, because it follows (\\S+), and no server": lambda f, name, address: (
@@ -173,14 +175,17 @@ REPLICATION = {
     ),
     "@ is a replica that has no link": lambda f, name: f.now.follower(name).link == "down",
     "@ is disconnected": lambda f, name: name not in f.copying(f.now.master),
-    "@ is getting a full resync": lambda f, name: f.now.follower(name).syncing,
+    "@ is getting a full resync": lambda f, name: (
+        f.now.follower(name).syncing or f.linked_too_late(name)
+    ),
     "@ (?:has caught up|can be reached again)": lambda f, name: (
         name in f.copying(f.now.follower(name).master) or lost_link_while_asked(f, name)
     ),
     "Every write reaches @": lambda f, name: any(name in each for each in f.lab.delays),
-    "It was up to [\\d.,]+ \\w+ behind": lambda f: f.now.node(f.now.master).info[
-        "master_repl_offset"
-    ],
+    "It was up to [\\d.,]+ \\w+ behind": lambda f: (
+        f.now.node(f.now.master).info["master_repl_offset"]
+        or sum((x.node, x.kind) == (f.now.master, "start") for x in f.lab.events) > 1
+    ),
     "fits in the # KiB backlog": lambda f, size: (
         f.now.node(f.now.master).info["repl_backlog_size"] == 1024 * size
     ),

@@ -18,6 +18,7 @@ from tests.tiers import sweep
 from tests.views.caption_claims import CLAIMS
 from tests.views.captions import KINDS_WITH_CAPTION
 from tests.views.classes import our_subclasses
+from tests.views.holding_claims import false_histories
 from tests.views.monkey import Monkey, exercise
 from tests.views.sample_views import VIEW_FACTORIES
 
@@ -123,6 +124,31 @@ def test_writes_report_a_killed_master_until_it_is_restarted():
         monkey.check_clock()
         assert monkey.view.panel.last_error == ("", "")
         assert lab.client().dbsize() > 0
+
+
+def test_a_step_waits_for_the_reply_to_its_writes_and_no_longer():
+    with ReplicationLab(replicas=1) as lab:
+        monkey = Monkey(lab.view(), seed=0)
+        monkey.send(type="set", control="writes", value=10_000)
+        monkey.send(type="act", target=f"client - {lab.master}", action="delay")
+        monkey.check_clock()  # which connects
+        before = lab.now
+        monkey.send(type="step", turn=monkey.turn)
+        assert lab.now - before == pytest.approx(2 * 0.2, abs=0.01)
+
+
+def test_a_batch_that_arrives_during_the_check_is_no_false_offset():
+    with ReplicationLab(replicas=1) as lab:
+        view, [replica] = lab.view(), lab.replicas
+        lab.delay(lab.master, replica, 0.2)
+        lab.client().set("batch", "x" * 10_000)
+        lab.run_for(0.19)
+        view.watch.sample()
+        lab.run_for(0.02)
+        assert lab.client(replica).exists("batch")
+        assert false_histories(view) == []
+        view.recorder.last.state["nodes"][1]["offset"] -= 5000
+        assert "is drawn at the offset" in false_histories(view)[0]
 
 
 def test_the_dashboard_refuses_a_load_that_would_fill_the_memory():

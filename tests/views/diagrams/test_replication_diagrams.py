@@ -195,6 +195,16 @@ def test_replication_lag_causes_the_predicted_share_of_stale_reads(world):
     assert waited.writes > 0
 
 
+@pytest.mark.parametrize("seconds", [0.1, 0.2, 0.25, 0.36])
+def test_meter_shows_all_reads_of_a_run_of_any_length(seconds):
+    with ReplicationLab("sim", replicas=1) as lab:
+        meter = StaleReadMeter(lab, seconds=seconds)
+        reads = meter.measure(0.05).reads
+    shown = meter.recording.frames[-1].state
+    assert (shown["reads"], shown["stale"]) == (reads.reads, reads.stale)
+    assert reads.reads > reads.stale > 0
+
+
 @pytest.mark.end_to_end
 def test_meter_keeps_its_runs_and_shows_the_expected_share():
     with ReplicationLab("sim", replicas=1, seed=4) as lab:
