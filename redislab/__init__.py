@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from redislab.worlds.programs import server_here
     from redislab.worlds.sim import NetworkSettings, Work
 
-__version__ = "1.1.0"
+__version__ = "1.2.0"
 
 __all__ = [
     "CacheLab",
