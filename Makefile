@@ -30,10 +30,13 @@ EDITIONS ?= en
 # How many notebooks run at a time. Half of them wait for servers, browsers and
 # clocks, so it pays to run more of them than there are cores.
 JOBS  ?= 4
-# Integration tests wait more than notebooks do: run three for every two notebooks.
+# Tests of all tiers together wait more than notebooks do: run three for every two notebooks.
 TEST_JOBS ?= $(shell expr $(JOBS) \* 3 / 2)
-# Deterministic tests and browsers keep a core busy each.
+# The integration tier alone waits for most of its time.
+REAL_JOBS ?= $(shell expr $(TEST_JOBS) \* 3 / 2)
+# Deterministic tests keep a core busy each, and browsers nearly so.
 UNIT_JOBS ?= $(shell expr \( $(JOBS) + 1 \) / 2)
+BROWSER_JOBS ?= $(shell expr $(UNIT_JOBS) \* 3 / 2)
 # TIMES=1 reports the slowest tests.
 TIMES ?=
 # Which fault schedules `make chaos` runs, and how long each is.
@@ -58,8 +61,8 @@ unexport PYTHONDONTWRITEBYTECODE
 # A worker that dies fails the run, instead of being replaced. The tests of a file share its servers.
 PYTEST = -m pytest -q --max-worker-restart 0 $(if $(TIMES),--times=_build/times-$@$(1).tsv)
 BY_FILE := --dist loadfile --no-loadscope-reorder
-# A browser test is long, so workers take them one by one.
-ONE_BY_ONE := --dist load --maxschedchunk 1
+# A browser test is long, so workers take them one by one, except for those of an `xdist_group`.
+ONE_BY_ONE := --dist loadgroup --no-loadscope-reorder
 # Runs one tier. With TESTS=, it may have no tests there, which is pytest's exit code 5.
 TIER = $(WITH_NODE) $(PY) $(call PYTEST,-$(1)) --tier $(1) $(2) $(TESTS) $(if $(filter tests,$(TESTS)),,|| [ $$? = 5 ])
 MORE_EXAMPLES := -m hypothesis --hypothesis-profile=sweep
@@ -111,11 +114,11 @@ test-end-to-end: programs ## run the tests that play a whole story in the simula
 
 test-real: programs ## run the tests with real servers, or in real time
 	@echo "Running the integration tests"
-	@$(call TIER,integration,-n $(TEST_JOBS) $(BY_FILE))
+	@$(call TIER,integration,-n $(REAL_JOBS) $(BY_FILE))
 
 test-browser: programs sample-site ## run every notebook, and test the website in Chromium
 	@echo "Running the browser tests"
-	@$(call TIER,browser,-n $(UNIT_JOBS) $(ONE_BY_ONE))
+	@$(call TIER,browser,-n $(BROWSER_JOBS) $(ONE_BY_ONE))
 
 sample-site: venv-test
 	@$(QUICK_SITE) --sample-translations

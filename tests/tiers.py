@@ -47,13 +47,21 @@ OTHER_PROGRAMS = (
 # These take long. They start first, so that no worker is left alone with one at the end.
 LONGEST_FILES = (
     "test_exercises.py",
+    "test_jupyterlab.py",
     "test_make_it_your_course.py",
     "test_runbooks.py",
     "test_real_servers.py",
     "test_real_shards.py",
-    "test_redis_py.py",
+    "test_stack_emergencies.py",
     "test_shell_steps.py",
-    "test_sentinel_suite.py",
+    "test_spring_boot.py",
+    "test_chapter_4.py",
+    "test_troubleshooting.py",
+    "test_repairs.py",
+    "test_three_hosts.py",
+    "test_faults.py",
+    "test_between_nodes.py",
+    "test_servers.py",
     "test_strangers_machine.py",
     "test_scripts.py",
 )

@@ -5,6 +5,7 @@ import json
 import re
 import shutil
 import subprocess
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -17,7 +18,7 @@ from tests.browser.packages import RUNTIME
 from tests.conventions.source_files import ROOT
 from tests.waiting import TIMEOUT_SCALE
 
-pytestmark = [pytest.mark.site, pytest.mark.node]
+pytestmark = [pytest.mark.site, pytest.mark.node, pytest.mark.xdist_group("search index")]
 
 EXPECTED = yaml.safe_load(Path(__file__).with_name("search_questions.yml").read_text("utf-8"))
 EDITIONS = ["en", pytest.param("zh", marks=pytest.mark.translated)]
@@ -34,6 +35,7 @@ def folder_of(site, language):
     return site if language == "en" else site / language
 
 
+@cache
 def index_of(site, language):
     return search_index(folder_of(site, language), pages(ROOT), language)
 

@@ -39,6 +39,7 @@ SAVED_BYTES_MAX = 5_000_000
 pytestmark = [
     pytest.mark.browser,
     pytest.mark.timeout(240),
+    pytest.mark.xdist_group("JupyterLab"),
 ]
 
 

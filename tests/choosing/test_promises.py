@@ -11,6 +11,7 @@ from redislab.ring import Ring
 
 SHOP = recommend()
 REAL_FAILOVER = [pytest.mark.redis]
+REAL_REPEAT = [pytest.mark.redis, pytest.mark.exhaustive]
 
 
 def sentinel_lab(plan, lab_class=SentinelLab, **options):
@@ -66,7 +67,7 @@ def test_killing_the_shops_master_costs_what_the_plan_promised(world):
 
 
 @pytest.mark.end_to_end
-@pytest.mark.parametrize("world", ["sim", pytest.param("redis", marks=REAL_FAILOVER)])
+@pytest.mark.parametrize("world", ["sim", pytest.param("redis", marks=REAL_REPEAT)])
 def test_partitioning_the_shops_master_costs_what_the_plan_promised(world):
     plan = SHOP.best
     *_, promised = plan.failures

@@ -6,8 +6,9 @@ import redis
 from redislab import ClusterLab
 from redislab.chaos.clusterrun import cluster_fix
 
+REAL = pytest.param("redis", marks=[pytest.mark.redis, pytest.mark.exhaustive])
 pytestmark = [
-    pytest.mark.parametrize("world", ["sim", pytest.param("redis", marks=pytest.mark.redis)]),
+    pytest.mark.parametrize("world", ["sim", REAL]),
 ]
 
 MIGRATED_KEY, MIGRATED_SLOT = "{user1000}", 3443  # of redis-1

@@ -37,7 +37,7 @@ MISTAKES_FOLDER = Path(__file__).parent / "mistakes"
 # These checkers simulate minutes of traffic.
 SLOW_LESSONS = {"cache-aside", "stampede", "on-call", "test-your-code"}
 # The cells before these exercises simulate for seconds, and leave nothing that an answer changes.
-SHARED_SETUP_LESSONS = {"stampede"}
+SHARED_SETUP_LESSONS = {"stampede", "test-your-code"}
 EXERCISES = [
     pytest.param(
         *(lesson, number, is_sweep),

@@ -4,6 +4,7 @@ import pytest
 
 from redislab.caching.locks import run_trial, workers
 from tests.caching import lock_lesson
+from tests.tiers import sweep
 
 pytestmark = pytest.mark.redis
 
@@ -24,6 +25,8 @@ TRIALS = [
     ("replicated", "failover"),
     ("strict_fence", "failover"),
 ]
+# The simulation judges all of them (`test_lock_strategies.py`).
+ONE_FOR_EACH_FAULT = list({fault: (name, fault) for name, fault in TRIALS}.values())
 
 
 def assert_claim_holds(name, fault):
@@ -46,6 +49,6 @@ def test_tokens_from_the_database_protect_the_data_through_a_failover():
     assert (first.outcome, second.outcome) == ("refused", "written")
 
 
-@pytest.mark.parametrize(("name", "fault"), TRIALS)
+@pytest.mark.parametrize(("name", "fault"), sweep(TRIALS, ONE_FOR_EACH_FAULT))
 def test_outcome_on_real_redis_is_the_one_in_the_lesson(name, fault):
     assert_claim_holds(name, fault)

@@ -13,7 +13,7 @@ from book.tools.website.edition_settings import settings_files
 from redislab.i18n.spacing import columns
 from tests.book.conftest import ROOT
 
-pytestmark = pytest.mark.site
+pytestmark = [pytest.mark.site, pytest.mark.xdist_group("parsed pages")]
 
 RESOURCE_ATTRIBUTES = {
     "script": "src",
