@@ -115,7 +115,10 @@ def install_packages() -> Path:
     packages = ROOT / "_build" / "lint"
     packages.mkdir(parents=True, exist_ok=True)
     for name in ("package.json", "package-lock.json"):
-        shutil.copyfile(ROOT / "book" / "alive" / name, packages / name)
+        source, copy = ROOT / "book" / "alive" / name, packages / name
+        # Tests call this side by side, and one may be reading the copy.
+        if not copy.exists() or copy.read_bytes() != source.read_bytes():
+            shutil.copyfile(source, copy)
     if problem := install(LINT_FOLDER) or install(packages):
         raise NodeError(problem)
     return packages / "node_modules"
