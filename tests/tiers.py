@@ -44,25 +44,33 @@ OTHER_PROGRAMS = (
     *("nft", "strace"),
     *("prometheus", "promtool", "prometheus-redis-exporter", "prometheus-blackbox-exporter"),
 )
-# These take long. They start first, so that no worker is left alone with one at the end.
+# These take long. They start first, in this order, so that no worker is left alone with one at
+# the end. A worker claims its next file early, so two of the longest must not go to the same one.
 LONGEST_FILES = (
     "test_exercises.py",
     "test_jupyterlab.py",
-    "test_make_it_your_course.py",
-    "test_runbooks.py",
-    "test_real_servers.py",
     "test_real_shards.py",
     "test_stack_emergencies.py",
+    "test_real_servers.py",
+    "test_runbooks.py",
     "test_shell_steps.py",
     "test_spring_boot.py",
-    "test_chapter_4.py",
-    "test_troubleshooting.py",
-    "test_repairs.py",
-    "test_three_hosts.py",
-    "test_faults.py",
-    "test_between_nodes.py",
-    "test_servers.py",
     "test_strangers_machine.py",
+    "test_troubleshooting.py",
+    "test_chapter_4.py",
+    "test_three_hosts.py",
+    "test_repairs.py",
+    "test_faults.py",
+    "test_clients.py",
+    "test_between_nodes.py",
+    "test_real_clients.py",
+    "test_examples.py",
+    "test_servers.py",
+    "test_leftover_settings.py",
+    "test_cluster_repairs.py",
+    "test_cluster_history.py",
+    "test_incident_view.py",
+    "test_make_it_your_course.py",
     "test_scripts.py",
 )
 _ADVICE = "Mark it as an integration test: see tests/README.md."
@@ -155,7 +163,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         others = [item for item in items if tier_of(item) != _selected_tier]
         config.hook.pytest_deselected(items=others)
         selected = [item for item in items if tier_of(item) == _selected_tier]
-        items[:] = sorted(selected, key=lambda item: item.path.name not in LONGEST_FILES)
+        place = {name: place for place, name in enumerate(LONGEST_FILES)}
+        items[:] = sorted(selected, key=lambda item: place.get(item.path.name, len(place)))
 
 
 @pytest.hookimpl(wrapper=True)
