@@ -5,21 +5,16 @@
 // for every tick of 0.2 s.
 
 import { json } from "node:stream/consumers";
+import { mock } from "node:test";
 
-import { attached, elementsIn, load } from "./static/page.mjs";
+import { attached, browser, elementsIn, load, pass } from "./static/page.mjs";
 
 const TICK_MS = 200;
 const TICKS_MAX = 600;
 
-let clockMs = 0;
-/** @type {(now: number) => void} */
-let nextFrame = () => {};
 const { messages, recordings } = /** @type {any} */ (await json(process.stdin));
-Object.assign(globalThis, {
-  redislabMessages: messages,
-  requestAnimationFrame(/** @type {typeof nextFrame} */ callback) { nextFrame = callback; },
-});
-performance.now = () => clockMs;
+Object.assign(globalThis, { redislabMessages: messages });
+mock.timers.enable({ apis: ["setTimeout"] });
 const { mount } = await load("redislab-view.js");
 const { playsByItself } = await load("opening.js");
 
@@ -35,9 +30,11 @@ async function play(recording) {
   const ticks = [seen()];
   while (player.index < player.last && ticks.length < TICKS_MAX) {
     if (!player.playing) player.play(); // the welcome page waits for the reader before the kill
-    nextFrame(clockMs += TICK_MS);
+    pass(TICK_MS);
     ticks.push(seen());
   }
+  element.remove();
+  browser.frames.clear();
   return { skipped, ticks };
 }
 
