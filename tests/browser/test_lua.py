@@ -57,6 +57,7 @@ RUNAWAY_SCRIPTS = {
     "while true do end": KILLED,
     "while true do redis.call('ping') end": KILLED,
     "while true do pcall(function() while true do end end) end": KILLED,
+    "local function f() while true do end end while true do xpcall(f, f) end": KILLED,
     "local function f() return 1 + f() end return f()": "stack overflow",
     "local function f() string.gsub('a', 'a', f) end f()": "stack overflow",
     "return string.find(('a'):rep(1e6), ('a?'):rep(1e6))": "call stack",

@@ -18,6 +18,7 @@ from tests.waiting import until
 
 ENDLESS_SCRIPT = b"while true do end"
 ENDLESS_PCALL_SCRIPT = b"while true do pcall(function() while true do end end) end"
+ENDLESS_HANDLER_SCRIPT = b"local function f() while true do end end while true do xpcall(f, f) end"
 ENDLESS_COROUTINE_SCRIPT = b"coroutine.wrap(function() while true do end end)()"
 ENDLESS_PING_SCRIPT = b"while true do redis.call('ping') end"
 BUSY_SCRIPT_ERROR = (
@@ -260,7 +261,10 @@ def test_in_a_simulation_time_passes_while_a_script_runs() -> None:
     assert [str(each) for each in first] == [str(each) for each in second]
 
 
-@pytest.mark.parametrize("script", [ENDLESS_SCRIPT, ENDLESS_PCALL_SCRIPT, ENDLESS_COROUTINE_SCRIPT])
+@pytest.mark.parametrize(
+    "script",
+    [ENDLESS_SCRIPT, ENDLESS_PCALL_SCRIPT, ENDLESS_COROUTINE_SCRIPT, ENDLESS_HANDLER_SCRIPT],
+)
 @pytest.mark.parametrize("has_greenlet", [True, False])
 def test_endless_script_is_killed_in_a_simulation(
     script: bytes, has_greenlet: bool, monkeypatch: pytest.MonkeyPatch

@@ -10,7 +10,7 @@
 
 local host = ...
 local as_function = python.as_function
-local getinfo, getlocal, sethook = debug.getinfo, debug.getlocal, debug.sethook
+local getinfo, getlocal, gethook, sethook = debug.getinfo, debug.getlocal, debug.gethook, debug.sethook
 local setfenv, getfenv, newproxy, loadstring = setfenv, getfenv, newproxy, loadstring
 local error, pcall, xpcall, select, tostring, tonumber =
   error, pcall, xpcall, select, tostring, tonumber
@@ -204,7 +204,11 @@ end
 function base.xpcall(...)
   local call, handler = ...
   if select('#', ...) < 2 then return select(1, settled(pcall(xpcall, ...))) end
-  return xpcall(call, function(problem) return handler(translated(problem)) end)
+  return xpcall(call, function(problem)
+    -- The error that ends a script comes from `tick`, where no further tick could stop a handler.
+    if select(2, gethook()) == 'l' then return problem end
+    return handler(translated(problem))
+  end)
 end
 
 function base.setmetatable(...)
