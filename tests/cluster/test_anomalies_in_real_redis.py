@@ -1,4 +1,4 @@
-"""Cluster anomalies found by fault schedules, confirmed to occur in real Redis too."""
+"""Cluster anomalies found by fault schedules, which the exhaustive tier confirms on real Redis."""
 
 import pytest
 import redis
