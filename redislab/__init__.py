@@ -11,19 +11,14 @@ packages. A lab in the simulated world runs without threads, sockets or Jupyter.
 The website's API reference lists the public packages. Every other import path is internal.
 """
 
-from redislab.shadowing import ExplainedImport
+import os
+from importlib import import_module
+from typing import TYPE_CHECKING
 
-with ExplainedImport(__name__):
-    import os
-    from importlib import import_module
-    from typing import TYPE_CHECKING
+from redislab.lazy import lazy_exports
 
-    from redislab import compat
-    from redislab.lazy import lazy_exports
-
-    compat.install()
-    if os.environ.get("REDISLAB_SERVER"):  # before the process changes its folder
-        import_module("redislab.paths").remember_server()
+if os.environ.get("REDISLAB_SERVER"):  # before the process changes its folder
+    import_module("redislab.paths").remember_server()
 
 if TYPE_CHECKING:
     from IPython.core.interactiveshell import InteractiveShell

@@ -4,8 +4,6 @@ from collections.abc import Callable, Mapping
 from importlib import import_module
 from typing import Any
 
-from redislab.shadowing import ExplainedImport
-
 
 def lazy_exports(
     namespace: dict[str, Any],
@@ -25,13 +23,15 @@ def lazy_exports(
 
     def get_attribute(name: str) -> Any:
         """Import a public name; raise AttributeError for any other name."""
-        if module_by_export is None:
-            if name in namespace["__all__"]:
-                return import_module(f"{package}.{name}")
-        elif name in module_by_export:
-            module = import_module(f"{package}.{module_by_export[name]}")
-            with ExplainedImport(f"{package}.{name}"):  # the name is missing in a circular import
-                return getattr(module, name)
+        try:
+            if module_by_export is None:
+                if name in namespace["__all__"]:
+                    return import_module(f"{package}.{name}")
+            elif name in module_by_export:
+                return getattr(import_module(f"{package}.{module_by_export[name]}"), name)
+        except AttributeError as error:
+            # `from package import name` would take it for a missing name, and discard its cause.
+            raise ImportError(f"importing {package}.{name} failed: {error}") from error
         raise AttributeError(f"module {package!r} has no attribute {name!r}")
 
     def list_names() -> list[str]:

@@ -6,22 +6,14 @@ Timeouts scale with the machine's speed (`waiting.py`). `README.md` explains the
 from __future__ import annotations
 
 import gc
-import re
 import signal
-import sysconfig
-import traceback
 from collections.abc import Iterator
 
 import pytest
 from hypothesis import HealthCheck, settings
 
-from redislab import compat
 from tests.servers import Address, our_server, real_server
 from tests.waiting import TIMEOUT_SCALE
-
-# Stack frames in these files are skipped when finding the code that used an old name.
-_SKIPPED_FRAME_FILES = re.compile(r"redislab.compat|importlib|tests.conftest")
-_STDLIB = sysconfig.get_path("stdlib")
 
 pytest_plugins = [
     "pytester",
@@ -104,24 +96,3 @@ def our_redis() -> Iterator[Address]:
     """Run our server for the tests of one file."""
     with our_server() as address:
         yield address
-
-
-@pytest.fixture(autouse=True)
-def _no_old_names(request: pytest.FixtureRequest) -> Iterator[None]:
-    """Fail a test in which the project's own code uses a name of an earlier release."""
-    if request.node.get_closest_marker("old_names"):
-        yield
-        return
-    used = set()
-
-    def record_old_name_use(old: str, current: str) -> None:
-        frames = traceback.StackSummary.extract(traceback.walk_stack(None), lookup_lines=False)
-        caller = next(each for each in frames if not _SKIPPED_FRAME_FILES.search(each.filename))
-        # Libraries such as traitlets read every attribute of a class.
-        if "site-packages" not in caller.filename and not caller.filename.startswith(_STDLIB):
-            used.add(f"{caller.filename}:{caller.lineno}: {old} is now {current}")
-
-    compat.listeners.append(record_old_name_use)
-    yield
-    compat.listeners.remove(record_old_name_use)
-    assert not used, "old names were used:\n" + "\n".join(sorted(used))

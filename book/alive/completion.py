@@ -7,8 +7,6 @@ import inspect
 import re
 from typing import Any, get_type_hints
 
-from redislab.compat import without_aliases
-
 _TRAILING_NAME = re.compile(r"(?:[A-Za-z_]\w*\.)*[A-Za-z_]?\w*\Z")
 _UNCLOSED_CALL_PATTERN = re.compile(r"([A-Za-z_][\w.]*)\((?:[^()]|\([^()]*\))*\Z")
 COMPLETIONS_MAX = 200
@@ -27,9 +25,7 @@ def complete(namespace: dict[str, Any], before: str) -> tuple[int, list[dict[str
     try:
         if path:
             target = _resolve(namespace, path)
-            cls = target if isinstance(target, type) else type(target)
-            listed = without_aliases(cls, dir(target))
-            names = {name: inspect.getattr_static(target, name, None) for name in listed}
+            names = {name: inspect.getattr_static(target, name, None) for name in dir(target)}
         else:
             names = _keyword_arguments(namespace, before[:start]) | namespace | vars(builtins)
     except (AttributeError, KeyError, TypeError, ValueError):

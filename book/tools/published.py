@@ -28,7 +28,7 @@ EXTENSION_FILES = ("*.py", "templates/*.html")
 """The files of our Sphinx extensions."""
 
 PACKAGE_FILES = (
-    *("*.py", "*.d.ts", "*.lua", "*.toml", "py.typed", "compat/old_names.json"),
+    *("*.py", "*.d.ts", "*.lua", "*.toml", "py.typed"),
     *("lessons/*.json", "lessons/*.jsonl"),
 )
 """The files of redislab that Python in a page needs, besides its `WEB_FILES`."""

@@ -31,7 +31,6 @@ from redislab.attached.discovery import ReplicationFinder
 from redislab.attached.identity import UnverifiedError
 from redislab.attached.rules import DrillsOffError
 from redislab.attached.world import ExternalWorld, Refusing, refuse
-from redislab.compat import HidesOldNames
 from redislab.i18n.records import tr_record
 from redislab.labs.core.arguments import check_bytes
 from redislab.labs.core.events import EventTable
@@ -68,7 +67,7 @@ class WorldFacade:
     server_of = DelegatedMethod[Server | None]()
 
 
-class AttachedLab(metaclass=HidesOldNames):
+class AttachedLab:
     """The base class of labs that are attached to existing servers.
 
     Attributes:

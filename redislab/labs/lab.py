@@ -12,7 +12,7 @@ from __future__ import annotations
 import math
 import sys
 import weakref
-from abc import abstractmethod
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import cached_property, partial
@@ -21,7 +21,6 @@ from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar, cast
 import redis
 import redis.asyncio
 
-from redislab.compat import HidesOldNames
 from redislab.i18n import tr
 from redislab.labs.core import node_table, readiness, registry, timing
 from redislab.labs.core.arguments import (
@@ -80,7 +79,7 @@ T = TypeVar("T")
 NodeRef = NodeHandle | str
 
 
-class Lab(metaclass=HidesOldNames):
+class Lab(ABC):
     """A set of nodes in a world, with methods to query them and inject faults.
 
     A method that takes a node accepts its name, such as "redis-1", or its handle, such as

@@ -7,7 +7,6 @@ from functools import cache
 
 import pytest
 
-from redislab import compat
 from tests.conventions.source_files import ROOT, project_files, relative_name
 
 DOCUMENTS = [
@@ -72,17 +71,12 @@ def lab_attributes():
     return {name for path in files for name in defined.findall(path.read_text(encoding="utf-8"))}
 
 
-def is_current_name(dotted):
-    """Return whether a dotted name resolves without a backward-compatible alias."""
-    old = []
-    compat.listeners.append(lambda *names: old.append(names))
+def resolves(dotted):
     try:
         pkgutil.resolve_name(dotted)
     except (ImportError, AttributeError):
         return False
-    finally:
-        compat.listeners.pop()
-    return not old
+    return True
 
 
 def missing_references(text):
@@ -94,7 +88,7 @@ def missing_references(text):
                 yield code
             continue
         for dotted in re.findall(r"(?<![\w/.])(?:redislab|book|tests|benchmarks)(?:\.\w+)+", code):
-            if not is_current_name(dotted):
+            if not resolves(dotted):
                 yield dotted
         yield from (name for name in NAME.findall(code) if name not in source_words())
         for name in re.findall(r"\blab\.(\w+)", code):

@@ -15,8 +15,6 @@ from functools import cache, cached_property
 from importlib import import_module
 from typing import Any, TypeVar, get_args
 
-from redislab import compat
-
 # The packages whose `__all__` defines the public API.
 PACKAGES = (
     "redislab",
@@ -82,8 +80,6 @@ def public_modules() -> dict[str, dict[str, Any]]:
         names = vars(module)["__all__"] if is_package else definitions(path)
         found[path] = {}
         for name in names:
-            if name in compat.table().names.get(path, {}):
-                continue
             value = getattr(module, name, None)
             if is_package and (value is None or inspect.ismodule(value)):
                 visit(f"{path}.{name}")
@@ -107,10 +103,9 @@ def members(cls: type) -> list[Member]:
     """Return the public members that a class has from redislab, sorted by name."""
     found: dict[str, Member] = {}
     for owner in filter(_is_ours, reversed(cls.__mro__)):
-        old = compat.table().names.get(owner.__module__, {})
         assigned = [name for name in _instance_attributes(owner) if name not in found]
         for name in [*assigned, *inspect.get_annotations(owner), *vars(owner)]:
-            if not name.startswith("_") and f"{owner.__name__}.{name}" not in old:
+            if not name.startswith("_"):
                 found[name] = Member(name, owner, vars(owner).get(name))
     return [found[name] for name in sorted(found)]
 

@@ -38,7 +38,6 @@ from redislab.labs.cells.names import NameUsage, name_usage
 from redislab.labs.cells.saved import saved_cells, saved_cells_above
 from redislab.labs.cells.tracebacks import ShortTracebacks, is_hidden, is_lab_timeout
 from redislab.labs.core import registry
-from redislab.shadowing import shadowing_advice
 
 if TYPE_CHECKING:
     from IPython.core.interactiveshell import ExecutionInfo, ExecutionResult
@@ -203,8 +202,6 @@ class _Adviser:
     def _advice(self, cell: str, run: _Run, error: BaseException, unfinished: str) -> str | None:
         if not isinstance(error, Exception):  # an interrupt
             return None
-        if isinstance(error, ImportError | AttributeError) and (found := shadowing_advice(error)):
-            return found
         if type(error).__name__ == "UsageError" and f"{_MAGIC}` not found" in str(error):
             return self._advice_for_name(cell, _MAGIC)
         if isinstance(error, NameError):

@@ -6,7 +6,6 @@ type checker catches a wrong name. A test checks that they match the implemented
 
 from __future__ import annotations
 
-import sys
 import warnings
 from collections.abc import Collection, Mapping
 from difflib import get_close_matches
@@ -140,9 +139,6 @@ def relay_mode(directives: Mapping[str, object], *, relayed: bool) -> Relayed:
 
 def warn(message: str, level: int = 3) -> None:
     """Warn the lab's creator that its settings conflict."""
-    # The wrapper that accepts old keywords stands between a constructor and its caller.
-    if sys._getframe(level - 1).f_globals.get("__package__") == "redislab.compat":
-        level += 1
     warnings.warn(message, UserWarning, stacklevel=level)
 
 

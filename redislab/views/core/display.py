@@ -21,10 +21,8 @@ from html import escape
 from itertools import count
 from typing import TYPE_CHECKING, Any
 
-from redislab.compat import HidesOldNames
 from redislab.i18n import tr, trn
 from redislab.labs.core import registry
-from redislab.shadowing import shadowing_advice
 from redislab.views.core.controls import Control, Panel
 from redislab.views.core.errors import describe
 from redislab.views.core.links import link_offer
@@ -53,7 +51,7 @@ _PRESENTATION_KEYS = ("opening", "log_names", "link_alert_seconds")
 _display_numbers = count(1)
 
 
-class View(metaclass=HidesOldNames):
+class View:
     """A cell output that shows a growing recording and offers controls to the reader.
 
     A view holds its own state, and its front ends connect through a `Channel`. Subclasses provide a
@@ -478,13 +476,12 @@ class View(metaclass=HidesOldNames):
 
 def _not_live_html(error: Exception) -> str:
     """Return the note under a replay whose widget could not be created."""
-    shadowing = shadowing_advice(error)
-    if shadowing or not isinstance(error, ModuleNotFoundError):
+    if not isinstance(error, ModuleNotFoundError):
         reason = tr(
             "This is a replay without buttons, because this notebook's widgets failed: {error}",
             error=f"<code>{escape(f'{type(error).__name__}: {error}')}</code>",
         )
-        return f"<p>{reason}</p>" + (f"<p>{escape(shadowing)}</p>" if shadowing else "")
+        return f"<p>{reason}</p>"
     advice = tr(
         "This is a replay without buttons: Python finds no {package}. To get the live view, run"
         " {command} in a cell and restart the kernel.",

@@ -23,7 +23,6 @@ from redislab.caching import Application, Database, Workload
 from redislab.caching.strategies import STRATEGIES, strategy
 from redislab.experiments.gossip.real import BusLab
 from redislab.labs.lab import Lab
-from redislab.labs.old_bases import RecordedLab
 from redislab.views import ApplicationView
 from redislab.views.core.fallback import fallback_html
 from redislab.views.resume import resume_recording
@@ -64,7 +63,6 @@ def test_every_class_that_an_application_accepts_is_tested():
     # `issubclass` finds attached labs too. Their backends are private.
     labs = {each for each in classes if issubclass(each, Lab) and not issubclass(each, Backend)}
     bases = {base for each in labs for base in each.__mro__[1:]} - set(LABS)
-    bases.add(RecordedLab)  # an old name, from which no lab inherits
     assert labs - bases == {*LABS, *ATTACHED_LABS.values()}
 
 

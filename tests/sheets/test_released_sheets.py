@@ -16,8 +16,6 @@ from book.tools.running.execute import executed_path, run_notebook
 from redislab.sheets import Sheet
 from tests.tiers import sweep
 
-pytestmark = pytest.mark.old_names
-
 with tarfile.open(Path(__file__).with_name("notebooks-c9c7d44.tar.xz")) as archive:
     FILES = {each.name: archive.extractfile(each).read() for each in archive if each.isfile()}
 
