@@ -139,8 +139,15 @@ class Question:
 class Verdict:
     """The displayable result of a prediction.
 
-    `seen` is the result of the actual run, and `apart` explains why it may differ from the answer.
-    With `is_unlisted`, there was a run, but its result is none that the lesson foresaw.
+    Attributes:
+        question: What was asked.
+        guess: The reader's answer, or None if there is none yet.
+        answer: The right answer.
+        why: The reason for that answer.
+        outcome: How the guess compares with it.
+        seen: The result of the actual run, or None.
+        apart: Why that result may differ from the answer.
+        is_unlisted: Whether there was a run whose result is none that the lesson foresaw.
     """
 
     question: Question

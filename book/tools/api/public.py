@@ -1,41 +1,17 @@
-"""Find the public API of redislab.
-
-A name is public if it is in the `__all__` of a package in `PACKAGES`. If `__all__` lists a
-submodule, everything that the submodule defines without a leading underscore is public. So is every
-member of a public class that has no leading underscore. Old names that are kept only for
-compatibility with earlier releases are left out.
-"""
+"""Resolve the public API of redislab, which `names.yml` lists, to objects and their members."""
 
 import ast
 import inspect
 import re
-from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cache, cached_property
 from importlib import import_module
-from typing import Any, TypeVar, get_args
+from pathlib import Path
+from typing import Any
 
-# The packages whose `__all__` defines the public API.
-PACKAGES = (
-    "redislab",
-    "redislab.labs",
-    "redislab.views",
-    "redislab.views.diagrams",
-    "redislab.caching",
-    "redislab.caching.locks",
-    "redislab.testing",
-    "redislab.deployment",
-    "redislab.races",
-    "redislab.incidents",
-    "redislab.experiments",
-    "redislab.ring",
-    "redislab.benchmark",
-    "redislab.choosing",
-    "redislab.sheets",
-)
+import yaml
 
-INTERNAL_RESULTS = ("LabKind", "PoolConfig", "SimDisk", "View", "World", "WorldFacade")
-"""Classes that public members return, but whose own members are internal."""
+_LIST = yaml.safe_load(Path(__file__).with_name("names.yml").read_text(encoding="utf-8"))
 
 TYPE_NAME = re.compile(r"(?<![\w.'\"])[A-Z]\w*")
 """Matches the unqualified class names in an annotation."""
@@ -72,57 +48,25 @@ class Member:
 @cache
 def public_modules() -> dict[str, dict[str, Any]]:
     """Return the public objects by module and name."""
-    found: dict[str, dict[str, Any]] = {}
-
-    def visit(path: str) -> None:
-        module = import_module(path)
-        is_package = hasattr(module, "__path__")
-        names = vars(module)["__all__"] if is_package else definitions(path)
-        found[path] = {}
-        for name in names:
-            value = getattr(module, name, None)
-            if is_package and (value is None or inspect.ismodule(value)):
-                visit(f"{path}.{name}")
-            elif not isinstance(value, TypeVar):
-                found[path][name] = value
-
-    for package in PACKAGES:
-        visit(package)
-    return found
+    return _resolve(_LIST["imported"])
 
 
-def is_public(module: str, name: str) -> bool:
-    """Return whether `from module import name` imports something public."""
-    if module.startswith("redislab.lessons."):  # promised to notebooks, but not in the reference
-        return name in getattr(import_module(module), "__all__", ())
-    modules = public_modules()
-    return name in modules.get(module, {}) or f"{module}.{name}" in modules
+@cache
+def result_types() -> list[type]:
+    """Return the public classes that users receive, but never import."""
+    found = [cls for names in _resolve(_LIST["received"]).values() for cls in names.values()]
+    return sorted(found, key=lambda cls: (cls.__name__, cls.__module__))
 
 
 def members(cls: type) -> list[Member]:
     """Return the public members that a class has from redislab, sorted by name."""
     found: dict[str, Member] = {}
-    for owner in filter(_is_ours, reversed(cls.__mro__)):
+    for owner in filter(is_ours, reversed(cls.__mro__)):
         assigned = [name for name in _instance_attributes(owner) if name not in found]
         for name in [*assigned, *inspect.get_annotations(owner), *vars(owner)]:
             if not name.startswith("_"):
                 found[name] = Member(name, owner, vars(owner).get(name))
     return [found[name] for name in sorted(found)]
-
-
-@cache
-def result_types() -> list[type]:
-    """Return the classes that users get from labs or pass to them, and that no package exports."""
-    exported = [value for names in public_modules().values() for value in names.values()]
-    pending = [*public_modules()["redislab"].values(), *public_modules()["redislab.labs"].values()]
-    found: list[type] = []
-    while pending:
-        for cls in _related_classes(pending.pop()):
-            is_known = any(cls is value for value in [*found, *exported])
-            if not is_known and cls.__name__ not in INTERNAL_RESULTS:
-                found.append(cls)
-                pending.append(cls)
-    return sorted(found, key=lambda cls: (cls.__name__, cls.__module__))
 
 
 @cache
@@ -173,6 +117,18 @@ def class_named(module: str, name: str) -> type | None:
     return found
 
 
+def is_ours(cls: object) -> bool:
+    """Return whether something is a class that redislab defines."""
+    return inspect.isclass(cls) and cls.__module__.partition(".")[0] == "redislab"
+
+
+def _resolve(names_by_module: dict[str, list[str]]) -> dict[str, dict[str, Any]]:
+    return {
+        module: {name: getattr(import_module(module), name) for name in names}
+        for module, names in names_by_module.items()
+    }
+
+
 @cache
 def _instance_attributes(cls: type) -> list[str]:
     return [
@@ -197,38 +153,3 @@ def _imports(module: str) -> dict[str, str]:
         if isinstance(node, ast.ImportFrom) and node.module and node.module.startswith("redislab")
         for alias in node.names
     }
-
-
-def _related_classes(value: Any) -> Iterator[type]:
-    """Yield the classes that a function or a class's members return, and its keyword options."""
-    annotations: list[tuple[str, str]] = []
-    if inspect.isclass(value):
-        annotations = [(each.owner.__module__, each.annotation) for each in members(value)]
-        options = inspect.get_annotations(value.__init__).get("options", "")
-        annotations.append((value.__module__, annotation_text(options)))
-        # The writer class of `DirectLab[SentinelWriter]`.
-        for base in getattr(value, "__orig_bases__", ()):
-            yield from (each for each in get_args(base) if inspect.isclass(each) and _is_ours(each))
-        # `attach` returns one of several subclasses.
-        if value.__name__ == "AttachedLab":
-            yield from _concrete_subclasses(value)
-    elif inspect.isfunction(value):
-        returns = inspect.get_annotations(value).get("return", "")
-        annotations = [(value.__module__, annotation_text(returns))]
-    for module, annotation in annotations:
-        for name in TYPE_NAME.findall(annotation):
-            if cls := class_named(module, name):
-                yield cls
-
-
-def _concrete_subclasses(cls: type) -> Iterator[type]:
-    subclasses: list[type] = cls.__subclasses__()
-    for subclass in filter(_is_ours, subclasses):
-        if not subclass.__name__.startswith("_"):
-            yield subclass
-        yield from _concrete_subclasses(subclass)
-
-
-def _is_ours(cls: type) -> bool:
-    """Whether a class is defined in redislab."""
-    return cls.__module__.partition(".")[0] == "redislab"

@@ -36,8 +36,10 @@ PAGES = {
 }
 """The title and the packages of each page."""
 
+PACKAGES = tuple(package for _, packages in PAGES.values() for package in packages)
+
 RESULTS_INTRODUCTION = """\
-Labs return objects of these classes, or take them as options. Their members are public, but the
+Labs and the other public names return objects of these classes. Their members are public, but the
 modules that define them are not."""
 
 # The labs come in the order of the book, so the simplest one describes what they all share.
@@ -66,9 +68,7 @@ def _modules_on(page: str) -> list[str]:
     """Return the public modules that belong to a page's packages."""
 
     def package_of(module: str) -> str:
-        return max(
-            (each for each in public.PACKAGES if f"{module}.".startswith(f"{each}.")), key=len
-        )
+        return max((each for each in PACKAGES if f"{module}.".startswith(f"{each}.")), key=len)
 
     return [module for module in public.public_modules() if package_of(module) in PAGES[page][1]]
 

@@ -21,6 +21,7 @@ from book.tools.notebooks.links import Link, find_html, find_links, replace_link
 from book.tools.notebooks.reader_notebooks import how_to_run, insert_after_title, reader_copy
 from book.tools.published import page_files
 from book.tools.solutions import read_notebook
+from redislab import __version__
 from redislab.i18n import join_list, join_sentences, tr
 
 EXTRAS = "notebook,fast,scripts"
@@ -169,8 +170,9 @@ def _cells_that_write(files: Sequence[Path], folder: Path) -> list[Any]:
 
 def _what_to_install(address: str | None, page: str | None, files: Sequence[str]) -> str:
     opening = tr(
-        "**This notebook needs the package redislab.** Install it once, in the book's source "
-        "folder:"
+        "**This notebook needs redislab {version},** and may not run with another version. "
+        "`redislab --version` prints yours. Install it once, in the book's source folder:",
+        version=__version__,
     )
     clone = f"git clone {address} redislab\ncd redislab\n" if address else ""
     command = f'{clone}pip install ".[{EXTRAS}]"'

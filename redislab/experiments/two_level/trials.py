@@ -36,7 +36,13 @@ Script = Callable[[Shop], None]
 
 
 class Sample(NamedTuple):
-    """A read: when it began, and how stale it was, in seconds. That is None if it failed."""
+    """One read of a trial.
+
+    Attributes:
+        time: When it began, in seconds.
+        key: The key that it read.
+        staleness: How stale its value was, in seconds, or None if it failed.
+    """
 
     time: float
     key: str

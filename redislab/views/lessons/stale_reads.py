@@ -36,7 +36,13 @@ SLIDER_WIDTH = "min(100%, 26rem)"
 
 @dataclass(frozen=True)
 class Run:
-    """One run of the meter: the lag in seconds, writes per second to each key, and the reads."""
+    """One run of the meter.
+
+    Attributes:
+        lag: The replication lag, in seconds.
+        rate: The writes per second to each key.
+        reads: What the reads returned.
+    """
 
     lag: float
     rate: float

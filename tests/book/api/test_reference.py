@@ -12,7 +12,7 @@ import pytest
 import redislab
 from book.tools.api import command_reference, docstrings, public, reference
 from book.tools.lessons import GENERATED_PAGES, pages
-from redislab import cli, compat
+from redislab import cli
 from tests.conventions.source_files import ROOT, project_files, relative_name
 
 LABS = ["SingleLab", "ReplicationLab", "SentinelLab", "ClusterLab", "RingLab", "StackLab"]
@@ -75,7 +75,7 @@ def test_every_member_of_a_public_class_is_listed(entries, objects):
             continue
         foreign = [base for base in cls.__mro__ if not base.__module__.startswith("redislab")]
         names = {name for name in dir(cls) if not name.startswith("_")}
-        names -= {name for base in foreign for name in dir(base)} | old_members(cls)
+        names -= {name for base in foreign for name in dir(base)}
         count += len(names)
         missing += [(*key, name) for name in sorted(names - listed_members(entry))]
     assert count > 1000
@@ -114,38 +114,6 @@ def test_every_public_attribute_has_a_description(entries, objects):
     assert missing == []
 
 
-def old_members(cls):
-    """Return the member names that a class keeps only for backward compatibility."""
-    return {
-        key.partition(".")[2]
-        for base in cls.__mro__
-        for key in compat.table().names.get(base.__module__, {})
-        if key.startswith(f"{base.__name__}.") and "(" not in key
-    }
-
-
-def test_no_old_name_appears(entries, objects):
-    table, found = compat.table(), []
-    for (module, name), entry in entries.items():
-        value = objects[module, name]
-        if name in table.names.get(module, {}):
-            found.append((module, name))
-        if inspect.isclass(value):
-            without_parameters = re.sub(r"(?m)^\*\*Parameters\*\*\n\n(- .*\n)+", "", entry)
-            found += [
-                (name, old) for old in listed_members(without_parameters) & old_members(value)
-            ]
-        for key in table.names.get(getattr(value, "__module__", ""), {}):
-            if keyword := re.fullmatch(rf"{name}(?:\.(\w+))?\((\w+)\)", key):
-                method = "" if keyword[1] in {None, "__init__"} else rf"\}} {keyword[1]}"
-                if re.search(rf"(?m){method or '^'}\((?:.*, )?{keyword[2]}:", entry):
-                    found.append(key)
-    text = "\n".join(reference.reference_pages().values())
-    found += set(re.findall(r"redislab(?:\.[a-z_]+)+", text)) & set(table.modules)
-    assert found == []
-    assert "_old_names" not in text
-
-
 @pytest.mark.parametrize("name", ["NodeRef", "RealNodes", "WorldName"])
 def test_signatures_link_to_a_described_type_alias(name, entries):
     assert entries["redislab.labs", name].partition("\n\n")[2].strip()
@@ -164,7 +132,7 @@ def test_no_literal_is_left_in_prose_where_sphinx_would_curl_its_quotes():
 
 def test_the_first_page_lists_the_public_packages():
     text = (ROOT / "book" / "api.md").read_text(encoding="utf-8")
-    assert tuple(re.findall(r"(?m)^\| \{py:mod\}`(\S+)`", text)) == public.PACKAGES
+    assert tuple(re.findall(r"(?m)^\| \{py:mod\}`(\S+)`", text)) == reference.PACKAGES
 
 
 def test_every_reference_page_is_in_the_table_of_contents():

@@ -16,6 +16,7 @@ from book.tools.editions import Edition, write_for_reader
 from book.tools.lessons import lessons, read_lesson
 from book.tools.notebooks.downloads import FILE_BYTES_MAX, downloaded_notebook
 from book.tools.notebooks.reader_notebooks import INDEX_FILE, write_index
+from redislab import __version__
 from redislab.i18n import languages
 from tests.book.minimal_book import notebook
 from tests.conventions.source_files import ROOT
@@ -75,6 +76,7 @@ def test_download_has_the_lessons_cells_a_note_and_no_dead_link(name):
         else:
             assert cell == original
     assert 'pip install ".[notebook,fast,scripts]"' in note.source
+    assert f"needs redislab {__version__}," in note.source
     assert "Shift+Enter" in note.source
     assert ("also uses" in note.source) == (name == "clients")
 
