@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Coroutine, Mapping
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Coroutine
 from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 import redis
@@ -36,7 +35,6 @@ from redislab.labs.sentinel.snapshot import SentinelSnapshot
 from redislab.worlds.base import Event, LogLine, NodeHandle
 
 if TYPE_CHECKING:
-    from redislab.benchmark import Result
     from redislab.views.topologies.cluster import ClusterView
     from redislab.views.topologies.replication import BacklogView, TopologyView
     from redislab.views.topologies.sentinel import SentinelView
@@ -100,13 +98,6 @@ class AttachedReplicas(AttachedLab):
         """Start a client that writes numbered keys to the current master, and never switches."""
         self._check_rate(rate)
         return self._fixed_writer(self.master, rate)
-
-    def measure_together(self, loads: Mapping[NodeRef, Mapping[str, Any]]) -> dict[str, Result]:
-        """Measure several servers at the same time; `loads` has the arguments of `measure`."""
-        named = {str(node): load for node, load in loads.items()}
-        with ThreadPoolExecutor(max(1, len(named))) as pool:
-            running = {name: pool.submit(self.measure, node=name, **named[name]) for name in named}
-            return {name: future.result() for name, future in running.items()}
 
     def view(self, name: str = "topology") -> TopologyView | BacklogView:
         """Return a view of the servers: "topology" or "backlog"."""
@@ -180,7 +171,6 @@ class AttachedSentinels(_AttachedFailover):
     replicas = Delegated[list[NodeHandle]]()
     servers = Delegated[list[NodeHandle]]()
     sentinels = Delegated[list[NodeHandle]]()
-    _event_server = DelegatedMethod[str]()
     replica_client = DelegatedMethod[redis.Redis]()
     sentinel_client = DelegatedMethod[redis.Redis]()
 
@@ -311,7 +301,7 @@ def attach(
         RuntimeError: If the installed redis-py is too old.
         ValueError: If an address is malformed.
     """
-    # Older releases lack the hook in which a new connection verifies its server.
+    # Older redis-py lacks the hook in which a new connection verifies its server.
     redis_adapter.require("attach()")
     for name, value in (("drills", drills), ("follow", follow)):
         if isinstance(cast("object", value), str):  # "false" from the environment would be true

@@ -53,10 +53,9 @@ class Night:
 def load_nights(path: str | Path | None = None) -> dict[str, Night]:
     """Read a file with one night on each line, as JSON, and return the nights by name.
 
-    Without a path, these are the lesson's nights, which come with the package. They also stand in
-    for a missing "nights.jsonl", which earlier copies of the lesson expect beside them.
+    Without a path, these are the lesson's nights, which come with the package.
     """
-    if path is None or (path == "nights.jsonl" and not Path(path).exists()):
+    if path is None:
         text = files("redislab").joinpath("lessons/on_call/nights.jsonl").read_text("utf-8")
     else:
         text = paths.expand(path).read_text(encoding="utf-8")

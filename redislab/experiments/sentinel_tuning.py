@@ -1,23 +1,22 @@
 """Experiments that measure the effect of Sentinel settings with parameter sweeps.
 
 Two goals conflict: a short time from a master's failure until clients can write again
-(`measure_failover`), and few failovers of a master that is alive (`false_alarms`). The experiments
-vary `down-after-milliseconds`, the quorum and the number of Sentinels, as well as
+(`measure_failover`), and few false alarms about a master that is alive (`count_concurrent_sdowns`).
+The experiments vary `down-after-milliseconds`, the quorum and the number of Sentinels, as well as
 `failover-timeout` and `parallel-syncs`. Each run is a separate simulation, except that
 `measure_failover` takes an existing lab in any world.
 
-There are three kinds of transient faults, which differ in which Sentinels see them. With "stalls",
+There are two kinds of transient faults, which differ in which Sentinels see them. With "stalls",
 the master pauses briefly, as it does while swapping or running a slow command, and all Sentinels
-see it. With "one link", the link between the master and one Sentinel is cut for the duration of a
-stall. With "all links", every such link is cut, each at independent times.
+see it. With "all links", each Sentinel's link to the master is cut, at independent times.
 """
 
 from __future__ import annotations
 
 import warnings
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
-from math import exp, log
+from math import log
 from random import Random
 from typing import Any, Literal, TypeVar
 
@@ -30,15 +29,11 @@ from redislab.worlds.base import OBSERVER, Event
 from redislab.worlds.sim import NetworkSettings
 
 T = TypeVar("T")
-TransientFault = Literal["none", "stalls", "one link", "all links"]
+TransientFault = Literal["stalls", "all links"]
 
 NO_FAULTS = NetworkSettings()
-# Every message takes up to 0.1 s longer, as on a congested network.
-JITTER = NetworkSettings(jitter_seconds=0.1)
 # The default mean duration of an injected stall.
 STALL_SECONDS = 1.5
-# A replaced master that comes back is demoted to a replica about ten seconds later.
-STALL_INTERVAL_SECONDS = 12.0
 WRITES_PER_SECOND = 20.0
 _POLL_SECONDS = 0.05
 # The fault target that means pausing the master; all other targets are Sentinel names.
@@ -73,35 +68,6 @@ class FailoverTimeline:
     promoted: float
     switched: float
     served: float
-
-
-@dataclass(frozen=True, slots=True)
-class FalseAlarms:
-    """The Sentinels' reactions to transient faults while every server was alive.
-
-    Attributes:
-        trouble: The kind of transient fault.
-        down_after_ms: The `down-after-milliseconds` setting.
-        quorum: The quorum.
-        sentinels: The number of Sentinels.
-        seconds: The duration of the experiment, in lab time.
-        s_downs: The number of `+sdown` events about a master, over all Sentinels.
-        o_downs: The number of `+odown` events, over all Sentinels.
-        switches: The number of promotions.
-    """
-
-    trouble: TransientFault
-    down_after_ms: int
-    quorum: int
-    sentinels: int
-    seconds: float
-    s_downs: int
-    o_downs: int
-    switches: int
-
-    def per_hour(self, count: int) -> float:
-        """Convert a count from this experiment into a rate per hour."""
-        return count * 3600 / self.seconds
 
 
 @dataclass(frozen=True, slots=True)
@@ -209,75 +175,8 @@ def sweep_failover_times(
     return found
 
 
-def false_alarms(
-    trouble: TransientFault,
-    *,
-    down_after_ms: int = 1000,
-    quorum: int = 2,
-    sentinels: int = 3,
-    stalls: int = 10,
-    stall_seconds: float = STALL_SECONDS,
-    seed: int = 0,
-    **setup: Any,
-) -> FalseAlarms:
-    """Inject transient faults without killing any node, and count the Sentinels' reactions.
-
-    Args:
-        trouble: The kind of transient fault. "none" runs for the same time without any.
-        down_after_ms: The `down-after-milliseconds` setting.
-        quorum: The quorum.
-        sentinels: The number of Sentinels.
-        stalls: The number of pauses of the master, or of cuts per link: one in every
-            `STALL_INTERVAL_SECONDS`.
-        stall_seconds: Their mean duration. Durations are exponential, so 14% exceed twice the mean,
-            but none is longer than half the interval.
-        seed: The random seed. The same seed produces the same faults for all settings.
-        setup: Additional arguments for `SentinelLab`.
-    """
-    settings = {"down_after_ms": down_after_ms, "quorum": quorum, "sentinels": sentinels}
-    schedule: list[tuple[float, str, bool]] = []
-    with _make_lab(seed, NO_FAULTS, **settings, **setup) as lab:
-        began = lab.now
-        for target in _fault_targets(lab, trouble):
-            for at, length in stall_schedule(f"{target}/{seed}", stalls, stall_seconds):
-                schedule += [(at, target, True), (at + length, target, False)]
-        masters: dict[str, str] = {}  # the master at the start of each active fault
-        for at, target, begins in sorted(schedule):
-            lab.run_for(began + at - lab.now)
-            if begins:
-                masters[target] = lab.master.name
-            _toggle_fault(lab, target, masters[target], begins=begins)
-        lab.run_for(began + stalls * STALL_INTERVAL_SECONDS - lab.now)
-        return _count_alarms(lab, trouble, began, **settings)
-
-
-def stall_schedule(seed: str, count: int, mean: float) -> Iterator[tuple[float, float]]:
-    """Yield the start and duration of each stall, one per `STALL_INTERVAL_SECONDS`.
-
-    The durations are evenly spaced quantiles of an exponential distribution, shuffled, so a few
-    represent it as well as many random samples. They are capped so that stalls never overlap.
-    """
-    random = Random(f"stalls/{seed}")
-    lengths = [-mean * log(1 - (at + 0.5) / count) for at in range(count)]
-    random.shuffle(lengths)
-    longest = STALL_INTERVAL_SECONDS / 2
-    for at, length in enumerate(lengths):
-        yield at * STALL_INTERVAL_SECONDS + random.uniform(0.0, longest), min(length, longest)
-
-
-def expected_detection_rate(down_after_ms: int, mean: float = STALL_SECONDS) -> float:
-    """Return the expected fraction of exponentially distributed stalls that a Sentinel detects.
-
-    The first PING in a stall comes up to a second after it begins. The stall is detected if that
-    PING stays unanswered for longer than `down-after-milliseconds`.
-    """
-    longer = exp(-down_after_ms / 1000 / mean)
-    period = min(1.0, down_after_ms / 1000)
-    return longer * mean / period * (1 - exp(-period / mean))
-
-
 def count_concurrent_sdowns(
-    trouble: Literal["stalls", "all links"],
+    trouble: TransientFault,
     count: int = 100,
     *,
     down_after_ms: int = 1000,
@@ -422,9 +321,7 @@ def _serves_reads(client: redis.Redis) -> bool:
 def _fault_targets(lab: SentinelLab, fault: TransientFault) -> list[str]:
     """Return the targets of a fault: the master, or the Sentinels whose link to it is cut."""
     links = [each.name for each in lab.sentinels]
-    return {"none": [], "stalls": [_MASTER_TARGET], "one link": links[:1], "all links": links}[
-        fault
-    ]
+    return {"stalls": [_MASTER_TARGET], "all links": links}[fault]
 
 
 def _toggle_fault(lab: SentinelLab, target: str, master: str, *, begins: bool) -> None:
@@ -435,25 +332,6 @@ def _toggle_fault(lab: SentinelLab, target: str, master: str, *, begins: bool) -
         lab.cut(target, master)
     else:
         lab.heal(target, master)
-
-
-def _count_alarms(
-    lab: SentinelLab, fault: TransientFault, began: float, **settings: int
-) -> FalseAlarms:
-    """Summarize the events, such as +sdown and +odown, that Sentinels logged since `began`."""
-    events = [each for each in lab.log_events() if each.time >= began]
-
-    def count_events(kind: str, about: str) -> int:
-        return sum(each.kind == kind and each.detail.startswith(about) for each in events)
-
-    return FalseAlarms(
-        fault,
-        **settings,
-        seconds=lab.now - began,
-        s_downs=count_events("+sdown", "master "),
-        o_downs=count_events("+odown", "master "),
-        switches=count_events("+promoted-slave", ""),
-    )
 
 
 def _wait(

@@ -72,10 +72,6 @@ def harmless_calls(lab):
         await client.get(key)
         await client.aclose()
 
-    def enter(context):
-        with context:
-            pass
-
     return {
         "_adopt": lambda: lab._adopt(FakeClient),
         "_attachment": lambda: lab._attachment(repr, lab),
@@ -83,15 +79,10 @@ def harmless_calls(lab):
         "async_client": lambda: lab.run(read(lab.async_client())),
         "cli": lambda: lab.cli("PING"),
         "client": lambda: lab.client().get(key),
-        "_record_before": lambda: enter(lab._record_before("kill", "redis-1")),
-        "_record_after": lambda: enter(lab._record_after("kill", "redis-1")),
         "exchange": lambda: lab.exchange(b"PING\r\n"),
         "id_of": lambda: lab.id_of("redis-1"),
         "log_lines": lambda: lab.log_lines("redis-1"),
-        "_record_poll": lambda: enter(lab._record_poll("look")),
         "measure": lambda: lab.measure("SET", **SHORT_RUN_OPTIONS),
-        "measure_together": lambda: lab.measure_together({"redis-2": SHORT_RUN_OPTIONS}),
-        "_event_server": lambda: lab._event_server("slave a 127.0.0.1 1"),
         "needs": lambda: lab.needs(0.01),
         "owner": lambda: lab.owner(key),
         "read_all": lambda: lab.run(lab.read_all([key])),
@@ -106,7 +97,6 @@ def harmless_calls(lab):
         "run_until": lambda: lab.run_until(0),
         "scenario": lambda: assert_raises(ValueError, lab.scenario),
         "benchmark": lambda: assert_raises(WorldError, lab.benchmark),
-        "_register_host": lambda: lab._register_host("client"),
         "cluster_command": lambda: lab.cluster_command("redis-1", "myid"),
         "view": lambda: press_all_buttons(lab.view()),
         "wait_until": lambda: lab.wait_until(lambda _: True, 1),

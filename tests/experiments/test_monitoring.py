@@ -26,12 +26,8 @@ def test_series_are_selected_by_their_whole_name_and_labels():
     assert night.select("a") == [[1], [2], [4]]
 
 
-def test_earlier_notebooks_get_the_packaged_nights_unless_they_have_a_file(tmp_path, monkeypatch):
+def test_the_packaged_nights_are_read_only_without_a_path(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     assert "readonly" in load_nights()
-    assert load_nights("nights.jsonl") == load_nights()
     with pytest.raises(FileNotFoundError):
-        load_nights("other.jsonl")
-    (tmp_path / "nights.jsonl").touch()
-    assert load_nights("nights.jsonl") == {}
-    assert "readonly" in load_nights()
+        load_nights("nights.jsonl")

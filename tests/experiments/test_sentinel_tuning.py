@@ -1,18 +1,15 @@
-"""The Sentinel parameter sweeps: their measurements, and identical faults for all settings."""
+"""The Sentinel parameter sweeps: their measurements and their timeouts."""
 
+from math import exp
 from statistics import mean
 
 import pytest
 
 from redislab import SentinelLab
 from redislab.experiments.sentinel_tuning import (
-    FalseAlarms,
     count_concurrent_sdowns,
-    expected_detection_rate,
-    false_alarms,
     measure_failover,
     measure_replica_resync,
-    stall_schedule,
     sweep_failover_times,
     sweep_leader_failures,
 )
@@ -55,40 +52,6 @@ def test_failover_without_a_replica_times_out():
         measure_failover(lab)
 
 
-def test_stall_schedule_is_deterministic_and_exponentially_distributed():
-    assert list(stall_schedule("3", 20, 1.5)) == list(stall_schedule("3", 20, 1.5))
-    assert list(stall_schedule("3", 20, 1.5)) != list(stall_schedule("4", 20, 1.5))
-    lengths = [length for _, length in stall_schedule("3", 200, 1.0)]
-    assert mean(lengths) == pytest.approx(1.0, rel=0.02)
-    assert sum(length > 2 for length in lengths) == pytest.approx(200 * 0.135, abs=1)
-
-
-@pytest.mark.end_to_end
-def test_detected_stall_rate_matches_the_formula():
-    for setting in (1000, 2000):
-        seen = false_alarms("stalls", down_after_ms=setting, quorum=3, stalls=20, seed=5)
-        expected = 20 * expected_detection_rate(setting)
-        assert seen.s_downs / 3 == pytest.approx(expected, abs=2)
-    assert expected_detection_rate(1000) < expected_detection_rate(500) < 1
-
-
-def test_no_faults_cause_no_alarms():
-    seen = false_alarms("none", down_after_ms=500, quorum=1, stalls=3)
-    assert seen == FalseAlarms("none", 500, 1, 3, seen.seconds, 0, 0, 0)
-    assert seen.seconds == pytest.approx(36)
-
-
-@pytest.mark.end_to_end
-def test_quorum_filters_single_link_faults_but_not_master_stalls():
-    alone, together = (false_alarms("one link", quorum=quorum) for quorum in (1, 2))
-    assert alone.switches > 0
-    assert together.s_downs > 0
-    assert (together.o_downs, together.switches) == (0, 0)
-    everyone = false_alarms("stalls", quorum=3)
-    assert everyone.switches > 0
-    assert everyone.per_hour(everyone.switches) == everyone.switches * 3600 / everyone.seconds
-
-
 @pytest.mark.end_to_end
 @pytest.mark.parametrize("parallel_syncs", [1, 3])
 def test_parallel_syncs_limits_the_unavailable_replicas(parallel_syncs):
@@ -103,8 +66,10 @@ def test_parallel_syncs_limits_the_unavailable_replicas(parallel_syncs):
 def test_stalls_cause_concurrent_sdowns_but_independent_link_faults_rarely_do():
     stalls = count_concurrent_sdowns("stalls", 30, seed=1)
     links = count_concurrent_sdowns("all links", 30, calm_seconds=10.0, seed=1)
-    # Stalls are detected as often as the formula predicts, and usually by all Sentinels.
-    assert stalls[0] == pytest.approx(30 * expected_detection_rate(1000), abs=4)
+    # A stall lasts 1.5 s on average. It is detected if it outlasts the wait for the next PING,
+    # which is up to a second, by another second. Then all Sentinels usually detect it.
+    detected = exp(-1 / 1.5) * 1.5 * (1 - exp(-1 / 1.5))
+    assert stalls[0] == pytest.approx(30 * detected, abs=4)
     assert stalls[2] >= 0.7 * stalls[0]
     assert links[0] > 5
     assert links[2] <= links[1] <= 0.4 * links[0]

@@ -16,13 +16,6 @@ def test_opening_shows_that_only_the_replicas_login_is_refused():
     assert last.state["refused"] > 0
 
 
-def test_three_connections_use_one_password_and_two_the_other():
-    chart = passwords.connections_chart()
-    server, sentinel = (trace.line.color for trace in chart.data)
-    arrows = [note.arrowcolor for note in chart.layout.annotations if note.arrowcolor]
-    assert arrows == [server] * 3 + [sentinel] * 2
-
-
 @plays_a_simulation
 def test_wrong_auth_pass_is_rejected_until_it_is_corrected(capsys):
     with SentinelLab(sentinels=1, quorum=1, password="right", down_after_ms=1000) as lab:
@@ -57,10 +50,9 @@ def test_helpers_accept_another_city_and_a_password_with_a_space():
 
 
 @plays_a_simulation
-def test_failover_needs_the_permission_to_rewrite_the_config(capsys):
-    assert not passwords.try_permissions(seed=1)
-    verdicts = [line.split()[-1] for line in capsys.readouterr().out.splitlines()]
-    assert verdicts == ["succeeds.", "fails."]
+def test_failover_needs_the_permission_to_rewrite_the_config():
+    _, is_promoted = passwords.permission_figure(seed=1)
+    assert not is_promoted
 
 
 @plays_a_simulation

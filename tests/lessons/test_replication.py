@@ -147,14 +147,11 @@ def test_power_failure_in_the_animation_loses_less_than_a_second_of_writes():
         assert written - 40 < int(lab.client().get("writes")) < written
 
 
-def test_aof_is_printed_with_a_command_per_line_and_shrinks_in_a_rewrite(capsys):
+def test_aof_is_printed_with_a_command_per_line(capsys):
     with SingleLab("sim", config={"appendonly": "yes"}) as lab:
         for _ in range(50):
             lab.cli("INCR n")
         persistence.show_aof(lab)
-        before = persistence.aof_size(lab)
-        lab.cli("BGREWRITEAOF")
-        assert 0 < persistence.aof_size(lab) < before / 2
     assert capsys.readouterr().out.count("\n*2 $4 INCR $1 n") == 50
 
 

@@ -1,3 +1,3 @@
 """The cost of the cluster bus: a model, its analysis, and measurements to check it against."""
 
-__all__ = ["analysis", "real", "simulated"]
+__all__ = ["analysis", "real"]

@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from itertools import accumulate, pairwise
 from random import Random
 from typing import TYPE_CHECKING, Any, Literal
@@ -52,38 +52,6 @@ class Request:
     ok: bool = False
     hit: bool | None = None
     error: str = ""
-
-
-@dataclass(frozen=True, slots=True)
-class Interval:
-    """Statistics of the requests that completed within a time interval.
-
-    Attributes:
-        since: The start of the interval, in seconds of lab time.
-        until: The end of the interval.
-        answered: The number of successful requests.
-        hits: The number of reads that found a value.
-        misses: The number of reads that found none.
-        errors: The number of requests for each error.
-    """
-
-    since: float
-    until: float
-    answered: int
-    hits: int
-    misses: int
-    errors: dict[str, int] = field(default_factory=dict)
-
-    @property
-    def failed(self) -> int:
-        """The number of requests that ended in an error."""
-        return sum(self.errors.values())
-
-    @property
-    def hit_rate(self) -> float | None:
-        """The fraction of reads that were hits, or None if there were no reads."""
-        read = self.hits + self.misses
-        return self.hits / read if read else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -182,31 +150,6 @@ class Load:
         """The number of requests for each error, the most frequent first."""
         return dict(Counter(request.error for request in self.failed).most_common())
 
-    def over_time(self, every: float = 1.0, since: float | None = None) -> list[Interval]:
-        """Return request statistics for consecutive intervals of equal length.
-
-        Args:
-            every: The length of an interval, in seconds.
-            since: The start of the first interval. None means the time of the first request.
-
-        Raises:
-            ValueError: The length is not positive.
-        """
-        if not every > 0:
-            raise ValueError(f"every must be a positive number of seconds, not {every}")
-        ended = [each for each in self.requests if each.ended is not None]
-        if not ended:
-            return []
-        begin = self.requests[0].sent if since is None else since
-        groups: dict[int, list[Request]] = {}
-        for request in ended:
-            assert request.ended is not None, "pending requests were filtered out"
-            groups.setdefault(int((request.ended - begin) // every), []).append(request)
-        return [
-            _interval_stats(begin + index * every, every, groups.get(index, []))
-            for index in range(max(0, min(groups)), max(groups) + 1)
-        ]
-
     def lost(self, since: float = 0.0) -> list[Request]:
         """Return the acknowledged writes that can no longer be read.
 
@@ -217,7 +160,7 @@ class Load:
             redis.RedisError: A shard does not respond.
         """
         writes = [each for each in self.answered if each.sent >= since and each.hit is None]
-        with self._lab._record_before("find_lost", self.name):
+        with self._lab._recorder.before("find_lost", self.name):
             client = self._lab.client(at=self._at)
             values = mget_in_batches(client, [each.key for each in writes])
         return [each for each, value in zip(writes, values, strict=True) if value is None]
@@ -252,7 +195,7 @@ class Load:
     def stop(self) -> None:
         """Stop the client. This method is idempotent."""
         if self.is_running:
-            with self._lab._record_after("stop_load", self.name):
+            with self._lab._recorder.after("stop_load", self.name):
                 self._lab.run(self._stop())
 
     async def _start(self) -> None:
@@ -339,14 +282,3 @@ def _error_text(failure: BaseException) -> str:
     if isinstance(failure, redis.ResponseError):
         return str(failure)
     return f"{type(failure).__name__}: {failure}"
-
-
-def _interval_stats(since: float, every: float, ended: Sequence[Request]) -> Interval:
-    return Interval(
-        since,
-        since + every,
-        answered=sum(each.ok for each in ended),
-        hits=sum(each.hit is True for each in ended),
-        misses=sum(each.hit is False for each in ended),
-        errors=dict(Counter(each.error for each in ended if not each.ok).most_common()),
-    )

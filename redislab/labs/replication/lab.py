@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import sys
-from asyncio import gather
 from collections.abc import Callable, Mapping
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict, dataclass
 from random import Random
 from typing import TYPE_CHECKING, Any, Unpack, cast
@@ -33,7 +31,6 @@ from redislab.wire.resp import bulks
 from redislab.worlds.base import CLIENT, NodeHandle, NodeSpec, check_seconds
 
 if TYPE_CHECKING:
-    from redislab.benchmark import Result
     from redislab.views.topologies.replication import BacklogView, TopologyView
 
 # How long a new lab waits for the replicas' initial sync.
@@ -259,7 +256,7 @@ class ReplicationLab(DirectLab[MasterWriter]):
         replicaof = {"replicaof": f"{master.host} {master.port}"}
         directives = {**self._directives, **self._changes.config, **replicaof}
         self._check_node_limit()
-        with self._record_after("add_replica", master.name):
+        with self._recorder.after("add_replica", master.name):
             handle = self._start(NodeSpec(config=directives))
         check_can_replicate(self, handle, master)
         self.roles.note_role(handle.name, master.name)
@@ -283,12 +280,12 @@ class ReplicationLab(DirectLab[MasterWriter]):
         if any(each.master == name for each in now.followers):
             message = tr_noop("{name} has replicas of its own. Remove those first")
             raise translated_refusal(ValueError, message, name=name)
-        with self._record_after("remove", name):
+        with self._recorder.after("remove", name):
             self._changes.retire(name)
 
     def promote(self, node: NodeRef) -> None:
         """Promote a replica with `REPLICAOF NO ONE`. The other servers are not reconfigured."""
-        with self._record_before("promote", self.find(node).name):
+        with self._recorder.before("promote", self.find(node).name):
             self._admin_command(node, "REPLICAOF", "NO", "ONE")
         self.roles.note_role(self.find(node).name, "")
 
@@ -296,7 +293,7 @@ class ReplicationLab(DirectLab[MasterWriter]):
         """Make a server a replica of another one with `REPLICAOF`."""
         handle = self.find(master)
         check_can_replicate(self, node, handle)
-        with self._record_before("follow", self.find(node).name, b=handle.name):
+        with self._recorder.before("follow", self.find(node).name, b=handle.name):
             self._admin_command(node, "REPLICAOF", handle.host, str(handle.port))
         self.roles.note_role(self.find(node).name, handle.name)
 
@@ -390,7 +387,7 @@ class ReplicationLab(DirectLab[MasterWriter]):
             "step": step,
         }
         options = non_default_arguments(self.write_for, kwargs)
-        with running, self._record_before("write_for", "", options=options), suppress_recording():
+        with running, self._recorder.before("write_for", "", options=options), suppress_recording():
             return self._write_for(on_step=on_step, **kwargs)
 
     def _write_for(
@@ -425,34 +422,6 @@ class ReplicationLab(DirectLab[MasterWriter]):
             if on_step is not None:
                 on_step()
         return self._written - before
-
-    def measure_together(self, loads: Mapping[NodeRef, Mapping[str, Any]]) -> dict[str, Result]:
-        """Benchmark several servers concurrently, and return the results by server name.
-
-        Args:
-            loads: The arguments of `measure` for each server, such as {"redis-6379": {"test":
-                "SET"}}.
-        """
-        names = {str(node): dict(load) for node, load in loads.items()}
-        if self.world != "sim":
-            with ThreadPoolExecutor(len(names)) as pool:
-                running = {
-                    name: pool.submit(self.measure, node=name, **load)
-                    for name, load in names.items()
-                }
-                return {name: future.result() for name, future in running.items()}
-        from redislab import benchmark
-
-        async def run_loads_concurrently() -> dict[str, Result]:
-            runs = []
-            for name, load in names.items():
-                host, port = self._world.direct(name)
-                target: dict[str, Any] = {"host": host, "port": port, "password": self._password}
-                test = load.pop("test", "GET")
-                runs.append(benchmark.run_async(benchmark.settings_for(test, **(target | load))))
-            return dict(zip(names, await gather(*runs), strict=True))
-
-        return self.run(run_loads_concurrently())
 
     # -- faults ----------------------------------------------------------------------------------
 

@@ -1,7 +1,6 @@
 """The checkers and figures of lesson 7.3, When the Delete Fails."""
 
 import inspect
-from collections.abc import Sequence
 from functools import partial
 from typing import Any
 from unittest.mock import patch
@@ -17,7 +16,6 @@ from redislab.labs.core.arguments import WorldName
 from redislab.lessons._servers import print_server
 from redislab.lessons.caching import _change_deliveries
 from redislab.lessons.caching._checking import exercise
-from redislab.lessons.caching._killed_consumers import kill_consumers
 from redislab.views import (
     ApplicationView,
     Bar,
@@ -139,21 +137,6 @@ def repeat_outbox_trials(outbox: Design, world: WorldName, seed: int) -> None:
         print_trial("outbox", outbox, fault, world, seed)
 
 
-def repeat_trials(
-    outbox: Design,
-    write_behind: Design,
-    from_list: Function,
-    from_stream: Function,
-    world: WorldName,
-    seed: int,
-) -> None:
-    """Run three trials and two queues again, for the notebook of release 1.0."""
-    repeat_outbox_trials(outbox, world, seed)
-    print_trial("write_behind", write_behind, "failover", world, seed)
-    print("list:", kill_consumers(from_list, "list", world, seed=seed))
-    print("stream:", kill_consumers(from_stream, "stream", world, seed=seed))
-
-
 @exercise
 def check_relay(relay: Function) -> str:
     """Check a relay that deletes all the keys of an outbox with one command."""
@@ -261,23 +244,17 @@ def _check_failed_write(update: Function, flush: Function) -> None:
 
 
 def _try_worker(
-    update: Function,
-    worker: Function,
-    fault: str,
-    updates: Sequence[tuple[str, str]] = _BACKLOG,
-    *,
-    can_replay: bool = True,
-    get_name: str = "get",
+    update: Function, worker: Function, fault: str, *, can_replay: bool = True
 ) -> list[Call]:
     """Return the worker's calls in a trial that must end well."""
     try:
-        trial = run_trial(Design(invalidation.get, update, worker), fault, updates=updates)
+        trial = run_trial(Design(invalidation.get, update, worker), fault, updates=_BACKLOG)
     except ApplicationError as error:
         require(False, str(error))
     # The checkers name their functions as the lessons do, so that the reader can run this call.
     worker_name = getattr(worker, "__name__", "worker")
-    design = f"Design({get_name}, {update.__name__}, worker={worker_name})"
-    call = f'run_trial({design}, "{fault}", updates={list(updates)})'
+    design = f"Design(get, {update.__name__}, worker={worker_name})"
+    call = f'run_trial({design}, "{fault}", updates={list(_BACKLOG)})'
     replay = tr("To see the calls, run {call}", call=call) if can_replay else ""
     require(trial.outcome == "ok", join_sentences([_explain(trial, fault), replay]))
     return [call for call in trial.calls if call.actor == "worker"]

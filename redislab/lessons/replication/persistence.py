@@ -66,15 +66,6 @@ def show_aof(source: SingleLab) -> None:
     print(text.replace("\r\n", " ").replace(" *", "\n*").replace(" #", "\n#"))
 
 
-def aof_size(lab: SingleLab) -> int:
-    """Return the size of the AOF in bytes, once no rewrite is running."""
-    lab.run_for(0.2)
-    while lab.client().info("persistence")["aof_rewrite_in_progress"]:
-        lab.run_for(0.1)
-    lab.run_for(0.2)
-    return sum(len(data) for path, data in lab.files().items() if "appendonly" in path)
-
-
 def loss_after_kill(seed: int, trials: int) -> float:
     """Return the most seconds of writes that `kill -9` cost with `appendfsync everysec`."""
     return max(crash.age for crash in _crashes("everysec", "kill -9", seed, trials))

@@ -358,7 +358,7 @@ def time_failover(world: WorldName, seed: int) -> None:
 
 
 @exercise
-def check_planned_failover(command: str, undo: Iterable[str] = ()) -> str:
+def check_planned_failover(command: str, undo: Iterable[str]) -> str:
     """Check a command after which `SENTINEL FAILOVER` loses no writes, and those that undo it."""
     require(not isinstance(undo, str), tr("Give a list of commands."))
     with SentinelLab(down_after_ms=5000) as trial:
@@ -552,11 +552,9 @@ def _check_undo(trial: SentinelLab, undo: Iterable[str]) -> None:
     reply = write_as_master()
     require(
         reply == "OK",
-        # This spells out the call, because an answer from release 1.0 has no `undo`.
         tr(
             "No write was lost, but when the old master was promoted again, it said: {reply} "
-            "List the commands that undo your change, and call "
-            "check_planned_failover(command, undo).",
+            "List the commands that undo your change.",
             reply=reply,
         ),
     )

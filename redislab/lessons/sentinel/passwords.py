@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from redislab import SentinelLab
 from redislab.i18n import tr, trc
@@ -15,9 +15,6 @@ from redislab.views.lessons.logins import LoginsView
 from redislab.views.sliders import Link, Network, Node
 from redislab.wire.clitext import quote
 from redislab.worlds.base import NodeHandle
-
-if TYPE_CHECKING:
-    import plotly.graph_objects as go  # imported on use, so that the checker doesn't need it
 
 __all__ = [
     "bind_helpers",
@@ -55,8 +52,6 @@ _HARMFUL_REQUESTS = (
     "CLIENT KILL TYPE normal",
     "PUBLISH __sentinel__:hello another-master",
 )
-# Dark enough for white text.
-_SERVER_FILL, _SENTINEL_FILL, _CLIENT_FILL = "#2563ad", "#7048b8", "#56616d"
 
 
 def opening_view(seed: int) -> LoginsView:
@@ -65,55 +60,6 @@ def opening_view(seed: int) -> LoginsView:
         view = LoginsView(lab)
     view.open_at(view.recording.frames[-1].time)
     return view
-
-
-def connections_chart() -> go.Figure:
-    """Draw a deployment's five kinds of connections, in the color of the password they need."""
-    from redislab.views.diagrams.figures import COLORS, styled_figure
-
-    figure = styled_figure(
-        tr("Five connections, two passwords"),
-        x="",
-        y="",
-        height=320,
-        alt=tr(
-            "Five nodes and five numbered arrows. With the servers' password: 1, the client "
-            "connects to the master; 2, the replica connects to the master; 3, a Sentinel connects "
-            "to the servers. With the Sentinels' password: 4, a Sentinel connects to a Sentinel; "
-            "5, the client connects to a Sentinel."
-        ),
-    )
-    blue, violet = COLORS[0], COLORS[3]
-    for color, label in ((blue, tr("server password")), (violet, tr("Sentinel password"))):
-        figure.add_scatter(
-            x=[None], y=[None], mode="lines", name=label, line={"color": color, "width": 3}
-        )
-    client, sentinel, peer, master, replica = (0, 1), (1.5, 2), (3, 2), (1.5, 0), (3, 0)
-    _add_arrow(figure, 1, client, master, blue)
-    _add_arrow(figure, 2, replica, master, blue)
-    _add_arrow(figure, 3, sentinel, master, blue)
-    _add_arrow(figure, 4, sentinel, peer, violet)
-    _add_arrow(figure, 5, client, sentinel, violet)
-    for (x, y), label, fill in (
-        (client, trc("node", "client"), _CLIENT_FILL),
-        (sentinel, trc("node", "Sentinel"), _SENTINEL_FILL),
-        (peer, trc("node", "Sentinel"), _SENTINEL_FILL),
-        (master, trc("node", "master"), _SERVER_FILL),
-        (replica, trc("node", "replica"), _SERVER_FILL),
-    ):
-        figure.add_annotation(
-            x=x,
-            y=y,
-            text=f"<b>{label}</b>",
-            showarrow=False,
-            borderpad=7,
-            bgcolor=fill,
-            font={"color": "white"},
-        )
-    figure.update_xaxes(visible=False, range=[-0.45, 3.5], fixedrange=True)
-    figure.update_yaxes(visible=False, range=[-0.3, 2.3], fixedrange=True)
-    figure.update_layout(margin={"l": 4, "r": 4, "b": 8})
-    return figure
 
 
 def print_reaction(lab: SentinelLab, broken_at: float) -> list[str]:
@@ -178,25 +124,6 @@ def permission_figure(seed: int) -> tuple[Figure, bool]:
         source=tr("Simulated: the master is killed once for each list."),
     )
     return figure, "+promoted-slave" in events[missing]
-
-
-def try_permissions(seed: int) -> bool:
-    """Print whether a failover succeeds with all of a Sentinel's permissions, and without one.
-
-    Returns:
-        Whether it succeeded without `+config|rewrite`.
-    """
-    for label, rules in (
-        (tr("With the full list"), _SENTINEL_RULES),
-        (tr("Without +config|rewrite"), _SENTINEL_RULES.replace("+config|rewrite ", "")),
-    ):
-        is_replaced = "+promoted-slave" in _failover_events(rules, seed)
-        print(
-            tr("{rules}: looks healthy, and the failover succeeds.", rules=label)
-            if is_replaced
-            else tr("{rules}: looks healthy, and the failover fails.", rules=label)
-        )
-    return is_replaced
 
 
 def count_rejections(lab: SentinelLab, password: str, *, reconnect: bool) -> int:
@@ -377,32 +304,3 @@ def _promotion_network(*, is_promoted: bool) -> Network:
         label = tr("The master is dead, and the replica refuses the leader of three Sentinels.")
     links = [Link(each, master, "gray", "broken") for each in sentinels]
     return Network(label, [master, replica, *sentinels], [*links, promotion])
-
-
-def _add_arrow(
-    figure: go.Figure, number: int, start: tuple[float, float], end: tuple[float, float], color: str
-) -> None:
-    """Draw a numbered arrow that stops short of the label at its end."""
-    (x0, y0), (x1, y1) = start, end
-    figure.add_annotation(
-        x=x1,
-        y=y1,
-        ax=x0,
-        ay=y0,
-        axref="x",
-        ayref="y",
-        text="",
-        arrowhead=2,
-        arrowwidth=2.5,
-        standoff=19 if x0 == x1 else 38,
-        arrowcolor=color,
-    )
-    figure.add_annotation(
-        x=0.55 * x0 + 0.45 * x1,
-        y=0.55 * y0 + 0.45 * y1,
-        showarrow=False,
-        text=f"<b>{number}</b>",
-        xshift=0 if y0 == y1 else 12,
-        yshift=12 if y0 == y1 else 12 * (y0 - y1) * (x0 != x1),
-        font={"size": 15},
-    )

@@ -38,7 +38,6 @@ _UNREAD_BYTES_MAX = 1024 * 1024
 _POLL_SECONDS = 0.005
 _EOF_MARK_RANDOM_BYTES = 20
 _FILE_READ_BYTES = 64 * 1024
-_ATTACHED_LOG = "Waiting for end of BGSAVE for SYNC"
 _CANNOT_ATTACH_LOG = (
     "Can't attach the replica to the current BGSAVE. Waiting for next BGSAVE for SYNC"
 )

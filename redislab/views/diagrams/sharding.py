@@ -6,14 +6,13 @@ They use the style of `redislab.views.diagrams.figures`, and each has alternativ
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from math import sqrt
 from typing import TYPE_CHECKING
 
 from redislab.experiments.gossip.analysis import Traffic, max_messages_per_node
 from redislab.i18n import join_list, join_sentences, tr, trc
 from redislab.ring.distributions import CIRCLE_SIZE
 from redislab.ring.placement import Placement
-from redislab.views.diagrams.figures import COLORS, TEXT_COLOR, join_clauses, styled_figure
+from redislab.views.diagrams.figures import COLORS, join_clauses, styled_figure
 
 if TYPE_CHECKING:
     import plotly.graph_objects as go
@@ -77,66 +76,6 @@ def hit_rates(
             hoverinfo="skip",
         )
     figure.update_yaxes(range=[0, 105])
-    return figure
-
-
-def deviation_of_ring(nodes: int, points: int) -> float:
-    """Return the expected standard deviation of a ring's shares, relative to the fair share.
-
-    It holds for randomly placed points, whose shares follow a beta distribution.
-    """
-    return sqrt((nodes - 1) / (nodes * points + 1))
-
-
-def evenness(measured: Mapping[int, Sequence[float]], *, nodes: int) -> go.Figure:
-    """Plot the imbalance of hash rings against the number of points per node.
-
-    Args:
-        measured: For each number of points, the deviation of each measured ring, relative to the
-            fair share.
-        nodes: The number of nodes in each ring.
-    """
-    counts = list(measured)
-    summary = join_clauses(
-        tr(
-            "{points} points {percent:.0f}%",
-            points=points,
-            percent=100 * deviation_of_ring(nodes, points),
-        )
-        for points in counts
-    )
-    figure = styled_figure(
-        tr("Imbalance in a ring of {nodes} nodes", nodes=nodes),
-        x=tr("points per node"),
-        y=tr("deviation (% of the fair share)"),
-        alt=tr(
-            "Deviation against points, both axes logarithmic. In theory: {summary}. The "
-            "measured rings lie around its line.",
-            summary=summary,
-        ),
-    )
-    figure.add_scatter(
-        x=[points for points, rings in measured.items() for _ in rings],
-        y=[round(100 * one, 2) for rings in measured.values() for one in rings],
-        name=tr("a ring"),
-        mode="markers",
-        hovertemplate=tr("%{x} points: %{y}%"),
-        marker={"color": COLORS[0], "size": 6, "opacity": 0.5},
-    )
-    figure.add_scatter(
-        x=counts,
-        y=[round(100 * deviation_of_ring(nodes, points), 2) for points in counts],
-        name=trc("chart", "theory"),
-        mode="lines",
-        line={"color": TEXT_COLOR, "dash": "dot"},
-        hovertemplate=tr("%{x} points: %{y}%"),
-    )
-    ticks = [1, 10, 100, 1000]
-    figure.update_xaxes(type="log", tickvals=ticks, ticktext=[str(tick) for tick in ticks])
-    ticks = [1, 3, 10, 30, 100]
-    figure.update_yaxes(
-        type="log", rangemode="normal", tickvals=ticks, ticktext=[str(tick) for tick in ticks]
-    )
     return figure
 
 

@@ -10,7 +10,6 @@ import pytest
 import redis
 
 from redislab import RingLab
-from redislab.labs.proxy.load import Interval
 from redislab.worlds.base import WorldError
 from tests.waiting import until
 
@@ -239,14 +238,12 @@ class TestInSim:
             lab.run_for(4)
             load.stop()
             load.stop()
-            rates = [each.hit_rate for each in load.over_time(1.0)]
-            assert rates[0] < 0.9 < rates[-1]
+            hits = [each.hit for each in load.answered]
+            assert sum(hits[:200]) / 200 < 0.9 < sum(hits[-200:]) / 200
             assert "stopped" in repr(load)
-            total = load.over_time(10.0)[0]
-            assert (total.hits + total.misses, total.failed) == (len(load.answered), 0)
+            assert (set(hits), load.failed) == ({True, False}, [])
             keys = [each.key for each in load.requests]
             assert keys.count("key:0") > 2 * keys.count("key:40")
-        assert Interval(0, 1, 0, 0, 0).hit_rate is None
 
     def test_two_writers_use_distinct_keys(self):
         with RingLab(seed=7, shards=1) as lab:
@@ -337,5 +334,3 @@ class TestInSim:
             for no_keys in (0, []):
                 with pytest.raises(ValueError, match="at least 1 key"):
                     lab.load(keys=no_keys)
-            with pytest.raises(ValueError, match="positive number of seconds, not 0"):
-                lab.load().over_time(0)

@@ -109,14 +109,6 @@ def test_write_for_writes_at_the_requested_rate(lab):
 
 
 @pytest.mark.integration
-def test_measure_together_benchmarks_several_nodes(lab):
-    loads = {node: {"test": "GET", "clients": 2, "duration_s": 0.3} for node in lab.replicas}
-    runs = lab.measure_together(loads)
-    assert set(runs) == {node.name for node in lab.replicas}
-    assert all(run.requests > 10 for run in runs.values())
-
-
-@pytest.mark.integration
 def test_write_acknowledged_before_a_kill_reaches_the_replica():
     for seed in range(4):
         with ReplicationLab("live", replicas=1, seed=seed) as lab:

@@ -1,19 +1,19 @@
 1:
-  - code: check_planned_failover("WAIT 1 1000")
+  - code: check_planned_failover("WAIT 1 1000", [])
     says: acknowledged writes were lost
-  - code: check_planned_failover("CLIENT PAUSE 20 WRITE")
+  - code: check_planned_failover("CLIENT PAUSE 20 WRITE", [])
     says: acknowledged writes were lost
-  - code: check_planned_failover("CLIENT PAUSE 20000 WRITE")
+  - code: check_planned_failover("CLIENT PAUSE 20000 WRITE", [])
     says: would now hit the new master
-  - code: check_planned_failover("CLIENT KILL TYPE normal")
+  - code: check_planned_failover("CLIENT KILL TYPE normal", [])
     says: acknowledged writes were lost
     exhaustive: true
-  - code: check_planned_failover("CLIENT PAUSE 600000 WRITE")
+  - code: check_planned_failover("CLIENT PAUSE 600000 WRITE", [])
     says: would now hit the new master
-  - code: check_planned_failover("CONFIG SET maxmemory 1")
+  - code: check_planned_failover("CONFIG SET maxmemory 1", [])
     says: never reached the new master
     exhaustive: true
-  - code: check_planned_failover("CONFIG SET min-replicas-to-write 99")
+  - code: check_planned_failover("CONFIG SET min-replicas-to-write 99", [])
     says: when the old master was promoted again
     misjudged: true
   - code: check_planned_failover("CONFIG SET min-replicas-to-write 99", ["CONFIG SET min-replicas-to-write 0"])
@@ -27,12 +27,12 @@
   - code: check_planned_failover("config set min-slaves-to-write 3", ("config set min-slaves-to-write 0", "config rewrite"))
     right: true
     exhaustive: true
-  - code: check_planned_failover("CONFIG SET min-replicas-to-write 2")
+  - code: check_planned_failover("CONFIG SET min-replicas-to-write 2", [])
     says: acknowledged writes were lost
-  - code: check_planned_failover("CONFIG SET min-replicas-to-write 1")
+  - code: check_planned_failover("CONFIG SET min-replicas-to-write 1", [])
     says: acknowledged writes were lost
     exhaustive: true
-  - code: check_planned_failover("CONFIG SET min-replicas-to-write 2 min-replicas-max-lag 1")
+  - code: check_planned_failover("CONFIG SET min-replicas-to-write 2 min-replicas-max-lag 1", [])
     says: acknowledged writes were lost
     exhaustive: true
 2:

@@ -5,7 +5,6 @@ import pytest
 from redislab.benchmark.histogram import Histogram
 from redislab.benchmark.results import Result, Window
 from redislab.benchmark.settings import settings_for
-from redislab.experiments.replica_outage import Outage
 from redislab.views.core.static_html import recording_html
 from redislab.views.diagrams import figures
 from redislab.views.lessons.benchmark import RunsRecorder, coarse_buckets, label_of, runs_recording
@@ -41,16 +40,7 @@ def test_runs_are_recorded_consecutively_with_their_labels():
 
 def test_every_figure_has_a_title_and_alt_text():
     runs = {"one": make_result(), "two": make_result(200)}
-    plans = {"mine": figures.plan_capacity(peak_qps=2e7, node_qps=1e5, data_bytes=7e13,
-                                           node_bytes=6.4e10)}  # fmt: skip
-    drawn = [
-        figures.throughput(runs),
-        figures.latency(runs),
-        figures.littles_law(runs),
-        figures.sweep(list(runs.values()), "clients"),
-        figures.waiting(runs),
-        figures.capacity(plans),
-    ]
+    drawn = [figures.throughput(runs), figures.latency(runs), figures.waiting(runs)]
     for figure in drawn:
         assert figure.layout.title.text
         assert len(figure.layout.meta["alt"]) > 20
@@ -74,35 +64,3 @@ def test_alt_text_reports_the_peak_of_waiting_requests():
     window = Window(0.0, 0.5, 4, Histogram.of([100] * 4, digits=2), waiting=17)
     one = Result(settings_for("GET"), 4, 0.5, window.histogram, (window,))
     assert "open loop: at most 17" in figures.waiting({"open loop": one}).layout.meta["alt"]
-
-
-def test_capacity_plan_uses_the_largest_requirement():
-    plan = figures.plan_capacity(
-        peak_qps=1e6, node_qps=1e5, data_bytes=1e12, node_bytes=1e11, headroom=0.5
-    )
-    assert plan.needs == {"requests at the peak": 20, "data in memory": 20}
-    assert plan.nodes == 20
-    with pytest.raises(ValueError, match="headroom"):
-        figures.plan_capacity(peak_qps=1, node_qps=1, data_bytes=1, node_bytes=1, headroom=0)
-
-
-def test_read_scaling_is_capped_by_the_write_share():
-    figure = figures.read_scaling(1000, measured={0.2: {1: 1240, 8: 4900}}, shares=(0.2,))
-    line, points = figure.data
-    assert (line.y[0], line.y[-1]) == (1250, 5000)
-    assert points.y == (1240, 4900)
-    assert "1,250 with one replica, 5,000 with 8" in figure.layout.meta["alt"]
-
-
-def test_outage_map_plots_each_outage_and_the_predicted_boundary():
-    outages = [
-        Outage(2, 50_000, 100_000, "not noticed", 100_000, 0.1),
-        Outage(10, 50_000, 575_000, "partial", 575_000, 1.5),
-        Outage(50, 50_000, 2_575_000, "full", 9_000_000, 1.5),
-    ]
-    figure = figures.outage_map(outages, backlog_bytes=2**20, reconnect_seconds=1.5)
-    *points, rule = figure.data
-    assert [one.x for one in points] == [(2,), (10,), (50,)]
-    assert rule.x[-1] == pytest.approx(50)
-    assert rule.y[-1] == pytest.approx(1048.576 / 51.5)
-    assert "partial: 1, full: 1" in figure.layout.meta["alt"]

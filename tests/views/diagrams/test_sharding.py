@@ -22,13 +22,6 @@ def test_hit_rate_is_grouped_into_time_buckets():
     assert "75% with ring, 25% with modulo" in figure.layout.meta["alt"]
 
 
-def test_ring_deviation_falls_with_the_square_root_of_the_points():
-    assert sharding.deviation_of_ring(10, 100) == pytest.approx(0.095, abs=0.001)
-    figure = sharding.evenness({1: [0.9, 1.1], 100: [0.1]}, nodes=10)
-    assert trace_points(figure)["a ring"] == [(1, 90.0), (1, 110.0), (100, 10.0)]
-    assert trace_points(figure)["theory"][1] == (100, 9.48)
-
-
 def test_keys_are_plotted_at_their_hash_and_grouped_by_server():
     rule = Placement([Server("a", 1, 1), Server("b", 1, 1)], hash="md5")
     drawn = trace_points(sharding.places_of_keys({"md5": (rule, ["home", "news", "shop"])}))
