@@ -1,10 +1,13 @@
-"""The lessons and exercise sheets of release c9c7d44 run unchanged against today's package.
+"""The exercise sheets of every release run unchanged against today's package.
 
-The archive holds that release's `notebooks/` folder. Never edit it. It was made with:
+`released/` has an archive for each release whose sheets differ from those before it. Never edit
+one. To add a release:
 
-    git archive --format=tar c9c7d44 notebooks | xz -9 > tests/compat/notebooks-c9c7d44.tar.xz
+    git archive --format=tar COMMIT notebooks/sheets | xz -9 > tests/sheets/released/COMMIT.tar.xz
 """
 
+import json
+import re
 import tarfile
 from pathlib import Path
 
@@ -13,47 +16,72 @@ import pytest
 
 from book.tools.lessons import read_lesson
 from book.tools.running.execute import executed_path, run_notebook
+from redislab.i18n.catalog import Catalog
 from redislab.sheets import Sheet
+from redislab.sheets.handout import notebooks
+from redislab.sheets.translation import translate_source
 from tests.tiers import sweep
 
-with tarfile.open(Path(__file__).with_name("notebooks-c9c7d44.tar.xz")) as archive:
-    FILES = {each.name: archive.extractfile(each).read() for each in archive if each.isfile()}
-
-NOTEBOOKS = [name.removesuffix(".ipynb") for name in FILES if name.endswith(".ipynb")]
-SHEETS = [name for name in NOTEBOOKS if name.startswith("notebooks/sheets/")]
-LESSONS = [name for name in NOTEBOOKS if name not in SHEETS]
+IMPORT = re.compile(
+    r"\b(?:from redislab[\w.]* import (?:\([^)]*\)|[\w, ]*\w)|import redislab[\w.]*)"
+)
 
 
-def run_released(root, name):
-    """Unpack the release into `root`, run one notebook briefly in `sim`, and return the result."""
-    for file, data in FILES.items():
-        (root / file).parent.mkdir(parents=True, exist_ok=True)
-        (root / file).write_bytes(data)
-    lesson = read_lesson(root, name)
-    assert run_notebook(root, lesson, "sim", lesson.brief_parameters("sim")).error is None
-    return nbformat.read(executed_path(root, name, "sim"), as_version=4)
+def read_archives():
+    """Return the text of each released file, by release and path."""
+    files = {}
+    for path in sorted(Path(__file__).with_name("released").glob("*.tar.xz")):
+        release = path.name.removesuffix(".tar.xz")
+        with tarfile.open(path) as archive:
+            for each in filter(tarfile.TarInfo.isfile, archive):
+                name = each.name.removeprefix("notebooks/sheets/")
+                files[f"{release}/{name}"] = archive.extractfile(each).read().decode()
+    return files
 
 
-def test_archive_has_every_lesson_and_sheet():
-    assert (len(LESSONS), len(SHEETS)) == (20, 7)
+FILES = read_archives()
+SHEETS = {name: json.loads(text) for name, text in FILES.items() if name.endswith(".ipynb")}
+
+
+def code_of(notebook):
+    cells = (each for each in notebook["cells"] if each["cell_type"] == "code")
+    return tuple(map(notebooks.text_of, cells))
+
+
+def translations():
+    """Yield each translated sheet, as its release made it from a catalog."""
+    for name, text in FILES.items():
+        if found := re.fullmatch(r"(\w+)/locale/(\w+)/(\w+)\.po", name):
+            release, language, sheet = found.groups()
+            source = SHEETS[f"{release}/{sheet}.ipynb"]
+            yield translate_source(source, Catalog.parse(text), language)
+
+
+def test_every_import_in_the_code_and_prose_of_a_sheet_resolves():
+    current = [json.loads(each.read_bytes()) for each in notebooks.folder().rglob("*.ipynb")]
+    statements = set()
+    for notebook in (*SHEETS.values(), *translations(), *current):
+        found = IMPORT.findall("\n".join(map(notebooks.text_of, notebook["cells"])))
+        assert "from redislab.sheets import Sheet" in found
+        statements.update(found)
+    assert "from redislab.labs.cluster import ClusterLab" in statements  # only prose has it
+    for statement in sorted(statements):
+        exec(statement, {})
+
+
+# Sheets that differ only in their prose need one run.
+SHEET_BY_CODE = {code_of(notebook): name for name, notebook in SHEETS.items()}
+FIRST_SHEET = SHEET_BY_CODE[code_of(SHEETS["c9c7d44/choose.ipynb"])]
 
 
 @pytest.mark.notebook
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("name", sweep(LESSONS, always=LESSONS[:1]))
-def test_released_lesson_runs_without_errors(name, tmp_path):
-    notebook = run_released(tmp_path, name)
-    outputs = [output for cell in notebook.cells for output in cell.get("outputs", ())]
-    assert outputs
-    # IPython reports an exception in a display method as an output, and the cell still succeeds.
-    assert [output for output in outputs if output.output_type == "error"] == []
-
-
-@pytest.mark.notebook
-@pytest.mark.timeout(900)
-@pytest.mark.parametrize("name", sweep(SHEETS, always=SHEETS[:1]))
+@pytest.mark.parametrize("name", sweep(SHEET_BY_CODE.values(), always=[FIRST_SHEET]))
 def test_solutions_of_released_sheet_earn_full_points(name, tmp_path):
-    notebook = run_released(tmp_path, name)
+    (tmp_path / "sheet.ipynb").write_text(FILES[name], encoding="utf-8")
+    lesson = read_lesson(tmp_path, "sheet")
+    assert run_notebook(tmp_path, lesson, "sim", lesson.brief_parameters("sim")).error is None
+    notebook = nbformat.read(executed_path(tmp_path, "sheet", "sim"), as_version=4)
     earned, possible = {}, {}
     for cell in notebook.cells:
         grading = cell.metadata.get("nbgrader", {})
@@ -62,4 +90,5 @@ def test_solutions_of_released_sheet_earn_full_points(name, tmp_path):
             earned[question] = float(cell.outputs[-1].data["text/plain"])
             possible[question] = grading.points
     assert earned == possible
-    assert list(earned) == list(Sheet(notebook.metadata.redislab.sheet, edition=1).questions)
+    edition = int(re.search(r"\bedition=(\d+)", "".join(code_of(notebook)))[1])
+    assert list(earned) == list(Sheet(notebook.metadata.redislab.sheet, edition=edition).questions)

@@ -1,12 +1,30 @@
-"""Scenarios (recorded lab runs) saved by the first release still load completely and replay."""
+"""Scenarios (recorded lab runs) that earlier releases saved still load completely and replay.
 
+The name of a file ends in its format. Never edit one. Formats 1 to 6 were first released in
+14dfb07, d71e71f, 142d87c4, 6f091b0c, c43cfcca and 76383d59.
+"""
+
+import json
 from pathlib import Path
 
 import pytest
 
-from redislab.labs.scenarios.scenario import Scenario
+from redislab.labs.scenarios.scenario import FORMAT_VERSIONS, Scenario
 
 SAVED_SCENARIOS_FOLDER = Path(__file__).parent / "saved"
+
+
+def play(name):
+    """Check that a file is read without loss, and return its lab at the end of the run."""
+    text = (SAVED_SCENARIOS_FOLDER / f"{name}.json").read_text()
+    scenario = Scenario.from_json(text)
+    assert scenario.to_json() == text
+    return scenario.play()
+
+
+def test_every_format_has_a_saved_scenario():
+    saved = {json.loads(path.read_text())["version"] for path in SAVED_SCENARIOS_FOLDER.iterdir()}
+    assert saved == set(FORMAT_VERSIONS)
 
 
 @pytest.mark.parametrize(
@@ -38,3 +56,44 @@ def test_format_2_cluster_scenario_replays_as_it_did_when_cluster_lines_were_err
             (10923, 16383, "redis-3"),
         )
         assert lab.backend.state("redis-4") == "killed"
+
+
+def test_format_1_keys_reach_the_arguments_that_have_other_names():
+    with play("sentinel-power-1") as lab:
+        assert lab.backend.state("redis-2") == "crashed"
+        code = lab.scenario().code()
+    assert "max_wait_s=30.0" in code
+    assert "faults=NetworkSettings(latency_seconds=0.001)" in code
+    assert "lab.power_off('redis-2', unsynced_fraction=0.5)" in code
+
+
+def test_format_2_replays_a_clients_traffic_and_a_promotion():
+    with play("replication-2") as lab:
+        assert lab.scenario().setup == {"replicas": 1, "ready": False}
+        promoted = lab.client("redis-6380")
+        assert (promoted.info()["role"], promoted.get("a")) == ("master", b"2")
+
+
+def test_format_3_replays_a_changed_setting():
+    with play("replication-3") as lab:
+        assert [lab.client(node).info()["maxmemory"] for node in lab.nodes] == [10 * 2**20] * 2
+
+
+def test_format_4_replays_a_failover():
+    with play("sentinel-4") as lab:
+        assert lab.backend.state("redis-1") == "killed"
+        assert lab.master.name in {"redis-2", "redis-3"}
+        assert lab.delays == ()
+
+
+def test_format_5_replays_a_restart_and_a_partition_of_the_sentinels():
+    with play("sentinel-5") as lab:
+        assert [each.node for each in lab.events if each.kind == "kill"] == ["redis-2"]
+        assert lab.backend.state("redis-2") == "running"
+        assert {b for a, b in lab.cuts if a == "client"} == {f"sentinel-{n}" for n in (1, 2, 3)}
+
+
+def test_format_6_replays_a_writer_with_a_hash_tag():
+    with play("cluster-6") as lab:
+        keys = lab.client("redis-3").keys()
+        assert set(keys) == {f"{{cart}}write-1:{number}".encode() for number in range(11)}

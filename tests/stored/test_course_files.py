@@ -1,0 +1,37 @@
+"""Sheets that students handed in, and incidents that instructors wrote, with earlier releases."""
+
+import csv
+import shutil
+from pathlib import Path
+
+import pytest
+
+from redislab.cli import main
+from redislab.incidents.loading import load_incident
+from redislab.incidents.trials import trials
+from tests.sheets.students import COURSE_KEY
+from tests.tiers import sweep
+
+pytestmark = pytest.mark.end_to_end
+
+FILES = Path(__file__).with_name("files")
+
+
+@pytest.mark.parametrize("language", sweep(["chinese", "english"]))
+def test_solved_sheet_is_graded_with_full_points(language, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    shutil.copy(FILES / "sheets" / f"{language}.json", "sheet-5-4711.ipynb")
+    command = ["sheets", "grade", "sheet-5-4711.ipynb", "--key", COURSE_KEY, "--out", "grades.csv"]
+    assert main(command) == 0
+    (row,) = csv.DictReader(Path("grades.csv").read_text(encoding="utf-8-sig").splitlines())
+    assert (row["student"], row["points"], row["of"], row["notes"]) == ("4711", "15", "15", "")
+
+
+@pytest.mark.parametrize(
+    "name", sweep(["fix close_connections", "story", "shortcut stop_the_reports"])
+)
+def test_incident_file_passes_its_trial(name, tmp_path):
+    leak = load_incident(str(shutil.copy(FILES / "leak.py.txt", tmp_path / "leak.py")))
+    assert leak.title == "The shop can't connect after a deploy"
+    (trial,) = (each for each in trials(leak) if each.name == name)
+    assert trial.run(leak, 1) == ""

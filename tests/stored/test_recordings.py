@@ -1,0 +1,50 @@
+"""Recordings of the first release that could save them are read whole, and become live again."""
+
+import json
+import lzma
+from pathlib import Path
+
+import pytest
+
+from redislab.views.core.recording import Recording
+from redislab.views.resume import resume_recording
+from tests.views.link_samples import lab_of
+
+RECORDINGS = sorted((Path(__file__).with_name("files") / "recordings").iterdir())
+
+
+def read(path):
+    return lzma.decompress(path.read_bytes()).decode()
+
+
+def steps(recording):
+    """Return what was done in a recording's view script or scenario, without the polls."""
+    run = json.loads(recording.meta["scenario"])
+    return [
+        {name: value for name, value in each.items() if name != "at"}
+        for each in run.get("steps") or run["actions"]
+        if each["do"] not in {"look", "ask"}
+    ]
+
+
+def moments(recording):
+    """Return where and when the events happened. A view may word them differently today."""
+    return {(each.node, round(each.time, 1)) for each in recording.events}
+
+
+@pytest.mark.parametrize("path", RECORDINGS, ids=lambda path: path.name)
+def test_recording_keeps_its_frames_and_repeats_its_steps(path):
+    text = read(path)
+    stored = Recording.from_json(text)
+    assert stored.to_json() == text
+    assert steps(stored)
+    view = resume_recording(text)
+    try:
+        resumed = view.recording
+        assert (resumed.kind, steps(resumed)) == (stored.kind, steps(stored))
+        assert moments(stored) <= moments(resumed)
+        assert view.html
+    finally:
+        if lab := lab_of(view):
+            lab.close()
+        view.close()
