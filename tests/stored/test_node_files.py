@@ -14,8 +14,8 @@ def server_files(kind):
     folder = FILES / "server"
     if kind == "rdb":
         return {"dump.rdb": (folder / "snapshot.rdb").read_bytes()}
-    paths = (folder / "appendonlydir").iterdir()
-    return {each.relative_to(folder).as_posix(): each.read_bytes() for each in paths}
+    paths = (folder / "aof").iterdir()
+    return {f"appendonlydir/{each.name}": each.read_bytes() for each in paths}
 
 
 @pytest.mark.parametrize(("kind", "appendonly"), [("rdb", "no"), ("aof", "yes")])
