@@ -1,6 +1,7 @@
 """The checkers and figures of lesson 7.3, When the Delete Fails."""
 
 import inspect
+from collections.abc import Sequence
 from functools import partial
 from typing import Any
 from unittest.mock import patch
@@ -244,17 +245,23 @@ def _check_failed_write(update: Function, flush: Function) -> None:
 
 
 def _try_worker(
-    update: Function, worker: Function, fault: str, *, can_replay: bool = True
+    update: Function,
+    worker: Function,
+    fault: str,
+    updates: Sequence[tuple[str, str]] = _BACKLOG,
+    *,
+    can_replay: bool = True,
+    get_name: str = "get",
 ) -> list[Call]:
     """Return the worker's calls in a trial that must end well."""
     try:
-        trial = run_trial(Design(invalidation.get, update, worker), fault, updates=_BACKLOG)
+        trial = run_trial(Design(invalidation.get, update, worker), fault, updates=updates)
     except ApplicationError as error:
         require(False, str(error))
     # The checkers name their functions as the lessons do, so that the reader can run this call.
     worker_name = getattr(worker, "__name__", "worker")
-    design = f"Design(get, {update.__name__}, worker={worker_name})"
-    call = f'run_trial({design}, "{fault}", updates={list(_BACKLOG)})'
+    design = f"Design({get_name}, {update.__name__}, worker={worker_name})"
+    call = f'run_trial({design}, "{fault}", updates={list(updates)})'
     replay = tr("To see the calls, run {call}", call=call) if can_replay else ""
     require(trial.outcome == "ok", join_sentences([_explain(trial, fault), replay]))
     return [call for call in trial.calls if call.actor == "worker"]
