@@ -72,7 +72,6 @@ parts:
       - file: book/test-your-application
       - file: book/appendix-spring-boot
       - file: book/your-client
-      - file: book/your-own-code
       - file: book/cache-code
   - caption: In production
     chapters:
@@ -118,7 +117,6 @@ parts:
       - file: book/api-choosing
       - file: book/command-line
       - file: book/runbook-functions
-      - file: book/upgrading
       - file: book/about
       - file: book/credits
       - file: book/status

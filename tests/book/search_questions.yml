@@ -17,7 +17,7 @@ questions:
   how to change the password without downtime: runbooks-sentinel runbooks-cluster changing-a-running-system runbooks runbooks-stack
   why do keys move when i add a server: consistent-hashing ring-proxy failing-shards review-shard
   can i run this on windows: how-to-run
-  got Future attached to a different loop: your-client cache-code your-own-code errors
+  got Future attached to a different loop: your-client cache-code use-the-package errors
   database overloaded when a key expires: stampede review-cache
   how do i grade a class: instructors
   which metrics should i alert on: what-to-watch alerts review-on-call

@@ -167,7 +167,8 @@ def python_with(release):
 
 def test_every_example_of_the_readme_runs(python):
     assert len(EXAMPLES) == TEXT.count("```py") > 0
-    for example in EXAMPLES:
+    # tests/book/content/test_examples.py draws the charts, whose code doesn't use redis-py.
+    for example in (each for each in EXAMPLES if "write_html" not in each):
         done = python(example)
         assert (done.returncode, done.stderr) == (0, ""), example
         assert done.stdout or "def test_" in example

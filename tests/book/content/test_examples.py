@@ -1,4 +1,4 @@
-"""The README's examples run, and the appendix's option table matches the benchmark programs."""
+"""The introductory examples run, and the appendix's option table matches the benchmarks."""
 
 import re
 import subprocess
@@ -10,6 +10,7 @@ from tests.book.conftest import ROOT
 from tests.prerequisites import needs
 
 APPENDIX = ROOT / "book" / "appendix-benchmark-options.md"
+GUIDE = "book/use-the-package.md"
 OPTION_PATTERN = r"--?[A-Za-z0-9][a-z0-9-]*"
 
 
@@ -29,27 +30,57 @@ def python_blocks(page):
     return re.findall(r"(?ms)^```python\n(.*?)^```", (ROOT / page).read_text(encoding="utf-8"))
 
 
+def run_program(program, folder):
+    """Run a program from a file, as a reader would, and return its output."""
+    (folder / "example.py").write_text(program, encoding="utf-8")
+    command = [sys.executable, "example.py"]
+    done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stderr) == (0, "")
+    return done.stdout
+
+
+def programs(page):
+    """Return a page's programs. A block that doesn't import redislab continues the one before."""
+    found = []
+    # `test_reference.py` runs the blocks that are tests.
+    for block in (each for each in python_blocks(page) if "def test_" not in each):
+        found.append(block if "from redislab" in block else found.pop() + block)
+    return found
+
+
 # Each example's expected output, keyed by a fragment of its code.
 EXPECTED_OUTPUT = {
-    "with SentinelLab(": "redis-",
+    "lab.master.name": "redis-",
+    "lab.writer(": " of ",
+    "lab.measure(": "",
     "lab.clock()": "None",
     "Application(lab": "stale reads",
 }
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("page", ["README.md", "book/use-the-package.md"])
-def test_the_introductory_examples_run(page):
-    # `test_reference.py` runs the one that is a test.
-    blocks = [each for each in python_blocks(page) if "def test_" not in each]
-    assert blocks
-    for block in blocks:
-        done = subprocess.run(
-            [sys.executable, "-c", block], cwd=ROOT, capture_output=True, text=True, check=False
-        )
-        assert done.returncode == 0, done.stderr
-        [printed] = [text for code, text in EXPECTED_OUTPUT.items() if code in block]
-        assert printed in done.stdout
+@pytest.mark.parametrize("page", ["README.md", GUIDE])
+def test_the_introductory_examples_run(page, tmp_path):
+    assert programs(page)
+    for program in programs(page):
+        output = run_program(program, tmp_path)
+        [printed] = [text for code, text in EXPECTED_OUTPUT.items() if code in program]
+        assert printed in output
+        for promised in re.findall(r"(?m)print\(.*\)  # (.*)$", program):
+            assert promised in output.splitlines()
+        for name in re.findall(r'write_html\("(.*?)"\)', program):
+            assert re.search(r'"x":\[-?\d', (tmp_path / name).read_text(encoding="utf-8"))
+
+
+@pytest.mark.end_to_end
+def test_the_guides_setting_turns_most_lost_writes_into_failed_ones():
+    [setting] = re.findall(r"`(config=\{.*?\})`", (ROOT / GUIDE).read_text(encoding="utf-8"))
+    program = python_blocks(GUIDE)[0]
+    plain, guarded = {}, {}
+    exec(program, plain)
+    exec(program.replace("SentinelLab(", f"SentinelLab({setting}, "), guarded)
+    assert not plain["writer"].failed
+    assert len(guarded["lost"]) < len(plain["lost"]) / 2 < len(guarded["writer"].failed)
 
 
 @pytest.mark.redis

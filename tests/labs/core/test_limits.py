@@ -201,7 +201,7 @@ def test_excessive_rates_sizes_and_request_counts_are_rejected():
 
 
 def test_the_book_states_every_limit():
-    page = (ROOT / "book" / "your-own-code.md").read_text(encoding="utf-8")
+    page = (ROOT / "book" / "use-the-package.md").read_text(encoding="utf-8")
     for name, value in vars(limits).items():
         if name.startswith("MAX_"):
             assert f"{value:,.0f}" in page, name

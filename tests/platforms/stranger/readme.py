@@ -21,7 +21,8 @@ from waiting import until
 import redislab
 
 TEXT = "".join(Path(x).read_text(encoding="utf-8") for x in ("README.md", "use-the-package.md"))
-PROGRAMS = re.findall(r"(?ms)^```python\n(.*?)^```", TEXT)
+# Charts need an extra that README doesn't install. tests/book/content/test_examples.py draws them.
+PROGRAMS = [x for x in re.findall(r"(?ms)^```python\n(.*?)^```", TEXT) if "write_html" not in x]
 # `make` is for a clone, and installs packages of its own.
 COMMANDS = re.findall(r"(?m)^\$ (?!make )(.*?)(?: +#.*)?$", TEXT)
 assert PROGRAMS
