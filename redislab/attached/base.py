@@ -112,7 +112,6 @@ class AttachedLab:
     server = Delegated[Server]()
     world = Delegated[str]()
     snapshot = DelegatedMethod[Any]()
-    _brief_snapshot = DelegatedMethod[Any]()
     events = Delegated[EventTable]()
     journal = Delegated[Journal]()
     log = DelegatedMethod[str]()
@@ -122,29 +121,22 @@ class AttachedLab:
     now = Delegated[float]()
     run = DelegatedMethod[Any]()
     run_for = DelegatedMethod[None]()
-    _run_without_polling = DelegatedMethod[None]()
     run_until = DelegatedMethod[None]()
     after = DelegatedMethod[None]()
     close = DelegatedMethod[None]()
     closed = Delegated[bool]()
 
-    # Bookkeeping that `Internals` and released names stand for. None of it reaches a server.
     actions = Delegated[tuple[Any, ...]]()
-    _adopt = DelegatedMethod[None]()
-    _attachment = DelegatedMethod[Any]()
-    _attachments = Delegated[dict[str, Any]]()
     cuts = Delegated[tuple[Any, ...]]()
     delays = Delegated[tuple[Any, ...]]()
-    _record_before = DelegatedMethod[Any]()
-    _record_after = DelegatedMethod[Any]()
-    _horizon = Delegated[float]()
-    _keys_expire_s = Delegated[int]()
-    _kind = Delegated[Any]()
-    _record_poll = DelegatedMethod[Any]()
-    _read_scenario = DelegatedMethod[Any]()
-    _relayed = Delegated[bool]()
     seed = Delegated[int]()
-    _register_host = DelegatedMethod[None]()
+
+    # For `Internals`. The backend's parts stay hidden, because they send whatever they are given.
+    _adopt = DelegatedMethod[None]()
+    _attachment = DelegatedMethod[Any]()
+    _brief_snapshot = DelegatedMethod[Any]()
+    _read_scenario = DelegatedMethod[Any]()
+    _run_without_polling = DelegatedMethod[None]()
 
     def __enter__(self) -> Self:
         self._backend.__enter__()
@@ -456,8 +448,9 @@ class AttachedLab:
 
     kill = power_off = restart = pause = resume = drift = jump = refuse
     cut = partition = delay = drop = heal = files = put_files = disk = refuse
-    fork = from_scenario = _replay_bytes = refuse
+    fork = from_scenario = refuse
     faults = roles = property(lambda _self: Refusing(), doc="Raises WorldError when it is used.")
+    _recorder = Refusing()  # it can replay a client's bytes
 
     def failover(self, *_nodes: Any, **_options: Any) -> None:
         """Raise WorldError: only Sentinels and clusters can be asked for a failover."""

@@ -44,7 +44,7 @@ class DirectLab(Lab, Generic[WriterT]):
         at = host_name(at)
         host = "" if at == CLIENT else at
         self._recorder.known_hosts.add(at)
-        with self._record_before("write", host, rate=rate, options=options):
+        with self._recorder.before("write", host, rate=rate, options=options):
             name = f"{self._keys_prefix}write-{len(self._writers) + 1}"
             writer = self._new_writer(name, rate=rate, at=at, **options)
         self._writers.append(writer)
@@ -82,5 +82,5 @@ class DirectLab(Lab, Generic[WriterT]):
         Raises:
             redis.ResponseError: A server rejects a directive or its value.
         """
-        with self._record_after("configure", config=config):
+        with self._recorder.after("configure", config=config):
             return self._changes.set_config(self._changes.current_nodes, config)

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from redislab.labs.core.faults.injector import FaultInjector
 from redislab.labs.core.observer import Observer
 from redislab.labs.lab import Lab
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.worlds.base import WorldRecord
+
+if TYPE_CHECKING:
+    from redislab.attached.base import AttachedLab
 
 T = TypeVar("T")
 LabT = TypeVar("LabT", bound=Lab)
@@ -32,11 +35,12 @@ class Internals:
     @property
     def is_recorded(self) -> bool:
         """Whether the lab has scenarios."""
-        return self._lab._kind is not None and not self.is_attached
+        return not self.is_attached and self._lab._kind is not None
 
     def require_drills(self, action: str) -> None:
         """Raise DrillsOffError if the lab is attached, and may not disturb its servers' users."""
-        self._lab._require_drills(action)
+        if self.is_attached:
+            cast("AttachedLab", self._lab)._require_drills(action)
 
     def brief_snapshot(self) -> Any:
         """Return a cheaper snapshot, with only the INFO fields that a view needs."""

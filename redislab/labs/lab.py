@@ -43,7 +43,7 @@ from redislab.labs.core.readiness import READY_SECONDS
 from redislab.labs.core.streams import StreamProbe
 from redislab.labs.core.timing import POLL_SECONDS, HasSnapshot, SnapshotT
 from redislab.labs.prompt.resp_client import SILENCE_S, CliConnection, Mode, exchange, run_in_lab
-from redislab.labs.scenarios.actions import Action, ActionName
+from redislab.labs.scenarios.actions import Action
 from redislab.labs.scenarios.history import copy_containers
 from redislab.labs.scenarios.kinds import LabKind
 from redislab.labs.scenarios.recorder import Recorder
@@ -612,7 +612,7 @@ class Lab(ABC):
             raise TypeError(f"a command must be a string, such as 'SET a 1', not {command!r}")
         options = {"command": command} | ({} if password is None else {"password": password})
         name = self._node_or_default(node)
-        with self._record_after("cli", name, **options):
+        with self._recorder.after("cli", name, **options):
             return run_in_lab(self, name, command, password)
 
     def exchange(
@@ -781,25 +781,6 @@ class Lab(ABC):
         self._arguments = {k: copy_containers(v) for k, v in arguments.items() if v is not self}
         self._recorded_kind().check(self._arguments)
 
-    # `Recorder` documents these five. They are methods because released names stand for them.
-
-    def _record_before(self, do: ActionName, a: str, **fields: Any) -> AbstractContextManager[None]:
-        return self._recorder.before(do, a, **fields)
-
-    def _record_after(
-        self, do: ActionName, a: str = "", **options: Any
-    ) -> AbstractContextManager[None]:
-        return self._recorder.after(do, a, **options)
-
-    def _record_poll(self, do: ActionName) -> AbstractContextManager[None]:
-        return self._recorder.poll(do)
-
-    def _register_host(self, at: str) -> None:
-        self._recorder.register_host(at)
-
-    def _replay_bytes(self, node: NodeRef, at: str, options: Mapping[str, Any]) -> None:
-        self._recorder.replay_bytes(self._node_name(node), at, options)
-
     # -- what subclasses override -----------------------------------------------------------------
 
     def _is_ready(self, now: Any) -> bool:
@@ -857,9 +838,6 @@ class Lab(ABC):
             peers=lambda: list(self.nodes.values()),
             modes=self._cli_modes,
         )
-
-    def _require_drills(self, action: str) -> None:
-        """Do nothing: only a lab that is attached to other people's servers refuses actions."""
 
     def _check_node_limit(self, limit: int = MAX_NODES) -> None:
         """Raise ValueError if one more node would exceed the limit."""

@@ -11,6 +11,8 @@ from redislab.attached.labs import (
     AttachedServer,
     DrillsOffError,
 )
+from redislab.labs.internals import Internals
+from redislab.labs.scenarios.actions import Action
 from redislab.worlds.base import WorldError
 
 
@@ -26,6 +28,7 @@ def mock_lab(lab_class, *, drills=False):
         (AttachedServer, lambda lab: lab.writer(rate=1001)),
         (AttachedServer, lambda lab: lab.measure(clients=2)),
         (AttachedServer, lambda lab: lab.measure([b"del", "k"])),
+        (AttachedServer, lambda lab: Internals(lab).require_drills("an application")),
         (AttachedReplicas, lambda lab: lab.writer(rate=1001)),
         (AttachedSentinels, lambda lab: lab.writer(rate=1001)),
         (AttachedSentinels, lambda lab: lab.failover()),
@@ -84,3 +87,15 @@ def test_drills_do_not_allow_faults_or_another_address():
         with pytest.raises(TypeError, match=f"does not accept {name}="):
             lab.measure(**{name: None})
     assert lab._backend.mock_calls == []
+
+
+@pytest.mark.parametrize("part", ["observer", "injector", "record"])
+def test_internals_give_no_part_of_the_backend(part):
+    with pytest.raises(AttributeError):
+        getattr(Internals(mock_lab(AttachedServer, drills=True)), part)
+
+
+def test_recorded_traffic_is_not_replayed():
+    action = Action(0.0, "say", "redis-1", options={"line": 1, "said": "PING\r\n"})
+    with pytest.raises(WorldError, match="external servers"):
+        action.apply(mock_lab(AttachedServer, drills=True))

@@ -9,7 +9,10 @@ from pathlib import Path
 import pytest
 
 from redislab import labs
+from redislab.attached import labs as attached_labs
+from redislab.attached.delegation import Delegated
 from redislab.labs.core.faults.injector import FaultInjector
+from redislab.labs.internals import Internals
 from redislab.labs.sentinel.monitors import Monitors
 from tests.conventions.source_files import project_files, relative_name, syntax_tree
 
@@ -161,6 +164,17 @@ def found_outside_labs(check):
 def test_no_other_package_uses_a_private_member_of_a_lab():
     own = re.compile(r"redislab/attached/.*\._(backend|watcher)")  # members of `AttachedLab`
     assert [each for each in found_outside_labs(private_uses) if not own.fullmatch(each)] == []
+
+
+def test_an_attached_lab_forwards_only_private_methods_that_internals_calls():
+    forwarded = {
+        name
+        for _, cls in inspect.getmembers(attached_labs, inspect.isclass)
+        for name, member in vars(cls).items()
+        if isinstance(member, Delegated) and PRIVATE.fullmatch(name)
+    }
+    called = set(re.findall(r"self\._lab\.(\w+)\(", inspect.getsource(Internals)))
+    assert forwarded == called - {"_password_of"}  # its connections log in by themselves
 
 
 def test_no_other_package_holds_a_lab_as_any():

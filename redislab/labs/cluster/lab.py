@@ -206,7 +206,7 @@ class ClusterLab(DirectLab[ClusterWriter]):
             at: The host that the client runs on.
             options: Arguments for redis-py.
         """
-        self._register_host(at)
+        self._recorder.register_host(at)
         options.setdefault("password", self._password)
         if node is not None:
             return self._world.client(self.find(node).name, at, **options)
@@ -240,7 +240,7 @@ class ClusterLab(DirectLab[ClusterWriter]):
         Like the lab's other asyncio clients, it retries once unless you pass `retry`. In "sim", use
         it only in coroutines that you pass to `run`.
         """
-        self._register_host(at)
+        self._recorder.register_host(at)
         options.setdefault("password", self._password)
         if node is not None:
             return self._world.async_client(self.find(node).name, at, **options)
@@ -307,7 +307,7 @@ class ClusterLab(DirectLab[ClusterWriter]):
         requested = plans.validate_slots(slots)
         require_number(timeout, "timeout")
         extra = {} if timeout == MIGRATE_TIMEOUT_SECONDS else {"timeout": timeout}
-        with self._record_after("reshard", to, slots=requested, source=origin, **extra):
+        with self._recorder.after("reshard", to, slots=requested, source=origin, **extra):
             now = self.topology()
             login = () if self._password is None else (self._password,)
             options = migration.MigrateOptions(timeout, login)
@@ -370,7 +370,7 @@ class ClusterLab(DirectLab[ClusterWriter]):
         if self.resharding is not None and self.resharding.state == "running":
             message = tr_noop("slots are already moving: wait, or stop that resharding")
             raise translated_refusal(ValueError, message)
-        with self._record_after("start_reshard", to, slots=requested, source=origin):
+        with self._recorder.after("start_reshard", to, slots=requested, source=origin):
             now = self.topology()
             plan = self._reshard_plan(now, to, requested, origin)
             resharding = Resharding(self, to, [slot for slot, _ in plan])
@@ -381,7 +381,7 @@ class ClusterLab(DirectLab[ClusterWriter]):
     def stop_reshard(self) -> None:
         """Interrupt `start_reshard`, like Ctrl-C in redis-cli. Does nothing if it has ended."""
         if self.resharding is not None and self.resharding.state == "running":
-            with self._record_after("stop_reshard"):
+            with self._recorder.after("stop_reshard"):
                 self.resharding._stop()
 
     def resume_reshard(self) -> None:
@@ -394,18 +394,18 @@ class ClusterLab(DirectLab[ClusterWriter]):
             raise translated_refusal(
                 ValueError, tr_noop("there is no interrupted resharding to resume")
             )
-        with self._record_after("resume_reshard"):
+        with self._recorder.after("resume_reshard"):
             self.resharding._start(self.topology())
 
     def start_node(self, *, real: bool | None = None) -> NodeHandle:
         """Start an empty node outside the cluster, for `--cluster add-node` or CLUSTER MEET."""
         self._check_node_limit(MAX_CLUSTER_NODES)
-        with self._record_after("start_node", **_real_option_if_set(real)):
+        with self._recorder.after("start_node", **_real_option_if_set(real)):
             return self._start_node(real=real)
 
     def add_master(self, *, real: bool | None = None) -> NodeHandle:
         """Add an empty master, like `redis-cli --cluster add-node`. Use `reshard` to fill it."""
-        with self._record_after("add_master", **_real_option_if_set(real)):
+        with self._recorder.after("add_master", **_real_option_if_set(real)):
             handle = self._add_to_cluster(self.topology(), real=real)
             formation.wait_until_serving(self, handle.name)
         return handle
@@ -413,7 +413,7 @@ class ClusterLab(DirectLab[ClusterWriter]):
     def add_replica(self, master: NodeRef, *, real: bool | None = None) -> NodeHandle:
         """Add a replica, like `redis-cli --cluster add-node --cluster-slave`."""
         name = self.find(master).name
-        with self._record_after("add_replica", name, **_real_option_if_set(real)):
+        with self._recorder.after("add_replica", name, **_real_option_if_set(real)):
             now = self.topology()
             plans.check_master(now, name, tr_noop("get a replica"))
             handle = self._add_to_cluster(now, real=real)
@@ -430,7 +430,7 @@ class ClusterLab(DirectLab[ClusterWriter]):
             ValueError: The node still has slots, or has already been removed.
         """
         name = self.find(node).name
-        with self._record_after("remove", name):
+        with self._recorder.after("remove", name):
             before = self.topology()
             plans.check_removable(before, name)
             node_id = self.id_of(name)
@@ -466,7 +466,7 @@ class ClusterLab(DirectLab[ClusterWriter]):
         given = {name: value for name, value in arguments.items() if value is not None}
         self._kind.check(given)
         timeout = {} if node_timeout_ms is None else {"cluster-node-timeout": node_timeout_ms}
-        with self._record_after("configure", **given):
+        with self._recorder.after("configure", **given):
             missed = self._changes.set_config(
                 self._changes.current_nodes, {**(config or {}), **timeout}
             )
@@ -493,7 +493,7 @@ class ClusterLab(DirectLab[ClusterWriter]):
         name = self.find(replica).name
         if how and str(how).lower() not in {"force", "takeover"}:
             raise ValueError(f"how must be 'force', 'takeover' or omitted, not {how!r}")
-        with self._record_before("failover", name, options={"how": how} if how else {}):
+        with self._recorder.before("failover", name, options={"how": how} if how else {}):
             try:
                 self.cluster_command(name, "FAILOVER", *([how] if how else []))
             except redis.RedisError as refusal:
@@ -535,13 +535,13 @@ class ClusterLab(DirectLab[ClusterWriter]):
 
     def snapshot(self) -> ClusterSnapshot:
         """Return the current state of every node and its view of the cluster."""
-        with self._record_poll("look"):
+        with self._recorder.poll("look"):
             members = tuple(self._member_snapshot(handle) for handle in self.nodes.values())
             return ClusterSnapshot(self.now, members, self.cuts, self.delays)
 
     def topology(self) -> ClusterSnapshot:
         """Return every node's current view of the cluster (CLUSTER NODES), without INFO."""
-        with self._record_poll("ask"):
+        with self._recorder.poll("ask"):
             members = tuple(
                 Member(self._local_snapshot(handle), None, self._node_views(handle.name))
                 for handle in self.nodes.values()

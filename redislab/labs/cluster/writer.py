@@ -142,7 +142,7 @@ class ClusterWriter(NumberedWriter):
             redis.RedisError: A slot is not served.
         """
         expected = self.acknowledged
-        with self._lab._record_before("find_lost", self.name):
+        with self._lab._recorder.before("find_lost", self.name):
             values = self._lab.run(self._lab.read_all([write.key for write in expected]))
         pairs = zip(expected, values, strict=True)
         return [write for write, value in pairs if value != str(write.number)]

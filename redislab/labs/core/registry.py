@@ -9,22 +9,13 @@ from __future__ import annotations
 
 import sys
 import weakref
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Any
 
 _UNTRACKED: ContextVar[bool] = ContextVar("redislab_apart", default=False)
 _labs_by_cell: dict[str, list[tuple[int, weakref.ref[Any]]]] = {}
-
-
-_cell_provider: Callable[[], tuple[str, int]] | None = None
-
-
-def set_cell_provider(provider: Callable[[], tuple[str, int]]) -> None:
-    """Set the function that returns the current cell ID and run number, without IPython."""
-    global _cell_provider  # noqa: PLW0603 - there is one notebook
-    _cell_provider = provider
 
 
 def register(closable: Any) -> None:
@@ -63,8 +54,6 @@ def untracked() -> Iterator[None]:
 
 def _cell() -> tuple[str, int] | None:
     """Return the current cell's ID (or code filename) and run number; None outside notebooks."""
-    if _cell_provider is not None:
-        return _cell_provider()
     # If another thread is still importing IPython, the function may not exist yet.
     get_shell = getattr(sys.modules.get("IPython"), "get_ipython", None)
     shell = get_shell() if get_shell is not None else None

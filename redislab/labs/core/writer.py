@@ -100,7 +100,7 @@ class NumberedWriter(ABC):
     def stop(self) -> None:
         """Stop the client. This method is idempotent."""
         if self.is_running:
-            with self._lab._record_before("stop", self.name) if self.is_listed else nullcontext():
+            with self._lab._recorder.before("stop", self.name) if self.is_listed else nullcontext():
                 self._lab.run(self._stop())
 
     def _node_at(self, address: tuple[str, int]) -> str:

@@ -14,7 +14,7 @@ import asyncio
 import math
 from collections import deque
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
@@ -130,7 +130,7 @@ class CliSessions:
         if node not in self._connections:
             self._connections[node] = cli_connection(self._lab, handle)
             self._connections[node].timeout_s = None
-        with self._lab._record_before("cli", node, b=CLIENT, options={"command": line}):
+        with self._recording(node, line):
             if command_words(line) == ("LOG", ""):
                 entry.reply, entry.ends_with_latest = self._log(node), True
             elif command_words(line) == ("CLEAR", ""):
@@ -245,6 +245,11 @@ class CliSessions:
             self._notification = None
         for listener in list(self.listeners):
             listener()
+
+    def _recording(self, node: str, line: str) -> AbstractContextManager[None]:
+        if self._lab._is_attached:  # it has no scenario
+            return nullcontext()
+        return self._lab._recorder.before("cli", node, b=CLIENT, options={"command": line})
 
     def _log(self, node: str) -> str:
         text = self._lab.log(node).rstrip()

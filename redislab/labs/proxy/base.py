@@ -158,7 +158,7 @@ class ProxyLab(Lab):
         keys = keys if isinstance(keys, int) else key_names
         given: dict[str, Any] = {"kind": kind, "rate": rate, "keys": keys, "zipf": zipf}
         given |= {"clients": clients, "proxy": proxy, "at": at, **options}
-        with self._record_after("load", **non_default_arguments(ProxyLab.load, given)):
+        with self._recorder.after("load", **non_default_arguments(ProxyLab.load, given)):
             load = Load(
                 self,
                 f"{kind}-{len(self._loads) + 1}",
@@ -272,7 +272,7 @@ class ProxyLab(Lab):
 
     def topology(self) -> tuple[ProxyState, ...]:
         """Return the current state of the proxies, without querying the shards."""
-        with self._record_poll("ask"):
+        with self._recorder.poll("ask"):
             proxies = tuple(self._proxy_state(handle) for handle in self.proxies)
         self._ejections.update(proxies)
         self._polled_at = self.now
@@ -345,7 +345,7 @@ class ProxyLab(Lab):
             if node is None or str(node) == self._default_endpoint
             else self.find(node).name
         )
-        self._register_host(at)
+        self._recorder.register_host(at)
         options.setdefault("password", self._password)
         options.setdefault("socket_timeout", CLIENT_TIMEOUT_SECONDS)
         options.setdefault("socket_connect_timeout", CLIENT_TIMEOUT_SECONDS)

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from importlib import import_module
 from itertools import count
 from typing import TYPE_CHECKING, Any, Unpack, cast
 
@@ -191,7 +190,7 @@ class RingLab(ProxyLab):
             raise ValueError(f"cannot change {', '.join(unknown)}; available: {known}")
         self._kind.check(settings)
         description = ", ".join(f"{name}={value!r}" for name, value in changes.items())
-        with self._record_after("reload", **changes):
+        with self._recorder.after("reload", **changes):
             self._reload(replace(self._pool, servers=servers, **cast("Any", settings)), description)
         self._changes.set_arguments(settings)
 
@@ -209,7 +208,7 @@ class RingLab(ProxyLab):
         """
         check_weight(weight)
         self._check_node_limit()
-        with self._record_after("add_shard", weight=weight):
+        with self._recorder.after("add_shard", weight=weight):
             name, server = self._start_shard(self._world.start, weight)
             servers = {**self._pool.servers, name: server}
             detail = tr_record("{shard} is added", shard=name)
@@ -230,7 +229,7 @@ class RingLab(ProxyLab):
             raise ValueError(f"unknown shard {name!r}; available: {', '.join(servers)}")
         if not servers:
             raise ValueError(f"cannot remove {name}: a pool needs at least one shard")
-        with self._record_after("remove_shard", name):
+        with self._recorder.after("remove_shard", name):
             detail = tr_record("{shard} is removed", shard=name)
             self._reload(replace(self._pool, servers=servers), detail)
             self._drain_and_stop(name)
@@ -243,7 +242,7 @@ class RingLab(ProxyLab):
 
     def snapshot(self) -> RingSnapshot:
         """Return the current state of shards and proxies. `up` is false for an unresponsive one."""
-        with self._record_poll("look"):
+        with self._recorder.poll("look"):
             proxies = self.topology()
             return RingSnapshot(
                 self.now,
@@ -261,11 +260,6 @@ class RingLab(ProxyLab):
         return answer and not now.ejected
 
     # -- internals -------------------------------------------------------------------------------
-
-    @property
-    def _watch(self) -> Any:
-        """The object that polls the lab for its views. It was released as `watch`."""
-        return import_module("redislab.views.topologies.proxy").ProxyWatch.of(self)
 
     def _start_shard(
         self, start: Callable[[NodeSpec], NodeHandle], weight: int

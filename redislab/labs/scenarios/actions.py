@@ -129,7 +129,7 @@ class Action:
             case "ask":
                 any_lab.topology(*([self.a] if self.a else []), **self.options)
             case "say":
-                lab._replay_bytes(self.a, self.b or CLIENT, self.options)
+                lab._recorder.replay_bytes(self.a, self.b or CLIENT, self.options)
             case "cli" if is_session_command(self):
                 CliSessions.of(lab).send(self.a, self.options["command"])
             case "cli":

@@ -142,9 +142,9 @@ class Recorder:
             self._traffic_recorder.attach(client, on_send)
         return client
 
-    def replay_bytes(self, name: str, at: str, options: Mapping[str, Any]) -> None:
+    def replay_bytes(self, node: str, at: str, options: Mapping[str, Any]) -> None:
         """Resend recorded client traffic, given the options of a "say" action."""
-        data = decode_traffic(options)
+        name, data = self._lab.find(node).name, decode_traffic(options)
         self.history.add_traffic(
             self._lab.now, name, "" if at == CLIENT else at, options["line"], data
         )

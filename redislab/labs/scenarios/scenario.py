@@ -67,8 +67,8 @@ if TYPE_CHECKING:
     from redislab.labs.lab import Lab
 
 _MICROSECOND = 1e-6
-# Version 2 adds client traffic and labs without Sentinels. A run that uses neither is still saved
-# as version 1, which older releases can read.
+# A run is saved with the lowest version that can hold it, so that the most installations read it.
+# Version 2 adds client traffic and labs without Sentinels.
 # Version 3 adds changes to the nodes and settings of a running lab, and `redis-cli --cluster`.
 # Version 4 adds the methods of `lab.faults`, and version 5 more of them, as their table says.
 # Version 6 adds a cluster writer's hash tag.

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import cached_property
-from importlib import import_module
 from typing import TYPE_CHECKING, Any, Literal, Unpack, cast
 
 import redis
@@ -319,7 +318,7 @@ class SentinelLab(DirectLab[SentinelWriter]):
             available = ", ".join(each.name for each in self.sentinels)
             raise ValueError(f"failover needs a Sentinel, but {name} is a server: {available}")
         client: Any = self._observer.client(name)
-        with self._record_before("failover", name):
+        with self._recorder.before("failover", name):
             client.execute_command("SENTINEL", "FAILOVER", self.service)
 
     # -- clients ---------------------------------------------------------------------------------
@@ -353,7 +352,7 @@ class SentinelLab(DirectLab[SentinelWriter]):
         self, node: NodeRef | None = None, *, at: str = CLIENT, **options: Any
     ) -> redis.asyncio.Redis:
         """Return an asyncio redis-py client; the arguments are those of `client`."""
-        self._register_host(at)
+        self._recorder.register_host(at)
         if node is not None:
             options.setdefault("password", self._password_of(str(node)))
             return self._world.async_client(str(self.find(node)), at, **options)
@@ -414,7 +413,7 @@ class SentinelLab(DirectLab[SentinelWriter]):
 
     def snapshot(self) -> SentinelSnapshot:
         """Return the state of all servers and Sentinels. `up` is false for an unresponsive one."""
-        with self._record_poll("look"):
+        with self._recorder.poll("look"):
             nodes = tuple(self._observer.snapshot(handle) for handle in self.servers)
             by_address = {(each.host, each.port): each for each in nodes}
             return SentinelSnapshot(
@@ -428,15 +427,10 @@ class SentinelLab(DirectLab[SentinelWriter]):
 
     def topology(self) -> SentinelSnapshot:
         """Return the Sentinels' current view of the master, without querying the servers."""
-        with self._record_poll("ask"):
+        with self._recorder.poll("ask"):
             return SentinelSnapshot(self.now, (), (), self._sentinel_statuses())
 
     # -- internals -------------------------------------------------------------------------------
-
-    @property
-    def _watch(self) -> Any:
-        """The object that polls the lab for its views. It was released as `watch`."""
-        return import_module("redislab.views.topologies.sentinel").SentinelWatch.of(self)
 
     def _is_ready(self, now: SentinelSnapshot) -> bool:
         return now.settled
@@ -454,7 +448,7 @@ class SentinelLab(DirectLab[SentinelWriter]):
             kind=self._kind,
             changes=self._changes,
             observer=self._observer,
-            record=self._record_after,
+            record=self._recorder.after,
             password=self._password,
             services=[self.service],
             nodes=self.nodes,
@@ -549,7 +543,7 @@ class SentinelLab(DirectLab[SentinelWriter]):
 
     def _direct_client(self, node: NodeRef, at: str, options: dict[str, Any]) -> redis.Redis:
         """Return a blocking client for one node, without discovery through the Sentinels."""
-        self._register_host(at)
+        self._recorder.register_host(at)
         options.setdefault("password", self._password_of(str(node)))
         return self._world.client(str(self.find(node)), at, **options)
 
@@ -557,7 +551,7 @@ class SentinelLab(DirectLab[SentinelWriter]):
         self, at: str, options: dict[str, Any], *, is_master: bool
     ) -> redis.Redis:
         """Return a blocking client that finds the master or a replica through the Sentinels."""
-        self._register_host(at)
+        self._recorder.register_host(at)
         manager: Any = _BLOCKING_SENTINEL([])
         manager.sentinels = [
             self._world.client(each.name, at, **self._sentinel_options()) for each in self.sentinels

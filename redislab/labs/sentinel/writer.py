@@ -52,7 +52,7 @@ class SentinelWriter(NumberedWriter):
             redis.RedisError: The master does not respond.
         """
         expected = self.acknowledged
-        with self._lab._record_before("find_lost", self.name):
+        with self._lab._recorder.before("find_lost", self.name):
             return find_missing_writes(
                 self._lab.client(at=OBSERVER, decode_responses=True), expected
             )

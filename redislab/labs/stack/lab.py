@@ -233,7 +233,7 @@ class StackLab(ProxyLab):
             LookupError: No Sentinel responds.
         """
         self.members(shard)  # raises KeyError for an unknown shard
-        with self._record_poll("ask"):
+        with self._recorder.poll("ask"):
             master_name = self._shard_snapshot(
                 shard, [], self._sentinel_statuses()
             ).group.master_name
@@ -337,7 +337,7 @@ class StackLab(ProxyLab):
 
     def snapshot(self) -> StackSnapshot:
         """Return the current state of all nodes. `up` is false for an unresponsive one."""
-        with self._record_poll("look"):
+        with self._recorder.poll("look"):
             statuses = self._sentinel_statuses()
             return StackSnapshot(
                 self.now,
@@ -411,7 +411,7 @@ class StackLab(ProxyLab):
             kind=self._kind,
             changes=self._changes,
             observer=self._observer,
-            record=self._record_after,
+            record=self._recorder.after,
             password=self._password,
             services=self.shards,
             nodes=self.nodes,

@@ -72,7 +72,7 @@ def notebook(tmp_path, monkeypatch):
     shell = InteractiveShell.instance(config=Config(HistoryManager={"enabled": False}))
     shell.InteractiveTB.set_mode("Minimal")
     notebook = Notebook(shell)
-    monkeypatch.setattr(registry, "_cell_provider", lambda: notebook.current)
+    monkeypatch.setattr(registry, "_cell", lambda: notebook.current)
     monkeypatch.setattr(registry, "_labs_by_cell", {})
     yield notebook
     for lab in registry.registered():

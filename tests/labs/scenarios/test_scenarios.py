@@ -245,7 +245,7 @@ def test_failed_action_is_amended_despite_concurrent_recording():
     with SentinelLab(replicas=0, sentinels=1, quorum=1) as lab:
 
         def fail_during_failover(failure):
-            with lab._record_before("failover", "sentinel-1"):
+            with lab._recorder.before("failover", "sentinel-1"):
                 # In a real world this may come from another thread.
                 lab._recorder.history.add(Action(lab.now - 0.5, "restart", "redis-1"))
                 raise failure

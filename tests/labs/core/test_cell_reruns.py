@@ -1,4 +1,4 @@
-"""Without IPython, a callback tells the registry of open labs which notebook cell is running."""
+"""Running a notebook cell again closes the labs of its earlier run."""
 
 import pytest
 
@@ -7,10 +7,9 @@ from redislab.labs.core import registry
 
 
 def test_second_run_of_a_cell_closes_the_labs_of_the_first(monkeypatch):
-    monkeypatch.setattr(registry, "_cell_provider", None)
     monkeypatch.setattr(registry, "_labs_by_cell", {})
     runs = [1]
-    registry.set_cell_provider(lambda: ("cell", runs[-1]))
+    monkeypatch.setattr(registry, "_cell", lambda: ("cell", runs[-1]))
     with SingleLab() as first, SingleLab():
         assert first.client().ping()
         runs.append(2)
