@@ -125,24 +125,11 @@ def lab_arguments(item: pytest.Item) -> dict[str, Any]:
                 "program= in the marker runs a real server, so start pytest with"
                 " --redislab-world=redis"
             )
-        arguments["program"] = _marker_program(item, arguments["program"])
+        # A path starts at the ini file's folder, as in `addopts`.
+        ini = item.config.inipath
+        folder = ini.parent if ini else start_folder(item.config)
+        arguments["program"] = paths.program(arguments["program"], folder)
     return arguments
-
-
-def _marker_program(item: pytest.Item, name: str | os.PathLike[str]) -> str:
-    """Locate a marker's program. A path starts at the ini file's folder, as in `addopts`."""
-    config = item.config
-    from_start = paths.program(name, start_folder(config))
-    from_ini = paths.program(name, config.inipath.parent) if config.inipath else from_start
-    if from_start == from_ini or not Path(from_start).is_file():
-        return from_ini
-    # Released tests rely on the folder in which pytest was started.
-    message = (
-        f"program={os.fspath(name)!r} was found in the current folder, so the test depends on where"
-        f" pytest starts. Write the path as seen from {config.inipath}."
-    )
-    item.warn(pytest.PytestWarning(message))
-    return from_start
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from redislab.deployment import Deployment, Faults
     from redislab.labs.lab import Lab
 
-_DOWN_AFTER_MS = 1000  # of a test's own lab; released tests rely on its timing
+_DOWN_AFTER_MS = 1000  # of a test's own lab; users' tests rely on its timing
 _TOO_LATE_MESSAGE = (
     "--redislab-env needs `-p redislab.testing`, on the command line or in addopts. A conftest.py"
     " loads the plugin too late: your application may already have read its usual address."

@@ -128,19 +128,14 @@ def test_a_path_starts_at_the_ini_file_or_where_it_was_typed(
     assert deployments[0].calls[0]["program"] == str(project.path / program)
 
 
-@pytest.mark.parametrize(("existing", "warnings"), [("bin/mine", 0), ("tests/bin/mine", 1)])
-def test_a_markers_path_starts_at_the_ini_file_unless_it_is_in_the_current_folder(
-    project, monkeypatch, recwarn, existing, warnings
-):
+def test_a_markers_path_starts_at_the_ini_file_wherever_pytest_starts(project, monkeypatch):
     project.makeini("[pytest]\naddopts = -p redislab.testing --redislab-world=redis")
-    project.makefile("", **{existing: ""})
-    (project.path / "tests").mkdir(exist_ok=True)
+    project.makefile("", **{"bin/mine": "", "tests/bin/mine": ""})
     monkeypatch.chdir(project.path / "tests")
     project.makepyfile(**{"tests/test_it": "def test_it(): pass"})
     (item,), _ = project.inline_genitems()
     item.add_marker(pytest.mark.redislab(program="bin/mine"))
-    assert lab_arguments(item) == {"program": str(project.path / existing)}
-    assert sum("current folder" in str(each.message) for each in recwarn) == warnings
+    assert lab_arguments(item) == {"program": str(project.path / "bin/mine")}
 
 
 def test_variables_are_set_before_a_conftest_loads_and_only_for_the_run(run, project, deployments):
