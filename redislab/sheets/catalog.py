@@ -2,8 +2,7 @@
 
 An edition is a list of questions that has been handed out. It never changes, because a sheet of
 that edition can be submitted for grading at any time. A new question or a different order requires
-a new edition. The first edition's modules are in this package, and those of edition N are in the
-subpackage `editionN`.
+a new edition. The modules of edition N are in the subpackage `editionN`.
 """
 
 from __future__ import annotations

@@ -51,8 +51,7 @@ def seed_of(key: str, sheet: str, student: str) -> str:
 def accepted_seeds(key: str, sheet: str, student: str) -> list[str]:
     """Return every seed that a student's sheet may have been made with.
 
-    Earlier releases took an ID such as 4711.0 from the class list as it was, and its seed is not
-    that of 4711.
+    A handed-out sheet may have been made for an ID such as 4711.0, whose seed is not that of 4711.
     """
     number = without_float_suffix(student)
     spellings = (number, f"{number}.0") if number.isdecimal() else (student,)

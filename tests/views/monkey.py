@@ -26,7 +26,7 @@ from redislab.views.core.errors import UNEXPECTED_ERROR_MESSAGE, describe
 from redislab.views.core.recording import Recording
 from redislab.views.core.repairs import REPAIR
 from redislab.views.core.timed import PLAY_BUTTON_LABEL, TICK_SECONDS
-from redislab.views.lessons.partition import QUESTIONS, SIDE_CHOICES
+from redislab.views.lessons.partition_rules import QUESTIONS, SIDE_CHOICES
 from redislab.views.resume import resume_recording
 from tests.views.caption_claims import false_claims
 from tests.views.captions import CaptionReader

@@ -11,7 +11,8 @@ from redislab.views import ManualFailoverView, ManualFailoverWatch
 from redislab.views.caching.view import ApplicationView
 from redislab.views.core.assets import modules
 from redislab.views.core.static_html import page_html
-from redislab.views.lessons.partition import QUESTIONS, PartitionView
+from redislab.views.lessons.partition import PartitionView
+from redislab.views.lessons.partition_rules import QUESTIONS
 from redislab.views.topologies.replication import BacklogView, TopologyView
 from tests.tiers import sweep
 from tests.views.sample_views import FAST_FAILOVER, failover_view, two_level_view

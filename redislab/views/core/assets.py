@@ -22,9 +22,6 @@ from redislab.i18n.messages import ENGLISH, current_language, read_catalog
 CORE_SCRIPT = "redislab-view.js"
 LINKER_SCRIPT = "linker.js"
 STYLESHEET = "redislab-view.css"
-# Released aliases point to these two.
-PLAYER_BAR_SCRIPT = "player-bar.js"
-SCENARIO_TOOLS_SCRIPT = "scenario-tools.js"
 # An import (as in linker.js) or a call of `useStyle`.
 _DEPENDENCY = re.compile(
     r'^(?:(?:import [^";]*|export [^";]* from )"\./|useStyle\(")([^"]+)"\)?;', re.MULTILINE

@@ -104,10 +104,6 @@ class LostWrites:
         self.causes = describe_losses(chain.from_iterable(self._explained.values()))
         return lost
 
-    def to_plain(self) -> dict[str, Json]:
-        """Return the frame keys about the last check, which released programs may read."""
-        return {"checked": self.checked_at, "causes": self.causes}
-
 
 @dataclass
 class _Progress:
@@ -144,12 +140,11 @@ class WriteAudit:
         return self.lost.record(writer, found, self._lab, terms)
 
     def restore(self, state: Mapping[str, Any]) -> None:
-        """Continue from a frame, which has no result if an earlier release recorded it."""
+        """Continue from a frame. That of a stored recording may lack `result`."""
         self.result = WriteResult(**state.get("result", {}))
         last = state.get("client") or state
         if last.get("checked") is not None:
-            self.lost.count = self.result.counted
-            self.lost.checked_at, self.lost.causes = last["checked"], last.get("causes", "")
+            self.lost.count, self.lost.checked_at = self.result.counted, last["checked"]
 
     def update(self, placement: Placement | None) -> dict[str, Json]:
         """Check the writes if that is due, and return what to add to a frame.

@@ -34,7 +34,7 @@ HAS_SAVED_COPY = "redislab_has_saved_copy"
 """The metadata key of a widget's output if the next output is its saved copy."""
 
 _PACKED_ASSETS_TAG = '<script type="text/plain" data-redislab-modules>'
-# Earlier releases saved the notice as a paragraph.
+# A saved notebook may have the notice as a paragraph.
 _SAVED_COPY = re.compile(
     r'<div class="rl-saved" [^>]*>.*? class="rl-notice">.*?</(?:details|p)>(.*)</div>', re.DOTALL
 )
@@ -44,7 +44,7 @@ _HIDE_NOTICE_IN_EXPORTS = (
 )
 
 # Use the site's modules if there is a site, or else those that follow each fragment. A fragment is
-# marked at once, so that the script of a notebook saved by an older version leaves it alone.
+# marked at once, so that another script, saved in the same notebook, leaves it alone.
 _BOOTSTRAP_JS = """\
 const root = document.documentElement.dataset.content_root;
 async function unpack(packed) {

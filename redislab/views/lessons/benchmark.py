@@ -1,8 +1,8 @@
 """The benchmark dashboard widget, which shows running benchmarks side by side and records them.
 
 `RunsRecorder` turns the per-interval measurements (`Window`) of `redislab.benchmark` into frames
-and needs no notebook. `runs_recording` builds a replay from existing results. `BenchmarkDashboard`
-adds the controls: test, number of clients, payload size, pipeline depth, start and stop.
+and needs no notebook. `BenchmarkDashboard` adds the controls: test, number of clients, payload
+size, pipeline depth, start and stop.
 
 Latencies are in milliseconds. The histogram on a page has ten buckets per power of ten, because the
 source histogram is too fine for a screen.
@@ -11,13 +11,13 @@ source histogram is too fine for a screen.
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from threading import Thread
 from typing import Any, Protocol, Self
 
 from redislab.benchmark.histogram import Histogram
-from redislab.benchmark.results import Result, Window
+from redislab.benchmark.results import Window
 from redislab.benchmark.settings import BenchmarkError, Settings, settings_for
 from redislab.benchmark.virtual import run_async
 from redislab.i18n import join_list, tr, tr_label, tr_noop, trc, trn
@@ -172,22 +172,6 @@ class RunsRecorder:
             },
         }
         self.recorder.add(Frame(round(self._begun_at + run.seconds, 6), state))
-
-
-def runs_recording(
-    results: Mapping[str, Result] | Iterable[Result], *, title: str = TITLE
-) -> Recording:
-    """Return a replay of finished runs, labeled by their keys or by their settings."""
-    if isinstance(results, Mapping):
-        pairs = list(results.items())
-    else:
-        pairs = [(label_of(result.settings), result) for result in results]
-    runs = RunsRecorder(title)
-    for label, result in pairs:
-        runs.begin(label)
-        for window in result.windows:
-            runs.add(window)
-    return runs.recorder.recording
 
 
 def seed_read_keys(client: Any, test: str, payload: int) -> None:

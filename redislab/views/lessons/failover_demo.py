@@ -195,7 +195,7 @@ class FailoverWatch(SentinelWatch):
         return DEMOTION_HASTE if is_waiting else 1
 
     def restore_state(self, state: Mapping[str, Json]) -> None:
-        """Restore the last known states, unless the frame is of the first release's format."""
+        """Restore the last known states, unless the frame is a stored one without `timers`."""
         if "timers" in state:
             super().restore_state(state)
 

@@ -24,8 +24,6 @@ from redislab.views.core.script import lab_of, replay_script
 from redislab.views.lessons.manual_failover_steps import next_commands
 from redislab.views.lessons.manual_failover_watch import (
     AFTER_STEP_SECONDS,
-    BEHIND_SECONDS,
-    FRAMES_MAX,
     QUIET_SECONDS,
     Incident,
     ManualFailoverWatch,
@@ -34,11 +32,7 @@ from redislab.views.lessons.manual_failover_watch import (
 from redislab.views.topologies.node_rows import node_rows
 
 __all__ = [
-    "AFTER_STEP_SECONDS",
-    "BEHIND_SECONDS",
-    "FRAMES_MAX",
     "QUIET_SECONDS",
-    "THINK_SECONDS_MAX",
     "Incident",
     "ManualFailoverView",
     "ManualFailoverWatch",

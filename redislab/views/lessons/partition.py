@@ -29,61 +29,8 @@ from redislab.views.core.script import (
     finish_steps,
     replay_script,
 )
-from redislab.views.lessons.partition_rules import (
-    QUESTIONS,
-    SIDE_CHOICES,
-    SIDES,
-    Rules,
-    Side,
-    expected_answers,
-    fails_over,
-    has_majority,
-    has_quorum,
-    side_choice,
-    takes_writes,
-)
-from redislab.views.lessons.partition_watch import (
-    CLIENTS,
-    CUT_SECONDS,
-    END_SECONDS,
-    FRAMES_MAX,
-    LOST_WRITES_SHOWN,
-    SETTLE_SECONDS,
-    STEP_SECONDS,
-    WRITE_RATE,
-    PartitionWatch,
-    Round,
-    client_status,
-    sentinel_status,
-    server_status,
-)
-
-__all__ = [
-    "CUT_SECONDS",
-    "END_SECONDS",
-    "FRAMES_MAX",
-    "LOST_WRITES_SHOWN",
-    "QUESTIONS",
-    "SETTLE_SECONDS",
-    "SIDES",
-    "SIDE_CHOICES",
-    "STEP_SECONDS",
-    "WRITE_RATE",
-    "PartitionView",
-    "PartitionWatch",
-    "Round",
-    "Rules",
-    "Side",
-    "client_status",
-    "expected_answers",
-    "fails_over",
-    "has_majority",
-    "has_quorum",
-    "sentinel_status",
-    "server_status",
-    "side_choice",
-    "takes_writes",
-]
+from redislab.views.lessons.partition_rules import SIDES
+from redislab.views.lessons.partition_watch import CLIENTS, PartitionWatch
 
 
 class PartitionView(LabView[SentinelLab]):

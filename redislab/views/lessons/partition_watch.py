@@ -17,7 +17,7 @@ from redislab.i18n import tr, tr_noop
 from redislab.labs.core.lost_writes import LostWrite
 from redislab.labs.core.refusals import refusal, translated_refusal
 from redislab.labs.sentinel.lab import SentinelLab
-from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus
+from redislab.labs.sentinel.snapshot import SentinelSnapshot
 from redislab.labs.sentinel.writer import SentinelWriter
 from redislab.views.core.recording import Frame, Json, Recorder
 from redislab.views.core.script import Script, script_meta, scripted
@@ -301,14 +301,10 @@ class PartitionWatch(ScriptedLabWatch):
                 self.recorder.add(Frame(snapshot.time, state))
 
     def _host_state(self, name: str, snapshot: SentinelSnapshot) -> dict[str, Json]:
-        """Return a host's entry. `word` stays English: only old recordings are drawn from it."""
-        if name in self.writers:
-            kind, (word, tone) = "client", client_status(self.writers[name], self.lab.now)
-        elif any(each.name == name for each in snapshot.sentinels):
-            kind, (word, tone) = "Sentinel", sentinel_status(snapshot.sentinel(name))
-        else:
-            kind, (word, tone) = "replica", server_status(name, snapshot)
-        return {"name": name, "kind": kind, "word": word, "tone": tone}
+        """Return a host's entry. Any server is a "replica", because `master` names the master."""
+        is_sentinel = any(each.name == name for each in snapshot.sentinels)
+        kind = "Sentinel" if is_sentinel else "replica"
+        return {"name": name, "kind": "client" if name in self.writers else kind}
 
     def _publish_rounds(self) -> None:
         """Record the current rounds and a frame, and call `changed`."""
@@ -416,40 +412,3 @@ def away_side(now: SentinelSnapshot, current: Round) -> dict[str, Json] | None:
     ((voters, quorum),) = counts
     lacks = unmet_condition(away[0], now)
     return {"count": len(away), "voters": voters, "quorum": quorum, "lacks": lacks}
-
-
-def server_status(name: str, snapshot: SentinelSnapshot) -> tuple[str, str]:
-    """Return a server's status text and its color."""
-    node = snapshot.node(name)
-    if not node.up:
-        return "no answer", "red"
-    if node.role == "master":
-        return "master", "teal" if name == snapshot.master_name else "violet"
-    (follower,) = [each for each in snapshot.followers if each.name == name]
-    link = "" if follower.link == "up" else ", link down"
-    return f"replica of {follower.master}{link}", "blue" if follower.link == "up" else "amber"
-
-
-def sentinel_status(status: SentinelStatus) -> tuple[str, str]:
-    """Return a Sentinel's status text and its color."""
-    if not status.up:
-        return "no answer", "red"
-    down = "o_down" if status.o_down else "s_down" if status.s_down else "up"
-    tone = {"o_down": "red", "s_down": "amber", "up": "teal"}[down]
-    leads = ", leads a failover" if status.failover not in {"", "none"} else ""
-    return f"{status.master} is {down}{leads}", tone
-
-
-def client_status(writer: SentinelWriter, now: float) -> tuple[str, str]:
-    """Return the outcome of a client's last write as text, and its color."""
-    ended = [each for each in writer.writes[-3:] if each.ended is not None]
-    if not ended:
-        return "has not written yet", "muted"
-    last = ended[-1]
-    assert last.ended is not None, "the write has finished"
-    if now - last.ended > 2 * END_SECONDS:
-        return "waits", "amber"
-    if last.acknowledged:
-        return f"writes to {last.node}", "teal"
-    refused = "NOREPLICAS" if "NOREPLICAS" in last.error or "good replicas" in last.error else ""
-    return f"refused: {refused}" if refused else "finds no master", "amber"

@@ -9,7 +9,7 @@ import { OUTCOMES } from "./signs.js";
 import { columns, joinList, tr, trc } from "./translate.js";
 
 /**
- * The frames of views/topologies/cluster.py. Recordings of the first release lack the optional keys.
+ * The frames of views/topologies/cluster.py. A stored recording may lack the optional keys.
  *
  * @typedef {[number, number, string]} Range the first slot, the last slot and their owner
  * @typedef {{name: string, state: string, role: string, master: string, slots: number, epoch: number,

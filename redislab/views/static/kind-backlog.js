@@ -15,7 +15,7 @@ import { joinSentences, tr, trc, trn } from "./translate.js";
 
 /**
  * `BacklogState` and `BacklogPosition` in views/topologies/replication.py, all in bytes. A frame also
- * has the keys of replication-model.js, except in recordings of the first release.
+ * has the keys of replication-model.js, which a stored recording may lack.
  *
  * @typedef {{name: string, offset: number, connected: boolean, cut: boolean, room: number}} Position
  * @typedef {{master: string, active: boolean, size: number, first: number, length: number, offset: number,

@@ -34,7 +34,7 @@ import { joinList, joinSentences, tr, trc, trn } from "./translate.js";
  * @property {boolean} [recovered] whether the last write succeeded
  * @property {string} [error] how the last write failed
  * @property {Record<string, number>} [masters] the keys on each master when the run ended
- * @property {string[][]} [cuts] missing in recordings of the first release, like `delays`
+ * @property {string[][]} [cuts] a stored recording may lack it, and `delays`
  * @property {[string, string, number][]} [delays]
  *
  * @typedef {{number: number, heir: string, downtime: number, failed: number, lost: number, at: number}} Result

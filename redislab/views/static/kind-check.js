@@ -3,7 +3,7 @@
 // A reader can ask for the answer instead, and a printed page always has it.
 //
 // meta: {question, choices, unit, tolerance, guess, code, answer, shown, why, outcome, run, agrees}. `run` says
-// whether the run on the page gave the same answer; recordings of older versions have neither.
+// whether the run on the page gave the same answer; a stored recording may have neither.
 // With `approximate`, the run agrees only within the tolerance.
 
 import { html } from "./dom.js";

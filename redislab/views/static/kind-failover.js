@@ -21,7 +21,7 @@ const FAILING = { writer: "write-1", since: 0, until: 0, outcome: "failed", coun
 const START_EVENT = "redislab:act";
 
 /**
- * Convert a frame of the first release: {master, nodes: [{name, up, follows}], sentinels: [{name,
+ * Convert a stored frame of the form {master, nodes: [{name, up, follows}], sentinels: [{name,
  * does}], writes, acknowledged, failed, words}.
  *
  * @param {any} state
@@ -117,7 +117,7 @@ export default {
         const state = upgrade(recorded);
         const counts = writeCounts(state);
         const verdict = !recorded.verdict ? "" : counts.lost ? "bad" : "good";
-        // A frame of the first release has no spans, but says whether the last write failed.
+        // A stored frame may have no spans, and say whether the last write failed.
         const writes = recorded.writes === false && counts.refused ? [FAILING] : spans;
         /** @type {import("./network.js").Model} */
         const model = { ...sentinelNetwork(state, writes, now, words, home), caption: recorded.words, verdict };

@@ -5,10 +5,10 @@ import { isLeading, sentinelNetwork } from "./sentinel-model.js";
 import { joinSentences, tr, trn } from "./translate.js";
 
 /**
- * The frames of views/lessons/partition_watch.py. Recordings of the first release have only `round`,
- * `cut`, `master` and `hosts`.
+ * The frames of views/lessons/partition_watch.py. A stored recording may have only `round`,
+ * `cut`, `master` and `hosts`, and then each host has a `word` and a `tone`.
  *
- * @typedef {{name: string, kind: string, word: string, tone: string}} Host
+ * @typedef {{name: string, kind: string, word?: string, tone?: string}} Host
  * @typedef {{count: number, voters: number, quorum: number, lacks: string}} Away see `away_side`
  * @typedef {import("./sentinel-model.js").State & {round: number, cut: boolean, counted?: boolean, away?: Away | null, hosts: Host[]}} State
  * @typedef {Record<string, string>} Answers by question
@@ -30,7 +30,7 @@ const CROSSING_BEND = -46; // px
 const HEADING_HEIGHT = 20; // px at the top of each side, for its name
 
 /** @type {(host: Host, master: string, home: string) => NetworkNode} For recordings that have nothing but `hosts`. */
-function hostNode({ name, kind, word, tone }, master, home) {
+function hostNode({ name, kind, word = "", tone = "" }, master, home) {
   const serverRole = word === "master" || (word === "no answer" && name === master) ? "master" : "replica";
   const role = kind === "client" ? "client" : kind === "Sentinel" ? "sentinel" : serverRole;
   const status = role === "sentinel" ? word.replace(/^.* is /, "master ") : word.replace(/^replica of .*/, "replica");
@@ -41,7 +41,7 @@ function hostNode({ name, kind, word, tone }, master, home) {
 /** @type {(state: State, name: string) => boolean} Whether a running Sentinel has nothing against the master yet. */
 function isWatching({ sentinels, hosts }, name) {
   const sentinel = sentinels?.find((each) => each.name === name);
-  if (!sentinel) return hosts.some((host) => host.name === name && host.word.endsWith(" is up")); // the first release
+  if (!sentinel) return hosts.some((host) => host.name === name && host.word?.endsWith(" is up")); // see `Host`
   return sentinel.state === "running" && !(sentinel.tilt || sentinel.failover || sentinel.s_down || sentinel.o_down);
 }
 

@@ -15,7 +15,7 @@ import { joinList, tr, trc, trn } from "./translate.js";
 
 /**
  * The frames of views/topologies/proxy.py and stack.py. The optional keys exist only in a stack, or
- * are missing from recordings of the first release.
+ * may be missing from a stored recording.
  *
  * @typedef {{name: string, state: string, clients: number, ejections: number, rate: number,
  *   connections?: number, router?: string, holds?: boolean}} Proxy

@@ -13,7 +13,7 @@ import { OUTCOMES } from "./signs.js";
 import { joinList, joinSentences, tr } from "./translate.js";
 
 /**
- * The frames of views/topologies/replication.py. Recordings of the first release lack the optional keys.
+ * The frames of views/topologies/replication.py. A stored recording may lack the optional keys.
  *
  * @typedef {{name: string, state: string, role: string, offset: number, keys?: number, follows: string,
  *   link: string, syncing?: boolean, behind: number | null, lag: number | null}} Server

@@ -13,7 +13,7 @@ import { joinSentences, tr } from "./translate.js";
 import { lostCount } from "./write-result.js";
 
 /**
- * The frames of views/topologies/sentinel.py. Recordings of the first release lack the optional keys.
+ * The frames of views/topologies/sentinel.py. A stored recording may lack the optional keys.
  *
  * @typedef {{name: string, state: string, role: string, follows: string, link: string, syncing?: boolean,
  *   keys?: number, offset?: number, behind?: number | null}} Server

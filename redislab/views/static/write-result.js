@@ -7,7 +7,7 @@ import { joinSentences } from "./translate.js";
  */
 
 /**
- * Return the count for timeline.js. A frame of an earlier release has only that of its last check.
+ * Return the count for timeline.js. A stored frame without `result` has only that of its last check.
  *
  * @param {{result?: WriteResult}} state
  * @param {{lost?: number | null, checked?: number | null}} lastCheck

@@ -335,7 +335,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
             "acknowledged": counts["acknowledged"] + counts["lost"],
             "failed": counts["failed"],
             "lost": self._audit.lost.count,
-            **self._audit.lost.to_plain(),
+            "checked": self._audit.lost.checked_at,
             "hosts": [*hosts],
             "stopped": [host for host in hosts if host not in busy],
             "moved": sum(each.moved for each in redirects),
@@ -647,7 +647,7 @@ def _cluster_fallback(recording: Recording) -> str:
     rows = node_rows(state["nodes"], ("name", "state", "role", "master", "slots", "epoch", "keys"))
     summary = ""
     if isinstance(client := state["client"], dict):
-        result: Any = state.get("result", client)  # an earlier release has no result
+        result: Any = state.get("result", client)  # a stored recording may lack the result
         counts = {name: cell_text(client[name]) for name in ("acknowledged", "failed")}
         counts["lost"] = cell_text(result.get("lost"))
         writes = (

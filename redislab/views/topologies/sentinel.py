@@ -188,7 +188,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
             "connections": _connections(self.lab.writers, snapshot.time),
             "timers": {name: list(timer) for name, timer in self._timers.items()},
             **({"emptied": emptied} if emptied else {}),
-            **self._audit.lost.to_plain(),
+            "checked": self._audit.lost.checked_at,
             "unavailable": _unavailable(snapshot),
             "obstacle": failover_obstacle(snapshot, self.lab.log_events),
             "refusal": self._refusal(),

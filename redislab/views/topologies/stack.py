@@ -193,7 +193,7 @@ class StackWatch(ProxyWatch):
             "quorum": max(each.quorum for each in now.sentinels),
             "timers": self._timers(now),
             "lost": self._audit.lost.count or 0,
-            **self._audit.lost.to_plain(),
+            "checked": self._audit.lost.checked_at,
             "refusal": self._refusal(),
             "discovery": next(filter(None, (discovery_note(e.group) for e in now.shards)), ""),
         }

@@ -6,7 +6,8 @@ from redislab import ReplicationLab, RingLab, SentinelLab, SingleLab
 from redislab.labs.caches import CacheLab
 from redislab.labs.core import registry
 from redislab.labs.replication.writer import FixedWriter
-from redislab.views.lessons.partition import QUESTIONS, PartitionView
+from redislab.views.lessons.partition import PartitionView
+from redislab.views.lessons.partition_rules import QUESTIONS
 from tests.prerequisites import needs
 
 CLOSED_ERROR_PATTERN = r"^the lab is closed; create a new one, or run its cell again$"

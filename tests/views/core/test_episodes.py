@@ -166,11 +166,11 @@ def test_an_overwritten_value_is_found_after_the_next_change(run):
 
 def test_a_fork_keeps_the_time_at_which_its_recording_found_a_loss(run):
     run.delete(1)
-    result, state = run.after(0), run.audit.lost.to_plain()
+    result, checked_at = run.after(0), run.audit.lost.checked_at
     run.audit = WriteAudit(run.lab)
-    run.audit.restore({"result": vars(result), "client": state})
+    run.audit.restore({"result": vars(result), "client": {"checked": checked_at}})
     assert run.after(1) == result
-    assert run.audit.lost.to_plain() == state
+    assert run.audit.lost.checked_at == checked_at
 
 
 @pytest.mark.parametrize(("keys", "expected"), [([], True), (["w:0"], True), (["key:0"], False)])

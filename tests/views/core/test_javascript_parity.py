@@ -9,7 +9,7 @@ import pytest
 from redislab.views.core.channel import Channel
 from redislab.views.core.display import View
 from redislab.views.core.recording import Recorder
-from redislab.views.lessons.partition import Rules, Side, expected_answers
+from redislab.views.lessons.partition_rules import Rules, Side, expected_answers
 from tests.conventions.source_files import ROOT
 
 SERVERS, SENTINELS = ["redis-1", "redis-2", "redis-3"], ["sentinel-1", "sentinel-2", "sentinel-3"]

@@ -7,7 +7,7 @@ from redislab.benchmark.results import Result, Window
 from redislab.benchmark.settings import settings_for
 from redislab.views.core.static_html import recording_html
 from redislab.views.diagrams import figures
-from redislab.views.lessons.benchmark import RunsRecorder, coarse_buckets, label_of, runs_recording
+from redislab.views.lessons.benchmark import RunsRecorder, coarse_buckets, label_of
 
 
 def make_result(clients: int = 50) -> Result:
@@ -23,7 +23,12 @@ def test_histogram_has_ten_buckets_per_decade():
 
 
 def test_runs_are_recorded_consecutively_with_their_labels():
-    recording = runs_recording([make_result(), make_result(200)])
+    runs = RunsRecorder()
+    for result in (make_result(), make_result(200)):
+        runs.begin(label_of(result.settings))
+        for window in result.windows:
+            runs.add(window)
+    recording = runs.recorder.recording
     assert [frame.time for frame in recording.frames] == [0.5, 1.0, 1.5, 2.0, 2.5, 3.0]
     last = recording.frames[-1].state
     assert (last["run"], last["requests"], last["errors"]) == (1, 12, 0)

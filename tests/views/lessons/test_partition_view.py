@@ -6,15 +6,15 @@ from redislab import SentinelLab
 from redislab.views.core.fallback import fallback_html
 from redislab.views.core.recording import Recording
 from redislab.views.core.static_html import page_html
-from redislab.views.lessons.partition import (
+from redislab.views.lessons.partition import PartitionView
+from redislab.views.lessons.partition_rules import (
     QUESTIONS,
     SIDE_CHOICES,
-    PartitionView,
-    PartitionWatch,
     Rules,
     Side,
     expected_answers,
 )
+from redislab.views.lessons.partition_watch import PartitionWatch
 from redislab.views.resume import resume_recording
 from tests.servers import WORLDS
 
