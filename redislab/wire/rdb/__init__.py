@@ -6,5 +6,5 @@ encodings, `objects.py` reads a value of any type, and `streams.py` handles stre
 reads a whole file, mostly with the loop in `fastpath.py`. `packing.py` builds the compact
 encodings, `writer.py` writes values and files, and `payload.py` handles DUMP payloads. `crc64.py`
 and `lzf.py` are the checksum and the compression, and `report.py` produces Redis's log messages
-about a file.
+about a file. `metadata.py` reads only a file's AUX fields.
 """

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 import redis
 
 from redislab.labs.core.faults.ledger import Undo
+from redislab.wire.rdb.metadata import aux_fields
 
 if TYPE_CHECKING:
     from redislab.labs.core.faults.roles import Roles
@@ -33,8 +34,6 @@ _SLOW_LOADING = {
 _EMPTY_SET = b"\x02\x44\x00" + b"-" * _EVENT_INTERVAL_BYTES + b"\x00"
 _RDB_HEADER_BYTES = len("REDIS0010")
 _RDB_END = b"\xff" + bytes(8)  # a checksum of zero isn't verified
-_RDB_FIELDS_BYTES = 512  # the auxiliary fields, which precede the keys
-_RDB_INTEGER_BYTES = {0xC0: 1, 0xC1: 2, 0xC2: 4}  # by their prefix; larger ones are text
 _LONG_PAUSE_MS = 60_000
 
 
@@ -182,12 +181,7 @@ def is_behind(snapshot: bytes, replica: Mapping[str, Any]) -> bool:
         snapshot: The RDB file. It has no offset if it was saved before any replica connected.
         replica: The replica's INFO fields.
     """
-    _, found, value = snapshot[:_RDB_FIELDS_BYTES].partition(b"\x0brepl-offset")
-    offset = 0
-    if found and (size := _RDB_INTEGER_BYTES.get(value[0])):
-        offset = int.from_bytes(value[1 : 1 + size], "little")
-    elif found:
-        offset = int(value[1 : 1 + value[0]])
+    offset = int(aux_fields(snapshot).get(b"repl-offset", 0))
     has_synced = replica.get("master_link_down_since_seconds") != -1
     return has_synced and offset < int(replica.get("master_repl_offset", 0))
 
