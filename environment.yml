@@ -14,6 +14,7 @@ dependencies:
   - redis-server=7.0.12
   - pip:
       # what the package needs
+      - chardet==7.9.0
       - fakeredis==2.42.1
       - markdown-it-py==3.0.0
       - mdit-py-plugins==0.7.0

@@ -11,6 +11,7 @@ from redislab.caching.eviction.curve import MissRatioCurve, miss_ratio_curve
 from redislab.caching.eviction.policies import belady_hits, fifo_hits
 from redislab.caching.eviction.streams import TraceError
 from redislab.caching.eviction.trace import FORMATS, Trace, read_trace
+from redislab.textfiles import encoding_name
 
 _EPILOG = """\
 A trace is MONITOR output, a key per line, a table (CSV, TSV and the like), a JSON
@@ -37,6 +38,7 @@ def main(argv: list[str]) -> int:
             header=options.header,
             op_column=options.op_column,
             count_column=options.count_column,
+            encoding=options.encoding,
             progress=lambda count: progress.show(f"reading: {count:,} requests"),
         )
         curve = miss_ratio_curve(
@@ -84,6 +86,7 @@ def _parser() -> argparse.ArgumentParser:
     )
     add("--count-column", metavar="COLUMN", help="the column with requests per row, or none")
     add("--format", choices=FORMATS, default="auto", help="the format, if detection gets it wrong")
+    add("--encoding", type=encoding_name, metavar="NAME", help="such as gbk, if the guess is wrong")
     add("--header", action=argparse.BooleanOptionalAction, help="whether row 1 names the columns")
     add("--sizes", nargs="+", type=_count, metavar="KEYS", help="the cache sizes to list")
     add("--target", type=_percentage, metavar="PERCENT", help="find the size for this hit rate")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import codecs
 import io
 import re
 from collections import Counter
@@ -13,6 +12,7 @@ from importlib import import_module
 from typing import IO, Any
 
 from redislab.i18n import tr, tr_noop
+from redislab.textfiles import WIDE_ENCODINGS, EncodingError, Text, decode
 
 REQUESTS_MAX = 50_000_000
 LINE_LENGTH_MAX = 2**24
@@ -25,9 +25,8 @@ CONTROL_SEPARATOR = re.compile(rf"{_CONTROL_CHARACTER.pattern}|[\v\f\u2028\u2029
 """An invisible character that programs put between keys or columns, such as Hive's Ctrl-A."""
 
 _HEAD_BYTES = 2**16
-_LAYERS_MAX = 3
 _KEY_BYTES_MAX = 8  # of a binary key
-_COMPRESSIONS = {
+_PACKINGS = {
     rb"\x1f\x8b\x08": "gzip",
     rb"BZh[1-9](1AY&SY|\x17rE8P\x90)": "bz2",
     rb"\xfd7zXZ\0": "xz",
@@ -57,14 +56,6 @@ _OTHER_FILES = {
     rb"\xd4\xc3\xb2\xa1|\xa1\xb2\xc3\xd4|\n\r\r\n.\0\0\0": tr_noop(
         "the file is a packet capture, not a list of keys"
     ),
-}
-# UTF-32 comes first because its BOM starts with that of UTF-16.
-_BOMS = {
-    codecs.BOM_UTF32_LE: "utf-32",
-    codecs.BOM_UTF32_BE: "utf-32",
-    codecs.BOM_UTF16_LE: "utf-16",
-    codecs.BOM_UTF16_BE: "utf-16",
-    codecs.BOM_UTF8: "utf-8-sig",
 }
 _CONTROL_SHARE_MAX = 0.01  # in text; a tenth of random bytes are control characters
 _SEPARATORS_MAX = 4  # different control characters in text; binary keys soon have them all
@@ -133,25 +124,22 @@ class Content(io.RawIOBase):
 
 
 def unpack(source: IO[bytes], stack: ExitStack) -> Content:
-    """Return what is inside any layers of compression. `stack` closes them."""
+    """Return what is inside a compressed file, a zip file or a tarball. `stack` closes them."""
     content = Content(source)
-    for layer in range(_LAYERS_MAX + 1):
-        packing = _match(_COMPRESSIONS, content.head)
-        if not packing:
-            return content
-        stream: IO[bytes] = io.BufferedReader(content)
-        with _reporting_damage(packing):
-            if packing == "zip":  # its index is at the end
-                is_seekable = layer == 0 and source.seekable()
-                stream = _open_zip(source if is_seekable else io.BytesIO(stream.read()), stack)
-            elif packing == "tar":
-                stream = _open_tar(stream, stack)
-            else:
-                stream = stack.enter_context(_decompressor(packing).open(stream))
-        content = Content(stream, packing)
-    raise TraceError(
-        tr_noop("the file has more than {limit} layers of compression"), limit=_LAYERS_MAX
-    )
+    packing = _match(_PACKINGS, content.head)
+    with _reporting_damage(packing):
+        if packing == "zip":  # its index is at the end
+            whole = source if source.seekable() else io.BytesIO(content.readall())
+            content = Content(_open_zip(whole, stack), packing)
+        elif packing not in {"", "tar"}:
+            stream = _decompressor(packing).open(io.BufferedReader(content))
+            content = Content(stack.enter_context(stream), packing)
+    if _match(_PACKINGS, content.head) == "tar":
+        with _reporting_damage("tar"):
+            content = Content(_open_tar(io.BufferedReader(content), stack), "tar")
+    if _match(_PACKINGS, content.head):
+        raise TraceError(tr_noop("the file has another archive inside. Unpack it first"))
+    return content
 
 
 def refuse_other_files(head: bytes) -> None:
@@ -160,25 +148,34 @@ def refuse_other_files(head: bytes) -> None:
         raise TraceError(cause)
 
 
-def detect_encoding(head: bytes) -> str | None:
-    """Return the encoding of a file that starts with these bytes, or None if it isn't text."""
-    for bom, encoding in _BOMS.items():
-        if head.startswith(bom):
-            return encoding
+def decode_head(head: bytes, encoding: str | None) -> Text | None:
+    """Decode the beginning of a file. Return None if only its bytes can serve as keys."""
+    try:
+        text = decode(head, encoding, errors="replace", final=False)
+    except EncodingError:
+        return None
+    if encoding and text.encoding == "utf-8":  # the rest of the file may not be ASCII
+        return Text(head.decode(encoding, "replace"), encoding, is_certain=head.isascii())
+    if not encoding and text.encoding in WIDE_ENCODINGS:
+        # Small binary keys look like UTF-32, and digits between NULs like UTF-16.
+        content = _without_holes(text.content)
+        is_divided = re.search(rf"[\r\n]|{CONTROL_SEPARATOR.pattern}", content)
+        visible = _CONTROL_CHARACTER.sub("", content).encode("ascii", "ignore")
+        if not (is_divided and 2 * len(visible) > len(content) and _has_only_separators(content)):
+            return None
+    return text
+
+
+def is_text(head: bytes, text: Text | None) -> bool:
+    """Return whether a file with this beginning, as `decode_head` read it, isn't binary."""
+    if text and text.encoding.startswith(("utf-8-sig", "utf-16", "utf-32")):
+        return True
     narrow = _without_holes(head.decode("latin-1"))
     if len(_CONTROL_CHARACTER.findall(narrow)) <= max(1, _CONTROL_SHARE_MAX * len(narrow)):
-        return _narrow_encoding(head)
-    for encoding in ("utf-32-le", "utf-32-be", "utf-16-le", "utf-16-be"):
-        text = _without_holes(head.decode(encoding, "replace"))
-        visible = _CONTROL_CHARACTER.sub("", text)
-        is_mostly_ascii = 2 * len(visible.encode("ascii", "ignore")) > len(text)
-        is_divided = "\n" in text or "\r" in text or CONTROL_SEPARATOR.search(text)
-        if is_mostly_ascii and is_divided and _has_only_separators(text):
-            return encoding
-    encoding = _narrow_encoding(head)
+        return True
     is_mostly_ascii = len(narrow.encode("ascii", "ignore")) > _ASCII_SHARE_MIN * len(narrow)
-    is_readable = encoding == "utf-8" or is_mostly_ascii
-    return encoding if is_readable and _has_only_separators(narrow) else None
+    is_readable = is_mostly_ascii or (text is not None and text.is_certain)
+    return is_readable and _has_only_separators(narrow)
 
 
 def read_lines(content: Content, encoding: str) -> Iterator[str]:
@@ -189,7 +186,7 @@ def read_lines(content: Content, encoding: str) -> Iterator[str]:
     is_wide = encoding.startswith(("utf-16", "utf-32"))
     errors = "replace" if is_wide else "surrogateescape"
     text = io.TextIOWrapper(io.BufferedReader(content, _HEAD_BYTES), encoding, errors)
-    end = _line_end_substitute(content.head.decode(encoding, "replace"), encoding)
+    end = _line_end_substitute(content.head.decode(encoding, "replace"))
     lines = _split_at(text, end) if end else iter(partial(text.readline, LINE_LENGTH_MAX + 1), "")
     for number, line in enumerate(lines, 1):
         if len(line) > LINE_LENGTH_MAX:
@@ -211,14 +208,6 @@ def excerpt(text: str, length: int = 40) -> str:
     return f'"{shown}..."' if len(text) > length else f'"{shown}"'
 
 
-def _narrow_encoding(head: bytes) -> str:
-    try:
-        codecs.getincrementaldecoder("utf-8")().decode(head)
-    except UnicodeDecodeError:
-        return "latin-1"  # any other 8-bit encoding keeps different keys apart just as well
-    return "utf-8"
-
-
 def _has_only_separators(text: str) -> bool:
     """Return whether the control characters look like separators, not like bytes of numbers."""
     runs = re.findall(r"\0+", text)
@@ -226,15 +215,13 @@ def _has_only_separators(text: str) -> bool:
     return not is_padded and len(set(_CONTROL_CHARACTER.findall(text))) <= _SEPARATORS_MAX
 
 
-def _line_end_substitute(head: str, encoding: str) -> str:
+def _line_end_substitute(head: str) -> str:
     """Return the character that ends each request if the text has no line ends, or else ""."""
     head = head.rstrip("\r\n\x1a")
     has_hole = "\0" * _KEY_BYTES_MAX in head  # `read_lines` reports that as damage
     if "\n" in head or "\r" in head or has_hole:
         return ""
     counts = Counter(_LINE_END_SUBSTITUTE.findall(head))
-    if encoding == "latin-1":  # it stands for any 8-bit encoding, where this may be a letter
-        del counts["\x85"]
     # NUL and the ASCII record separator are made for this. Otherwise, rows are rarer than columns.
     return min(counts, key=lambda char: (char not in "\0\x1e", counts[char]), default="")
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import io
 import os
 from array import array
@@ -17,6 +18,7 @@ from redislab.caching.eviction import binary, monitor, streams, tables
 from redislab.caching.eviction.columns import Column, Columns
 from redislab.caching.eviction.streams import REQUESTS_MAX, Content, TraceError
 from redislab.i18n import join_list, join_sentences, tr, tr_noop
+from redislab.textfiles import Text
 
 FORMATS = ("auto", "monitor", "lines", "table", "json", *binary.DESCRIPTIONS)
 DISTINCT_KEYS_MAX = 10_000_000
@@ -77,14 +79,15 @@ def read_trace(
     progress: Callable[[int], object] | None = None,
     op_column: str | int | None = None,
     count_column: str | int | None = None,
+    encoding: str | None = None,
 ) -> Trace:
     """Read a trace file. Print the result to see how the file was understood.
 
     The file may hold MONITOR output, a key per line, a table (with commas, tabs, semicolons, bars
     or spaces), a JSON object per line, binary 32-bit or 64-bit keys of either byte order, or
-    libCacheSim's oracleGeneral records. Text may be UTF-8, UTF-16, UTF-32 or an 8-bit encoding such
-    as Latin-1. The file may be packed with gzip, bz2, xz, zip, tar or zstd, which before Python
-    3.14 needs the `backports.zstd` package.
+    libCacheSim's oracleGeneral records. If text isn't UTF-8, its encoding is guessed, and a note
+    says so. The file may be packed with gzip, bz2, xz, zip, tar or zstd, which before Python 3.14
+    needs the `backports.zstd` package. Only a tarball may be inside another of these.
     A control character, such as NUL or Hive's Ctrl-A, may replace the line ends, and any but NUL
     may separate columns.
 
@@ -105,14 +108,17 @@ def read_trace(
             counts every row. "is_write=0" also says which values are reads.
         count_column: The column with the number of requests that a row stands for. None detects
             it, and "none" counts each row once.
+        encoding: The text's encoding, such as "gbk", if it has no byte-order mark. None guesses it.
 
     Raises:
         TraceError: The content can't be read, is ambiguous, or exceeds a limit.
         OSError: The file can't be opened.
+        LookupError: There is no such encoding.
     """
     if format not in FORMATS:
         cause = tr_noop("unknown format {format!r}; choose one of {formats}")
         raise TraceError(cause, format=format, formats=", ".join(FORMATS))
+    encoding = encoding and codecs.lookup(encoding).name
     columns = Columns(*map(_parse_column, (column, op_column, count_column)))
     if isinstance(file, io.TextIOBase):
         raise TypeError('the file must be open for reading bytes: use open(path, "rb")')
@@ -122,8 +128,9 @@ def read_trace(
         on_batch = _size_check(file, progress)
         content = streams.unpack(file, stack)
         notes: list[str] = []
-        kind = _detect_binary(content, notes) if format == "auto" else format
-        description, keys = _find_keys(content, kind, columns, header, notes)
+        text = streams.decode_head(content.head, encoding)
+        kind = _detect_binary(content, text, notes) if format == "auto" else format
+        description, keys = _find_keys(content, text, kind, columns, header, notes)
         first = list(islice(keys, _EXAMPLES))
         numbers, distinct = _number_keys(chain(first, keys), on_batch)
     if not numbers and notes:
@@ -153,6 +160,7 @@ def parse_trace(
     header: bool | None = None,
     op_column: str | int | None = None,
     count_column: str | int | None = None,
+    encoding: str | None = None,
 ) -> Trace:
     """Read a trace from text or from the bytes of a file. The options are those of `read_trace`."""
     content = data.encode(errors="surrogatepass") if isinstance(data, str) else data
@@ -163,6 +171,7 @@ def parse_trace(
         header=header,
         op_column=op_column,
         count_column=count_column,
+        encoding=None if isinstance(data, str) else encoding,
     )
 
 
@@ -194,24 +203,32 @@ def _size_check(file: IO[bytes], progress: Callable[[int], object] | None) -> Ca
     return check
 
 
-def _detect_binary(content: Content, notes: list[str]) -> str:
+def _detect_binary(content: Content, text: Text | None, notes: list[str]) -> str:
     """Return the format of a binary file, or "auto" for text."""
     streams.refuse_other_files(content.head)
     if binary.is_oracle_general(content.head):
         return binary.ORACLE_GENERAL
-    if streams.detect_encoding(content.head) is not None:
+    if streams.is_text(content.head, text):
         return "auto"
     notes.append(tr("The width of the keys is a guess; --format binary32 or binary64 sets it."))
     return binary.detect_key_format(content.head)
 
 
 def _find_keys(
-    content: Content, kind: str, columns: Columns, header: bool | None, notes: list[str]
+    content: Content,
+    text: Text | None,
+    kind: str,
+    columns: Columns,
+    header: bool | None,
+    notes: list[str],
 ) -> tuple[str, Iterator[str | int]]:
     """Return a description of the format, and the keys. Reading them may add to `notes`."""
     if kind in binary.DESCRIPTIONS:
         return tr(binary.DESCRIPTIONS[kind]), binary.binary_keys(content, kind)
-    rest = streams.read_lines(content, streams.detect_encoding(content.head) or "latin-1")
+    if text and text.note:
+        notes.append(text.note)
+    # Keys are byte strings, and `read_lines` keeps bytes apart that it can't decode.
+    rest = streams.read_lines(content, text.encoding if text else "utf-8")
     sample = list(islice(rest, _SAMPLE_LINES))
     lines = chain(sample, rest)
     if kind == "monitor" or (kind == "auto" and monitor.is_monitor_output(sample)):

@@ -18,6 +18,7 @@ from redislab.sheets.submissions.archives import DEPTH_MAX, DOWNLOAD_MAX, UPLOAD
 from redislab.sheets.submissions.matching import VERSIONS_MAX
 from redislab.sheets.submissions.overrides import COLUMNS, DEFAULT_FILE, NO_STUDENT
 from redislab.sheets.submissions.submission import BYTES_MAX
+from redislab.textfiles import encoding_name
 
 _DESCRIPTION = """\
 Make exercise sheets with different numbers for every student, and grade them.
@@ -119,6 +120,7 @@ def _add_make_arguments(parser: argparse.ArgumentParser) -> None:
     recipients.add_argument("--students", type=paths.expand, metavar="FILE", help="the class list")
     recipients.add_argument("--student", metavar="ID", help="a single student")
     _add_column_arguments(parser)
+    _add_encoding_argument(parser)
     _add_key_argument(parser)
     add("--edition", type=int, metavar="N", help="the sheet's edition (default: the newest)")
     _add_language_argument(parser)
@@ -144,6 +146,7 @@ def _add_grade_arguments(parser: argparse.ArgumentParser) -> None:
     )
     add("--students", type=paths.expand, metavar="FILE", help="the class list")
     _add_column_arguments(parser)
+    _add_encoding_argument(parser)
     _add_key_argument(parser)
     add("--sheet", help="grade only this sheet (default: every sheet that was handed in)")
     add(
@@ -216,6 +219,15 @@ def _add_column_arguments(parser: argparse.ArgumentParser) -> None:
             metavar="COLUMN",
             help=f"the heading or number of the column with the {content} (default: detected)",
         )
+
+
+def _add_encoding_argument(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--encoding",
+        type=encoding_name,
+        metavar="NAME",
+        help="the encoding of the files that aren't UTF-8, such as gbk (default: guessed)",
+    )
 
 
 def _add_language_argument(parser: argparse.ArgumentParser) -> None:

@@ -42,8 +42,10 @@ def grade_class(options: argparse.Namespace) -> int:
     overrides = None
     if options.overrides or overrides_file.exists():
         privacy.keep_private([overrides_file])
-        overrides = Overrides(overrides_file, students)
+        overrides = Overrides(overrides_file, students, options.encoding)
         print_line(f"Overrides: {plural(len(overrides.rows), 'row')} in {overrides_file}")
+        if overrides.note:
+            print_line(f"  {overrides.note}")
 
     if options.feedback is None and (table := options.out or options.gradebook):
         options.feedback = table.parent / "feedback"
@@ -61,7 +63,10 @@ def grade_class(options: argparse.Namespace) -> int:
         edition=options.edition,
         overrides=overrides,
         ignore=[*own_files, options.folder / privacy.IGNORE_FILE],
+        encoding=options.encoding,
     )
+    for name, note in batch.encoding_notes.items():
+        print_line(f"{name}: {note}")
     privacy.keep_submissions_private(options.folder, [task.name for task in batch.tasks])
     if batch.error:
         raise ValueError(batch.error)

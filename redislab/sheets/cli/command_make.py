@@ -42,7 +42,10 @@ def roster_of(options: argparse.Namespace) -> Roster | None:
         return None
     keep_private([options.students])
     roster = read_roster(
-        options.students, id_column=options.id_column, name_column=options.name_column
+        options.students,
+        id_column=options.id_column,
+        name_column=options.name_column,
+        encoding=options.encoding,
     )
     print_line(roster.describe())
     return roster

@@ -20,12 +20,12 @@ from redislab.sheets.roster.table import (
     FILE_BYTES_MAX,
     ClassListError,
     Row,
-    decode,
     separator_in,
     text_rows,
 )
 from redislab.sheets.roster.workbook import UNCALCULATED, worksheets
 from redislab.sheets.seeds import normalize_id, without_float_suffix
+from redislab.textfiles import EncodingError, Text, decode
 
 __all__ = [
     "ClassListError",
@@ -33,7 +33,6 @@ __all__ = [
     "Student",
     "read_class",
     "read_roster",
-    "separator_of",
     "students_in",
 ]
 
@@ -41,6 +40,7 @@ _ZIP_SIGNATURE = b"PK\x03\x04"
 _EMPTY_CELL_MARKERS = frozenset({"", "-", "--", "\u2013", "\u2014", "?", "n/a"})
 _CODE_FENCE = re.compile(r"(`{3,}|~{3,}) ?\w*")  # around a list that was copied from Markdown
 _SPREADSHEET_ERROR = re.compile(r"#(N/A|NAME\?|[A-Z/0]+!)")
+_NOT_A_TABLE = "it is not a table: export the class list as CSV or .xlsx"
 _LOST_CHARACTERS = (
     "Excel's plain CSV format writes ? for characters that it can't store, such as Chinese ones."
     ' Save the original list again as "CSV UTF-8" or .xlsx'
@@ -104,7 +104,11 @@ class Roster:
 
 
 def read_roster(
-    path: Path, *, id_column: str | None = None, name_column: str | None = None
+    path: Path,
+    *,
+    id_column: str | None = None,
+    name_column: str | None = None,
+    encoding: str | None = None,
 ) -> Roster:
     """Read a class list from delimited text or an .xlsx workbook.
 
@@ -112,6 +116,7 @@ def read_roster(
         path: The file to read.
         id_column: The heading of the ID column, or its number from 1.
         name_column: The same for the names; separate several columns with commas.
+        encoding: The encoding of a file that isn't UTF-8; None guesses it.
 
     Raises:
         ClassListError: The file is not a class list, or two rows have the same student.
@@ -129,10 +134,8 @@ def read_roster(
     try:
         if data.startswith(_ZIP_SIGNATURE):
             return _from_workbook(data, id_column, name_column)
-        text = _text_of(data)
-        roster = _from_rows(text_rows(text), id_column, name_column)
-        return replace(roster, separator=separator_in(text))
-    except ClassListError as problem:
+        return _from_text(_text_of(data, encoding), id_column, name_column)
+    except (ClassListError, EncodingError) as problem:
         raise ClassListError(f"{path}: {problem}") from None
 
 
@@ -150,37 +153,38 @@ def students_in(text: str) -> list[Student]:
     return _from_rows(text_rows(text), None, None).students
 
 
-def separator_of(path: Path) -> str:
-    """Return the cell separator of a class list, which the instructor's spreadsheet expects too.
-
-    Raises:
-        OSError: The file cannot be read.
-    """
-    data = _read_capped(path)
-    return "," if data.startswith(_ZIP_SIGNATURE) else separator_in(decode(data))
-
-
 def _read_capped(path: Path) -> bytes:
     """Read a file up to one byte past the size limit, so that an excess can be detected."""
     with path.open("rb") as file:
         return file.read(FILE_BYTES_MAX + 1)
 
 
-def _text_of(data: bytes) -> str:
+def _text_of(data: bytes, encoding: str | None) -> Text:
     """Decode a class list; raise ClassListError if it is a binary, HTML or PDF file."""
     if data.startswith(b"\xd0\xcf\x11\xe0"):
         raise ClassListError(
             "it is a binary .xls workbook, or has a password: save it as CSV or as .xlsx without"
             " a password"
         )
-    text = decode(data)
-    if re.match(r"\s*<(\?xml|!doctype|html|table|meta|head)", text[:1000], re.IGNORECASE):
+    if data.startswith((b"%PDF", b"{\\rtf")):
+        raise ClassListError(_NOT_A_TABLE)
+    text = decode(data, encoding, is_table=True)
+    if re.match(r"\s*<(\?xml|!doctype|html|table|meta|head)", text.content[:1000], re.IGNORECASE):
         raise ClassListError(
             "it is a web page or XML: open it in your spreadsheet program and save it as CSV"
         )
-    if text.startswith(("%PDF", "{\\rtf")) or len(re.findall(r"[\x01-\x08]", text[:2000])) > 3:
-        raise ClassListError("it is not a table: export the class list as CSV or .xlsx")
+    if len(re.findall(r"[\x01-\x08]", text.content[:2000])) > 3:
+        raise ClassListError(_NOT_A_TABLE)
     return text
+
+
+def _from_text(text: Text, id_column: str | None, name_column: str | None) -> Roster:
+    notes = [text.note] if text.note else []
+    try:
+        roster = _from_rows(text_rows(text.content), id_column, name_column)
+    except ClassListError as problem:  # a wrong encoding hides the headings
+        raise ClassListError("\n  ".join([str(problem), *notes])) from None
+    return replace(roster, remarks=(*notes, *roster.remarks), separator=separator_in(text.content))
 
 
 def _from_workbook(data: bytes, id_column: str | None, name_column: str | None) -> Roster:

@@ -1,4 +1,4 @@
-"""Decode a student roster's CSV text into rows of cells, whatever its encoding and separator.
+"""Split a student roster's CSV text into rows of cells, whatever its separator.
 
 Every cell stays text, so student numbers keep their leading zeros.
 """
@@ -14,7 +14,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from itertools import islice
 
-from redislab.sheets.roster.headings import is_known, normalize_heading
+from redislab.sheets.roster.headings import is_known
 
 FILE_BYTES_MAX = 10_000_000
 ROWS_MAX = 20_000
@@ -83,26 +83,6 @@ def separator_in(text: str) -> str:
         return max(sum(map(is_known, row[:50])) for row in rows), count, width
 
     return max(",;\t|", key=delimiter_score)
-
-
-def decode(data: bytes) -> str:
-    """Decode a file with the first encoding that makes sense of all of it."""
-    if data.startswith((b"\xff\xfe", b"\xfe\xff")):
-        return data.decode("utf-16", "replace")
-    if data[1:2] == b"\0" or data[:1] == b"\0":
-        return data.decode("utf-16-le" if data[1:2] == b"\0" else "utf-16-be", "replace")
-    with suppress(UnicodeDecodeError):
-        return data.decode("utf-8-sig")
-    # The right one makes words of the headings; without any, Western Europe is the best guess.
-    for encoding in ("gb18030", "big5", "shift_jis", "euc_kr", "cp1251"):
-        with suppress(UnicodeDecodeError):
-            text = data.decode(encoding)
-            cells = re.split(r'[,;\t|\r\n"]', text[:2000])
-            if any(
-                is_known(cell) and not re.search("[a-z]", normalize_heading(cell)) for cell in cells
-            ):
-                return text
-    return data.decode("cp1252", "replace")
 
 
 def _sep_declaration(text: str) -> re.Match[str] | None:

@@ -15,6 +15,7 @@ import zipfile
 import zlib
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path, PurePosixPath
 
@@ -26,6 +27,7 @@ from redislab.sheets.submissions.submission import (
     read,
 )
 from redislab.sheets.submissions.uploaders import uploader_in
+from redislab.textfiles import EncodingError, decode
 
 PathParts = tuple[str, ...]
 
@@ -88,6 +90,7 @@ def collect(
     source: Path,
     names_student: Callable[[PathParts], bool] = lambda _: False,
     ignore: Collection[Path] = (),
+    encoding: str | None = None,
 ) -> list[File]:
     """Return every file in `source`, sorted by name. Names are unique.
 
@@ -96,12 +99,15 @@ def collect(
         names_student: Returns whether a path names a student. Used to pick the code page of
             non-UTF-8 names.
         ignore: The instructor's own files and folders, which are not submissions.
+        encoding: The encoding of the files and names that aren't UTF-8; None guesses it.
 
     Raises:
         ValueError: `source` is a zip file that cannot be read.
     """
     with tempfile.TemporaryDirectory(prefix="redislab-unzip-") as scratch:
-        reader = _Reader(Path(scratch), names_student, {each.resolve() for each in ignore})
+        reader = _Reader(
+            Path(scratch), names_student, {each.resolve() for each in ignore}, encoding
+        )
         if source.is_dir():
             found = list(reader.read_folder(source, ()))
         elif _is_zip(source, source.name):
@@ -152,6 +158,7 @@ class _Reader:
     scratch: Path
     names_student: Callable[[PathParts], bool]
     ignore: set[Path]
+    encoding: str | None
 
     def read_folder(self, path: Path, parts: PathParts) -> Iterator[File]:
         try:
@@ -183,7 +190,7 @@ class _Reader:
         try:
             if _is_zip(path, parts[-1]):
                 return self.read_archive(path, parts, depth + 1, budget)
-            work = replace(read(path), path=Path(*parts))
+            work = replace(read(path, self.encoding), path=Path(*parts))
             return [File(parts, work, solutions=b'"edition_for"' in path.read_bytes())]
         except _OverQuotaError:
             raise
@@ -252,25 +259,15 @@ class _Reader:
         return found
 
     def decode_path(self, raw: bytes) -> PathParts:
-        """Decode and split a path."""
-        try:
-            return _split(raw.decode("utf-8"))
-        except UnicodeDecodeError:
-            pages = ("gb18030", *_CODE_PAGES) if _looks_chinese(raw) else _CODE_PAGES
-            guesses = [_split(raw.decode(each, "replace")) for each in pages]
-            return next(filter(self.names_student, guesses), guesses[0])
-
-
-def _looks_chinese(raw: bytes) -> bool:
-    """Whether a name is valid GBK, and at least half of its characters are common ones.
-
-    Both bytes of a common character are above 0xA0, which is rare for accented Latin letters.
-    """
-    try:
-        wide = [each for each in raw.decode("gbk") if not each.isascii()]
-    except UnicodeDecodeError:
-        return False
-    return 2 * sum(bool(each.encode("gb2312", "ignore")) for each in wide) >= len(wide)
+        """Decode and split a path. It is too short for a good guess, so a student's name wins."""
+        pages: tuple[str, ...] = _CODE_PAGES
+        with suppress(EncodingError):
+            text = decode(raw, self.encoding, errors="replace", among=pages)
+            if text.is_certain:
+                return _split(text.content)
+            pages = (text.encoding, *pages)
+        readings = [_split(raw.decode(each, "replace")) for each in pages]
+        return next(filter(self.names_student, readings), readings[0])
 
 
 def _split(name: str) -> PathParts:

@@ -45,6 +45,7 @@ def match_submissions(
     edition: int | None = None,
     overrides: Overrides | None = None,
     ignore: Collection[Path] = (),
+    encoding: str | None = None,
 ) -> SubmissionBatch:
     """Collect the submitted files and match them to students.
 
@@ -57,13 +58,14 @@ def match_submissions(
         edition: The edition to grade every notebook as; None trusts the notebooks.
         overrides: The instructor's overrides, which may assign files to students.
         ignore: The instructor's own files and folders.
+        encoding: The encoding of the files that aren't UTF-8; None guesses it.
 
     Raises:
         ValueError: The zip file cannot be read, there is no such sheet or edition, or an override
             does not name exactly one file.
     """
     directory = Directory(students, platform)
-    files = collect(folder, directory.names_student, ignore)
+    files = collect(folder, directory.names_student, ignore, encoding)
     senders = directory.senders([file.parts for file in files], folder.resolve().name)
     if not students:
         ids = sorted({file.work.student for file in files if file.work and file.work.student})
@@ -79,6 +81,11 @@ def match_submissions(
     for file, sender in zip(files, senders, strict=True):
         matcher.add(file, sender, assigned)
     batch = matcher.finish(sheets)
+    batch.encoding_notes = {
+        file.name: file.work.encoding_note
+        for file in files
+        if file.work and file.work.encoding_note
+    }
     root = folder if folder.is_dir() else folder.parent
     batch.tasks = [replace(t, work=replace(t.work, path=root / t.name)) for t in batch.tasks]
     return batch

@@ -22,11 +22,12 @@ from redislab.i18n import tr, tr_noop, use_language
 from redislab.sheets.catalog import find_sheet
 from redislab.sheets.questions import Question
 from redislab.sheets.roster.classlist import Student
-from redislab.sheets.roster.table import decode
+from redislab.sheets.roster.table import separator_in
 from redislab.sheets.seeds import normalize_id
 from redislab.sheets.submissions.archives import File, PathParts
 from redislab.sheets.submissions.records import Grade, Mark, SubmissionBatch
 from redislab.sheets.submissions.uploaders import Directory
+from redislab.textfiles import EncodingError, decode
 
 DEFAULT_FILE = "overrides.csv"
 COLUMNS = ("student", "sheet", "question", "points", "file", "reason")
@@ -64,17 +65,28 @@ class Overrides:
     Args:
         path: The CSV file.
         students: The class; empty if there is no class list.
+        encoding: The encoding of a file that isn't UTF-8; None guesses it.
+
+    Attributes:
+        note: Which encoding was taken, or "" if it is certain.
 
     Raises:
         OverridesError: The file has bad rows.
     """
 
-    def __init__(self, path: Path, students: Sequence[Student] = ()) -> None:
+    def __init__(
+        self, path: Path, students: Sequence[Student] = (), encoding: str | None = None
+    ) -> None:
+        try:
+            text = decode(path.read_bytes(), encoding, is_table=True)
+        except EncodingError as problem:
+            raise OverridesError(f"{path}: {problem}") from None
         self.path = path
+        self.note = text.note
         self.rows: list[Override] = []
         directory = Directory(students) if students else None
         problems = []
-        for number, cells in _rows(path):
+        for number, cells in _rows(path, text.content):
             try:
                 self.rows.append(_parse(number, cells, directory))
             except ValueError as problem:
@@ -181,17 +193,17 @@ class Overrides:
         """Raise OverridesError listing the (row number, problem) pairs, if there are any."""
         lines = "".join(f"\n  row {number}: {text}" for number, text in problems)
         if lines:
+            lines += self.note and f"\n  {self.note}"
             raise OverridesError(f"nothing was graded, because {self.path} has bad rows:{lines}")
 
 
-def _rows(path: Path) -> list[tuple[int, dict[str, str]]]:
+def _rows(path: Path, text: str) -> list[tuple[int, dict[str, str]]]:
     """Return each row with its number in a spreadsheet. Surplus cells are under the key ""."""
-    text = decode(path.read_bytes())
     if not text.strip():
         return []
     text = re.sub(r'\A"?sep=.*\n', "", text)
     heading = text.strip().splitlines()[0] if text.strip() else ""
-    reader = csv.reader(io.StringIO(text, newline=""), delimiter=max(",;\t", key=heading.count))
+    reader = csv.reader(io.StringIO(text, newline=""), delimiter=separator_in(heading))
     try:
         rows = [(n, [*map(_clean, row)]) for n, row in enumerate(reader, 1) if "".join(row).strip()]
     except csv.Error as error:

@@ -161,6 +161,7 @@ class SubmissionBatch:
         unmatched: The files that the instructor must assign to a student.
         editions: The most common edition of each graded sheet.
         error: The reason why nothing should be graded, such as a wrong key, or "".
+        encoding_notes: Which encoding was taken, for each sheet where it isn't certain.
     """
 
     tasks: list[Task] = field(default_factory=list)
@@ -170,3 +171,4 @@ class SubmissionBatch:
     unmatched: list[str] = field(default_factory=list)
     editions: dict[str, int] = field(default_factory=dict)
     error: str = ""
+    encoding_notes: dict[str, str] = field(default_factory=dict)

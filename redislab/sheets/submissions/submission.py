@@ -16,6 +16,7 @@ from typing import Any
 
 from redislab.i18n import ENGLISH
 from redislab.sheets.handout.notebooks import question_of, text_of
+from redislab.textfiles import EncodingError, decode
 
 EXTENSIONS = (".ipynb", ".py", ".txt", ".json")
 """The file extensions to read. Some browsers and platforms change a notebook's extension."""
@@ -44,6 +45,7 @@ class Submission:
         sections: The number of the question whose heading it follows, and the text, of each cell.
         language: The language that the notebook names.
         fingerprints: The checksums of the cells that a translated sheet was handed out with.
+        encoding_note: Which encoding was taken, or "" if it is certain.
     """
 
     path: Path
@@ -57,10 +59,11 @@ class Submission:
     sections: tuple[tuple[int, str], ...] = ()
     language: str = ENGLISH
     fingerprints: frozenset[str] = frozenset()
+    encoding_note: str = ""
 
 
-def read(path: Path) -> Submission:
-    """Read a submitted file.
+def read(path: Path, encoding: str | None = None) -> Submission:
+    """Read a submitted file. If it isn't UTF-8, `encoding` takes the place of a guess.
 
     Raises:
         UnreadableError: The file is not the notebook of a sheet.
@@ -68,9 +71,15 @@ def read(path: Path) -> Submission:
     try:
         if path.stat().st_size > BYTES_MAX:
             raise UnreadableError(f"it is larger than {BYTES_MAX // 1_000_000} MB")
-        text = decode_text(path.read_bytes())
+        # A stray byte in a comment must not cost a student the grade.
+        decoded = decode(path.read_bytes(), encoding, errors="replace")
     except OSError as failure:
         raise UnreadableError(f"it cannot be read: {failure.strerror}") from failure
+    except EncodingError as failure:
+        raise UnreadableError(str(failure)) from failure
+    text = decoded.content.replace("\r\n", "\n")
+    if not text.strip():
+        raise UnreadableError("it is empty")
     notebook: Any = None
     code: list[dict[str, Any]] = []
     prose: list[str] = []
@@ -97,21 +106,8 @@ def read(path: Path) -> Submission:
         sections=tuple(_sections(notebook)) if notebook else (),
         language=str(header.get("language", ENGLISH)),
         fingerprints=frozenset(str(header.get("fingerprints", "")).split()),
+        encoding_note=decoded.note,
     )
-
-
-def decode_text(data: bytes) -> str:
-    """Decode a file as UTF-16, UTF-8 or Windows-1252."""
-    if not data.strip():
-        raise UnreadableError("it is empty")
-    for mark, encoding in ((b"\xff\xfe", "utf-16"), (b"\xfe\xff", "utf-16")):
-        if data.startswith(mark):
-            return data.decode(encoding, "replace")
-    try:
-        text = data.decode("utf-8-sig")
-    except UnicodeDecodeError:
-        text = data.decode("cp1252", "replace")
-    return text.replace("\r\n", "\n")
 
 
 def _parse_json(text: str) -> dict[str, Any]:

@@ -83,7 +83,7 @@ PACKERS = {
     "zstd": zstd.compress,
     "zip": zipped,
     "tar.gz": tarred,
-    "zip in gzip": lambda data: gzip.compress(zipped(data)),
+    "tar.zst": lambda data: zstd.compress(gzip.decompress(tarred(data))),
 }
 
 
@@ -105,9 +105,13 @@ def test_every_control_character_can_separate_keys_or_columns(encoding):
     texts += [(table(each), None) for each in CONTROLS[1:]]
     texts += [(table(each, header=False), 2) for each in CONTROLS[1:]]
     texts += [(table("\x1f").replace("\n", end), None) for end in "\0\x1e\x1d\f"]
-    texts += [("\0".join(str(number * step) for number in NUMBERS), None) for step in (1, 7, 99)]
     for text, column in texts:
         assert list(parse_trace(text.encode(encoding), column=column)) == NUMBERS, text
+    # Without a byte-order mark, digits between NULs in UTF-16 are as good as binary keys.
+    named = encoding if encoding.startswith("utf-16-") else None
+    for step in (1, 7, 99):
+        text = "\0".join(str(number * step) for number in NUMBERS)
+        assert list(parse_trace(text.encode(encoding), encoding=named)) == NUMBERS, text
 
 
 def test_nul_separated_keys_are_read_across_blocks():
@@ -208,7 +212,8 @@ GET = f'{STAMP} [0 lua] "GET" "a"\n'
         (b"REDIS0010\xfa\x09redis-ver", "RDB snapshot"),
         (zipped(b"a", b"b"), "must hold one file, but has 2"),
         (tarred(b"a", b"b"), 'also has "trace-1"'),
-        (gzip.compress(gzip.compress(tarred(b"a"))), "layers of compression"),
+        (gzip.compress(zipped(b"a")), "another archive inside"),
+        (zipped(gzip.compress(b"a")), "another archive inside"),
     ],
     ids=lambda each: each[:30] if isinstance(each, str) else "bytes",
 )

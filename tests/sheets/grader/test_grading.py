@@ -126,7 +126,7 @@ def test_notebooks_saved_by_other_programs_are_read(tmp_path, save):
         (b"", "empty"),
         (b'{"cells": [{"cell_ty', "truncated"),
         (b'{"cells": 5}', "not an exercise sheet"),
-        (b"\x00\xff\xfe\x01", "not an exercise sheet"),
+        (b"\x00\xff\xfe\x01", "not text in a known encoding"),
     ],
 )
 def test_unreadable_file_is_rejected_with_a_reason(tmp_path, data, reason):

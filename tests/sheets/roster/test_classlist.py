@@ -2,7 +2,7 @@
 
 import pytest
 
-from redislab.sheets.roster.classlist import ClassListError, read_class, separator_of
+from redislab.sheets.roster.classlist import ClassListError, read_class, read_roster
 from redislab.sheets.seeds import normalize_id, seed_of
 
 GERMAN_LIST = (
@@ -53,7 +53,7 @@ def test_invalid_class_list_error_names_the_row_and_the_cause(tmp_path, text, re
 def test_class_list_separator_is_detected(tmp_path):
     path = tmp_path / "class.csv"
     path.write_text(GERMAN_LIST, encoding="cp1252")
-    assert separator_of(path) == ";"
+    assert read_roster(path).separator == ";"
 
 
 def test_seed_depends_on_student_sheet_and_key():

@@ -8,7 +8,7 @@ import openpyxl
 import pytest
 
 from redislab.sheets.grader.gradebook import export
-from redislab.sheets.roster.classlist import ClassListError, read_roster, separator_of
+from redislab.sheets.roster.classlist import ClassListError, read_roster
 
 
 def make_workbook(*rows):
@@ -142,4 +142,4 @@ def test_a_moodle_workbook_is_exported_as_csv(tmp_path):
     path = saved(tmp_path, make_workbook(headings, ["Ida", "Lund", "ida@example.edu", 2.5]))
     data = export(read_roster(path), "Sheet 3", 25, {"ida@example.edu": 20}).data
     assert data.decode().splitlines() == [",".join(headings), "Ida,Lund,ida@example.edu,20"]
-    assert separator_of(path) == ","
+    assert read_roster(path).separator == ","
