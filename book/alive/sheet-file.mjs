@@ -75,11 +75,16 @@ export async function readSheet(file) {
   const content = await file.arrayBuffer().catch(() => {
     throw new FileError(trNoop("{file} could not be read. It may be a folder."), WANTED);
   });
-  const text = decode(new Uint8Array(content)).trim();
+  const text = new TextDecoder().decode(content).trim();
   if (!text) throw new FileError(trNoop("{file} is empty."), DOWNLOAD_AGAIN);
   if (text.startsWith("%PDF")) throw new FileError(trNoop("{file} is a PDF, not a notebook."), WANTED);
   if (text.startsWith("PK\x03\x04")) throw new FileError(trNoop("{file} is a zip file. Unpack it, and open the .ipynb file inside."));
   if (text.startsWith("<")) throw new FileError(trNoop("{file} is a web page, not a notebook."), WANTED);
+  try {
+    new TextDecoder("utf-8", { fatal: true }).decode(content);
+  } catch {
+    throw new FileError(trNoop("{file} is not UTF-8 text. If it is your sheet, save it with UTF-8 encoding, and try again."));
+  }
   if (!text.startsWith("{")) throw new FileError(NOT_A_NOTEBOOK, WANTED);
   let parsed;
   try {
@@ -89,17 +94,6 @@ export async function readSheet(file) {
     throw new FileError(problem, DOWNLOAD_AGAIN);
   }
   return asSheet(parsed);
-}
-
-/** Decode a file, whichever editor has saved it. @param {Uint8Array} bytes */
-function decode(bytes) {
-  if (bytes[0] === 0xff && bytes[1] === 0xfe) return new TextDecoder("utf-16le").decode(bytes);
-  if (bytes[0] === 0xfe && bytes[1] === 0xff) return new TextDecoder("utf-16be").decode(bytes);
-  try {
-    return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
-  } catch {
-    return new TextDecoder("windows-1252").decode(bytes);
-  }
 }
 
 /**

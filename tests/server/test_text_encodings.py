@@ -15,7 +15,8 @@ from redislab.ring.proxy.conf import ConfError, read_conf
 from redislab.sentinel.configfile import SentinelConfig
 from redislab.server.access.file import AclFileError, _load
 from redislab.server.configuration.config import Config, ConfigError
-from redislab.server.configuration.rewrite import rewrite_file
+from redislab.server.configuration.rewrite import SIGNATURE, rewrite_file
+from redislab.server.configuration.value_types import to_bytes
 from redislab.server.files import FileSystem
 from redislab.server.main import environment
 from redislab.server.node import Node
@@ -39,12 +40,6 @@ SCENARIO_JSON = """{"version": 1,
 ENCODERS: dict[str, Callable[[str], bytes]] = {
     "unchanged": str.encode,
     "Notepad, UTF-8 with BOM": lambda text: codecs.BOM_UTF8 + text.encode(),
-    "Notepad, Unicode": lambda text: codecs.BOM_UTF16_LE + text.encode("utf-16-le"),
-    "Notepad, Unicode big endian": lambda text: codecs.BOM_UTF16_BE + text.encode("utf-16-be"),
-    "PowerShell": lambda text: codecs.BOM_UTF16_LE + text.replace("\n", "\r\n").encode("utf-16-le"),
-    "PowerShell, >>": lambda text: (
-        text.partition("\n")[0].encode() + b"\n" + text.partition("\n")[2].encode("utf-16-le")
-    ),
     "Windows": lambda text: text.replace("\n", "\r\n").encode(),
     "an old editor": lambda text: text.replace("\n", "\r").encode(),
     "a web page": lambda text: text.replace(" ", "\u00a0").encode(),
@@ -64,7 +59,7 @@ def node_with_acl_file(tmp_path: Path, users: bytes) -> Node:
     return Node(config, environment(lambda _: None, "node"))
 
 
-def test_every_parser_accepts_common_encodings(
+def test_every_parser_accepts_utf8_as_editors_save_it(
     encode_text: Callable[[str], bytes], tmp_path: Path
 ) -> None:
     file = tmp_path / "redis.conf"
@@ -125,16 +120,25 @@ def test_typographic_quotes_are_rejected_with_character_and_line(tmp_path: Path)
     assert Config.from_text('requirepass "“x”"'.encode()).requirepass == "“x”"
 
 
-def test_non_utf8_code_page_is_reported(tmp_path: Path) -> None:
-    config = Config.from_text("# schön\nhz 20\nrequirepass gehéim\n".encode("cp1252"))
-    assert config.show("requirepass") == b"geh\xe9im"
-    (note,) = config.notes
-    assert "line 3 of the configuration is not UTF-8" in note
-    node = node_with_acl_file(tmp_path, ACL_FILE_TEXT.encode("cp1252"))
+def test_bytes_that_a_server_wrote_are_kept(tmp_path: Path) -> None:
+    assert Config.from_text("# schön\nhz 20\n".encode("cp1252")).hz == 20
+    written = SIGNATURE + b"\n" + SENTINEL_CONF.encode("cp1252")
+    config = SentinelConfig.from_text(written)
+    assert to_bytes(config.initial_state(0).masters["m"].auth_pass) == b"geh\xe9im"
+    assert any("line 4 of the configuration is not UTF-8" in note for note in config.notes)
+    node = node_with_acl_file(tmp_path, b"user >\xe9 on nopass ~\xff* +@all\n")
     log_lines: list[str] = []
     node.environment.log = log_lines.append
     _load(node)
+    assert b">\xe9" in node.acl.users
     assert "line 1 of users.acl is not UTF-8 text" in log_lines[0]
+
+
+def test_a_password_in_a_code_page_is_rejected(tmp_path: Path) -> None:
+    with pytest.raises(ConfigError, match=r"(?s)at line 3\n.*the file is not UTF-8 text: save it"):
+        Config.from_text("# schön\nhz 20\nrequirepass gehéim\n".encode("cp1252"))
+    with pytest.raises(AclFileError, match=r"users\.acl:1: the file is not UTF-8 text"):
+        _load(node_with_acl_file(tmp_path, ACL_FILE_TEXT.encode("cp1252")))
     with pytest.raises(ConfError, match=r"not UTF-8 text: save .* \(line 4, column 1\)"):
         read_conf(NUTCRACKER_YML.encode("cp1252"), "nutcracker.yml")
     for reader in (Scenario.from_json, Schedule.from_json):
@@ -144,9 +148,9 @@ def test_non_utf8_code_page_is_reported(tmp_path: Path) -> None:
 
 def test_mixed_encodings_are_rejected_with_the_line_number(tmp_path: Path) -> None:
     mixed = b"hz 20\n" + "timeout 7\n".encode("utf-16-le") + b"save 1 1\n"
-    with pytest.raises(ConfigError, match=r"at line 3\n.*\nthe file is not UTF-8 text: save it"):
+    with pytest.raises(ConfigError, match=r"at line 2\n.*\nthe file is not UTF-8 text: save it"):
         Config.from_text(mixed)
-    with pytest.raises(AclFileError, match=r"users\.acl:3: the file is not UTF-8 text"):
+    with pytest.raises(AclFileError, match=r"users\.acl:2: the file is not UTF-8 text"):
         _load(node_with_acl_file(tmp_path, mixed))
 
 
@@ -169,6 +173,7 @@ def test_quotes_in_an_acl_file_are_part_of_the_password(tmp_path: Path) -> None:
     assert "users.acl:1: the quotes are part of the password" in line
 
 
-def test_a_schedule_is_read_like_a_scenario() -> None:
+def test_a_scenario_or_a_schedule_that_powershell_saved_opens() -> None:
+    assert Scenario.from_json(SCENARIO_JSON.encode("utf-16")) == Scenario.from_json(SCENARIO_JSON)
     text = json.dumps({"seed": 3, "seconds": 5})
     assert Schedule.from_json(codecs.BOM_UTF16_LE + text.encode("utf-16-le")).seed == 3

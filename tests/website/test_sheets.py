@@ -310,7 +310,7 @@ def test_a_half_solved_file_without_metadata_keeps_its_answers(page, tmp_path):
             cell["metadata"] = {}
 
     path = edit_notebook(make_sheet(tmp_path, "1", "--edition", "1"), resave)
-    path.write_text(json.dumps(read_notebook(path), ensure_ascii=False), encoding="utf-16")
+    path.write_text(json.dumps(read_notebook(path), ensure_ascii=False), encoding="utf-8-sig")
     page.open_sheet(path)
     cell = page.answer_cell("received")
     assert page.code(cell) == "received = 7  # Grüße\n"

@@ -20,35 +20,17 @@ UTF16_BYTES = SAMPLE_TEXT.encode("utf-16-le")
     [
         UTF8_BYTES,
         codecs.BOM_UTF8 + UTF8_BYTES,
-        codecs.BOM_UTF16_LE + UTF16_BYTES,
-        codecs.BOM_UTF16_BE + SAMPLE_TEXT.encode("utf-16-be"),
-        codecs.BOM_UTF32_LE + SAMPLE_TEXT.encode("utf-32-le"),
-        codecs.BOM_UTF32_BE + SAMPLE_TEXT.encode("utf-32-be"),
-        UTF16_BYTES,
-        SAMPLE_TEXT.encode("utf-16-be"),
-        codecs.BOM_UTF16_LE + SAMPLE_TEXT.replace("\n", "\r\n").encode("utf-16-le"),
         UTF8_BYTES.replace(b"\n", b"\r\n"),
         UTF8_BYTES.replace(b"\n", b"\r"),
         SAMPLE_TEXT,
         "\ufeff" + SAMPLE_TEXT,
         "\u200e" + SAMPLE_TEXT.replace(" ", "\u00a0").replace("\n", "\u2028"),
         SAMPLE_TEXT.replace(" 7000", "\u20097000\u200b"),
-        # Decoded as Windows-1252, as `read_text()` does on Windows.
-        (codecs.BOM_UTF8 + UTF8_BYTES.replace("上".encode(), b"?")).decode("cp1252"),
-        # UTF-16 appended by PowerShell to a UTF-8 file.
-        UTF8_BYTES[:30] + UTF8_BYTES[30:].decode().encode("utf-16-le"),
-        UTF8_BYTES.replace(b"7000", b"7000\0\0\0") + b"\0",
     ],
     ids=repr,
 )
-def test_all_encodings_normalize_to_the_same_text(data: bytes | str) -> None:
-    assert normalize_text(data).replace(b"?", "上".encode()) == UTF8_BYTES
-
-
-@pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be"])
-def test_utf16_misread_as_utf8_by_a_browser_is_recovered(encoding: str) -> None:
-    file = "\ufeff{}\r\n".encode(encoding)
-    assert normalize_text(file.decode("utf-8", "replace")) == b"{}\n"
+def test_all_forms_of_utf8_normalize_to_the_same_text(data: bytes | str) -> None:
+    assert normalize_text(data) == UTF8_BYTES
 
 
 def test_text_in_straight_quotes_is_unchanged() -> None:
@@ -60,13 +42,15 @@ def test_text_in_straight_quotes_is_unchanged() -> None:
 @pytest.mark.parametrize(
     ("data", "line"),
     [
-        (codecs.BOM_UTF16_LE + "hz 20\nport 7\n".encode("utf-16-le") + b"x", 3),
-        (b"hz 20\n" + "port 7\n".encode("utf-16-le") + b"timeout 5", 3),
+        (UTF16_BYTES, 1),
+        (SAMPLE_TEXT.encode("utf-16"), 1),
+        (SAMPLE_TEXT.encode("utf-32"), 1),
+        (b"hz 20\n" + "port 7\n".encode("utf-16-le"), 2),  # as PowerShell's >> appends it
         (b"hz 20\nport 7\0000\ntimeout 5\nrequirepass x\n", 2),
         (b"REDIS0011\xfa\x00\x00\x00\xd8\xd8", 1),
     ],
 )
-def test_mixed_encodings_are_rejected_with_the_line(data: bytes, line: int) -> None:
+def test_wide_encodings_and_nuls_are_rejected_with_the_line(data: bytes, line: int) -> None:
     with pytest.raises(TextError, match="save it with UTF-8 encoding") as caught:
         normalize_text(data)
     assert caught.value.line == line

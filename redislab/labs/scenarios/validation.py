@@ -17,6 +17,7 @@ from redislab.labs.core.faults.table import FAULT_TYPES
 from redislab.labs.core.limits import MAX_CLUSTER_NODES, MAX_NODES, MAX_RUN_SECONDS
 from redislab.labs.scenarios.actions import Action
 from redislab.labs.scenarios.client_traffic import decode_traffic
+from redislab.textfiles import decode
 from redislab.wire.plaintext import TextError, check_utf8, first_smart_quote, normalize_text
 from redislab.worlds.base import add_jump, directions
 
@@ -38,11 +39,13 @@ _TOO_DEEP_ERROR = f"lists and objects are nested more than {MAX_DEPTH} deep"
 
 
 def read_json(text: str | bytes) -> Any:
-    """Parse JSON from text or from file contents in any supported encoding.
+    """Parse JSON from text or from file contents, in UTF-8 or with a byte-order mark.
 
     Raises:
         ValueError: The input is not valid JSON, or is nested too deeply.
     """
+    if isinstance(text, bytes):  # PowerShell's > saves a scenario as UTF-16
+        text = decode(text, "utf-8", errors="surrogateescape").content
     try:
         data = normalize_text(text)
         check_utf8(data)

@@ -17,7 +17,14 @@ from redislab.server.access.users import UNKNOWN_COMMAND, RuleError, User
 from redislab.server.configuration.value_types import to_bytes
 from redislab.server.exits import ExitError
 from redislab.server.persistence.disk import error_text, read_file, remove, write_all
-from redislab.wire.plaintext import NOT_UTF8, TextError, find_smart_quotes, is_utf8, normalize_text
+from redislab.wire.plaintext import (
+    NOT_UTF8,
+    TextError,
+    check_utf8,
+    find_smart_quotes,
+    is_utf8,
+    normalize_text,
+)
 from redislab.wire.resp import OK
 
 if TYPE_CHECKING:
@@ -38,6 +45,7 @@ _SAVE_FAILED_ERROR = (
     "ERR There was an error trying to save the ACLs. Please check the server logs for more "
     "information"
 )
+_PASSWORD_RULE = re.compile(rb"[<>]").match
 _QUOTED_PASSWORD = re.compile(rb""">(["']).*\1""").fullmatch
 _LITERAL_QUOTES_HINT = (
     "the quotes are part of the password, as in Redis: do not quote it in an ACL file"
@@ -133,6 +141,9 @@ def _load(node: Node) -> None:
         ) from None
     try:
         content = normalize_text(content)
+        # ACL SAVE writes names and patterns in any bytes, but a password only as its hash.
+        lines = (line.split(b" ")[2:] for line in content.split(b"\n"))
+        check_utf8(b"\n".join(b" ".join(filter(_PASSWORD_RULE, rules)) for rules in lines))
     except TextError as error:
         raise AclFileError(f"{name}:{error.line}: {error}. {_LOAD_FAILED_WARNING}") from None
     for number, line in enumerate(content.split(b"\n"), 1):

@@ -22,6 +22,7 @@ from redislab.server.access.users import (
     merge_selectors,
 )
 from redislab.server.configuration.directives import DIRECTIVES, OBSOLETE_DIRECTIVES
+from redislab.server.configuration.rewrite import SIGNATURE
 from redislab.server.configuration.value_types import (
     WRONG_ARITY_ERROR,
     ConfigValueError,
@@ -32,7 +33,14 @@ from redislab.server.configuration.value_types import (
 from redislab.server.files import open_text
 from redislab.server.names import VERSION
 from redislab.wire.clitext import quote
-from redislab.wire.plaintext import NOT_UTF8, TextError, find_smart_quotes, is_utf8, normalize_text
+from redislab.wire.plaintext import (
+    NOT_UTF8,
+    TextError,
+    check_utf8,
+    find_smart_quotes,
+    is_utf8,
+    normalize_text,
+)
 from redislab.wire.requests import split_words
 
 if TYPE_CHECKING:
@@ -177,15 +185,18 @@ def read_file(path: str, directory: str) -> bytes:
 
 
 def plain_lines(text: bytes) -> bytes:
-    """Normalize a configuration's encoding and line endings.
+    """Normalize a configuration's spaces and line endings.
 
     Raises:
-        ConfigError: The text mixes encodings.
+        ConfigError: A setting is not UTF-8, and the file isn't one that a server has rewritten.
     """
     try:
-        return normalize_text(text)
+        text = normalize_text(text)
+        if SIGNATURE not in text:
+            check_utf8(re.sub(rb"(?m)^[ \t]*#.*", b"", text))
     except TextError as error:
         raise fatal(str(error), error.line) from None
+    return text
 
 
 class SentinelLine(NamedTuple):

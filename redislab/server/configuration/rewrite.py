@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from redislab.server.configuration.directives import ALL_DIRECTIVES, DIRECTIVES
 from redislab.server.configuration.value_types import to_text
 from redislab.wire.clitext import quote
-from redislab.wire.plaintext import TextError, find_smart_quotes, normalize_text
+from redislab.wire.plaintext import TextError, find_smart_quotes, is_utf8, normalize_text
 from redislab.wire.requests import split_words
 
 if TYPE_CHECKING:
@@ -84,7 +84,11 @@ def join_args(words: Iterable[bytes]) -> bytes:
 
 def _is_plain(word: bytes) -> bool:
     """Return whether a word can be written without quotes and read back unchanged."""
-    return split_words(word) == [word] == [_normalize(word)] and find_smart_quotes(word) is None
+    return (
+        split_words(word) == [word] == [_normalize(word)]
+        and is_utf8(word)
+        and find_smart_quotes(word) is None
+    )
 
 
 def _normalize(text: bytes) -> bytes:

@@ -106,10 +106,9 @@ test("anything but one sheet is refused with the reason", async () => {
     [fileOf({ nbformat: 4 }), /no list of cells/], [fileOf({ cells: [] }), /version 4/], [fileOf({ nbformat: 4, cells: [null] }), /cell 1 is neither/],
     [fileOf({ nbformat: 4, cells: [{ cell_type: "code", source: ["a", 1] }] }), /neither/], [fileOf({ nbformat: 4, cells: [cell("", {}, "odd")] }), /neither/],
     [fileOf({ nbformat: 4, cells: [cell('sheet = Sheet("x")', {}, "markdown")] }), /not an exercise sheet/],
-    [new Blob([Uint8Array.of(0xff, 0x20)]), /is not a notebook/],
+    [new Blob([Uint8Array.of(0xff, 0x20)]), /is not UTF-8/],
   ])) await assert.rejects(readSheet(file), (/** @type {any} */ error) => reason.test(error.describe("f")));
-  const bigEndian = new Blob([Buffer.from(`\ufeff${JSON.stringify(notebook())}`, "utf16le").swap16()]);
-  for (const file of [sized(20e6), long(200_000), bigEndian, fileOf(notebook({ more: Array(494).fill(cell("")) }))]) await readSheet(file);
+  for (const file of [sized(20e6), long(200_000), fileOf(notebook({ more: Array(494).fill(cell("")) }))]) await readSheet(file);
 });
 
 test("cells keep their ids and roles, and an answer that became Markdown is code again", () => {

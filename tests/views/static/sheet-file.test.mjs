@@ -11,14 +11,20 @@ const SETUP = [code('student = "Zoë"\r\nseed = "s1"'), code('sheet = Sheet("sha
 const textOf = (/** @type {object[]} */ cells, rest = {}) => JSON.stringify({ nbformat: 4, cells, ...rest });
 const read = (/** @type {string | Uint8Array<ArrayBuffer>} */ content) => readSheet(new Blob([content]));
 
-test("a sheet is read in the encodings that editors write, without its outputs", async () => {
+test("a sheet is read in UTF-8, without its outputs", async () => {
   const text = textOf(SETUP);
-  for (const content of [text, Buffer.from(`\ufeff${text}`, "utf16le"), Buffer.from(text, "latin1")]) {
+  for (const content of [text, `\ufeff${text}`]) {
     const notebook = await read(content);
     assert.deepEqual(identityOf(notebook), { sheet: "shard", edition: 2, student: "Zoë", seed: "s1" });
     assert.deepEqual([notebook.cells[0].source, notebook.cells[0].outputs], [['student = "Zoë"\n', 'seed = "s1"'], []]);
   }
   assert.equal(identityOf(await read(textOf(SETUP, { metadata: { redislab: { seed: 0 } } }))).seed, "0");
+});
+
+test("a sheet in another encoding is refused with the cause", async () => {
+  for (const content of [Buffer.from(`\ufeff${textOf(SETUP)}`, "utf16le"), Buffer.from(textOf(SETUP), "latin1")]) {
+    await assert.rejects(read(content), /is not UTF-8 text/);
+  }
 });
 
 test("another file is refused with its reason", async () => {
