@@ -140,12 +140,9 @@ def test_the_functions_that_earlier_runbooks_defined_in_two_ways_are_left_alone(
 
 
 def code_for_readers() -> Iterator[str]:
-    """Yield the Bash blocks of all pages and lessons, and the inline code of those for operators.
-
-    The upgrade notes don't count, because they name what is no longer in use.
-    """
+    """Yield the Bash blocks of all pages and lessons, and the inline code of operators' pages."""
     block = re.compile(r"(?ms)^ *```bash\n(.*?)^ *```")
-    for path in sorted({*ROOT.glob("book/*.md")} - {ROOT / "book/upgrading.md"}):
+    for path in sorted(ROOT.glob("book/*.md")):
         text = path.read_text(encoding="utf-8")
         yield from block.findall(text)
         if path.name.startswith(("runbooks", "deploy")):

@@ -5,10 +5,8 @@
 
 import re
 
-from docutils.nodes import make_id  # type: ignore[import-untyped]
-
 from book.tools.shell_code import definitions
-from book.tools.shell_functions import current_code, legacy_code
+from book.tools.shell_functions import current_code
 
 FUNCTIONS_PAGE = "book/runbook-functions"
 FUNCTIONS_TITLE = "The Runbooks' Functions"
@@ -22,12 +20,6 @@ function to see what a step checks and sends, or to adapt it to your own hosts.
 To run them, install [`redis-functions.sh`](redis-functions.sh), which has the same code. A
 `# Destroys:` line marks a function that deletes or overwrites data."""
 
-_LEGACY = """\
-## Functions of earlier runbooks
-
-No current runbook uses these functions. They remain at the end of `redis-functions.sh`, so that
-blocks that you copied keep working. Steps that we withdrew because they can lose data print a
-warning. [Upgrading](upgrading.md) says what to replace."""
 _HEADING = re.compile(r"(?m)^# ---- (.+) ----$")
 
 
@@ -43,22 +35,12 @@ def functions_page() -> str:
             parts += [f"({anchor(name)})=\n### `{name}`", _block(comments + definition)]
         if rest.strip():
             parts.append(_block(rest))
-    parts.append("".join(f"({label})=\n" for label in _legacy_anchors()) + _LEGACY)
     return "\n\n".join(parts) + "\n"
 
 
 def anchor(function: str) -> str:
     """Return the ID of a function's section. The prefix keeps `sentinel` apart from "Sentinel"."""
     return f"function-{function.replace('_', '-').lower()}"
-
-
-def _legacy_anchors() -> list[str]:
-    """Return the IDs that the legacy functions and their headings had on this page."""
-    code = legacy_code()
-    names = list(definitions(code))
-    # The file's first heading was never on the page.
-    titles = [title.partition(". ")[0] for title in _HEADING.findall(code)[1:]]
-    return [*map(anchor, names), *map(make_id, names + titles)]
 
 
 def _block(code: str) -> str:

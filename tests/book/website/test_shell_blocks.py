@@ -7,8 +7,7 @@ from sphinx.highlighting import PygmentsBridge
 
 from book.extensions.shell_blocks import with_links
 from book.tools.generated.function_sources import FUNCTIONS_PAGE, anchor, functions_page
-from book.tools.shell_code import definitions
-from book.tools.shell_functions import current_code, legacy_code
+from book.tools.shell_functions import current_code
 from book.tools.website.search_index import page_sections
 from redislab.i18n.markdown import translate_markdown
 
@@ -52,17 +51,6 @@ def test_the_page_has_all_current_code_and_an_anchor_for_each_function() -> None
     library = re.split(r"(?m)^# ---- .+ ----$", current_code())[1:]
     blocks = re.findall(r"(?ms)^```bash\n(.*?)^```", page)
     assert "".join(blocks).split() == "".join(library).split()
-
-
-def test_the_anchors_of_legacy_functions_lead_to_one_paragraph() -> None:
-    page = functions_page()
-    labels, paragraph = page.rstrip().split("\n\n")[-2:]
-    expected = {*map(anchor, definitions(legacy_code()))}
-    expected |= {"pool-can-grow", "withdrawn-add-a-shard-to-a-pool"}  # the headings' own IDs
-    assert set(re.findall(r"(?m)^\((.+)\)=$", labels)) >= expected
-    assert "(upgrading.md)" in paragraph
-    everywhere = re.findall(r"(?m)^\((.+)\)=$", page)
-    assert len(everywhere) == len(set(everywhere))
 
 
 def test_the_search_has_only_the_introduction_of_the_page() -> None:
