@@ -28,12 +28,19 @@ EVERYDAY_WORDS = {
 
 
 @cache
-def glossary():
-    """Return the names of each entry, the main one first."""
+def topics():
+    """Return the entries under each heading, as lists of names with the main one first."""
     text = (ROOT / "book/glossary.md").read_text(encoding="utf-8")
-    blocks = "\n".join(re.findall(r"(?ms)^```\{glossary\}\n(.*?)^```", text))
-    entries = re.findall(r"(?m)(?:^\S.*\n)+", blocks)
-    return [[re.sub(r" \(.*\)", "", name) for name in each.splitlines()] for each in entries]
+    found = {}
+    for section in text.split("\n## ")[1:]:
+        [block] = re.findall(r"(?ms)^```\{glossary\}\n(.*?)^```", section)
+        entries = re.findall(r"(?m)(?:^\S.*\n)+", re.sub(r" \(.*\)", "", block))
+        found[section.partition("\n")[0]] = [each.splitlines() for each in entries]
+    return found
+
+
+def glossary():
+    return [names for entries in topics().values() for names in entries]
 
 
 @cache
@@ -104,6 +111,12 @@ def test_first_use_of_a_term_explains_it_or_links_to_it(lesson):
                 if term not in known and not is_explained:
                     unexplained[term] = text[:120]
     assert not unexplained, "\n".join(f"{term}: {text}" for term, text in unexplained.items())
+
+
+@pytest.mark.parametrize("topic", topics())
+def test_terms_of_a_topic_are_in_alphabetical_order(topic):
+    terms = [names[0] for names in topics()[topic]]
+    assert terms == sorted(terms, key=lambda term: term.casefold().replace("-", " "))
 
 
 def test_routes_and_terms_are_found():
