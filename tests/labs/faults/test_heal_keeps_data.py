@@ -5,7 +5,7 @@ import pytest
 from redislab import ReplicationLab
 from redislab.labs.cluster.nodes_file import step_down
 
-OLD, HEIR, OTHER = "a" * 40, "b" * 40, "c" * 40
+OLD, HEIR, OTHER, SECOND = (letter * 40 for letter in "abcd")
 
 
 def line(node, flags, epoch, slots="", master="-"):
@@ -34,6 +34,22 @@ def test_a_master_that_could_outrank_its_successor_starts_as_its_replica(given):
 def test_it_keeps_a_slot_that_nobody_else_claims():
     text = step_down("old", files(epoch=5, slots="0-2"), imports_count=True)
     assert text.splitlines()[0] == line(OLD, "myself,master", 5, "2")
+
+
+@pytest.mark.parametrize(("epoch", "newest"), [(2, HEIR), (6, SECOND)])
+def test_of_two_promoted_replicas_it_follows_the_one_with_the_higher_epoch(epoch, newest):
+    given = files(epoch=7) | {"second": line(SECOND, "myself,master", epoch, "0-1")}
+    given["old"] += "\n" + line(SECOND, "slave", 7, master=OLD)
+    own = step_down("old", given, imports_count=True).splitlines()[0]
+    assert own == line(OLD, "myself,slave", 7, master=newest)
+
+
+def test_its_other_replicas_follow_the_successor_and_those_of_other_masters_stay():
+    given = files(epoch=5)
+    unrelated = line("e" * 40, "slave", 3, master=OTHER)
+    given["old"] += f"\n{line(SECOND, 'slave', 5, master=OLD)}\n{unrelated}"
+    replicas = step_down("old", given, imports_count=True).splitlines()[-2:]
+    assert replicas == [line(SECOND, "slave", 5, master=HEIR), unrelated]
 
 
 def test_other_nodes_return_as_they_are():
