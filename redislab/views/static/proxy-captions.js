@@ -1,6 +1,8 @@
 // The captions of the proxy and stack views: what is happening and why, and at the end what it cost.
 //
 //   proxyCaption(moment) -> {caption, verdict}      // Moment is described in proxy-model.js
+//
+// Each choice between captions is a table, and the first row that applies wins. Begin with RING and STACK.
 
 import { isCut } from "./network-layout.js";
 import { joinClauses } from "./node-labels.js";
@@ -10,16 +12,33 @@ import { verdictOf } from "./write-result.js";
 
 /**
  * @typedef {import("./proxy-model.js").Moment} Moment
+ * @typedef {import("./proxy-model.js").State} State
+ * @typedef {import("./proxy-model.js").Shard} Shard
+ * @typedef {import("./proxy-model.js").Proxy} Proxy
  * @typedef {Pick<import("./network.js").Model, "caption" | "verdict">} Caption
  * @typedef {{text: string, master?: string}} Trouble `master` is the failed master that the text is about
  */
 
+/**
+ * @template Facts, Result
+ * @typedef {((facts: Facts) => Result | false | 0 | "" | null | undefined)[]} Table A row returns a false value unless it applies.
+ */
+
 const ATTEMPT = /^(\+try-failover|-failover-abort|\+switch-master)/;
 
-/** @type {(state: Moment["state"], trouble: string) => Caption} While a fault lasts, no verdict is good news. */
+/** @type {<Facts, Result>(table: Table<Facts, Result>, facts: Facts) => Result | undefined} */
+function firstMatch(table, facts) {
+  for (const row of table) {
+    const result = row(facts);
+    if (result) return result;
+  }
+  return undefined;
+}
+
+/** @type {(state: State, trouble: string) => Caption} While a fault lasts, no verdict is good news. */
 const troubled = (state, trouble) => ({ caption: trouble, ...verdictOf(state, trouble), verdict: state.result?.tone === "bad" ? "bad" : "" });
 
-/** @type {(state: Moment["state"]) => string} */
+/** @type {(state: State) => string} */
 const awaitedCheck = ({ result }) => (result?.is_open ? tr("Once the lab has settled, it checks every acknowledged write.") : "");
 
 /** @type {(nodes: {name: string, state: string}[]) => string} Such as "a and b are down, and c is frozen". */
@@ -33,76 +52,110 @@ function conditions(nodes) {
   ].filter(Boolean));
 }
 
-/** @type {(shard: import("./proxy-model.js").Shard) => {name: string, state: string}} */
+/** @type {(shard: Shard) => {name: string, state: string}} */
 const failedMaster = (shard) => ({ name: masterOf(shard), state: shard.state });
 
-/** @type {(moment: Moment) => string} A problem between a proxy and its shards, or "". */
+/** @type {(shard: Shard) => boolean} A stack's shard has `servers`, and its failover has captions of its own. */
+const isOut = (shard) => shard.state !== "running" && !shard.servers;
+
+/** @type {(shard: Shard) => boolean} */
+const isEjected = (shard) => shard.ejected.length > 0;
+
+/** @type {Table<State & {out: Shard[], ejected?: Shard, failing?: Shard, cutFrom?: Proxy}, string>} */
+const SHARD_TROUBLE = [
+  ({ out, shards }) => out.length > 1 && out.length === shards.length
+    && tr("{conditions}. No shard is left, so every request fails until one is back.", { conditions: conditions(out) }),
+  ({ out }) => out.length > 1 && out.every(isEjected)
+    && tr("{conditions}. They are ejected, so their keys go to the other shards.", { conditions: conditions(out) }),
+  ({ out }) => out.length > 1
+    && tr("{conditions}. Requests fail for the keys of each one that is still on the ring.", { conditions: conditions(out) }),
+  ({ shards }) => shards.every(isEjected)
+    && tr("Every shard is ejected, so all requests fail until a retry timer runs out."),
+  ({ ejected, cuts }) => ejected?.state === "running" && !isCut(cuts, ejected.ejected[0], masterOf(ejected))
+    && tr("{shard} is up, but the proxy has no health check, so it waits for server_retry_timeout.", { shard: ejected.name }),
+  ({ ejected }) => ejected
+    && tr("{proxy} has ejected {shard}, so its keys go to the other shards until server_retry_timeout runs out.", { proxy: ejected.ejected[0], shard: ejected.name }),
+  ({ failing, cutFrom }) => failing && cutFrom
+    && tr("{proxy} can't reach {shard}, so requests for its keys get no reply.", { proxy: cutFrom.name, shard: failing.name }),
+  ({ failing }) => failing?.state === "paused"
+    && tr("{shard} is frozen but still on the ring, so requests for its keys get no reply.", { shard: failing.name }),
+  ({ failing }) => failing
+    && tr("{shard} is down but still on the ring, so requests for its keys fail.", { shard: failing.name }),
+];
+
+/** @type {(moment: Moment) => string | undefined} A problem between a proxy and its shards. */
 function shardTrouble({ state }) {
-  const ejected = state.shards.find((shard) => shard.ejected.length);
-  const out = state.shards.filter((shard) => shard.state !== "running" && !shard.servers);
-  if (out.length > 1) {
-    const values = { conditions: conditions(out) };
-    if (out.length === state.shards.length) return tr("{conditions}. No shard is left, so every request fails until one is back.", values);
-    return out.every((shard) => shard.ejected.length)
-      ? tr("{conditions}. They are ejected, so their keys go to the other shards.", values)
-      : tr("{conditions}. Requests fail for the keys of each one that is still on the ring.", values);
-  }
-  if (state.shards.every((shard) => shard.ejected.length)) return tr("Every shard is ejected, so all requests fail until a retry timer runs out.");
-  if (ejected) {
-    const names = { proxy: ejected.ejected[0], shard: ejected.name };
-    return ejected.state === "running" && !isCut(state.cuts, names.proxy, masterOf(ejected))
-      ? tr("{shard} is up, but the proxy has no health check, so it waits for server_retry_timeout.", names)
-      : tr("{proxy} has ejected {shard}, so its keys go to the other shards until server_retry_timeout runs out.", names);
-  }
-  for (const shard of state.shards) {
-    const cutFrom = state.proxies.find(({ name, holds }) => holds !== false && isCut(state.cuts, name, shard.targets?.[name] ?? masterOf(shard)));
-    if (cutFrom) return tr("{proxy} can't reach {shard}, so requests for its keys get no reply.", { proxy: cutFrom.name, shard: shard.name });
-    if (shard.state !== "running" && !shard.servers) {
-      return shard.state === "paused"
-        ? tr("{shard} is frozen but still on the ring, so requests for its keys get no reply.", { shard: shard.name })
-        : tr("{shard} is down but still on the ring, so requests for its keys fail.", { shard: shard.name });
-    }
-  }
-  return "";
+  const { shards, proxies, cuts } = state;
+  const cutProxy = (/** @type {Shard} */ shard) => proxies.find(({ name, holds }) => holds !== false && isCut(cuts, name, shard.targets?.[name] ?? masterOf(shard)));
+  const failing = shards.find((shard) => cutProxy(shard) || isOut(shard));
+  return firstMatch(SHARD_TROUBLE, { ...state, out: shards.filter(isOut), ejected: shards.find(isEjected), failing, cutFrom: failing && cutProxy(failing) });
 }
 
-/** @type {(state: import("./proxy-model.js").State) => string} What the proxies do while nothing is wrong. */
-function routingCaption({ proxies, shards, distribution }) {
-  const [proxy] = proxies;
-  const isRandom = distribution === "random";
-  const values = { proxy: proxy.name, shards: trn("{count} shard", "{count} shards", shards.length) };
-  if (proxies.every(({ clients }) => !clients)) {
-    return isRandom
-      ? tr("Clients know a single address. Behind it, {proxy} sends each request to a random one of {shards}.", values)
-      : tr("Clients know a single address. Behind it, {proxy} hashes each key to pick one of {shards}.", values);
-  }
-  if (proxies.length > 1) {
-    return isRandom ? tr("Each proxy sends each request to a random one of {shards}.", values) : tr("Each proxy hashes each key to pick one of {shards}.", values);
-  }
-  const rule = isRandom ? tr("{proxy} sends each request to a random one of {shards}.", values) : tr("{proxy} hashes each key to pick one of {shards}.", values);
-  if (!proxy.connections) return rule;
+/** @type {Table<{isIdle: boolean, hasSeveral: boolean, isRandom: boolean, load: string, values: {proxy: string, shards: string}}, string>} */
+const ROUTING = [
+  ({ isIdle, isRandom, values }) => isIdle && isRandom
+    && tr("Clients know a single address. Behind it, {proxy} sends each request to a random one of {shards}.", values),
+  ({ isIdle, values }) => isIdle
+    && tr("Clients know a single address. Behind it, {proxy} hashes each key to pick one of {shards}.", values),
+  ({ hasSeveral, isRandom, values }) => hasSeveral && isRandom
+    && tr("Each proxy sends each request to a random one of {shards}.", values),
+  ({ hasSeveral, values }) => hasSeveral
+    && tr("Each proxy hashes each key to pick one of {shards}.", values),
+  ({ isRandom, load, values }) => isRandom
+    && joinSentences([tr("{proxy} sends each request to a random one of {shards}.", values), load]),
+  ({ load, values }) => joinSentences([tr("{proxy} hashes each key to pick one of {shards}.", values), load]),
+];
+
+/** @type {(proxy: Proxy) => string} */
+function describeLoad(proxy) {
+  if (!proxy.connections) return "";
   const connections = trn("{count} connection", "{count} connections", proxy.connections);
-  return joinSentences([rule, trn("It serves {count} client over {connections} to the shards.", "It serves {count} clients over {connections} to the shards.", proxy.clients, { connections })]);
+  return trn("It serves {count} client over {connections} to the shards.", "It serves {count} clients over {connections} to the shards.", proxy.clients, { connections });
 }
 
-/** @type {(moment: Moment) => string} A problem between the clients and a ring's proxies, or "". */
-function proxyTrouble({ state }) {
-  const down = state.proxies.find((proxy) => proxy.state !== "running");
-  const out = [...state.proxies, ...state.shards].filter((node) => node.state !== "running");
-  if (down && out.length > 1) return tr("{conditions}. The clients of a proxy that doesn't answer can't reach any shard.", { conditions: conditions(out) });
-  if (down) return tr("{condition}. The shards still have their data, but that proxy's clients can't reach it.", { condition: conditions([down]) });
-  const cutOff = state.proxies.find(({ name }) => isCut(state.cuts, "client", name));
-  return cutOff ? tr("The client is cut off from {proxy}, so its requests there time out.", { proxy: cutOff.name }) : "";
-}
+/** @type {(state: State) => string} What the proxies do while nothing is wrong. */
+const routingCaption = ({ proxies, shards, distribution }) => firstMatch(ROUTING, {
+  isIdle: proxies.every(({ clients }) => !clients),
+  hasSeveral: proxies.length > 1,
+  isRandom: distribution === "random",
+  load: describeLoad(proxies[0]),
+  values: { proxy: proxies[0].name, shards: trn("{count} shard", "{count} shards", shards.length) },
+}) ?? "";
+
+/** @type {Table<{down?: Proxy, out: (Proxy | Shard)[], cutOff?: Proxy}, string>} */
+const PROXY_TROUBLE = [
+  ({ down, out }) => down && out.length > 1
+    && tr("{conditions}. The clients of a proxy that doesn't answer can't reach any shard.", { conditions: conditions(out) }),
+  ({ down }) => down
+    && tr("{condition}. The shards still have their data, but that proxy's clients can't reach it.", { condition: conditions([down]) }),
+  ({ cutOff }) => cutOff
+    && tr("The client is cut off from {proxy}, so its requests there time out.", { proxy: cutOff.name }),
+];
+
+/** @type {(moment: Moment) => string | undefined} A problem between the clients and a ring's proxies. */
+const proxyTrouble = ({ state: { proxies, shards, cuts } }) => firstMatch(PROXY_TROUBLE, {
+  down: proxies.find(({ state }) => state !== "running"),
+  out: [...proxies, ...shards].filter(({ state }) => state !== "running"),
+  cutOff: proxies.find(({ name }) => isCut(cuts, "client", name)),
+});
+
+/** @type {Table<import("./proxy-model.js").PoolChange & {isAutomatic?: boolean, misses: string}, string>} */
+const POOL_CHANGE = [
+  ({ action, shard, isAutomatic }) => action === "returned" && isAutomatic
+    && tr("{shard} is back on the ring.", { shard }),
+  ({ action, shard }) => action === "returned"
+    && tr("{shard} is back on the ring, without whatever was written to its stand-ins.", { shard }),
+  ({ settings, misses }) => settings
+    && joinSentences([tr("The change to {settings} remapped keys but moved no data.", { settings }), misses]),
+  ({ action, shard, misses }) => action === "added"
+    && joinSentences([tr("{shard} was added, which remapped keys but moved no data.", { shard }), misses]),
+  ({ shard, misses }) => joinSentences([tr("{shard} was removed, which remapped keys but moved no data.", { shard }), misses]),
+];
 
 /** @type {(change: import("./proxy-model.js").PoolChange, moment: Moment) => string} */
-function describeChange({ action, shard, settings }, { state, isReading }) {
-  if (action === "returned" && state.result?.is_automatic) return tr("{shard} is back on the ring.", { shard });
-  if (action === "returned") return tr("{shard} is back on the ring, without whatever was written to its stand-ins.", { shard });
-  const remapping = settings ? tr("The change to {settings} remapped keys but moved no data.", { settings })
-    : action === "added" ? tr("{shard} was added, which remapped keys but moved no data.", { shard })
-      : tr("{shard} was removed, which remapped keys but moved no data.", { shard });
-  return joinSentences([remapping, isReading ? tr("A read of such a key misses if its new shard has no copy.") : ""]);
+function describeChange(change, { state, isReading }) {
+  const misses = isReading ? tr("A read of such a key misses if its new shard has no copy.") : "";
+  return firstMatch(POOL_CHANGE, { ...change, isAutomatic: state.result?.is_automatic, misses }) ?? "";
 }
 
 /** @type {(moment: Moment) => string} The latest change to a ring's shards, or "". */
@@ -123,71 +176,113 @@ function ringChange(moment) {
   return joinSentences([...new Set([changes.at(-1), remapping])].map((change) => (change ? describeChange(change, moment) : "")));
 }
 
-/** @type {(moment: Moment) => Caption} */
-function ringCaption(moment) {
-  const { state } = moment;
-  const trouble = proxyTrouble(moment) || shardTrouble(moment);
-  if (trouble) return troubled(state, trouble);
-  if (state.rejected) return { caption: tr("The proxy can't pass {command} on, so it closes the connection. No shard sees the command.", { command: state.rejected[1] }) };
-  const situation = ringChange(moment) || routingCaption(state);
-  return verdictOf(state, situation) ?? { caption: joinSentences([situation, awaitedCheck(state)]) };
+/** @type {(state: State, situation: string) => Caption} */
+const calm = (state, situation) => verdictOf(state, situation) ?? { caption: joinSentences([situation, awaitedCheck(state)]) };
+
+/** @type {(present: (state: State, text: string) => Caption, describe: (moment: Moment) => string | undefined) => (moment: Moment) => Caption | null} */
+const ringRow = (present, describe) => (moment) => {
+  const text = describe(moment);
+  return text ? present(moment.state, text) : null;
+};
+
+/** @type {Table<Moment, Caption>} */
+const RING = [
+  ringRow(troubled, proxyTrouble),
+  ringRow(troubled, shardTrouble),
+  ({ state: { rejected } }) => rejected
+    && { caption: tr("The proxy can't pass {command} on, so it closes the connection. No shard sees the command.", { command: rejected[1] }) },
+  ringRow(calm, ringChange),
+  ringRow(calm, ({ state }) => routingCaption(state)),
+];
+
+/** @type {Table<{holders: string[], waiting?: string, down?: Proxy, areApart: boolean}, string>} */
+const ADDRESS_TROUBLE = [
+  ({ holders, waiting }) => !holders.length && waiting
+    && tr("keepalived has given up the virtual IP, so {proxy} claims it after a short wait.", { proxy: waiting }),
+  ({ holders }) => !holders.length
+    && tr("No proxy has the virtual IP, so the client has nowhere to connect."),
+  ({ down }) => down
+    && tr("{condition}, but its host still has the virtual IP, until two health checks fail.", { condition: conditions([down]) }),
+  ({ holders, areApart }) => holders.length > 1 && areApart
+    && tr("{proxies} can't hear each other, so each claims the virtual IP.", { proxies: joinList(holders) }),
+  ({ holders }) => holders.length > 1
+    && tr("{proxies} each claim the virtual IP.", { proxies: joinList(holders) }),
+  ({ holders, waiting }) => waiting
+    && tr("{proxy} hears no VRRP advertisements from {holder}. When its timer runs out, it claims the virtual IP.", { proxy: waiting, holder: holders[0] }),
+];
+
+/** @type {(moment: Moment) => string | undefined} A problem with the virtual IP. */
+function addressTrouble({ state: { proxies, timers, cuts } }) {
+  const holders = proxies.filter(({ holds }) => holds).map(({ name }) => name);
+  return firstMatch(ADDRESS_TROUBLE, {
+    holders,
+    waiting: proxies.find(({ name }) => timers?.[name])?.name,
+    down: proxies.find(({ holds, state }) => holds && state !== "running"),
+    areApart: holders.every((a) => holders.every((b) => a === b || isCut(cuts, a, b))),
+  });
 }
 
-/** @type {(moment: Moment) => string} A problem with the virtual IP, or "". */
-function addressTrouble({ state }) {
-  const holders = state.proxies.filter(({ holds }) => holds);
-  const waiting = state.proxies.find(({ name }) => state.timers?.[name]);
-  if (!holders.length) {
-    return waiting
-      ? tr("keepalived has given up the virtual IP, so {proxy} claims it after a short wait.", { proxy: waiting.name })
-      : tr("No proxy has the virtual IP, so the client has nowhere to connect.");
-  }
-  const down = holders.find((proxy) => proxy.state !== "running");
-  if (down) return tr("{condition}, but its host still has the virtual IP, until two health checks fail.", { condition: conditions([down]) });
-  if (holders.length > 1) {
-    const proxies = joinList(holders.map(({ name }) => name));
-    const areApart = holders.every((a) => holders.every((b) => a === b || isCut(state.cuts, a.name, b.name)));
-    return areApart ? tr("{proxies} can't hear each other, so each claims the virtual IP.", { proxies }) : tr("{proxies} each claim the virtual IP.", { proxies });
-  }
-  if (!waiting) return "";
-  return tr("{proxy} hears no VRRP advertisements from {holder}. When its timer runs out, it claims the virtual IP.", { proxy: waiting.name, holder: holders[0].name });
-}
-
-/** @type {(shard: import("./proxy-model.js").Shard) => boolean} A shard also counts as down while no Sentinel names its master. */
+/** @type {(shard: Shard) => boolean} A shard also counts as down while no Sentinel names its master. */
 const isMasterDown = (shard) => shard.state !== "running" && !shard.servers?.some(({ name, state }) => name === masterOf(shard) && state === "running");
 
+/** @type {Table<{quorum: number, sentinels: number, needed: number, total: number, canElect: boolean, canPromote: boolean, attempt?: import("./proxy-model.js").LabEvent}, string>} */
+const OBSTACLE = [
+  ({ quorum, sentinels }) => quorum > sentinels
+    && tr("The quorum is {quorum}, which is more than there are Sentinels.", { quorum }),
+  ({ canElect, needed, total }) => !canElect
+    && tr("A leader needs the votes of {needed} of the {total} Sentinels, and too few are running and connected.", { needed, total }),
+  ({ canPromote }) => !canPromote
+    && tr("The Sentinels can't reach a replica to promote."),
+  ({ attempt }) => attempt?.kind.startsWith("-")
+    && tr("The attempt of {sentinel} has failed, and attempts are twice the failover-timeout apart.", { sentinel: attempt.node }),
+];
+
 /** @type {(moment: Moment) => Trouble | null} Why the Sentinels can't replace a failed master. */
-function failoverObstacle({ state: { shards, sentinels = [], cuts, quorum = 0 }, events }) {
+function stuckFailover({ state: { shards, sentinels = [], cuts, quorum = 0 }, events }) {
   const running = sentinels.filter(({ state }) => state === "running");
   for (const shard of shards.filter(isMasterDown)) {
     const total = shard.voters || sentinels.length; // a Sentinel counts those that it knows
     const needed = Math.max(Math.floor(total / 2) + 1, quorum);
     const electable = running.filter(({ name }) => running.filter((peer) => peer.name === name || !isCut(cuts, name, peer.name)).length >= needed);
-    const summary = tr("{condition}, and the failover of {shard} is stuck.", { condition: conditions([failedMaster(shard)]), shard: shard.name });
-    const stuck = (/** @type {string} */ reason) => ({ text: joinSentences([summary, reason]), master: masterOf(shard) });
-    if (quorum > sentinels.length) return stuck(tr("The quorum is {quorum}, which is more than there are Sentinels.", { quorum }));
-    if (!electable.length) return stuck(tr("A leader needs the votes of {needed} of the {total} Sentinels, and too few are running and connected.", { needed, total }));
     const replicas = (shard.servers ?? []).filter(({ state }) => state === "running");
-    if (!replicas.some(({ name }) => electable.some((sentinel) => !isCut(cuts, sentinel.name, name)))) return stuck(tr("The Sentinels can't reach a replica to promote."));
-    const attempt = events.findLast(({ kind, detail }) => ATTEMPT.test(kind) && detail.split(" ").includes(shard.name));
-    if (attempt?.kind.startsWith("-")) return stuck(tr("The attempt of {sentinel} has failed, and attempts are twice the failover-timeout apart.", { sentinel: attempt.node }));
+    const reason = firstMatch(OBSTACLE, {
+      quorum, needed, total,
+      sentinels: sentinels.length,
+      canElect: electable.length > 0,
+      canPromote: replicas.some(({ name }) => electable.some((sentinel) => !isCut(cuts, sentinel.name, name))),
+      attempt: events.findLast(({ kind, detail }) => ATTEMPT.test(kind) && detail.split(" ").includes(shard.name)),
+    });
+    if (!reason) continue;
+    const summary = tr("{condition}, and the failover of {shard} is stuck.", { condition: conditions([failedMaster(shard)]), shard: shard.name });
+    return { text: joinSentences([summary, reason]), master: masterOf(shard) };
   }
-  return running.length ? null : { text: tr("No Sentinel answers, so nobody can replace a master that fails.") };
+  return null;
 }
 
-/** @type {(moment: Moment) => Trouble | null} The stages from a master's failure to its replacement. */
-function failoverStage({ state, opinions }) {
+/** @type {(moment: Moment) => string} */
+function noSentinel({ state: { sentinels = [] } }) {
+  return sentinels.some(({ state }) => state === "running") ? "" : tr("No Sentinel answers, so nobody can replace a master that fails.");
+}
+
+/** @type {(moment: Moment) => string} */
+function election({ state, opinions }) {
   const held = opinions.filter(({ sentinel }) => state.sentinels?.some((each) => each.name === sentinel && each.state === "running"));
   const opinion = held.find(({ shard }) => shard === state.focus) ?? held[0];
-  if (opinion) return { text: tr("The Sentinels confer about {shard}. Once they have a leader, it promotes a replica, and a script repoints the proxies.", opinion) };
+  return opinion ? tr("The Sentinels confer about {shard}. Once they have a leader, it promotes a replica, and a script repoints the proxies.", opinion) : "";
+}
+
+/** @type {(moment: Moment) => Trouble | null} */
+function undetectedFailure({ state }) {
   const shard = state.shards.find((each) => each.state !== "running");
-  if (shard) {
-    const values = { condition: conditions([failedMaster(shard)]), shard: shard.name };
-    const text = tr("{condition}, so requests for {shard} fail. The Sentinels wait for down-after-milliseconds.", values);
-    return { text, master: masterOf(shard) };
-  }
+  if (!shard) return null;
+  const values = { condition: conditions([failedMaster(shard)]), shard: shard.name };
+  return { text: tr("{condition}, so requests for {shard} fail. The Sentinels wait for down-after-milliseconds.", values), master: masterOf(shard) };
+}
+
+/** @type {(moment: Moment) => string} */
+function cutOffSentinels({ state }) {
   const isWaiting = state.sentinels?.some(({ name }) => state.timers?.[name] && state.shards.some((each) => isCut(state.cuts, name, masterOf(each))));
-  return isWaiting ? { text: tr("The Sentinels that are cut off from a master can't tell that from a crash, so their down-after timers run.") } : null;
+  return isWaiting ? tr("The Sentinels that are cut off from a master can't tell that from a crash, so their down-after timers run.") : "";
 }
 
 /** @type {(moment: Moment) => string} */
@@ -208,28 +303,60 @@ function splitBrain({ state, opinions }) {
   return "";
 }
 
-/** @type {(moment: Moment) => Caption} */
-function stackCaption(moment) {
-  const { state, events } = moment;
-  const split = splitBrain(moment);
-  const failover = split ? null : failoverObstacle(moment) ?? failoverStage(moment);
-  const trouble = split || failover?.text || addressTrouble(moment) || shardTrouble(moment) || state.refusal || state.discovery || "";
+/** @type {Table<Moment, Trouble | string>} */
+const STACK_TROUBLE = [
+  splitBrain,
+  stuckFailover,
+  noSentinel,
+  election,
+  undetectedFailure,
+  cutOffSentinels,
+  addressTrouble,
+  shardTrouble,
+  ({ state }) => state.refusal,
+  ({ state }) => state.discovery,
+];
+
+/** @type {(moment: Moment) => Caption | null} The first trouble, with the failed masters that it doesn't name. */
+function stackTrouble(moment) {
+  const { state } = moment;
+  const found = firstMatch(STACK_TROUBLE, moment);
+  if (!found) return null;
+  /** @type {Trouble} */
+  const { text, master } = typeof found === "string" ? { text: found } : found;
   const others = state.shards.filter(isMasterDown).map(failedMaster);
-  const unnamed = others.length > 1 ? others.filter(({ name }) => name !== failover?.master) : [];
+  const unnamed = others.length > 1 ? others.filter(({ name }) => name !== master) : [];
   const isTotal = unnamed.length && !state.shards.some((shard) => shard.servers?.some((server) => server.role === "master" && server.state === "running"));
   const outage = isTotal ? tr("No shard has a working master, so every request fails.") : "";
-  if (trouble) return troubled(state, joinSentences([outage, trouble, unnamed.length ? tr("Among the masters, {conditions}.", { conditions: conditions(unnamed) }) : ""]));
-  const holder = state.proxies.find(({ holds }) => holds)?.name;
-  const verdict = verdictOf(state, state.result?.tone === "bad" ? "" : tr("Every shard has a master, and {holder} has the virtual IP.", { holder }));
-  if (verdict) return verdict;
-  const latest = events.findLast(({ kind }) => kind === "reload" || kind === "hold");
-  const change = latest && poolChange(latest);
-  if (change?.master) return { caption: tr("{master} is the new master of {shard}, and no key is remapped.", change) };
-  if (latest?.kind === "hold" && latest.node === holder && latest !== events.find(({ kind }) => kind === "hold")) {
-    return { caption: tr("{holder} has taken over the virtual IP, so the client simply reconnects.", { holder }) };
-  }
-  const routing = (!state.cuts.length && awaitedCheck(state)) || tr("The proxy hashes each key to a shard.");
-  return { caption: joinSentences([tr("The client knows only the virtual IP, which {holder} holds.", { holder }), routing]) };
+  return troubled(state, joinSentences([outage, text, unnamed.length ? tr("Among the masters, {conditions}.", { conditions: conditions(unnamed) }) : ""]));
 }
 
-export const proxyCaption = (/** @type {Moment} */ moment) => (moment.state.sentinels ? stackCaption(moment) : ringCaption(moment));
+/** @type {(holder: string | undefined, sentence: string) => Caption} */
+const atVirtualIp = (holder, sentence) => ({ caption: joinSentences([tr("The client knows only the virtual IP, which {holder} holds.", { holder }), sentence]) });
+
+/** @type {Table<Moment & {holder?: string, change?: import("./proxy-model.js").PoolChange | null, isTakeover: boolean}, Caption>} */
+const STACK = [
+  stackTrouble,
+  ({ state }) => state.result?.tone === "bad"
+    && verdictOf(state),
+  ({ state, holder }) => verdictOf(state, tr("Every shard has a master, and {holder} has the virtual IP.", { holder })),
+  ({ change }) => change?.master
+    && { caption: tr("{master} is the new master of {shard}, and no key is remapped.", change) },
+  ({ isTakeover, holder }) => isTakeover
+    && { caption: tr("{holder} has taken over the virtual IP, so the client simply reconnects.", { holder }) },
+  ({ state, holder }) => state.result?.is_open && !state.cuts.length
+    && atVirtualIp(holder, awaitedCheck(state)),
+  ({ holder }) => atVirtualIp(holder, tr("The proxy hashes each key to a shard.")),
+];
+
+/** @type {(moment: Moment) => Caption | undefined} */
+function stackCaption(moment) {
+  const { state, events } = moment;
+  const holder = state.proxies.find(({ holds }) => holds)?.name;
+  const latest = events.findLast(({ kind }) => kind === "reload" || kind === "hold");
+  const isTakeover = latest?.kind === "hold" && latest.node === holder && latest !== events.find(({ kind }) => kind === "hold");
+  return firstMatch(STACK, { ...moment, holder, change: latest && poolChange(latest), isTakeover });
+}
+
+/** @type {(moment: Moment) => Caption} The last row of both tables always applies. */
+export const proxyCaption = (moment) => /** @type {Caption} */ (moment.state.sentinels ? stackCaption(moment) : firstMatch(RING, moment));
