@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from redislab.worlds.programs import server_here
     from redislab.worlds.sim import NetworkSettings, Work
 
-__version__ = "1.2.0"
+__version__ = "2.0.0.dev0"
 
 __all__ = [
     "CacheLab",

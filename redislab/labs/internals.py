@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import Any, TypeVar, cast
 
 from redislab.labs.core.faults.injector import FaultInjector
 from redislab.labs.core.observer import Observer
 from redislab.labs.lab import Lab
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.worlds.base import WorldRecord
-
-if TYPE_CHECKING:
-    from redislab.attached.base import AttachedLab
 
 T = TypeVar("T")
 LabT = TypeVar("LabT", bound=Lab)
@@ -39,8 +36,7 @@ class Internals:
 
     def require_drills(self, action: str) -> None:
         """Raise DrillsOffError if the lab is attached, and may not disturb its servers' users."""
-        if self.is_attached:
-            cast("AttachedLab", self._lab)._require_drills(action)
+        self._lab._require_drills(action)
 
     def brief_snapshot(self) -> Any:
         """Return a cheaper snapshot, with only the INFO fields that a view needs."""

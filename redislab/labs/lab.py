@@ -839,6 +839,9 @@ class Lab(ABC):
             modes=self._cli_modes,
         )
 
+    def _require_drills(self, action: str) -> None:  # noqa: B027 - no subclass needs to override it
+        """Do nothing: only a lab that is attached to other people's servers refuses actions."""
+
     def _check_node_limit(self, limit: int = MAX_NODES) -> None:
         """Raise ValueError if one more node would exceed the limit."""
         states = [self._world.state(name) for name in self.nodes]

@@ -111,7 +111,8 @@ def test_the_projects_own_extras_are_pinned_and_the_constraints_agree():
 def test_the_package_citation_and_changelog_have_the_same_version():
     citation = yaml.safe_load((ROOT / "CITATION.cff").read_text(encoding="utf-8"))
     changelog = (ROOT / "CHANGELOG.md").read_text(encoding="utf-8")
-    newest = re.findall(r"(?m)^## ([\d.]+) \((?!unreleased)", changelog)[0]
+    number, date = re.findall(r"(?m)^## ([\d.]+) \((.*)\)", changelog)[0]
+    newest = f"{number}.dev0" if date == "unreleased" else number
     assert {citation["version"], newest, redislab.__version__} == {read_pyproject()["version"]}
 
 

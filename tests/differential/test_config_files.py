@@ -68,7 +68,7 @@ INVALID_CONFIG_LINES = [
     'timeout "\\x61\\n"',
     "  \ttimeout   abc  \r",
     "TIMEOUT abc",
-    "timeout \udcff\udcfe",
+    "timeout é",
     "timeout 1 2",
     "timeout",
     "include nosuch.conf",

@@ -8,10 +8,7 @@ import { ALIVE, web } from "../book/alive/modules.mjs";
 
 /** @type {Record<string, string>} */
 const storage = JSON.parse(
-  readFileSync(
-    new URL("files/sheets/browser-storage.json", import.meta.url),
-    "utf8",
-  ),
+  readFileSync(new URL("files/sheets/browser-storage.json", import.meta.url), "utf8"),
 );
 
 await visit("<main></main>");

@@ -14,6 +14,7 @@ imported:
     exercise, expect, failover, predict, require, slot_migration]
   redislab.views.resume: [resume_recording]
   redislab.views.diagrams: []
+  redislab.views.diagrams.figures: [latency, throughput]
   redislab.views.diagrams.sharding: [bus_messages, waits]
   redislab.caching: [Application, ApplicationError, Arrival, Database, DatabaseBusyError, Failure,
     FreshAfter, Interleaving, MissRatioCurve, NeverStale, Query, Replay, Report, Request,
