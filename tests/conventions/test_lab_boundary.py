@@ -174,7 +174,8 @@ def test_an_attached_lab_forwards_only_private_methods_that_internals_calls():
         if isinstance(member, Delegated) and PRIVATE.fullmatch(name)
     }
     called = set(re.findall(r"self\._lab\.(\w+)\(", inspect.getsource(Internals)))
-    assert forwarded == called - {"_password_of"}  # its connections log in by themselves
+    # Its connections log in by themselves, and it has its own guard.
+    assert forwarded == called - {"_password_of", "_require_drills"}
 
 
 def test_no_other_package_holds_a_lab_as_any():
