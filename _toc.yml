@@ -117,6 +117,7 @@ parts:
       - file: book/api-choosing
       - file: book/command-line
       - file: book/runbook-functions
+      - file: CHANGELOG
       - file: book/about
       - file: book/credits
       - file: book/status

@@ -2,5 +2,5 @@
 # one may end with an anchor. The website keeps a page at the old address that leads to the new one:
 #
 #     book/old-name: book/new-name#a-section
-book/upgrading: book/api#upgrade
+book/upgrading: CHANGELOG
 book/your-own-code: book/use-the-package

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from IPython.core.interactiveshell import InteractiveShell
 
     from redislab.attached.labs import attach
+    from redislab.attached.rules import DrillsOffError
     from redislab.cluster.slots import key_slot
     from redislab.i18n import set_language
     from redislab.labs.caches import CacheLab
@@ -37,13 +38,15 @@ if TYPE_CHECKING:
     from redislab.labs.single import SingleLab
     from redislab.labs.stack.lab import StackLab
     from redislab.worlds.programs import server_here
-    from redislab.worlds.sim import NetworkSettings, Work
+    from redislab.worlds.sim import DeadlockError, NetworkSettings, Work
 
 __version__ = "2.0.0.dev0"
 
 __all__ = [
     "CacheLab",
     "ClusterLab",
+    "DeadlockError",
+    "DrillsOffError",
     "FixedWriter",
     "NetworkSettings",
     "ReplicationLab",
@@ -65,6 +68,8 @@ __all__ = [
 _MODULE_BY_EXPORT = {
     "CacheLab": "labs.caches",
     "ClusterLab": "labs.cluster.lab",
+    "DeadlockError": "worlds.sim",
+    "DrillsOffError": "attached.rules",
     "FixedWriter": "labs.replication.writer",
     "NetworkSettings": "worlds.sim",
     "ReplicationLab": "labs.replication.lab",

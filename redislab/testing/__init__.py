@@ -15,7 +15,14 @@ PYTEST_DONT_REWRITE keeps pytest from warning if the package was imported before
 
 from redislab.lazy import lazy_exports
 
-__all__ = ["NoEvidenceWarning", "fixtures", "mistakes", "notebook"]
+__all__ = [
+    "IncompleteSearchWarning",
+    "InconclusiveSearchWarning",
+    "NoEvidenceWarning",
+    "fixtures",
+    "mistakes",
+    "notebook",
+]
 
 pytest_plugins = [
     "redislab.testing.options",
@@ -29,6 +36,14 @@ pytest_plugins = [
 
 class NoEvidenceWarning(UserWarning):
     """A test has passed, but what it was meant to try probably never happened."""
+
+
+class IncompleteSearchWarning(UserWarning):
+    """No order failed, but there are orders that weren't tried."""
+
+
+class InconclusiveSearchWarning(NoEvidenceWarning):
+    """No order failed, but probably because of a mistake in the test."""
 
 
 __getattr__, __dir__ = lazy_exports(globals())

@@ -21,19 +21,11 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from redislab.testing import NoEvidenceWarning
+from redislab.testing import IncompleteSearchWarning, InconclusiveSearchWarning
 
 if TYPE_CHECKING:
     from redislab.deployment import Deployment
     from redislab.races import RaceResult
-
-
-class IncompleteSearchWarning(UserWarning):
-    """No order failed, but there are orders that weren't tried."""
-
-
-class InconclusiveSearchWarning(NoEvidenceWarning):
-    """No order failed, but probably because of a mistake in the test."""
 
 
 @pytest.fixture

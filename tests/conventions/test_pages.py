@@ -74,7 +74,8 @@ def test_every_page_of_the_table_of_contents_exists():
 
 
 def test_page_names_use_hyphens():
-    assert [page for page in pages(ROOT) if not re.fullmatch(r"[a-z0-9/-]+", page)] == []
+    others = [page for page in pages(ROOT) if not re.fullmatch(r"[a-z0-9/-]+", page)]
+    assert others == ["CHANGELOG"]
 
 
 @pytest.mark.parametrize("path", NOTEBOOKS, ids=relative_name)

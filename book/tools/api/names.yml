@@ -4,9 +4,9 @@
 
 # Names that users import, by the module that they import them from.
 imported:
-  redislab: [CacheLab, ClusterLab, FixedWriter, NetworkSettings, ReplicationLab, RingLab,
-    SentinelLab, SingleLab, StackLab, Work, __version__, attach, explain_errors, key_slot,
-    server_here, set_language]
+  redislab: [CacheLab, ClusterLab, DeadlockError, DrillsOffError, FixedWriter, NetworkSettings,
+    ReplicationLab, RingLab, SentinelLab, SingleLab, StackLab, Work, __version__, attach,
+    explain_errors, key_slot, server_here, set_language]
   redislab.labs: [Lab, NodeRef, RealNodes, WorldName, WorldOptions]
   redislab.views: [ApplicationView, BacklogView, CacheSizeView, ChoosingView, ClusterView, Feedback,
     Finding, Frame, IncidentView, OnCallView, Prediction, ProxyView, Recording, SaleView,
@@ -21,7 +21,7 @@ imported:
     SearchResult, StaleAtMost, StaleRead, Step, Trace, TraceError, Workload, belady_hits, explain,
     fifo_hits, find_stale_read, lru_hits, miss_ratio_curve, parse_trace, replay_trace, zipf_trace]
   redislab.caching.locks: [Hold, LockReport, LockStrategy, find_failure, run_trial]
-  redislab.testing: [NoEvidenceWarning]
+  redislab.testing: [IncompleteSearchWarning, NoEvidenceWarning]
   redislab.testing.fixtures: [application, lab_client, redis_addresses, redis_faults, redis_lab,
     redis_url, redislab_url]
   redislab.testing.notebook: [run_pytest]

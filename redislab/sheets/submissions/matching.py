@@ -271,8 +271,9 @@ class _Matcher:
                 return (
                     f"the sheets were made for IDs such as "
                     f"{(aliases or ids_with_valid_seed)[0]!r}, but the"
-                    f" class list has IDs such as {self.students[0].id!r}. Use the class list and"
-                    " the --id-column that you made the sheets with. Nothing was graded."
+                    f" class list has IDs such as {self.students[0].id!r}. Use the class list, the"
+                    " --id-column and the --encoding that you made the sheets with. Nothing was"
+                    " graded."
                 )
             if not matching:
                 return (

@@ -5,9 +5,11 @@ import re
 from importlib import import_module
 
 import pytest
+import redis
 
 from book.tools.api import public
 from tests.book.api import shown_names
+from tests.conventions.source_files import project_files
 
 LISTED = {
     (module, name): value
@@ -37,6 +39,14 @@ def test_only_notebooks_import_the_helpers_of_lessons():
             if is_lesson_helper(module):
                 assert path.suffix == ".ipynb" or "notebooks" in path.parts, path
                 assert name in import_module(module).__all__
+
+
+def test_every_exception_and_warning_that_a_guide_names_is_listed():
+    source = "".join(x.read_text(encoding="utf-8") for x in project_files(".py", under="redislab"))
+    ours = set(re.findall(r"(?m)^class (\w+(?:Error|Warning))\b", source))
+    named = ours & shown_names.words_in_guides()
+    assert len(named) > 4
+    assert named - {name for _, name in LISTED} - set(dir(redis.exceptions)) == set()
 
 
 def test_every_type_that_a_public_name_takes_or_returns_is_listed():
