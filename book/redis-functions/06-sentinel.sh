@@ -149,9 +149,6 @@ require_other_master() {
     refuse "no server other than $1 is a working master. Wait for the failover, or see \"Lost quorum\"."
 }
 
-# has_replica: a replica has synced from the master, so requiring one won't stop the writes.
-has_replica() { cli "$(master)" INFO replication | grep state=online > /dev/null; }
-
 # preferred SENTINEL: print the healthy replicas that have priority 1 in this Sentinel's view.
 preferred() {
   sentinel "$1" SENTINEL REPLICAS mymaster | paste - - | awk '{ field[$1] = $2 }

@@ -90,15 +90,6 @@ all_see_as() {
 # is_ready_replica NODE: the node has synced, and all nodes know that it's a replica.
 is_ready_replica() { is_synced "$1" && all_see_as slave "$1"; }
 
-# all_know_epoch NODE: every node that is up has this master's config epoch right.
-all_know_epoch() {
-  local id epoch observer
-  read -r id _ _ _ _ _ epoch _ <<< "$(own_line "$1")"
-  for observer in "${NODE:-${SEED_NODE:?}}" $(nodes); do
-    cli "$observer" CLUSTER NODES | grep -q "^$id .* $epoch connected" || return
-  done
-}
-
 # ---- Cluster: checks ----
 
 # all_up: every node answers. Each is asked, because it takes a while to flag a dead one.

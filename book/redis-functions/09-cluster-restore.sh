@@ -145,30 +145,3 @@ role_in_copies() {
   read -r id _ flags _ _ _ _ _ ranges <<< "$line"
   if grep -qxF "$id" <<< "$masters" || [[ $flags = *master* && $ranges != [0-9]* ]]; then echo master; else echo spare; fi
 }
-
-# empty_unless_master NODE FOLDER: on its host, empty a replica, or a master that another has replaced.
-# Destroys: all files of such a node. They move to /var/lib/redis/old-*, from where you can move them back.
-empty_unless_master() {
-  local role
-  is_on_this_host "${1-}" && role=$(role_in_copies "$1" "${2-}") || return
-  if [ "$role" = master ]; then
-    echo "$1 is a master: start it"
-  else
-    empty_node "$1" "$2" && echo "$1 is empty now: add it as a replica later"
-  fi
-}
-
-# meet_masters MASTER...: introduce moved masters to each other, and have them forget all other nodes.
-meet_masters() {
-  local NODE=${1:?} node other ids id
-  for node; do wait_until is_loaded "$node"; done
-  for node; do for other; do cli "$node" -e CLUSTER MEET "${other%:*}" "${other##*:}" > /dev/null || return; done; done
-  for node; do wait_until sees_as master "$node" "$@"; done
-  for node; do wait_until has_state_ok "$node"; done
-  ids=$(for node; do id_of "$node"; done)
-  for id in $(for node; do cli "$node" CLUSTER NODES; done | awk 'NF == 8 { print $1 }' | sort -u | grep -vxF "$ids"); do
-    for node; do cli "$node" CLUSTER FORGET "$id"; done > /dev/null
-  done
-  # After an address was reused, a master can have another's epoch wrong, and would refuse to vote for its replica.
-  for node; do cli "$node" -e CLUSTER BUMPEPOCH > /dev/null && wait_until all_know_epoch "$node" || return; done
-}

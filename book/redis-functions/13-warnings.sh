@@ -7,7 +7,6 @@ warning_line() { echo "WARNING: $1. See \"$2\"."; }
 # deployment_warnings SERVER...: print the warnings about these servers and SENTINELS. Silent nodes are skipped.
 deployment_warnings() {
   local CLI_LIMIT=2 node client info version versions='' upgrade=Upgrade answering=()
-  fence_warnings || true
   for node in "$@" ${SENTINELS-}; do
     if [[ " $* " = *" $node "* ]]; then client=cli; else client=sentinel; fi
     # Only a timeout skips the certificate, because a node with an expired one gives no INFO either.

@@ -17,8 +17,6 @@ from redislab import __version__
 
 SOURCES = Path(__file__).parents[1] / "redis-functions"
 DOWNLOAD = SOURCES.with_suffix(".sh")
-LEGACY = SOURCES / "90-legacy.sh"
-"""The functions that no page uses any more. They are in the download, but not in the reference."""
 LINES_MAX = 400
 
 _HEADER = """\
@@ -34,20 +32,14 @@ export REDIS_FUNCTIONS_VERSION={version}
 """
 
 
-def current_code() -> str:
-    """Return the source of the functions that the pages use."""
-    paths = sorted(path for path in SOURCES.glob("*.sh") if path != LEGACY)
-    return "\n".join(path.read_text(encoding="utf-8") for path in paths)
-
-
-def legacy_code() -> str:
-    """Return the source of the functions that remain only for copied blocks."""
-    return LEGACY.read_text(encoding="utf-8")
+def source_code() -> str:
+    """Return the source of all functions."""
+    return "\n".join(path.read_text(encoding="utf-8") for path in sorted(SOURCES.glob("*.sh")))
 
 
 def joined() -> str:
     """Return the download. Its version is the book's, with a hash of the functions."""
-    code = f"{current_code()}\n{legacy_code()}"
+    code = source_code()
     digest = hashlib.sha256(code.encode()).hexdigest()[:8]
     return _HEADER.format(version=f"{__version__}+{digest}") + code
 

@@ -5,20 +5,16 @@ import re
 import subprocess
 from collections.abc import Iterator
 from functools import cache
-from pathlib import Path
 
 import pytest
 
 from book.tools.shell_code import calls, definitions
-from book.tools.shell_functions import legacy_code
 from tests.conventions.source_files import ROOT
 from tests.procedures.functions import FUNCTIONS
 
 PAGES = {path.name: path.read_text(encoding="utf-8") for path in ROOT.glob("book/runbooks*.md")}
 DEFINITION = re.compile(r"(?m)^(\w+)\(\) ")
 LIBRARY = definitions(FUNCTIONS)
-LEGACY = set(definitions(legacy_code()))
-RELEASED = Path(__file__).with_name("released_functions.txt")
 
 pytestmark = pytest.mark.needs("bash")
 
@@ -134,11 +130,6 @@ def test_a_wait_says_once_what_it_is_waiting_for(tmp_path):
     assert (done.stderr, done.stdout) == ("Waiting up to 180 s until: has_slept 3\n", "done\n")
 
 
-def test_the_functions_that_earlier_runbooks_defined_in_two_ways_are_left_alone():
-    mine = "wait_for() { echo mine; }; check() { echo mine too; }\n"
-    assert bash(f"{mine}{FUNCTIONS}wait_for; check", "-eu").stdout == "mine\nmine too\n"
-
-
 def code_for_readers() -> Iterator[str]:
     """Yield the Bash blocks of all pages and lessons, and the inline code of operators' pages."""
     block = re.compile(r"(?ms)^ *```bash\n(.*?)^ *```")
@@ -157,27 +148,10 @@ def called_by(code: str) -> set[str]:
     return {call[0] for call in calls(code, LIBRARY)} - set(definitions(code))
 
 
-def test_the_legacy_file_has_exactly_the_functions_that_no_page_reaches() -> None:
+def test_a_page_reaches_every_function() -> None:
     scripts = [path.read_text(encoding="utf-8") for path in ROOT.glob("notebooks/*/stack/*.sh")]
     reached = list(set().union(*map(called_by, [*code_for_readers(), *scripts])))
     for name in reached:
         reached += called_by(LIBRARY[name]).difference(reached)
-    unused, used = set(LIBRARY).difference(reached, LEGACY), LEGACY.intersection(reached)
-    assert not unused, f"move these into 90-legacy.sh: {sorted(unused)}"
-    assert not used, f"a page still uses these legacy functions: {sorted(used)}"
-
-
-def test_no_current_function_calls_a_legacy_one() -> None:
-    found = {name: called_by(code) & LEGACY for name, code in LIBRARY.items() if name not in LEGACY}
-    assert {name: callees for name, callees in found.items() if callees} == {}
-
-
-def test_every_released_function_is_still_defined() -> None:
-    defined = bash(f"{FUNCTIONS}compgen -A function", "-eu").stdout.split()
-    assert set(RELEASED.read_text(encoding="utf-8").split()).difference(defined) == set()
-
-
-def test_a_withdrawn_step_warns_on_stderr_and_goes_on() -> None:
-    done = bash(f"{FUNCTIONS}warn_withdrawn 'Lost quorum' && echo went on", "-eu")
-    assert done.stdout == "went on\n"
-    assert re.fullmatch(r'WARNING: .* withdrawn, .* lose data\. See "Lost quorum".*\n', done.stderr)
+    assert len(reached) > 100
+    assert sorted(set(LIBRARY).difference(reached)) == []

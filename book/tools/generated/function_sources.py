@@ -6,7 +6,7 @@
 import re
 
 from book.tools.shell_code import definitions
-from book.tools.shell_functions import current_code
+from book.tools.shell_functions import source_code
 
 FUNCTIONS_PAGE = "book/runbook-functions"
 FUNCTIONS_TITLE = "The Runbooks' Functions"
@@ -26,7 +26,7 @@ _HEADING = re.compile(r"(?m)^# ---- (.+) ----$")
 def functions_page() -> str:
     """Return the page as MyST Markdown."""
     parts = [_INTRODUCTION]
-    _header, *groups = _HEADING.split(current_code())
+    _header, *groups = _HEADING.split(source_code())
     for title, code in zip(groups[::2], groups[1::2], strict=True):
         parts.append(f"## {title.partition('. ')[0]}")
         rest = code

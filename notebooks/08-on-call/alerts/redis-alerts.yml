@@ -266,4 +266,4 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} sees the cluster as down."
-          runbook: book/runbooks-cluster.md#lost-quorum
+          runbook: book/runbooks.md#lost-quorum

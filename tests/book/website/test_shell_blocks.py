@@ -7,11 +7,11 @@ from sphinx.highlighting import PygmentsBridge
 
 from book.extensions.shell_blocks import with_links
 from book.tools.generated.function_sources import FUNCTIONS_PAGE, anchor, functions_page
-from book.tools.shell_functions import current_code
+from book.tools.shell_functions import source_code
 from book.tools.website.search_index import page_sections
 from redislab.i18n.markdown import translate_markdown
 
-NAMES = re.findall(r"(?m)^(\w+)\(\)", current_code())
+NAMES = re.findall(r"(?m)^(\w+)\(\)", source_code())
 LINKS = {name: f"#{name}" for name in NAMES}
 BLOCK = """\
 # On the master, after hand_over
@@ -45,10 +45,10 @@ def test_inline_code_is_linked_only_where_it_names_a_function() -> None:
     assert with_links(html, LINKS, in_prose=False) == html
 
 
-def test_the_page_has_all_current_code_and_an_anchor_for_each_function() -> None:
+def test_the_page_has_all_source_code_and_an_anchor_for_each_function() -> None:
     page = functions_page()
     assert re.findall(r"(?m)^\((.+)\)=\n### ", page) == [anchor(name) for name in NAMES]
-    library = re.split(r"(?m)^# ---- .+ ----$", current_code())[1:]
+    library = re.split(r"(?m)^# ---- .+ ----$", source_code())[1:]
     blocks = re.findall(r"(?ms)^```bash\n(.*?)^```", page)
     assert "".join(blocks).split() == "".join(library).split()
 
