@@ -1,7 +1,6 @@
-"""The procedures of book/runbooks-cluster.md for upgrades, restores, addresses and passwords."""
+"""The procedures of book/runbooks-cluster.md for upgrades, restores and passwords."""
 
 import os
-import re
 import tempfile
 from contextlib import contextmanager
 from pathlib import Path
@@ -10,7 +9,7 @@ import pytest
 
 from redislab.worlds.programs import SERVER_ENV_VAR, real_server
 from tests.prerequisites import needs
-from tests.procedures.cluster import TAG, operated, wait, wait_for_role
+from tests.procedures.cluster import TAG, operated, wait
 from tests.procedures.harness import procedure
 from tests.procedures.upgrade import install
 from tests.versions.advice import REDIS_7, REDIS_8, VALKEY
@@ -148,28 +147,6 @@ def restore(operator, saved_by_master, old_nodes):
     return output + operator.follow(title, 5, RESTORED_MASTERS=masters, may_skip=unneeded)
 
 
-def swap_addresses(operator, new_by_old):
-    """Stop all nodes, and give each one's files to another."""
-    for node in reversed(new_by_old):
-        operator.stop(node)
-        operator.data_folder(node).rename(operator.folder / node)
-    for old, new in new_by_old.items():
-        (operator.folder / old).rename(operator.data_folder(new))
-
-
-def meet_masters(operator):
-    """Follow steps 1 to 3 of "New addresses", and return the nodes that it calls masters."""
-    title = "New addresses"
-    operator.follow(title, 1, NODES_FOLDER="views", ME="all-hosts")
-    masters = [
-        x for x in operator.lab.nodes if "is a master" in operator.follow(title, 2, OLD_ADDRESS=x)
-    ]
-    for master in masters:
-        operator.start(master)
-    operator.follow(title, 3, MOVED_MASTERS=" ".join(masters), SEED_NODE=masters[0])
-    return masters
-
-
 @procedure(
     "cluster-backup-and-restore",
     warning="A restore loses every write that a shard accepted after its snapshot began.",
@@ -195,41 +172,6 @@ def backup_and_restore(world, pause):
         outcome = operator.finish(has_outage=True)
         assert outcome.lost
         assert all(began <= each.ended <= emptied for each in writer.missing())
-        return outcome
-
-
-@procedure("cluster-meet-at-new-addresses", in_ci=[REDIS_8, VALKEY])
-def meet_at_new_addresses(world, pause, *, is_too_late=False):
-    """Give all six nodes each other's addresses, and the second master that of the first.
-
-    With `is_too_late`, the first replica has copied the wrong shard before the steps begin.
-    """
-    masters, replicas = ["redis-6", "redis-1", "redis-2"], ["redis-5", "redis-3", "redis-4"]
-    with operated(world, pause, replicas=1) as (lab, operator):
-        operator.start_writer()
-        swap_addresses(operator, dict(zip(lab.nodes, masters + replicas, strict=True)))
-        if is_too_late:
-            operator.start(masters[1])
-            operator.start(replicas[0])
-            wait_for_link(lab, replicas[0])
-            wait(lab, lambda _: not any(map(info(lab, replicas[0]).get, REWRITING)))
-            operator.stop(replicas[0])
-            operator.stop(masters[1])
-        earlier_log = {node: len(lab.log(node)) for node in lab.nodes}
-        assert meet_masters(operator) == sorted(masters)
-        replica_of = dict(zip(masters, replicas, strict=True))
-        for master, replica in replica_of.items():
-            add_replica(operator, replica, master)
-        outcome = operator.finish(has_outage=True)
-
-        # A wrong copy loses keys only if it is promoted in time, so the count alone would miss it.
-        for node in lab.nodes:
-            log = lab.log(node)[earlier_log[node] :]
-            copied_by = set(re.findall(r"(\S+) asks for synchronization", log))
-            assert copied_by == ({operator.address(replica_of[node])} if node in masters else set())
-        # The other masters refuse their votes if they have this shard's epoch wrong.
-        lab.kill(masters[0])
-        wait_for_role(lab, replicas[0], "master")
         return outcome
 
 

@@ -1,6 +1,5 @@
 """The procedures of book/runbooks-cluster.md for failures, slots and nodes."""
 
-import re
 import tempfile
 import warnings
 from contextlib import contextmanager
@@ -29,8 +28,6 @@ NODE_TIMEOUT_MS = 5000
 SLOW_SYNC = {"repl-diskless-sync-delay": 5}
 AS_DEPLOYED = {"appendonly": "yes", "cluster-allow-replica-migration": "no"}
 LOSES_UNREPLICATED = "Writes that hadn't reached the replica are lost"
-WAS_ELECTED = "is already a master|send CLUSTER FAILOVER to a replica"
-"""What a takeover says if the replica has won an election just before."""
 SLOT_KEYS = [TAG.encode() + b" \"'\\\n\0\xff$* %d" % number for number in range(40)]
 """Keys of the writer's slot, with names that a shell could mangle."""
 
@@ -91,19 +88,6 @@ class Operator(Shell):
         with pytest.raises(BlockError) as failure:
             self.follow(title, *numbers, **variables)
         return failure.value.output
-
-    def take_over(self, replica):
-        """Promote a replica with the block of "Lost quorum", and return what that prints."""
-        try:
-            return self.follow("Lost quorum", 4, REPLICA=replica)
-        except BlockError as error:
-            if not re.search(WAS_ELECTED, error.output):
-                raise
-            return error.output
-
-    def wait_after_takeovers(self):
-        """Run the last block of step 3. A lab has no fenced host, so no node is forgotten."""
-        return self.follow("Lost quorum", 5, may_skip=["CLUSTER FORGET"])
 
     def start_writer(self, tag=TAG):
         """Start a client that writes to one slot. The first call also stores the existing keys."""
@@ -167,22 +151,6 @@ def rejoin_empty(operator, dead, master):
     operator.follow("Add a node", NEW_NODE=dead, MASTER=master)
 
 
-@procedure("cluster-takeover", warning=LOSES_UNREPLICATED)
-def takeover(world, pause):
-    """Take step 3, on one host that has nothing to fence. `test_lost_quorum.py` takes all steps."""
-    with operated(world, pause, replicas=1) as (lab, operator):
-
-        def recover():
-            wait(lab, lambda _: lab.cli("CLUSTER NODES", "redis-2").count("master,fail") == 2)
-            for replica in ("redis-4", "redis-6"):
-                operator.take_over(replica)
-            operator.wait_after_takeovers()
-            for master in ("redis-1", "redis-3"):
-                operator.follow("A crash", 2, DEAD_NODE=master)
-
-        return crash_and_recover(operator, ["redis-1", "redis-3"], recover)
-
-
 @procedure("cluster-restart-crashed-master", warning=LOSES_UNREPLICATED)
 def restart_crashed_master(world, pause, *, has_files=True):
     with operated(world, pause) as (lab, operator):
@@ -214,17 +182,9 @@ def switchover(world, pause):
 
 
 def move_slot(operator, source, target):
-    output = operator.follow("Move one slot", SLOT=SLOT, TARGET_MASTER=target)
+    output = operator.follow("Close an open slot", 2, SLOT=SLOT, TARGET_MASTER=target)
     assert f"from {operator.address(source)} to" in output
     assert operator.lab.owner(SLOT).name == str(target)
-
-
-@procedure("cluster-migrate-slot")
-def migrate_one_slot(world, pause):
-    with operated(world, pause) as (_, operator):
-        operator.start_writer()
-        move_slot(operator, "redis-1", "redis-2")
-        return operator.finish()
 
 
 def interrupt_migration(lab):

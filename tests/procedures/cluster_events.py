@@ -45,8 +45,8 @@ def assert_intact(operator):
 def replace_master(operator):
     """Crash redis-1, and promote redis-3. Two masters are too few for an election."""
     operator.crash("redis-1")
-    operator.take_over("redis-3")
-    operator.wait_after_takeovers()
+    send(operator.lab, "redis-3", "CLUSTER FAILOVER TAKEOVER")
+    operator.follow("A crash", 1, REPLICA="redis-3")
     wait(operator.lab, lambda _: "master,fail " in operator.lab.cli("CLUSTER NODES", "redis-2"))
 
 

@@ -47,9 +47,7 @@ compare_with_backup() { :; }   # which needs a real server to load the snapshot
 SKIP_SAFETY_COPY=yes           # and so does a copy
 installed_version() { running_version "$node"; }   # The simulation has only one.
 """
-ON_ITS_HOST = re.compile(
-    r'(?:empty_node|empty_unless_master|restore_master|rejoin_node|is_on_this_host) "\$(\w+)"'
-)
+ON_ITS_HOST = re.compile(r'(?:empty_node|restore_master|is_on_this_host) "\$(\w+)"')
 
 
 def blocks(title):

@@ -12,12 +12,10 @@ from tests.prerequisites import needs
 from tests.procedures.changing import (
     add_replica,
     info,
-    meet_masters,
     package_upgrade,
     packages,
     prepare_upgrade,
     restore,
-    swap_addresses,
 )
 from tests.procedures.cluster import SLOT, TAG, wait
 from tests.procedures.cluster_events import (
@@ -28,7 +26,7 @@ from tests.procedures.cluster_events import (
     start_atomic_migration,
     strand_a_key,
 )
-from tests.procedures.cluster_shell import BlockError, blocks
+from tests.procedures.cluster_shell import PAGE, BlockError, blocks
 from tests.tiers import sweep
 from tests.versions.advice import REDIS_7, REDIS_8, VALKEY, use_server
 
@@ -79,14 +77,6 @@ def upgrade_shards(operator, upgrade):
     assert all(info(lab, node)["redis_build_id"] != old_build for node in lab.nodes)
 
 
-def move_to_new_addresses(operator, _upgrade):
-    lab, names = operator.lab, list(operator.lab.nodes)
-    swap_addresses(operator, dict(zip(names, names[1:] + names[:1], strict=True)))
-    masters = meet_masters(operator)
-    assert len(masters) == 2
-    assert all(len(lab.cluster_command(x, "NODES").splitlines()) == 2 for x in masters)
-
-
 def change_password(operator, _upgrade):
     operator.run("on_all ACL SETUSER app on '>old' +ping")
     operator.follow("Change a password", 1, 3, ACCOUNT="app", NEW_PASSWORD="new")
@@ -108,7 +98,6 @@ def rebalance(operator, _upgrade):
 PROCEDURES = {
     "restore": back_up_and_restore,
     "upgrade": upgrade_shards,
-    "addresses": move_to_new_addresses,
     "password": change_password,
     "rebalance": rebalance,
 }
@@ -124,7 +113,7 @@ SUCCESSES = [
 @pytest.mark.usefixtures("advice_server")
 @pytest.mark.parametrize(
     ("name", "event", "advice_server"),
-    sweep(SUCCESSES, always=[("addresses", "master-never-returned", REDIS_8)]),
+    sweep(SUCCESSES, always=[("password", "failover", REDIS_8)]),
     indirect=["advice_server"],
 )
 def test_procedure_keeps_every_key(name, event):
@@ -202,13 +191,16 @@ def test_a_stray_key_neither_takes_its_slot_nor_survives_a_restore(rounds):
 def test_an_atomic_migration_can_be_watched_and_canceled_and_fails_a_backup():
     title = "Atomic migrations"
     with filled(replicas=0) as (lab, operator):
+        is_valkey = lab.server.name == "Valkey"
+        words = "CLUSTER CANCELSLOTMIGRATIONS" if is_valkey else "CLUSTER MIGRATION CANCEL ALL"
+        assert f"`{words}`" in PAGE
+        cancel = f"for node in $(nodes master); do cli $node {words}; done"
+        cancel += "; wait_until no_migration_runs"
         start_atomic_migration(operator)
         assert f'See "{title}"' in operator.refuses("Check the deployment")
         output = operator.run("migrations")
         assert re.search(rf"(?m)^{operator.address('redis-1')} \w{{40}} \S+ {SLOT}-{SLOT}$", output)
-        with pytest.raises(BlockError, match="gave up"):
-            operator.run("WAIT_LIMIT=0\n" + blocks(title)[0])
-        operator.follow(title, 2)
+        operator.run(cancel)
         assert lab.owner(SLOT).name == "redis-1"
         assert_intact(operator)
 
@@ -221,7 +213,7 @@ def test_an_atomic_migration_can_be_watched_and_canceled_and_fails_a_backup():
               [ "$2" = --rdb ] && [ ! -e interfered ] || return 0
               touch interfered
               real_cli $SOURCE_MASTER CONFIG SET rdb-key-save-delay 1000000
-              real_cli $STARTER {command} && cancel_migrations && wait_until no_migration_runs
+              real_cli $STARTER {command} && {{ {cancel}; }}
               real_cli $SOURCE_MASTER CONFIG SET rdb-key-save-delay 0
             }}
         """
@@ -235,7 +227,7 @@ def test_an_atomic_migration_can_be_watched_and_canceled_and_fails_a_backup():
         assert "no complete slot map" in operator.refuses(BACKUP, 2)
 
         assert "error" not in lab.cli(command, node)
-        operator.follow(title, 1)
+        operator.run("wait_until no_migration_runs")
         wait(lab, lambda _: lab.owner(SLOT).name == "redis-2")
         assert_intact(operator)
 

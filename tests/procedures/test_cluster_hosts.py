@@ -108,8 +108,10 @@ def move_a_big_key(operator):
     slot = operator.run("cli $SEED_NODE CLUSTER KEYSLOT big").strip()
     operator.run("cli $SEED_NODE -c -e SETRANGE big 25000000 x")
     target = next(x for x in NODES[:3] if slot not in operator.run(f"claimed_by {x}").split())
-    assert ' MB: "big"' in operator.refuses("Move one slot", 1, SLOT=slot, TARGET_MASTER=target)
-    operator.follow("Move one slot", 1, SLOT=slot, TARGET_MASTER=target, BIG_KEY_MB="100")
+    assert ' MB: "big"' in operator.refuses(
+        "Close an open slot", 2, SLOT=slot, TARGET_MASTER=target
+    )
+    operator.follow("Close an open slot", 2, SLOT=slot, TARGET_MASTER=target, BIG_KEY_MB="100")
     assert operator.run(f"cli {target} STRLEN big") == "25000001\n"
 
 
@@ -127,20 +129,6 @@ def lose_and_remove_a_replica(operator):
     operator.follow("Add a node", 1, 2, NEW_NODE=node, MASTER=master)
 
 
-def meet_again(operator):
-    for node in reversed(NODES):
-        operator.run(f"systemctl stop redis-{node[-4:]}", on=node)
-    for host in ADDRESSES:
-        operator.follow("New addresses", 1, on=host, NODES_FOLDER="views")
-    operator.share("views")
-    for node in NODES:
-        operator.follow("New addresses", 2, on=node, OLD_ADDRESS=node, NODES_FOLDER="views")
-    for node in NODES[:3]:
-        operator.run("systemctl start redis-7001", on=node)
-    operator.follow("New addresses", 3, MOVED_MASTERS=" ".join(NODES[:3]))
-    operator.add_replicas(NODES[:3])
-
-
 @pytest.mark.exhaustive(
     repeats="tests/procedures/test_cluster_history.py::test_going_back_to_redis_7_restores_the_backup"
 )
@@ -152,7 +140,7 @@ def test_the_runbooks_keep_every_key_on_the_guides_hosts(new_host):  # noqa: F81
     deployment.wait_for(deployment.is_ready)
     deployment.run_application("store 1")
     operator = Operator(deployment)
-    for procedure in (upgrade_and_go_back, move_a_big_key, lose_and_remove_a_replica, meet_again):
+    for procedure in (upgrade_and_go_back, move_a_big_key, lose_and_remove_a_replica):
         procedure(operator)
         operator.check()
     operator.follow("Change a password", 1, 3, ACCOUNT="exporter", NEW_PASSWORD="new")

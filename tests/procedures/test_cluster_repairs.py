@@ -5,7 +5,7 @@ from functools import partial
 
 import pytest
 
-from tests.procedures.changing import meet_at_new_addresses, restore
+from tests.procedures.changing import restore
 from tests.procedures.cluster import (
     SLOT,
     SLOT_KEYS,
@@ -23,7 +23,6 @@ from tests.versions.packages import ADVICE_SERVERS
 pytestmark = [pytest.mark.redis, pytest.mark.timeout(1800)]
 
 VARIANTS = {
-    "wrong-shard-copied": partial(meet_at_new_addresses, is_too_late=True),
     "target-crashed": partial(fix_after_failover, dead="redis-2"),
     "disk-lost": partial(restart_crashed_master, has_files=False),
 }
@@ -51,13 +50,13 @@ def test_a_slot_stays_open_until_a_key_that_both_nodes_have_is_resolved():
         source, target = lab.client("redis-1"), lab.find("redis-2")
         source.migrate(target.host, target.port, SLOT_KEYS[-1], 0, timeout=30_000, copy=True)
         source.set(SLOT_KEYS[-1], "stale")
-        output = operator.refuses("Move one slot", SLOT=SLOT, TARGET_MASTER=target)
+        output = operator.refuses("Close an open slot", 2, SLOT=SLOT, TARGET_MASTER=target)
         assert "BUSYKEY" in output
         assert f"PROBLEM: slot {SLOT} is open" in operator.run("! check_cluster")
         [key] = [line for line in output.splitlines() if line.startswith('"')]
-        output = operator.follow("Close an open slot", 2, SOURCE_MASTER="redis-1", KEY=key)
+        output = operator.follow("Close an open slot", 3, SOURCE_MASTER="redis-1", KEY=key)
         assert output == "source: stale\ntarget: 1\n"
-        output = operator.follow("Close an open slot", 3, STALE_MASTER="redis-1")
+        output = operator.follow("Close an open slot", 4, STALE_MASTER="redis-1")
         assert lab.client(target).mget(SLOT_KEYS) == [b"1"] * len(SLOT_KEYS)
         operator.run(re.search(r"has moved: (.*)", output)[1])
         assert lab.client(target).get(SLOT_KEYS[-1]) == b"stale"
@@ -95,6 +94,6 @@ def test_a_slot_stays_open_while_it_has_keys_in_another_database():
     with operated("redis", 0, masters=2, config={"cluster-databases": 2}) as (lab, operator):
         lab.client("redis-1", db=1).set(SLOT_KEYS[0], 1)
         assert "in database 1" in operator.refuses(
-            "Move one slot", SLOT=SLOT, TARGET_MASTER="redis-2"
+            "Close an open slot", 2, SLOT=SLOT, TARGET_MASTER="redis-2"
         )
         assert lab.client("redis-1", db=1).get(SLOT_KEYS[0]) == b"1"

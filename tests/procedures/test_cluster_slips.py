@@ -5,7 +5,8 @@ import re
 import pytest
 import redis
 
-from tests.procedures.changing import restore, swap_addresses
+from tests.conventions.source_files import ROOT
+from tests.procedures.changing import restore
 from tests.procedures.cluster import SLOT, SLOT_KEYS, TAG, interrupt_migration, operated, send
 from tests.procedures.cluster_events import STRAY_KEY, strand_a_key
 from tests.procedures.cluster_shell import PAGE, BlockError, blocks
@@ -22,11 +23,11 @@ def test_a_slot_stays_open_if_another_master_is_taken_for_its_target():
         before = operator.run("slots")
         for wrong in ("redis-1", "redis-3"):
             assert "is importing" in operator.refuses(
-                "Move one slot", SLOT=SLOT, TARGET_MASTER=wrong
+                "Close an open slot", 2, SLOT=SLOT, TARGET_MASTER=wrong
             )
         assert operator.run("slots") == before
-        operator.follow("Move one slot", TARGET_MASTER="redis-2")
-        assert "already owns" in operator.refuses("Move one slot")
+        operator.follow("Close an open slot", 2, TARGET_MASTER="redis-2")
+        assert "already owns" in operator.refuses("Close an open slot", 2)
 
 
 def test_a_move_that_missed_its_last_command_is_finished():
@@ -41,7 +42,7 @@ def test_a_move_that_missed_its_last_command_is_finished():
             "CLUSTER SETSLOT 741 IM",
             "CLUSTER SETSLOT 741 MI",
         ]
-        operator.follow("Move one slot", SLOT=SLOT, TARGET_MASTER="redis-2", may_skip=done)
+        operator.follow("Close an open slot", 2, SLOT=SLOT, TARGET_MASTER="redis-2", may_skip=done)
         assert "[" not in operator.run("slots")
 
 
@@ -54,7 +55,9 @@ def test_a_rebalance_stops_for_stray_keys_until_their_move_is_finished():
         assert "a restore drops stray keys" in operator.follow(
             "Back up and restore", 1, BACKUP_FOLDER="b"
         )
-        operator.follow("Move one slot", SLOT=SLOT, TARGET_MASTER="redis-2", may_skip=["MIGRATE"])
+        operator.follow(
+            "Close an open slot", 2, SLOT=SLOT, TARGET_MASTER="redis-2", may_skip=["MIGRATE"]
+        )
         assert lab.client("redis-2").get(STRAY_KEY) == b"1"
 
 
@@ -87,7 +90,7 @@ def test_the_check_names_a_runbook_for_each_problem():
                 "WEIGHT": 2,
             }
             assert "is open" in operator.refuses(title, number, **names)
-        operator.follow("Move one slot", SLOT=SLOT, TARGET_MASTER="redis-2")
+        operator.follow("Close an open slot", 2, SLOT=SLOT, TARGET_MASTER="redis-2")
         lab.kill("redis-3")
         assert [title for _, title in advice()] == ["A crash", "Add a node"]
         lab.kill("redis-1")
@@ -97,7 +100,8 @@ def test_the_check_names_a_runbook_for_each_problem():
     assert "PROBLEM" not in CLUSTER_FUNCTIONS
     titles = re.findall(r'problem_line .*" "([A-Z][a-z ]+)"', CLUSTER_FUNCTIONS)
     assert titles
-    assert [title for title in titles if f"\n## {title}\n" not in PAGE] == []
+    pages = PAGE + (ROOT / "book/runbooks.md").read_text(encoding="utf-8")
+    assert [title for title in titles if f"\n## {title}\n" not in pages] == []
 
 
 def test_the_check_reports_a_setting_that_an_upgrade_has_left():
@@ -111,15 +115,25 @@ def test_the_check_reports_a_setting_that_an_upgrade_has_left():
         operator.run("wait_until check_cluster")
 
 
-def test_a_running_master_is_neither_forgotten_nor_taken_over():
+def test_a_running_master_is_not_forgotten():
     with operated("sim", 0, masters=2, replicas=1) as (lab, operator):
-        assert "is running" in operator.refuses("Lost quorum", 4, REPLICA="redis-3")
         master, replica = lab.id_of("redis-1"), lab.id_of("redis-3")
         lab.kill("redis-3")
         assert "which is running" in operator.refuses("A crash", 3, DEAD_ID=master)
         assert f"\n{master} " in "\n" + operator.run("cluster_members")
         operator.follow("A crash", 3, DEAD_ID=replica)
         assert replica not in operator.run("cluster_members")
+
+
+def test_a_master_starts_before_its_failover_only_if_its_replica_is_dead_too():
+    with operated("sim", 0, masters=2, replicas=1) as (lab, operator):
+        lab.client("redis-1").mset(dict.fromkeys(SLOT_KEYS, 1))
+        operator.stop("redis-1")
+        assert "no replica has replaced" in operator.refuses("A crash", 2, DEAD_NODE="redis-1")
+        operator.crash("redis-3")
+        operator.follow("A crash", 2, DEAD_NODE="redis-1")
+        operator.follow("A crash", 2, DEAD_NODE="redis-3")
+        assert lab.client("redis-1").mget(SLOT_KEYS) == [b"1"] * len(SLOT_KEYS)
 
 
 def test_an_interrupted_restore_has_said_how_to_resume_writes():
@@ -175,23 +189,14 @@ def test_a_slot_with_a_big_key_moves_only_with_a_higher_limit():
         values = dict.fromkeys(SLOT_KEYS, b"1") | {f"{TAG} big": b"x" * 1_500_000}
         lab.client("redis-1").mset(values)
         before = operator.run("slots")
-        output = operator.refuses("Move one slot", SLOT=SLOT, TARGET_MASTER="redis-2", BIG_KEY_MB=1)
+        output = operator.refuses(
+            "Close an open slot", 2, SLOT=SLOT, TARGET_MASTER="redis-2", BIG_KEY_MB=1
+        )
         assert f'1 MB: "{TAG} big"\nStopped:' in output
         assert operator.run("slots") == before
         assert operator.run("batch_size $MASTER $SLOT", MASTER="redis-1", BIG_KEY_MB=4) == "2\n"
-        assert "with 41 keys" in operator.follow("Move one slot")
+        assert "with 41 keys" in operator.follow("Close an open slot", 2)
         assert lab.client("redis-2").mget(list(values)) == list(values.values())
-
-
-def test_new_addresses_empty_no_replica_while_its_masters_files_are_missing():
-    with operated("sim", 0, masters=1, replicas=1) as (lab, operator):
-        swap_addresses(operator, {node: node for node in lab.nodes})
-        (operator.data_folder("redis-1") / "nodes.conf").unlink()
-        output = operator.refuses(
-            "New addresses", 1, 2, NODES_FOLDER="views", ME="all", OLD_ADDRESS="redis-2"
-        )
-        assert "lacks the nodes.conf of master" in output
-        assert (operator.data_folder("redis-2") / "nodes.conf").exists()
 
 
 def test_functions_fail_on_the_wrong_host_and_without_a_node_to_ask():

@@ -9,7 +9,6 @@ from tests.procedures.replication import full_syncs, wait_for_writes
 from tests.procedures.sentinel import (
     assert_refused,
     finish,
-    lose_hosts,
     operated,
     section,
     start_writer,
@@ -48,30 +47,7 @@ def interrupted_switchover(lab, shell, writer):
     assert full_syncs(lab, lab.servers) == syncs
 
 
-RELEASED_LOST_QUORUM = (
-    'require_lost_master && sentinel "$S" -e SENTINEL FAILOVER mymaster',
-    """wait_until master_is_up && protect_survivor &&
-      cli "$(master)" -e CONFIG SET min-replicas-to-write 0 && accepts_writes "$(master)\"""",
-    """safety_copy "$ME:6379" && systemctl start redis-26379 redis-6379 &&
-      wait_until is_replica "$ME:6379" && wait_until master_is_up""",
-    """release_survivor && wait_until has_replica &&
-      servers CONFIG SET min-replicas-to-write 1 && wait_until check_sentinel""",
-)
-
-
-def lost_quorum_as_copied_from_release_1_1(lab, shell, writer):
-    promote, accept_writes, start, release = RELEASED_LOST_QUORUM
-    lose_hosts(lab, writer, 2)
-    wait(lab, lambda _: shell.run(promote)[0])
-    assert "withdrawn" in shell.step(accept_writes)
-    wait_for_writes(lab, writer)
-    for server in lab.servers[:2]:
-        shell.step(start, on=server)
-    assert "withdrawn" in shell.step(release)
-    assert lab.master == lab.servers[2]
-
-
-DETOURS = [lagging_successor, interrupted_switchover, lost_quorum_as_copied_from_release_1_1]
+DETOURS = [lagging_successor, interrupted_switchover]
 
 
 @pytest.mark.parametrize("detour", DETOURS)

@@ -4,7 +4,7 @@ import shutil
 from contextlib import contextmanager
 from subprocess import CompletedProcess
 
-from tests.procedures.changing import meet_masters, restore, swap_addresses
+from tests.procedures.changing import restore
 from tests.procedures.cluster import SLOT, SLOT_KEYS
 from tests.procedures.cluster_events import DATA, STRAY_KEY, filled, open_a_slot, strand_a_key
 from tests.procedures.cluster_shell import TIMEOUT, BlockError
@@ -124,31 +124,6 @@ class StraySlots(Restore):
         assert self.lab.client("redis-1").get(STRAY_KEY) is None
 
 
-class NewAddresses(Scene):
-    function, replicas = "empty_unless_master", 1
-
-    def prepare(self):
-        operator = self.operator
-        swap_addresses(operator, {node: node for node in self.lab.nodes})
-        operator.follow("New addresses", 1, NODES_FOLDER="views", ME="all-hosts")
-        (operator.folder / "partial").mkdir()
-        view = operator.data_folder("redis-2") / "nodes.conf"
-        shutil.copy(view, operator.folder / "partial/one.nodes")
-        self.right = {"OLD_ADDRESS": self.address("redis-3"), "NODES_FOLDER": "views"}
-        self.wrong = {("OLD_ADDRESS", NODE): self.address("redis-1")}
-        self.wrong["NODES_FOLDER", FILE] = "partial"
-
-    def go_on(self):
-        operator = self.operator
-        if (operator.data_folder("redis-3") / "nodes.conf").exists():
-            meet_masters(operator)
-            return
-        operator.follow("New addresses", 2, OLD_ADDRESS="redis-4")
-        for master in MASTERS:
-            operator.start(master)
-        operator.follow("New addresses", 3, MOVED_MASTERS=" ".join(MASTERS))
-
-
 class BusyKey(Scene):
     """Both ends of an open slot have a key. Only the operator can tell which copy is stale."""
 
@@ -162,16 +137,13 @@ class BusyKey(Scene):
         source.migrate(target.host, target.port, SLOT_KEYS[-1], 0, timeout=30_000, copy=True)
         source.set(SLOT_KEYS[-1], "stale")
         [only_copy, *_] = operator.run(f"keys_in_slot $END {SLOT} | sort", END=target).splitlines()
-        output = operator.refuses("Move one slot", SLOT=SLOT, TARGET_MASTER=target)
+        output = operator.refuses("Close an open slot", 2, SLOT=SLOT, TARGET_MASTER=target)
         [key] = [line for line in output.splitlines() if line.startswith('"')]
         self.right = {"STALE_MASTER": self.address("redis-1"), "KEY": key}
         self.wrong = {("STALE_MASTER", NODE): self.address(bystander), ("KEY", FILE): only_copy}
 
     def go_on(self):
-        self.operator.follow("Move one slot")
+        self.operator.follow("Close an open slot", 2)
 
 
-DRILLS = {
-    scene.function: Drill(scene.set_up)
-    for scene in (Removal, Restore, StraySlots, NewAddresses, BusyKey)
-}
+DRILLS = {scene.function: Drill(scene.set_up) for scene in (Removal, Restore, StraySlots, BusyKey)}
