@@ -12,16 +12,13 @@ from tests.book.stack.deployment import (
     PROXY_HOSTS,
     SENTINEL_HOSTS,
     STACK_FOLDER,
-    Deployment,
 )
 from tests.book.stack.runbooks import (
-    Operator,
     blocks,
-    copied_keys,
     operated_stack,
     printed_variables,
 )
-from tests.procedures.harness import Outcome, procedure
+from tests.procedures.harness import procedure
 from tests.versions.advice import REDIS_8, VALKEY
 from tests.waiting import until
 
@@ -63,81 +60,6 @@ def crash(_world, pause):
         operator.step(look, SHARD=SHARD)
         operator.step(start, MASTER)
         writes = operator.finish()
-        assert all(crashed - 1 < at < crashed + 1 for at in operator.lost.values())
-        return writes
-
-
-def with_master(text: str, stack: Deployment, shard: str, master: int) -> str:
-    """Return a Sentinel's file with another master for a shard, and no replicas."""
-    address = "{} {}".format(*stack.address(master))
-    text = re.sub(rf"(?m)^(sentinel monitor {shard}) \S+ \d+", rf"\1 {address}", text)
-    return re.sub(rf"(?m)^sentinel known-replica {shard} .*\n", "", text)
-
-
-def promote_by_hand(operator: Operator, shard: str, replicas: tuple[int, ...]) -> int:
-    """Follow step 3 of "Lost quorum" for one shard, and return its new master."""
-    stack = operator.stack
-    master = max(replicas, key=lambda host: stack.ask(host, "INFO")["slave_repl_offset"])
-    stack.ask(master, "REPLICAOF", "NO", "ONE")
-    for host in replicas:
-        if host != master:
-            stack.ask(host, "REPLICAOF", *stack.address(master))
-        stack.ask(host, "CONFIG", "REWRITE")
-    file = stack.path(33, "sentinel.conf")
-    file.write_text(with_master(file.read_text(), stack, shard, master))
-    operator.step("move-shard.sh {} {} {}".format(shard, *stack.address(master)), *PROXY_HOSTS)
-    return master
-
-
-def rebuild_server(operator: Operator, host: int, master: int) -> set[str]:
-    """Follow step 4 of "Lost quorum" on a server, and return the keys in its copy."""
-    stack = operator.stack
-    copied = operator.step("stack_stop_server && stack_copy_server", host).output
-    operator.step("mv /var/lib/redis/appendonlydir /var/aside", host)
-    file = stack.path(host, "redis.conf")
-    text = re.sub(r"(?m)^replicaof .*\n", "", file.read_text())
-    file.write_text(text + "replicaof {} {}\n".format(*stack.address(master)))
-    stack.start(host)
-    return copied_keys(stack, host, copied)
-
-
-@procedure(
-    "stack-lost-quorum",
-    warning="writes that had not reached the replica are lost",
-    worlds=REAL,
-)
-def lost_quorum(_world: str, pause: float) -> Outcome:
-    """The page has no blocks. In place of a fence, each host stays off until it is rebuilt."""
-    survivors = {SHARD: REPLICAS, "shard-2": (25,)}
-    dead_servers = {MASTER: SHARD, 22: "shard-2", 28: "shard-2"}
-    with operated_stack(pause) as operator:
-        stack = operator.stack
-        crashed = operator.crash(31, 32, *dead_servers)
-        for host in (*REPLICAS, 25):
-            copied = operator.step("stack_copy_server", host, CLIENTS_PASSWORD=PASSWORD).output
-            assert copied_keys(stack, host, copied) >= {*stack.ask(host, "KEYS", "write:*")}
-
-        operator.step("systemctl stop redis-sentinel", 33)
-        masters = {name: promote_by_hand(operator, name, at) for name, at in survivors.items()}
-        operator.step("systemctl start redis-sentinel", 33)
-        stack.ask(25, "CONFIG", "SET", "min-replicas-to-write", 0)
-        operator.expect_writes()
-
-        copies = [rebuild_server(operator, at, masters[name]) for at, name in dead_servers.items()]
-        for host in (31, 32):
-            stack.install(host, STACK_FOLDER / "sentinel.conf")
-            file = stack.path(host, "sentinel.conf")
-            for shard, master in masters.items():
-                file.write_text(with_master(file.read_text(), stack, shard, master))
-            operator.step("systemctl start redis-sentinel", host)
-        until(lambda: stack.ask(22, "INFO")["master_link_status"] == "up", "no sync", seconds=60)
-        stack.ask(25, "CONFIG", "SET", "min-replicas-to-write", 1)
-
-        writes = operator.finish()
-        assert set(operator.lost) <= set().union(*copies)
-        assert {shard: operator.master(shard) for shard in masters} == masters
-        for host in SENTINEL_HOSTS:
-            assert stack.ask(host, "SENTINEL", "CKQUORUM", SHARD).startswith("OK 3 usable")
         assert all(crashed - 1 < at < crashed + 1 for at in operator.lost.values())
         return writes
 

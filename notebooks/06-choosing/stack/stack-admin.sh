@@ -301,82 +301,6 @@ switchover() {
   echo "$1 has moved from $old to $new, and accepts writes"
 }
 
-# Withdrawn, because nothing keeps a returning host from erasing the survivor's data.
-# This and the three functions after it remain so that copied blocks keep working.
-force_failover() {
-  echo 'stack-admin.sh: WARNING: force-failover was withdrawn, because it can lose data.' \
-    'See "Lost quorum" in the current runbooks.' >&2
-  shard=$1 option=${2:-} alive=0
-  for node in $SENTINELS; do
-    named=$(named_by "$node" "$shard") && alive=$((alive + 1)) survivor=$node old=$named
-  done
-  [ "$alive" -gt 0 ] || fail "no Sentinel answers; start one first"
-  if is_majority "$alive"; then
-    # A majority needs help only when it rejects every replica of a dead master.
-    { [ -n "$option" ] && [ "$(master_of "$shard")" = "$old" ] && sees_down "$survivor" "$shard"; } ||
-      fail "a majority of Sentinels is up, and fails over by itself"
-  fi
-  epoch=$(date +%s)
-  if [ "$(role "$old")" = master ]; then
-    is_majority "$alive" || announce "$epoch"
-  else
-    check_candidates
-    # The failover takes the next epoch. If it fails, the other Sentinels' view still counts.
-    announce 0
-    [ -z "$option" ] || accept_any_replica
-    reply=$(sentinel "$survivor" "SENTINEL FAILOVER $shard")
-    [ "$reply" = OK ] || fail "$survivor replied: $reply"
-    # shellcheck disable=SC2317 # called by `within`
-    has_moved() { named=$(named_by "$survivor" "$shard") && [ "$named" != "$old" ]; }
-    within 40 has_moved || fail "$survivor has not promoted a replica"
-    old=$named
-    [ -z "$option" ] || set_down_after "$usual"
-  fi
-  is_majority "$alive" || [ "$(sentinel "$survivor" "SENTINEL MASTER $shard" | values config-epoch)" -ge "$epoch" ] ||
-    fail "$survivor didn't take a new epoch, so a returning Sentinel could overrule it. Repeat this step"
-  echo "SHARD=$shard IP=${old%:*} PORT=${old#*:}"
-  wait_for_writes "$old" 1
-}
-
-# The survivor may have missed failovers, and a returning Sentinel with a higher epoch
-# would overrule it. The time in seconds beats any number of elections. No command
-# sets an epoch, so this sends the hello message of one of the survivor's peers.
-announce() { # <the shard's config epoch>
-  peer=$(sentinel "$survivor" "SENTINEL SENTINELS $shard" | values '\(ip\|port\|runid\)' | head -n 3 | paste -sd,)
-  sentinel "$survivor" "PUBLISH __sentinel__:hello $peer,$epoch,$shard,${old%:*},${old#*:},$1
-SENTINEL FLUSHCONFIG" >/dev/null
-}
-
-# Sentinel would promote a replica that never finished a sync, and the servers that
-# return would then copy its empty data set.
-check_candidates() {
-  empty=''
-  for node in $(sentinel "$survivor" "SENTINEL REPLICAS $shard" | values name); do
-    info=$(server "$node" INFO)
-    offset=$(echo "$info" | field slave_repl_offset)
-    [ -n "$offset" ] || continue
-    keys=$(echo "$info" | awk -F'[=,]' '/^db[0-9]+:/ { keys += $2 } END { print keys + 0 }')
-    echo "# candidate $node has $keys keys, and offset $offset" >&2
-    [ "$(echo "$info" | field loading)" = 0 ] || fail "$node is still loading its data; try again"
-    # -1 means no link since it started. If it has keys, they are from an earlier sync.
-    [ "$keys $(echo "$info" | field master_link_down_since_seconds)" != '0 -1' ] || empty="$empty $node"
-  done
-  [ -z "$empty" ] || [ "${PROMOTE_EMPTY:-}" = yes ] ||
-    fail "never finished a sync:$empty. Nothing has changed. Stop that server if another has the data,
-  or start the old master. If no server has the data any more, set PROMOTE_EMPTY=yes"
-}
-
-# Sentinel skips a replica that lost its master more than ten times
-# down-after-milliseconds before Sentinel did. Raise that for this failover.
-accept_any_replica() {
-  set_down_after() { sentinel "$survivor" "SENTINEL SET $shard down-after-milliseconds $1" >/dev/null; }
-  usual=$(down_after "$survivor" "$shard")
-  [ -n "$usual" ] || fail "$survivor doesn't answer"
-  trap 'set_down_after "$usual"' EXIT
-  trap 'exit 1' HUP INT TERM
-  set_down_after 86400000
-}
-
 backup() {
   mkdir "$1" || exit 1 # never overwrite an earlier backup
   echo "$SHARDS" >"$1/SHARDS" || exit 1
@@ -436,10 +360,6 @@ case "$# ${1:-}" in
   '1 servers') change_all server "$SERVERS" 'CONFIG REWRITE' ;;
   '1 sentinels') change_all sentinel "$SENTINELS" 'SENTINEL FLUSHCONFIG' ;;
   '2 switchover') check_shard "$2"; switchover "$2" ;;
-  '2 force-failover') check_shard "$2"; force_failover "$2" ;;
-  '3 force-failover')
-    [ "$3" = --any-replica ] || fail "$usage" 2
-    check_shard "$2"; force_failover "$2" "$3" ;;
   '3 add-password') prepare_password "$2" "$3"; set_user "$3" ">$new" ;;
   '3 switch-password') prepare_password "$2" "$3"; switch_password "$2" "$3" ;;
   '3 plan-restore') check_shard "$2"; plan_restore "$2" "$3" ;;

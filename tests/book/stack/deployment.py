@@ -75,8 +75,6 @@ case "$1 $2" in
     echo inactive
     exit 3 ;;
   "kill --kill-who=main") kill "$(cat redis.pid)"; exit ;;
-  "stop sync-shards.timer") exec touch timer-stopped ;;
-  "start sync-shards.timer") exec rm -f timer-stopped ;;
   "start redis-server" | "start redis-sentinel")
     [ -e redis.pid ] && exit 0
     file=redis.conf

@@ -1,30 +1,17 @@
 """A pool of real servers without replicas behind two proxies, for the runbooks' blocks."""
 
-import os
 import re
-import signal
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from hashlib import sha256
 
-from redislab.worlds.real.ports import free_port
 from tests.book.stack.deployment import PASSWORD, PROXY_HOSTS, Deployment
 from tests.book.stack.runbooks import run_block, skip_without_nutcracker
 from tests.procedures.harness import EXISTING_KEYS
 
-PROXY, OTHER_PROXY = PROXY_HOSTS
+PROXY = PROXY_HOSTS[0]
 OLD, NEW = (21, 22, 23), 24
 AWKWARD_KEYS = [b'%d ",1,"a\'\\ & $b\n\x00\xff' % number for number in range(30)]
 DATA = EXISTING_KEYS | dict.fromkeys([*AWKWARD_KEYS, "NULL"], "x")
-
-# The blocks of the withdrawn "Add a shard to a data store", as release 1.0 printed them.
-MONITOR = 'stack_monitor "$NEW_NAME" "$NEW_SHARD"'
-STOP_TIMER = "systemctl stop sync-shards.timer"
-CHECK = 'pool_can_grow "$NEW_SHARD" "$PROXIES"'
-STOP = "systemctl stop nutcracker"
-COPY = 'pool_copy_keys "$NEW_SHARD"'
-START = 'pool_has_shard "$NEW_SHARD" && pool_restart'
-START_TIMER = "systemctl start sync-shards.timer"
-CLEAN_UP = 'pool_delete_orphans "$NEW_SHARD"'
 
 
 @contextmanager
@@ -35,22 +22,16 @@ def started_pool(folder):
             with hosts.path(host, "redis.conf").open("a") as file:
                 file.write("min-replicas-to-write 0\n")
         hosts.start(*OLD, NEW, *PROXY_HOSTS)
-        try:
-            yield hosts
-        finally:
-            with suppress(FileNotFoundError, ProcessLookupError):
-                if (hosts.root(PROXY) / "private.yml").exists():
-                    os.kill(int((hosts.root(PROXY) / "private.pid").read_text()), signal.SIGKILL)
+        yield hosts
 
 
 def run(pool, *steps, host=PROXY, **variables):
     """Run blocks in one shell, up to the first that fails. It has only the clients' password."""
     text = " && ".join(f"{{\n{step}\n}}" for step in steps)
-    ports = {22121: pool.ports[host], 22122: free_port(), 22223: free_port()}
+    ports = {22121: pool.ports[host]}
     defaults = {
         "CLIENTS_PASSWORD": PASSWORD,
         "PROXIES": " ".join(f"127.0.0.1:{pool.ports[proxy]}" for proxy in PROXY_HOSTS),
-        "NEW_SHARD": addresses(pool, NEW),
         "WAIT_INTERVAL": 0.1,
     }
     return run_block(pool, host, text, ports, seconds=60, **defaults | variables)
@@ -69,10 +50,6 @@ def edit_pool(pool, pattern, replacement, proxies=PROXY_HOSTS):
     for proxy in proxies:
         file = pool.path(proxy, "nutcracker.yml")
         file.write_text(re.sub(pattern, replacement, file.read_text()))
-
-
-def list_new_shard(pool, proxies=PROXY_HOSTS):
-    edit_pool(pool, r"\Z", f"    - {addresses(pool, NEW)}:1 shard-4\n", proxies)
 
 
 def fill(pool):
@@ -96,17 +73,6 @@ def wrong_keys(pool):
 def contents(pool):
     """Return the value of each key of `DATA` on each server."""
     return {host: pool.ask(host, "MGET", *DATA) for host in (*OLD, NEW)}
-
-
-def grow(pool):
-    """Follow steps 1 to 4 of "Add a shard", and return the result of the last one that ran."""
-    if not (result := run(pool, CHECK)).ok:
-        return result
-    run_on_proxies(pool, STOP_TIMER, STOP)
-    list_new_shard(pool)
-    if (result := run(pool, COPY)).ok:
-        run_on_proxies(pool, START, START_TIMER)
-    return result
 
 
 def take_snapshot(pool, host):

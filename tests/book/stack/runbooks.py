@@ -60,7 +60,7 @@ def blocks(title):
 
 
 def printed_variables(output):
-    """Return the variables that `force-failover` or `plan-restore` prints for the next steps."""
+    """Return the variables that `plan-restore` prints for the next steps."""
     [line] = re.findall(r"(?m)^SHARD=.*", output)
     return dict(word.split("=") for word in shlex.split(line))
 

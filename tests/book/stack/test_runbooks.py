@@ -29,13 +29,6 @@ pytestmark = [pytest.mark.integration, *NEEDS_PROGRAMS, pytest.mark.timeout(600)
 
 SHARD, MASTER, REPLICAS = "shard-1", 21, (24, 27)
 SWITCHOVER, _, _, RESET = blocks("Planned switchover")
-# The withdrawn blocks of "Lost quorum", as release 1.1 printed them.
-FORCE_FAILOVER = """\
-# sentinel> PUBLISH __sentinel__:hello <message>
-# sentinel> SENTINEL FAILOVER <shard>
-stack-admin.sh force-failover "$SHARD"
-"""
-ANY_REPLICA = f"{FORCE_FAILOVER.rstrip()} --any-replica"
 BACK_UP, PLAN_RESTORE, *_ = blocks("Back up and restore")
 
 
@@ -54,9 +47,7 @@ def test_the_script_refuses_bad_arguments_and_fails_on_a_stack_that_is_down(tmp_
     with Deployment(tmp_path) as stack:
         for status, arguments in [
             *[(2, line) for line in ("", "help", "switchover", "switchover shard-4", "servers")],
-            (2, "force-failover shard-1 --all"),
             (1, "switchover shard-1"),
-            (1, "force-failover shard-1"),
             (1, "backup new"),
             (1, "plan-restore shard-1 new"),
             (2, "add-password servers proxy"),
@@ -64,7 +55,6 @@ def test_the_script_refuses_bad_arguments_and_fails_on_a_stack_that_is_down(tmp_
         ]:
             result = stack.run(ADMIN_HOST, "stack-admin.sh", *arguments.split())
             assert (result.status, result.output[:15]) == (status, "stack-admin.sh:"), arguments
-        assert "force-failover" not in stack.run(ADMIN_HOST, "stack-admin.sh", "help").output
         result = stack.run(ADMIN_HOST, "stack-admin.sh", "status")
         assert (result.status, result.output.count("PROBLEM")) == (1, len(stack.ports))
 
@@ -142,8 +132,6 @@ def test_a_switchover_succeeds_only_when_writes_do(operator):
 class TestSecondFault:
     def test_steps_that_would_do_harm_are_refused(self, operator):
         stack, folder = operator.stack, operator.stack.folder
-        assert "fails over by itself" in operator.run(FORCE_FAILOVER, SHARD=SHARD).output
-        assert "fails over by itself" in operator.run(ANY_REPLICA, SHARD=SHARD).output
         assert not operator.run(BACK_UP, FOLDER=folder).ok, "the folder exists"
         operator.step(BACK_UP, FOLDER=folder / "backup")
         file = folder / "backup" / f"{SHARD}.rdb"
@@ -167,8 +155,6 @@ class TestSecondFault:
         assert not is_fenced(stack)
         stack.kill(24, 31, 32)
         assert "no majority" in operator.run(SWITCHOVER, SHARD=SHARD).output
-        kept = operator.step(FORCE_FAILOVER, SHARD=SHARD, may_skip=["SENTINEL FAILOVER"])
-        assert "IP=127.0.0.21 " in kept.output
         stack.start(24, 31, 32)
         assert (operator.finish().lost, operator.master(SHARD)) == (0, MASTER)
 

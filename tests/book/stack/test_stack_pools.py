@@ -9,18 +9,13 @@ import redis
 
 from tests.book.stack.deployment import ADMIN_PASSWORD, NEEDS_PROGRAMS, PROXY_HOSTS
 from tests.book.stack.pools import (
-    AWKWARD_KEYS,
-    CHECK,
-    CLEAN_UP,
     DATA,
-    MONITOR,
     NEW,
     OLD,
     PROXY,
     addresses,
     edit_pool,
     fill,
-    grow,
     run,
     run_on_proxies,
     started_pool,
@@ -79,64 +74,6 @@ def test_a_restarted_shard_keeps_its_keys_and_ejection_fails_the_check(pool):
     assert not run(pool, check, SHARD_SERVER=addresses(pool, 22)).ok
     pool.kill(22)
     assert "gave up" in run(pool, wait, WAIT_LIMIT=0).output
-
-
-@on_every_server(in_ci=[VALKEY])
-def test_the_released_blocks_still_add_a_shard_and_warn_that_they_are_withdrawn(pool):
-    fill(pool)
-    writes = ["HSET a 1", "SADD a", "RPUSH a", "ZADD 0.1 a inf b", "XADD * a 1"]
-    others = {f"{write}:{n}": write.split() for write in writes for n in range(20)}
-    for key, (command, *values) in others.items():
-        script = "redis.call(ARGV[1], KEYS[1], unpack(ARGV, 2))"
-        pool.ask(PROXY, "EVAL", script, 1, key, command, *values)
-    copied, result = grow(pool), run(pool, CLEAN_UP)
-    assert copied.ok, copied
-    assert result.ok, result
-    warnings = [run(pool, f"{step} > /dev/null").output for step in (MONITOR, CHECK)]
-    for output in (copied.output, result.output, *warnings):
-        assert "WARNING: this step was withdrawn" in output
-    assert "Not checked" not in result.output
-    assert {pool.ask(PROXY, "TTL", key) for key in others} == {-1}
-    assert "only copy" not in result.output
-    assert not any((pool.root(proxy) / "timer-stopped").exists() for proxy in PROXY_HOSTS)
-    assert has_all_data(pool)
-    assert pool.ask(NEW, "EXISTS", *AWKWARD_KEYS)
-    assert all(pool.ask(PROXY, "TTL", key) > 0 for key in AWKWARD_KEYS)
-    assert sum(pool.ask(host, "EXISTS", *DATA) for host in (*OLD, NEW)) == len(DATA)
-    for way_back in re.findall("To put them back: (.*)", result.output):
-        assert run(pool, way_back).ok
-    assert sum(pool.ask(host, "EXISTS", *DATA) for host in OLD) == len(DATA)
-
-
-@on_every_server()
-def test_a_sentinel_monitors_a_new_shard_like_the_others(pool):
-    pool.start(31)
-    for name, host in (("shard-1", NEW), ("shard-4", 22)):
-        wrong = run(pool, MONITOR, host=31, NEW_NAME=name, NEW_SHARD=addresses(pool, host))
-        assert "already knows" in wrong.output
-    file = pool.path(31, "sentinel.conf")
-    named = run(pool, MONITOR, host=31, NEW_NAME="shard-4", NEW_SHARD="localhost:1")
-    assert (named.ok, "not an IPv4 address" in named.output) == (False, True), named
-    assert pool.ask(31, "PING")
-
-    # Sentinel doesn't start without its script.
-    script = pool.path(31, "reconfigure-proxies.sh")
-    script.chmod(0o644)
-    failed = run(pool, MONITOR, host=31, NEW_NAME="shard-4")
-    assert (failed.ok, "has restarted" in failed.output) == (False, False), failed
-    assert "shard-4" not in file.read_text()
-    script.chmod(0o755)
-    assert run(pool, MONITOR, host=31, NEW_NAME="shard-4").ok
-
-    def shards():
-        with contextlib.suppress(redis.ConnectionError), pool.client(31) as sentinel:
-            found = sentinel.sentinel_masters()
-            return found["shard-4"]["runid"] and found
-
-    old, *_, new = (shard for _, shard in sorted(until(shards).items()))
-    assert new["runid"] == pool.ask(NEW, "INFO")["run_id"]
-    for name in ("quorum", "down-after-milliseconds", "failover-timeout", "client-reconfig-script"):
-        assert new[name] == old[name]
 
 
 @on_every_server()

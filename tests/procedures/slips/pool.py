@@ -5,16 +5,11 @@ from subprocess import CompletedProcess
 
 from tests.book.stack.deployment import ADMIN_PASSWORD
 from tests.book.stack.pools import (
-    CHECK,
-    DATA,
-    NEW,
-    OLD,
     PROXY,
     addresses,
     contents,
     edit_pool,
     fill,
-    grow,
     run,
     started_pool,
     wrong_keys,
@@ -45,33 +40,6 @@ class PoolScene:
 
 
 @contextmanager
-def orphans(folder):
-    with started_pool(folder) as pool:
-        fill(pool)
-        assert (result := grow(pool)).ok, result
-        wrong = {("NEW_SHARD", "another node"): addresses(pool, 21)}
-        yield PoolScene(pool, "pool_delete_orphans", {"NEW_SHARD": addresses(pool, NEW)}, wrong)
-
-
-@contextmanager
-def strays(folder):
-    with started_pool(folder) as pool:
-        fill(pool)
-        # Two shards have stale copies of each other's keys, and each gets its list.
-        for host in (22, 21):
-            for key in DATA:
-                pool.ask(host, "SET", key, "stale", "NX")
-            assert "listed in strays-" in run(pool, CHECK).output
-        first, second = (addresses(pool, host) for host in OLD[:2])
-        wrong = {
-            ("FILE", "another shard's file"): f"strays-{second}",
-            ("SERVER_ADDRESS", "another node"): second,
-        }
-        right = {"FILE": f"strays-{first}", "SERVER_ADDRESS": first}
-        yield PoolScene(pool, "pool_unlink", right, wrong)
-
-
-@contextmanager
 def stale_cache(folder):
     with started_pool(folder) as pool:
         fill(pool)
@@ -82,10 +50,4 @@ def stale_cache(folder):
         yield PoolScene(pool, "pool_flush", {"STALE": right}, wrong, **login)
 
 
-DRILLS = {
-    "pool_delete_orphans": Drill(
-        orphans, [("NEW_SHARD", "no port"), ("NEW_SHARD", "another node")]
-    ),
-    "pool_unlink": Drill(strays),
-    "pool_flush": Drill(stale_cache),
-}
+DRILLS = {"pool_flush": Drill(stale_cache)}
