@@ -49,7 +49,7 @@ require_forgotten() {
 }
 
 # empty_node NODE [FOLDER]: on its host, stop a node, and take away its data and identity. Its cluster must
-# have forgotten it, unless FOLDER has a complete backup, or copies of nodes.conf that show it isn't needed.
+# have forgotten it, unless FOLDER has a complete backup.
 # Destroys: all of the node's files. They move to /var/lib/redis/old-*, from where you can move them back.
 empty_node() {
   local node=${1-} folder=${2-} data reason held='is not running' old
@@ -65,9 +65,6 @@ empty_node() {
   if [ -z "$folder" ]; then
     require_forgotten "$node" || return
     reason='the cluster has forgotten it, and serves every slot'
-  elif [[ ! -e $folder/slots ]] && compgen -G "$folder/*.nodes" > /dev/null; then
-    [ "$(role_in_copies "$node" "$folder")" = spare ] || refuse "$folder doesn't show that $node can go. Nothing has changed." || return
-    reason="$folder shows that other nodes are the masters"
   else
     check_backup "$folder" || return
     if ! server_answers "$node"; then
@@ -87,6 +84,14 @@ empty_node() {
 }
 
 # ---- Cluster: move slots ----
+
+# claim_slots NODE SLOTS: give a restored node those of its slots, one per line, that it lacks because they have no keys.
+claim_slots() {
+  local missing
+  mapfile -t missing < <(grep -vxFf <(claimed_by "$1") <<< "${2:?}")
+  ((${#missing[@]} == 0)) || cli "$1" -e CLUSTER ADDSLOTS "${missing[@]}" > /dev/null || return
+  echo "$1 now has $(cli "$1" DBSIZE) keys and $(claimed_by "$1" | wc -l) slots."
+}
 
 # rebalance MASTER WEIGHT: give a master its share of the slots. Other empty masters stay empty.
 rebalance() {
@@ -117,7 +122,7 @@ batch_size() {
   largest=${sizes%% *}
   if ((largest > limit)); then
     awk -v limit="$limit" '$1 > limit && NR <= 10 { sub(/^[0-9]+/, int($1 / 1e6) " MB:"); print }' <<< "$sizes" >&2
-    refuse "these keys of slot $2 could block $1 until it fails over. Nothing has changed. See \"Move one slot\"."
+    refuse "these keys of slot $2 could block $1 until it fails over. Nothing has changed. See \"Close an open slot\"."
   else
     echo $((largest * 100 > limit ? limit / largest : 100))
   fi
