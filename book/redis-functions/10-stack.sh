@@ -10,10 +10,10 @@ stack_has_master() {
   return 1
 }
 
-# stack_address [FILE]: print the address of this host's server, or the one in another configuration file.
+# stack_address: print the address of this host's server.
 stack_address() {
   awk '$1 == "bind" { host = $2 } $1 == "port" { port = $2 }
-    END { print host ":" (port ? port : 6379) }' "${1:-/etc/redis/redis.conf}"
+    END { print host ":" (port ? port : 6379) }' /etc/redis/redis.conf
 }
 
 # stack_is_here NODE: this host runs that server.
@@ -33,7 +33,7 @@ stack_stop_server() { systemctl stop redis-server --no-block && wait_until stack
 
 # stack_copy_server: take a safety copy of this host's server. If it runs, that needs CLIENTS_PASSWORD.
 stack_copy_server() {
-  local node ADMIN_PASSWORD=${CLIENTS_PASSWORD:-${ADMIN_PASSWORD-}}
+  local node ADMIN_USER='' ADMIN_PASSWORD=${CLIENTS_PASSWORD:-${ADMIN_PASSWORD-}}
   node=$(stack_address)
   [[ ${SKIP_SAFETY_COPY-} = yes || $(CLI_LIMIT=5 cli "$node" PING 2>&1) != *NOAUTH* ]] ||
     refuse "$node is running. To copy it, set CLIENTS_PASSWORD to the pool's redis_auth." || return
@@ -71,8 +71,6 @@ stack_can_restore() {
       refuse "$1 isn't a folder that a restore has kept on this host."
   elif ! check_rdb "$1" > /dev/null; then
     refuse "$1 is missing or damaged. Copy it again."
-  elif [ -z "$4" ]; then
-    echo "Not checked: whether $1 is this shard's snapshot. The current stack-admin.sh prints SNAPSHOT_SUM for that."
   else
     [ "$(sha256sum < "$1" | cut -c 1-16)" = "$4" ] ||
       refuse "$1 isn't the snapshot that step 1 checked. It may be another shard's."
@@ -90,13 +88,13 @@ stack_data_date() {
   date -u -d "@$seconds" '+%F %T UTC'
 }
 
-# stack_restore FILE MASTER REPLICAS [SUM]: replace this master's data with a snapshot, or with an AOF's folder.
+# stack_restore FILE MASTER REPLICAS SUM: replace this master's data with a snapshot, or with an AOF's folder.
 # Destroys: all keys of this host's server. It takes a safety copy first, which this can restore too.
 stack_restore() {
-  local file=${1:?} aof=/var/lib/redis/appendonlydir old copy ADMIN_PASSWORD=${CLIENTS_PASSWORD:-${ADMIN_PASSWORD-}}
+  local file=${1:?} aof=/var/lib/redis/appendonlydir old copy ADMIN_USER='' ADMIN_PASSWORD=${CLIENTS_PASSWORD:-${ADMIN_PASSWORD-}}
   old=/var/lib/redis/before-restore-$(date +%s%N)
-  [ $# -lt 4 ] || [ "$4" ] || refuse "SNAPSHOT_SUM is empty. Paste the line from step 1." || return
-  stack_can_restore "$file" "${2-}" "${3:?}" "${4-${SNAPSHOT_SUM-}}" || return
+  [ "${4-}" ] || refuse "SNAPSHOT_SUM is empty. Paste the line from step 1." || return
+  stack_can_restore "$file" "${2-}" "${3:?}" "$4" || return
   echo "Replacing all keys of $2 ($(CLI_LIMIT=5 info_field "$2" db0 2> /dev/null || echo none counted)) with $file," \
     "from $(stack_data_date "$file")"
   stack_stop_server && stack_copy_server || return

@@ -2,18 +2,18 @@
 
 # pool_server NODE COMMAND: run a command on a server, as ADMIN_USER if that is set, or else as a client.
 pool_server() {
-  ADMIN_PASSWORD=${ADMIN_PASSWORD:-${CLIENTS_PASSWORD-}} cli "${1:?}" ${ADMIN_USER:+--user "$ADMIN_USER"} "${@:2}"
+  ADMIN_PASSWORD=${ADMIN_PASSWORD:-${CLIENTS_PASSWORD-}} cli "${1:?}" "${@:2}"
 }
 
 # pool_proxy [HOST:]PORT COMMAND: run a command through a proxy, by default one on this host.
 pool_proxy() {
   local proxy=${1:?}
   [[ $proxy = *:* ]] || proxy=127.0.0.1:$proxy
-  ADMIN_PASSWORD=${CLIENTS_PASSWORD-} cli "$proxy" "${@:2}"
+  ADMIN_USER='' ADMIN_PASSWORD=${CLIENTS_PASSWORD-} cli "$proxy" "${@:2}"
 }
 
-# pool_proxies: print this host's proxy, and those that pool_can_grow has noted in this folder or PROXIES lists.
-pool_proxies() { { echo 127.0.0.1:22121; cat proxies 2> /dev/null || echo "${PROXIES-}"; } | xargs -n 1 | sort -u; }
+# pool_proxies: print this host's proxy, and those that PROXIES lists.
+pool_proxies() { echo "127.0.0.1:22121 ${PROXIES-}" | xargs -n 1 | sort -u; }
 
 # pool_ok WHAT: end a step by saying what it checked, and with which proxies.
 pool_ok() {

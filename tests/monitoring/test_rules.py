@@ -1,5 +1,6 @@
 """promtool judges the alert rules on what the real exporter and Prometheus have recorded."""
 
+import re
 import subprocess
 
 import pytest
@@ -58,6 +59,7 @@ def test_every_rule_links_to_a_section_of_the_book(alert):
     ("file", "user"), [("redis.conf", SERVER_USER), ("sentinel.conf", SENTINEL_USER)]
 )
 def test_the_stack_has_the_exporters_user(file, user):
+    user = re.sub(r">\S+", ">[CHANGE ME: exporter]", user)
     assert user in (ROOT / "notebooks/06-choosing/stack" / file).read_text("utf-8").splitlines()
 
 

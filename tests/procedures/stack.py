@@ -114,9 +114,7 @@ def restore(_world, pause):
         operator.step(stop, *REPLICAS, **roles)
         until(lambda: not stack.good_replicas(MASTER), "the master still accepts writes")
         discarded = {*damaged, *stack.ask(MASTER, "KEYS", "*")}
-        # A block that was copied before the checksum existed gets it from the pasted line.
-        copied = 'stack_restore "$FILE" "$MASTER" "$REPLICAS"'
-        refused = operator.run(copied, MASTER, FILE=folder / "shard-2.rdb", **roles)
+        refused = operator.run(replace, MASTER, SNAPSHOT=folder / "shard-2.rdb", **roles)
         assert "may be another shard's" in refused.output
         roles |= {"SNAPSHOT": folder / f"{SHARD}.rdb", "CLIENTS_PASSWORD": PASSWORD}
         assert "\nOK: " in operator.step(replace, MASTER, **roles).output

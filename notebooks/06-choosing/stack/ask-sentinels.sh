@@ -9,6 +9,9 @@ file=${FILE:-/etc/nutcracker/nutcracker.yml}
 case $SENTINELS in *"$(printf '\r')"*)
   echo "sentinels.env has Windows line ends; convert them" >&2; exit 1 ;;
 esac
+case $SENTINEL_PASSWORD in *'CHANGE ME'*)
+  echo "sentinels.env still has $SENTINEL_PASSWORD; put the password there" >&2; exit 1 ;;
+esac
 # Unlike `redis-cli -a`, this keeps the password out of `ps`.
 export REDISCLI_AUTH="$SENTINEL_PASSWORD"
 total=$(echo "$SENTINELS" | wc -w)

@@ -27,7 +27,8 @@ done)
 
 [ ! -e "$file.pending" ] || fail "the proxy has not loaded its new file"
 # shellcheck disable=SC2046 # one argument per shard
-masters=$("$(dirname "$0")/ask-sentinels.sh" $(echo "$servers" | cut -d' ' -f1))
+masters=$("$(dirname "$0")/ask-sentinels.sh" $(echo "$servers" | cut -d' ' -f1)) ||
+  fail "the proxy would miss the next failover"
 echo "$servers" | while read -r shard address; do
   # The Sentinels decide. If they have no majority, believe the server itself.
   master=$(printf '%s\n' "$masters" "$up" | grep -m 1 "^$shard ")

@@ -8,7 +8,8 @@ alpha:
   hash_tag: "{}"
   distribution: ketama
   redis: true
-  redis_auth: change-me
+  # The syntax is invalid until a password has replaced the placeholder and its brackets.
+  redis_auth: [CHANGE ME: clients]
   timeout: 400
   auto_eject_hosts: false
   servers:

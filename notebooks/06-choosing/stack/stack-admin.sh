@@ -8,6 +8,9 @@ settings=${SETTINGS:-/etc/stack-admin/admin.env}
 # shellcheck source=admin.env
 . "$settings"
 fail() { echo "stack-admin.sh: $1" >&2; exit "${2:-1}"; }
+for password in "$SERVERS_PASSWORD" "$SENTINELS_PASSWORD" "${CLIENTS_PASSWORD:-}"; do
+  case $password in *'CHANGE ME'*) fail "$settings still has $password; put the password there" ;; esac
+done
 usage='usage: stack-admin.sh status | switchover <shard> | backup <new folder> |
   plan-restore <shard> <folder> |
   add-password | switch-password servers|sentinels <user> (the password is on stdin) |
@@ -131,6 +134,21 @@ check_passwords() { # server|sentinel <node>
     problem "$1 $2 still has two passwords for $user" 'Change a password'
   done
 }
+# A master doesn't use its masterauth, and a connected replica has already logged in,
+# so a wrong one would only show after the next failover.
+check_replication_logins() { # <server>...
+  logins=$(for node; do echo "$node:$(setting "$node" masteruser):$(setting "$node" masterauth)"; done)
+  echo "$logins" | cut -d: -f3- | sort -u | while IFS=: read -r user password; do
+    senders=$(echo "$logins" | while IFS=: read -r ip port login; do
+      [ "$login" != "$user:$password" ] || echo "$ip:$port"
+    done | paste -sd' ')
+    rejecting=$(for node; do
+      [ "$(REDISCLI_AUTH=$password send "$node" PING "$user")" = PONG ] || echo "$node"
+    done | paste -sd' ')
+    [ -z "$rejecting" ] ||
+      problem "the masterauth of $senders is rejected by $rejecting" 'Change a password'
+  done
+}
 
 # Prints a line for each Sentinel, server and proxy, and fails unless all is well.
 status() {
@@ -159,6 +177,7 @@ status() {
         case $quorum in OK*) ;; *) problem "Sentinel $node, $shard: ${quorum:-no reply}" 'Lost quorum' ;; esac
       done
     done
+    answering=''
     for node in $SERVERS; do
       # shellcheck disable=SC2046 # for a replica: slave <ip> <port> <link state>
       set -- $(server "$node" ROLE) '' '' '' ''
@@ -181,7 +200,10 @@ status() {
       [ "$(setting "$node" repl-ping-replica-period)" != 1000000000 ] ||
         problem "server $node still has repl-ping-replica-period 1000000000" 'Planned switchover'
       check_passwords server "$node"
+      answering="$answering $node"
     done
+    # shellcheck disable=SC2086 # one argument per server
+    check_replication_logins $answering
     first=''
     for node in ${PROXIES:-}; do
       if ! proxy_writes "$node"; then
@@ -306,11 +328,10 @@ backup() {
   echo "$SHARDS" >"$1/SHARDS" || exit 1
   for shard in $SHARDS; do
     master=$(master_of "$shard") || fail "$shard: no majority of Sentinels names a master"
-    # A file gets its final name only when it is complete.
-    log=$(REDISCLI_AUTH=$SERVERS_PASSWORD timeout 3600 redis-cli -h "${master%:*}" \
-      -p "${master#*:}" --user admin --rdb "$1/$shard.part" 2>&1 &&
-      redis-check-rdb "$1/$shard.part") || fail "$shard: $log"
-    mv "$1/$shard.part" "$1/$shard.rdb" || exit 1
+    # The runbooks' back_up verifies the snapshot, and can also get one that `--rdb` can't.
+    ADMIN_USER=admin ADMIN_PASSWORD=$SERVERS_PASSWORD CLI_LIMIT=3600 \
+      bash -c '. /etc/redis-functions.sh && back_up "$@"' back_up "$master" "$1/$shard.rdb" ||
+      fail "$shard has no backup, so $1 is incomplete"
     (cd "$1" && sha256sum "$shard.rdb" >>SHA256SUMS) || exit 1
     echo "$1/$shard.rdb"
   done

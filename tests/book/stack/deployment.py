@@ -1,8 +1,8 @@
 """Run the book's production config files (lesson 6.2) with the real programs, on loopback.
 
 Every host is a folder. It gets each file of the lesson at the path and with the mode that
-book/deploy-the-stack.md gives, and only addresses and paths are replaced. Two programs are
-stand-ins: `ssh` runs the command in another host's folder, and `systemctl` starts and stops the
+book/deploy-the-stack.md gives, and only addresses, paths and passwords are replaced. Two programs
+are stand-ins: `ssh` runs the command in another host's folder, and `systemctl` starts and stops the
 host's real program.
 """
 
@@ -36,7 +36,9 @@ PROXY_HOSTS, SENTINEL_HOSTS = (11, 12), (31, 32, 33)
 MASTER_HOSTS = {"shard-1": 21, "shard-2": 22, "shard-3": 23}
 MASTER_OF_REPLICA = {24: 21, 27: 21, 25: 22, 28: 22, 26: 23, 29: 23}
 SERVER_HOSTS = (*MASTER_HOSTS.values(), *MASTER_OF_REPLICA)
-PASSWORD, SENTINEL_PASSWORD, ADMIN_PASSWORD = "change-me", "change-me-sentinel", "change-me-admin"
+PLACEHOLDER = re.compile(r"\[CHANGE ME: (\w+)\]")
+"""Stands for a password in the lesson's files. A host gets "secret-" and the placeholder's name."""
+PASSWORD, SENTINEL_PASSWORD, ADMIN_PASSWORD = "secret-clients", "secret-sentinel", "secret-admin"
 KEYS = [f"key:{n}" for n in range(20)]  # enough to reach every shard
 
 # The pytest marks for tests that need Linux, real Redis and nutcracker.
@@ -302,8 +304,8 @@ class Deployment:
         return re.sub(r"/(etc|var|usr/local)/", rf"{self.root(host)}\g<0>", text)
 
     def install(self, host, file):
-        """Copy a lesson's file to a host, with addresses, ports and paths made local."""
-        text = file.read_text(encoding="utf-8")
+        """Copy a lesson's file to a host, with passwords, and local addresses and paths."""
+        text = PLACEHOLDER.sub(r"secret-\1", file.read_text(encoding="utf-8"))
         text = re.sub(r"(?m)^(bind 192\.168\.200\.)\d+", rf"\g<1>{host}", text)
         text = re.sub(
             r"(192\.168\.200\.(\d+)[ :])2?6379",

@@ -43,14 +43,14 @@ ACCOUNTS = dict(
     zip(
         re.findall(r"(?m)^\|.*\| `(servers|sentinels)` \| `(\w+)` \|$", RUNBOOKS),
         [
-            f"change-me{end}"
-            for end in ("", "-replication", "-monitor", "-admin", "-sentinel", "-lookup")
+            f"secret-{name}"
+            for name in ("clients", "replication", "monitor", "admin", "sentinel", "lookup")
         ]
-        + ["change-me-exporter"] * 2,
+        + ["secret-exporter"] * 2,
         strict=True,
     )
 )
-"""The placeholder password of each row in the page's table."""
+"""The first password of each row in the page's table."""
 WRITE_INTERVAL_S, SYNC_INTERVAL_S = 0.05, 15
 
 

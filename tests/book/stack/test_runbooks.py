@@ -83,7 +83,9 @@ def test_the_check_fails_if_a_shard_refuses_writes_or_cannot_fail_over(operator)
     stack.ask(32, "SENTINEL", "SET", SHARD, "down-after-milliseconds", 86400000)
     stack.ask(24, "CONFIG", "SET", "repl-ping-replica-period", 1000000000)
     stack.ask(24, "ACL", "SETUSER", "exporter", ">second")
+    stack.ask(MASTER, "CONFIG", "SET", "masterauth", "wrong")
     expect_problems(
+        "the masterauth of {}:{} is rejected by".format(*stack.address(MASTER)),
         f":{stack.ports[11]} has the Sentinels' names",
         f":{stack.ports[12]} doesn't have the Sentinels' name for shard-3.",
         "monitors shard-4, which",

@@ -77,7 +77,7 @@ class TestConfiguration:
             for password in (None, PASSWORD):
                 with pytest.raises(redis.AuthenticationError):
                     hosts.ask(31, "SENTINEL", "REMOVE", "shard-1", password=password)
-            lookup = {"username": "proxy", "password": "change-me-lookup"}
+            lookup = {"username": "proxy", "password": "secret-lookup"}
             for command in ("REMOVE shard-1", "FAILOVER shard-1", "SET shard-1 quorum 1"):
                 with pytest.raises(redis.exceptions.NoPermissionError):
                     hosts.ask(31, "SENTINEL", *command.split(), **lookup)
@@ -342,6 +342,12 @@ class TestCheckProxyScript:
         getattr(proxy, fault)(11)
         expect_unhealthy(proxy, 11, "the proxy does not answer", "--allow-stale")
 
+    def test_a_proxy_that_cannot_ask_the_sentinels_fails(self, stack):
+        file = stack.path(11, "sentinels.env")
+        file.write_text(file.read_text().replace("secret-lookup", "[CHANGE ME: lookup]"))
+        expect_unhealthy(stack, 11, "would miss the next failover")
+        expect_healthy(stack, 11, "--allow-stale")
+
     def test_a_stale_proxy_fails_until_the_timer_has_run(self, stack):
         stack.point(SENTINEL_HOSTS, "shard-2", 25)
         expect_unhealthy(stack, 11, "shard-2 may have moved")
@@ -407,4 +413,4 @@ def test_no_password_is_visible_in_ps(stack, hung, command):
 
     stack.hang(*hung)  # so that redis-cli stays long enough to be seen
     lines = until(capture_command_lines, f"no redis-cli sent {command}")
-    assert [line for line in lines if PASSWORD in line] == []  # all placeholders begin with it
+    assert [line for line in lines if "secret-" in line] == []  # every password begins with it

@@ -18,6 +18,7 @@ import pytest
 from tests.book.stack.deployment import (
     DEPLOYMENT_GUIDE,
     INSTALL_TARGETS,
+    PLACEHOLDER,
     STACK_FOLDER,
     Deployment,
 )
@@ -60,12 +61,12 @@ def test_the_lesson_links_to_every_file_and_the_page_installs_it():
 
 
 def test_every_file_with_a_password_is_listed_and_not_world_readable():
-    rows = re.findall(r"(?m)^\| `(change-me[\w-]*)` \|.*\|(.*)\|$", DEPLOYMENT_GUIDE)
+    rows = re.findall(r"(?m)^\| `\[CHANGE ME: (\w+)\]` \|.*\|(.*)\|$", DEPLOYMENT_GUIDE)
     listed = {(word, name) for word, names in rows for name in re.findall(r"`(.+?)`", names)}
     found = {
         (word, name)
         for name in STACK_FILE_NAMES
-        for word in re.findall(r"change-me[\w-]*", stack_file_text(name))
+        for word in PLACEHOLDER.findall(stack_file_text(name))
     }
     assert found == listed
     assert {INSTALL_TARGETS[name][0] for _, name in found} == {0o600, 0o640}
@@ -87,7 +88,9 @@ def test_a_crashed_server_stays_down_for_longer_than_a_failover_with_one_failed_
 def test_every_runbook_that_the_script_names_exists():
     script = stack_file_text("stack-admin.sh")
     named = re.findall(r"""(?:runbook='|problem ".*" '|See \\?")([A-Z][a-z ]+)""", script)
-    pages = RUNBOOKS + (ROOT / "book/alerts.md").read_text(encoding="utf-8")
+    pages = RUNBOOKS + "".join(
+        (ROOT / "book" / page).read_text(encoding="utf-8") for page in ("alerts.md", "runbooks.md")
+    )
     assert named
     assert [title for title in named if f"## {title}\n" not in pages] == []
 
@@ -103,10 +106,9 @@ def test_shellcheck_accepts_every_script():
     assert done.returncode == 0, done.stdout
 
 
-def test_our_proxy_accepts_its_file():
-    done = run_command(
-        sys.executable, "-m", "redislab", "proxy", "-t", "-c", STACK_FOLDER / "nutcracker.yml"
-    )
+def test_our_proxy_accepts_its_file(tmp_path):
+    file = Deployment(tmp_path).path(11, "nutcracker.yml")
+    done = run_command(sys.executable, "-m", "redislab", "proxy", "-t", "-c", file)
     assert "syntax is ok" in done.stderr, done.stderr
 
 

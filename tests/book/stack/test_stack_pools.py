@@ -7,7 +7,7 @@ import shutil
 import pytest
 import redis
 
-from tests.book.stack.deployment import ADMIN_PASSWORD, NEEDS_PROGRAMS, PROXY_HOSTS
+from tests.book.stack.deployment import ADMIN_PASSWORD, NEEDS_PROGRAMS, PROXY_HOSTS, SENTINEL_HOSTS
 from tests.book.stack.pools import (
     DATA,
     NEW,
@@ -22,8 +22,8 @@ from tests.book.stack.pools import (
     take_snapshot,
     wrong_keys,
 )
-from tests.book.stack.runbooks import blocks, copied_keys
-from tests.versions.advice import VALKEY, on_every_server
+from tests.book.stack.runbooks import blocks, copied_keys, printed_variables
+from tests.versions.advice import REDIS_7, VALKEY, on_every_server
 from tests.waiting import until
 
 pytestmark = [pytest.mark.integration, *NEEDS_PROGRAMS]
@@ -128,10 +128,35 @@ def test_a_restore_stops_on_the_wrong_host_and_can_be_undone(pool):
     for source, output in ((file, printed), (old, undone.output)):
         assert re.search(rf"with {source}, from 2\d{{3}}-\S+ \S+ UTC", output), output
     assert until(version) == "latest"
-    copied = f'stack_restore {file} "{roles["MASTER"]}" "{roles["REPLICAS"]}"'
-    result = run(pool, copied, host=21, CLIENTS_PASSWORD="")
-    assert (result.ok, result.output.count("Not checked")) == (True, 3), result
+    unchecked = run(pool, restore, host=21, SNAPSHOT=file, **roles | {"SNAPSHOT_SUM": ""})
+    assert (unchecked.ok, "SNAPSHOT_SUM is empty" in unchecked.output) == (False, True), unchecked
+    result = run(pool, restore, host=21, SNAPSHOT=file, CLIENTS_PASSWORD="", **roles)
+    assert (result.ok, result.output.count("Not checked")) == (True, 2), result
     assert until(version) == "backup"
+
+
+@on_every_server(in_ci=[VALKEY])
+def test_a_backup_keeps_a_fields_ttl_and_never_changes_an_earlier_one(pool, advice_server):
+    back_up, plan, _, restore, *_ = blocks("Back up and restore")
+    pool.start(*SENTINEL_HOSTS)
+    for host in OLD:
+        pool.ask(host, "CONFIG", "SET", "repl-diskless-sync-delay", 0)
+    pool.ask(21, "HSET", "hash", "field", "value")
+    if advice_server != REDIS_7:  # which has no TTL for a field
+        pool.ask(21, "HEXPIRE", "hash", 3600, "FIELDS", 1, "field")
+    folder = pool.folder / "backup"
+    assert (result := run(pool, back_up, FOLDER=folder)).ok, result
+    files = {file: file.read_bytes() for file in folder.iterdir()}
+    pool.ask(21, "DEL", "hash")
+    assert not run(pool, back_up, FOLDER=folder).ok
+    assert {file: file.read_bytes() for file in folder.iterdir()} == files
+
+    roles = printed_variables(run(pool, plan, SHARD="shard-1", FOLDER=folder).output)
+    roles |= {"REPLICAS": addresses(pool, 27), "SNAPSHOT": folder / "shard-1.rdb"}
+    assert (result := run(pool, restore, host=21, **roles)).ok, result
+    assert pool.ask(21, "HGET", "hash", "field") == "value"
+    if advice_server != REDIS_7:
+        assert pool.ask(21, "HTTL", "hash", "FIELDS", 1, "field")[0] > 0
 
 
 @on_every_server()
