@@ -3,16 +3,17 @@
 : "${SERVER:=redis-server}" "${CLI:=redis-cli}"
 
 # cli HOST:PORT COMMAND: run redis-cli, with the guide's password and TLS if this host has them.
+# ADMIN_USER names another user than the default one.
 # CLI_LIMIT is the most seconds that it may take, because connecting to a dead host takes minutes.
 cli() (
   [ -z "${ADMIN_PASSWORD-}" ] || export REDISCLI_AUTH=$ADMIN_PASSWORD
-  options=(-h "${1%:*}" -p "${1##*:}")
+  options=(-h "${1%:*}" -p "${1##*:}" ${ADMIN_USER:+--user "$ADMIN_USER"})
   [ ! -e /etc/redis/ca.crt ] || options+=(--tls --cacert /etc/redis/ca.crt)
   exec timeout --foreground "${CLI_LIMIT:-0}" "$CLI" "${options[@]}" "${@:2}"
 )
 
 # sentinel HOST:PORT COMMAND: the same for a Sentinel, which has a password of its own.
-sentinel() { ADMIN_PASSWORD=${SENTINEL_PASSWORD-} cli "$@"; }
+sentinel() { ADMIN_USER='' ADMIN_PASSWORD=${SENTINEL_PASSWORD-} cli "$@"; }
 
 # info_field NODE NAME: print one field of INFO.
 info_field() { cli "${1:?}" INFO | tr -d '\r' | sed -n "s/^${2:?}://p" | grep .; }

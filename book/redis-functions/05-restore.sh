@@ -1,10 +1,10 @@
 # ---- A master and its replicas: restore and upgrade ----
 
-# with_spare FOLDER APPENDONLY COMMAND...: load a folder's data into a server that has no port, and run a
-# command. It waits by itself, in a subshell, so that the server ends with it whatever happens.
+# with_spare FOLDER SETTINGS COMMAND...: load a folder's data into a server that has no port and these lines of
+# configuration, and run a command. It waits by itself, in a subshell, so that the server ends with it whatever happens.
 with_spare() (
   limit=${WAIT_LIMIT:-180} began=$SECONDS
-  "$SERVER" --port 0 --unixsocket "${1:?}/socket" --dir "$1" --logfile "$1/log" --save '' --appendonly "$2" &
+  "$SERVER" - --port 0 --unixsocket "${1:?}/socket" --dir "$1" --logfile "$1/log" --save '' <<< "$2" >> "$1/log" &
   pid=$!
   trap '{ kill -9 "$pid"; wait "$pid"; } 2> /dev/null || true' EXIT
   trap 'exit 1' HUP INT TERM
@@ -17,14 +17,27 @@ with_spare() (
   "${@:3}"
 )
 
+# enough_databases: read database numbers, and print the setting with which a spare server has them all.
+enough_databases() { awk '$1 >= count { count = $1 + 1 } END { print "databases", (count > 16 ? count : 16) }'; }
+
+# snapshot_settings FILE: print what a spare server needs to load this snapshot.
+snapshot_settings() { check_rdb "$1" | sed -n 's/.*Selecting DB ID //p' | enough_databases; }
+
+# aof_settings CONFIG: the same for the AOF of the server that has this configuration file.
+aof_settings() {
+  config_lines "$1" | sed -nE 's/^(cluster-)?databases //p' | enough_databases
+  config_lines "$1" | sed -nE '/^append(dir|file)name /p'
+  echo 'appendonly yes'
+}
+
 # save_spare FOLDER: have the spare server write its snapshot, and print its number of keys.
 save_spare() { "$CLI" -s "$1/socket" -e DBSIZE && "$CLI" -s "$1/socket" -e SAVE > /dev/null; }
 
 # aof_to_snapshot FOLDER: write FOLDER/dump.rdb from the folder's AOF, if it has one.
 aof_to_snapshot() {
   [ ! "${1:?}" -ef "${DIR-}" ] || refuse "$1 is the server's own folder. Use a copy." || return
-  [ -d "$1/appendonlydir" ] || { ls "$1/dump.rdb"; return; }
-  with_spare "$1" yes save_spare "$1"
+  [ -d "$1/$(config_value "${CONF:-/dev/null}" appenddirname || echo appendonlydir)" ] || { ls "$1/dump.rdb"; return; }
+  with_spare "$1" "$(aof_settings "${CONF:-/dev/null}")" save_spare "$1"
 }
 
 # require_backup_file FILE: refuse unless this host has the file.
@@ -83,7 +96,7 @@ warn_of_other_history() {
 # replace_data FILE: stop this host's server, and give it a snapshot.
 # Destroys: this server's data, and its replicas' when it starts. It takes a safety copy, which choose_undo finds.
 replace_data() {
-  local node other sum target=dump.rdb old='the files of the stopped server' is_running='' bytes=0 also_replaced=()
+  local node other sum snapshot aof aof_folder target old='the files of the stopped server' is_running='' bytes=0 also_replaced=()
   node=$(own_server) && require_own_files && require_backup "${1-}" || return
   if server_answers "$node"; then
     require_no_replica "$node" && old="the $(count_keys "$node") keys of" is_running=yes || return
@@ -100,12 +113,13 @@ replace_data() {
   can_copy_for_restore "$node" "$bytes" "$1" || return
   echo "Replacing $old $node with the $(describe_backup "$1")."
   # With an AOF, Redis ignores dump.rdb, so the snapshot has to become the AOF.
-  if grep -q '^appendonly yes' "$CONF"; then target=appendonly.aof; fi
+  { read -r snapshot; read -r aof; read -r aof_folder; } < <(data_names "$CONF")
+  if has_aof "$CONF"; then target=$aof; else target=$snapshot; fi
   install -m 600 -o redis -g redis "$1" "$DIR/restoring" && sum=$(short_sum "$DIR/restoring") &&
     { [ -z "$is_running" ] || cli "$node" -e SHUTDOWN SAVE; } && systemctl stop redis-6379 || return
   safety_copy "$node" "${also_replaced[@]}" || refuse "$node is stopped, and still has its data. Repeat this step, or start it." || return
   echo "$(date +%s) $sum ${SAFETY_COPY:+$SAFETY_COPY/${node/:/-}}" >> "$DIR/restores.log" && BEFORE=$(copy_to_undo) &&
-    rm -rf "$DIR"/appendonly* "$DIR/dump.rdb" && mv "$DIR/restoring" "$DIR/$target" &&
+    rm -rf "${DIR:?}"/{appendonly*,"${snapshot:?}","${aof:?}","${aof_folder:?}"} && mv "$DIR/restoring" "$DIR/$target" &&
     echo "$node is stopped, and has the snapshot.${BEFORE:+ The old data is in BEFORE=$BEFORE}"
 }
 
@@ -245,7 +259,7 @@ compare_with_backup() {
   # The server comes first, so that a key that expires meanwhile doesn't count as missing.
   folder=$(mktemp -d) && list_values "${3-}" cli "$1" > "$folder/server" &&
     ln -s "$(realpath "$2")" "$folder/dump.rdb" &&
-    with_spare "$folder" no list_values "${3-}" "$CLI" -s "$folder/socket" > "$folder/backup" ||
+    with_spare "$folder" "$(snapshot_settings "$2")" list_values "${3-}" "$CLI" -s "$folder/socket" > "$folder/backup" ||
     refuse "$1 has not been compared with $2." || return
   LC_ALL=C join -v 2 "$folder/server" "$folder/backup" | cut -d' ' -f1 > "$folder/missing"
   LC_ALL=C join "$folder/server" "$folder/backup" | awk '$2 != $3 { print $1 }' > "$folder/different"

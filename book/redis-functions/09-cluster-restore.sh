@@ -39,7 +39,7 @@ back_up_cluster() {
   no_stray_keys || echo 'The backup goes on, but a restore drops stray keys. Solve that, and take another.'
   map=$(CLI_LIMIT=5 slots | grep ' [0-9]')
   mkdir -m 700 "${1:?}" || return
-  for node in $(cut -d' ' -f1 <<< "$map" | xargs); do cli "$node" --rdb "$1/$node.rdb" || return; done
+  for node in $(cut -d' ' -f1 <<< "$map" | xargs); do back_up "$node" "$1/$node.rdb" || return; done
   [ "$(slot_history)" = "$history" ] || refuse "a migration or failover began during the backup. Delete $1, and repeat it." || return
   (cd "$1" && sha256sum -- *.rdb > checksums) && version_of "${map%% *}" > "$1/version" &&
     echo "$map" > "$1/slots" && check_backup "$1"

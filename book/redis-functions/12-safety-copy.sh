@@ -23,10 +23,10 @@ safety_copy() {
 # read_copy FILE [COMMAND]: open redis-cli on a snapshot, in a server that has no port. The file doesn't change.
 read_copy() (
   require_backup "${1:?}" && folder=$(mktemp -d) && ln -s "$(realpath "$1")" "$folder/dump.rdb" &&
-    with_spare "$folder" no "$CLI" -s "$folder/socket" "${@:2}" && rm -r "$folder"
+    with_spare "$folder" "$(snapshot_settings "$1")" "$CLI" -s "$folder/socket" "${@:2}" && rm -r "$folder"
 )
 
-# put_back FILE NODE: add the keys of a snapshot that NODE lacks, with their expiry times. It overwrites nothing.
+# put_back FILE NODE: add the keys and function libraries of a snapshot that NODE lacks, with the expiry times. It overwrites nothing.
 # NODE is a master, or any node of a Cluster.
 put_back() (
   CLI_LIMIT=5
@@ -36,12 +36,14 @@ put_back() (
   { is_master "$2" || has_field "$2" cluster_enabled 1; } > /dev/null ||
     refuse "$2 is a replica. Name its master. Nothing has changed." || exit
   require_backup "$1" && folder=$(mktemp -d) && ln -s "$(realpath "$1")" "$folder/dump.rdb" || exit
-  counts=$(with_spare "$folder" no copy_keys "$folder/socket" "$2") || {
-    [ -z "$counts" ] || refuse "only ${counts% *} keys are known to be back. Remove the cause, and repeat this."
+  counts=$(with_spare "$folder" "$(snapshot_settings "$1")" copy_data "$folder/socket" "$2") || {
+    [ -z "$counts" ] || refuse "only ${counts%% *} keys are known to be back. Remove the cause, and repeat this."
     exit 1
   }
   rm -r "$folder"
-  echo "OK: put back ${counts% *} keys. Another ${counts#* } existed already, and were not changed."
+  { read -r added existed; libraries=$(sort -u | paste -sd' '); } <<< "$counts"
+  echo "OK: put back $added keys. Another $existed existed already, and were not changed."
+  [ -z "$libraries" ] || echo "Also put back these function libraries: $libraries"
 )
 
 cannot_copy() { refuse "no safety copy of $1: $2. To go on without a copy, set SKIP_SAFETY_COPY=yes."; }
@@ -77,7 +79,7 @@ copy_running() {
   wait_until is_loaded "$1" && bytes=$(info_field "$1" used_memory) || cannot_copy "$1" "it has stopped answering" || return
   # The server's own snapshot may need the same disk.
   can_copy "$1" $((2 * bytes)) || return
-  copy_by_bgsave "$1" "$2" "$bytes" || copy_by_sync "$1" "$2" || (cd "$2" && with_spare . no copy_by_dump "$1" && rm -f log socket) ||
+  copy_by_bgsave "$1" "$2" "$bytes" || { rm -f "$2/dump.rdb"; copy_by_sync "$1" "$2" || copy_by_dump "$1" "$2"; } ||
     cannot_copy "$1" "it gave no snapshot. Run this on its host" || return
   report_copy "$1" "$2/dump.rdb" || cannot_copy "$1" "${CLI%cli}check-rdb rejects its snapshot"
 }
@@ -102,21 +104,49 @@ copy_by_bgsave() {
 # copy_by_sync NODE FOLDER: a replica refuses this while its link is down, and a master's Sentinels would count us as a replica.
 copy_by_sync() {
   { has_field "$1" master_link_status up || { has_field "$1" cluster_enabled 1 && is_master "$1"; }; } > /dev/null &&
-    { CLI_LIMIT=${WAIT_LIMIT:-180} cli "$1" --rdb "$2/dump.rdb" &> /dev/null || { rm -f "$2/dump.rdb"; false; }; }
+    CLI_LIMIT=${WAIT_LIMIT:-180} back_up "$1" "$2/dump.rdb" 2> /dev/null
 }
 
-# copy_by_dump NODE: copy key after key into the spare server of the current folder. A Cluster node would hide some.
-copy_by_dump() { has_field "$1" cluster_enabled 0 > /dev/null && copy_keys "$1" ./socket > /dev/null && save_spare . > /dev/null; }
+# copy_by_dump NODE FOLDER: copy key after key into a spare server. A Cluster node would hide some.
+copy_by_dump() (
+  has_field "$1" cluster_enabled 0 && cd "$2" &&
+    with_spare . "$(used_databases "$1" | enough_databases)" fill_spare "$1" && rm -f log socket
+) > /dev/null
+fill_spare() { copy_data "$1" ./socket && save_spare .; }
 
 # any_cli SERVER COMMAND: run cli, and follow redirects. SERVER may also be the path of a spare server's socket.
 any_cli() { if [[ $1 = */* ]]; then env -u REDISCLI_AUTH -u VALKEYCLI_AUTH "$CLI" -s "$@"; else cli "$1" -c "${@:2}"; fi; }
+
+# used_databases SERVER: print the numbers of the databases that have keys.
+used_databases() { any_cli "$1" -e INFO keyspace | sed -n 's/^db\([0-9]*\):.*/\1/p'; }
+
+# copy_data FROM TO: copy all that a snapshot would hold.
+copy_data() { copy_keys "$@" && copy_libraries "$@"; }
+
+# copy_libraries FROM TO: load the function libraries that TO lacks, and print their names. In a Cluster, each master needs them.
+copy_libraries() (
+  set -o pipefail
+  CLI_LIMIT=${WAIT_LIMIT:-180} masters=$2
+  commands=$(any_cli "$1" -e --no-raw FUNCTION LIST WITHCODE | sed -n '/^ *7) "library_code"$/ { n; s/^ *8) /FUNCTION LOAD /p }') || exit
+  [ "$commands" ] || exit 0
+  if [[ $2 != */* ]] && has_field "$2" cluster_enabled 1 > /dev/null; then
+    masters=$(cli "$2" -e CLUSTER NODES | awk -v own="$2" '$3 ~ /master/ && ($3 !~ /fail|noaddr/ || NF > 8) {
+      sub(/@.*/, "", $2); print ($3 ~ /myself/ ? own : $2) }') || exit
+  fi
+  while read -r master; do
+    replies=$(any_cli "$master" --no-raw <<< "$commands" | only_replies) || true
+    [ "$(grep -cE '^"|Library .* already exists' <<< "$replies")" = "$(wc -l <<< "$commands")" ] ||
+      refuse "a function library was not copied to $master: $(grep -m 1 -vE '^"|^$|Library .* already exists' <<< "$replies" || echo 'no answer')" || exit
+    sed -n 's/^"\(.*\)"$/\1/p' <<< "$replies"
+  done <<< "$masters"
+)
 
 # copy_keys FROM TO: copy the keys that TO lacks. Print how many it added, and how many existed, even after an error.
 # Each command handles one key, so other clients get their turn in between.
 copy_keys() (
   set -o pipefail
   CLI_LIMIT=${WAIT_LIMIT:-180} added=0 existed=0
-  databases=$(any_cli "$1" -e INFO keyspace | sed -n 's/^db\([0-9]*\):.*/\1/p') || exit
+  databases=$(used_databases "$1") || exit
   # With -n, redis-cli would fall back to database 0.
   for db in $databases; do
     any_cli "$2" -e SELECT "$db" > /dev/null || refuse "$2 has no database $db. Nothing has changed." || exit
@@ -152,8 +182,27 @@ restore_commands() {
 # only_replies: drop the notes that redis-cli prints after a redirect or a slow reply.
 only_replies() { LC_ALL=C grep -avE '^(-> Redirected|\([0-9.]+s\)$)'; }
 
+# config_lines FILE: print a configuration file and those that it includes, with one spelling for each setting's name.
+config_lines() {
+  local name value file
+  while IFS=$' \t' read -r name value; do
+    [ "${name,,}" = include ] || { echo "${name,,} $value"; continue; }
+    while read -r file; do config_lines "$file"; done < <(compgen -G "${value//[\"\']/}" | sort)
+  done < <(tr -d '\r' < "$1"; echo)
+}
+
 # config_value FILE NAME: print a setting of a configuration file.
-config_value() { sed -n "s/^$2 \+\"\?\([^\"]*\).*/\1/p" "$1" | tail -n 1 | grep .; }
+config_value() { config_lines "$1" | sed -nE "s/^$2 (\"(.*)\"|'(.*)'|(.*))\$/\2\3\4/p" | tail -n 1 | grep .; }
+
+# data_names CONFIG: print the names of a server's snapshot, AOF, AOF folder and Cluster configuration, one per line.
+data_names() {
+  local setting
+  for setting in dbfilename=dump.rdb appendfilename=appendonly.aof appenddirname=appendonlydir cluster-config-file=nodes.conf; do
+    config_value "$1" "${setting%=*}" || echo "${setting#*=}"
+  done
+}
+
+has_aof() { config_value "$1" appendonly | grep -qix yes; }
 
 # config_of NODE: print the path of a server's configuration file on this host: CONF, the guide's, or the stack's.
 config_of() {
@@ -167,24 +216,25 @@ config_of() {
 
 # copy_stopped NODE FOLDER: copy its files as they are, and make a snapshot of them if they load.
 copy_stopped() {
-  local config data file reply snapshot data_files=()
+  local config data file reply snapshot aof aof_folder nodes_file data_files=()
   reply=$(cli "$1" -e PING 2>&1) || true
   [[ ! $reply =~ PONG|NOAUTH|WRONGPASS|NOPERM|BUSY ]] || cannot_copy "$1" "it runs, but refuses INFO (${reply//$'\n'/ })" || return
   config=$(config_of "$1") || cannot_copy "$1" "it doesn't answer, and isn't on this host. Run this on its host" || return
   data=$(config_value "$config" dir | grep ^/) || data=${DIR-}
   if [[ $data = /var/lib/redis/* && ! -e $data ]]; then echo "Copied $1: 0 keys, because $data has been moved away."; return; fi
   [[ -d $data && -r $data ]] || cannot_copy "$1" "its folder \"$data\" can't be read" || return
-  snapshot=$(config_value "$config" dbfilename) || snapshot=dump.rdb
-  for file in "$data"/{appendonly*,nodes*.conf,dump.rdb}; do [ ! -e "$file" ] || data_files+=("$file"); done
-  [[ $snapshot = dump.rdb || ! -e $data/$snapshot ]] || data_files+=("$data/$snapshot")
-  if file=$(config_value "$config" appenddirname) && [[ $file != appendonly* && -e $data/$file ]]; then data_files+=("$data/$file"); fi
+  { read -r snapshot; read -r aof; read -r aof_folder; read -r nodes_file; } < <(data_names "$config")
+  while read -r file; do [ ! -e "$file" ] || data_files+=("$file"); done < <(
+    printf '%s\n' "$data"/{appendonly*,nodes*.conf,dump.rdb,"$snapshot","$aof","$aof_folder","$nodes_file"} | sort -u)
   if ((${#data_files[@]} == 0)); then echo "Copied $1: 0 keys, because $data has no data files."; return; fi
   # Loading can cut an AOF short, so it gets a second copy, and the snapshot is the third.
   can_copy "$1" $((3 * $(size_of "${data_files[@]}"))) || return
   mkdir "$2/files" && cp -RLp "${data_files[@]}" "$2/files" || cannot_copy "$1" "its files can't be copied" || return
-  if grep -q '^appendonly yes' "$config" && compgen -G "$2/files/appendonly*" > /dev/null; then
-    (cd "$2" && cp -R files/appendonly* . && with_spare . yes save_spare .) &> /dev/null || true
-    rm -rf "$2"/appendonly* "$2/socket"
+  if has_aof "$config" && [[ -e $2/files/$aof || -e $2/files/$aof_folder/$aof.manifest ]]; then
+    (settings=$(aof_settings "$config") && mkdir "$2/spare" && cd "$2/spare" &&
+      for file in "../files/$aof" "../files/$aof_folder"; do [ ! -e "$file" ] || cp -R "$file" . || exit; done &&
+      with_spare . "$settings" save_spare . && mv dump.rdb ..) &> /dev/null || mv "$2/spare/log" "$2" 2> /dev/null || true
+    rm -rf "$2/spare"
   elif [ -e "$2/files/$snapshot" ]; then
     cp "$2/files/$snapshot" "$2/dump.rdb" || rm -f "$2/dump.rdb"
   fi
