@@ -118,30 +118,3 @@ join_restored() {
   rm "$own"
   return $status
 }
-
-# ---- Cluster: new addresses ----
-
-# current_masters FILE...: print the IDs that have the highest config epoch for a slot in these copies of nodes.conf.
-current_masters() {
-  awk 'function last(range) { sub(/.*-/, "", range); return range + 0 }
-    $3 ~ /master/ {
-      for (i = 9; i <= NF; i++) if ($i !~ /^\[/) for (s = last($i); s >= $i + 0; s--) {
-        if (!(s in epoch) || $7 + 0 > epoch[s]) { epoch[s] = $7 + 0; owners[s] = "" }
-        if ($7 + 0 == epoch[s] && !index(owners[s], $1)) owners[s] = owners[s] $1 "\n"
-      }
-    }
-    END { for (s in owners) printf "%s", owners[s] }' "$@" | sort -u | grep .
-}
-
-# role_in_copies NODE FOLDER: on its host, print "master", or "spare" for a replica or a master that another has replaced.
-role_in_copies() {
-  local masters line id flags ranges
-  masters=$(current_masters "${2:?}"/*.nodes) || refuse "$2 has no copies of nodes.conf." || return
-  for id in $masters; do
-    grep -qE "^$id [^ ]+ myself,master" "$2"/*.nodes || refuse "$2 lacks the nodes.conf of master $id. Collect every host's." || return
-  done
-  { line=$(grep -s myself "/var/lib/redis/${1##*:}/nodes.conf") && grep -qxF "$line" "$2"/*.nodes; } ||
-    refuse "$1 is already empty, or $2 lacks its current nodes.conf." || return
-  read -r id _ flags _ _ _ _ _ ranges <<< "$line"
-  if grep -qxF "$id" <<< "$masters" || [[ $flags = *master* && $ranges != [0-9]* ]]; then echo master; else echo spare; fi
-}
