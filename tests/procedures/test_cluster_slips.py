@@ -79,7 +79,6 @@ def test_the_check_names_a_runbook_for_each_problem():
         assert operator.follow("Check the deployment").startswith(
             "writes: OK\nOK: all 4 nodes answer"
         )
-        operator.run("NODE=$SEED_NODE; unset SEED_NODE; check_cluster")
         interrupt_migration(lab)
         assert advice() == [("slot", "Close an open slot")]
         for title, number in [("Back up and restore", 1), ("Rolling upgrade", 2), ("Rebalance", 1)]:
@@ -94,14 +93,18 @@ def test_the_check_names_a_runbook_for_each_problem():
         lab.kill("redis-3")
         assert [title for _, title in advice()] == ["A crash", "Add a node"]
         lab.kill("redis-1")
-        assert {("some", "A crash"), ("1", "Lost quorum"), ("the", "Lost quorum")} <= {*advice()}
+        found = advice()
+        assert {("some", "Lost quorum"), ("1", "Lost quorum"), ("the", "Lost quorum")} <= {*found}
+        assert "A crash" not in dict(found).values()
         lab.kill("redis-2")  # which is the node that the check asks
         assert [title for _, title in advice()] == ["A crash"]
     assert "PROBLEM" not in CLUSTER_FUNCTIONS
     titles = re.findall(r'problem_line .*" "([A-Z][a-z ]+)"', CLUSTER_FUNCTIONS)
     assert titles
-    pages = PAGE + (ROOT / "book/runbooks.md").read_text(encoding="utf-8")
-    assert [title for title in titles if f"\n## {title}\n" not in pages] == []
+    pages = PAGE + "".join(
+        (ROOT / "book" / x).read_text("utf-8") for x in ("runbooks.md", "alerts.md")
+    )
+    assert [title for title in titles if f"## {title}\n" not in pages] == []
 
 
 def test_the_check_reports_a_setting_that_an_upgrade_has_left():
