@@ -1,5 +1,6 @@
 """The deployments of book/deploy-on-three-hosts.md survive the loss and return of any host."""
 
+import sys
 import time
 
 import pytest
@@ -18,11 +19,13 @@ from tests.procedures.harness import Outcome, longest_gap
 from tests.tiers import sweep
 from tests.versions.advice import REDIS_7, VALKEY
 from tests.versions.packages import ADVICE_SERVERS
-from tests.waiting import TIMEOUT_SCALE
+from tests.waiting import TIMEOUT_SCALE, until
 
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(900 * TIMEOUT_SCALE)]
 
 OUTSIDER = "10.0.0.100"
+PROMETHEUS = "10.0.0.10"
+EXPORTER_PORTS = (9121, 9122)
 IN_CI = [(Sentinel, REDIS_7, 1, 1), (Cluster, VALKEY, 1, 1)]
 EVERY_HOST = [(kind, server, 3, 1) for kind in (Sentinel, Cluster) for server in ADVICE_SERVERS]
 LARGE = [(Sentinel, VALKEY, 1, 300), (Cluster, VALKEY, 1, 300)]
@@ -75,10 +78,29 @@ def test_the_guide_survives_the_loss_of_a_host(
     host = deployment.hosts[0]
     assert host.run("systemd-analyze verify /etc/systemd/system/redis-*.service 2>&1") == ""
     check_logins(host, kind.client_ports)
-    ports = kind.client_ports + kind.bus_ports
-    assert open_ports(deployment.hosts[1], host, ports) == set(ports)
-    assert open_ports(deployment.workstation, host, ports) == set(kind.client_ports)
-    assert open_ports(new_host(OUTSIDER), host, ports) == set()
+    node_ports = kind.client_ports + kind.bus_ports
+    allowed = {
+        deployment.hosts[1]: node_ports,
+        deployment.workstation: kind.client_ports,
+        new_host(PROMETHEUS): EXPORTER_PORTS,
+        new_host(OUTSIDER): (),
+    }
+    for port in EXPORTER_PORTS:
+        listen(host, port)
+    # After the boot, these are what nftables.service runs for a reload and for a restart.
+    load = "nft -f /etc/nftables.conf"
+    for command in ("true", load, f"nft flush ruleset; {load}"):
+        host.run(command)
+        for source, ports in allowed.items():
+            found = open_ports(source, host, node_ports + EXPORTER_PORTS)
+            assert found == set(ports), (command, source.address)
+
+
+def listen(host, port):
+    """Open a port until the host is powered off."""
+    server = f"{sys.executable} -m http.server --bind {host.address} {port}"
+    host.run(f"mkdir -p empty; cd empty; {server} &>/dev/null &")
+    until(lambda: host.run(f"ss -Hltn sport = {port}"))
 
 
 def outage(folder, since):

@@ -28,12 +28,15 @@ from tests.waiting import until
 
 EXPORTER = os.environ.get("TESTS_EXPORTER", "prometheus-redis-exporter")
 PAGE = (ROOT / "book/alerts.md").read_text(encoding="utf-8")
-SERVER_USER, SENTINEL_USER = re.findall(r"(?m)^user exporter .*", PAGE)
+PASSWORD = "for-the-exporter"
+SERVER_USER, SENTINEL_USER = re.findall(
+    r"(?m)^user exporter .*", PAGE.replace("$EXPORTER_PASSWORD", PASSWORD)
+)
 CONFIG = RULES.with_name("prometheus.yml")
 SETTINGS = dict(
     word.split("=", 1)
     for word in shlex.split(RULES.with_name("exporter.env").read_text("utf-8"), comments=True)
-)
+) | {"REDIS_PASSWORD": PASSWORD}
 # Recordings leave out the other labels of redis_instance_info, which describe the machine.
 INFO_LABELS = {"job", "instance", "usage", "role", "run_id", "maxmemory_policy"}
 _OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
