@@ -1,6 +1,6 @@
 # ---- Troubleshoot ----
 
-# triage [NODE...]: print each node's role, a line for each problem and warning, and what was checked. It changes nothing.
+# triage [NODE...]: print each node's role, a line for each problem, and what was checked. It changes nothing.
 # Name the nodes of one Cluster, or one master with its replicas and Sentinels. The default is
 # every port that has a file in /etc/redis, on the guide's three hosts.
 triage() {
@@ -15,17 +15,29 @@ triage() {
   for node in "${examined[@]}"; do require_address "$node" || return; done
   facts=$(triage_nodes "${examined[@]}")
   fact_lines node
-  facts+=$'\n'$(triage_together; triage_deployment; triage_settings)
+  facts+=$'\n'$(triage_together; triage_deployment; triage_settings; triage_risks)
   problems=$(awk '/^PROBLEM/ && !seen[$0]++' <<< "$facts" | grep -vFf <(fact_lines explains)) || true
+  problems=$(redirect_if_quorum_lost <<< "$problems")
   checked=$(fact_lines checked | awk '!seen[$0]++ { printf "; %s", $0 }')
   checked="which nodes answer ($(fact_lines id | wc -l) of $(fact_lines node | wc -l))$checked."
-  triage_warnings
   [ "$problems" ] || { echo "OK: found no problem. Checked $checked"; return; }
   echo "$problems"
   [[ $facts != *'gave no answer in'* ]] || echo 'NOTE: a silent node may only be cut off, and still take writes.' \
     'Run triage on its host before you repair the network. If both sides have a master, see "Two masters".'
   echo "Checked $checked"
   return 1
+}
+
+# redirect_if_quorum_lost: copy the problems on standard input. Without a quorum, none may lead to "A crash",
+# which starts the missing node, because that can wipe the others.
+redirect_if_quorum_lost() {
+  local problems
+  problems=$(cat)
+  if [[ $problems = *'so no replica can be elected'* ]]; then
+    problems=${problems//'See "A crash"'/'See "Lost quorum"'}
+    problems=${problems//'can be elected.'/'can be elected. Keep the missing hosts off or unreachable.'}
+  fi
+  echo "$problems"
 }
 
 # fact_lines WORD: print the rest of each line of `facts` that begins with this word.
@@ -53,9 +65,9 @@ triage_nodes() {
 
 # triage_deployment: run the deployment's own check on the nodes in `facts`.
 triage_deployment() {
-  local SERVERS SENTINELS NODE S='' check='' replies
+  local SERVERS SENTINELS SEED_NODE S='' check='' replies
   SERVERS=$(fact_lines server | xargs) SENTINELS=$(fact_lines sentinel | xargs)
-  NODE=$(fact_lines cluster | sed -n 1p)
+  SEED_NODE=$(fact_lines cluster | sed -n 1p)
   if [ "$SERVERS" ] && grep -qx 'needs sentinel_problems' <<< "$facts"; then
     check=sentinel_problems
     echo "checked replication and writes; the Sentinels' agreement and quorum, and the priorities"
@@ -69,13 +81,13 @@ triage_deployment() {
     accepts_writes() { grep -qxF "unwritable $1" <<< "$facts" || cli "$1" -e SETRANGE runbook:check 0 ''; }
     "$check"
   ) || problem_line "$check broke off" "Check the deployment"
-  [ "$NODE" ] || return 0
+  [ "$SEED_NODE" ] || return 0
   echo "checked the Cluster's nodes, slots and replicas"
-  if ! replies=$(cluster_is_whole && nodes_agree); then
-    grep ^PROBLEM <<< "$replies" || problem_line "cluster_is_whole broke off" "Check the deployment"
+  if ! replies=$(cluster_problems); then
+    grep ^PROBLEM <<< "$replies" || problem_line "cluster_problems broke off" "Check the deployment"
   elif ! grep -q ^unwritable <<< "$facts"; then
     echo "checked writes to 50 slots"
-    replies=$(printf 'SETRANGE runbook:%s 0 ""\n' {1..50} | cli "$NODE" -c 2>&1 || echo 'no answer')
+    replies=$(printf 'SETRANGE runbook:%s 0 ""\n' {1..50} | cli "$SEED_NODE" -c 2>&1 || echo 'no answer')
     replies=$(grep -vE '^[0-9]*$|Redirected' <<< "$replies" | sed -n 1p)
     [ -z "$replies" ] || problem_line "a write to the Cluster failed ($replies)" "Rejected commands"
   fi
@@ -87,16 +99,15 @@ triage_settings() {
   mapfile -t nodes < <(fact_lines node | awk '$2 ~ /^(master|replica)/ { print $1 }')
   leftover_settings "${nodes[@]}"
   ((${#nodes[@]} == 0)) || echo "checked the settings that runbooks change temporarily"
-  mapfile -t nodes < <(fact_lines node | awk '$2 ~ /^sentinel/ { print $1 }')
-  leftover_sentinel_settings "${nodes[@]}"
 }
 
-# triage_warnings: print the warnings about the nodes in `facts`.
-triage_warnings() {
+# triage_risks: report what would break a failover of the nodes in `facts`.
+triage_risks() {
   local SENTINELS nodes
   SENTINELS=$(fact_lines sentinel | xargs)
   mapfile -t nodes < <(fact_lines server; fact_lines cluster)
-  deployment_warnings "${nodes[@]}"
+  failover_risks "${nodes[@]}"
+  echo "checked the releases, certificates and masterauth"
 }
 
 # triage_node NODE server|sentinel: print one node's problems, and the facts that the other steps need.

@@ -79,18 +79,23 @@ server_problems() {
   problem_line "a write to $master failed (${reply:-no answer})" "$title"
 }
 
-# check_replication: judge servers that have no Sentinels.
+# replication_works: one server is the master and accepts a write, and the others follow it.
+replication_works() {
+  local problems
+  problems=$(server_problems) && ! grep . <<< "$problems"
+}
+
+# check_replication [--upgrading]: judge servers that have no Sentinels.
 check_replication() {
   local problems
-  problems=$(server_problems) || return
   # shellcheck disable=SC2086  # a list of addresses
-  deployment_warnings $SERVERS
+  problems=$(server_problems && failover_risks "$@" $SERVERS) || return
   echo "${problems:-OK: of $SERVERS, one is the master and accepted a write, and the others follow it with their links up. Their data was not compared.}"
   [ -z "$problems" ]
 }
 
-# require_healthy CHECK: refuse unless that check passes.
-require_healthy() { "$1" || refuse "fix these problems first. Nothing has changed."; }
+# require_healthy CHECK...: refuse unless that check passes.
+require_healthy() { "$@" || refuse "fix these problems first. Nothing has changed."; }
 
 # has_writes_of MASTER REPLICA: the master has the replica's replication history, up to the replica's offset.
 has_writes_of() {
@@ -150,7 +155,7 @@ rejoin_as_replica() {
 
 # swap_roles MASTER REPLICA [TIMEOUT_MS]: pause writes until the replica has caught up, and make it the master.
 swap_roles() {
-  cli "${1:?}" -e FAILOVER TO "${2%:*}" "${2##*:}" TIMEOUT "${3:-5000}" &&
+  require_masterauth "${1:?}" "${2:?}" && cli "$1" -e FAILOVER TO "${2%:*}" "${2##*:}" TIMEOUT "${3:-5000}" &&
     WAIT_INTERVAL=0.2 wait_until has_field "$1" master_failover_state no-failover &&
     { is_master "$2" || refuse "$2 didn't catch up in time, so $1 is still the master."; }
 }

@@ -24,10 +24,10 @@ master() {
 require_all_nodes() {
   local node
   for node in ${SERVERS-}; do
-    server_answers "$node" || refuse "the server $node doesn't answer. Start it first." || return
+    server_answers "$node" || refuse "the server $node doesn't answer. Run triage." || return
   done
   for node in ${SENTINELS-}; do
-    sentinel_answers "$node" || refuse "the Sentinel $node doesn't answer. Start it first." || return
+    sentinel_answers "$node" || refuse "the Sentinel $node doesn't answer. Run triage." || return
   done
 }
 
@@ -94,7 +94,7 @@ sentinel_problems() {
     case $reply in
       "OK $peers "*) (($3 >= replicas)) || unseen=$node ;;
       OK*) unseen=$node ;;
-      *majority*) problem_line "the Sentinel $node reaches no majority" "Lost quorum" ;;
+      *majority*) problem_line "the Sentinel $node reaches no majority, so no replica can be elected" "Lost quorum" ;;
       *) problem_line "the Sentinel $node reaches fewer Sentinels than its quorum" "Change a setting" ;;
     esac
     (($3 <= replicas && $4 <= peers)) ||
@@ -107,20 +107,18 @@ sentinel_problems() {
     reply=$(cli "$node" CONFIG GET replica-priority 2> /dev/null | tail -n 1)
     [[ $reply != [01] || ($reply == 0 && $node == "${NEVER_PROMOTE-}") ]] ||
       problem_line "$node has priority $reply; if that is left over, run: reset_priority $node" "Planned switchover"
-    [[ $(cli "$node" ACL GETUSER default 2> /dev/null) != *' -psync'* ]] ||   # from "Lost quorum" of release 1.1
-      problem_line "$node refuses to sync replicas; when the hosts are back, run: release_survivor" "Lost quorum"
   done
-  # shellcheck disable=SC2086  # each is a list of addresses
-  { leftover_settings $SERVERS; leftover_sentinel_settings $SENTINELS; }
+  # shellcheck disable=SC2086  # a list of addresses
+  leftover_settings $SERVERS
 }
 
-# check_sentinel: judge the Sentinels and their servers.
+# check_sentinel [--upgrading]: judge the Sentinels and their servers.
 check_sentinel() {
   local problems
-  problems=$(sentinel_problems) || return
-  echo "${problems:-OK: the Sentinels $SENTINELS have a quorum, see every node, and agree on the master $(master). It accepted a write, the other servers follow it with their links up, and no temporary setting is left over. Their data was not compared.}"
   # shellcheck disable=SC2086  # a list of addresses
-  deployment_warnings $SERVERS
+  problems=$(sentinel_problems && failover_risks "$@" $SERVERS) || return
+  problems=$(redirect_if_quorum_lost <<< "$problems")
+  echo "${problems:-OK: the Sentinels $SENTINELS have a quorum, see every node, and agree on the master $(master). It accepted a write, the other servers follow it with their links up, and no temporary setting is left over. Their data was not compared.}"
   [ -z "$problems" ]
 }
 
@@ -173,7 +171,8 @@ prefer() {
     [ "$node" = "$1" ] || ! has_field "$node" slave_priority 1 &> /dev/null ||
       refuse "$node has priority 1 too. Run: reset_priority $node" || return
   done
-  cli "$1" -e CONFIG SET replica-priority 1 && wait_until sentinels_prefer "$1"
+  # shellcheck disable=SC2086  # a list of addresses
+  require_masterauth $SERVERS && cli "$1" -e CONFIG SET replica-priority 1 && wait_until sentinels_prefer "$1"
 }
 
 # sentinels_adopted NODE: every Sentinel that is up sends clients to this server.
@@ -204,7 +203,7 @@ sees_every_node() {
 # forget_dead_nodes: reset one Sentinel at a time. It finds only the replicas that follow the master.
 forget_dead_nodes() {
   local node
-  require_all_nodes && require_healthy check_replication || return
+  require_all_nodes && require_healthy replication_works || return
   for node in $SENTINELS; do
     sentinel "$node" -e SENTINEL RESET mymaster && wait_until sees_every_node "$node" || return
   done

@@ -1,6 +1,5 @@
 # ---- Cluster: look ----
-# These functions ask SEED_NODE, which is any node that is up, for the others. NODE is its earlier
-# name, and wins if it is set.
+# These functions ask SEED_NODE, which is any node that is up, for the others.
 
 # id_of NODE: print a node's ID.
 id_of() { cli "${1:?}" CLUSTER MYID | grep -xE '[0-9a-f]{40}'; }
@@ -10,9 +9,9 @@ own_line() { cli "${1:?}" CLUSTER NODES | grep myself; }
 
 # seed_view: print the seed node's CLUSTER NODES. If it gives none, say so on standard error, and fail.
 seed_view() {
-  local seed=${NODE:-${SEED_NODE:?}}
+  local seed=${SEED_NODE:?}
   cli "$seed" CLUSTER NODES | grep connected && return
-  problem_line "$seed doesn't list its cluster. Check the password, or set $([ "${NODE-}" ] || echo SEED_)NODE to another node" "A crash" >&2
+  problem_line "$seed doesn't list its cluster. Check the password, or set SEED_NODE to another node" "A crash" >&2
   return 1
 }
 
@@ -68,7 +67,7 @@ has_state_ok() { cli "${1:?}" CLUSTER INFO | grep -q cluster_state:ok; }
 # all_have_state_ok: every node that is up serves requests.
 all_have_state_ok() {
   local node
-  for node in "${NODE:-${SEED_NODE:?}}" $(nodes); do has_state_ok "$node" || { echo "$node is not ok"; return 1; }; done
+  for node in "${SEED_NODE:?}" $(nodes); do has_state_ok "$node" || { echo "$node is not ok"; return 1; }; done
 }
 
 # sees_as ROLE NODE OBSERVER...: each observer lists the node at its address, as a healthy master or slave.
@@ -84,7 +83,7 @@ sees_as() {
 # all_see_as ROLE NODE: the same for every node that is up.
 all_see_as() {
   local observer
-  for observer in $(nodes | grep . || echo "${NODE:-${SEED_NODE:?}}"); do sees_as "$1" "$2" "$observer" || return; done
+  for observer in $(nodes | grep . || echo "${SEED_NODE:?}"); do sees_as "$1" "$2" "$observer" || return; done
 }
 
 # is_ready_replica NODE: the node has synced, and all nodes know that it's a replica.
@@ -108,7 +107,7 @@ all_up() {
 
 # cluster_members: print the ID, address, flags, master's ID, config epoch and slots of every node, as SEED_NODE sees them.
 cluster_members() {
-  CLI_LIMIT=5 cli "${NODE:-${SEED_NODE:?}}" CLUSTER NODES |
+  CLI_LIMIT=5 cli "${SEED_NODE:?}" CLUSTER NODES |
     awk 'NF >= 8 && $3 !~ /handshake/ { sub(/@.*/, "", $2); $5 = $6 = $8 = ""; $0 = $0; $1 = $1; print }'
 }
 
@@ -223,7 +222,7 @@ masters_have_replicas() {
 
 # nodes_agree: all nodes have the same slot map.
 nodes_agree() {
-  local seed=${NODE:-${SEED_NODE:?}}
+  local seed=${SEED_NODE:?}
   CLI_LIMIT=5 cli "$seed" --cluster check "$seed" > /dev/null 2>&1 && return
   seed_answers || return
   problem_line "the nodes disagree about the slots, which is normal only for a few seconds" "Check the deployment"
@@ -244,26 +243,28 @@ cluster_is_whole() {
 try_writes() {
   local replies
   seed_answers || return
-  replies=$(printf 'SET runbook:%s 1 EX 60\n' {1..50} | CLI_LIMIT=30 cli "${NODE:-${SEED_NODE:?}}" -c 2>&1 | grep -v Redirected | sort -u)
+  replies=$(printf 'SET runbook:%s 1 EX 60\n' {1..50} | CLI_LIMIT=30 cli "${SEED_NODE:?}" -c 2>&1 | grep -v Redirected | sort -u)
   echo "writes: $replies"
   [ "$replies" = OK ]
 }
 
+# cluster_problems: print what is wrong with the nodes, slots and replicas, and fail if anything is.
+cluster_problems() {
+  if cluster_is_whole; then nodes_agree; return; fi
+  masters_have_quorum || true
+  shards_have_nodes || true
+  return 1
+}
+
 # check_cluster: print each problem with the runbook that helps, or else what was checked.
 check_cluster() {
-  local status=0 up
+  local status=0 up problems
   seed_answers || return
-  if cluster_is_whole; then
-    nodes_agree || status=1
-  else
-    status=1
-    masters_have_quorum
-    shards_have_nodes
-  fi
+  problems=$(cluster_problems) || status=1
   mapfile -t up < <(CLI_LIMIT=5 nodes)
-  SENTINELS='' deployment_warnings "${up[@]}"
-  ! leftover_settings "${up[@]}" | grep . && ((status == 0)) || return 1
-  try_writes || { problem_line "writes fail. Unless the error is CLUSTERDOWN, look it up" "Lost quorum"; return 1; }
+  problems+=$'\n'$(SENTINELS='' failover_risks "${up[@]}"; leftover_settings "${up[@]}")
+  ! redirect_if_quorum_lost <<< "$problems" | grep . && ((status == 0)) || return 1
+  try_writes || { problem_line "writes fail with the error above" "Rejected commands"; return 1; }
   echo "OK: all $(nodes | wc -l) nodes answer and agree, each slot has one master and isn't moving," \
     "each master has a connected replica, no temporary setting is left, and 50 writes succeeded. Your keys and the placement weren't checked."
 }

@@ -12,8 +12,8 @@ leftover_settings() {
     repl-ping-replica-period 1000000000 10 Planned switchover
     auto-aof-rewrite-percentage 0 100 Undo an accident
     cluster-replica-no-failover yes no Rolling upgrade
-    cluster-require-full-coverage no yes Lost quorum
-    cluster-node-timeout higher 15000 Move one slot' names
+    cluster-require-full-coverage no yes Back up and restore
+    cluster-node-timeout higher 15000 Close an open slot' names
   mapfile -t names < <(awk '!seen[$1]++ { print $1 }' <<< "$temporary")
   for node; do
     settings+=$(cli "$node" CONFIG GET "${names[@]}" 2> /dev/null | paste - - | sed "s/^/$node /" || true)$'\n'
@@ -73,18 +73,3 @@ saved_value() {
 
 # was_reconfigured NODE: the server may have had a CONFIG SET since it started.
 was_reconfigured() { cli "$1" INFO commandstats | grep -E '^cmdstat_config\|(set|resetstat):' > /dev/null; }
-
-# leftover_sentinel_settings SENTINEL...: the same for Sentinels. "Lost quorum" of release 1.1 set a timeout of a day.
-leftover_sentinel_settings() {
-  local CLI_LIMIT=5 node name value usual timeouts=''
-  [[ " ${KEEP_SETTINGS-} " != *" down-after-milliseconds "* ]] || return 0
-  for node; do
-    timeouts+=$(sentinel "$node" SENTINEL MASTERS 2> /dev/null | awk -v node="$node" '
-      last == "name" { name = $0 } last == "down-after-milliseconds" { print node, name, $0 } { last = $0 }' || true)$'\n'
-  done
-  while read -r node name value; do
-    [ "$value" = 86400000 ] || continue
-    usual=$(awk -v name="$name" -v value="$value" '$2 == name && $3 != value { print $3; exit }' <<< "$timeouts")
-    problem_line "the Sentinel $node has down-after-milliseconds $value; if that is left over, run: sentinel $node SENTINEL SET $name down-after-milliseconds ${usual:-5000}" "Lost quorum"
-  done <<< "$timeouts"
-}

@@ -43,11 +43,7 @@ def changes_in(text):
 
 SOURCES = [*ROOT.glob("book/runbooks*.md"), ROOT / "notebooks/06-choosing/stack/stack-admin.sh"]
 TEXT = "\n".join([FUNCTIONS, *(each.read_text("utf-8") for each in SOURCES)])
-RELEASED = {("down-after-milliseconds", "86400000")}
-"""Changes that no page makes any more, but that a block copied from an earlier release does."""
-CHANGES = changes_in(TEXT) | RELEASED
-DENIALS = sorted(set(re.findall(r"ACL SETUSER \w+(?: -[a-z]+)+", TEXT)))
-"""The commands that a runbook forbids. One that the reader chooses to forbid is their policy."""
+CHANGES = changes_in(TEXT)
 LASTING_NAMES = set(" ".join(LASTING.values()).split())
 TEMPORARY = sorted(
     (name, value) for name, value in CHANGES if name not in LASTING_NAMES and value[0] not in "$<"
@@ -105,26 +101,8 @@ def test_check_sentinel_and_triage_report_each_temporary_setting(host):
     nodes = {"SERVERS": f"{master} {replica}", "SENTINELS": sentinel}
     host.run("wait_until check_sentinel", **nodes)
 
-    (monitor,) = sentinel.call("SENTINEL MASTERS")
-    own = [change for change in TEMPORARY if change[0].encode() in monitor]
-    assert own
-    for name, value in own:
-        usual = from_guide(name).split()[-1]
-        if value != usual:
-            sentinel.call(f"SENTINEL SET mymaster {name} {value}")
-            assert_reported(host, sentinel, (name, value), "check_sentinel", **nodes)
-            assert f"{name} mymaster {usual}\n" in sentinel.config.read_text()
-            sentinel.call(f"SENTINEL SET mymaster {name} {RAISED}")  # for a busy machine
-
-    others = [each for each in TEMPORARY if each not in own and not each[0].startswith("cluster-")]
+    others = [each for each in TEMPORARY if not each[0].startswith("cluster-")]
     assert_each_reported(host, master, others, "check_sentinel", **nodes)
-
-    assert DENIALS
-    for denial in DENIALS:
-        master.call(denial)
-        for check in ("check_sentinel", "triage"):
-            assert host.run(check, status=1, **nodes).count(f"PROBLEM: {master} ") == 1, denial
-        master.call(denial.replace(" -", " +"))
     host.run("wait_until check_sentinel", **nodes)
 
 

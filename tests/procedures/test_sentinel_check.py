@@ -52,7 +52,8 @@ def test_the_check_finds_faults_of_the_sentinels():
         shell.step(section("Replace a host")[1])
         lab.kill(second)
         wait(lab, lambda _: "NOQUORUM" in lab.cli("SENTINEL CKQUORUM mymaster", third))
-        assert_problem(shell, "reaches no majority", "Lost quorum")
+        assert_problem(shell, "reaches no majority.* Keep the missing hosts off", "Lost quorum")
+        assert "A crash" not in shell.run("check_sentinel")[1]
 
 
 def test_the_check_finds_sentinels_that_are_in_tilt_or_disagree():
@@ -72,13 +73,10 @@ def test_the_check_finds_sentinels_that_are_in_tilt_or_disagree():
         assert_problem(shell, "the Sentinels disagree", "Two masters")
 
 
-def test_the_check_finds_what_lost_quorum_leaves_behind_or_once_left():
+def test_the_check_finds_what_lost_quorum_leaves_behind():
     with operated("sim", 0) as (lab, shell):
-        send(lab, lab.sentinels[0], "SENTINEL SET mymaster down-after-milliseconds 86400000")
-        assert_problem(shell, "down-after-milliseconds 86400000", "Lost quorum")
-        send(lab, lab.master, "CONFIG SET min-replicas-to-write 0", "ACL SETUSER default -psync")
+        send(lab, lab.master, "CONFIG SET min-replicas-to-write 0")
         assert_problem(shell, "min-replicas-to-write 0", "Lost quorum")
-        assert_problem(shell, "refuses to sync", "Lost quorum")
 
 
 def test_every_problem_names_a_section_that_exists():

@@ -96,15 +96,12 @@ def test_triage_finds_the_nodes_and_says_why_one_is_silent(host):
     assert "(3 of 3)" in host.report
     assert "not an address" in host.run(f"triage {HOST}", status=1)
 
-    assert "WARNING" not in host.report
     master.call("CONFIG SET masterauth wrong")
-    warning = f"WARNING: {replica} would reject the masterauth of {master}"
-    assert host.triage() == set()
-    assert warning in host.report
+    assert host.triage() == {"Change a password"}
     master.call("CONFIG SET min-replicas-to-write 2")
-    assert host.triage() == {CRASH}
-    assert warning in host.report
+    assert host.triage() == {CRASH, "Change a password"}
     master.call(f"CONFIG SET masterauth {PASSWORD}")
+    assert host.triage() == {CRASH}
     assert ["NOREPLICAS" in line for line in host.problems] == [True]
     master.call("CONFIG SET min-replicas-to-write 0")
     replica.call("CONFIG SET replica-priority 0")

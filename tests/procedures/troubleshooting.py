@@ -199,7 +199,7 @@ class Host:
         assert status == f"status {int(bool(problems))}", self.report
         assert f"REDIS_FUNCTIONS_VERSION={version.split()[-1]}\n" in FUNCTIONS
         assert checked.startswith("Checked " if problems else "OK: found no problem. Checked ")
-        starts = (HOST, "PROBLEM: ", "WARNING: ", "NOTE: ")
+        starts = (HOST, "PROBLEM: ", "NOTE: ")
         assert all(line.startswith(starts) for line in lines), self.report
         assert len(set(lines)) == len(lines), self.report
         self.problems = problems

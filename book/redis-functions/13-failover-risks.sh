@@ -1,18 +1,17 @@
-# ---- Warnings ----
-# A warning is about something that works today, and will fail later. It never makes a check fail.
+# ---- What works now, but would break a failover ----
 
-# warning_line WHAT TITLE: print one warning, with the runbook that helps.
-warning_line() { echo "WARNING: $1. See \"$2\"."; }
-
-# deployment_warnings SERVER...: print the warnings about these servers and SENTINELS. Silent nodes are skipped.
-deployment_warnings() {
-  local CLI_LIMIT=2 node client info version versions='' upgrade=Upgrade answering=()
+# failover_risks [--upgrading] SERVER...: print such problems of these servers and SENTINELS. Silent nodes are skipped.
+# With --upgrading, the nodes may run different releases.
+failover_risks() {
+  local CLI_LIMIT=2 node client info version versions='' upgrade=Upgrade answering=() is_upgrading=''
+  [ "${1-}" != --upgrading ] || { is_upgrading=yes; shift; }
   for node in "$@" ${SENTINELS-}; do
     if [[ " $* " = *" $node "* ]]; then client=cli; else client=sentinel; fi
     # Only a timeout skips the certificate, because a node with an expired one gives no INFO either.
     info=$("$client" "$node" INFO server 2> /dev/null) || (($? != 124)) || continue
-    certificate_warning "$node"
-    version=$(sed -nE 's/^(redis|valkey)_version:([0-9.]+).*/\1 \2/p' <<< "$info" | tail -n 1)
+    certificate_problem "$node"
+    # The patches of one release share their file formats.
+    version=$(sed -nE 's/^(redis|valkey)_version:([0-9]+\.[0-9]+).*/\1 \2/p' <<< "$info" | tail -n 1)
     [ "$version" ] || continue
     versions+="$version $node"$'\n'
     [[ $info != *_mode:cluster* ]] || upgrade='Rolling upgrade'
@@ -20,23 +19,23 @@ deployment_warnings() {
   done
   versions=$(printf %s "$versions" | sort -V | awk '
     $1 $2 != last { printf "%s%s %s on", (NR > 1 ? "; " : ""), $1, $2; last = $1 $2 } { printf " %s", $3 }')
-  [[ $versions != *';'* ]] ||
-    warning_line "the nodes run different versions ($versions). Finish the upgrade, because an older server may not load a newer one's data" "$upgrade"
-  masterauth_warnings "${answering[@]}"
+  [[ $is_upgrading || $versions != *';'* ]] ||
+    problem_line "the nodes run different releases ($versions). Finish the upgrade, because an older server may not load a newer one's data" "$upgrade"
+  masterauth_problems "${answering[@]}"
   return 0
 }
 
-# certificate_warning NODE: warn if this host uses TLS, and the node's certificate expires within 30 days.
-certificate_warning() {
+# certificate_problem NODE: print a problem if this host uses TLS, and the node's certificate expires within 30 days.
+certificate_problem() {
   local report
   [ -e /etc/redis/ca.crt ] || return 0
   report=$(served_certificate "$1" -noout -enddate -checkend $((30 * 86400))) || true
   [[ $report = *'will expire'* ]] || return 0
-  warning_line "the certificate of $1 is valid only until $(sed -n 's/^notAfter=//p' <<< "$report"). Renew it" "Renew certificates"
+  problem_line "the certificate of $1 is valid only until $(sed -n 's/^notAfter=//p' <<< "$report"). Renew it" "Renew certificates"
 }
 
-# masterauth_warnings SERVER...: warn of each server that couldn't log in to one of the others, since a failover can swap any roles.
-masterauth_warnings() {
+# masterauth_problems SERVER...: print each server that couldn't log in to one of the others, since a failover can swap any roles.
+masterauth_problems() {
   local node other settings user masterauth hash fix
   local -A users_of=()
   (($# > 1)) || return 0
@@ -50,10 +49,15 @@ masterauth_warnings() {
       ! accepts_login "$user" "$hash" <<< "${users_of[$other]}" || continue
       fix="run: save_setting $node masterauth \"\$ADMIN_PASSWORD\""
       [ "${user:-default}" = default ] || fix="check the user $user there, and give its password to: save_setting $node masterauth"
-      warning_line "$other would reject the masterauth of $node, so $node can't sync from it. To fix that, $fix" "Change a password"
+      problem_line "$other would reject the masterauth of $node, so $node can't sync from it. To fix that, $fix" "Change a password"
       break
     done
   done
+}
+
+# require_masterauth SERVER...: refuse unless each of these that answers could sync from each of the others.
+require_masterauth() {
+  ! CLI_LIMIT=2 masterauth_problems "$@" | grep . || refuse "a replica couldn't sync after the switchover. Nothing has changed."
 }
 
 # accepts_login MASTERUSER HASH: the ACL LIST on standard input lets in a replica whose masterauth has this SHA-256 hash.
