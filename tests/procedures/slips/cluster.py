@@ -143,7 +143,8 @@ class BusyKey(Scene):
         self.wrong = {("STALE_MASTER", NODE): self.address(bystander), ("KEY", FILE): only_copy}
 
     def go_on(self):
-        self.operator.follow("Close an open slot", 2)
+        # The stale copy was the last key on the source.
+        self.operator.follow("Close an open slot", 2, may_skip=["MIGRATE"])
 
 
 DRILLS = {scene.function: Drill(scene.set_up) for scene in (Removal, Restore, StraySlots, BusyKey)}
