@@ -81,7 +81,7 @@ def test_the_check_finds_what_lost_quorum_leaves_behind():
 
 def test_every_problem_names_a_section_that_exists():
     titles = set(re.findall(r'(?:problem_line ".*" |title=)"([A-Z][\w ]+)"', FUNCTIONS))
-    pages = [*ROOT.glob("book/runbooks-*.md"), ROOT / "book/alerts.md"]
+    pages = [*ROOT.glob("book/runbooks*.md"), ROOT / "book/alerts.md"]
     text = "".join(page.read_text(encoding="utf-8") for page in pages)
     assert len(titles) > 5
     page_titles = {page.read_text(encoding="utf-8").split("\n")[0][2:] for page in pages}
