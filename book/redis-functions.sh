@@ -5,23 +5,24 @@
 # A `# Destroys:` line marks a function that deletes or overwrites data.
 # It is generated from book/redis-functions/ by `python -m book.tools.shell_functions`.
 
-export REDIS_FUNCTIONS_VERSION=2.0.0.dev0+977812f4
+export REDIS_FUNCTIONS_VERSION=2.0.0.dev0+de899173
 
 # ---- Reach a node ----
 
 : "${SERVER:=redis-server}" "${CLI:=redis-cli}"
 
 # cli HOST:PORT COMMAND: run redis-cli, with the guide's password and TLS if this host has them.
+# ADMIN_USER names another user than the default one.
 # CLI_LIMIT is the most seconds that it may take, because connecting to a dead host takes minutes.
 cli() (
   [ -z "${ADMIN_PASSWORD-}" ] || export REDISCLI_AUTH=$ADMIN_PASSWORD
-  options=(-h "${1%:*}" -p "${1##*:}")
+  options=(-h "${1%:*}" -p "${1##*:}" ${ADMIN_USER:+--user "$ADMIN_USER"})
   [ ! -e /etc/redis/ca.crt ] || options+=(--tls --cacert /etc/redis/ca.crt)
   exec timeout --foreground "${CLI_LIMIT:-0}" "$CLI" "${options[@]}" "${@:2}"
 )
 
 # sentinel HOST:PORT COMMAND: the same for a Sentinel, which has a password of its own.
-sentinel() { ADMIN_PASSWORD=${SENTINEL_PASSWORD-} cli "$@"; }
+sentinel() { ADMIN_USER='' ADMIN_PASSWORD=${SENTINEL_PASSWORD-} cli "$@"; }
 
 # info_field NODE NAME: print one field of INFO.
 info_field() { cli "${1:?}" INFO | tr -d '\r' | sed -n "s/^${2:?}://p" | grep .; }
@@ -200,7 +201,7 @@ reload_certificate() {
 
 # ---- Troubleshoot ----
 
-# triage [NODE...]: print each node's role, a line for each problem and warning, and what was checked. It changes nothing.
+# triage [NODE...]: print each node's role, a line for each problem, and what was checked. It changes nothing.
 # Name the nodes of one Cluster, or one master with its replicas and Sentinels. The default is
 # every port that has a file in /etc/redis, on the guide's three hosts.
 triage() {
@@ -215,17 +216,29 @@ triage() {
   for node in "${examined[@]}"; do require_address "$node" || return; done
   facts=$(triage_nodes "${examined[@]}")
   fact_lines node
-  facts+=$'\n'$(triage_together; triage_deployment; triage_settings)
+  facts+=$'\n'$(triage_together; triage_deployment; triage_settings; triage_risks)
   problems=$(awk '/^PROBLEM/ && !seen[$0]++' <<< "$facts" | grep -vFf <(fact_lines explains)) || true
+  problems=$(redirect_if_quorum_lost <<< "$problems")
   checked=$(fact_lines checked | awk '!seen[$0]++ { printf "; %s", $0 }')
   checked="which nodes answer ($(fact_lines id | wc -l) of $(fact_lines node | wc -l))$checked."
-  triage_warnings
   [ "$problems" ] || { echo "OK: found no problem. Checked $checked"; return; }
   echo "$problems"
   [[ $facts != *'gave no answer in'* ]] || echo 'NOTE: a silent node may only be cut off, and still take writes.' \
     'Run triage on its host before you repair the network. If both sides have a master, see "Two masters".'
   echo "Checked $checked"
   return 1
+}
+
+# redirect_if_quorum_lost: copy the problems on standard input. Without a quorum, none may lead to "A crash",
+# which starts the missing node, because that can wipe the others.
+redirect_if_quorum_lost() {
+  local problems
+  problems=$(cat)
+  if [[ $problems = *'so no replica can be elected'* ]]; then
+    problems=${problems//'See "A crash"'/'See "Lost quorum"'}
+    problems=${problems//'can be elected.'/'can be elected. Keep the missing hosts off or unreachable.'}
+  fi
+  echo "$problems"
 }
 
 # fact_lines WORD: print the rest of each line of `facts` that begins with this word.
@@ -253,9 +266,9 @@ triage_nodes() {
 
 # triage_deployment: run the deployment's own check on the nodes in `facts`.
 triage_deployment() {
-  local SERVERS SENTINELS NODE S='' check='' replies
+  local SERVERS SENTINELS SEED_NODE S='' check='' replies
   SERVERS=$(fact_lines server | xargs) SENTINELS=$(fact_lines sentinel | xargs)
-  NODE=$(fact_lines cluster | sed -n 1p)
+  SEED_NODE=$(fact_lines cluster | sed -n 1p)
   if [ "$SERVERS" ] && grep -qx 'needs sentinel_problems' <<< "$facts"; then
     check=sentinel_problems
     echo "checked replication and writes; the Sentinels' agreement and quorum, and the priorities"
@@ -269,13 +282,13 @@ triage_deployment() {
     accepts_writes() { grep -qxF "unwritable $1" <<< "$facts" || cli "$1" -e SETRANGE runbook:check 0 ''; }
     "$check"
   ) || problem_line "$check broke off" "Check the deployment"
-  [ "$NODE" ] || return 0
+  [ "$SEED_NODE" ] || return 0
   echo "checked the Cluster's nodes, slots and replicas"
-  if ! replies=$(cluster_is_whole && nodes_agree); then
-    grep ^PROBLEM <<< "$replies" || problem_line "cluster_is_whole broke off" "Check the deployment"
+  if ! replies=$(cluster_problems); then
+    grep ^PROBLEM <<< "$replies" || problem_line "cluster_problems broke off" "Check the deployment"
   elif ! grep -q ^unwritable <<< "$facts"; then
     echo "checked writes to 50 slots"
-    replies=$(printf 'SETRANGE runbook:%s 0 ""\n' {1..50} | cli "$NODE" -c 2>&1 || echo 'no answer')
+    replies=$(printf 'SETRANGE runbook:%s 0 ""\n' {1..50} | cli "$SEED_NODE" -c 2>&1 || echo 'no answer')
     replies=$(grep -vE '^[0-9]*$|Redirected' <<< "$replies" | sed -n 1p)
     [ -z "$replies" ] || problem_line "a write to the Cluster failed ($replies)" "Rejected commands"
   fi
@@ -287,16 +300,15 @@ triage_settings() {
   mapfile -t nodes < <(fact_lines node | awk '$2 ~ /^(master|replica)/ { print $1 }')
   leftover_settings "${nodes[@]}"
   ((${#nodes[@]} == 0)) || echo "checked the settings that runbooks change temporarily"
-  mapfile -t nodes < <(fact_lines node | awk '$2 ~ /^sentinel/ { print $1 }')
-  leftover_sentinel_settings "${nodes[@]}"
 }
 
-# triage_warnings: print the warnings about the nodes in `facts`.
-triage_warnings() {
+# triage_risks: report what would break a failover of the nodes in `facts`.
+triage_risks() {
   local SENTINELS nodes
   SENTINELS=$(fact_lines sentinel | xargs)
   mapfile -t nodes < <(fact_lines server; fact_lines cluster)
-  deployment_warnings "${nodes[@]}"
+  failover_risks "${nodes[@]}"
+  echo "checked the releases, certificates and masterauth"
 }
 
 # triage_node NODE server|sentinel: print one node's problems, and the facts that the other steps need.
@@ -654,18 +666,23 @@ server_problems() {
   problem_line "a write to $master failed (${reply:-no answer})" "$title"
 }
 
-# check_replication: judge servers that have no Sentinels.
+# replication_works: one server is the master and accepts a write, and the others follow it.
+replication_works() {
+  local problems
+  problems=$(server_problems) && ! grep . <<< "$problems"
+}
+
+# check_replication [--upgrading]: judge servers that have no Sentinels.
 check_replication() {
   local problems
-  problems=$(server_problems) || return
   # shellcheck disable=SC2086  # a list of addresses
-  deployment_warnings $SERVERS
+  problems=$(server_problems && failover_risks "$@" $SERVERS) || return
   echo "${problems:-OK: of $SERVERS, one is the master and accepted a write, and the others follow it with their links up. Their data was not compared.}"
   [ -z "$problems" ]
 }
 
-# require_healthy CHECK: refuse unless that check passes.
-require_healthy() { "$1" || refuse "fix these problems first. Nothing has changed."; }
+# require_healthy CHECK...: refuse unless that check passes.
+require_healthy() { "$@" || refuse "fix these problems first. Nothing has changed."; }
 
 # has_writes_of MASTER REPLICA: the master has the replica's replication history, up to the replica's offset.
 has_writes_of() {
@@ -725,18 +742,64 @@ rejoin_as_replica() {
 
 # swap_roles MASTER REPLICA [TIMEOUT_MS]: pause writes until the replica has caught up, and make it the master.
 swap_roles() {
-  cli "${1:?}" -e FAILOVER TO "${2%:*}" "${2##*:}" TIMEOUT "${3:-5000}" &&
+  require_masterauth "${1:?}" "${2:?}" && cli "$1" -e FAILOVER TO "${2%:*}" "${2##*:}" TIMEOUT "${3:-5000}" &&
     WAIT_INTERVAL=0.2 wait_until has_field "$1" master_failover_state no-failover &&
     { is_master "$2" || refuse "$2 didn't catch up in time, so $1 is still the master."; }
 }
 
+# ---- Back up ----
+
+# back_up NODE FILE: download a server's snapshot to a new file, which gets its name only when it has been verified.
+back_up() (
+  require_address "${1-}" || exit
+  [ "${2-}" ] || refuse "set BACKUP_FILE to the path of a new file." || exit
+  [[ ! -e $2 && ! -L $2 ]] || refuse "$2 exists, and a backup never replaces a file. Choose a new name." || exit
+  part=$(mktemp -- "$2.part-XXXX") || exit
+  trap 'rm -f -- "$part"' EXIT
+  # --rdb comes first, because only it has the options of a cli that you have defined yourself.
+  log=$(cli "$1" --rdb "$part" 2>&1 || sync_from_valkey "$1" 2>&1 > "$part") ||
+    refuse "$1 gave no snapshot: $(tail -n 1 <<< "$log")" || exit
+  check_rdb "$part" > /dev/null || refuse "${CLI%cli}check-rdb rejects the snapshot of $1. It is incomplete, or from a newer version." || exit
+  sync -- "$part" && mv -nT -- "$part" "$2" && [ ! -e "$part" ] || refuse "the snapshot can't be saved as $2." || exit
+  sync -- "$(dirname -- "$2")"
+)
+
+# sync_from_valkey NODE: print a snapshot in the server's own format. valkey-cli --rdb announces no version,
+# so Valkey 9 sends it the format of Redis 7.2, and gives up at the first hash that has a field with a TTL.
+sync_from_valkey() (
+  LC_ALL=C secret=${ADMIN_PASSWORD:-$(printenv VALKEYCLI_AUTH || printenv REDISCLI_AUTH || true)}
+  version=$(CLI_LIMIT=5 info_field "$1" valkey_version 2> /dev/null) || exit
+  if [ -e /etc/redis/ca.crt ]; then
+    coproc { exec openssl s_client -quiet -verify_quiet -verify_return_error -CAfile /etc/redis/ca.crt -connect "$1"; }
+    tunnel=$!
+    trap 'kill "$tunnel" 2> /dev/null || true' EXIT
+    exec 3<&"${COPROC[0]}" 4>&"${COPROC[1]}"
+  else
+    exec 3<> "/dev/tcp/${1%:*}/${1##*:}" 4>&3
+  fi
+  words=(AUTH ${ADMIN_USER:+"$ADMIN_USER"} "$secret")
+  login=$(printf '*%d' ${#words[@]}; for word in "${words[@]}"; do printf '\r\n$%d\r\n%s' ${#word} "$word"; done)
+  # PING keeps the password from a port that expects TLS, and SYNC is refused while a reply is pending.
+  for request in PING ${secret:+"$login"} "REPLCONF capa eof rdb-only 1 version $version"; do
+    printf '%s\r\n' "$request" >&4 && read -rt 5 reply <&3 && [[ $reply = [+-]* ]] || exit
+  done
+  printf 'SYNC\r\n' >&4
+  while read -rt 60 reply <&3 && [ -z "$reply" ]; do :; done   # the server sends newlines until the snapshot begins
+  case $reply in
+    \$EOF:*) timeout --foreground "${CLI_LIMIT:-0}" head -c -40 <&3 ;;   # an end mark follows the snapshot
+    \$*) timeout --foreground "${CLI_LIMIT:-0}" head -c "${reply//[^0-9]/}" <&3 ;;
+    *) echo "${reply%$'\r'}" >&2; exit 1 ;;
+  esac
+)
+
 # ---- A master and its replicas: restore and upgrade ----
 
-# with_spare FOLDER APPENDONLY COMMAND...: load a folder's data into a server that has no port, and run a
-# command. It waits by itself, in a subshell, so that the server ends with it whatever happens.
+# with_spare FOLDER SETTINGS COMMAND...: load a folder's data into a server that has no port and these lines of
+# configuration, and run a command. It waits by itself, in a subshell, so that the server ends with it whatever happens.
 with_spare() (
   limit=${WAIT_LIMIT:-180} began=$SECONDS
-  "$SERVER" --port 0 --unixsocket "${1:?}/socket" --dir "$1" --logfile "$1/log" --save '' --appendonly "$2" &
+  # shellcheck disable=SC2094 # it only appends to the log, and errors in the settings come before it opens that
+  "$SERVER" - --port 0 --unixsocket "${1:?}/socket" --dir "$1" --logfile "$1/log" --save '' <<< "$2" >> "$1/log" &
   pid=$!
   trap '{ kill -9 "$pid"; wait "$pid"; } 2> /dev/null || true' EXIT
   trap 'exit 1' HUP INT TERM
@@ -749,14 +812,27 @@ with_spare() (
   "${@:3}"
 )
 
+# enough_databases: read database numbers, and print the setting with which a spare server has them all.
+enough_databases() { awk '$1 >= count { count = $1 + 1 } END { print "databases", (count > 16 ? count : 16) }'; }
+
+# snapshot_settings FILE: print what a spare server needs to load this snapshot.
+snapshot_settings() { check_rdb "$1" | sed -n 's/.*Selecting DB ID //p' | enough_databases; }
+
+# aof_settings CONFIG: the same for the AOF of the server that has this configuration file.
+aof_settings() {
+  config_lines "$1" | sed -nE 's/^(cluster-)?databases //p' | enough_databases
+  config_lines "$1" | sed -nE '/^append(dir|file)name /p'
+  echo 'appendonly yes'
+}
+
 # save_spare FOLDER: have the spare server write its snapshot, and print its number of keys.
 save_spare() { "$CLI" -s "$1/socket" -e DBSIZE && "$CLI" -s "$1/socket" -e SAVE > /dev/null; }
 
 # aof_to_snapshot FOLDER: write FOLDER/dump.rdb from the folder's AOF, if it has one.
 aof_to_snapshot() {
   [ ! "${1:?}" -ef "${DIR-}" ] || refuse "$1 is the server's own folder. Use a copy." || return
-  [ -d "$1/appendonlydir" ] || { ls "$1/dump.rdb"; return; }
-  with_spare "$1" yes save_spare "$1"
+  [ -d "$1/$(config_value "${CONF:-/dev/null}" appenddirname || echo appendonlydir)" ] || { ls "$1/dump.rdb"; return; }
+  with_spare "$1" "$(aof_settings "${CONF:-/dev/null}")" save_spare "$1"
 }
 
 # require_backup_file FILE: refuse unless this host has the file.
@@ -815,7 +891,7 @@ warn_of_other_history() {
 # replace_data FILE: stop this host's server, and give it a snapshot.
 # Destroys: this server's data, and its replicas' when it starts. It takes a safety copy, which choose_undo finds.
 replace_data() {
-  local node other sum target=dump.rdb old='the files of the stopped server' is_running='' bytes=0 also_replaced=()
+  local node other sum snapshot aof aof_folder target old='the files of the stopped server' is_running='' bytes=0 also_replaced=()
   node=$(own_server) && require_own_files && require_backup "${1-}" || return
   if server_answers "$node"; then
     require_no_replica "$node" && old="the $(count_keys "$node") keys of" is_running=yes || return
@@ -832,12 +908,13 @@ replace_data() {
   can_copy_for_restore "$node" "$bytes" "$1" || return
   echo "Replacing $old $node with the $(describe_backup "$1")."
   # With an AOF, Redis ignores dump.rdb, so the snapshot has to become the AOF.
-  if grep -q '^appendonly yes' "$CONF"; then target=appendonly.aof; fi
+  { read -r snapshot; read -r aof; read -r aof_folder; } < <(data_names "$CONF")
+  if has_aof "$CONF"; then target=$aof; else target=$snapshot; fi
   install -m 600 -o redis -g redis "$1" "$DIR/restoring" && sum=$(short_sum "$DIR/restoring") &&
     { [ -z "$is_running" ] || cli "$node" -e SHUTDOWN SAVE; } && systemctl stop redis-6379 || return
   safety_copy "$node" "${also_replaced[@]}" || refuse "$node is stopped, and still has its data. Repeat this step, or start it." || return
   echo "$(date +%s) $sum ${SAFETY_COPY:+$SAFETY_COPY/${node/:/-}}" >> "$DIR/restores.log" && BEFORE=$(copy_to_undo) &&
-    rm -rf "$DIR"/appendonly* "$DIR/dump.rdb" && mv "$DIR/restoring" "$DIR/$target" &&
+    rm -rf "${DIR:?}"/{appendonly*,"${snapshot:?}","${aof:?}","${aof_folder:?}"} && mv "$DIR/restoring" "$DIR/$target" &&
     echo "$node is stopped, and has the snapshot.${BEFORE:+ The old data is in BEFORE=$BEFORE}"
 }
 
@@ -977,7 +1054,7 @@ compare_with_backup() {
   # The server comes first, so that a key that expires meanwhile doesn't count as missing.
   folder=$(mktemp -d) && list_values "${3-}" cli "$1" > "$folder/server" &&
     ln -s "$(realpath "$2")" "$folder/dump.rdb" &&
-    with_spare "$folder" no list_values "${3-}" "$CLI" -s "$folder/socket" > "$folder/backup" ||
+    with_spare "$folder" "$(snapshot_settings "$2")" list_values "${3-}" "$CLI" -s "$folder/socket" > "$folder/backup" ||
     refuse "$1 has not been compared with $2." || return
   LC_ALL=C join -v 2 "$folder/server" "$folder/backup" | cut -d' ' -f1 > "$folder/missing"
   LC_ALL=C join "$folder/server" "$folder/backup" | awk '$2 != $3 { print $1 }' > "$folder/different"
@@ -1117,10 +1194,10 @@ master() {
 require_all_nodes() {
   local node
   for node in ${SERVERS-}; do
-    server_answers "$node" || refuse "the server $node doesn't answer. Start it first." || return
+    server_answers "$node" || refuse "the server $node doesn't answer. Run triage." || return
   done
   for node in ${SENTINELS-}; do
-    sentinel_answers "$node" || refuse "the Sentinel $node doesn't answer. Start it first." || return
+    sentinel_answers "$node" || refuse "the Sentinel $node doesn't answer. Run triage." || return
   done
 }
 
@@ -1187,7 +1264,7 @@ sentinel_problems() {
     case $reply in
       "OK $peers "*) (($3 >= replicas)) || unseen=$node ;;
       OK*) unseen=$node ;;
-      *majority*) problem_line "the Sentinel $node reaches no majority" "Lost quorum" ;;
+      *majority*) problem_line "the Sentinel $node reaches no majority, so no replica can be elected" "Lost quorum" ;;
       *) problem_line "the Sentinel $node reaches fewer Sentinels than its quorum" "Change a setting" ;;
     esac
     (($3 <= replicas && $4 <= peers)) ||
@@ -1200,20 +1277,18 @@ sentinel_problems() {
     reply=$(cli "$node" CONFIG GET replica-priority 2> /dev/null | tail -n 1)
     [[ $reply != [01] || ($reply == 0 && $node == "${NEVER_PROMOTE-}") ]] ||
       problem_line "$node has priority $reply; if that is left over, run: reset_priority $node" "Planned switchover"
-    [[ $(cli "$node" ACL GETUSER default 2> /dev/null) != *' -psync'* ]] ||   # from "Lost quorum" of release 1.1
-      problem_line "$node refuses to sync replicas; when the hosts are back, run: release_survivor" "Lost quorum"
   done
-  # shellcheck disable=SC2086  # each is a list of addresses
-  { leftover_settings $SERVERS; leftover_sentinel_settings $SENTINELS; }
+  # shellcheck disable=SC2086  # a list of addresses
+  leftover_settings $SERVERS
 }
 
-# check_sentinel: judge the Sentinels and their servers.
+# check_sentinel [--upgrading]: judge the Sentinels and their servers.
 check_sentinel() {
   local problems
-  problems=$(sentinel_problems) || return
-  echo "${problems:-OK: the Sentinels $SENTINELS have a quorum, see every node, and agree on the master $(master). It accepted a write, the other servers follow it with their links up, and no temporary setting is left over. Their data was not compared.}"
   # shellcheck disable=SC2086  # a list of addresses
-  deployment_warnings $SERVERS
+  problems=$(sentinel_problems && failover_risks "$@" $SERVERS) || return
+  problems=$(redirect_if_quorum_lost <<< "$problems")
+  echo "${problems:-OK: the Sentinels $SENTINELS have a quorum, see every node, and agree on the master $(master). It accepted a write, the other servers follow it with their links up, and no temporary setting is left over. Their data was not compared.}"
   [ -z "$problems" ]
 }
 
@@ -1266,7 +1341,8 @@ prefer() {
     [ "$node" = "$1" ] || ! has_field "$node" slave_priority 1 &> /dev/null ||
       refuse "$node has priority 1 too. Run: reset_priority $node" || return
   done
-  cli "$1" -e CONFIG SET replica-priority 1 && wait_until sentinels_prefer "$1"
+  # shellcheck disable=SC2086  # a list of addresses
+  require_masterauth $SERVERS && cli "$1" -e CONFIG SET replica-priority 1 && wait_until sentinels_prefer "$1"
 }
 
 # sentinels_adopted NODE: every Sentinel that is up sends clients to this server.
@@ -1297,7 +1373,7 @@ sees_every_node() {
 # forget_dead_nodes: reset one Sentinel at a time. It finds only the replicas that follow the master.
 forget_dead_nodes() {
   local node
-  require_all_nodes && require_healthy check_replication || return
+  require_all_nodes && require_healthy replication_works || return
   for node in $SENTINELS; do
     sentinel "$node" -e SENTINEL RESET mymaster && wait_until sees_every_node "$node" || return
   done
@@ -1333,8 +1409,7 @@ upgrade_host() {
 }
 
 # ---- Cluster: look ----
-# These functions ask SEED_NODE, which is any node that is up, for the others. NODE is its earlier
-# name, and wins if it is set.
+# These functions ask SEED_NODE, which is any node that is up, for the others.
 
 # id_of NODE: print a node's ID.
 id_of() { cli "${1:?}" CLUSTER MYID | grep -xE '[0-9a-f]{40}'; }
@@ -1344,9 +1419,9 @@ own_line() { cli "${1:?}" CLUSTER NODES | grep myself; }
 
 # seed_view: print the seed node's CLUSTER NODES. If it gives none, say so on standard error, and fail.
 seed_view() {
-  local seed=${NODE:-${SEED_NODE:?}}
+  local seed=${SEED_NODE:?}
   cli "$seed" CLUSTER NODES | grep connected && return
-  problem_line "$seed doesn't list its cluster. Check the password, or set $([ "${NODE-}" ] || echo SEED_)NODE to another node" "A crash" >&2
+  problem_line "$seed doesn't list its cluster. Check the password, or set SEED_NODE to another node" "A crash" >&2
   return 1
 }
 
@@ -1402,7 +1477,7 @@ has_state_ok() { cli "${1:?}" CLUSTER INFO | grep -q cluster_state:ok; }
 # all_have_state_ok: every node that is up serves requests.
 all_have_state_ok() {
   local node
-  for node in "${NODE:-${SEED_NODE:?}}" $(nodes); do has_state_ok "$node" || { echo "$node is not ok"; return 1; }; done
+  for node in "${SEED_NODE:?}" $(nodes); do has_state_ok "$node" || { echo "$node is not ok"; return 1; }; done
 }
 
 # sees_as ROLE NODE OBSERVER...: each observer lists the node at its address, as a healthy master or slave.
@@ -1418,7 +1493,7 @@ sees_as() {
 # all_see_as ROLE NODE: the same for every node that is up.
 all_see_as() {
   local observer
-  for observer in $(nodes | grep . || echo "${NODE:-${SEED_NODE:?}}"); do sees_as "$1" "$2" "$observer" || return; done
+  for observer in $(nodes | grep . || echo "${SEED_NODE:?}"); do sees_as "$1" "$2" "$observer" || return; done
 }
 
 # is_ready_replica NODE: the node has synced, and all nodes know that it's a replica.
@@ -1442,7 +1517,7 @@ all_up() {
 
 # cluster_members: print the ID, address, flags, master's ID, config epoch and slots of every node, as SEED_NODE sees them.
 cluster_members() {
-  CLI_LIMIT=5 cli "${NODE:-${SEED_NODE:?}}" CLUSTER NODES |
+  CLI_LIMIT=5 cli "${SEED_NODE:?}" CLUSTER NODES |
     awk 'NF >= 8 && $3 !~ /handshake/ { sub(/@.*/, "", $2); $5 = $6 = $8 = ""; $0 = $0; $1 = $1; print }'
 }
 
@@ -1557,7 +1632,7 @@ masters_have_replicas() {
 
 # nodes_agree: all nodes have the same slot map.
 nodes_agree() {
-  local seed=${NODE:-${SEED_NODE:?}}
+  local seed=${SEED_NODE:?}
   CLI_LIMIT=5 cli "$seed" --cluster check "$seed" > /dev/null 2>&1 && return
   seed_answers || return
   problem_line "the nodes disagree about the slots, which is normal only for a few seconds" "Check the deployment"
@@ -1578,26 +1653,28 @@ cluster_is_whole() {
 try_writes() {
   local replies
   seed_answers || return
-  replies=$(printf 'SET runbook:%s 1 EX 60\n' {1..50} | CLI_LIMIT=30 cli "${NODE:-${SEED_NODE:?}}" -c 2>&1 | grep -v Redirected | sort -u)
+  replies=$(printf 'SET runbook:%s 1 EX 60\n' {1..50} | CLI_LIMIT=30 cli "${SEED_NODE:?}" -c 2>&1 | grep -v Redirected | sort -u)
   echo "writes: $replies"
   [ "$replies" = OK ]
 }
 
+# cluster_problems: print what is wrong with the nodes, slots and replicas, and fail if anything is.
+cluster_problems() {
+  if cluster_is_whole; then nodes_agree; return; fi
+  masters_have_quorum || true
+  shards_have_nodes || true
+  return 1
+}
+
 # check_cluster: print each problem with the runbook that helps, or else what was checked.
 check_cluster() {
-  local status=0 up
+  local status=0 up problems
   seed_answers || return
-  if cluster_is_whole; then
-    nodes_agree || status=1
-  else
-    status=1
-    masters_have_quorum
-    shards_have_nodes
-  fi
+  problems=$(cluster_problems) || status=1
   mapfile -t up < <(CLI_LIMIT=5 nodes)
-  SENTINELS='' deployment_warnings "${up[@]}"
-  ! leftover_settings "${up[@]}" | grep . && ((status == 0)) || return 1
-  try_writes || { problem_line "writes fail. Unless the error is CLUSTERDOWN, look it up" "Lost quorum"; return 1; }
+  problems+=$'\n'$(SENTINELS='' failover_risks "${up[@]}"; leftover_settings "${up[@]}")
+  ! redirect_if_quorum_lost <<< "$problems" | grep . && ((status == 0)) || return 1
+  try_writes || { problem_line "writes fail with the error above" "Rejected commands"; return 1; }
   echo "OK: all $(nodes | wc -l) nodes answer and agree, each slot has one master and isn't moving," \
     "each master has a connected replica, no temporary setting is left, and 50 writes succeeded. Your keys and the placement weren't checked."
 }
@@ -1656,7 +1733,7 @@ is_on_this_host() {
 
 # require_forgotten NODE: refuse unless the cluster has forgotten this node, and serves every slot without it.
 require_forgotten() {
-  local CLI_LIMIT=5 seed=${NODE:-${SEED_NODE:?}} members
+  local CLI_LIMIT=5 seed=${SEED_NODE:?} members
   members=$(cli "$seed" CLUSTER NODES | awk 'NF >= 8 { sub(/@.*/, "", $2); print $2 }' | grep .) ||
     refuse "$seed doesn't list its cluster. Nothing has changed." || return
   ! grep -qxF "$1" <<< "$members" ||
@@ -1666,14 +1743,12 @@ require_forgotten() {
 }
 
 # empty_node NODE [FOLDER]: on its host, stop a node, and take away its data and identity. Its cluster must
-# have forgotten it, unless FOLDER has a complete backup, or copies of nodes.conf that show it isn't needed.
+# have forgotten it, unless FOLDER has a complete backup.
 # Destroys: all of the node's files. They move to /var/lib/redis/old-*, from where you can move them back.
 empty_node() {
   local node=${1-} folder=${2-} data reason held='is not running' old
   is_on_this_host "$node" || return
   data=/var/lib/redis/${node##*:}
-  # The restore's earlier blocks name their backup only in the variable FOLDER.
-  if [[ $# = 1 && -f ${FOLDER-/nonexistent}/slots ]]; then folder=$FOLDER; fi
   if server_answers "$node"; then
     has_field "$node" cluster_enabled 1 > /dev/null || refuse "$node is not a Cluster node. Nothing has changed." || return
     wait_until has_no_rewrite "$node"
@@ -1682,9 +1757,6 @@ empty_node() {
   if [ -z "$folder" ]; then
     require_forgotten "$node" || return
     reason='the cluster has forgotten it, and serves every slot'
-  elif [[ ! -e $folder/slots ]] && compgen -G "$folder/*.nodes" > /dev/null; then
-    [ "$(role_in_copies "$node" "$folder")" = spare ] || refuse "$folder doesn't show that $node can go. Nothing has changed." || return
-    reason="$folder shows that other nodes are the masters"
   else
     check_backup "$folder" || return
     if ! server_answers "$node"; then
@@ -1705,9 +1777,17 @@ empty_node() {
 
 # ---- Cluster: move slots ----
 
+# claim_slots NODE SLOTS: give a restored node those of its slots, one per line, that it lacks because they have no keys.
+claim_slots() {
+  local missing
+  mapfile -t missing < <(grep -vxFf <(claimed_by "$1") <<< "${2:?}")
+  ((${#missing[@]} == 0)) || cli "$1" -e CLUSTER ADDSLOTS "${missing[@]}" > /dev/null || return
+  echo "$1 now has $(cli "$1" DBSIZE) keys and $(claimed_by "$1" | wc -l) slots."
+}
+
 # rebalance MASTER WEIGHT: give a master its share of the slots. Other empty masters stay empty.
 rebalance() {
-  local seed=${NODE:-${SEED_NODE:?}} id donor
+  local seed=${SEED_NODE:?} id donor
   require_address "${1-}" || return
   { all_up && slots_are_stable && no_stray_keys && nodes_agree; } || refuse "solve that first. No slot has moved." || return
   { id=$(id_of "$1") && sees_as master "$1" "$seed"; } || refuse "$1 is not a master of this cluster." || return
@@ -1734,7 +1814,7 @@ batch_size() {
   largest=${sizes%% *}
   if ((largest > limit)); then
     awk -v limit="$limit" '$1 > limit && NR <= 10 { sub(/^[0-9]+/, int($1 / 1e6) " MB:"); print }' <<< "$sizes" >&2
-    refuse "these keys of slot $2 could block $1 until it fails over. Nothing has changed. See \"Move one slot\"."
+    refuse "these keys of slot $2 could block $1 until it fails over. Nothing has changed. See \"Close an open slot\"."
   else
     echo $((largest * 100 > limit ? limit / largest : 100))
   fi
@@ -1789,7 +1869,7 @@ drop_stale_copy() {
   local node=${1-} key=${2-} one_key='^"([^"\\]|\\.)*"$' slot ends other value file
   require_address "$node" && seed_answers || return
   [[ $key =~ $one_key ]] || refuse "name one key with its quotes, as move_slot prints it. Nothing has changed." || return
-  slot=$(cli "${NODE:-${SEED_NODE:?}}" <<< "CLUSTER KEYSLOT $key")
+  slot=$(cli "${SEED_NODE:?}" <<< "CLUSTER KEYSLOT $key")
   ends=$(slots | grep -F "[$slot-" | cut -d' ' -f1)
   { grep -qxF "$node" <<< "$ends" && other=$(grep -vxF "$node" <<< "$ends"); } ||
     refuse "slot $slot isn't open between $node and another master. Nothing has changed." || return
@@ -1842,7 +1922,7 @@ back_up_cluster() {
   no_stray_keys || echo 'The backup goes on, but a restore drops stray keys. Solve that, and take another.'
   map=$(CLI_LIMIT=5 slots | grep ' [0-9]')
   mkdir -m 700 "${1:?}" || return
-  for node in $(cut -d' ' -f1 <<< "$map" | xargs); do cli "$node" --rdb "$1/$node.rdb" || return; done
+  for node in $(cut -d' ' -f1 <<< "$map" | xargs); do back_up "$node" "$1/$node.rdb" || return; done
   [ "$(slot_history)" = "$history" ] || refuse "a migration or failover began during the backup. Delete $1, and repeat it." || return
   (cd "$1" && sha256sum -- *.rdb > checksums) && version_of "${map%% *}" > "$1/version" &&
     echo "$map" > "$1/slots" && check_backup "$1"
@@ -1922,33 +2002,6 @@ join_restored() {
   return $status
 }
 
-# ---- Cluster: new addresses ----
-
-# current_masters FILE...: print the IDs that have the highest config epoch for a slot in these copies of nodes.conf.
-current_masters() {
-  awk 'function last(range) { sub(/.*-/, "", range); return range + 0 }
-    $3 ~ /master/ {
-      for (i = 9; i <= NF; i++) if ($i !~ /^\[/) for (s = last($i); s >= $i + 0; s--) {
-        if (!(s in epoch) || $7 + 0 > epoch[s]) { epoch[s] = $7 + 0; owners[s] = "" }
-        if ($7 + 0 == epoch[s] && !index(owners[s], $1)) owners[s] = owners[s] $1 "\n"
-      }
-    }
-    END { for (s in owners) printf "%s", owners[s] }' "$@" | sort -u | grep .
-}
-
-# role_in_copies NODE FOLDER: on its host, print "master", or "spare" for a replica or a master that another has replaced.
-role_in_copies() {
-  local masters line id flags ranges
-  masters=$(current_masters "${2:?}"/*.nodes) || refuse "$2 has no copies of nodes.conf." || return
-  for id in $masters; do
-    grep -qE "^$id [^ ]+ myself,master" "$2"/*.nodes || refuse "$2 lacks the nodes.conf of master $id. Collect every host's." || return
-  done
-  { line=$(grep -s myself "/var/lib/redis/${1##*:}/nodes.conf") && grep -qxF "$line" "$2"/*.nodes; } ||
-    refuse "$1 is already empty, or $2 lacks its current nodes.conf." || return
-  read -r id _ flags _ _ _ _ _ ranges <<< "$line"
-  if grep -qxF "$id" <<< "$masters" || [[ $flags = *master* && $ranges != [0-9]* ]]; then echo master; else echo spare; fi
-}
-
 # ---- The proxy stack ----
 
 # stack_has_master SHARD [NODE]: the shard has a master, or this one, and no Sentinel thinks it's down.
@@ -1961,10 +2014,10 @@ stack_has_master() {
   return 1
 }
 
-# stack_address [FILE]: print the address of this host's server, or the one in another configuration file.
+# stack_address: print the address of this host's server.
 stack_address() {
   awk '$1 == "bind" { host = $2 } $1 == "port" { port = $2 }
-    END { print host ":" (port ? port : 6379) }' "${1:-/etc/redis/redis.conf}"
+    END { print host ":" (port ? port : 6379) }' /etc/redis/redis.conf
 }
 
 # stack_is_here NODE: this host runs that server.
@@ -1984,7 +2037,7 @@ stack_stop_server() { systemctl stop redis-server --no-block && wait_until stack
 
 # stack_copy_server: take a safety copy of this host's server. If it runs, that needs CLIENTS_PASSWORD.
 stack_copy_server() {
-  local node ADMIN_PASSWORD=${CLIENTS_PASSWORD:-${ADMIN_PASSWORD-}}
+  local node ADMIN_USER='' ADMIN_PASSWORD=${CLIENTS_PASSWORD:-${ADMIN_PASSWORD-}}
   node=$(stack_address)
   [[ ${SKIP_SAFETY_COPY-} = yes || $(CLI_LIMIT=5 cli "$node" PING 2>&1) != *NOAUTH* ]] ||
     refuse "$node is running. To copy it, set CLIENTS_PASSWORD to the pool's redis_auth." || return
@@ -2022,8 +2075,6 @@ stack_can_restore() {
       refuse "$1 isn't a folder that a restore has kept on this host."
   elif ! check_rdb "$1" > /dev/null; then
     refuse "$1 is missing or damaged. Copy it again."
-  elif [ -z "$4" ]; then
-    echo "Not checked: whether $1 is this shard's snapshot. The current stack-admin.sh prints SNAPSHOT_SUM for that."
   else
     [ "$(sha256sum < "$1" | cut -c 1-16)" = "$4" ] ||
       refuse "$1 isn't the snapshot that step 1 checked. It may be another shard's."
@@ -2041,13 +2092,13 @@ stack_data_date() {
   date -u -d "@$seconds" '+%F %T UTC'
 }
 
-# stack_restore FILE MASTER REPLICAS [SUM]: replace this master's data with a snapshot, or with an AOF's folder.
+# stack_restore FILE MASTER REPLICAS SUM: replace this master's data with a snapshot, or with an AOF's folder.
 # Destroys: all keys of this host's server. It takes a safety copy first, which this can restore too.
 stack_restore() {
-  local file=${1:?} aof=/var/lib/redis/appendonlydir old copy ADMIN_PASSWORD=${CLIENTS_PASSWORD:-${ADMIN_PASSWORD-}}
+  local file=${1:?} aof=/var/lib/redis/appendonlydir old copy ADMIN_USER='' ADMIN_PASSWORD=${CLIENTS_PASSWORD:-${ADMIN_PASSWORD-}}
   old=/var/lib/redis/before-restore-$(date +%s%N)
-  [ $# -lt 4 ] || [ "$4" ] || refuse "SNAPSHOT_SUM is empty. Paste the line from step 1." || return
-  stack_can_restore "$file" "${2-}" "${3:?}" "${4-${SNAPSHOT_SUM-}}" || return
+  [ "${4-}" ] || refuse "SNAPSHOT_SUM is empty. Paste the line from step 1." || return
+  stack_can_restore "$file" "${2-}" "${3:?}" "$4" || return
   echo "Replacing all keys of $2 ($(CLI_LIMIT=5 info_field "$2" db0 2> /dev/null || echo none counted)) with $file," \
     "from $(stack_data_date "$file")"
   stack_stop_server && stack_copy_server || return
@@ -2077,18 +2128,18 @@ stack_restore() {
 
 # pool_server NODE COMMAND: run a command on a server, as ADMIN_USER if that is set, or else as a client.
 pool_server() {
-  ADMIN_PASSWORD=${ADMIN_PASSWORD:-${CLIENTS_PASSWORD-}} cli "${1:?}" ${ADMIN_USER:+--user "$ADMIN_USER"} "${@:2}"
+  ADMIN_PASSWORD=${ADMIN_PASSWORD:-${CLIENTS_PASSWORD-}} cli "${1:?}" "${@:2}"
 }
 
 # pool_proxy [HOST:]PORT COMMAND: run a command through a proxy, by default one on this host.
 pool_proxy() {
   local proxy=${1:?}
   [[ $proxy = *:* ]] || proxy=127.0.0.1:$proxy
-  ADMIN_PASSWORD=${CLIENTS_PASSWORD-} cli "$proxy" "${@:2}"
+  ADMIN_USER='' ADMIN_PASSWORD=${CLIENTS_PASSWORD-} cli "$proxy" "${@:2}"
 }
 
-# pool_proxies: print this host's proxy, and those that pool_can_grow has noted in this folder or PROXIES lists.
-pool_proxies() { { echo 127.0.0.1:22121; cat proxies 2> /dev/null || echo "${PROXIES-}"; } | xargs -n 1 | sort -u; }
+# pool_proxies: print this host's proxy, and those that PROXIES lists.
+pool_proxies() { echo "127.0.0.1:22121 ${PROXIES-}" | xargs -n 1 | sort -u; }
 
 # pool_ok WHAT: end a step by saying what it checked, and with which proxies.
 pool_ok() {
@@ -2160,8 +2211,8 @@ leftover_settings() {
     repl-ping-replica-period 1000000000 10 Planned switchover
     auto-aof-rewrite-percentage 0 100 Undo an accident
     cluster-replica-no-failover yes no Rolling upgrade
-    cluster-require-full-coverage no yes Lost quorum
-    cluster-node-timeout higher 15000 Move one slot' names
+    cluster-require-full-coverage no yes Back up and restore
+    cluster-node-timeout higher 15000 Close an open slot' names
   mapfile -t names < <(awk '!seen[$1]++ { print $1 }' <<< "$temporary")
   for node; do
     settings+=$(cli "$node" CONFIG GET "${names[@]}" 2> /dev/null | paste - - | sed "s/^/$node /" || true)$'\n'
@@ -2222,21 +2273,6 @@ saved_value() {
 # was_reconfigured NODE: the server may have had a CONFIG SET since it started.
 was_reconfigured() { cli "$1" INFO commandstats | grep -E '^cmdstat_config\|(set|resetstat):' > /dev/null; }
 
-# leftover_sentinel_settings SENTINEL...: the same for Sentinels. "Lost quorum" of release 1.1 set a timeout of a day.
-leftover_sentinel_settings() {
-  local CLI_LIMIT=5 node name value usual timeouts=''
-  [[ " ${KEEP_SETTINGS-} " != *" down-after-milliseconds "* ]] || return 0
-  for node; do
-    timeouts+=$(sentinel "$node" SENTINEL MASTERS 2> /dev/null | awk -v node="$node" '
-      last == "name" { name = $0 } last == "down-after-milliseconds" { print node, name, $0 } { last = $0 }' || true)$'\n'
-  done
-  while read -r node name value; do
-    [ "$value" = 86400000 ] || continue
-    usual=$(awk -v name="$name" -v value="$value" '$2 == name && $3 != value { print $3; exit }' <<< "$timeouts")
-    problem_line "the Sentinel $node has down-after-milliseconds $value; if that is left over, run: sentinel $node SENTINEL SET $name down-after-milliseconds ${usual:-5000}" "Lost quorum"
-  done <<< "$timeouts"
-}
-
 # ---- Safety copies ----
 
 # safety_copy NODE...: copy each server into a new dated folder under SAFETY_DIR, and set SAFETY_COPY to that folder.
@@ -2262,10 +2298,10 @@ safety_copy() {
 # read_copy FILE [COMMAND]: open redis-cli on a snapshot, in a server that has no port. The file doesn't change.
 read_copy() (
   require_backup "${1:?}" && folder=$(mktemp -d) && ln -s "$(realpath "$1")" "$folder/dump.rdb" &&
-    with_spare "$folder" no "$CLI" -s "$folder/socket" "${@:2}" && rm -r "$folder"
+    with_spare "$folder" "$(snapshot_settings "$1")" "$CLI" -s "$folder/socket" "${@:2}" && rm -r "$folder"
 )
 
-# put_back FILE NODE: add the keys of a snapshot that NODE lacks, with their expiry times. It overwrites nothing.
+# put_back FILE NODE: add the keys and function libraries of a snapshot that NODE lacks, with the expiry times. It overwrites nothing.
 # NODE is a master, or any node of a Cluster.
 put_back() (
   CLI_LIMIT=5
@@ -2275,12 +2311,14 @@ put_back() (
   { is_master "$2" || has_field "$2" cluster_enabled 1; } > /dev/null ||
     refuse "$2 is a replica. Name its master. Nothing has changed." || exit
   require_backup "$1" && folder=$(mktemp -d) && ln -s "$(realpath "$1")" "$folder/dump.rdb" || exit
-  counts=$(with_spare "$folder" no copy_keys "$folder/socket" "$2") || {
-    [ -z "$counts" ] || refuse "only ${counts% *} keys are known to be back. Remove the cause, and repeat this."
+  counts=$(with_spare "$folder" "$(snapshot_settings "$1")" copy_data "$folder/socket" "$2") || {
+    [ -z "$counts" ] || refuse "only ${counts%% *} keys are known to be back. Remove the cause, and repeat this."
     exit 1
   }
   rm -r "$folder"
-  echo "OK: put back ${counts% *} keys. Another ${counts#* } existed already, and were not changed."
+  { read -r added existed; libraries=$(sort -u | paste -sd' '); } <<< "$counts"
+  echo "OK: put back $added keys. Another $existed existed already, and were not changed."
+  [ -z "$libraries" ] || echo "Also put back these function libraries: $libraries"
 )
 
 cannot_copy() { refuse "no safety copy of $1: $2. To go on without a copy, set SKIP_SAFETY_COPY=yes."; }
@@ -2316,7 +2354,7 @@ copy_running() {
   wait_until is_loaded "$1" && bytes=$(info_field "$1" used_memory) || cannot_copy "$1" "it has stopped answering" || return
   # The server's own snapshot may need the same disk.
   can_copy "$1" $((2 * bytes)) || return
-  copy_by_bgsave "$1" "$2" "$bytes" || copy_by_sync "$1" "$2" || (cd "$2" && with_spare . no copy_by_dump "$1" && rm -f log socket) ||
+  copy_by_bgsave "$1" "$2" "$bytes" || { rm -f "$2/dump.rdb"; copy_by_sync "$1" "$2" || copy_by_dump "$1" "$2"; } ||
     cannot_copy "$1" "it gave no snapshot. Run this on its host" || return
   report_copy "$1" "$2/dump.rdb" || cannot_copy "$1" "${CLI%cli}check-rdb rejects its snapshot"
 }
@@ -2341,21 +2379,49 @@ copy_by_bgsave() {
 # copy_by_sync NODE FOLDER: a replica refuses this while its link is down, and a master's Sentinels would count us as a replica.
 copy_by_sync() {
   { has_field "$1" master_link_status up || { has_field "$1" cluster_enabled 1 && is_master "$1"; }; } > /dev/null &&
-    { CLI_LIMIT=${WAIT_LIMIT:-180} cli "$1" --rdb "$2/dump.rdb" &> /dev/null || { rm -f "$2/dump.rdb"; false; }; }
+    CLI_LIMIT=${WAIT_LIMIT:-180} back_up "$1" "$2/dump.rdb" 2> /dev/null
 }
 
-# copy_by_dump NODE: copy key after key into the spare server of the current folder. A Cluster node would hide some.
-copy_by_dump() { has_field "$1" cluster_enabled 0 > /dev/null && copy_keys "$1" ./socket > /dev/null && save_spare . > /dev/null; }
+# copy_by_dump NODE FOLDER: copy key after key into a spare server. A Cluster node would hide some.
+copy_by_dump() (
+  has_field "$1" cluster_enabled 0 && cd "$2" &&
+    with_spare . "$(used_databases "$1" | enough_databases)" fill_spare "$1" && rm -f log socket
+) > /dev/null
+fill_spare() { copy_data "$1" ./socket && save_spare .; }
 
 # any_cli SERVER COMMAND: run cli, and follow redirects. SERVER may also be the path of a spare server's socket.
 any_cli() { if [[ $1 = */* ]]; then env -u REDISCLI_AUTH -u VALKEYCLI_AUTH "$CLI" -s "$@"; else cli "$1" -c "${@:2}"; fi; }
+
+# used_databases SERVER: print the numbers of the databases that have keys.
+used_databases() { any_cli "$1" -e INFO keyspace | sed -n 's/^db\([0-9]*\):.*/\1/p'; }
+
+# copy_data FROM TO: copy all that a snapshot would hold.
+copy_data() { copy_keys "$@" && copy_libraries "$@"; }
+
+# copy_libraries FROM TO: load the function libraries that TO lacks, and print their names. In a Cluster, each master needs them.
+copy_libraries() (
+  set -o pipefail
+  CLI_LIMIT=${WAIT_LIMIT:-180} receivers=$2
+  commands=$(any_cli "$1" -e --no-raw FUNCTION LIST WITHCODE | sed -n '/^ *7) "library_code"$/ { n; s/^ *8) /FUNCTION LOAD /p }') || exit
+  [ "$commands" ] || exit 0
+  if [[ $2 != */* ]] && has_field "$2" cluster_enabled 1 > /dev/null; then
+    receivers=$(cli "$2" -e CLUSTER NODES | awk -v own="$2" '$3 ~ /master/ && ($3 !~ /fail|noaddr/ || NF > 8) {
+      sub(/@.*/, "", $2); print ($3 ~ /myself/ ? own : $2) }') || exit
+  fi
+  while read -r master; do
+    replies=$(any_cli "$master" --no-raw <<< "$commands" | only_replies) || true
+    [ "$(grep -cE '^"|Library .* already exists' <<< "$replies")" = "$(wc -l <<< "$commands")" ] ||
+      refuse "a function library was not copied to $master: $(grep -m 1 -vE '^"|^$|Library .* already exists' <<< "$replies" || echo 'no answer')" || exit
+    sed -n 's/^"\(.*\)"$/\1/p' <<< "$replies"
+  done <<< "$receivers"
+)
 
 # copy_keys FROM TO: copy the keys that TO lacks. Print how many it added, and how many existed, even after an error.
 # Each command handles one key, so other clients get their turn in between.
 copy_keys() (
   set -o pipefail
   CLI_LIMIT=${WAIT_LIMIT:-180} added=0 existed=0
-  databases=$(any_cli "$1" -e INFO keyspace | sed -n 's/^db\([0-9]*\):.*/\1/p') || exit
+  databases=$(used_databases "$1") || exit
   # With -n, redis-cli would fall back to database 0.
   for db in $databases; do
     any_cli "$2" -e SELECT "$db" > /dev/null || refuse "$2 has no database $db. Nothing has changed." || exit
@@ -2391,8 +2457,27 @@ restore_commands() {
 # only_replies: drop the notes that redis-cli prints after a redirect or a slow reply.
 only_replies() { LC_ALL=C grep -avE '^(-> Redirected|\([0-9.]+s\)$)'; }
 
+# config_lines FILE: print a configuration file and those that it includes, with one spelling for each setting's name.
+config_lines() {
+  local name value file
+  while IFS=$' \t' read -r name value; do
+    [ "${name,,}" = include ] || { echo "${name,,} $value"; continue; }
+    while read -r file; do config_lines "$file"; done < <(compgen -G "${value//[\"\']/}" | sort)
+  done < <(tr -d '\r' < "$1"; echo)
+}
+
 # config_value FILE NAME: print a setting of a configuration file.
-config_value() { sed -n "s/^$2 \+\"\?\([^\"]*\).*/\1/p" "$1" | tail -n 1 | grep .; }
+config_value() { config_lines "$1" | sed -nE "s/^$2 (\"(.*)\"|'(.*)'|(.*))\$/\2\3\4/p" | tail -n 1 | grep .; }
+
+# data_names CONFIG: print the names of a server's snapshot, AOF, AOF folder and Cluster configuration, one per line.
+data_names() {
+  local setting
+  for setting in dbfilename=dump.rdb appendfilename=appendonly.aof appenddirname=appendonlydir cluster-config-file=nodes.conf; do
+    config_value "$1" "${setting%=*}" || echo "${setting#*=}"
+  done
+}
+
+has_aof() { config_value "$1" appendonly | grep -qix yes; }
 
 # config_of NODE: print the path of a server's configuration file on this host: CONF, the guide's, or the stack's.
 config_of() {
@@ -2406,24 +2491,25 @@ config_of() {
 
 # copy_stopped NODE FOLDER: copy its files as they are, and make a snapshot of them if they load.
 copy_stopped() {
-  local config data file reply snapshot data_files=()
+  local config data file reply snapshot aof aof_folder nodes_file data_files=()
   reply=$(cli "$1" -e PING 2>&1) || true
   [[ ! $reply =~ PONG|NOAUTH|WRONGPASS|NOPERM|BUSY ]] || cannot_copy "$1" "it runs, but refuses INFO (${reply//$'\n'/ })" || return
   config=$(config_of "$1") || cannot_copy "$1" "it doesn't answer, and isn't on this host. Run this on its host" || return
   data=$(config_value "$config" dir | grep ^/) || data=${DIR-}
   if [[ $data = /var/lib/redis/* && ! -e $data ]]; then echo "Copied $1: 0 keys, because $data has been moved away."; return; fi
   [[ -d $data && -r $data ]] || cannot_copy "$1" "its folder \"$data\" can't be read" || return
-  snapshot=$(config_value "$config" dbfilename) || snapshot=dump.rdb
-  for file in "$data"/{appendonly*,nodes*.conf,dump.rdb}; do [ ! -e "$file" ] || data_files+=("$file"); done
-  [[ $snapshot = dump.rdb || ! -e $data/$snapshot ]] || data_files+=("$data/$snapshot")
-  if file=$(config_value "$config" appenddirname) && [[ $file != appendonly* && -e $data/$file ]]; then data_files+=("$data/$file"); fi
+  { read -r snapshot; read -r aof; read -r aof_folder; read -r nodes_file; } < <(data_names "$config")
+  while read -r file; do [ ! -e "$file" ] || data_files+=("$file"); done < <(
+    printf '%s\n' "$data"/{appendonly*,nodes*.conf,dump.rdb,"$snapshot","$aof","$aof_folder","$nodes_file"} | sort -u)
   if ((${#data_files[@]} == 0)); then echo "Copied $1: 0 keys, because $data has no data files."; return; fi
   # Loading can cut an AOF short, so it gets a second copy, and the snapshot is the third.
   can_copy "$1" $((3 * $(size_of "${data_files[@]}"))) || return
   mkdir "$2/files" && cp -RLp "${data_files[@]}" "$2/files" || cannot_copy "$1" "its files can't be copied" || return
-  if grep -q '^appendonly yes' "$config" && compgen -G "$2/files/appendonly*" > /dev/null; then
-    (cd "$2" && cp -R files/appendonly* . && with_spare . yes save_spare .) &> /dev/null || true
-    rm -rf "$2"/appendonly* "$2/socket"
+  if has_aof "$config" && [[ -e $2/files/$aof || -e $2/files/$aof_folder/$aof.manifest ]]; then
+    (settings=$(aof_settings "$config") && mkdir "$2/spare" && cd "$2/spare" &&
+      for file in "../files/$aof" "../files/$aof_folder"; do [ ! -e "$file" ] || cp -R "$file" . || exit; done &&
+      with_spare . "$settings" save_spare . && mv dump.rdb ..) &> /dev/null || mv "$2/spare/log" "$2" 2> /dev/null || true
+    rm -rf "$2/spare"
   elif [ -e "$2/files/$snapshot" ]; then
     cp "$2/files/$snapshot" "$2/dump.rdb" || rm -f "$2/dump.rdb"
   fi
@@ -2431,21 +2517,20 @@ copy_stopped() {
     echo "Copied $1: its files, to $2/files. Their keys were not counted, because $SERVER didn't load them."
 }
 
-# ---- Warnings ----
-# A warning is about something that works today, and will fail later. It never makes a check fail.
+# ---- What works now, but would break a failover ----
 
-# warning_line WHAT TITLE: print one warning, with the runbook that helps.
-warning_line() { echo "WARNING: $1. See \"$2\"."; }
-
-# deployment_warnings SERVER...: print the warnings about these servers and SENTINELS. Silent nodes are skipped.
-deployment_warnings() {
-  local CLI_LIMIT=2 node client info version versions='' upgrade=Upgrade answering=()
+# failover_risks [--upgrading] SERVER...: print such problems of these servers and SENTINELS. Silent nodes are skipped.
+# With --upgrading, the nodes may run different releases.
+failover_risks() {
+  local CLI_LIMIT=2 node client info version versions='' upgrade=Upgrade answering=() is_upgrading=''
+  [ "${1-}" != --upgrading ] || { is_upgrading=yes; shift; }
   for node in "$@" ${SENTINELS-}; do
     if [[ " $* " = *" $node "* ]]; then client=cli; else client=sentinel; fi
     # Only a timeout skips the certificate, because a node with an expired one gives no INFO either.
     info=$("$client" "$node" INFO server 2> /dev/null) || (($? != 124)) || continue
-    certificate_warning "$node"
-    version=$(sed -nE 's/^(redis|valkey)_version:([0-9.]+).*/\1 \2/p' <<< "$info" | tail -n 1)
+    certificate_problem "$node"
+    # The patches of one release share their file formats.
+    version=$(sed -nE 's/^(redis|valkey)_version:([0-9]+\.[0-9]+).*/\1 \2/p' <<< "$info" | tail -n 1)
     [ "$version" ] || continue
     versions+="$version $node"$'\n'
     [[ $info != *_mode:cluster* ]] || upgrade='Rolling upgrade'
@@ -2453,23 +2538,23 @@ deployment_warnings() {
   done
   versions=$(printf %s "$versions" | sort -V | awk '
     $1 $2 != last { printf "%s%s %s on", (NR > 1 ? "; " : ""), $1, $2; last = $1 $2 } { printf " %s", $3 }')
-  [[ $versions != *';'* ]] ||
-    warning_line "the nodes run different versions ($versions). Finish the upgrade, because an older server may not load a newer one's data" "$upgrade"
-  masterauth_warnings "${answering[@]}"
+  [[ $is_upgrading || $versions != *';'* ]] ||
+    problem_line "the nodes run different releases ($versions). Finish the upgrade, because an older server may not load a newer one's data" "$upgrade"
+  masterauth_problems "${answering[@]}"
   return 0
 }
 
-# certificate_warning NODE: warn if this host uses TLS, and the node's certificate expires within 30 days.
-certificate_warning() {
+# certificate_problem NODE: print a problem if this host uses TLS, and the node's certificate expires within 30 days.
+certificate_problem() {
   local report
   [ -e /etc/redis/ca.crt ] || return 0
   report=$(served_certificate "$1" -noout -enddate -checkend $((30 * 86400))) || true
   [[ $report = *'will expire'* ]] || return 0
-  warning_line "the certificate of $1 is valid only until $(sed -n 's/^notAfter=//p' <<< "$report"). Renew it" "Renew certificates"
+  problem_line "the certificate of $1 is valid only until $(sed -n 's/^notAfter=//p' <<< "$report"). Renew it" "Renew certificates"
 }
 
-# masterauth_warnings SERVER...: warn of each server that couldn't log in to one of the others, since a failover can swap any roles.
-masterauth_warnings() {
+# masterauth_problems SERVER...: print each server that couldn't log in to one of the others, since a failover can swap any roles.
+masterauth_problems() {
   local node other settings user masterauth hash fix
   local -A users_of=()
   (($# > 1)) || return 0
@@ -2483,10 +2568,15 @@ masterauth_warnings() {
       ! accepts_login "$user" "$hash" <<< "${users_of[$other]}" || continue
       fix="run: save_setting $node masterauth \"\$ADMIN_PASSWORD\""
       [ "${user:-default}" = default ] || fix="check the user $user there, and give its password to: save_setting $node masterauth"
-      warning_line "$other would reject the masterauth of $node, so $node can't sync from it. To fix that, $fix" "Change a password"
+      problem_line "$other would reject the masterauth of $node, so $node can't sync from it. To fix that, $fix" "Change a password"
       break
     done
   done
+}
+
+# require_masterauth SERVER...: refuse unless each of these that answers could sync from each of the others.
+require_masterauth() {
+  ! CLI_LIMIT=2 masterauth_problems "$@" | grep . || refuse "a replica couldn't sync after the switchover. Nothing has changed."
 }
 
 # accepts_login MASTERUSER HASH: the ACL LIST on standard input lets in a replica whose masterauth has this SHA-256 hash.

@@ -4,6 +4,7 @@
 # configuration, and run a command. It waits by itself, in a subshell, so that the server ends with it whatever happens.
 with_spare() (
   limit=${WAIT_LIMIT:-180} began=$SECONDS
+  # shellcheck disable=SC2094 # it only appends to the log, and errors in the settings come before it opens that
   "$SERVER" - --port 0 --unixsocket "${1:?}/socket" --dir "$1" --logfile "$1/log" --save '' <<< "$2" >> "$1/log" &
   pid=$!
   trap '{ kill -9 "$pid"; wait "$pid"; } 2> /dev/null || true' EXIT

@@ -39,7 +39,7 @@ is_on_this_host() {
 
 # require_forgotten NODE: refuse unless the cluster has forgotten this node, and serves every slot without it.
 require_forgotten() {
-  local CLI_LIMIT=5 seed=${NODE:-${SEED_NODE:?}} members
+  local CLI_LIMIT=5 seed=${SEED_NODE:?} members
   members=$(cli "$seed" CLUSTER NODES | awk 'NF >= 8 { sub(/@.*/, "", $2); print $2 }' | grep .) ||
     refuse "$seed doesn't list its cluster. Nothing has changed." || return
   ! grep -qxF "$1" <<< "$members" ||
@@ -55,8 +55,6 @@ empty_node() {
   local node=${1-} folder=${2-} data reason held='is not running' old
   is_on_this_host "$node" || return
   data=/var/lib/redis/${node##*:}
-  # The restore's earlier blocks name their backup only in the variable FOLDER.
-  if [[ $# = 1 && -f ${FOLDER-/nonexistent}/slots ]]; then folder=$FOLDER; fi
   if server_answers "$node"; then
     has_field "$node" cluster_enabled 1 > /dev/null || refuse "$node is not a Cluster node. Nothing has changed." || return
     wait_until has_no_rewrite "$node"
@@ -95,7 +93,7 @@ claim_slots() {
 
 # rebalance MASTER WEIGHT: give a master its share of the slots. Other empty masters stay empty.
 rebalance() {
-  local seed=${NODE:-${SEED_NODE:?}} id donor
+  local seed=${SEED_NODE:?} id donor
   require_address "${1-}" || return
   { all_up && slots_are_stable && no_stray_keys && nodes_agree; } || refuse "solve that first. No slot has moved." || return
   { id=$(id_of "$1") && sees_as master "$1" "$seed"; } || refuse "$1 is not a master of this cluster." || return
@@ -177,7 +175,7 @@ drop_stale_copy() {
   local node=${1-} key=${2-} one_key='^"([^"\\]|\\.)*"$' slot ends other value file
   require_address "$node" && seed_answers || return
   [[ $key =~ $one_key ]] || refuse "name one key with its quotes, as move_slot prints it. Nothing has changed." || return
-  slot=$(cli "${NODE:-${SEED_NODE:?}}" <<< "CLUSTER KEYSLOT $key")
+  slot=$(cli "${SEED_NODE:?}" <<< "CLUSTER KEYSLOT $key")
   ends=$(slots | grep -F "[$slot-" | cut -d' ' -f1)
   { grep -qxF "$node" <<< "$ends" && other=$(grep -vxF "$node" <<< "$ends"); } ||
     refuse "slot $slot isn't open between $node and another master. Nothing has changed." || return

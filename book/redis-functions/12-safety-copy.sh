@@ -126,11 +126,11 @@ copy_data() { copy_keys "$@" && copy_libraries "$@"; }
 # copy_libraries FROM TO: load the function libraries that TO lacks, and print their names. In a Cluster, each master needs them.
 copy_libraries() (
   set -o pipefail
-  CLI_LIMIT=${WAIT_LIMIT:-180} masters=$2
+  CLI_LIMIT=${WAIT_LIMIT:-180} receivers=$2
   commands=$(any_cli "$1" -e --no-raw FUNCTION LIST WITHCODE | sed -n '/^ *7) "library_code"$/ { n; s/^ *8) /FUNCTION LOAD /p }') || exit
   [ "$commands" ] || exit 0
   if [[ $2 != */* ]] && has_field "$2" cluster_enabled 1 > /dev/null; then
-    masters=$(cli "$2" -e CLUSTER NODES | awk -v own="$2" '$3 ~ /master/ && ($3 !~ /fail|noaddr/ || NF > 8) {
+    receivers=$(cli "$2" -e CLUSTER NODES | awk -v own="$2" '$3 ~ /master/ && ($3 !~ /fail|noaddr/ || NF > 8) {
       sub(/@.*/, "", $2); print ($3 ~ /myself/ ? own : $2) }') || exit
   fi
   while read -r master; do
@@ -138,7 +138,7 @@ copy_libraries() (
     [ "$(grep -cE '^"|Library .* already exists' <<< "$replies")" = "$(wc -l <<< "$commands")" ] ||
       refuse "a function library was not copied to $master: $(grep -m 1 -vE '^"|^$|Library .* already exists' <<< "$replies" || echo 'no answer')" || exit
     sed -n 's/^"\(.*\)"$/\1/p' <<< "$replies"
-  done <<< "$masters"
+  done <<< "$receivers"
 )
 
 # copy_keys FROM TO: copy the keys that TO lacks. Print how many it added, and how many existed, even after an error.

@@ -5,7 +5,7 @@ from collections.abc import Collection
 
 # A function is on one line, or ends with a bracket in the first column.
 _DEFINITION = re.compile(r"(?m)^(\w+)\(\) [{(](?:.*[ ;][})](?: +#.*)?$|.*\S\)$|(?s:.*?)^[})].*)")
-_WORD = re.compile(r"(?<![\w$/.=-])(?<!\$\{)\w+(?![\w/.=:(\[-])")
+_WORD = re.compile(r"(?<![\w$/.=-])(?<!\$\{)\w+(?![\w/.=:(\[+-])")
 _HERE_DOCUMENT = re.compile(r"(?ms)(?<!<)<<-? ?['\"]?(\w+)[^\n]*\n(.*?)^\s*\1$")
 _BEFORE_COMMAND = re.compile(
     r"(?:^|[;&|({!)]|\b(?:if|then|else|elif|do|while|until|wait_until))\s*(?:\w+=\S*\s+)*$"

@@ -183,7 +183,7 @@ def test_a_member_is_emptied_only_with_a_backup_which_earlier_blocks_name_in_a_v
         )
         assert "no complete slot map" in output
         assert all(lab.client(node).ping() for node in lab.nodes)
-        output = operator.run('empty_node "$OLD"', OLD="redis-3", FOLDER="backup")
+        output = operator.run('empty_node "$OLD" "$FOLDER"', OLD="redis-3", FOLDER="backup")
         assert "which is a replica with 0 keys, because backup is a complete backup" in output
 
 

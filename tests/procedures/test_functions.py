@@ -155,3 +155,20 @@ def test_a_page_reaches_every_function() -> None:
         reached += called_by(LIBRARY[name]).difference(reached)
     assert len(reached) > 100
     assert sorted(set(LIBRARY).difference(reached)) == []
+
+
+def test_every_function_that_is_called_is_defined() -> None:
+    # Programs have no underscore in their names, so a command that has one is a function.
+    found = set()
+    for code in [*LIBRARY.values(), *(x for page in PAGES for x in blocks(page))]:
+        names = set(re.findall(r"\b[a-z]+(?:_[a-z]+)+\b", code))
+        found |= {call[0] for call in calls(code, names) if starts_a_command(call)}
+    assert len(found) > 100
+    assert found - set(LIBRARY) == set()
+
+
+def starts_a_command(call) -> bool:
+    before = call.string[: call.start()].rpartition("\n")[2]
+    return bool(
+        re.search(r"(?:^|[;&|!]|\{ |(?<!\()\((?!\()|\b(?:then|else|do|wait_until))\s*$", before)
+    )
