@@ -5,7 +5,7 @@
 # A `# Destroys:` line marks a function that deletes or overwrites data.
 # It is generated from book/redis-functions/ by `python -m book.tools.shell_functions`.
 
-export REDIS_FUNCTIONS_VERSION=2.0.0.dev0+de899173
+export REDIS_FUNCTIONS_VERSION=2.0.0.dev0+1a9f504c
 
 # ---- Reach a node ----
 
@@ -234,9 +234,10 @@ triage() {
 redirect_if_quorum_lost() {
   local problems
   problems=$(cat)
-  if [[ $problems = *'so no replica can be elected'* ]]; then
+  if [[ $problems = *'so no replica can be elected'* || $problems = *'a promotion by hand'* ]]; then
     problems=${problems//'See "A crash"'/'See "Lost quorum"'}
     problems=${problems//'can be elected.'/'can be elected. Keep the missing hosts off or unreachable.'}
+    problems=${problems//'by hand.'/'by hand. Keep the missing hosts off or unreachable.'}
   fi
   echo "$problems"
 }
@@ -1244,7 +1245,7 @@ remove_old_password() {
 
 # sentinel_problems: print what is wrong with the Sentinels, and then with the servers.
 sentinel_problems() {
-  local CLI_LIMIT=5 node info reply master='' unseen='' all_up=yes replicas peers
+  local CLI_LIMIT=5 node info reply master='' unseen='' forgetful='' all_up=yes replicas peers
   local status='name=mymaster,status=([a-z]+),address=([^,]+),slaves=([0-9]+),sentinels=([0-9]+)'
   replicas=$(($(wc -w <<< "${SERVERS:?}") - 1)) peers=$(wc -w <<< "${SENTINELS:?}")
   for node in $SENTINELS; do
@@ -1267,9 +1268,12 @@ sentinel_problems() {
       *majority*) problem_line "the Sentinel $node reaches no majority, so no replica can be elected" "Lost quorum" ;;
       *) problem_line "the Sentinel $node reaches fewer Sentinels than its quorum" "Change a setting" ;;
     esac
+    (($4 >= peers)) || forgetful=$node
     (($3 <= replicas && $4 <= peers)) ||
       problem_line "the Sentinel $node remembers dead nodes: it counts $3 replicas and $4 Sentinels" "Replace a host"
   done
+  [ "$all_up" ] || [ -z "$forgetful" ] ||
+    problem_line "the Sentinel $forgetful has forgotten a missing one, as after a promotion by hand" "Lost quorum"
   [ -z "$all_up" ] || [ -z "$unseen" ] ||
     problem_line "the Sentinel $unseen doesn't see every node, which is normal for 10 s after a start" "A crash"
   server_problems "$master"
@@ -2565,6 +2569,10 @@ masterauth_problems() {
     hash=${masterauth:+$(printf %s "$masterauth" | sha256sum | cut -c 1-64)}
     for other; do
       [[ $other != "$node" && ${users_of[$other]} ]] || continue
+      if [[ $(cli "$other" ACL DRYRUN "${user:-default}" PSYNC '?' -1 2>&1) = *'no permissions'* ]]; then
+        problem_line "$other doesn't allow the user ${user:-default} to run PSYNC, so $node can't sync from it. Give that user +psync +replconf +ping" "Change a password"
+        break
+      fi
       ! accepts_login "$user" "$hash" <<< "${users_of[$other]}" || continue
       fix="run: save_setting $node masterauth \"\$ADMIN_PASSWORD\""
       [ "${user:-default}" = default ] || fix="check the user $user there, and give its password to: save_setting $node masterauth"

@@ -33,9 +33,10 @@ triage() {
 redirect_if_quorum_lost() {
   local problems
   problems=$(cat)
-  if [[ $problems = *'so no replica can be elected'* ]]; then
+  if [[ $problems = *'so no replica can be elected'* || $problems = *'a promotion by hand'* ]]; then
     problems=${problems//'See "A crash"'/'See "Lost quorum"'}
     problems=${problems//'can be elected.'/'can be elected. Keep the missing hosts off or unreachable.'}
+    problems=${problems//'by hand.'/'by hand. Keep the missing hosts off or unreachable.'}
   fi
   echo "$problems"
 }

@@ -74,7 +74,7 @@ remove_old_password() {
 
 # sentinel_problems: print what is wrong with the Sentinels, and then with the servers.
 sentinel_problems() {
-  local CLI_LIMIT=5 node info reply master='' unseen='' all_up=yes replicas peers
+  local CLI_LIMIT=5 node info reply master='' unseen='' forgetful='' all_up=yes replicas peers
   local status='name=mymaster,status=([a-z]+),address=([^,]+),slaves=([0-9]+),sentinels=([0-9]+)'
   replicas=$(($(wc -w <<< "${SERVERS:?}") - 1)) peers=$(wc -w <<< "${SENTINELS:?}")
   for node in $SENTINELS; do
@@ -97,9 +97,12 @@ sentinel_problems() {
       *majority*) problem_line "the Sentinel $node reaches no majority, so no replica can be elected" "Lost quorum" ;;
       *) problem_line "the Sentinel $node reaches fewer Sentinels than its quorum" "Change a setting" ;;
     esac
+    (($4 >= peers)) || forgetful=$node
     (($3 <= replicas && $4 <= peers)) ||
       problem_line "the Sentinel $node remembers dead nodes: it counts $3 replicas and $4 Sentinels" "Replace a host"
   done
+  [ "$all_up" ] || [ -z "$forgetful" ] ||
+    problem_line "the Sentinel $forgetful has forgotten a missing one, as after a promotion by hand" "Lost quorum"
   [ -z "$all_up" ] || [ -z "$unseen" ] ||
     problem_line "the Sentinel $unseen doesn't see every node, which is normal for 10 s after a start" "A crash"
   server_problems "$master"

@@ -46,6 +46,10 @@ masterauth_problems() {
     hash=${masterauth:+$(printf %s "$masterauth" | sha256sum | cut -c 1-64)}
     for other; do
       [[ $other != "$node" && ${users_of[$other]} ]] || continue
+      if [[ $(cli "$other" ACL DRYRUN "${user:-default}" PSYNC '?' -1 2>&1) = *'no permissions'* ]]; then
+        problem_line "$other doesn't allow the user ${user:-default} to run PSYNC, so $node can't sync from it. Give that user +psync +replconf +ping" "Change a password"
+        break
+      fi
       ! accepts_login "$user" "$hash" <<< "${users_of[$other]}" || continue
       fix="run: save_setting $node masterauth \"\$ADMIN_PASSWORD\""
       [ "${user:-default}" = default ] || fix="check the user $user there, and give its password to: save_setting $node masterauth"

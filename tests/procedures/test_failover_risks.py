@@ -140,6 +140,7 @@ def test_masterauth_is_judged_as_the_master_judges_it(host):
     master.call("ACL SETUSER sync on >sync-secret +@all")
     master.call("ACL SETUSER disabled off >sync-secret +@all")
     master.call("ACL SETUSER open on nopass +@all")
+    master.call("ACL SETUSER limited on >sync-secret +ping")
 
     def logins():
         return master.field("sync_full") + master.field("sync_partial_ok")
@@ -155,10 +156,11 @@ def test_masterauth_is_judged_as_the_master_judges_it(host):
             until(lambda: logins() > before, replica.last_lines)
             replica.wait_for_field("master_link_status", "up")
         else:
-            until(lambda: re.search("Unable to AUTH|NOAUTH", replica.log.read_text()[logged:]))
+            until(lambda: re.search("Unable to AUTH|NOAUTH|NOPERM", replica.log.read_text()[logged:]))
 
     master.client.execute_command("ACL", "SETUSER", "default", '>new secret "2"')
     for user, password, is_accepted in [
+        ("limited", "sync-secret", False),
         ("", PASSWORD, True),
         ("", 'new secret "2"', True),
         ("", "old-secret", False),

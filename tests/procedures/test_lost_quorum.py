@@ -141,6 +141,11 @@ class SentinelDrill(Drill):
         self.point_sentinel(self.survivor)
         self.survivor.run("systemctl start redis-26379")
         self.step(self.survivor, "wait_until master_accepts_writes")
+        # "A crash" would start a missing host, which then wipes the survivor.
+        for check in ("check_sentinel", "triage"):
+            report = self.step(self.survivor, f"! {check}")
+            assert "Keep the missing hosts off" in report
+            assert "A crash" not in report
 
     def edit_files(self, host):
         self.point_sentinel(host)
