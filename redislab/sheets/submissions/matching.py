@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -43,6 +43,7 @@ def match_submissions(
     platform: str = "",
     sheet: str | None = None,
     edition: int | None = None,
+    class_edition: Callable[[str], int | None] = lambda _: None,
     overrides: Overrides | None = None,
     ignore: Collection[Path] = (),
     encoding: str | None = None,
@@ -56,6 +57,7 @@ def match_submissions(
         platform: The platform that exported the class list.
         sheet: The only sheet to grade; None grades all.
         edition: The edition to grade every notebook as; None trusts the notebooks.
+        class_edition: Returns the edition of a sheet that was handed out, if that is on record.
         overrides: The instructor's overrides, which may assign files to students.
         ignore: The instructor's own files and folders.
         encoding: The encoding of the files that aren't UTF-8; None guesses it.
@@ -71,7 +73,8 @@ def match_submissions(
         ids = sorted({file.work.student for file in files if file.work and file.work.student})
         students = list({normalize_id(each): Student(each) for each in ids}.values())
         directory = Directory(students)
-    matcher = _Matcher(key, students, directory, sheet and find_sheet(sheet).name, edition)
+    only = sheet and find_sheet(sheet).name
+    matcher = _Matcher(key, students, directory, only, edition, class_edition)
     files = [_with_known_sheet(file, edition) for file in files]
     sheets = {matcher.sheet} if matcher.sheet else {f.work.sheet for f in files if f.work}
     assigned = overrides.assignments(files, sheets, directory) if overrides else {}
@@ -147,12 +150,14 @@ class _Matcher:
         directory: Directory,
         sheet: str | None,
         edition: int | None,
+        class_edition: Callable[[str], int | None],
     ) -> None:
         self.key = key
         self.students = students
         self.directory = directory
         self.sheet = sheet
         self.edition = edition
+        self.class_edition = class_edition
         self.batch = SubmissionBatch()
         self.uploads: list[_Upload] = []
         self.other_sheets: set[str] = set()
@@ -288,7 +293,7 @@ class _Matcher:
         find_sheet(sheet).questions(self.edition)
         counts = Counter(each.work.edition for each in uploads if each.work.edition)
         usual = max(sorted(counts), key=counts.__getitem__, default=find_sheet(sheet).edition)
-        self.batch.editions[sheet] = usual if self.edition is None else self.edition
+        self.batch.editions[sheet] = self.edition or self.class_edition(sheet) or usual
         if len(counts) > 1 and self.edition is None:
             mix = ", ".join(f"{counts[each]} of edition {each}" for each in sorted(counts))
             self.batch.warnings.append(
