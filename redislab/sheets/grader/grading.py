@@ -84,7 +84,7 @@ class _Note:
 
 
 def grade(
-    tasks: Sequence[Task], *, jobs: int, limits: Limits, private: Sequence[Path]
+    tasks: Sequence[Task], *, jobs: int, limits: Limits, private: Sequence[Path] = ()
 ) -> Iterator[Grade]:
     """Grade notebooks, several at a time, and yield each grade when it is ready."""
     if jobs == 1 or len(tasks) <= 1:
