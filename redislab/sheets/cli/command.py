@@ -132,7 +132,7 @@ def _add_make_arguments(parser: argparse.ArgumentParser) -> None:
         help="the output folder (default: .)",
     )
     add("--print", action="store_true", help="also write HTML to print, and PDF with Chromium")
-    add("--force", action="store_true", help="overwrite notebooks even if they have answers")
+    _add_force_argument(parser)
 
 
 def _add_grade_arguments(parser: argparse.ArgumentParser) -> None:
@@ -193,6 +193,7 @@ def _add_grade_arguments(parser: argparse.ArgumentParser) -> None:
         default=Limits.cpu_seconds,
         help="the CPU time that one notebook may use (default: %(default)g)",
     )
+    _add_force_argument(parser)
 
 
 def _add_answers_arguments(parser: argparse.ArgumentParser) -> None:
@@ -209,7 +210,7 @@ def _add_answers_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="FILE",
         help="write the sheet with its solutions, as .ipynb, .html or .pdf",
     )
-    add("--force", action="store_true", help="overwrite a notebook even if it has been edited")
+    _add_force_argument(parser)
 
 
 def _add_column_arguments(parser: argparse.ArgumentParser) -> None:
@@ -227,6 +228,14 @@ def _add_encoding_argument(parser: argparse.ArgumentParser) -> None:
         type=encoding_name,
         metavar="NAME",
         help="the encoding of the files that aren't UTF-8, such as gbk (default: guessed)",
+    )
+
+
+def _add_force_argument(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--force",
+        action="store_true",
+        help="replace files even if they were edited, or made for another sheet, key or edition",
     )
 
 

@@ -6,6 +6,8 @@ can generate every student's sheet, and sheets that were handed out cannot be gr
 
 from __future__ import annotations
 
+import hashlib
+import hmac
 import os
 import secrets
 from pathlib import Path
@@ -25,6 +27,17 @@ def key_files(given: str | None) -> list[Path]:
     # Path.is_file raises for a key that is too long to be a file name.
     files = [paths.expand(name) for name in (KEY_FILE, given) if name]
     return [each for each in files if os.path.isfile(each)]  # noqa: PTH113
+
+
+def key_file(key_option: str | None) -> Path | None:
+    """Return the file that `--key` names, by default `course.key`, or None if there is none."""
+    path = paths.expand(KEY_FILE if key_option is None else key_option)
+    return path if path in key_files(key_option) else None
+
+
+def key_fingerprint(key: str) -> str:
+    """Return a text that tells keys apart, and reveals neither the key nor any seed."""
+    return hmac.new(key.encode(), b"fingerprint", hashlib.sha256).hexdigest()[:16]
 
 
 def load_key(key_or_path: str | None, *, may_create: bool) -> tuple[str, str]:

@@ -1,4 +1,4 @@
-"""Keep a course's key, grades, solutions and students' work out of Git, whatever their names.
+"""Keep a course's key, grades, solutions and students' work from other users and out of Git.
 
 In a repository, a file is listed in `.git/info/exclude`. That list is never committed, which
 matters because a file's name may be a student's. Elsewhere, a `.gitignore` beside the file covers
@@ -11,7 +11,8 @@ import os
 import re
 import subprocess
 import sys
-from collections.abc import Iterable, Iterator
+import tempfile
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -24,16 +25,62 @@ _NAMES_SHOWN = 3
 def make_private_folder(folder: Path) -> None:
     """Create a folder that Git ignores wherever it is moved. An existing one stays as it is."""
     if not folder.is_dir():
-        folder.mkdir(parents=True)
+        _make_folders(folder)
         _add_rules(folder / IGNORE_FILE, ["*"])
+
+
+def require_ignored(paths: Iterable[Path]) -> None:
+    """Make Git ignore files that are about to be written.
+
+    Raises:
+        ValueError: Git tracks one of them already, or a `!` rule takes it back.
+    """
+    visible = [
+        folder / name
+        for folder, names in _by_folder(paths).items()
+        if _exclude(folder, names)
+        for name in _not_ignored(folder, names)
+    ]
+    if visible:
+        raise ValueError(
+            f"Git tracks or would add {list_paths(visible)}, which must stay private. Work in a"
+            " folder outside the repository, or run `git rm --cached` on a tracked file and remove"
+            ' any "!" rule for it from .gitignore.'
+        )
+
+
+def write_private(path: Path, data: bytes) -> None:
+    """Replace a file atomically with one that only its owner can read, creating its folders.
+
+    Call `require_ignored` first.
+    """
+    path = path.resolve()
+    _make_folders(path.parent)
+    # Outside a repository the list may get committed, so it has no student's ID.
+    rule = re.sub(r"^(sheet-\w+-).*(\.\w+)$", r"\1*\2", _escape(path.name))
+    if not any((folder / ".git").exists() for folder in path.parents):
+        _add_rules(path.parent / IGNORE_FILE, [f"/{rule}"])
+    with tempfile.TemporaryDirectory(prefix=".redislab-", dir=path.parent) as scratch:
+        new = Path(scratch) / path.name
+        new.write_bytes(data)
+        new.chmod(0o600)
+        new.replace(path)
+
+
+def list_paths(paths: Sequence[Path]) -> str:
+    """Return the first few paths, and how many more there are."""
+    more = f" and {len(paths) - _NAMES_SHOWN} more" if len(paths) > _NAMES_SHOWN else ""
+    return ", ".join(map(str, paths[:_NAMES_SHOWN])) + more
 
 
 @contextmanager
 def writing_private(paths: Iterable[Path]) -> Iterator[None]:
     """Make Git ignore the files that the block writes, and warn if it still sees one."""
+    paths = list(paths)
+    for path in paths:
+        _make_folders(path.parent)
     folders = _by_folder(paths)
     for folder, names in folders.items():
-        folder.mkdir(parents=True, exist_ok=True)
         if not _exclude(folder, names):
             # Outside a repository the list may get committed, so it has no student's ID.
             rules = (re.sub(r"^(sheet-\w+-).*(\.\w+)$", r"\1*\2", _escape(name)) for name in names)
@@ -75,11 +122,27 @@ def keep_submissions_private(source: Path, sheets: Iterable[str]) -> None:
         )
 
 
+def _make_folders(folder: Path) -> None:
+    """Create a folder and its missing parents, for their owner only."""
+    for each in reversed((folder, *folder.parents)):
+        if not each.is_dir():
+            each.mkdir(mode=0o700, exist_ok=True)
+
+
 def _by_folder(paths: Iterable[Path]) -> dict[Path, list[str]]:
+    """Group paths by the nearest folder that exists, and make them relative to it."""
     folders: dict[Path, list[str]] = {}
     for path in map(Path.resolve, paths):
-        folders.setdefault(path.parent, []).append(path.name)
+        folder = next(filter(Path.is_dir, path.parents))
+        folders.setdefault(folder, []).append(path.relative_to(folder).as_posix())
     return folders
+
+
+def _not_ignored(folder: Path, names: list[str]) -> list[str]:
+    """Return the files that Git tracks, or would add once they exist."""
+    asked = "".join(f"./{name}\0" for name in names)  # a leading ":" would be pathspec magic
+    ignored = set((_git(folder, "check-ignore", "-z", "--stdin", stdin=asked) or "").split("\0"))
+    return [name for name in names if f"./{name}" not in ignored]
 
 
 def _exclude(folder: Path, names: list[str]) -> bool:
@@ -123,12 +186,14 @@ def _warn_if_visible(folder: Path, names: list[str]) -> None:
         )
 
 
-def _git(folder: Path, *arguments: str) -> str | None:
+def _git(folder: Path, *arguments: str, stdin: str = "") -> str | None:
     """Return the output of a Git command, or None without Git or outside a repository."""
     # A folder that a student uploaded may have a Git configuration, and this setting runs programs.
     command = ["git", "-c", "core.fsmonitor=false", *arguments]
     try:
-        done = subprocess.run(command, cwd=folder, capture_output=True, check=False)
+        done = subprocess.run(
+            command, cwd=folder, input=os.fsencode(stdin), capture_output=True, check=False
+        )
     except OSError:
         return None
     return None if done.returncode else os.fsdecode(done.stdout)

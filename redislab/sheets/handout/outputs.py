@@ -1,0 +1,145 @@
+"""Write the files of `redislab sheets`: privately, and never over work that can't be made again.
+
+A ledger in each folder has the checksum of every file that a command wrote there, and what the
+file was for. A command may replace only a file that still matches its own entry.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from collections.abc import Callable, Iterable
+from pathlib import Path
+from typing import Any
+
+from redislab.sheets.handout import privacy
+from redislab.sheets.handout.course_key import key_file, key_fingerprint, load_key
+
+LEDGER_FILE = ".redislab-outputs.json"
+FORMAT_VERSION = 1
+"""The format version of a ledger."""
+
+
+class Outputs:
+    """The files that one run of a command writes.
+
+    Args:
+        command: The command's name, such as "make".
+        about: What the files are for, such as the sheet and the key's `key_fingerprint`.
+        force: Whether `check` accepts files that aren't this command's own.
+        recognize: Decides whether a file is this command's own if the ledger doesn't list it with
+            this content, as when it has been moved.
+    """
+
+    def __init__(
+        self,
+        command: str,
+        about: str,
+        *,
+        force: bool,
+        recognize: Callable[[Path], bool] = lambda _: False,
+    ) -> None:
+        self._command = command
+        self._about = about
+        self._force = force
+        self._recognize = recognize
+        self._ledgers: dict[Path, dict[str, Any]] = {}
+        self._ignored: set[Path] = set()
+
+    def check(self, paths: Iterable[Path]) -> None:
+        """Raise ValueError unless all these files may be written. Call it before the first write.
+
+        Each must be missing or this command's own, and one that Git would not add.
+        """
+        paths = list(paths)
+        existing = [path for path in paths if path.exists()]
+        if others := [path for path in existing if not path.is_file()]:
+            raise ValueError(f"not a regular file: {privacy.list_paths(others)}")
+        if not self._force and (foreign := [path for path in existing if not self.is_own(path)]):
+            raise ValueError(
+                f"nothing was written, because that would replace {privacy.list_paths(foreign)}:"
+                " edited, or made by something else, or for another sheet, key or edition. Check"
+                " --key, choose another place for the output, or add --force to replace anyway."
+            )
+        self._require_ignored(paths)
+
+    def is_own(self, path: Path) -> bool:
+        """Return whether a file is this command's unedited output, made for the same purpose."""
+        if not path.is_file():
+            return False
+        path = path.resolve()
+        expected = self._entry(path.read_bytes())
+        recorded = self._ledger(path.parent)["files"].get(path.name)
+        if isinstance(recorded, dict) and recorded.get("sha256") == expected["sha256"]:
+            return recorded == expected
+        return self._recognize(path)
+
+    def write(self, path: Path, data: bytes) -> None:
+        """Write a file atomically, for its owner only, and record it in the folder's ledger."""
+        path = path.resolve()
+        self._require_ignored([path])
+        ledger = self._ledgers[path.parent] = _read_ledger(path.parent)
+        privacy.write_private(path, data)
+        ledger["files"][path.name] = self._entry(data)
+        _write_ledger(path.parent, ledger)
+
+    def _entry(self, data: bytes) -> dict[str, str]:
+        checksum = hashlib.sha256(data).hexdigest()
+        return {"command": self._command, "about": self._about, "sha256": checksum}
+
+    def _ledger(self, folder: Path) -> dict[str, Any]:
+        if folder not in self._ledgers:
+            self._ledgers[folder] = _read_ledger(folder)
+        return self._ledgers[folder]
+
+    def _require_ignored(self, paths: Iterable[Path]) -> None:
+        if new := [path for path in map(Path.resolve, paths) if path not in self._ignored]:
+            folders = dict.fromkeys(path.parent for path in new)
+            for folder in folders:
+                self._ledger(folder)  # refuses a ledger from a later release
+            privacy.require_ignored([*new, *(folder / LEDGER_FILE for folder in folders)])
+            self._ignored.update(new)
+
+
+def handed_out_edition(key_option: str | None, sheet: str) -> int | None:
+    """Return the edition of a sheet that `make` last made for a class list with this key."""
+    file = key_file(key_option)
+    if file is None:
+        return None
+    editions = _read_ledger(file.resolve().parent)["editions"]
+    edition = editions.get(_edition_entry(key_option, sheet))
+    return edition if isinstance(edition, int) else None
+
+
+def record_edition(key_option: str | None, sheet: str, edition: int) -> None:
+    """Note in the ledger beside the key file which edition of a sheet the class got."""
+    if (file := key_file(key_option)) is not None:
+        folder = file.resolve().parent
+        ledger = _read_ledger(folder)
+        ledger["editions"][_edition_entry(key_option, sheet)] = edition
+        privacy.require_ignored([folder / LEDGER_FILE])
+        _write_ledger(folder, ledger)
+
+
+def _edition_entry(key_option: str | None, sheet: str) -> str:
+    # By the key's content, so that the entry survives renaming the file.
+    return f"{sheet}/{key_fingerprint(load_key(key_option, may_create=False)[0])}"
+
+
+def _read_ledger(folder: Path) -> dict[str, Any]:
+    """Read a folder's ledger. A missing or damaged one vouches for nothing."""
+    empty = {"format": FORMAT_VERSION, "files": {}, "editions": {}}
+    try:
+        stored = json.loads((folder / LEDGER_FILE).read_bytes())
+        ledger = {"format": int(stored["format"])} | {
+            part: dict(stored.get(part, {})) for part in ("files", "editions")
+        }
+    except (FileNotFoundError, ValueError, LookupError, TypeError):
+        return empty
+    if int(stored["format"]) > FORMAT_VERSION:
+        raise ValueError(f"{folder / LEDGER_FILE} is from a later release: upgrade redislab")
+    return ledger
+
+
+def _write_ledger(folder: Path, ledger: dict[str, Any]) -> None:
+    privacy.write_private(folder / LEDGER_FILE, json.dumps(ledger).encode() + b"\n")
