@@ -296,8 +296,8 @@ def test_a_slow_disk_is_recognized(host):
 FIND_SYNC = block("SYNC_SOURCE=$(")
 
 
-def recognize_sync(host, replica, text, in_log_of=None):
-    host.wait_for_triage(SYNC)
+def recognize_sync(host, replica, text, in_log_of=None, also=()):
+    host.wait_for_triage(SYNC, *also)
     assert f"`{text}" in PAGE or f"{text}`" in PAGE
     script = f"FAULTY_LOG={(in_log_of or replica).log}\n{FIND_SYNC}"
     until(lambda: text in host.run(script, FAULTY_NODE=replica), (in_log_of or replica).last_lines)
@@ -375,7 +375,7 @@ def test_a_sync_with_a_wrong_password(host, password, text):
     store(master, 10, 10)
     replica = host.replica(master, f"masterauth {password}")
     replica.wait_for_log("A replica can't log in")
-    recognize_sync(host, replica, text)
+    recognize_sync(host, replica, text, also=["Change a password"])
     fix_sync(host, replica, "masterauth")
     check_that_sync_finishes(host, master, replica)
     assert re.search(f'auth "?{PASSWORD}', replica.config.read_text())
@@ -389,7 +389,7 @@ def test_a_sync_from_a_newer_master(host):
     store(master, 10, 10)
     replica = host.replica(master)
     replica.wait_for_log("An unknown RDB version")
-    recognize_sync(host, replica, "Can't handle RDB format version")
+    recognize_sync(host, replica, "Can't handle RDB format version", also=["Upgrade"])
     replica.stop()
     replica.start(*newer)
     check_that_sync_finishes(host, master, replica)
