@@ -13,7 +13,8 @@ from redislab.sheets.submissions.records import Grade, Mark
 from tests.sheets.students import COURSE_KEY
 
 
-def notebook_json(student, *code, sheet="5", edition=1, key=COURSE_KEY):
+def notebook_json(student, *code, sheet="5", edition=None, key=COURSE_KEY):
+    edition = edition or Sheet(sheet).edition
     about = {"sheet": sheet, "edition": edition, "student": student}
     about["seed"] = seed_of(key, sheet, student)
     cells = [{"cell_type": "code", "source": each} for each in code]

@@ -13,14 +13,17 @@ from redislab.sheets.catalog import find_sheet
 from redislab.sheets.grader.grading import NEEDS_REVIEW
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.seeds import normalize_id
-from redislab.sheets.submissions.overrides import Overrides
+from redislab.sheets.submissions.overrides import NO_STUDENT, Overrides
 from redislab.sheets.submissions.records import Flag, Grade, SubmissionBatch, Task
 
-VERSION_RULE_NOTE = "All versions of a sheet are graded, and the one with the most points counts."
+VERSION_RULE_NOTE = (
+    "All versions of a sheet are graded. The last one counts if the platform's names say which it"
+    " is. Otherwise, versions that earn different points are held for review."
+)
 NOTHING_SUBMITTED = "nothing was handed in"
 PROVISIONAL_NOTE = tr_noop("This grade is provisional until the instructor has reviewed it.")
 
-_QUESTION_IN_DOUBT = re.compile(rf"{NEEDS_REVIEW}: Question \d+ \((\w+)\)")
+_QUESTION_IN_DOUBT = re.compile(rf"(?:{NEEDS_REVIEW}: )?Question \d+ \((\w+)\)")
 
 
 def finalize_grades(
@@ -50,7 +53,7 @@ def finalize_grades(
         named |= {each.student for each in flags if each.student}
         for student in students or sorted(named, key=lambda each: normalize_id(each.id)):
             own = versions[sheet, student.id]
-            grade = _best_version(own) if own else Grade(student, sheet, possible)
+            grade = _shown_version(own) if own else Grade(student, sheet, possible)
             grade = _apply_flags(grade, [each for each in flags if each.student in {None, student}])
             grade = _hold_if_total_differs(grade, possible)
             if not own and not grade.held:
@@ -64,12 +67,19 @@ def finalize_grades(
     return final
 
 
-def _best_version(versions: list[tuple[Task, Grade]]) -> Grade:
-    """Pick the version with the highest score, breaking ties by file name."""
-    ranked = sorted(versions, key=lambda each: (-each[1].points / each[1].possible, each[0].name))
-    task, best = ranked[0]
-    best = replace(best, file=task.name)
-    return best if len(ranked) == 1 else best.with_note(partial(_versions_note, ranked))
+def _shown_version(versions: list[tuple[Task, Grade]]) -> Grade:
+    """Pick the best of the versions that may be the last, breaking ties by file name.
+
+    Its holds are left to `_hold_if_review_needed`, which gathers those of all versions.
+    """
+    ranked = sorted(
+        versions,
+        key=lambda each: (each[0].replaced, -each[1].points / each[1].possible, each[0].name),
+    )
+    task, grade = ranked[0]
+    remarks = tuple(each for each in grade.remarks if each not in grade.decisions)
+    grade = replace(grade, file=task.name, remarks=remarks, decisions=(), held=False)
+    return grade if len(ranked) == 1 else grade.with_note(partial(_versions_note, ranked))
 
 
 def _versions_note(ranked: list[tuple[Task, Grade]]) -> str:
@@ -83,11 +93,14 @@ def _versions_note(ranked: list[tuple[Task, Grade]]) -> str:
         )
         for task, grade in ranked
     )
-    return tr(
-        "{count} versions were graded, and the best one counts: {versions}",
-        count=len(ranked),
-        versions=join_list(shown, conjunction=False),
-    )
+    count, versions = len(ranked), join_list(shown, conjunction=False)
+    if ranked[1][0].replaced:
+        return tr(
+            "{count} versions were graded, and the last upload counts: {versions}",
+            count=count,
+            versions=versions,
+        )
+    return tr("{count} versions were graded: {versions}", count=count, versions=versions)
 
 
 def _short_name(task: Task, versions: list[tuple[Task, Grade]]) -> str:
@@ -102,6 +115,7 @@ def _apply_flags(grade: Grade, flags: Sequence[Flag]) -> Grade:
         "never": False,
         "if missing": not grade.marks,
         "if zero": not grade.points,
+        "if not full": grade.points < grade.possible,
         "always": True,
     }
     reasons = dict.fromkeys(each.text for each in flags if holds[each.hold])
@@ -118,22 +132,27 @@ def _hold_if_total_differs(grade: Grade, possible: int) -> Grade:
 
 
 def _hold_if_review_needed(grade: Grade, versions: list[tuple[Task, Grade]]) -> Grade:
-    """Hold a grade if any version needs review, unless an override resolves the issue.
+    """Hold a grade for what its versions leave open, unless an override resolves the issue.
 
     A doubt that names no question, such as whose file it is, leaves all questions open.
     """
     decided = [f"Question {n} (" for n, mark in enumerate(grade.marks, 1) if mark.overridden]
     remarks = tuple(each for each in grade.remarks if not each.startswith(tuple(decided)))
-    grade, settled = replace(grade, remarks=remarks), [f": {label}" for label in decided]
-    doubts = [
-        (task.name, note)
-        for task, each in versions
-        for note in each.notes
-        if note.startswith(NEEDS_REVIEW) and not any(label in note for label in settled)
-    ]
-    if grade.override is None and grade.points >= grade.possible:
-        doubts = []
-    named = {found[1] if (found := _QUESTION_IN_DOUBT.match(note)) else "" for _, note in doubts}
+    grade = replace(grade, remarks=remarks)
+    settled = {mark.question for mark in grade.marks if mark.overridden}
+    current = [(task, each) for task, each in versions if not task.replaced]
+    # A hold says that the points may be too high, and a note that they may be too low.
+    doubts = [(task.name, reason) for task, each in versions for reason in each.decisions]
+    if grade.override is not None or grade.points < grade.possible:
+        doubts += [
+            (task.name, note)
+            for task, each in current
+            for note in each.notes
+            if note.startswith(NEEDS_REVIEW)
+        ]
+    doubts = [each for each in dict.fromkeys(doubts) if _question_of(each[1]) not in settled]
+    disputed = _disputed_questions([each for _, each in current], settled)
+    named = disputed | {_question_of(text) for _, text in doubts}
     open_questions = tuple(
         mark.question
         for mark in grade.marks
@@ -142,6 +161,27 @@ def _hold_if_review_needed(grade: Grade, versions: list[tuple[Task, Grade]]) -> 
     grade = replace(grade, open_questions=open_questions)
     if grade.is_decided:
         return grade
-    return grade.held_for(
-        *(note if file == grade.file else f"{file}: {note}" for file, note in doubts)
-    )
+    reasons = [text if file == grade.file else f"{file}: {text}" for file, text in doubts]
+    if disputed:
+        files = ", ".join(f"{task.name} ({each.points:g})" for task, each in current)
+        reasons.append(
+            f"their versions earn different points, and it is unknown which is the last: {files}."
+            f' Set the points, or assign the other versions to "{NO_STUDENT}"'
+        )
+    return grade.held_for(*reasons)
+
+
+def _question_of(doubt: str) -> str:
+    """Return the name of the question that a doubt is about, or ""."""
+    return found[1] if (found := _QUESTION_IN_DOUBT.match(doubt)) else ""
+
+
+def _disputed_questions(versions: Sequence[Grade], settled: set[str]) -> set[str]:
+    """Return the unsettled questions on which versions differ, if the choice changes the total."""
+    scores = [
+        {(mark.question, mark.points) for mark in each.marks if mark.question not in settled}
+        for each in versions
+    ]
+    if len({round(sum(points for _, points in each), 2) for each in scores}) <= 1:
+        return set()
+    return {question for question, _ in set.union(*scores) - set.intersection(*scores)}

@@ -17,8 +17,11 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from fnmatch import fnmatchcase
 from pathlib import Path, PurePosixPath
 
+from redislab.sheets.handout.outputs import LEDGER_FILE
+from redislab.sheets.handout.privacy import IGNORE_FILE
 from redislab.sheets.submissions.submission import (
     BYTES_MAX,
     EXTENSIONS,
@@ -50,7 +53,12 @@ UPLOAD_MAX = Quota(1_000, 200)
 """The quota for one student's zip file, including the zip files inside it."""
 
 _UNSUPPORTED_ARCHIVES = (".rar", ".7z", ".tar", ".gz", ".tgz", ".bz2", ".xz")
-_SYSTEM_FILES = ("__macosx", "__pycache__", "thumbs.db", "desktop.ini")
+# What operating systems, tools and `redislab sheets` leave in a folder, and nobody hands in.
+_LITTER = (
+    *("__macosx", ".ds_store", "._*", ".localized", ".spotlight-v100", ".fseventsd", ".trash*"),
+    *("thumbs.db", "desktop.ini", ".directory", "__pycache__", ".ipynb_checkpoints", ".git"),
+    *(IGNORE_FILE, LEDGER_FILE),
+)
 # A zip file does not record the code page of its names. The first is the format's own default.
 _CODE_PAGES = (
     *("cp437", "cp850", "cp852", "cp857", "cp866", "cp1252", "cp1251"),
@@ -84,6 +92,15 @@ class File:
     def name(self) -> str:
         """The path as it is reported."""
         return "/".join(self.parts)
+
+    @property
+    def is_litter(self) -> bool:
+        """Whether a program left the file there, so that it is nobody's work."""
+        return _is_litter(self.parts[-1])
+
+
+def _is_litter(name: str) -> bool:
+    return any(fnmatchcase(name.lower(), pattern) for pattern in _LITTER)
 
 
 def collect(
@@ -302,7 +319,7 @@ def _is_zip(path: Path, name: str) -> bool:
 def _skip_if_hidden(parts: PathParts, names: PathParts) -> File | None:
     """Report a hidden file. A hidden folder is reported once, with everything in it."""
     for at, name in enumerate(names):
-        if name.startswith(".") or name.lower() in _SYSTEM_FILES:
+        if name.startswith(".") or _is_litter(name):
             return File((*parts, *names[: at + 1]), reason="it is a hidden or system file")
     return None
 

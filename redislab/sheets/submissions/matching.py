@@ -23,7 +23,14 @@ from redislab.sheets.submissions.archives import File, collect
 from redislab.sheets.submissions.overrides import Overrides
 from redislab.sheets.submissions.records import Flag, Hold, SubmissionBatch, Task
 from redislab.sheets.submissions.submission import Submission
-from redislab.sheets.submissions.uploaders import ID_IN_PATH_MIN, Directory, Evidence, Sender
+from redislab.sheets.submissions.uploaders import (
+    ID_IN_PATH_MIN,
+    Attempt,
+    Directory,
+    Evidence,
+    Sender,
+    is_replaced,
+)
 
 __all__ = ["ID_IN_PATH_MIN", "VERSIONS_MAX", "full_name", "match_submissions"]
 
@@ -32,7 +39,6 @@ VERSIONS_MAX = 10
 
 _LONG_ID_DIGITS = 6  # a shorter number in a file name can be anything
 _COMMON_WORD_STUDENTS = 3  # a word in the paths of so many is a course or a group, not a person
-_DOCUMENTS = (".pdf", ".doc", ".docx", ".odt")  # what a student may hand in instead of a notebook
 
 
 def match_submissions(
@@ -56,7 +62,7 @@ def match_submissions(
         students: The class. By default, everyone who is named on a sheet.
         platform: The platform that exported the class list.
         sheet: The only sheet to grade; None grades all.
-        edition: The edition to grade every notebook as; None trusts the notebooks.
+        edition: The edition to grade every notebook as; None grades each as the one it names.
         class_edition: Returns the edition of a sheet that was handed out, if that is on record.
         overrides: The instructor's overrides, which may assign files to students.
         ignore: The instructor's own files and folders.
@@ -78,7 +84,9 @@ def match_submissions(
     files = [_with_known_sheet(file, edition) for file in files]
     sheets = {matcher.sheet} if matcher.sheet else {f.work.sheet for f in files if f.work}
     assigned = overrides.assignments(files, sheets, directory) if overrides else {}
-    matcher.with_sheets = {s.account for f, s in zip(files, senders, strict=True) if f.work}
+    for file, sender in zip(files, senders, strict=True):
+        if file.work and sender.account:
+            matcher.attempts.setdefault(sender.account, []).append(sender.attempt)
     if len(files) > 1:
         matcher.shared_folders = set.intersection(*({*file.parts[:-1]} for file in files))
     for file, sender in zip(files, senders, strict=True):
@@ -97,6 +105,15 @@ def match_submissions(
 def full_name(student: Student) -> str:
     """Return a student's ID and name, for messages."""
     return f"{student.id} {student.name}".strip()
+
+
+def _usual_edition(stated: Counter[int], newest: int) -> int:
+    """Return the edition that most students have, given how many students have each.
+
+    A student can edit that number, so one alone proves nothing, and `make` hands out the newest.
+    """
+    usual = max(stated, key=lambda each: (stated[each], each), default=newest)
+    return usual if stated[usual] > 1 else newest
 
 
 def _with_known_sheet(file: File, edition: int | None) -> File:
@@ -162,7 +179,7 @@ class _Matcher:
         self.uploads: list[_Upload] = []
         self.other_sheets: set[str] = set()
         self.unverified: set[str] = set()
-        self.with_sheets: set[str] = set()  # the accounts that uploaded a readable sheet
+        self.attempts: dict[str, list[Attempt | None]] = {}  # each account's readable sheets
         self.shared_folders: set[str] = set()  # those around all files, which name no sender
         self.seeds: dict[str, dict[str, Student]] = {}
 
@@ -177,14 +194,7 @@ class _Matcher:
             sender = Sender(Evidence.ACCOUNT, (student,))
         work = file.work
         if work is None:
-            self._skip(file, sender.students, file.reason, lost=file.lost)
-            is_only_upload = sender.account and sender.account not in self.with_sheets
-            suspects = self._partly_named(file, sender, sender.students)
-            self._skip(file, suspects, file.reason)
-            is_document = not sender.account and file.name.lower().endswith(_DOCUMENTS)
-            is_anyones = file.lost or is_only_upload or (is_document and not suspects)
-            if not sender.students and is_anyones:
-                self._flag_unknown_sender(file, "")
+            self._add_without_sheet(file, sender)
             return
         if work.sheet not in self.seeds:
             self.seeds[work.sheet] = {
@@ -199,8 +209,24 @@ class _Matcher:
         else:
             self.other_sheets.add(work.sheet)
             students = sender.students or tuple(filter(None, [seeded or named]))
+            if len(students) != 1:
+                self._flag_unknown_sender(file, "")
             students += tuple(self._partly_named(file, sender, students))
             self._skip(file, students, f"it is sheet {work.sheet}, not sheet {self.sheet}")
+
+    def _add_without_sheet(self, file: File, sender: Sender) -> None:
+        """Record a file that has no readable sheet, and hold the grades that it may change."""
+        hold: Hold = "if missing"
+        if file.lost:
+            is_old = is_replaced(sender.attempt, self.attempts.get(sender.account, ()))
+            is_version = ".ipynb" in file.parts[-1].lower()
+            hold = "if not full" if is_version and not is_old else "if zero"
+        self._skip(file, sender.students, file.reason, hold)
+        self._skip(file, self._partly_named(file, sender, sender.students), file.reason)
+        # What an account uploaded beside a sheet belongs to whoever gets that sheet.
+        is_extra = sender.account in self.attempts if sender.account else file.is_litter
+        if len(sender.students) != 1 and (file.lost or not is_extra):
+            self._flag_unknown_sender(file, "")
 
     def _partly_named(self, file: File, sender: Sender, known: Sequence[Student]) -> list[Student]:
         """Return who else may have sent a file, unless a platform or the instructor says who."""
@@ -217,19 +243,17 @@ class _Matcher:
             self.batch.flags.append(Flag(sender.students[0], file.work.sheet, text))
 
     def _skip(
-        self, file: File, students: Sequence[Student], reason: str, *, lost: bool = False
+        self, file: File, students: Sequence[Student], reason: str, hold: Hold = "if missing"
     ) -> None:
         """Record a file that has no sheet to grade. Its sender gets no automatic zero."""
         self.batch.strays[file.name] = reason
         text = f"{file.name} was not graded: {reason}"
-        hold: Hold = "if zero" if lost else "if missing"
-        self.batch.flags += [Flag(each, "", text, hold, quiet=not lost) for each in students]
+        quiet = hold == "if missing"
+        self.batch.flags += [Flag(each, "", text, hold, quiet) for each in students]
 
     def _flag_unknown_sender(self, file: File, sheet: str) -> None:
+        """Leave a file for the instructor to assign. Until then, nobody gets an automatic zero."""
         self.batch.unmatched.append(file.name)
-        self._hold_missing(sheet)
-
-    def _hold_missing(self, sheet: str) -> None:
         text = "an unmatched file may be theirs"
         self.batch.flags.append(Flag(None, sheet, text, "if missing", quiet=True))
 
@@ -238,8 +262,8 @@ class _Matcher:
         self.batch.error = self._class_wide_error()
         for sheet in sorted(sheets):
             uploads = [each for each in self.uploads if each.work.sheet == sheet]
-            self._choose_edition(sheet, uploads)
             by_student = self._by_student(uploads)
+            self._choose_edition(sheet, by_student)
             is_anyone_missing = len(by_student) < len(self.students)
             self._flag_unknown_names(by_student)
             for student, own in by_student.items():
@@ -288,19 +312,19 @@ class _Matcher:
                 )
         return ""
 
-    def _choose_edition(self, sheet: str, uploads: list[_Upload]) -> None:
-        """Set a sheet's edition to the requested or the most common one; warn of a mix."""
-        find_sheet(sheet).questions(self.edition)
-        counts = Counter(each.work.edition for each in uploads if each.work.edition)
-        usual = max(sorted(counts), key=counts.__getitem__, default=find_sheet(sheet).edition)
-        self.batch.editions[sheet] = self.edition or self.class_edition(sheet) or usual
-        if len(counts) > 1 and self.edition is None:
-            mix = ", ".join(f"{counts[each]} of edition {each}" for each in sorted(counts))
-            self.batch.warnings.append(
-                f"Sheet {sheet} was handed in in mixed editions ({mix}), and each notebook was"
-                " graded as the edition that it names. Students can edit that number, so if you"
-                " handed out only one edition, name it with --edition."
-            )
+    def _choose_edition(self, sheet: str, by_student: dict[Student, list[_Upload]]) -> None:
+        """Set the class's edition: the requested one, the one on record, or the usual one."""
+        stated = Counter(
+            edition
+            for uploads in by_student.values()
+            for edition in {each.work.edition for each in uploads}
+            if edition
+        )
+        entry = find_sheet(sheet)
+        entry.questions(self.edition)
+        self.batch.editions[sheet] = (
+            self.edition or self.class_edition(sheet) or _usual_edition(stated, entry.edition)
+        )
 
     def _by_student(self, uploads: list[_Upload]) -> dict[Student, list[_Upload]]:
         """Group the uploads by who sent them, and set aside those where that is unknown."""
@@ -313,7 +337,6 @@ class _Matcher:
             sender, student = upload.sender, upload.named or upload.seeded
             if other := self._other_id(upload):
                 self._unmatched(upload, f"its path has {other}, which looks like another ID")
-                self._hold_missing(upload.work.sheet)
             elif sender.evidence >= Evidence.NAME:
                 found[sender.students[0]].append(upload)
             elif sender.evidence is Evidence.OUTSIDER:
@@ -359,10 +382,7 @@ class _Matcher:
             if rare and student.name:
                 text = f"the path {upload.file.name} has {rare!r}, which may name somebody else"
                 self._flag(student, upload, text, "always")
-                self.batch.unmatched.append(upload.file.name)
-                # Without a suspect, the word may be any classmate's nickname.
-                if not self._partly_named(upload.file, upload.sender, [student]):
-                    self._hold_missing(upload.work.sheet)
+                self._flag_unknown_sender(upload.file, upload.work.sheet)
             elif rare and upload.sender.evidence is Evidence.NONE:
                 self.unverified.add(student.id)
 
@@ -416,16 +436,7 @@ class _Matcher:
             subject = "their sheet" if student == owner else "the file"
             text = f"conflict: {subject} {file.name} was not graded, because {reason}"
             self.batch.flags.append(Flag(student, work.sheet, text, "if missing"))
-        # A genuine sheet for an ID outside the class list belongs to no student in this class.
-        is_genuine = work.seed != SAMPLE and work.seed == seed_of(
-            self.key, work.sheet, work.student
-        )
-        sender = upload.sender
-        is_anonymous = sender.account and sender.evidence is Evidence.NONE and not sender.students
-        if (students or is_genuine) and not is_anonymous:
-            self.batch.unmatched.append(file.name)
-        else:
-            self._flag_unknown_sender(file, work.sheet)
+        self._flag_unknown_sender(file, work.sheet)
 
     def _from_one_account(self, student: Student, uploads: list[_Upload]) -> list[_Upload]:
         """Keep the uploads of the one account that is the student's, if that can be decided."""
@@ -472,9 +483,13 @@ class _Matcher:
                 continue
             work = replace(upload.work, edition=self._edition_of(student, upload))
             seed = self._seed_for(student, upload)
-            self.batch.tasks.append(Task(work, student, seed, tuple(notes), name, upload.assigned))
+            attempts = (each.sender.attempt for each in own or uploads)
+            replaced = is_replaced(upload.sender.attempt, attempts)
+            task = Task(work, student, seed, tuple(notes), name, upload.assigned, replaced)
+            self.batch.tasks.append(task)
             if upload.file.solutions:
-                self._flag(student, upload, f"{name} is the instructor's edition, with solutions")
+                text = f"{name} is the instructor's edition, with solutions"
+                self._flag(student, upload, text, "always")
             if upload.sender.account and upload.sender.evidence is Evidence.NONE:
                 self.unverified.add(student.id)
 
@@ -499,14 +514,17 @@ class _Matcher:
         return "has a seed that does not come from this course key"
 
     def _edition_of(self, student: Student, upload: _Upload) -> int:
-        """Return the edition to grade an upload as, and flag it if it names an unusual one."""
+        """Return the edition to grade an upload as, and hold it unless it is the class's."""
         usual, stated = self.batch.editions[upload.work.sheet], upload.work.edition
         used = self.edition or stated or usual
         if stated not in {None, usual}:
-            text = f"the notebook names edition {stated}, not {usual}, and was graded as {used}"
-            self._flag(student, upload, text)
+            text = (
+                f"the notebook names edition {stated}, not {usual}, and was graded as {used}. If"
+                f" you handed out edition {stated}, grade with --edition {stated}"
+            )
+            self._flag(student, upload, text, "always")
         return used
 
-    def _flag(self, student: Student, upload: _Upload, text: str, hold: Hold = "never") -> None:
+    def _flag(self, student: Student, upload: _Upload, text: str, hold: Hold) -> None:
         """Report an issue with a student's upload to the instructor."""
         self.batch.flags.append(Flag(student, upload.work.sheet, text, hold))

@@ -58,6 +58,10 @@ class Override:
     file: PathParts
     reason: str
 
+    def names(self, file: str) -> bool:
+        """Return whether the row is about this file of a download, or a folder around it."""
+        return bool(self.file) and f"/{'/'.join(self.file)}/" in f"/{file}/"
+
 
 class Overrides:
     """The rows of an overrides file.
@@ -69,6 +73,7 @@ class Overrides:
 
     Attributes:
         note: Which encoding was taken, or "" if it is certain.
+        earlier_files: The names of the files that earlier runs saw, by sheet. A row may name one.
 
     Raises:
         OverridesError: The file has bad rows.
@@ -84,6 +89,7 @@ class Overrides:
         self.path = path
         self.note = text.note
         self.rows: list[Override] = []
+        self.earlier_files: dict[str, list[str]] = {}
         directory = Directory(students) if students else None
         problems = []
         for number, cells in _rows(path, text.content):
@@ -107,8 +113,12 @@ class Overrides:
             if not row.file or row.sheet not in sheets:
                 continue
             candidates = [f for f in files if f.work is None or f.work.sheet == row.sheet]
+            if row.student == NO_STUDENT and not _matching_paths(row.file, candidates):
+                candidates = [f for f in files if f.work and f.work.sheet not in sheets]
             places = _matching_paths(row.file, candidates)
             name = "/".join(row.file)
+            if not places and any(map(row.names, self.earlier_files.get(row.sheet, ()))):
+                continue
             if len(places) != 1:
                 many = f"{len(places)} files are called {name}: write the whole path"
                 none = f"the hand-ins of sheet {row.sheet} have no file {name}"
@@ -123,8 +133,12 @@ class Overrides:
         self._reject(problems)
         return found
 
-    def check(self, batch: SubmissionBatch, *, has_class_list: bool) -> None:
+    def check(
+        self, batch: SubmissionBatch, *, has_class_list: bool, earlier: Iterable[Student] = ()
+    ) -> None:
         """Check the points against each student's edition, before any notebook runs.
+
+        Without a class list, a row may name only a student of the batch or of `earlier` runs.
 
         Raises:
             OverridesError: A row names no question, has too many points, or repeats another.
@@ -132,6 +146,7 @@ class Overrides:
         problems = []
         seen: dict[tuple[str, str, str], int] = {}
         involved = [
+            *earlier,
             *(t.student for t in batch.tasks),
             *(f.student for f in batch.flags if f.student),
         ]

@@ -90,7 +90,11 @@ class Grade:
         return self.notes if self.language == ENGLISH else self.translated_notes
 
     def held_for(self, *reasons: str) -> Grade:
-        """Return the grade held for review, if there are any reasons."""
+        """Return the grade held for review, if there are any reasons.
+
+        A hold on any version of a sheet lasts, whatever the points, until an override decides. If
+        its reason starts with a label such as "Question 2 (name)", that question's points suffice.
+        """
         remarks, decisions = (*self.remarks, *reasons), (*self.decisions, *reasons)
         return replace(self, remarks=remarks, decisions=decisions, held=self.held or bool(reasons))
 
@@ -116,6 +120,7 @@ class Task:
         notes: Notes for the student's feedback page, in English; the grader translates them.
         name: The name of the file inside the download.
         assigned: Whether the instructor assigned the file to the student.
+        replaced: Whether the platform's names say that a later version came in its place.
     """
 
     work: Submission
@@ -124,9 +129,10 @@ class Task:
     notes: tuple[str, ...] = ()
     name: str = ""
     assigned: bool = False
+    replaced: bool = False
 
 
-Hold = Literal["never", "if missing", "if zero", "always"]
+Hold = Literal["never", "if missing", "if zero", "if not full", "always"]
 """The condition for holding a grade for review. "if missing" means no notebook was graded."""
 
 
@@ -159,7 +165,7 @@ class SubmissionBatch:
         flags: Issues with individual students.
         warnings: Issues with the class as a whole.
         unmatched: The files that the instructor must assign to a student.
-        editions: The most common edition of each graded sheet.
+        editions: The class's edition of each graded sheet.
         error: The reason why nothing should be graded, such as a wrong key, or "".
         encoding_notes: Which encoding was taken, for each sheet where it isn't certain.
     """

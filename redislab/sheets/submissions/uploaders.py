@@ -15,8 +15,8 @@ import os
 import re
 import unicodedata
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
 from enum import IntEnum
 from functools import lru_cache
 from itertools import pairwise
@@ -37,7 +37,9 @@ _FILE_NAME_PATTERNS = {
         r"(?<![^_-])(?P<account>[1-9]\d*)_(?:question_\d+_)?(?P<attachment>\d+)_"
     ),
     # The word "attempt" is translated.
-    "Blackboard": re.compile(r"(?P<account>.+?_.+?)_[^\W\d_]+_\d{4}(?:-\d\d){5}(?=[_.]|$)"),
+    "Blackboard": re.compile(
+        r"(?P<account>.+?_.+?)_[^\W\d_]+_(?P<time>\d{4}(?:-\d\d){5})(?=[_.]|$)"
+    ),
 }
 _ANONYMOUS_NAMES = {"", "participant", "anon", "anonymous"}
 _UMLAUTS = str.maketrans({"ä": "ae", "ö": "oe", "ü": "ue"})
@@ -70,6 +72,27 @@ _ORDINARY_WORDS = frozenset(
 
 
 @dataclass(frozen=True)
+class Attempt:
+    """A file's place among a student's uploads, according to the name that the platform gave it.
+
+    Attributes:
+        series: What the uploads that replace each other have in common.
+        number: Greater for a later upload of the series.
+    """
+
+    series: tuple[str, ...]
+    number: int
+
+
+def is_replaced(attempt: Attempt | None, others: Iterable[Attempt | None]) -> bool:
+    """Return whether the platform's names say that one of the other uploads came in its place."""
+    return attempt is not None and any(
+        each is not None and each.series == attempt.series and each.number > attempt.number
+        for each in others
+    )
+
+
+@dataclass(frozen=True)
 class Uploader:
     """The uploader details encoded in a platform's file name.
 
@@ -78,12 +101,26 @@ class Uploader:
         name: The person's name, or "" if the platform gives none.
         account: The platform's user number, or Blackboard's "assignment_username".
         download: The path of the folder or zip file that the platform created.
+        attempt: Which of the person's uploads this is, if the name says so.
     """
 
     platform: str
     name: str
     account: str
     download: tuple[str, ...]
+    attempt: Attempt | None = field(default=None, compare=False)
+
+
+def _attempt_in(platform: str, found: re.Match[str]) -> Attempt | None:
+    """Read Blackboard's time of the attempt, or Canvas's number of the file. Moodle has neither."""
+    if platform == "Blackboard":
+        return Attempt((platform, found["account"]), int(found["time"].replace("-", "")))
+    if platform == "Canvas":
+        # Canvas also numbers the files of one attempt, so only a file of the same name replaces
+        # another. It turns a second x.ipynb into x-1.ipynb.
+        name = re.sub(r"(?:-\d{1,2})?\.\w+$", "", found.string[found.end() :])
+        return Attempt((platform, found["account"], name), int(found["attachment"]))
+    return None
 
 
 def _has_long_id_numbers(found: re.Match[str]) -> bool:
@@ -108,7 +145,11 @@ def uploader_in(
             platform = min(matches, key=lambda each: matches[each].end())
             name = matches[platform].groupdict().get("name") or ""
             name = "" if name.casefold() in _ANONYMOUS_NAMES else name
-            return Uploader(platform, name, matches[platform]["account"], tuple(parts[:at]))
+            account, attempt = (
+                matches[platform]["account"],
+                _attempt_in(platform, matches[platform]),
+            )
+            return Uploader(platform, name, account, tuple(parts[:at]), attempt)
     return None
 
 
@@ -133,6 +174,7 @@ class Sender:
         account: A unique key for the uploader on the platform; "" if no platform named the file.
         label: A description of the uploader, for messages.
         is_disputed: Whether the path names different people, so the sheet can't settle it.
+        attempt: Which of the sender's uploads this is, if the platform says so.
     """
 
     evidence: Evidence = Evidence.NONE
@@ -140,6 +182,7 @@ class Sender:
     account: str = ""
     label: str = ""
     is_disputed: bool = False
+    attempt: Attempt | None = None
 
 
 class Directory:
@@ -258,9 +301,17 @@ class Directory:
             identify = self._by_username if platform == "Blackboard" else self._by_number
             known |= identify(group)
         return [
-            self._sender_from_path(parts) if uploader is None else known[uploader]
+            self._sender_from_path(parts)
+            if uploader is None
+            else replace(known[uploader], attempt=None if around else self._attempt(uploader))
             for parts, uploader in zip(paths, uploaders, strict=True)
         ]
+
+    def _attempt(self, uploader: Uploader) -> Attempt | None:
+        """Return an upload's place, unless a student may have chosen the name that says it."""
+        is_in_own_folder = self._sender_from_path((*uploader.download, "")).students
+        is_other_platform = self._platform not in {"", uploader.platform.casefold()}
+        return None if is_in_own_folder or is_other_platform else uploader.attempt
 
     def _is_canvas(self, found: re.Match[str]) -> bool:
         name, account = found["name"] or "", found["account"]

@@ -131,7 +131,7 @@ def graded(folder, sheet, edit, monkeypatch):
         name = notebooks.question_of(cell)
         notebook["cells"] += edit(name, cell) if name else [cell]
     (folder / "4711.ipynb").write_text(json.dumps(notebook), encoding="utf-8")
-    batch = match_submissions(folder, COURSE_KEY, [Student("4711")])
+    batch = match_submissions(folder, COURSE_KEY, [Student("4711")], edition=sheet.edition)
     (grade,) = finalize_grades(batch, [grade_task(batch.tasks[0], Limits())])
     return grade, "\n".join(summary([grade], batch, "overrides.csv"))
 

@@ -3,11 +3,18 @@
 import pytest
 
 from redislab.sheets.grader.grades import safe_filename
+from redislab.sheets.handout.outputs import LEDGER_FILE
 from redislab.sheets.parsing.forms import Number
 from redislab.sheets.parsing.readings import other_readings
 from redislab.sheets.roster.classlist import Student
 from tests.sheets.grader.test_no_silent_zero import graded, typed
-from tests.sheets.sample_submissions import gradebook, match_and_grade, notebook_json, write_files
+from tests.sheets.sample_submissions import (
+    gradebook,
+    match_and_grade,
+    moodle_path,
+    notebook_json,
+    write_files,
+)
 from tests.sheets.students import cached_sheet
 
 NAMES = {"4711": "Anna Müller", "4712": "John Smith", "s123": "Mary O'Brien", "jdoe": "Jane Doe"}
@@ -38,7 +45,10 @@ def test_a_classmates_partial_name_holds_both(tmp_path, path, suspects, has_orig
     files = {f"{path}.ipynb": notebook_json("4711", "worth 2")}
     if has_original:
         files["sheet-5-4711.ipynb"] = notebook_json("4711")
-    assert held(points_for(tmp_path, files)) == {"4711", *suspects}
+    grades = match_and_grade(write_files(tmp_path, files), CLASS)[1]
+    assert grades["4711"].held
+    reasons = {student: " ".join(each.decisions) for student, each in grades.items()}
+    assert {each for each in NAMES if "may refer to them" in reasons[each]} == suspects
 
 
 @pytest.mark.parametrize(
@@ -55,11 +65,21 @@ def test_a_partial_name_that_is_explained_holds_nobody(tmp_path, paths):
 
 
 @pytest.mark.parametrize(
-    ("name", "suspects"), [("Doe_sheet5.pdf", {"jdoe"}), ("scan.pdf", NAMES.keys() - {"4711"})]
+    "name",
+    [
+        *("Doe_sheet5.pdf", "scan.pdf", "photo.jpg", "answers", "a.txt", "a.html", ".a.ipynb"),
+        moodle_path("Eve Ng", 9, "a.png"),
+    ],
 )
-def test_an_unmatched_document_stops_the_automatic_zero(tmp_path, name, suspects):
-    files = {"4711.ipynb": notebook_json("4711"), name: b"%PDF-1.4"}
-    assert held(points_for(tmp_path, files)) == suspects
+def test_any_unassigned_file_stops_the_automatic_zero(tmp_path, name):
+    files = {"4711.ipynb": notebook_json("4711"), name: b"?"}
+    assert held(points_for(tmp_path, files)) == NAMES.keys() - {"4711"}
+
+
+def test_litter_and_a_students_extra_files_stop_no_zero(tmp_path):
+    names = (".DS_Store", "__MACOSX/a", "._4711.ipynb", "Thumbs.db", ".ipynb_checkpoints/a.ipynb")
+    files = dict.fromkeys((*names, ".gitignore", LEDGER_FILE, "4711/plot.png"), b"?")
+    assert not held(points_for(tmp_path, files | {"4711.ipynb": notebook_json("4711")}))
 
 
 @pytest.mark.parametrize(

@@ -2,11 +2,9 @@
 
 import itertools
 import unicodedata
-from dataclasses import replace
 
 import pytest
 
-from redislab.sheets.catalog import SHEETS
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.submissions.matching import VERSIONS_MAX, match_submissions
 from redislab.sheets.submissions.uploaders import Directory, Evidence
@@ -69,7 +67,7 @@ def test_uploader_outside_the_class_changes_no_grade(tmp_path, ada, jo, stranger
         stranger + "sheet-5-4712.ipynb": notebook_json("4712", "worth 2"),
     }
     batch, grades = match_and_grade(write_files(tmp_path, files), ROSTER)
-    assert gradebook(grades) == {"4711": 1, "4712": None, "4713": 0}
+    assert gradebook(grades) == {"4711": 1, "4712": None, "4713": None}
     assert len(batch.unmatched) == 2
     assert all("not in the class list" in reason for reason in batch.strays.values())
 
@@ -167,11 +165,45 @@ def test_a_copy_is_graded_with_the_numbers_of_its_sender(tmp_path, name):
 
 
 @pytest.mark.parametrize("worths", [(1, 2), (2, 1)])
-def test_the_best_version_counts_and_all_are_shown(tmp_path, worths):
+def test_versions_that_differ_are_held_and_all_are_shown(tmp_path, worths):
     files = {f"v{at}.ipynb": notebook_json("4711", f"worth {n}") for at, n in enumerate(worths)}
     grade = match_and_grade(write_files(tmp_path, files), [STUDENT_ADA])[1]["4711"]
+    assert (grade.held, grade.open_questions) == (True, ("remapped",))
     assert (grade.points, grade.file) == (2, f"v{worths.index(2)}.ipynb")
     assert all(f"v{at}.ipynb ({n} of" in grade.notes[0] for at, n in enumerate(worths))
+
+
+CANVAS = "okaforada_31001_999999_x.ipynb", "okaforada_LATE_31001_1000000_x-1.ipynb"
+BLACKBOARD = tuple(f"S5_aokafor_attempt_2026-03-0{day}-09-30-00_{9 - day}.ipynb" for day in (1, 2))
+
+
+@pytest.mark.parametrize(
+    ("names", "expected"),
+    [
+        (CANVAS, 1),
+        (BLACKBOARD, 1),
+        (("okaforada_31001_9900101_x.ipynb", "okaforada_31001_9900102_blank.ipynb"), None),
+        ([f"S5_aokafor_{BLACKBOARD_ATTEMPT}_{each}.ipynb" for each in "ab"], None),
+        (("4711/v1.ipynb", "4711/v2 final.ipynb"), None),
+        *(
+            ([folder + each for each in names], None)
+            for folder in ("4711/", moodle_path("Ada Okafor", 1, ""))
+            for names in (CANVAS, BLACKBOARD)
+        ),
+    ],
+)
+def test_only_the_platform_says_which_version_is_the_last(tmp_path, names, expected):
+    files = {name: notebook_json("4711", f"worth {2 - at}") for at, name in enumerate(names)}
+    assert gradebook(match_and_grade(write_files(tmp_path, files), ROSTER)[1])["4711"] == expected
+    write_files(tmp_path, dict.fromkeys(names, notebook_json("4711", "worth 2")))
+    assert gradebook(match_and_grade(tmp_path, ROSTER)[1])["4711"] == 2
+
+
+@pytest.mark.parametrize(("damaged", "expected"), [(0, 1), (1, None)])
+def test_a_damaged_version_holds_the_grade_unless_it_was_replaced(tmp_path, damaged, expected):
+    files = dict.fromkeys(BLACKBOARD, notebook_json("4711", "worth 1"))
+    files[BLACKBOARD[damaged]] = b"{"
+    assert gradebook(match_and_grade(write_files(tmp_path, files), ROSTER)[1])["4711"] == expected
 
 
 def test_too_many_versions_are_held(tmp_path):
@@ -189,13 +221,15 @@ def test_a_damaged_file_of_unknown_origin_holds_everyone_without_a_sheet(tmp_pat
 
 
 @pytest.mark.parametrize(("worth", "entered"), [(0, None), (1, 1)])
-@pytest.mark.parametrize("other_file", [b"{", notebook_json("4712")], ids=["lost", "conflict"])
+@pytest.mark.parametrize(
+    "other_file", [("b.rar", b""), ("b.ipynb", notebook_json("4712"))], ids=["lost", "conflict"]
+)
 def test_a_zero_is_held_if_another_file_is_lost_or_in_conflict(
     tmp_path, other_file, worth, entered
 ):
     files = {
         moodle_path("Ada Okafor", 1, "a.ipynb"): notebook_json("4711", f"worth {worth}"),
-        moodle_path("Ada Okafor", 1, "b.ipynb"): other_file,
+        moodle_path("Ada Okafor", 1, other_file[0]): other_file[1],
     }
     assert gradebook(match_and_grade(write_files(tmp_path, files), ROSTER)[1])["4711"] == entered
 
@@ -250,15 +284,27 @@ def test_an_unknown_edition_is_graded_only_if_the_instructor_names_one(tmp_path)
     assert "names edition 9" in batch.flags[0].text
 
 
-def test_mixed_editions_are_reported_unless_the_instructor_names_one(tmp_path, monkeypatch):
-    monkeypatch.setitem(SHEETS, "5", replace(SHEETS["5"], editions=SHEETS["5"].editions[:1] * 2))
-    editions = {"4711": 2, "4712": 1, "4713": 2}
-    write_files(
-        tmp_path, {f"{each}.ipynb": notebook_json(each, edition=n) for each, n in editions.items()}
-    )
-    batch = match_submissions(tmp_path, COURSE_KEY, ROSTER)
-    assert [task.work.edition for task in batch.tasks] == [2, 1, 2]
-    assert "1 of edition 1, 2 of edition 2" in batch.warnings[0]
-    assert [flag.student for flag in batch.flags] == [STUDENT_JO]
-    batch = match_submissions(tmp_path, COURSE_KEY, ROSTER, edition=2)
-    assert ({task.work.edition for task in batch.tasks}, batch.warnings) == ({2}, [])
+@pytest.mark.parametrize(
+    ("editions", "options", "expected"),
+    [
+        ([[2], [1], [2]], {}, {"4712"}),
+        ([[1], [1], [2]], {}, {"4713"}),
+        ([[2], [1, 1, 1]], {}, {"4712"}),
+        ([[2], [1], [2]], {"edition": 2}, {"4712"}),
+        ([[1], [1], [2]], {"class_edition": {"5": 2}.get}, {"4711", "4712"}),
+        ([[2]], {}, set()),
+        ([[1]], {}, {"4711"}),
+        ([[1]], {"edition": 1}, set()),
+        ([[1]], {"class_edition": {"5": 1}.get}, set()),
+        ([[2]], {"class_edition": {"5": 1}.get}, {"4711"}),
+    ],
+)
+def test_an_edition_other_than_the_class_edition_is_held(tmp_path, editions, options, expected):
+    files = {
+        f"{student.id}/v{at}.ipynb": notebook_json(student.id, "worth 15", edition=edition)
+        for student, own in zip(ROSTER, editions, strict=False)
+        for at, edition in enumerate(own)
+    }
+    grades = match_and_grade(write_files(tmp_path, files), ROSTER, **options)[1]
+    assert {student for student, each in grades.items() if each.held} == expected
+    assert all("names edition" in grades[each].decisions[0] for each in expected)

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from redislab.sheets import Sheet
 from redislab.sheets.grader.grading import NEEDS_REVIEW
 from redislab.sheets.grader.results import finalize_grades
 from redislab.sheets.roster.classlist import Student
@@ -116,3 +117,52 @@ def test_review_flag_holds_the_grade_until_it_is_overridden(tmp_path, rows, held
     possible = finalize_grades(replace(batch, tasks=[]), [], ROSTER)[0].possible
     graded = Grade(ROSTER[0], "5", possible, marks, str(batch.tasks[0].work.path), (note,))
     assert finalize_grades(batch, [graded], ROSTER, overrides_of(tmp_path, *rows))[0].held is held
+
+
+@pytest.mark.parametrize(
+    ("rows", "expected"),
+    [
+        ([], None),
+        (["41,5,2,0,,Another question"], None),
+        (["41,5,1,1,,The question in dispute"], 1),
+        (["41,5,,1.5,,The total"], 1.5),
+        (["nobody,5,,,a.ipynb,A draft"], 1),
+    ],
+)
+def test_an_override_settles_versions_that_differ(tmp_path, rows, expected):
+    files = {f"0041/{x}.ipynb": notebook_json("41", f"worth {n}") for x, n in (("a", 2), ("b", 1))}
+    overrides = overrides_of(tmp_path, *rows)
+    grades = match_and_grade(write_files(tmp_path / "in", files), ROSTER, overrides=overrides)[1]
+    assert gradebook(grades)["0041"] == expected
+
+
+@pytest.mark.parametrize("held_version", [0, 1])
+@pytest.mark.parametrize(
+    ("label", "rows", "held"),
+    [
+        ("", [], True),
+        ("", ["41,5,1,2,,Checked"], True),
+        ("", ["41,5,,4,,Checked"], False),
+        ("Question 1 (remapped): ", ["41,5,2,2,,Checked"], True),
+        ("Question 1 (remapped): ", ["41,5,1,2,,Checked"], False),
+    ],
+)
+def test_a_hold_on_any_version_outlasts_full_points(tmp_path, held_version, label, rows, held):
+    files = {f"ada_31001_990010{n}_x.ipynb": notebook_json("41") for n in (1, 2)}
+    batch = match_submissions(write_files(tmp_path / "in", files), COURSE_KEY, ROSTER)
+    assert [each.replaced for each in batch.tasks] == [True, False]
+    marks = tuple(Mark(q.name, q.points, q.points) for q in Sheet("5").questions.values())
+    possible = sum(each.possible for each in marks)
+    graded = [Grade(ROSTER[0], "5", possible, marks, str(each.work.path)) for each in batch.tasks]
+    graded[held_version] = graded[held_version].held_for(f"{label}it asks for solutions")
+    grade = finalize_grades(batch, graded, ROSTER, overrides_of(tmp_path, *rows))[0]
+    assert (grade.held, len(grade.decisions), len(grade.remarks)) == (held, held, held)
+
+
+def test_an_unassigned_file_of_another_sheet_holds_zeros_until_it_is_left_out(tmp_path):
+    files = {"0041.ipynb": notebook_json("41"), "x.ipynb": notebook_json("99", sheet="1")}
+    folder = write_files(tmp_path / "in", files)
+    for rows, expected in ([], None), (["nobody,5,,,x.ipynb,Left the class"], 0):
+        overrides = overrides_of(tmp_path, *rows)
+        grades = match_and_grade(folder, ROSTER, sheet="5", overrides=overrides)[1]
+        assert gradebook(grades)["42"] == expected
