@@ -41,6 +41,7 @@ dependencies:
       - nbformat==5.11.1
       - openpyxl==3.1.5
       - papermill==2.7.0
+      - pathspec==1.1.1
       - plotly==7.1.0
       - pytest==9.2.0
       - PyYAML==6.0.3

@@ -1,14 +1,14 @@
 """Decide which of the project's files may reach the website.
 
 These are allow-lists, because an instructor's clone also holds a course key, grades and students'
-work, under any name and in any folder.
+work, under any name and in any folder. Even an allowed file stays out if it is private.
 """
 
 import json
 import os.path
 import posixpath
 import re
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from fnmatch import fnmatchcase
 from functools import cache
 from pathlib import Path
@@ -17,6 +17,7 @@ from urllib.parse import unquote
 from markdown_it import MarkdownIt
 
 from book.tools.lessons import PAGE_SUFFIXES, pages
+from book.tools.private_files import private_files
 
 WEB_FILES = (
     *("*.js", "*.css", "*.woff", "*.woff2"),
@@ -47,6 +48,7 @@ LESSON_FILES = {
 
 _STRINGS = re.compile(r'"([^"\n]+)(?=")'), re.compile(r"'([^'\n]+)(?=')")
 _IMPORT = re.compile(r"(?m)^\s*(?:from|import) ([\w.]+)")
+_FENCED = re.compile(r"(?ms)^[ >]*```+(?:python|py|ipython3?)\n(.*?)^[ >]*```")
 # Parsing is slow, and most cells link only to pages, if at all.
 _MAY_LINK = re.compile(r"\]\((?!https?:|[^)]*\.(?:md|ipynb)[#)])|\]: |(?:src|href)=")
 # An attribute of an HTML tag, and the argument of a directive that shows a file.
@@ -57,37 +59,65 @@ _GENERATED_FOLDERS = {"__pycache__", "node_modules"}
 
 
 def matching_files(folder: Path, patterns: Iterable[str]) -> list[Path]:
-    """Return the files under a folder whose relative path matches a pattern. `*` matches `/`."""
+    """Return a folder's public files whose relative path matches a pattern. `*` matches `/`."""
+    return _public(folder, _matching(folder, patterns))
+
+
+def _matching(folder: Path, patterns: Iterable[str]) -> list[Path]:
     return [path for path in _files(folder) if _matches(path.relative_to(folder), patterns)]
 
 
 def lesson_files(root: Path) -> list[Path]:
-    """Return the files that the pages of `_toc.yml` use."""
-    return sorted({file for page in pages(root) for file in page_files(root, page)})
+    """Return the public files that the pages of `_toc.yml` use."""
+    return _public(root, {file for page in pages(root) for file in _used_files(root, page)})
 
 
 def page_files(root: Path, page: str) -> list[Path]:
-    """Return the files that a page uses.
+    """Return the public files that a page uses."""
+    return _public(root, _used_files(root, page))
+
+
+def withheld_files(root: Path) -> list[str]:
+    """Return each private file that a page names, with that page."""
+    uses = [(file, page) for page in pages(root) for file in sorted(_named_files(root, page))]
+    private = private_files(root, {file for file, _ in uses})
+    return [f"{x.relative_to(root).as_posix()} (in {page})" for x, page in uses if x in private]
+
+
+def _public(top: Path, files: Collection[Path]) -> list[Path]:
+    return sorted(set(files) - private_files(top, files))
+
+
+def _used_files(root: Path, page: str) -> set[Path]:
+    """Return the files that a page uses, private or not.
 
     Those are a lesson's `LESSON_FILES`, and the files that a page names by their whole relative
-    path: in a link or an image, or in a lesson also in a string or an import. They have to be in
-    the page's top folder or in `notebooks`. Pages and notebooks don't count as files.
+    path: in a link or an image, or in a lesson's code in a string or an import. They have to be
+    in the page's top folder or in `notebooks`. Pages and notebooks don't count as files.
     """
-    found: set[Path] = set()
-    if patterns := LESSON_FILES.get(page.removeprefix("notebooks/")):
-        found.update(matching_files(root / "notebooks", patterns))
+    patterns = LESSON_FILES.get(page.removeprefix("notebooks/"))
+    listed = _matching(root / "notebooks", patterns) if patterns else []
+    top = f"{page.partition('/')[0]}/" if "/" in page else ""
+    named = {
+        file
+        for file in _named_files(root, page)
+        if file.relative_to(root).as_posix().startswith((top, "notebooks/"))
+    }
+    return {*listed, *named}
+
+
+def _named_files(root: Path, page: str) -> set[Path]:
+    """Return the files of the project that a page links to, or that its code names."""
     folder = posixpath.dirname(page)
-    top = folder and f"{folder.partition('/')[0]}/"
-    for name in _names_in_page(root, page):
-        path = posixpath.normpath(posixpath.join(folder, name)).lstrip("/")
-        if (
-            path.startswith((top, "notebooks/"))
-            and not path.endswith(PAGE_SUFFIXES)
-            and not any(map(_is_hidden, path.split("/")))
-            and os.path.isfile(root / path)  # noqa: PTH113 any string can be here
-        ):
-            found.add(root / path)
-    return sorted(found)
+    names = _names_in_page(root, page)
+    paths = (posixpath.normpath(posixpath.join(folder, name)).lstrip("/") for name in names)
+    return {
+        root / path
+        for path in paths
+        if not path.endswith(PAGE_SUFFIXES)
+        and not any(map(_is_hidden, path.split("/")))
+        and os.path.isfile(root / path)  # noqa: PTH113 any string can be here
+    }
 
 
 def _names_in_page(root: Path, page: str) -> frozenset[str]:
@@ -103,8 +133,10 @@ def _names_in_notebook(text: str) -> frozenset[str]:
     names: set[str] = set()
     for cell in json.loads(text)["cells"]:
         source = "".join(cell["source"])
-        names.update(name for pattern in _STRINGS for name in pattern.findall(source))
-        for module in _IMPORT.findall(source):
+        # A name in a sentence is only a mention.
+        code = source if cell["cell_type"] == "code" else "\n".join(_FENCED.findall(source))
+        names.update(name for pattern in _STRINGS for name in pattern.findall(code))
+        for module in _IMPORT.findall(code):
             path = module.replace(".", "/")
             names.update((f"{path}.py", f"{path}/__init__.py"))
         names.update(_link_targets(source))

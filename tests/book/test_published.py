@@ -1,6 +1,7 @@
 """An instructor's private files never reach the website or a catalog, wherever they are."""
 
 import shutil
+import subprocess
 
 import nbformat
 import pytest
@@ -9,10 +10,17 @@ from nbformat.v4 import new_markdown_cell
 import redislab
 from book.tools.editions import Edition, translated_files
 from book.tools.lessons import pages
-from book.tools.published import LESSON_FILES, lesson_files, matching_files
+from book.tools.published import (
+    LESSON_FILES,
+    lesson_files,
+    matching_files,
+    page_files,
+    withheld_files,
+)
 from book.tools.runtime import bundle
 from book.tools.translation.sources import catalog_sources
 from book.tools.website.site import Site
+from redislab.sheets.handout.privacy import writing_private
 from tests.book.minimal_book import notebook, write_book
 from tests.conventions.source_files import ROOT
 from tests.sheets.sample_submissions import write_files
@@ -53,6 +61,33 @@ def test_a_lessons_files_are_published_and_private_ones_are_not(root, collect):
     files = collect(root)
     assert [name for name, content in files.items() if content == SECRET] == []
     assert {f"notebooks/01-a/{name}" for name in NAMED_FILES} <= files.keys()
+
+
+@pytest.mark.parametrize("in_git", [True, False])
+def test_keys_and_ignored_files_are_withheld_and_reported_if_a_lesson_uses_them(tmp_path, in_git):
+    if in_git:
+        subprocess.run(["git", "init", "-q", tmp_path], check=True)
+    chapter = tmp_path / "notebooks/01-a"
+    files = dict.fromkeys(("course.key", "course.key.bak", "grades.csv", "out/a.csv"), SECRET)
+    files |= {"renamed": b"0123456789abcdef" * 2 + b"\n"}
+    write_files(chapter, files | {"rows.csv": b"", "mentioned.csv": SECRET, "old.key": SECRET})
+    write_files(tmp_path, {".gitignore": b"grades*.csv\nout/\n/_build/\n"})
+    (chapter / "link.csv").symlink_to("grades.csv")
+    used = sorted([*files, "marks.csv", "link.csv"])
+    lesson = notebook(*(f'open("{name}")' for name in (*used, "rows.csv")))
+    lesson.cells.append(new_markdown_cell('Keep "old.key" and "mentioned.csv" to yourself.'))
+    page = "notebooks/01-a/lesson"
+    write_book(tmp_path, {page: lesson})
+    with writing_private([chapter / "marks.csv", chapter / "marks.png"]):
+        write_files(chapter, {"marks.csv": SECRET, "marks.png": SECRET})
+    assert lesson_files(tmp_path) == page_files(tmp_path, page) == [chapter / "rows.csv"]
+    assert matching_files(chapter, ["*.png"]) == []
+    assert withheld_files(tmp_path) == [f"notebooks/01-a/{name} (in {page})" for name in used]
+    # A translated edition's sources are in a folder that Git ignores as a whole.
+    edition = tmp_path / "_build/zh"
+    write_files(edition, {"notebooks/01-a/rows.csv": b""})
+    shutil.copy(chapter / "lesson.ipynb", edition / "notebooks/01-a")
+    assert page_files(edition, page) == [edition / "notebooks/01-a/rows.csv"]
 
 
 def test_only_the_books_notebooks_get_a_catalog(root):

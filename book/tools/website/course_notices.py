@@ -10,6 +10,7 @@ from textwrap import fill
 from book.tools.editions import WRITTEN_RECORD, Edition
 from book.tools.generated.credits import CREDITS_PAGE
 from book.tools.lessons import lessons, pages
+from book.tools.published import withheld_files
 from book.tools.website.dropped import DROPPED_ATTRIBUTE, is_dropped
 from book.tools.website.redirects import moves
 from book.tools.website.site import Site
@@ -23,6 +24,8 @@ def course_notices(site: Site) -> Iterator[str]:
     root = site.edition.root
     outside = [each.name for each in lessons(root) if not each.name.startswith("notebooks/")]
     found = {
+        "Pages link to or use these files, but the website leaves them out, because they are keys"
+        " or Git ignores them:": withheld_files(root),
         "Links to these pages are plain text, because _toc.yml doesn't list them:": (
             _dropped_targets(site)
         ),
