@@ -37,13 +37,15 @@ def page(chromium, address, labs, tmp_path_factory):
 
 def make_sheet(folder, name, *options):
     """Make a student's notebook as an instructor does."""
+    key = folder.with_name("course.key")
+    key.write_text(COURSE_KEY, encoding="utf-8")
     arguments = [
         "make",
         name,
         "--student",
         STUDENT_ID,
         "--key",
-        COURSE_KEY,
+        str(key),
         "--out",
         str(folder),
         *options,

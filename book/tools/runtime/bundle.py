@@ -22,6 +22,7 @@ from redislab.i18n import ENGLISH, tr_noop, use_language
 from redislab.i18n.messages import read_catalog
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.handout import notebooks
+from redislab.sheets.handout.source_check import strip_solutions
 
 OPTIONAL_PACKAGES = {
     "charts": ("plotly", tr_noop("the chart library")),
@@ -126,7 +127,7 @@ def sheet_templates(language: str = ENGLISH) -> bytes:
     for entry in SHEETS.values():
         source = notebooks.source(entry, language=language)
         for cell in source["cells"]:
-            text = notebooks.strip_solutions(notebooks.text_of(cell))
+            text = strip_solutions(notebooks.text_of(cell))
             # Python in a page has no `_config.yml` to look the address up in.
             cell["source"] = notebooks.fill_in_repository(text, language)
         with use_language(language):

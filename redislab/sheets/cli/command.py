@@ -121,7 +121,7 @@ def _add_make_arguments(parser: argparse.ArgumentParser) -> None:
     recipients.add_argument("--student", metavar="ID", help="a single student")
     _add_column_arguments(parser)
     _add_encoding_argument(parser)
-    _add_key_argument(parser)
+    add("--key", metavar="FILE", help="the file with your course key (default: course.key)")
     add("--edition", type=int, metavar="N", help="the sheet's edition (default: the newest)")
     _add_language_argument(parser)
     add(

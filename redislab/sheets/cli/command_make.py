@@ -3,9 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import json
-import re
-from collections.abc import Callable
 from pathlib import Path
 
 from redislab.i18n import ENGLISH, tr, use_language
@@ -14,14 +11,15 @@ from redislab.sheets.catalog import SHEETS, CatalogEntry, find_sheet
 from redislab.sheets.cli.console import Progress, plural, print_line
 from redislab.sheets.grader.grades import safe_filename
 from redislab.sheets.handout import notebooks, printing
-from redislab.sheets.handout.course_key import load_key
-from redislab.sheets.handout.privacy import keep_private, make_private_folder, writing_private
+from redislab.sheets.handout.course_key import KEY_FILE, key_file, key_fingerprint, load_key
+from redislab.sheets.handout.outputs import LEDGER_FILE, Outputs, record_edition
+from redislab.sheets.handout.privacy import keep_private, make_private_folder, require_ignored
+from redislab.sheets.handout.unedited import is_unedited
 from redislab.sheets.roster.classlist import Roster, Student, read_roster
 from redislab.sheets.seeds import SAMPLE, normalize_id, seed_of
 from redislab.sheets.sheet import Sheet
 
 _PAGE_SUFFIXES = (".html", ".pdf")
-_INSTALL_STEPS = re.compile(r"\n\*\*.* pip install .*?(?=\n\*\*)", re.DOTALL)
 
 
 def list_sheets(_: argparse.Namespace) -> int:
@@ -52,73 +50,120 @@ def roster_of(options: argparse.Namespace) -> Roster | None:
 
 
 def make(options: argparse.Namespace) -> int:
-    """Write a notebook for each student. Return 1 if an edited notebook was not overwritten."""
+    """Write a notebook for each student. All checks come before the first file, even the key."""
     chosen = find_sheet(options.sheet)
-    chosen.questions(options.edition)
-    _check_language(chosen, options)
+    _check_sheet(chosen, options)
     roster = roster_of(options)
     students = [Student(_student_id(options))] if roster is None else roster.students
-    key = _load_course_key(options, may_create=True)
+    stems = {f"sheet-{chosen.name}-{safe_filename(each.id)}": each for each in students}
+    suffixes = [".ipynb"]
+    if options.print:
+        suffixes += _PAGE_SUFFIXES if printing.find_browser() else [".html"]
+    paths = [options.out / f"{stem}{suffix}" for stem in stems for suffix in suffixes]
+    key = _key_for_make(options, paths)
+    edition = options.edition or chosen.edition
+
+    def is_blank(path: Path) -> bool:
+        student = stems.get(path.stem)
+        return student is not None and is_unedited(
+            path, _student_sheet(chosen, key, student.id, options), name=student.name
+        )
+
+    about = f"sheet {chosen.name}, edition {edition}, key {key_fingerprint(key)}"
+    outputs = Outputs("make", about, force=options.force, recognize=is_blank)
+    outputs.check(paths)
     make_private_folder(options.out)
     progress = Progress("made", len(students))
-    written, not_replaced = [], []
-    paths = [options.out / f"sheet-{chosen.name}-{safe_filename(x.id)}.ipynb" for x in students]
-    suffixes = (".ipynb", *_PAGE_SUFFIXES) if options.print else (".ipynb",)
-    with writing_private(path.with_suffix(suffix) for path in paths for suffix in suffixes):
-        for student, path in zip(students, paths, strict=True):
-            sheet = _student_sheet(chosen, key, student.id, options)
-            notebook = notebooks.with_owner(notebooks.for_student(chosen, sheet), student.name)
-            if options.force or _can_replace(path, notebook, notebooks.for_student):
-                path.write_text(notebooks.dumps(notebook), encoding="utf-8")
-                written.append(path)
-            else:
-                not_replaced.append(path)
-            if options.print:
-                _write_page(
-                    path,
-                    printing.page(chosen, sheet, notebook),
-                    printing.find_browser() is not None,
-                )
-            progress.step()
-    if written:
-        where = written[0] if len(students) == 1 else options.out
-        about = f"sheet {chosen.name} ({chosen.title}, edition {sheet.edition})"
-        print_line(f"Made {plural(len(written), 'notebook')} of {about}: {where}")
-    if options.print and printing.find_browser() is None:
+    for stem, student in stems.items():
+        sheet = _student_sheet(chosen, key, student.id, options)
+        notebook = notebooks.with_owner(notebooks.for_student(chosen, sheet), student.name)
+        _write(outputs, [options.out / f"{stem}{each}" for each in suffixes], sheet, notebook)
+        progress.step()
+    where = paths[0] if len(students) == 1 else options.out
+    what = f"sheet {chosen.name} ({chosen.title}, edition {edition})"
+    print_line(f"Made {plural(len(students), 'notebook')} of {what}: {where}")
+    if options.print and ".pdf" not in suffixes:
         print_line("Chromium is not installed, so there are no PDFs. Print the HTML pages instead.")
-    for path in not_replaced:
-        print_line(_not_replaced_message(path))
-    return 1 if not_replaced else 0
+    if roster is not None:
+        try:
+            record_edition(options.key, chosen.name, edition)
+        except OSError as problem:  # the key may be in a read-only folder
+            print_line(
+                f"Could not note the edition beside the key ({problem.strerror}), so grade with"
+                f" --edition {edition}."
+            )
+    return 0
 
 
 def answers(options: argparse.Namespace) -> int:
     """Print a student's answers, or write the instructor's edition of their sheet."""
     chosen = find_sheet(options.sheet)
-    _check_language(chosen, options)
+    _check_sheet(chosen, options)
     student = _student_id(options)
-    key = _load_course_key(options, may_create=normalize_id(student) == SAMPLE)
+    # The sample student's numbers are the same in every course.
+    key = "" if normalize_id(student) == SAMPLE else _load_course_key(options, may_create=False)
     sheet = _student_sheet(chosen, key, student, options)
     if options.out is None:
         _print_answers(sheet)
         return 0
-    notebook = notebooks.for_instructor(chosen, sheet)
-    suffix = options.out.suffix.lower()
+    paths, suffix = [options.out], options.out.suffix.lower()
     if suffix in _PAGE_SUFFIXES:
-        pdf = suffix == ".pdf" or printing.find_browser() is not None
-        with writing_private(map(options.out.with_suffix, _PAGE_SUFFIXES)):
-            _write_page(options.out, printing.page(chosen, sheet, notebook), pdf)
-    elif options.force or _can_replace(options.out, notebook, notebooks.for_instructor):
-        with writing_private([options.out]):
-            options.out.write_text(notebooks.dumps(notebook), encoding="utf-8")
-    else:
-        print_line(_not_replaced_message(options.out))
-        return 1
+        has_pdf = suffix == ".pdf" or printing.find_browser() is not None
+        paths = [options.out.with_suffix(x) for x in (_PAGE_SUFFIXES if has_pdf else [".html"])]
+    if (file := key_file(options.key)) and file.resolve() in map(Path.resolve, paths):
+        raise ValueError(f"{file} is the course key: choose another --out")
+    outputs = Outputs(
+        "answers",
+        f"sheet {chosen.name}, edition {sheet.edition}, key {key_fingerprint(key)},"
+        f" student {normalize_id(student)}",
+        force=options.force,
+        recognize=lambda path: is_unedited(path, sheet, solutions=True),
+    )
+    outputs.check(paths)
+    _write(outputs, paths, sheet, notebooks.for_instructor(chosen, sheet))
     print_line(f"The instructor's edition: {options.out}")
     return 0
 
 
-def _check_language(chosen: CatalogEntry, options: argparse.Namespace) -> None:
-    """Raise ValueError unless the sheet exists in the requested language."""
+def _key_for_make(options: argparse.Namespace, paths: list[Path]) -> str:
+    """Return the key from its file, or create one if this is a new course that `make` can write."""
+    if file := key_file(options.key):
+        require_ignored([file, file.resolve().with_name(LEDGER_FILE)])
+    elif options.key is not None:
+        raise ValueError(
+            f"course key file not found: {options.key}. Leave out --key to use or create"
+            f" {KEY_FILE}. If you made earlier sheets with this text as the key, save it in a file,"
+            " and name that file."
+        )
+    elif not options.force and any(options.out.glob("sheet-*-*.ipynb")):
+        raise ValueError(
+            f"there is no {KEY_FILE} here, but the folder {options.out.resolve()} has sheets"
+            " already. Name their key's file with --key. To start over with a new key and other"
+            " numbers, choose another --out, or add --force."
+        )
+    else:
+        # No file can have been made with a key that doesn't exist yet.
+        Outputs("make", "no key", force=options.force).check(paths)
+        require_ignored([Path(LEDGER_FILE)])
+    return _load_course_key(options, may_create=True)
+
+
+def _write(outputs: Outputs, paths: list[Path], sheet: Sheet, notebook: notebooks.Notebook) -> None:
+    """Write a sheet in the formats that the suffixes name. A PDF comes after its HTML page."""
+    for path in paths:
+        if path.suffix == ".pdf":
+            data = printing.to_pdf(path.with_suffix(".html"))
+        elif path.suffix == ".html":
+            data = printing.page(sheet.entry, sheet, notebook).encode()
+        else:
+            data = notebooks.dumps(notebook).encode()
+        outputs.write(path, data)
+
+
+def _check_sheet(chosen: CatalogEntry, options: argparse.Namespace) -> None:
+    """Raise ValueError unless the sheet can be handed out in this edition and language."""
+    chosen.questions(options.edition)
+    notebooks.source(chosen, options.edition)
     if language_code(options.language) != ENGLISH and options.edition not in {None, chosen.edition}:
         raise ValueError(
             f"only edition {chosen.edition} of sheet {chosen.name} is translated: leave out"
@@ -160,48 +205,3 @@ def _print_answers(sheet: Sheet) -> None:
             print_line(f"   {line}")
         print_line(f"   {solved.why}")
         print_line()
-
-
-def _write_page(path: Path, page: str, pdf: bool) -> None:
-    path.with_suffix(".html").write_text(page, encoding="utf-8")
-    if pdf:
-        printing.to_pdf(path.with_suffix(".html"), path.with_suffix(".pdf"))
-
-
-def _can_replace(
-    path: Path, new: notebooks.Notebook, render: Callable[[CatalogEntry, Sheet], notebooks.Notebook]
-) -> bool:
-    """Return whether the file is missing, or has only the text that it was made with."""
-    if not path.exists() or not path.stat().st_size:
-        return True
-    try:
-        old = json.loads(path.read_bytes())
-        if _cell_texts(old) == _cell_texts(new):
-            return True
-        about = old["metadata"]["redislab"]
-        # A student's blank sheet may be from before its translation was revised.
-        if render is notebooks.for_student and about.get("fingerprints") == notebooks.fingerprints(
-            old
-        ):
-            return True
-        identity = {key: about[key] for key in ("student", "seed", "edition")}
-        sheet = Sheet(about["sheet"], **identity, language=about.get("language", ENGLISH))
-        blank = render(sheet.entry, sheet)
-        if "name" in about:
-            blank = notebooks.with_owner(blank, about["name"])
-        return _cell_texts(old) == _cell_texts(blank)
-    except (ValueError, LookupError, TypeError, AttributeError):
-        return False
-
-
-def _cell_texts(notebook: notebooks.Notebook) -> list[str]:
-    """Return the cells' texts without the ways to open a sheet, which differ between releases."""
-    texts = (notebooks.text_of(cell).strip() for cell in notebook["cells"])
-    return [_INSTALL_STEPS.sub("", text) for text in texts if text]
-
-
-def _not_replaced_message(path: Path) -> str:
-    return (
-        f"Did not overwrite {path}, because it has answers or other changes. Choose another --out,"
-        " or add --force."
-    )

@@ -1,5 +1,7 @@
 """Make the sheets that students get. Start with `notebooks.py`, which generates them.
 
-`printing.py` prints them, `course_key.py` has the secret behind their numbers, `privacy.py` keeps
-secrets out of Git, and `repository.py` finds the address that students clone.
+`source_check.py` keeps model answers out of them, `printing.py` prints them, `course_key.py` has
+the secret behind their numbers, and `repository.py` finds the address that students clone.
+`outputs.py` writes every file of the commands, with `unedited.py` to recognize a blank sheet, and
+`privacy.py` to keep secrets from other users and out of Git.
 """

@@ -1,7 +1,8 @@
 """Load or create the course key, the secret that determines each student's exercise sheet.
 
-The key is in the file `course.key` next to the sheets, or on the command line. Anyone who has it
-can generate every student's sheet, and sheets that were handed out cannot be graded without it.
+The key is in a file, by default `course.key`. Anyone who has it can generate every student's sheet,
+and sheets that were handed out cannot be graded without it. Some were made with a key that was
+typed on the command line, so `grade` and `answers` take that too.
 """
 
 from __future__ import annotations
@@ -13,7 +14,12 @@ import secrets
 from pathlib import Path
 
 from redislab import paths
-from redislab.sheets.handout.privacy import keep_private, writing_private
+from redislab.sheets.handout.privacy import (
+    keep_private,
+    require_ignored,
+    restrict_to_owner,
+    write_private,
+)
 
 KEY_FILE = "course.key"
 
@@ -57,10 +63,9 @@ def load_key(key_or_path: str | None, *, may_create: bool) -> tuple[str, str]:
             raise KeyMissingError(f"course key file not found: {key_or_path}")
         if not key_or_path.strip():
             raise KeyMissingError("the key is empty")
-        if path.suffix:
-            return key_or_path.strip(), "--key names no file, so that text itself is the key."
-        return key_or_path.strip(), ""
+        return key_or_path.strip(), "--key names no file, so that text itself is the key."
     if path.is_file():
+        restrict_to_owner(path)
         keep_private([path])
         key = path.read_text(encoding="utf-8-sig").strip()
         if not key:
@@ -72,9 +77,6 @@ def load_key(key_or_path: str | None, *, may_create: bool) -> tuple[str, str]:
             " file with --key"
         )
     key = secrets.token_hex(16)
-    with (
-        writing_private([path]),
-        os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w") as file,
-    ):
-        file.write(key + "\n")
+    require_ignored([path])
+    write_private(path, f"{key}\n".encode())
     return key, f"Created {KEY_FILE}. Keep this file, because you need it to grade the sheets."

@@ -29,6 +29,7 @@ from redislab.i18n.catalog import Catalog
 from redislab.i18n.messages import language_code
 from redislab.sheets.catalog import CatalogEntry
 from redislab.sheets.handout.repository import repository_url
+from redislab.sheets.handout.source_check import HIDDEN_TESTS_BLOCK, check_cells, strip_solutions
 from redislab.sheets.seeds import SAMPLE
 from redislab.sheets.sheet import Sheet
 from redislab.sheets.translation import fingerprint, translate_source
@@ -48,12 +49,6 @@ _VALUE_PLACEHOLDER = re.compile(
     r"(?P<begin><!--=(?P<name>\w+)-->)(?P<before>\n?(?:```\w*\n|`)?)(?P<old>.*?)"
     r"(?P<after>(?:\n```|`)?\n?)(?P<end><!--/-->)",
     re.DOTALL,
-)
-_SOLUTION_BLOCK = re.compile(
-    r"^[ \t]*### BEGIN SOLUTION\n.*?^[ \t]*### END SOLUTION\n?", re.MULTILINE | re.DOTALL
-)
-_HIDDEN_TESTS_BLOCK = re.compile(
-    r"^### BEGIN HIDDEN TESTS\n.*?^### END HIDDEN TESTS\n?", re.MULTILINE | re.DOTALL
 )
 _NBGRADER_MARKERS = re.compile(
     r"^[ \t]*### (?:BEGIN|END) (?:SOLUTION|HIDDEN TESTS)\n?", re.MULTILINE
@@ -79,12 +74,19 @@ def source(entry: CatalogEntry, edition: int | None = None, *, language: str = E
     Earlier editions are in English, whatever the language.
 
     Raises:
-        ValueError: There is no translation into this language.
+        ValueError: There is no translation into this language, or a cell could give a model answer
+            away (`source_check.py`).
     """
     code, is_newest = language_code(language), edition in {None, entry.edition}
     path = (folder() if is_newest else folder() / f"edition-{edition}") / f"{entry.file}.ipynb"
-    text = _read_translated(path, code) if is_newest and code != ENGLISH else _read(path)
-    notebook: Notebook = json.loads(text)
+    notebook: Notebook = json.loads(_read(path))
+    check_cells(notebook["cells"], (each.name for each in entry.questions(edition)), str(path))
+    if is_newest and code != ENGLISH:
+        notebook = json.loads(_read_translated(path, code))
+    # A source that was run and saved in Jupyter has the solutions in its outputs.
+    for cell in notebook["cells"]:
+        if cell["cell_type"] == "code":
+            cell.update(outputs=[], execution_count=None)
     return notebook
 
 
@@ -216,11 +218,6 @@ def _without_solutions(notebook: Notebook) -> Notebook:
     return notebook
 
 
-def strip_solutions(text: str) -> str:
-    """Remove the solutions and hidden tests from the text of a cell."""
-    return _HIDDEN_TESTS_BLOCK.sub("", _SOLUTION_BLOCK.sub("", text))
-
-
 def fill_in_repository(text: str, language: str) -> str:
     """Put the repository's address into a cell's text, or say how to install without one."""
     if _REPOSITORY_PLACEHOLDER not in text:
@@ -240,7 +237,7 @@ def for_instructor(entry: CatalogEntry, sheet: Sheet) -> Notebook:
         if cell["cell_type"] == "code":
             set_text(
                 cell,
-                _NBGRADER_MARKERS.sub("", _HIDDEN_TESTS_BLOCK.sub("", text_of(cell))).rstrip("\n"),
+                _NBGRADER_MARKERS.sub("", HIDDEN_TESTS_BLOCK.sub("", text_of(cell))).rstrip("\n"),
             )
         cells.append(cell)
         if name := question_of(cell):

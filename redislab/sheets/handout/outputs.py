@@ -27,8 +27,8 @@ class Outputs:
         command: The command's name, such as "make".
         about: What the files are for, such as the sheet and the key's `key_fingerprint`.
         force: Whether `check` accepts files that aren't this command's own.
-        recognize: Decides whether a file is this command's own if the ledger doesn't list it with
-            this content, as when it has been moved.
+        recognize: Decides whether a file is this command's own if the ledger doesn't list it,
+            or if it is a notebook that has been saved since.
     """
 
     def __init__(
@@ -72,7 +72,8 @@ class Outputs:
         recorded = self._ledger(path.parent)["files"].get(path.name)
         if isinstance(recorded, dict) and recorded.get("sha256") == expected["sha256"]:
             return recorded == expected
-        return self._recognize(path)
+        # Jupyter rewrites a notebook that was only looked at. Any other change is an edit.
+        return (recorded is None or path.suffix == ".ipynb") and self._recognize(path)
 
     def write(self, path: Path, data: bytes) -> None:
         """Write a file atomically, for its owner only, and record it in the folder's ledger."""

@@ -88,7 +88,7 @@ def find_browser() -> str | None:
     return next((found for name in _BROWSERS if (found := shutil.which(name))), None)
 
 
-def to_pdf(source: Path, target: Path) -> None:
+def to_pdf(source: Path) -> bytes:
     """Convert an HTML page to PDF.
 
     Raises:
@@ -97,7 +97,12 @@ def to_pdf(source: Path, target: Path) -> None:
     program = find_browser()
     if program is None:
         raise PrintingError("creating a PDF requires Chromium: print the HTML page instead")
-    with tempfile.TemporaryDirectory(prefix="redislab-print-") as profile:
+    with (
+        tempfile.TemporaryDirectory(prefix="redislab-print-") as profile,
+        # Beside the page, because a Chromium from Snap has a /tmp of its own.
+        tempfile.TemporaryDirectory(prefix="redislab-print-", dir=source.parent) as scratch,
+    ):
+        target = Path(scratch) / "sheet.pdf"
         done = subprocess.run(
             [
                 program,
@@ -113,8 +118,9 @@ def to_pdf(source: Path, target: Path) -> None:
             check=False,
             timeout=300,
         )
-    if done.returncode or not target.exists():
-        errors = done.stderr.decode(errors="replace").strip().splitlines()
-        raise PrintingError(
-            f"{program} failed to create a PDF: {errors[-1] if errors else 'no reason given'}"
-        )
+        if not done.returncode and target.exists():
+            return target.read_bytes()
+    errors = done.stderr.decode(errors="replace").strip().splitlines()
+    raise PrintingError(
+        f"{program} failed to create a PDF: {errors[-1] if errors else 'no reason given'}"
+    )

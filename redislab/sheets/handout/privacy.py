@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import os
 import re
+import stat
 import subprocess
 import sys
 import tempfile
@@ -58,13 +59,23 @@ def write_private(path: Path, data: bytes) -> None:
     _make_folders(path.parent)
     # Outside a repository the list may get committed, so it has no student's ID.
     rule = re.sub(r"^(sheet-\w+-).*(\.\w+)$", r"\1*\2", _escape(path.name))
-    if not any((folder / ".git").exists() for folder in path.parents):
+    if _git(path.parent, "rev-parse") is None:
         _add_rules(path.parent / IGNORE_FILE, [f"/{rule}"])
     with tempfile.TemporaryDirectory(prefix=".redislab-", dir=path.parent) as scratch:
         new = Path(scratch) / path.name
         new.write_bytes(data)
         new.chmod(0o600)
         new.replace(path)
+
+
+def restrict_to_owner(path: Path) -> None:
+    """Take away all access that other users have to a file."""
+    mode = stat.S_IMODE(path.stat().st_mode)
+    if mode & 0o077:
+        try:
+            path.chmod(mode & 0o700)
+        except OSError as problem:  # another user's file, or a read-only disk
+            _warn(f"other users can read {path}, and changing that failed: {problem.strerror}")
 
 
 def list_paths(paths: Sequence[Path]) -> str:
@@ -178,11 +189,9 @@ def _warn_if_visible(folder: Path, names: list[str]) -> None:
     listed = _git(folder, "ls-files", "-z", "--cached", "--others", "--exclude-standard") or ""
     visible = sorted({path.partition("/")[0] for path in listed.split("\0")}.intersection(names))
     if visible:
-        shown = ", ".join(visible[:_NAMES_SHOWN])
-        more = f" and {len(visible) - _NAMES_SHOWN} more" if len(visible) > _NAMES_SHOWN else ""
         _warn(
-            f"Git tracks or would add {shown}{more} in {folder}. Don't push; see \"Keep the course"
-            " private\" on the book's page for instructors."
+            f"Git tracks or would add {list_paths([folder / name for name in visible])}. Don't"
+            ' push; see "Keep the course private" on the book\'s page for instructors.'
         )
 
 

@@ -1,14 +1,17 @@
 """End-to-end tests of `redislab sheets` (exercise sheets), from student roster to grades."""
 
 import json
+import os
 import sys
 
 import pytest
 
 from benchmarks import grading as benchmark
 from redislab.cli import main
-from redislab.sheets.handout import notebooks
+from redislab.sheets.handout import notebooks, printing
+from redislab.sheets.handout.outputs import LEDGER_FILE, handed_out_edition
 from redislab.sheets.handout.printing import find_browser
+from redislab.sheets.handout.unedited import is_unedited
 from redislab.sheets.sheet import Sheet
 from redislab.sheets.submissions.submission import read
 from tests.sheets.handout.test_repository import ADDRESS
@@ -23,6 +26,12 @@ def folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "class.csv").write_text("Nr;Name\n0042;=Ann\n43;Bo\n44;Cy\n", encoding="utf-8")
     return tmp_path
+
+
+@pytest.fixture
+def _two_keys(folder):
+    for key in ("one", "two"):
+        (folder / f"{key}.key").write_text(key, encoding="utf-8")
 
 
 def run_sheets_command(capsys, *args):
@@ -64,8 +73,9 @@ def test_a_class_gets_sheets_and_grades(folder, capsys):
     assert "15 of 15 points" in (folder / "feedback" / pages[0]).read_text(encoding="utf-8")
 
 
+@pytest.mark.usefixtures("_two_keys")
 def test_sheet_is_deterministic_and_depends_on_the_key(folder, capsys):
-    for key, out in (("one", "a"), ("one", "b"), ("two", "c")):
+    for key, out in (("one.key", "a"), ("one.key", "b"), ("two.key", "c")):
         run_sheets_command(capsys, "make", "1", "--student", "0042", "--key", key, "--out", out)
     first, same_key, other = (
         (folder / out / "sheet-1-0042.ipynb").read_bytes() for out in ("a", "b", "c")
@@ -86,6 +96,12 @@ def test_a_sheet_can_be_printed(folder, capsys):
     assert "sheet.check" not in page
     if find_browser() is not None:
         assert (folder / "sheet-1-7.pdf").read_bytes().startswith(b"%PDF")
+        pdf = folder / "sheet-1-7.pdf"
+        assert pdf.stat().st_mode & 0o777 == 0o600
+        sheet = Sheet("1", student="7", seed=read(folder / "sheet-1-7.ipynb").seed)
+        assert is_unedited(pdf, sheet)
+        pdf.write_bytes(pdf.read_bytes() + b"1 0 obj\n<</Type /Annot>>\nendobj\n%%EOF\n")
+        assert not is_unedited(pdf, sheet)
 
 
 @pytest.mark.parametrize(
@@ -95,6 +111,11 @@ def test_a_sheet_can_be_printed(folder, capsys):
         (["grade", "."], "there is no course.key here"),
         (["grade", "nowhere"], "no such folder or zip file: nowhere"),
         (["make", "1", "--students", "none.csv"], "none.csv: No such file"),
+        (["make", "1", "--student", "7", "--key", "coursekey"], "save it in a file"),
+        (
+            ["answers", "1", "--student", "7", "--key", "class.csv", "--out", "class.csv"],
+            "class.csv is the course key",
+        ),
         (["make", "1", "--student", " "], "--student is empty"),
         (["grade", ".", "--key", "k", "--students", "class.csv"], "no notebooks found in ."),
         (["grade", ".", "--gradebook", "x.csv"], "--gradebook needs --students"),
@@ -116,20 +137,85 @@ def test_usage_errors_are_reported(capsys, words, message):
     "command",
     [["make", "5", "--student", "7"], ["answers", "5", "--student", "7", "--out", "mine.ipynb"]],
 )
+@pytest.mark.usefixtures("_two_keys")
 def test_an_edited_notebook_is_not_overwritten(folder, capsys, command):
-    assert run_sheets_command(capsys, *command, "--key", "one")[0] == 0
-    assert run_sheets_command(capsys, *command, "--key", "two")[0] == 0
+    command = [*command, "--key", "two.key"]
+    assert run_sheets_command(capsys, *command)[0] == 0
+    assert run_sheets_command(capsys, *command)[0] == 0
     (path,) = folder.glob("*.ipynb")
     fresh = path.read_text(encoding="utf-8")
     edited = json.loads(fresh)
     notebooks.set_text(next(filter(notebooks.question_of, edited["cells"])), "answer = 12")
     for text in (notebooks.dumps(edited), fresh[:300], "[]"):
         path.write_text(text, encoding="utf-8")
-        code, output = run_sheets_command(capsys, *command, "--key", "two")
-        assert (code, path.read_text(encoding="utf-8")) == (1, text)
-        assert f"Did not overwrite {path.name}" in output
-    assert run_sheets_command(capsys, *command, "--key", "two", "--force")[0] == 0
+        code, output = run_sheets_command(capsys, *command)
+        assert (code, path.read_text(encoding="utf-8")) == (2, text)
+        assert f"would replace {path.name}" in output
+    assert run_sheets_command(capsys, *command, "--force")[0] == 0
     assert path.read_text(encoding="utf-8") == fresh
+
+
+def contents(folder):
+    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
+@pytest.mark.parametrize("has_ledger", [True, False])
+@pytest.mark.usefixtures("_two_keys")
+def test_sheets_are_replaced_only_with_the_same_numbers(folder, capsys, monkeypatch, has_ledger):
+    monkeypatch.setattr(printing, "find_browser", lambda: None)
+    make = ("make", "5", "--students", "class.csv", "--print", "--out", str(folder / "sheets"))
+    assert run_sheets_command(capsys, *make)[0] == 0
+    if not has_ledger:
+        (folder / "sheets" / LEDGER_FILE).unlink()
+    with (folder / "class.csv").open("a", encoding="utf-8") as file:
+        file.write("45;Di\n")
+    before = contents(folder)
+    for other in (("--key", "one.key"), ("--edition", "1")):
+        code, output = run_sheets_command(capsys, *make, *other)
+        assert (code, "--force" in output, contents(folder)) == (2, True, before)
+    (folder / "elsewhere").mkdir()
+    with monkeypatch.context() as patch:
+        patch.chdir(folder / "elsewhere")
+        code, output = run_sheets_command(capsys, "make", "5", "--student", "9", *make[-2:])
+    assert (code, "with --key" in output, contents(folder)) == (2, True, before)
+    assert run_sheets_command(capsys, *make)[0] == 0
+    assert (folder / "sheets/sheet-5-45.html").exists()
+
+
+def test_answers_leave_a_page_beside_their_pdf_alone(folder, capsys):
+    (folder / "week1.html").write_text("My slides", encoding="utf-8")
+    before = contents(folder)
+    code, output = run_sheets_command(
+        capsys, "answers", "5", "--student", "7", "--key", "k", "--out", "week1.pdf"
+    )
+    assert (code, "would replace week1.html" in output, contents(folder)) == (2, True, before)
+
+
+@pytest.mark.usefixtures("_two_keys")
+def test_the_edition_is_recorded_for_a_class_and_its_key(folder, capsys):
+    make = ("make", "5", "--key", "one.key")
+    run_sheets_command(capsys, *make, "--students", "class.csv", "--edition", "1", "--out", "a")
+    assert run_sheets_command(capsys, *make, "--student", "7", "--out", "b")[0] == 0
+    (folder / "one.key").rename("old.key")
+    asked = [("old.key", "5"), ("old.key", "3"), ("two.key", "5"), ("one", "5"), (None, "5")]
+    assert [handed_out_edition(*each) for each in asked] == [1, None, None, None, None]
+
+
+def test_only_the_owner_can_read_keys_sheets_and_solutions(folder, capsys):
+    files = [folder / name for name in ("course.key", "a/b/sheet-5-7.ipynb", "right.html")]
+    umask = os.umask(0)
+    try:
+        for _ in ("new", "replaced"):
+            run_sheets_command(capsys, "make", "5", "--student", "7", "--out", "a/b")
+            with pytest.MonkeyPatch.context() as patch:
+                patch.setattr(printing, "find_browser", lambda: None)
+                run_sheets_command(capsys, "answers", "5", "--student", "7", "--out", "right.html")
+            assert {path.stat().st_mode & 0o777 for path in files} == {0o600}
+            for path in files:
+                path.chmod(0o644)
+    finally:
+        os.umask(umask)
+    assert {(folder / name).stat().st_mode & 0o777 for name in ("a", "a/b")} == {0o700}
 
 
 def test_a_blank_sheet_with_earlier_steps_to_install_is_replaced(folder, capsys):

@@ -64,9 +64,9 @@ def test_course_key_is_created_once_and_only_on_request(tmp_path, monkeypatch):
         with pytest.raises(KeyMissingError):
             load_key(missing, may_create=False)
     key, _ = load_key(None, may_create=True)
-    for given in (None, "course.key", f" {key} "):
+    for given in (None, "course.key"):
         assert load_key(given, may_create=True) == (key, "")
-    assert load_key("key.txt", may_create=True) == (
-        "key.txt",
+    assert load_key(f" {key} ", may_create=False) == (
+        key,
         "--key names no file, so that text itself is the key.",
     )

@@ -100,21 +100,33 @@ def test_files_from_before_git_init_are_ignored(tmp_path, monkeypatch, has_git):
 
 
 def test_new_folder_is_ignored_wherever_it_goes(clone):
-    sheets("make", "5", "--student", "43", "--key", "k", "--out", "week 3")
+    sheets("make", "5", "--student", "43", "--out", "week 3")
     (clone / "week 3").rename(clone / CHAPTER / "moved")
     assert added(clone) == set()
 
 
 @pytest.mark.parametrize("cause", ["tracked", "taken back"])
-def test_key_that_git_sees_still_works_and_gets_a_warning(clone, capsys, cause):
+def test_key_that_git_sees_gives_answers_but_no_new_sheets(clone, capsys, cause):
     (clone / "course.key").write_text(COURSE_KEY, encoding="utf-8")
     if cause == "tracked":
         git(clone, "add", "course.key")
     else:
         (clone / ".gitignore").write_text("!*.key\n", encoding="utf-8")
-    sheets("make", "5", "--student", "43")
-    assert "warning: Git tracks or would add course.key in" in capsys.readouterr().err
+    assert main(["sheets", "make", "5", "--student", "43"]) == 2
+    assert "course.key, which must stay private" in capsys.readouterr().err
+    assert not list(clone.glob("sheet-*"))
+    sheets("answers", "5", "--student", "43")
+    assert f"warning: Git tracks or would add {clone / 'course.key'}" in capsys.readouterr().err
     assert (clone / "course.key").read_text(encoding="utf-8") == COURSE_KEY
+
+
+@pytest.mark.parametrize("rule", ["!*.ipynb", "!*.key", "!*.json"])
+def test_nothing_is_written_that_git_would_add(clone, capsys, rule):
+    (clone / ".gitignore").write_text(rule, encoding="utf-8")
+    before = set(clone.iterdir())
+    assert main(["sheets", "make", "5", "--student", "43", "--force"]) == 2
+    assert "Git tracks or would add" in capsys.readouterr().err
+    assert set(clone.iterdir()) == before
 
 
 def test_our_gitignore_covers_the_files_that_an_earlier_release_left(clone):

@@ -45,6 +45,65 @@ class TestSource:
         assert sum(each.minutes for each in questions) <= 75
 
 
+def cell(kind, text, **metadata):
+    return {"cell_type": kind, "metadata": metadata, "source": text}
+
+
+@pytest.fixture
+def edit_source(tmp_path, monkeypatch):
+    """Return a function that changes the cells in a copy of sheet 3's source."""
+    notebook = notebooks.source(SHEETS["3"])
+    monkeypatch.setattr(notebooks, "folder", lambda: tmp_path)
+
+    def edit(change):
+        change(notebook["cells"])
+        (tmp_path / "sentinel.ipynb").write_text(notebooks.dumps(notebook), encoding="utf-8")
+        return len(notebook["cells"])
+
+    return edit
+
+
+@pytest.mark.parametrize(
+    "extra",
+    [
+        cell("markdown", "A majority.", nbgrader={"grade_id": "why", "solution": True}),
+        cell("markdown", "Explain.", nbgrader={"grade_id": "why", "task": True}),
+        cell("code", "assert x == 3", nbgrader={"grade_id": "why", "grade": True}),
+        cell("markdown", "A majority.", nbgrader={"grade_id": "died", "solution": True}),
+        cell("markdown", "Why?\n=== BEGIN MARK SCHEME ===\nA majority."),
+        cell("markdown", "### BEGIN SOLUTION\nA majority.\n### END SOLUTION"),
+        cell("code", "x = 3  # SOLUTION"),
+        cell("raw", "A majority.", tags=["solution"]),
+    ],
+)
+def test_a_solution_that_the_sheet_does_not_know_is_refused(edit_source, extra):
+    number = edit_source(lambda cells: cells.append(extra))
+    with pytest.raises(ValueError, match=rf"sentinel.ipynb: cell {number} .* Remove the cell"):
+        notebooks.source(SHEETS["3"])
+
+
+@pytest.mark.parametrize("marker", ["### END SOLUTION", "### (BEGIN|END) SOLUTION"])
+def test_an_answer_cell_without_its_markers_is_refused(edit_source, marker):
+    def remove_marker(cells):
+        answer = next(filter(notebooks.question_of, cells))
+        notebooks.set_text(answer, re.sub(marker, "", notebooks.text_of(answer)))
+
+    edit_source(remove_marker)
+    with pytest.raises(ValueError, match=r'\("died"\) has missing or damaged markers'):
+        notebooks.source(SHEETS["3"])
+
+
+def test_a_source_may_be_reworded_and_saved_with_outputs(edit_source):
+    def reword_and_run(cells):
+        cells.append(cell("markdown", "## Solutions\n\nWe discuss the solution on Monday."))
+        output = {"output_type": "stream", "name": "stdout", "text": "the model answer"}
+        next(filter(notebooks.question_of, cells))["outputs"] = [output]
+
+    edit_source(reword_and_run)
+    text = notebooks.dumps(notebooks.for_student(SHEETS["3"], Sheet("3")))
+    assert ("on Monday" in text, "the model answer" in text) == (True, False)
+
+
 def test_instructor_edition_has_solutions_mistakes_and_minutes():
     notebook = notebooks.for_instructor(SHEETS["3"], Sheet("3", student="4711", seed="5"))
     text = json.dumps(notebook)
