@@ -13,7 +13,8 @@ A module that is run by its name or its path stays in this folder, because guide
   each kernel of JupyterLab.
 
 The parts of a build share `lessons.py` (the table of contents), `solutions.py` (a lesson's folded
-solutions), `published.py` (the files that may reach the website) and `terminal.py`. The parts are:
+solutions), `published.py` (the files that may reach the website), `private_files.py` (those that
+never may) and `terminal.py`. The parts are:
 
 - `running/` runs the lessons, and `notebooks/` converts them for pages and for readers.
 - `generated/` and `api/` write the pages that have no source.

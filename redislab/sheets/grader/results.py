@@ -184,4 +184,4 @@ def _disputed_questions(versions: Sequence[Grade], settled: set[str]) -> set[str
     ]
     if len({round(sum(points for _, points in each), 2) for each in scores}) <= 1:
         return set()
-    return {question for question, _ in set.union(*scores) - set.intersection(*scores)}
+    return {question for each in scores for question, _ in each ^ scores[0]}
