@@ -3,26 +3,29 @@
 from __future__ import annotations
 
 import argparse
-import sys
-import tempfile
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from importlib.util import find_spec
 from pathlib import Path
 
+from redislab.i18n import join_list
 from redislab.sheets.catalog import find_sheet
 from redislab.sheets.cli import report
 from redislab.sheets.cli.command_make import roster_of
 from redislab.sheets.cli.console import Progress, plural, print_line
-from redislab.sheets.grader import gradebook, grades
+from redislab.sheets.cli.grade_files import GradeFiles
 from redislab.sheets.grader.grading import grade
-from redislab.sheets.grader.results import finalize_grades
+from redislab.sheets.grader.regrading import Outcome
 from redislab.sheets.handout import privacy
-from redislab.sheets.handout.course_key import key_files, load_key
-from redislab.sheets.roster.classlist import Roster
+from redislab.sheets.handout.course_key import key_files, key_fingerprint, load_key
+from redislab.sheets.handout.outputs import LEDGER_FILE, handed_out_edition
+from redislab.sheets.parsing.forms import Program
 from redislab.sheets.runner.sandbox import Limits
 from redislab.sheets.submissions.matching import match_submissions
 from redislab.sheets.submissions.overrides import DEFAULT_FILE, Overrides
-from redislab.sheets.submissions.records import Grade, SubmissionBatch
+from redislab.sheets.submissions.records import Grade, SubmissionBatch, Task
+
+# The extra `scripts`, which every sheet tells its student to install.
+_STUDENTS_PACKAGES = ("lupa", "greenlet")
 
 
 def grade_class(options: argparse.Namespace) -> int:
@@ -47,12 +50,18 @@ def grade_class(options: argparse.Namespace) -> int:
         if overrides.note:
             print_line(f"  {overrides.note}")
 
-    if options.feedback is None and (table := options.out or options.gradebook):
-        options.feedback = table.parent / "feedback"
+    files = GradeFiles(options, roster, key_fingerprint(key))
     inputs = [*key_files(options.key), overrides_file, *filter(None, [options.students])]
-    outputs = [*filter(None, (options.out, _questions_file(options), options.gradebook))]
-    _check_outputs(outputs, [options.folder, *inputs])
-    own_files = [*inputs, *outputs, *filter(None, [options.feedback])]
+    _check_outputs(files.tables, [options.folder, *inputs])
+    own_files = [*inputs, *files.paths]
+    folders = {options.folder, *(path.parent for path in own_files)}
+    own_files += [each / name for each in folders for name in (LEDGER_FILE, privacy.IGNORE_FILE)]
+    if overrides is not None:
+        overrides.earlier_files = {sheet: each.files for sheet, each in files.records.items()}
+
+    def class_edition(sheet: str) -> int | None:
+        recorded = files.records[sheet].edition if sheet in files.records else None
+        return options.edition or handed_out_edition(options.key, sheet) or recorded
 
     batch = match_submissions(
         options.folder,
@@ -62,7 +71,8 @@ def grade_class(options: argparse.Namespace) -> int:
         sheet=options.sheet,
         edition=options.edition,
         overrides=overrides,
-        ignore=[*own_files, options.folder / privacy.IGNORE_FILE],
+        class_edition=class_edition,
+        ignore=own_files,
         encoding=options.encoding,
     )
     for name, note in batch.encoding_notes.items():
@@ -72,31 +82,36 @@ def grade_class(options: argparse.Namespace) -> int:
         raise ValueError(batch.error)
     if not batch.tasks and not batch.strays:
         raise ValueError(f"no notebooks found in {options.folder}")
+    _require_packages(batch.tasks)
+    runs = [files.start(sheet, batch, overrides) for sheet in batch.editions]
     if overrides is not None:
-        overrides.check(batch, has_class_list=roster is not None)
-    if options.gradebook and roster and batch.editions:
-        _export_gradebook(options, roster, batch, [])
+        earlier = [student for run in runs for student in run.actions]
+        overrides.check(batch, has_class_list=roster is not None, earlier=earlier)
+    files.check(runs)
 
-    graded = _grade_notebooks(options, batch, [*_paths_to_hide([options.folder, *own_files])])
-    settled = finalize_grades(batch, graded, students, overrides)
-    for line in (*report.details(settled, batch), ""):
+    graded = _grade_notebooks(options, batch)
+    outcome = Outcome()
+    for run in runs:
+        run.settle(graded, outcome)
+    for line in (*report.details(outcome.grades, batch), ""):
         print_line(line)
-    if settled:
-        _write_outputs(options, roster, batch, settled)
-    for line in report.summary(settled, batch, str(overrides_file)):
+    if outcome.grades:
+        files.write(runs, outcome.grades)
+    for line in report.summary(outcome, batch, str(overrides_file)):
         print_line(line)
-    if "7" in batch.editions and find_spec("lupa") is None:
-        print_line(
-            "Warning: answers on sheet 7 that use Lua lost their points, because lupa is not"
-            " installed. Run `pip install lupa`, and grade again."
-        )
-    return 0 if settled else 1
+    return 0 if outcome.grades else 1
 
 
-def _questions_file(options: argparse.Namespace) -> Path | None:
-    """Return the path of the per-question statistics CSV, or None without `--out`."""
-    table: Path | None = options.out
-    return None if table is None else table.parent / f"{table.stem}-questions.csv"
+def _require_packages(tasks: Iterable[Task]) -> None:
+    """Raise ValueError if a student's code may work for them, and fail here for a package."""
+    missing = [name for name in _STUDENTS_PACKAGES if find_spec(name) is None]
+    for task in tasks if missing else ():
+        questions = find_sheet(task.work.sheet).questions(task.work.edition)
+        if any(isinstance(each.form, Program) for each in questions):
+            raise ValueError(
+                f"nothing was graded, because answers on sheet {task.work.sheet} may use Lua, which"
+                f" needs {join_list(missing)}: run `pip install {' '.join(missing)}`"
+            )
 
 
 def _check_outputs(outputs: Sequence[Path], inputs: Sequence[Path]) -> None:
@@ -110,80 +125,14 @@ def _check_outputs(outputs: Sequence[Path], inputs: Sequence[Path]) -> None:
         taken.add(path.resolve())
 
 
-def _paths_to_hide(paths: Iterable[Path]) -> Iterator[Path]:
-    """Yield the paths to hide from notebooks, leaving out what Python needs to run them.
-
-    `grade .` may well name the folder that holds the virtual environment.
-    """
-    package = Path(__file__).parents[2]
-    folders = (sys.prefix, sys.base_prefix, package, tempfile.gettempdir())
-    needed = {Path(each).resolve() for each in folders}
-    for path in map(Path.resolve, paths):
-        if path in needed:
-            yield from (each for each in path.iterdir() if each.suffix in {".ipynb", ".zip"})
-        elif any(each.is_relative_to(path) for each in needed):
-            yield from _paths_to_hide(each for each in path.iterdir() if not each.is_symlink())
-        else:
-            yield path
-
-
-def _grade_notebooks(
-    options: argparse.Namespace, batch: SubmissionBatch, private: list[Path]
-) -> list[Grade]:
+def _grade_notebooks(options: argparse.Namespace, batch: SubmissionBatch) -> list[Grade]:
     if not batch.tasks:
         return []
     print_line(f"Grading {plural(len(batch.tasks), 'notebook')}")
     limits = Limits(seconds=4 * options.seconds, cpu_seconds=options.seconds)
     progress = Progress("graded", len(batch.tasks))
     graded = []
-    for each in grade(batch.tasks, jobs=options.jobs, limits=limits, private=private):
+    for each in grade(batch.tasks, jobs=options.jobs, limits=limits):
         graded.append(each)
         progress.step()
     return graded
-
-
-def _export_gradebook(
-    options: argparse.Namespace, roster: Roster, batch: SubmissionBatch, settled: Sequence[Grade]
-) -> gradebook.Export:
-    if len(batch.editions) > 1:
-        raise ValueError(
-            f"the hand-ins have sheets {', '.join(batch.editions)}, but --gradebook takes one:"
-            " choose it with --sheet"
-        )
-    ((sheet, edition),) = batch.editions.items()
-    possible = sum(each.points for each in find_sheet(sheet).questions(edition))
-    points = {each.student.id: None if each.held else each.points for each in settled}
-    label = find_sheet(sheet).label
-    return gradebook.export(roster, label, possible, points, column=options.gradebook_column)
-
-
-def _write_outputs(
-    options: argparse.Namespace,
-    roster: Roster | None,
-    batch: SubmissionBatch,
-    settled: Sequence[Grade],
-) -> None:
-    if questions_file := _questions_file(options):
-        separator = "," if roster is None else roster.separator
-        table = grades.table(settled, separator=separator, plain=options.plain)
-        _save(options.out, table.encode("utf-8-sig"))
-        print_line(f"Grades: {options.out}")
-        table = grades.question_table(grades.by_question(settled), separator=separator)
-        _save(questions_file, table.encode("utf-8-sig"))
-        print_line(f"Results per question: {questions_file}")
-    if options.gradebook and roster:
-        export = _export_gradebook(options, roster, batch, settled)
-        _save(options.gradebook, export.data)
-        print_line(f"Gradebook to import: {options.gradebook}")
-        for note in export.notes:
-            print_line(f"  {note}")
-    if options.feedback:
-        grades.write_pages(settled, options.feedback)
-        print_line(f"A feedback page for each student: {options.feedback}")
-        print_line()
-
-
-def _save(path: Path, data: bytes) -> None:
-    """Write a file that Git ignores, creating its parent folders."""
-    with privacy.writing_private([path]):
-        path.write_bytes(data)

@@ -8,7 +8,13 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from redislab.sheets.cli.console import plural
-from redislab.sheets.grader.grades import by_question, decisions, notes_for_instructor
+from redislab.sheets.grader.grades import (
+    GradedElsewhere,
+    by_question,
+    decisions,
+    notes_for_instructor,
+)
+from redislab.sheets.grader.regrading import Outcome
 from redislab.sheets.grader.results import NOTHING_SUBMITTED, VERSION_RULE_NOTE
 from redislab.sheets.submissions.matching import full_name
 from redislab.sheets.submissions.overrides import COLUMNS, NO_STUDENT
@@ -18,7 +24,8 @@ from redislab.sheets.submissions.records import Grade, SubmissionBatch
 def details(grades: Sequence[Grade], batch: SubmissionBatch) -> Iterator[str]:
     """Yield the lines for each student, each question and each file that was not graded."""
     for each in grades:
-        points = "?" if each.held and not each.marks else f"{each.points:g}"
+        is_unknown = isinstance(each, GradedElsewhere) or (each.held and not each.marks)
+        points = "?" if is_unknown else f"{each.points:g}"
         line = f"{full_name(each.student):<28} sheet {each.sheet:<6} {points:>5} of {each.possible}"
         yield line
         yield from (f"    {note}" for note in notes_for_instructor(each).splitlines())
@@ -40,8 +47,9 @@ def details(grades: Sequence[Grade], batch: SubmissionBatch) -> Iterator[str]:
         yield f"not graded: {name}: {reason}"
 
 
-def summary(grades: Sequence[Grade], batch: SubmissionBatch, overrides_file: str) -> Iterator[str]:
+def summary(outcome: Outcome, batch: SubmissionBatch, overrides_file: str) -> Iterator[str]:
     """Yield the closing lines: the counts, the remarks, and what the instructor must decide."""
+    grades = [each for each in outcome.grades if not isinstance(each, GradedElsewhere)]
     held = [each for each in grades if each.held]
     final = [each for each in grades if not each.held]
     missing = [each for each in final if NOTHING_SUBMITTED in each.notes and not each.points]
@@ -49,7 +57,12 @@ def summary(grades: Sequence[Grade], batch: SubmissionBatch, overrides_file: str
         f"{plural(len(final), 'final grade')} ({len(missing)} of them 0 because nothing was handed"
         f" in), {len(held)} to review, {plural(len(batch.strays), 'file')} not graded."
     )
-    items, remarks = list(batch.warnings), []
+    if outcome.kept or outcome.changes:
+        yield f"{plural(outcome.kept, 'earlier grade')} kept, {len(outcome.changes)} changed."
+    for old, new in outcome.changes:
+        yield f"  {full_name(new.student)}, sheet {new.sheet}: {_result(old)} -> {_result(new)}"
+    unmatched = list(dict.fromkeys([*batch.unmatched, *outcome.unmatched]))
+    items, remarks = [*batch.warnings, *outcome.warnings], []
     if len(batch.editions) > 1:
         items.append(f"The hand-ins have sheets {', '.join(batch.editions)}. --sheet picks one.")
     for each in (*held, *final):
@@ -67,7 +80,12 @@ def summary(grades: Sequence[Grade], batch: SubmissionBatch, overrides_file: str
         elif each.marks and not each.points and not each.held:
             remarks.append(f"{student} handed in a notebook that earned 0 points: {each.file}")
     items += [f"{name} was not matched to a student." for name in batch.unmatched]
-    if not grades:
+    items += [
+        f"{name}, from an earlier run, was not matched to a student."
+        for name in unmatched
+        if name not in batch.unmatched
+    ]
+    if not outcome.grades:
         items.append("No sheet could be graded. The reasons are above.")
     if remarks:
         yield "Remarks, which hold no grade back:"
@@ -77,7 +95,7 @@ def summary(grades: Sequence[Grade], batch: SubmissionBatch, overrides_file: str
         return
     yield "Needs your attention:"
     yield from (f"  - {item}" for item in items)
-    if held or batch.unmatched:
+    if held or unmatched:
         yield f"To decide these, put rows like the following in {overrides_file} and grade again."
         yield f'A file can also be assigned to "{NO_STUDENT}".'
         only = next(iter(batch.editions)) if len(batch.editions) == 1 else "SHEET"
@@ -85,10 +103,14 @@ def summary(grades: Sequence[Grade], batch: SubmissionBatch, overrides_file: str
             (x.student.id, x.sheet, _question_to_decide(x), "POINTS", "", "REASON")
             for x in held[:1]
         ]
-        rows += [("STUDENT", only, "", "", name, "REASON") for name in batch.unmatched]
+        rows += [("STUDENT", only, "", "", name, "REASON") for name in unmatched]
         out = io.StringIO()
         csv.writer(out).writerows([COLUMNS, *rows])
         yield from (f"  {line}" for line in out.getvalue().splitlines())
+
+
+def _result(grade: Grade) -> str:
+    return "to review" if grade.held else f"{grade.points:g}"
 
 
 def _with_details(heading: str, lines: Sequence[str]) -> str:

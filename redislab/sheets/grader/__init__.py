@@ -1,4 +1,5 @@
 """Turn answers into grades. Start with `grading.py`, which scores a notebook.
 
-`results.py` picks one grade per student, which `grades.py`, `feedback.py` and `gradebook.py` write.
+`results.py` picks one grade per student, and `regrading.py` combines these with the earlier ones in
+`record.py`. `grades.py`, `feedback.py` and `gradebook.py` write them.
 """

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import html
 import re
+from collections.abc import Iterator
+from dataclasses import replace
 
 from redislab.i18n import tr, use_language
 from redislab.sheets.catalog import find_sheet
+from redislab.sheets.grader.results import NOTHING_SUBMITTED
 from redislab.sheets.handout.notebooks import headings
 from redislab.sheets.submissions.records import Grade, Mark
 
@@ -40,6 +43,26 @@ def page(grade: Grade) -> str:
         return _page(grade)
 
 
+def shows_a_grade(content: bytes) -> bool:
+    """Return whether a feedback page has anything but the 0 for handing in nothing."""
+    signs = ("<b>0 of ", f"<ul><li>{NOTHING_SUBMITTED}</li></ul></section>\n</main>")
+    text = content.decode(errors="replace").replace("\r\n", "\n")
+    return not all(sign in text for sign in signs)
+
+
+def _notes(grade: Grade) -> Iterator[str]:
+    """Yield the student's notes. Only those about an open question still ask for a review."""
+    label = tr("Needs review by the instructor: {note}", note="")
+    decided = tuple(
+        label + tr("Question {number} ({name}): {note}", number=n, name=mark.question, note="")
+        for n, mark in enumerate(grade.marks, 1)
+        if mark.overridden
+    )
+    for note in grade.notes_for_student:
+        is_open = grade.held and not note.startswith(decided)
+        yield note if is_open else note.removeprefix(label)
+
+
 def _page(grade: Grade) -> str:
     sheet = find_sheet(grade.sheet)
     titles = headings(sheet, grade.edition, language=grade.language)
@@ -58,12 +81,16 @@ def _page(grade: Grade) -> str:
         parts.append("<p>We received nothing that could be graded.</p>")
     if grade.notes_for_student:
         heading = tr("Notes on your notebook")
-        notes = "".join(f"<li>{html.escape(note)}</li>" for note in grade.notes_for_student)
+        notes = "".join(f"<li>{html.escape(note)}</li>" for note in _notes(grade))
         parts.append(f"<section><h2>{heading}</h2><ul>{notes}</ul></section>")
     for number, mark in enumerate(grade.marks, 1):
         # The numbers in the headings are those of the newest edition.
         heading = re.sub(r"^\d+\. ", "", titles.get(mark.question, mark.question))
-        parts.append(_question_section(mark, f"{number}. {heading}"))
+        is_reviewed = not grade.held and mark.words == tr(
+            "This answer could not be graded automatically. Your instructor has to review it."
+        )
+        shown = replace(mark, words="") if is_reviewed else mark
+        parts.append(_question_section(shown, f"{number}. {heading}"))
     # A notebook can hold half of a surrogate pair, which no file can be written with.
     return ("\n".join(parts) + "\n</main>\n").encode("utf-8", "replace").decode()
 

@@ -10,7 +10,7 @@ import csv
 import io
 import re
 import unicodedata
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from redislab.sheets.grader.grades import as_text
@@ -61,6 +61,7 @@ def export(
     points: Mapping[str, float | None],
     *,
     column: str | None = None,
+    edited: Collection[str] = (),
 ) -> Export:
     """Fill in one gradebook item. Points are scaled if the export shows another maximum.
 
@@ -70,12 +71,13 @@ def export(
         possible: The sheet's maximum points.
         points: The points by `Student.id`. A student who is missing or has None keeps their cell.
         column: The column to fill, by heading or number, if it is not named like `item`.
+        edited: The students whose cell is newer than their points, and stays.
 
     Raises:
         ClassListError: The column is missing, ambiguous, or cannot take points. This does not
             depend on `points`, so a call with no points detects it before any grading.
     """
-    draft = _Draft(roster, item, possible, points, column)
+    draft = _Draft(roster, item, possible, points, column, edited)
     write = {
         Format.CANVAS: _export_canvas,
         Format.MOODLE_GRADES: _export_moodle_grades,
@@ -85,6 +87,18 @@ def export(
     }[roster.layout.format]
     data = write(draft)
     return Export(data, tuple(draft.notes))
+
+
+def exported_cells(roster: Roster, item: str, *, column: str | None = None) -> dict[str, str]:
+    """Return what the class list has for an item, by `Student.id`. Arguments are as in `export`."""
+    at = _grade_column(roster.layout, item, column)
+    rows = {row.line: row for row in roster.layout.rows}
+    return {} if at is None else {each.id: rows[each.row].cell(at) for each in roster.students}
+
+
+def has_grade(cell: str, *, zero_counts: bool = False) -> bool:
+    """Return whether an exported cell has points, or another entry such as "EX"."""
+    return cell not in {"", "-"} and (zero_counts or _number(cell) != 0)
 
 
 class _Draft:
@@ -97,9 +111,10 @@ class _Draft:
         possible: float,
         points: Mapping[str, float | None],
         choice: str | None,
+        edited: Collection[str],
     ) -> None:
         self.roster, self.layout = roster, roster.layout
-        self.possible, self.points = possible, points
+        self.possible, self.points, self.edited = possible, points, edited
         by_line = {row.line: row for row in self.layout.rows}
         self.rows = [by_line[each.row] for each in roster.students]
         self.column = _grade_column(self.layout, item, choice)
@@ -124,24 +139,28 @@ class _Draft:
                 f" {maximum:g}, so the points are scaled: {self.possible:g} becomes {maximum:g}."
             )
         cells = []
-        excused, replaced, unchanged = [], [], []
+        excused, replaced, unchanged, edited = [], [], [], []
         for student, row in zip(self.roster.students, self.rows, strict=True):
             old = "" if self.column is None else row.cell(self.column)
             old_number = _number(old)
             earned = self.points.get(student.id)
-            if earned is None or normalize_heading(old) in _EXCUSED_MARKERS:
+            is_excused = normalize_heading(old) in _EXCUSED_MARKERS
+            if earned is None or is_excused or student.id in self.edited:
                 cells.append(
                     old.replace(",", ".") if re.fullmatch(r"\d+,\d+", old) else old or blank
                 )
-                if earned is not None:
+                if earned is None:
+                    unchanged += [] if old_number is None else [student]
+                elif is_excused:
                     excused.append(student)
-                elif old_number is not None:
-                    unchanged.append(student)
+                elif old_number != float(ours := _format_points(earned * factor)):
+                    edited.append(f"{student} ({old}, not {ours})")
                 continue
             cells.append(_format_points(earned * factor))
             if old_number is not None and old_number != float(cells[-1]):
-                replaced.append(student)
+                replaced.append(f"{student} ({old} -> {cells[-1]})")
         self.note("Excused in the gradebook, so left unchanged", excused)
+        self.note("Changed in the gradebook since grading, so left unchanged", edited)
         self.note("The new points replace a different grade for", replaced)
         self.note("No new points, so the file repeats the exported grade for", unchanged)
         known = {each.id for each in self.roster.students}

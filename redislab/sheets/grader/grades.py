@@ -1,4 +1,4 @@
-"""Write the exercise sheet grades: a table for the instructor and a feedback page per student."""
+"""Format the exercise sheet grades as tables for the instructor, and name the feedback pages."""
 
 from __future__ import annotations
 
@@ -9,16 +9,17 @@ import zlib
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from pathlib import Path
 
-from redislab.sheets.grader.feedback import page
 from redislab.sheets.grader.grading import NEEDS_REVIEW
 from redislab.sheets.grader.results import PROVISIONAL_NOTE
-from redislab.sheets.handout.privacy import make_private_folder, writing_private
 from redislab.sheets.submissions.records import Grade, Mark
 
 NEEDS_REVIEW_MARKER = "NEEDS REVIEW"
 """Marks a grade that stays out of the gradebook."""
+
+
+class GradedElsewhere(Grade):
+    """The row of a student whose points are only in the gradebook or on a feedback page."""
 
 
 def table(grades: Sequence[Grade], *, separator: str = ",", plain: bool = False) -> str:
@@ -42,7 +43,7 @@ def table(grades: Sequence[Grade], *, separator: str = ",", plain: bool = False)
     for grade in grades:
         numbers = [grade.points, grade.possible, *(mark.points for mark in grade.marks)]
         shown = [f"{number:g}".replace(".", point) for number in numbers]
-        if grade.held and (plain or not grade.marks):
+        if isinstance(grade, GradedElsewhere) or (grade.held and (plain or not grade.marks)):
             shown = ["", shown[1]]
         blank = [""] * (max_questions + 2 - len(shown))
         identity = (escape(grade.student.id), escape(grade.student.name), grade.sheet)
@@ -138,13 +139,9 @@ def as_text(cell: str) -> str:
     return text
 
 
-def write_pages(grades: Sequence[Grade], folder: Path) -> None:
-    """Write a feedback page for each grade, also for a student who handed in nothing."""
-    make_private_folder(folder)
-    paths = [folder / f"sheet-{x.sheet}-{safe_filename(x.student.id)}.html" for x in grades]
-    with writing_private(paths):
-        for grade, path in zip(grades, paths, strict=True):
-            path.write_text(page(grade), encoding="utf-8")
+def page_name(sheet: str, student: str) -> str:
+    """Return the file name of the feedback page for a student ID."""
+    return f"sheet-{sheet}-{safe_filename(student)}.html"
 
 
 def safe_filename(student: str) -> str:

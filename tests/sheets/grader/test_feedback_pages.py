@@ -1,19 +1,26 @@
-"""Which students get a feedback page, and what an instructor's total replaces."""
+"""What a student's feedback page shows, and what an instructor's total replaces."""
 
-from redislab.sheets.grader.grades import write_pages
+from dataclasses import replace
+from functools import partial
+
+import pytest
+
+from redislab.i18n import tr, use_language
+from redislab.sheets.grader.feedback import page, shows_a_grade
+from redislab.sheets.grader.results import NOTHING_SUBMITTED
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.submissions.records import Grade, Mark
 
 MARKS = (Mark("cache", 2, 3),)
 
 
-def test_every_student_gets_a_page(tmp_path):
-    (tmp_path / "sheet-1-cy.html").write_text("from an earlier run", encoding="utf-8")
+def test_every_kind_of_grade_has_a_page():
     graded = Grade(Student("ada"), "1", 3, MARKS)
     overridden = Grade(Student("bo"), "1", 3, override=0)
+    missing = Grade(Student("cy"), "1", 3, notes=(NOTHING_SUBMITTED,))
     held = Grade(Student("di"), "1", 3).held_for("it may be Ada's file")
-    write_pages([graded, overridden, Grade(Student("cy"), "1", 3), held], tmp_path)
-    ada, bo, cy, di = (path.read_text("utf-8") for path in sorted(tmp_path.glob("[!.]*")))
+    ada, bo, cy, di = pages = [page(each) for each in (graded, overridden, missing, held)]
+    assert [shows_a_grade(each.encode()) for each in pages] == [True, True, False, True]
     assert "2 of 3 points" in ada
     assert "0 of 3 points" in bo
     assert "0 of 3 points" in cy
@@ -31,3 +38,26 @@ def test_grade_is_decided_only_if_every_question_is_overridden():
     fixed = (Mark("ring", 1, 1, overridden=True),)
     grades = [Grade(Student("ada"), "1", 4, marks) for marks in ((), MARKS + fixed, fixed)]
     assert [grade.is_decided for grade in grades] == [False, False, True]
+
+
+@pytest.mark.parametrize("language", ["en", "zh"])
+def test_page_asks_for_a_review_only_of_what_is_still_open(language):
+    def doubt(number, name):
+        note = tr("Question {number} ({name}): {note}", number=number, name=name, note="Unclear.")
+        return tr("Needs review by the instructor: {note}", note=note)
+
+    with use_language(language):
+        label = tr("Needs review by the instructor: {note}", note="")
+        words = tr(
+            "This answer could not be graded automatically. Your instructor has to review it."
+        )
+    marks = (Mark("cache", 0, 3, words=words), Mark("memory", 0, 3))
+    grade = Grade(Student("ada"), "1", 6, marks, language=language).held_for("Unclear.")
+    grade = grade.with_note(partial(doubt, 1, "cache")).with_note(partial(doubt, 2, "memory"))
+    one_decided = replace(grade, marks=(marks[0], replace(marks[1], overridden=True)))
+    pages = [page(each) for each in (grade, one_decided, replace(grade, held=False, override=4))]
+    assert [(each.count(label), words in each) for each in pages] == [
+        (2, True),
+        (1, True),
+        (0, False),
+    ]

@@ -6,15 +6,16 @@ from pathlib import Path
 
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.cli.report import summary
+from redislab.sheets.grader.feedback import page
 from redislab.sheets.grader.grades import (
     as_text,
     by_question,
-    page,
     question_table,
     safe_filename,
     table,
 )
 from redislab.sheets.grader.grading import NEEDS_REVIEW
+from redislab.sheets.grader.regrading import Outcome
 from redislab.sheets.grader.results import finalize_grades
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.submissions.overrides import Overrides
@@ -112,7 +113,7 @@ def test_decisions_come_before_remarks_with_one_item_on_each_line():
         ["NEEDS REVIEW: Question 2 (joined): Unclear.", "another edition", "A cell failed."],
         ["NEEDS REVIEW: =copy.ipynb may be a copy"],
     ]
-    remarks, _, needed = "\n".join(summary(grades, batch, "x.csv")).partition(
+    remarks, _, needed = "\n".join(summary(Outcome(grades), batch, "x.csv")).partition(
         "Needs your attention"
     )
     assert "another edition" in remarks
