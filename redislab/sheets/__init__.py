@@ -12,8 +12,9 @@ The notebooks in `notebooks/sheets/` are the source of every variant of a sheet.
 
 Start with `questions.py`, which defines a question. `seeds.py` turns a student into its numbers,
 `catalog.py` lists each sheet's editions, `audits.py` has stricter tests for old questions, and
-`sheet.py` combines them for one student, in the language from `translation.py`. README.md has the
-rules for changing a question.
+`sheet.py` combines them for one student, in the language from `translation.py`. `disclosure.py`
+tells the grader when a notebook asks for a solution. README.md has the rules for changing a
+question.
 
 - Questions are in `edition1/` and `edition2/`. `parsing/` reads their answers, and `trials/` runs
   those that are code, through `bridge/`.

@@ -26,6 +26,7 @@ from typing import Any
 from redislab.i18n import join_list, join_sentences, tr, trc
 from redislab.i18n.typed_text import full_width_character, half_width_advice, unusual_character
 from redislab.sheets.bridge.messages import PERIODS, as_sentence
+from redislab.sheets.disclosure import disclose
 from redislab.sheets.parsing.forms import Data, Form, FormError, Number, Text
 from redislab.sheets.parsing.pasted_text import clean, trailing_comment_advice
 from redislab.sheets.seeds import Draw
@@ -68,6 +69,14 @@ class Solution:
     seen: Any = None
     also: tuple[Any, ...] = ()
 
+    def __post_init__(self) -> None:
+        disclose("a solution")
+
+    def __getattribute__(self, name: str) -> Any:
+        if name in {"answer", "why", "mistakes", "seen", "also"}:  # `Sheet.given` leaves it cached
+            disclose("a solution")
+        return super().__getattribute__(name)
+
 
 @dataclass(frozen=True)
 class Verdict:
@@ -84,6 +93,9 @@ class Verdict:
     words: str
     is_understood: bool = True
     reason: str = field(default="", compare=False)
+
+    def __post_init__(self) -> None:
+        disclose("the verdict on an answer")
 
     @classmethod
     def right(cls, reason: str) -> Verdict:

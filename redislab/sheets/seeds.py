@@ -14,6 +14,8 @@ import unicodedata
 from collections.abc import Sequence
 from typing import TypeVar
 
+from redislab.sheets.disclosure import disclose
+
 T = TypeVar("T")
 
 SAMPLE = "sample"
@@ -68,6 +70,7 @@ class Draw:
     """
 
     def __init__(self, seed: str, question: str) -> None:
+        disclose("a question's hidden numbers")
         self._origin = f"{seed}/{question}"
         self._count = 0
 

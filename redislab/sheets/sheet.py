@@ -25,6 +25,7 @@ from redislab.i18n import (
 from redislab.i18n.typed_text import unusual_character
 from redislab.sheets.bridge.messages import as_sentence, describe_error
 from redislab.sheets.catalog import find_sheet
+from redislab.sheets.disclosure import disclose, undisclosed
 from redislab.sheets.parsing.forms import BlankAnswerError, Choice, FormError, Text
 from redislab.sheets.parsing.pasted_text import trailing_comment_advice
 from redislab.sheets.questions import Question, Solution, Verdict
@@ -164,21 +165,27 @@ class Sheet:
         """Return the numbers of a question, including those that its text does not show."""
         if name not in self._numbers:
             question = self.question(name)
-            self._numbers[name] = dict(question.numbers(Draw(self.seed, question.name)))
+            with undisclosed():
+                self._numbers[name] = dict(question.numbers(Draw(self.seed, question.name)))
+        if any(each.startswith("_") and each != "_seed" for each in self._numbers[name]):
+            disclose("a question's hidden numbers")
         return self._numbers[name]
 
     def solved(self, name: str) -> Solution:
         """Return the solution of a question, running its simulation on first use."""
+        disclose("a solution")
         if name not in self._solved:
             with _without_stderr(), use_language(self.language):
                 self._solved[name] = self.question(name).solve(self.numbers(name))
         return self._solved[name]
 
+    @undisclosed()
     def given(self, name: str) -> SimpleNamespace:
         """Return the numbers given in a question's text, for use in calculations."""
         values = {**self.numbers(name), **self.solved(name).shown}
         return SimpleNamespace(**{k: v for k, v in values.items() if not k.startswith("_")})
 
+    @undisclosed()
     def stage(self, name: str) -> Any:
         """Create the interactive view for a hands-on question.
 
@@ -266,7 +273,8 @@ class Sheet:
         if answer is None:
             return "not answered", tr("The answer should be {form}.", form=question.form.expected)
         try:
-            question.read(self.numbers(name), answer)
+            with undisclosed():
+                question.read(self.numbers(name), answer)
         except FormError as problem:
             state = "not answered" if isinstance(problem, BlankAnswerError) else "wrong form"
             return state, as_sentence(f"{str(problem)[0].upper()}{str(problem)[1:]}")

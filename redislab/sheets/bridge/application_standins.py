@@ -22,6 +22,7 @@ from types import FrameType
 from typing import Any, Protocol
 
 import redis
+import redis.asyncio
 
 from redislab import redis_adapter
 from redislab.caching.database import DatabaseBusyError
@@ -29,6 +30,7 @@ from redislab.caching.guard import check_coroutine_function
 from redislab.i18n import tr
 from redislab.sheets.bridge.messages import LimitExceededError, describe_error
 from redislab.sheets.bridge.server_state import with_own_state
+from redislab.sheets.bridge.shared_state import SharedState
 from redislab.worlds.common import stock_async_client
 from redislab.worlds.sim.loop import SimLoop
 
@@ -58,7 +60,14 @@ class Run(Protocol):
         """Count the student's lines."""
 
 
-def serve(run: Run, factory: Callable[[], Any], exchange: Exchange, servers: int) -> None:
+def serve(
+    run: Run,
+    factory: Callable[[], Any],
+    exchange: Exchange,
+    servers: int,
+    *,
+    on_shared: Callable[[str], None] | None,
+) -> None:
     """Run the functions that `factory` returns, until the lab has no more requests.
 
     Args:
@@ -66,6 +75,7 @@ def serve(run: Run, factory: Callable[[], Any], exchange: Exchange, servers: int
         factory: The student's answer. It is called once for each application server.
         exchange: `ApplicationHost.exchange`.
         servers: The number of application servers.
+        on_shared: Called with the place where the servers share state. None doesn't look for any.
 
     Raises:
         TypeError: The answer doesn't return a `get` and an `update`.
@@ -76,10 +86,17 @@ def serve(run: Run, factory: Callable[[], Any], exchange: Exchange, servers: int
     try:
         functions = [_functions_of(factory) for _ in range(servers)]
         with closing(_Loop(run)) as loop, closing(_Application(loop, functions)) as application:
+            shared = None
+            if on_shared and servers > 1:
+                classes = Database, redis.asyncio.Redis
+                shared = SharedState([each.values() for each in functions], loop, classes)
             while (events := exchange(loop.take_messages(), loop.next_due())) is not None:
                 for event in events:
                     loop.call_soon(application.handle, event)
                 loop.run_due()
+                if on_shared and shared and (place := shared.change()):
+                    on_shared(place)
+                    shared = None
                 if run.stopped:
                     if application.spinning_at:
                         function, line = application.spinning_at

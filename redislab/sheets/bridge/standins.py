@@ -55,7 +55,10 @@ _SELF_JUMP_BYTECODE = bytes((dis.opmap["JUMP_BACKWARD"], 1))
 
 
 def call(
-    function: Callable[..., Any], order: Message, send: Callable[[Message], Message]
+    function: Callable[..., Any],
+    order: Message,
+    send: Callable[[Message], Message],
+    on_shared: Callable[[str], None] | None = None,
 ) -> str | None:
     """Call a student's function, and return an error message or None.
 
@@ -63,6 +66,7 @@ def call(
         function: The student's function.
         order: The message from `Host.start_message`, with the arguments and the current time.
         send: Sends a request to the host and returns the reply.
+        on_shared: Called with the place where application servers share state, if they do.
     """
     namespace = getattr(function, "__globals__", {})
     run = _Run(send, order["now"], namespace)
@@ -72,7 +76,7 @@ def call(
         # Only one sheet needs the application lab, which is slow to import.
         from redislab.sheets.bridge.application_standins import serve
 
-        entry_point = partial(serve, run, function)
+        entry_point = partial(serve, run, function, on_shared=on_shared)
     code = ReaderCode()
     code.add([function])
     with use_clock(run, namespace, holders=code.holders):

@@ -8,7 +8,7 @@ A separate process (`sandbox.py`) produces the answers and `answers.py` picks th
 It is judged in this process, which the notebook cannot reach.
 
 Lost points are final only if the question is blank, or if its answer was understood. Anything else
-gets a note that starts with `NEEDS_REVIEW`.
+gets a note that starts with `NEEDS_REVIEW`. Points that may not be earned hold the grade too.
 
 Feedback is in the language of the student's sheet, and what the instructor reads is in English.
 """
@@ -26,7 +26,6 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
 from multiprocessing import get_context
-from pathlib import Path
 from typing import Any
 
 from redislab.i18n import ENGLISH, join_list, join_sentences, tr, tr_noop, use_language
@@ -83,23 +82,21 @@ class _Note:
     needs_review: bool = False
 
 
-def grade(
-    tasks: Sequence[Task], *, jobs: int, limits: Limits, private: Sequence[Path] = ()
-) -> Iterator[Grade]:
+def grade(tasks: Sequence[Task], *, jobs: int, limits: Limits) -> Iterator[Grade]:
     """Grade notebooks, several at a time, and yield each grade when it is ready."""
     if jobs == 1 or len(tasks) <= 1:
-        yield from (grade_task(task, limits, private) for task in tasks)
+        yield from (grade_task(task, limits) for task in tasks)
         return
     left = list(tasks)
     while left:
         unfinished: list[Task] = []
-        yield from _in_pool(left, jobs, limits, private, unfinished)
+        yield from _in_pool(left, jobs, limits, unfinished)
         # A process that dies takes its pool with it. The cause is among the tasks that were
         # running, so each of those gets a pool of its own.
         suspects, left = unfinished[:jobs], unfinished[jobs:]
         for task in suspects:
             died: list[Task] = []
-            yield from _in_pool([task], 1, limits, private, died)
+            yield from _in_pool([task], 1, limits, died)
             if died:
                 yield _for_both_readers(task, partial(_died, task))
 
@@ -108,7 +105,6 @@ def _in_pool(
     tasks: Sequence[Task],
     jobs: int,
     limits: Limits,
-    private: Sequence[Path],
     unfinished: list[Task],
 ) -> Iterator[Grade]:
     """Yield grades; if the pool breaks, append the remaining tasks to `unfinished` in order."""
@@ -116,9 +112,7 @@ def _in_pool(
     pool = ProcessPoolExecutor(jobs, get_context("spawn"), gc.set_threshold, (20_000,))
     done = set()
     try:
-        futures = {
-            pool.submit(grade_task, task, limits, private): n for n, task in enumerate(tasks)
-        }
+        futures = {pool.submit(grade_task, task, limits): n for n, task in enumerate(tasks)}
         for future in as_completed(futures):
             if not isinstance(future.exception(), BrokenProcessPool):
                 done.add(futures[future])
@@ -153,12 +147,12 @@ def _make_grade(task: Task, sheet: Sheet, marks: Sequence[Mark], notes: Sequence
     )
 
 
-def grade_task(task: Task, limits: Limits, private: Sequence[Path] = ()) -> Grade:
+def grade_task(task: Task, limits: Limits) -> Grade:
     """Run one notebook, and judge its answers.
 
     If the grader fails, the grade has a note that starts with `NEEDS_REVIEW`.
     """
-    return _for_both_readers(task, partial(_run_and_judge, task, limits, private))
+    return _for_both_readers(task, partial(_run_and_judge, task, limits))
 
 
 def _for_both_readers(task: Task, grade_as: Callable[[Sheet, Sheet], Grade]) -> Grade:
@@ -189,9 +183,7 @@ def _for_both_readers(task: Task, grade_as: Callable[[Sheet, Sheet], Grade]) -> 
     )
 
 
-def _run_and_judge(
-    task: Task, limits: Limits, private: Sequence[Path], sheet: Sheet, handed_out: Sheet
-) -> Grade:
+def _run_and_judge(task: Task, limits: Limits, sheet: Sheet, handed_out: Sheet) -> Grade:
     notes: list[_Note] = []
     remarks: list[str] = []
     try:
@@ -200,7 +192,7 @@ def _run_and_judge(
         work, repairs = repair(task.work, sheet)
         notes += [_Note(text, name) for name, text in repairs.items()]
         starters = _starters(sheet, cells)
-        with running(work, starters, limits, private) as sandbox:
+        with running(work, starters, limits) as sandbox:
             missing = [
                 name
                 for name, question in sheet.questions.items()
@@ -217,12 +209,30 @@ def _run_and_judge(
             notes += _reading_notes(sheet, task.work, sandbox, judged, starters)
             notes += _problem_notes(sheet, work, sandbox, marks)
             notes += list(_stray_notes(sheet, work, sandbox, cells, notes))
+            holds = list(_holds(sheet, work, sandbox, marks))
     except Exception as failure:
         error = describe_error(failure)
         reason = tr("nothing was graded, because the grader failed ({error}).", error=error)
         return _ungraded(task, sheet, reason)
     notes.sort(key=lambda note: not note.needs_review)
-    return replace(_make_grade(task, sheet, marks, notes), remarks=tuple(remarks))
+    return replace(_make_grade(task, sheet, marks, notes), remarks=tuple(remarks)).held_for(*holds)
+
+
+def _holds(
+    sheet: Sheet, work: Submission, sandbox: Sandbox, marks: Sequence[Mark]
+) -> Iterator[str]:
+    """Yield the reasons, for the instructor, why the points may not be the student's own work."""
+    if sandbox.asked_for:
+        yield f"the notebook asks redislab for {sandbox.asked_for}, so read its code"
+    for number, mark in enumerate(marks, 1):
+        name = mark.question
+        form = sheet.question(name).form
+        value = choose_answer(name, form, sandbox.values[name], len(work.cells)).value
+        if mark.points and value and isinstance(value.answer, Function) and value.answer.shared:
+            yield (
+                f"Question {number} ({name}): the application servers share state outside Redis"
+                f" ({value.answer.shared}), which real servers can't"
+            )
 
 
 def _unchanged_cells(work: Submission) -> Iterator[notebooks.Cell]:

@@ -20,7 +20,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from pathlib import Path
+from functools import cache
 from types import FunctionType
 from typing import Any
 
@@ -35,6 +35,7 @@ from redislab.sheets.bridge.messages import (
     describe_error,
 )
 from redislab.sheets.parsing.forms import TEXT_MAX
+from redislab.sheets.runner.access import Access, RefusedError, confine
 from redislab.sheets.runner.cellcode import (
     Statement,
     assigned_names,
@@ -44,41 +45,6 @@ from redislab.sheets.runner.cellcode import (
     parse,
 )
 from redislab.sheets.runner.interpreter import Interpreter, Unavailable, UnavailableError
-
-# Audit events that reach the network or other programs.
-_BLOCKED_EVENTS = frozenset(
-    [
-        "socket.connect",
-        "socket.bind",
-        "socket.sendto",
-        "socket.sendmsg",
-        "socket.getaddrinfo",
-        "socket.gethostbyname",
-        "subprocess.Popen",
-        "os.system",
-        "os.exec",
-        "os.posix_spawn",
-        "os.spawn",
-        "os.fork",
-        "os.forkpty",
-        "pty.spawn",
-        "os.startfile",
-        "os.kill",
-    ]
-)
-_FILE_CHANGE_EVENTS = frozenset(
-    [
-        "os.remove",
-        "os.rename",
-        "os.rmdir",
-        "os.mkdir",
-        "os.chmod",
-        "os.chown",
-        "os.link",
-        "os.symlink",
-        "os.truncate",
-    ]
-)
 
 IDLE_FACTOR = 4
 """The time that a cell may spend waiting, as a multiple of its CPU limit."""
@@ -91,17 +57,13 @@ _BLOCKED_SECONDS_MAX = 5
 _MAX_SOURCE_CHARS = 6000
 
 
-class _RefusedError(PermissionError):
-    """The notebook tried something that works in Jupyter, but is not allowed here."""
-
-
 def main() -> None:
     """Serve the grader's requests until it closes the connection."""
     wire = _take_over_stdio()
     job = wire.receive()
     set_language(job["language"])
     _set_resource_limits(job["memory_bytes"], job["cpu_seconds"])
-    _install_audit_hook([Path(each) for each in job["private"]])
+    confine(Access.of_this_process(job["solutions"]), cache(lambda what: wire.send(asked=what)))
     gc.set_threshold(20_000)  # imports and labs create many objects that stay
     random.seed(0)  # grading twice gives the same grade
     sheets.IS_GRADING = True
@@ -150,35 +112,6 @@ def _set_resource_limits(memory_bytes: int, cpu_seconds: int) -> None:
     with suppress(OSError, ValueError):
         # The soft limit comes first, and its signal tells the grader why the process ended.
         resource.setrlimit(resource.RLIMIT_CPU, (cpu_seconds, cpu_seconds + 2))
-
-
-def _install_audit_hook(private: list[Path]) -> None:
-    """Block the network, subprocesses, writes outside this folder, and the grader's files."""
-    here = os.path.realpath(".")
-    forbidden = [os.path.realpath(each) for each in private]
-
-    def is_in(path: Any, folders: list[str]) -> bool:
-        if isinstance(path, int):
-            return False
-        full = os.path.realpath(os.fsdecode(path))
-        return any(full == each or full.startswith(each + os.sep) for each in folders)
-
-    def audit_hook(event: str, arguments: tuple[Any, ...]) -> None:
-        if event in _BLOCKED_EVENTS:
-            raise _RefusedError(tr("{event} is not allowed while a sheet is graded", event=event))
-        if event == "open" and arguments[0] is not None:
-            path, mode, flags = arguments
-            writes = bool((flags or 0) & (os.O_WRONLY | os.O_RDWR | os.O_CREAT))
-            writes |= isinstance(mode, str) and any(letter in mode for letter in "wax+")
-            own = isinstance(path, int) or is_in(path, [here]) or path == os.devnull
-            if is_in(path, forbidden) or (writes and not own):
-                raise _RefusedError(
-                    tr("a notebook may not open {path} while it is graded", path=path)
-                )
-        elif event in _FILE_CHANGE_EVENTS and not is_in(arguments[0], [here]):
-            raise _RefusedError(tr("{event} is not allowed while a sheet is graded", event=event))
-
-    sys.addaudithook(audit_hook)
 
 
 class _Notebook:
@@ -260,7 +193,9 @@ class _Notebook:
             names |= {name: before[name] for name in reused}
         try:
             with _time_limit(self._seconds, waited_for_grader):
-                return call(function, request["order"], send)
+                return call(
+                    function, request["order"], send, lambda what: self._wire.send(shared=what)
+                )
         except (LimitExceededError, KeyboardInterrupt) as failure:
             return describe_error(failure)
 
@@ -373,7 +308,7 @@ class _Notebook:
 def _is_environment_error(failure: BaseException | None) -> bool:
     """Whether an error comes from the grader's environment, and not from a student's mistake."""
     for _ in range(10):  # libraries wrap errors
-        if isinstance(failure, _RefusedError | UnavailableError | ImportError | FileNotFoundError):
+        if isinstance(failure, RefusedError | UnavailableError | ImportError | FileNotFoundError):
             return True
         failure = failure and (failure.__cause__ or failure.__context__)
     return False
@@ -382,7 +317,7 @@ def _is_environment_error(failure: BaseException | None) -> bool:
 def _describe_failure(failure: BaseException) -> str:
     return (
         str(failure)
-        if isinstance(failure, _RefusedError | UnavailableError)
+        if isinstance(failure, RefusedError | UnavailableError)
         else describe_error(failure)
     )
 

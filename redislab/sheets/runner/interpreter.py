@@ -20,6 +20,7 @@ from typing import Any, NoReturn
 
 from redislab.i18n import tr, trc
 from redislab.sheets.bridge.messages import describe_missing
+from redislab.sheets.disclosure import disclose
 
 
 class UnavailableError(Exception):
@@ -152,6 +153,9 @@ class Interpreter:
 
     def _import(self, name: str, *args: Any, **kwargs: Any) -> Any:
         """Import a module for the notebook, with a placeholder for a missing package."""
+        members = (args[2] if len(args) > 2 else kwargs.get("fromlist")) or ("",)
+        if any(f"{name}.{each}".startswith("redislab.sheets.edition") for each in members):
+            disclose("the module that solves the questions")
         package = name.partition(".")[0]
         if package == "IPython":
             return _IPython(self)

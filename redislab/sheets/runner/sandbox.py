@@ -30,6 +30,7 @@ from redislab.sheets.bridge.messages import (
     describe_cpu_limit,
     describe_missing,
 )
+from redislab.sheets.handout import notebooks
 from redislab.sheets.submissions.submission import Submission
 
 ATTEMPTS_MAX = 8
@@ -109,6 +110,7 @@ class Function(RemoteFunction):
         overwritten: The function's globals that a later cell rebound; known after a call.
         restore: Whether to restore those globals before a call.
         problem: The error message of the last call, or None.
+        shared: Where its application servers have shared state outside Redis, or "".
     """
 
     def __init__(self, sandbox: Sandbox, key: str, code: str) -> None:
@@ -118,6 +120,7 @@ class Function(RemoteFunction):
         self.overwritten: list[str] = []
         self.restore = False
         self.problem: str | None = None
+        self.shared = ""
 
     def __call__(self, order: Message, handle: Callable[[Message], Message]) -> str | None:
         """Run the function in the notebook's process, and return an error message or None."""
@@ -131,11 +134,14 @@ class Sandbox:
     Attributes:
         values: The values of each question's variable, in the order in which they were set.
         problems: The failures, by cell index.
+        asked_for: The first thing that the notebook asked the package for that gives an answer
+            away, or "".
     """
 
     def __init__(self, job: Message, limits: Limits, folder: str) -> None:
         self.values: dict[str, list[Value]] = {}
         self.problems: dict[int, CellFailure] = {}
+        self.asked_for = ""
         self._job = job
         self._limits = limits
         self._folder = folder
@@ -200,6 +206,8 @@ class Sandbox:
                 while "result" not in (message := self._receive_message()):
                     if "overwritten" in message:
                         function.overwritten = [str(name)[:80] for name in message["overwritten"]]
+                    elif "shared" in message:
+                        function.shared = str(message["shared"])[:80]
                     else:
                         self._channel.send(**handle(message))
         except _PROTOCOL_ERRORS:
@@ -251,7 +259,8 @@ class Sandbox:
         self.problems, self._at, self._timed_out = {}, None, False
 
     def _receive_message(self) -> Message:
-        message = self._channel.receive()
+        while "asked" in (message := self._channel.receive()):
+            self.asked_for = self.asked_for or str(message["asked"])[:80]
         self._progress += 1
         return message
 
@@ -338,16 +347,13 @@ class Sandbox:
 
 
 @contextmanager
-def running(
-    work: Submission, starters: Mapping[str, str], limits: Limits, private: Sequence[Path] = ()
-) -> Iterator[Sandbox]:
+def running(work: Submission, starters: Mapping[str, str], limits: Limits) -> Iterator[Sandbox]:
     """Run a notebook, and keep its process alive until the end of the block.
 
     Args:
         work: The submitted notebook.
         starters: The starter code of each question's answer cell.
         limits: The resource limits.
-        private: Files and folders that the notebook may not open.
 
     Raises:
         GraderError: The notebook could not be run.
@@ -359,7 +365,7 @@ def running(
         "language": current_language(),
         "names": list(starters),
         "starters": dict(starters),
-        "private": [str(each.resolve()) for each in private],
+        "solutions": str(notebooks.folder()),
         "memory_bytes": limits.memory_bytes,
         "cell_seconds": limits.cell_seconds,
         "cpu_seconds": max(1, round(limits.cpu_seconds)),

@@ -36,7 +36,7 @@ def grade_of(folder, notebook, student=STUDENT_ANN, **options):
     path = folder / f"sheet-1-{student.id}.ipynb"
     path.write_text(notebooks.dumps(notebook), encoding="utf-8")
     (task,) = match_submissions(folder, COURSE_KEY, [STUDENT_ANN, STUDENT_BO]).tasks
-    return grade_task(task, QUICK_LIMITS, [folder], **options)
+    return grade_task(task, QUICK_LIMITS, **options)
 
 
 def points_by_question(grade):

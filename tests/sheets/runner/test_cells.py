@@ -258,6 +258,6 @@ class WorkerKiller(str):
 def test_workers_that_die_are_flagged_and_grading_ends():
     task = Task(submission_of([], sheet="2"), Student("1"), WorkerKiller())
     tasks = [task, replace(task, student=Student("2"))]
-    grades = list(grading.grade(tasks, jobs=2, limits=Limits(), private=[]))
+    grades = list(grading.grade(tasks, jobs=2, limits=Limits()))
     assert [each.student.id for each in grades] == ["1", "2"]
     assert all(each.notes[0].startswith(NEEDS_REVIEW) for each in grades)
