@@ -20,7 +20,7 @@ from book.tools.published import (
 from book.tools.runtime import bundle
 from book.tools.translation.sources import catalog_sources
 from book.tools.website.site import Site
-from redislab.sheets.handout.privacy import writing_private
+from redislab.sheets.handout.outputs import Outputs
 from tests.book.minimal_book import notebook, write_book
 from tests.conventions.source_files import ROOT
 from tests.sheets.sample_submissions import write_files
@@ -78,8 +78,8 @@ def test_keys_and_ignored_files_are_withheld_and_reported_if_a_lesson_uses_them(
     lesson.cells.append(new_markdown_cell('Keep "old.key" and "mentioned.csv" to yourself.'))
     page = "notebooks/01-a/lesson"
     write_book(tmp_path, {page: lesson})
-    with writing_private([chapter / "marks.csv", chapter / "marks.png"]):
-        write_files(chapter, {"marks.csv": SECRET, "marks.png": SECRET})
+    for name in ("marks.csv", "marks.png"):
+        Outputs("grade", "sheet 3", force=False).write(chapter / name, SECRET)
     assert lesson_files(tmp_path) == page_files(tmp_path, page) == [chapter / "rows.csv"]
     assert matching_files(chapter, ["*.png"]) == []
     assert withheld_files(tmp_path) == [f"notebooks/01-a/{name} (in {page})" for name in used]

@@ -46,8 +46,9 @@ how files are matched to students:
   A file belongs to the uploader that Moodle, Canvas or Blackboard put in its name. Other files are
   matched by a student's ID or folder in the path, and then by the ID on the sheet.
   {VERSION_RULE_NOTE}
-  A student who handed in nothing gets 0. A student with only an unreadable file or someone else's
-  sheet is marked NEEDS REVIEW, and gets no grade in the gradebook until you decide.
+  A student who handed in nothing gets 0, unless they have a grade already or a file is unassigned.
+  A student with only an unreadable file or someone else's sheet is marked NEEDS REVIEW, and gets no
+  grade in the gradebook until you decide.
 
 overrides:
   Write your decisions in {DEFAULT_FILE}, which is read on every run. Students see the reasons.

@@ -15,7 +15,7 @@ from redislab.sheets.cli.console import Progress, plural, print_line
 from redislab.sheets.cli.grade_files import GradeFiles
 from redislab.sheets.grader.grading import grade
 from redislab.sheets.grader.regrading import Outcome
-from redislab.sheets.handout import privacy
+from redislab.sheets.handout import notebooks, privacy
 from redislab.sheets.handout.course_key import key_files, key_fingerprint, load_key
 from redislab.sheets.handout.outputs import LEDGER_FILE, handed_out_edition
 from redislab.sheets.parsing.forms import Program
@@ -82,6 +82,8 @@ def grade_class(options: argparse.Namespace) -> int:
         raise ValueError(batch.error)
     if not batch.tasks and not batch.strays:
         raise ValueError(f"no notebooks found in {options.folder}")
+    for sheet, edition in batch.editions.items():
+        notebooks.source(find_sheet(sheet), edition)  # refuses questions that can't be graded
     _require_packages(batch.tasks)
     runs = [files.start(sheet, batch, overrides) for sheet in batch.editions]
     if overrides is not None:

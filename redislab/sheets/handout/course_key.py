@@ -29,7 +29,7 @@ class KeyMissingError(ValueError):
 
 
 def key_files(given: str | None) -> list[Path]:
-    """Return the files that may hold a key, which notebooks must not read."""
+    """Return the files that may hold a key."""
     # Path.is_file raises for a key that is too long to be a file name.
     files = [paths.expand(name) for name in (KEY_FILE, given) if name]
     return [each for each in files if os.path.isfile(each)]  # noqa: PTH113

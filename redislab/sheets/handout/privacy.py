@@ -13,8 +13,7 @@ import stat
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 IGNORE_FILE = ".gitignore"
@@ -82,23 +81,6 @@ def list_paths(paths: Sequence[Path]) -> str:
     """Return the first few paths, and how many more there are."""
     more = f" and {len(paths) - _NAMES_SHOWN} more" if len(paths) > _NAMES_SHOWN else ""
     return ", ".join(map(str, paths[:_NAMES_SHOWN])) + more
-
-
-@contextmanager
-def writing_private(paths: Iterable[Path]) -> Iterator[None]:
-    """Make Git ignore the files that the block writes, and warn if it still sees one."""
-    paths = list(paths)
-    for path in paths:
-        _make_folders(path.parent)
-    folders = _by_folder(paths)
-    for folder, names in folders.items():
-        if not _exclude(folder, names):
-            # Outside a repository the list may get committed, so it has no student's ID.
-            rules = (re.sub(r"^(sheet-\w+-).*(\.\w+)$", r"\1*\2", _escape(name)) for name in names)
-            _add_rules(folder / IGNORE_FILE, [f"/{rule}" for rule in rules])
-    yield
-    for folder, names in folders.items():
-        _warn_if_visible(folder, names)
 
 
 def keep_private(paths: Iterable[Path]) -> None:

@@ -2,11 +2,11 @@
 
 import json
 import os
-import sys
 
 import pytest
 
 from benchmarks import grading as benchmark
+from book.tools.runtime import bundle
 from redislab.cli import main
 from redislab.sheets.handout import notebooks, printing
 from redislab.sheets.handout.outputs import LEDGER_FILE, handed_out_edition
@@ -254,12 +254,22 @@ def test_a_blank_sheet_is_replaced_after_the_address_changes(
         assert ("git clone" in (folder / "sheet-5-7.ipynb").read_text("utf-8")) == bool(address)
 
 
-@pytest.mark.end_to_end
-def test_grading_sheet_7_without_lua_warns(capsys, monkeypatch):
-    run_sheets_command(capsys, "make", "7", "--student", "7", "--out", "in")
-    monkeypatch.setitem(sys.modules, "lupa", None)
-    code, output = run_sheets_command(capsys, "grade", "in")
-    assert (code, "pip install lupa" in output) == (0, True)
+def test_every_command_refuses_a_source_with_an_unknown_question(folder, capsys, monkeypatch):
+    write_files(folder / "in", {"a.ipynb": notebook_json("43")})
+    (folder / "course.key").write_text(COURSE_KEY, encoding="utf-8")
+    entry = Sheet("5").entry
+    source = notebooks.source(entry)
+    nbgrader = {"grade_id": "why", "solution": True}
+    source["cells"].append({"cell_type": "markdown", "metadata": {"nbgrader": nbgrader}})
+    write_files(folder / "sources", {f"{entry.file}.ipynb": notebooks.dumps(source).encode()})
+    monkeypatch.setattr(notebooks, "folder", lambda: folder / "sources")
+    before = contents(folder)
+    for words in ("make 5 --student 43", "answers 5 --student 43", "grade in --out grades.csv"):
+        code, output = run_sheets_command(capsys, *words.split())
+        assert (code, '("why")' in output, contents(folder)) == (2, True, before)
+    monkeypatch.setattr(bundle, "SHEETS", {"5": entry})
+    with pytest.raises(ValueError, match='"why"'):
+        bundle.sheet_templates()
 
 
 def test_a_wrong_key_writes_no_grades(folder, capsys):

@@ -61,7 +61,7 @@ FILES = {
     "1001.ipynb": notebook,
     "trace.txt": lambda word: "a\nb\nc\n" * 9 + f"{word}\n",
 }
-CLASS = ["--students", "class.csv", "--key", COURSE_KEY]
+CLASS = ["--students", "class.csv"]
 COMMANDS = {
     "sheets make": (["5", *CLASS, "--out", "made"], ["class.csv"]),
     "sheets grade": (["1001.ipynb", *CLASS], ["class.csv", "overrides.csv", "1001.ipynb"]),
@@ -94,6 +94,7 @@ def interrupt(*_):
 def test_a_guess_is_shown_and_can_be_overridden(tmp_path, monkeypatch, capsys, command, file):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(command_grade, "_grade_notebooks", interrupt)  # all files are read by then
+    (tmp_path / "course.key").write_text(COURSE_KEY, encoding="utf-8")
 
     def notes(encoding, *options):
         for name, text in FILES.items():
