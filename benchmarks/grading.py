@@ -136,6 +136,7 @@ def generate_class(folder: Path, students: int, sheet_name: str) -> Points:
             if role == "all right":
                 copied = data
             elif role == "two versions":
+                expected[student] = None  # held, because no name says which one is the last
                 download[f"{prefix}{rng.choice(['draft', 'v2'])}.ipynb"] = _notebook(sheet, rng, 0)[
                     0
                 ]

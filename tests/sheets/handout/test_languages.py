@@ -211,14 +211,16 @@ def test_make_refuses_a_sheet_without_a_translation(
 
 
 def test_make_replaces_a_blank_sheet_in_another_language_but_no_answers(tmp_path):
-    make = ["make", "7", "--student", "4711", "--key", COURSE_KEY, "--out", str(tmp_path)]
+    key = tmp_path / "course.key"
+    key.write_text(COURSE_KEY, encoding="utf-8")
+    make = ["make", "7", "--student", "4711", "--key", str(key), "--out", str(tmp_path)]
     path = tmp_path / "sheet-7-4711.ipynb"
     for language in ("zh", "en", "zh"):
         assert main([*make, "--language", language]) == 0
         assert read(path).language == language
     text = path.read_text(encoding="utf-8")
     path.write_text(text.replace("hits = None", "hits = 9"), encoding="utf-8")
-    assert main(make) == 1
+    assert main(make) == 2
 
 
 @pytest.mark.translated
@@ -234,7 +236,7 @@ def test_override_is_explained_to_both_readers(tmp_path):
 
 
 def test_notebook_whose_two_runs_differ_needs_review(tmp_path, monkeypatch):
-    def unsteady(task, _limits, _private, sheet, _handed_out):
+    def unsteady(task, _limits, sheet, _handed_out):
         mark = Mark("burst", 2 * (sheet.language != ENGLISH), 2)
         return Grade(task.student, "7", 2, (mark,), notes=("A note.",))
 
