@@ -40,8 +40,8 @@ _SYSTEM_PATHS = (
     *("/dev/random", "/dev/urandom", "/etc/localtime", "/etc/timezone", "/etc/os-release"),
     *("/proc/cpuinfo", "/proc/meminfo", "/proc/stat", "/sys/devices/system/cpu"),
     *("/usr/share/fonts", "/System/Library/Fonts", "/System/Library/CoreServices"),
-    *zoneinfo.TZPATH,
-    *mimetypes.knownfiles,
+    *map(str, zoneinfo.TZPATH),
+    *map(str, mimetypes.knownfiles),
 )
 
 
