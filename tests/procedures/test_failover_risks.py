@@ -156,7 +156,9 @@ def test_masterauth_is_judged_as_the_master_judges_it(host):
             until(lambda: logins() > before, replica.last_lines)
             replica.wait_for_field("master_link_status", "up")
         else:
-            until(lambda: re.search("Unable to AUTH|NOAUTH|NOPERM", replica.log.read_text()[logged:]))
+            until(
+                lambda: re.search("Unable to AUTH|NOAUTH|NOPERM", replica.log.read_text()[logged:])
+            )
 
     master.client.execute_command("ACL", "SETUSER", "default", '>new secret "2"')
     for user, password, is_accepted in [

@@ -22,7 +22,8 @@ def test_solved_sheet_is_graded_with_full_points(language, tmp_path, monkeypatch
     monkeypatch.chdir(tmp_path)
     shutil.copy(FILES / "sheets" / f"{language}.json", "sheet-5-4711.ipynb")
     command = ["sheets", "grade", "sheet-5-4711.ipynb", "--key", COURSE_KEY, "--out", "grades.csv"]
-    assert main(command) == 0
+    # One notebook of the first edition can't vouch for its class's edition.
+    assert main([*command, *(["--edition", "1"] if language == "english" else [])]) == 0
     (row,) = csv.DictReader(Path("grades.csv").read_text(encoding="utf-8-sig").splitlines())
     assert (row["student"], row["points"], row["of"], row["notes"]) == ("4711", "15", "15", "")
 

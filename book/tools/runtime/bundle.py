@@ -106,7 +106,8 @@ def own_files(root: Path) -> dict[str, bytes]:
     package = Path(redislab.__file__).parent
     sources = matching_files(package, PACKAGE_FILES + WEB_FILES)
     paths = {path.relative_to(package.parent): path for path in sources}
-    paths |= {path.relative_to(root): path for path in (root / "book" / "alive").glob("*.py")}
+    alive = root / "book" / "alive"
+    paths |= {x.relative_to(root): x for x in matching_files(alive, ["*.py"]) if x.parent == alive}
     paths |= {path.relative_to(root): path for path in lesson_files(root)}
     # A ZIP file without directory entries cannot hold namespace packages.
     packages = {"book/__init__.py": b"", "book/alive/__init__.py": b""}

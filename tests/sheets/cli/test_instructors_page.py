@@ -32,10 +32,14 @@ def test_the_commands_lead_to_graded_sheets(tmp_path):
         check=False,
     )
     assert done.returncode == 0, done.stdout + done.stderr
-    assert "REVIEW" not in done.stdout
     folder = tmp_path / "trial-class"
     ada, ben = csv.DictReader((folder / "grades.csv").read_text("utf-8-sig").splitlines())
     assert (ada["points"], ben["points"]) == (ada["of"], "0")
+    assert re.fullmatch(
+        r"NEEDS REVIEW: \S+ is the instructor's edition, with solutions",
+        ada["notes"].splitlines()[0],
+    )
+    assert "REVIEW" not in ben["notes"]
     assert (
         len(list(folder.glob("feedback/*.html"))) == len(list(folder.glob("sheets/*.ipynb"))) == 2
     )
