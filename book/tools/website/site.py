@@ -257,6 +257,8 @@ class Site:
         # A lesson's link to one of these becomes a download.
         files |= {x.relative_to(root).as_posix(): x.read_bytes() for x in lesson_files(root)}
         files |= {x: (root / x).read_bytes() for x in LINKED_FILES if (root / x).exists()}
+        for name, redirect in redirect_pages(root).items():
+            files[f"_extra/{name}"] = redirect.encode()
         if self.edition.language != ENGLISH:
             return files  # it shares the rest with the English edition
         files["_extra/assets/plotly.min.js"] = _plotly_js().read_bytes()
@@ -264,8 +266,6 @@ class Site:
         offline = root / "book" / "alive" / "offline.js"
         if offline.exists():
             files["_extra/offline.js"] = offline.read_bytes()
-        for name, redirect in redirect_pages(root).items():
-            files[f"_extra/{name}"] = redirect.encode()
         return files
 
     def _assemble(self, runs: Mapping[tuple[str, str], Run]) -> list[str]:

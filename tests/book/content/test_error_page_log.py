@@ -25,7 +25,7 @@ def test_every_log_section_links_to_a_runbook():
     assert LOG_SECTIONS
     assert not set(LOG_SECTIONS) & set(SECTIONS)
     for title, (_, text) in LOG_SECTIONS.items():
-        assert re.search(r"\]\(runbooks-\w+\.md", text), title
+        assert re.search(r"\]\(runbooks(-\w+\.md|\.md#\w)", text), title
 
 
 @pytest.mark.node

@@ -115,7 +115,8 @@ def test_the_guide_leads_to_a_published_course(instructor, chromium):
     assert "Links to these pages are plain text" in instructor.output
     for page in ("notebooks/03-sentinel/manual-failover", "book/how-to-run"):
         assert f"\n    {page}\n" in instructor.output
-    assert instructor.output.count("Notice:") == 1
+    assert "These old addresses have no redirect" in instructor.output
+    assert instructor.output.count("Notice:") == 2
     check_files(instructor)
     with open_server(instructor.home / "public_html", 0) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
