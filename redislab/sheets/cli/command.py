@@ -154,7 +154,8 @@ def _add_grade_arguments(parser: argparse.ArgumentParser) -> None:
         "--edition",
         type=int,
         metavar="N",
-        help="the edition that you handed out (default: the one that each notebook names)",
+        help="the edition that you handed out (default: the one that `make` recorded,"
+        " or else that of most students)",
     )
     add(
         "--overrides",

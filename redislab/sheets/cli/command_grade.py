@@ -17,7 +17,7 @@ from redislab.sheets.grader.grading import grade
 from redislab.sheets.grader.regrading import Outcome
 from redislab.sheets.handout import notebooks, privacy
 from redislab.sheets.handout.course_key import key_files, key_fingerprint, load_key
-from redislab.sheets.handout.outputs import LEDGER_FILE, handed_out_edition
+from redislab.sheets.handout.outputs import LEDGER_FILE, handed_out_edition, is_blank_handout
 from redislab.sheets.parsing.forms import Program
 from redislab.sheets.runner.sandbox import Limits
 from redislab.sheets.submissions.matching import match_submissions
@@ -82,6 +82,11 @@ def grade_class(options: argparse.Namespace) -> int:
         raise ValueError(batch.error)
     if not batch.tasks and not batch.strays:
         raise ValueError(f"no notebooks found in {options.folder}")
+    paths = [options.folder / task.name for task in batch.tasks]
+    if paths and all(path.is_file() and is_blank_handout(path) for path in paths):
+        raise ValueError(
+            f"{options.folder} has only the blank sheets that `make` wrote: name the hand-ins"
+        )
     for sheet, edition in batch.editions.items():
         notebooks.source(find_sheet(sheet), edition)  # refuses questions that can't be graded
     _require_packages(batch.tasks)

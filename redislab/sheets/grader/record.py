@@ -9,6 +9,7 @@ from typing import Any
 
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.submissions.records import Grade, Mark
+from redislab.sheets.submissions.uploaders import Attempt
 
 RECORD_FILE = ".redislab-grades.json"
 FORMAT_VERSION = 1
@@ -28,6 +29,7 @@ class Entry:
         assigned: Those of them that the instructor assigned.
         exported: The student's cell in the platform's export when the points were given, or None
             if an export has shown another value since.
+        attempt: The place of the notebook that counts among the student's uploads, if it is known.
     """
 
     grade: Grade
@@ -37,6 +39,7 @@ class Entry:
     files: tuple[str, ...] = ()
     assigned: tuple[str, ...] = ()
     exported: str | None = ""
+    attempt: Attempt | None = None
 
 
 @dataclass(frozen=True)
@@ -113,7 +116,8 @@ def _sheet(stored: dict[str, Any]) -> SheetRecord:
 
 def _entry(stored: dict[str, Any]) -> Entry:
     grades = {name: _grade(stored[name]) for name in ("grade", "before_overrides")}
-    return Entry(**_with_tuples(stored) | grades)
+    attempt = stored["attempt"] and Attempt(**_with_tuples(stored["attempt"]))
+    return Entry(**_with_tuples(stored) | grades | {"attempt": attempt})
 
 
 def _grade(stored: dict[str, Any]) -> Grade:

@@ -18,8 +18,9 @@ from redislab.sheets.grader.results import PROVISIONAL_NOTE, finalize_grades
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.seeds import normalize_id
 from redislab.sheets.submissions.matching import full_name
-from redislab.sheets.submissions.overrides import NO_STUDENT, Override, Overrides
-from redislab.sheets.submissions.records import Flag, Grade, SubmissionBatch
+from redislab.sheets.submissions.overrides import DEFAULT_FILE, NO_STUDENT, Override, Overrides
+from redislab.sheets.submissions.records import Flag, Grade, SubmissionBatch, Task
+from redislab.sheets.submissions.uploaders import is_replaced
 
 
 class Action(Enum):
@@ -133,6 +134,13 @@ class SheetRun:
             student: decide(self._known(student, has_page=has_page(student)))
             for student in students or self._everyone_named()
         }
+        if overrides is None and any(
+            entry.overrides for key, entry in record.entries.items() if key in self._seen
+        ):
+            raise ValueError(
+                f"the earlier grades of sheet {sheet} include overrides, but there is no"
+                f" {DEFAULT_FILE} here: name it with --overrides. To drop them, delete its rows"
+            )
         self.points: dict[str, float | None] = {}
         self.edited: set[str] = set()
 
@@ -155,6 +163,8 @@ class SheetRun:
                 self.points[student.id] = None
                 continue
             new = self._entry(action, before, grade)
+            if old and self._is_rival(old, new):
+                new = replace(old, grade=old.grade.held_for(_rival_reason(old, new)))
             is_same = old is not None and _result(old.grade) == _result(new.grade)
             outcome.kept += is_same and not self.has_notebook(student)
             if old and not is_same:
@@ -183,6 +193,22 @@ class SheetRun:
         named += [task.student for task in self._batch.tasks]
         named += [flag.student for flag in self._batch.flags if flag.student]
         return sorted({_key(each): each for each in named}.values(), key=_key)
+
+    def _tasks_of(self, student: Student) -> list[Task]:
+        return [task for task in self._batch.tasks if task.student == student]
+
+    def _is_rival(self, old: Entry, new: Entry) -> bool:
+        """Return whether a notebook from another place disputes a grade, and may be older."""
+        earlier = old.before_overrides
+        if not (old.files and new.files) or earlier.held or self._is_withdrawn(old):
+            return False
+        return not (
+            new.source == old.source
+            or new.before_overrides.points == earlier.points
+            or new.grade.is_decided
+            or set(new.files) > set(old.files)  # this run has compared them itself
+            or is_replaced(old.attempt, [new.attempt])
+        )
 
     def _rows_of(self, student: Student) -> list[Override]:
         return [row for row in self._rows if normalize_id(row.student) == _key(student)]
@@ -236,10 +262,11 @@ class SheetRun:
         student = grade.student
         rows = _texts(self._rows_of(student))
         if action is Action.GRADE:
-            tasks = [task for task in self._batch.tasks if task.student == student]
+            tasks = self._tasks_of(student)
             assigned = tuple(task.name for task in tasks if task.assigned)
             files = tuple(task.name for task in tasks)
-            return Entry(grade, before, self._source, rows, files, assigned)
+            attempt = next((task.attempt for task in tasks if task.name == grade.file), None)
+            return Entry(grade, before, self._source, rows, files, assigned, attempt=attempt)
         old = self.record.entries[_key(student)]
         if action is Action.OVERRIDE:
             assert self._overrides is not None
@@ -276,6 +303,17 @@ class SheetRun:
                     f"Row {row.row} of the overrides takes effect when you grade the hand-ins that"
                     f" have {'/'.join(row.file)} again."
                 )
+
+
+def _rival_reason(old: Entry, new: Entry) -> str:
+    first, second = (
+        f"{each.grade.file} in {each.source} ({each.before_overrides.points:g})"
+        for each in (old, new)
+    )
+    return (
+        f"their versions earn different points, and it is unknown which is the last: {first} and"
+        f" {second}. Set the total, or grade the first one again to keep it"
+    )
 
 
 def _without_settled_holds(grade: Grade) -> Grade:

@@ -102,6 +102,16 @@ class Outputs:
             self._ignored.update(new)
 
 
+def is_blank_handout(path: Path) -> bool:
+    """Return whether a file is a sheet as `make` wrote it, in the folder that it was written to."""
+    recorded = _read_ledger(path.parent)["files"].get(path.name)
+    return (
+        isinstance(recorded, dict)
+        and recorded.get("command") == "make"
+        and recorded.get("sha256") == hashlib.sha256(path.read_bytes()).hexdigest()
+    )
+
+
 def handed_out_edition(key_option: str | None, sheet: str) -> int | None:
     """Return the edition of a sheet that `make` last made for a class list with this key."""
     file = key_file(key_option)

@@ -484,8 +484,9 @@ class _Matcher:
             work = replace(upload.work, edition=self._edition_of(student, upload))
             seed = self._seed_for(student, upload)
             attempts = (each.sender.attempt for each in own or uploads)
-            replaced = is_replaced(upload.sender.attempt, attempts)
-            task = Task(work, student, seed, tuple(notes), name, upload.assigned, replaced)
+            attempt = upload.sender.attempt
+            replaced = is_replaced(attempt, attempts)
+            task = Task(work, student, seed, tuple(notes), name, upload.assigned, replaced, attempt)
             self.batch.tasks.append(task)
             if upload.file.solutions:
                 text = f"{name} is the instructor's edition, with solutions"

@@ -9,6 +9,7 @@ from typing import Literal
 from redislab.i18n import ENGLISH, use_language
 from redislab.sheets.roster.classlist import Student
 from redislab.sheets.submissions.submission import Submission
+from redislab.sheets.submissions.uploaders import Attempt
 
 
 @dataclass(frozen=True)
@@ -121,6 +122,7 @@ class Task:
         name: The name of the file inside the download.
         assigned: Whether the instructor assigned the file to the student.
         replaced: Whether the platform's names say that a later version came in its place.
+        attempt: Its place among the student's uploads, if the platform's name says so.
     """
 
     work: Submission
@@ -130,6 +132,7 @@ class Task:
     name: str = ""
     assigned: bool = False
     replaced: bool = False
+    attempt: Attempt | None = None
 
 
 Hold = Literal["never", "if missing", "if zero", "if not full", "always"]

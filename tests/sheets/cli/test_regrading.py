@@ -229,6 +229,45 @@ class TestLateRun:
             assert main(["grade", source, "--out", "all.csv"]) == 0
         assert column("all.csv", "points") == ["9", "1", "3"]
 
+    def test_another_version_in_a_later_run_is_held_and_replaces_nothing(self, grade):
+        grade("in")
+        adas = page("41").read_bytes()
+        hand_in("late", "41", "worth 1")
+        for _ in range(2):
+            assert "unknown which is the last" in grade("late")
+            assert (points()[0], column("grades5.csv", "points")[0]) == ("", "2")
+            assert page("41").read_bytes() == adas
+        assert "Nothing needs your attention" in grade("in")
+        assert points()[0] == "2"
+        override("41,5,,1,,The later one")
+        grade("late")
+        assert points()[0] == "1"
+
+    def test_a_later_upload_on_the_platform_replaces_the_grade_and_an_older_one_does_not(
+        self, grade
+    ):
+        for place, number, name in (("first", 700, "sheet"), ("second", 800, "sheet-1")):
+            notebook = notebook_json("41", f"# worth {number // 100 - 6}", sheet="5")
+            write_files(Path(place), {f"lundada_41_{number}_{name}.ipynb": notebook})
+            grade(place)
+        assert points()[0] == "2"
+        assert "unknown which is the last" in grade("first")
+
+    def test_overrides_are_not_dropped_because_their_file_is_elsewhere(self, grade):
+        override("41,5,,9,,Oral exam")
+        grade("in")
+        Path("overrides.csv").unlink()
+        before = everything()
+        assert "--overrides" in grade("in", code=2)
+        assert everything() == before
+        override()
+        grade("in")
+        assert points()[0] == "2"
+
+    def test_the_folder_of_blank_sheets_is_not_graded(self, grade):
+        assert main(["make", "5", "--students", "class.csv", "--out", "sheets"]) == 0
+        assert "only the blank sheets" in grade("sheets", code=2)
+
     def test_a_student_who_left_the_class_list_keeps_their_row(self, grade):
         grade("in")
         export(names={"42": "Ben Roy"})
