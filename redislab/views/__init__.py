@@ -32,8 +32,6 @@ while the view is open, and never concurrently with a cell. JupyterLab handles w
 separate thread; the view of a simulation forwards them to the thread that runs the cells.
 """
 
-import sys
-from types import ModuleType
 from typing import TYPE_CHECKING
 
 from redislab.lazy import lazy_exports
@@ -189,18 +187,3 @@ _MODULE_BY_EXPORT = {
 }
 
 __getattr__, __dir__ = lazy_exports(globals(), _MODULE_BY_EXPORT, hide_internals=True)
-
-
-class _Package(ModuleType):
-    """Keeps an imported submodule from replacing the public function of the same name."""
-
-    def __setattr__(self, name: str, value: object) -> None:
-        if name in _MODULE_BY_EXPORT and isinstance(value, ModuleType):
-            # `redislab.views.failover` is also an old module path, and its attributes still work.
-            public = {key: item for key, item in vars(value).items() if not key.startswith("_")}
-            value = __getattr__(name)
-            vars(value).update(public)
-        super().__setattr__(name, value)
-
-
-sys.modules[__name__].__class__ = _Package

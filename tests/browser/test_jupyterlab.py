@@ -436,7 +436,7 @@ def test_view_can_play_time_fork_a_run_and_export_and_import_a_scenario(workbenc
     until(lambda: workbench.python("view.greeting()['turn']") == "None")
     paused_at = workbench.python("lab.now")
     assert float(paused_at) > 6
-    assert workbench.python("view.panel.complaint") == "('', '')"
+    assert workbench.python("view.panel.last_error") == "('', '')"
 
     # Seek to the beginning of the recording by keyboard, fork there, and continue.
     workbench.within(view, ".rl-slider").send_keys("\ue011")
