@@ -13,7 +13,7 @@ import sys
 sys.path[:0] = sys.argv[1:]
 from redislab import SentinelLab
 from redislab.choosing import choose
-from redislab.views import figures
+from redislab.views.diagrams import figures
 with SentinelLab() as lab:
     lab.client().xadd("a", {"imports": "fakeredis"})
     print(len(lab.view().html) > 0, figures.styled_figure("t", alt="a", x="x", y="y").layout.height)

@@ -127,7 +127,8 @@ def test_global_locks_survive_a_second_check():
 def test_the_grader_judges_outside_the_notebook_and_a_hang_costs_one_question():
     sheet = sheet_of("7", 0)
     forgery = (
-        "from redislab.sheets import cache_trials, questions\n"
+        "from redislab.sheets import questions\n"
+        "from redislab.sheets.trials import cache_trials\n"
         "cache_trials.Verdict = lambda share, words: questions.Verdict(1.0, words)\n"
         "cache_trials._Shop.problem_in = lambda *_: ''\n"
     )
