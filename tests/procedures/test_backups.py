@@ -79,7 +79,7 @@ def test_a_backup_is_whole_and_harms_no_file(host):
     assert new.read_text() == "rival\n"
 
 
-@on_every_server(in_ci=[])
+@on_every_server(in_ci=[VALKEY])
 @pytest.mark.parametrize("diskless", ["yes", "no"])
 def test_a_replica_is_backed_up_without_tls_by_a_named_user(host, diskless):
     master = host.server()
@@ -95,7 +95,7 @@ def test_a_replica_is_backed_up_without_tls_by_a_named_user(host, diskless):
     assert_whole(host, f"read_copy {file}")
 
 
-@on_every_server(in_ci=[])
+@on_every_server(in_ci=[VALKEY])
 @pytest.mark.parametrize("appendonly", ["yes", "no"])
 def test_a_backup_is_restored_whatever_the_names_of_the_files(host, appendonly):
     server = host.server(f"appendonly {appendonly}", "databases 32", *ODD_NAMES)
@@ -114,7 +114,7 @@ def test_a_backup_is_restored_whatever_the_names_of_the_files(host, appendonly):
     assert "has all 1 keys" in host.run(f"compare_with_backup {server} {file}")
 
 
-@on_every_server(in_ci=[])
+@on_every_server(in_ci=[VALKEY])
 def test_a_cluster_is_backed_up_and_each_master_gets_the_libraries_back(host):
     first, second = (host.server("cluster-enabled yes", "tls-cluster yes") for _ in range(2))
     first.call("CLUSTER ADDSLOTSRANGE 1 16383")
@@ -150,7 +150,7 @@ def test_a_safety_copy_is_whole_however_it_was_taken(host):
     assert_whole(host, f"cli {target}", db=299)
 
 
-@on_every_server(in_ci=[])
+@on_every_server(in_ci=[VALKEY])
 def test_put_back_replaces_no_library_and_reports_one_that_it_cannot_load(host):
     source, target = host.server(), host.server()
     fill(source)
@@ -163,7 +163,7 @@ def test_put_back_replaces_no_library_and_reports_one_that_it_cannot_load(host):
     assert "Function saved already exists" in host.run(f"put_back {file} {target}", status=1)
 
 
-@on_every_server(in_ci=[])
+@on_every_server(in_ci=[VALKEY])
 def test_a_copy_that_would_lack_the_libraries_is_refused(host):
     source = host.server()
     fill(source)
