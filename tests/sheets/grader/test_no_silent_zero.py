@@ -10,6 +10,7 @@ from redislab.sheets.catalog import SHEETS
 from redislab.sheets.cli.report import summary
 from redislab.sheets.grader.grades import by_question
 from redislab.sheets.grader.grading import NEEDS_REVIEW, Task, grade_task, match_submissions
+from redislab.sheets.grader.regrading import Outcome
 from redislab.sheets.grader.results import finalize_grades
 from redislab.sheets.handout import notebooks
 from redislab.sheets.parsing.forms import Choice, FormError, Name, Number, Text
@@ -133,7 +134,7 @@ def graded(folder, sheet, edit, monkeypatch):
     (folder / "4711.ipynb").write_text(json.dumps(notebook), encoding="utf-8")
     batch = match_submissions(folder, COURSE_KEY, [Student("4711")], edition=sheet.edition)
     (grade,) = finalize_grades(batch, [grade_task(batch.tasks[0], Limits())])
-    return grade, "\n".join(summary([grade], batch, "overrides.csv"))
+    return grade, "\n".join(summary(Outcome([grade]), batch, "overrides.csv"))
 
 
 def typed(template):
