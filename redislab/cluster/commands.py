@@ -66,7 +66,7 @@ def meet(c: Client, args: list[bytes]) -> Reply:
     bus_port = port + BUS_PORT_OFFSET
     if len(args) == 5:
         bus_port = parse_int(args[4], f"ERR Invalid TCP bus port specified: {error_arg(args[4])}")
-    host = _normalize_ip(args[2])
+    host = c.node.environment.canonical_host(_normalize_ip(args[2]))
     if not host or not (0 < port <= _PORT_MAX and 0 < bus_port <= _PORT_MAX):
         raise CommandError(
             f"ERR Invalid node address specified: {error_arg(args[2])}:{error_arg(args[3])}"

@@ -167,6 +167,8 @@ class ClusterNode(Node):
         except nodesfile.CorruptError:
             self.log.warning("Unrecoverable error: corrupted cluster config file.")
             raise ExitError(1) from None
+        for member in self.cluster.members.values():
+            member.host = self.environment.canonical_host(member.host)
         self.log.notice(f"Node configuration loaded, I'm {self.cluster.myself.name}")
 
     @property

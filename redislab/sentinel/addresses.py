@@ -52,13 +52,13 @@ def is_known(state: SentinelState, host: str) -> bool:
 
 def ip_of(state: SentinelState, host: str) -> str:
     """Return a host's IP address, or an empty string if it is unresolved."""
-    return normalize_ip(host) or state.resolved.get(host, "")
+    return state.canonical_host(normalize_ip(host)) or state.resolved.get(host, "")
 
 
 def announced_host(state: SentinelState, address: Address) -> str:
     """Return the host to announce for an address: its name or its IP, as configured."""
     if state.announce_hostnames:
-        return address.host
+        return state.canonical_host(address.host)
     return ip_of(state, address.host) or address.host
 
 

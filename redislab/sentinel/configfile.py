@@ -129,16 +129,18 @@ class SentinelConfig(Config):
         """Queue a `sentinel ...` line for `initial_state`."""
         self.sentinel_lines.append(line)
 
-    def initial_state(self, now: int) -> SentinelState:
+    def initial_state(self, now: int, canonical_host: Callable[[str], str] = str) -> SentinelState:
         """Build the Sentinel's startup state from the queued lines.
 
         Args:
             now: The start time, in Unix milliseconds.
+            canonical_host: `Environment.canonical_host` of the Sentinel's node.
 
         Raises:
             ConfigError: A line is invalid; the message is that of redis-sentinel.
         """
         reader = _StateBuilder(self, now)
+        reader.state.canonical_host = canonical_host
         passes: tuple[list[SentinelLine], ...] = ([], [], [])
         for line in self.sentinel_lines:
             name = to_text(line.words[0]).lower()

@@ -8,6 +8,7 @@ are deterministic.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from enum import Enum
 from typing import NamedTuple
@@ -263,6 +264,7 @@ class SentinelState:
         auth_user, auth_pass: The credentials for other Sentinels.
         resolve_hostnames, announce_hostnames: Whether to accept, and to announce, hostnames.
         resolved: The cached IP address of each hostname.
+        canonical_host: `Environment.canonical_host` of the Sentinel's node.
         crash_after_election, crash_after_promotion: The SENTINEL SIMULATE-FAILURE flags.
     """
 
@@ -281,6 +283,7 @@ class SentinelState:
     resolve_hostnames: bool = False
     announce_hostnames: bool = False
     resolved: dict[str, str] = field(default_factory=dict)
+    canonical_host: Callable[[str], str] = str
     crash_after_election: bool = False
     crash_after_promotion: bool = False
 

@@ -44,7 +44,7 @@ class SentinelNode(Node):
         super().__init__(config, environment)
         self.mode = "sentinel"
         self.log.role = "X"
-        self.state = config.initial_state(self.now_ms())
+        self.state = config.initial_state(self.now_ms(), environment.canonical_host)
         self.programs = Programs(self)
         self.watch = Watch(self, self.state)
 

@@ -175,6 +175,7 @@ class Environment:
             commands are not charged for their work (see `costs/`).
         element_scale: With `spend`, the number of real elements that each one stands for.
         on_later_command: Called with the name of a refused command that a later Redis has.
+        loopback: The address that 127.0.0.1 stands for: in a simulation, the simulated host's.
     """
 
     name: str
@@ -196,3 +197,8 @@ class Environment:
     spend: Callable[[float], None] | None = None
     element_scale: float = 1.0
     on_later_command: Callable[[str], None] = lambda _name: None
+    loopback: str = "127.0.0.1"
+
+    def canonical_host(self, host: str) -> str:
+        """Return the host to store, compare and give out for one that an operator typed."""
+        return self.loopback if host == "127.0.0.1" else host

@@ -32,6 +32,7 @@ from redislab.labs.scenarios.client_traffic import (
 from redislab.labs.scenarios.history import History, copy_containers, suppress_recording
 from redislab.labs.scenarios.kinds import LabKind
 from redislab.labs.scenarios.scenario import Scenario, serialize_actions
+from redislab.worlds.address_plans import current_plan
 from redislab.worlds.base import CLIENT, OBSERVER, host_name
 
 if TYPE_CHECKING:
@@ -50,6 +51,7 @@ class Recorder:
         self._lab: Lab = proxy(lab)
         self.history = History()
         self.known_hosts = {CLIENT, OBSERVER}
+        self._addresses = current_plan()
         self._traffic_recorder, self._traffic_replayer = TrafficRecorder(), TrafficReplayer()
 
     @contextmanager
@@ -162,7 +164,7 @@ class Recorder:
         canonical = kind.canonical_names(setup, len(self._lab.nodes))
         names = dict(zip(self._lab.nodes, canonical, strict=False))
         actions = serialize_actions(each.renamed(names) for each in self.history.actions)
-        return Scenario(self._lab.seed, self._lab.now, setup, actions, kind.name)
+        return Scenario(self._lab.seed, self._lab.now, setup, actions, kind.name, self._addresses)
 
     def close(self) -> None:
         """Close the sockets of replayed clients. Simulated ones close with their world."""

@@ -6,7 +6,7 @@ you can continue differently. In other worlds, the same actions happen at the sa
 outcome depends on the machine.
 
 ```json
-{"version": 1, "lab": "sentinel", "seed": 7, "seconds": 31.5, "setup": {"down_after_ms": 2000},
+{"version": 7, "lab": "sentinel", "seed": 7, "seconds": 31.5, "setup": {"down_after_ms": 2000},
  "actions": [
   {"at": 12.5, "do": "write", "rate": 20.0},
   {"at": 14.0, "do": "kill", "a": "redis-1"}]}
@@ -60,6 +60,7 @@ from redislab.labs.scenarios.validation import (
     require_duration,
 )
 from redislab.worlds import progress
+from redislab.worlds.address_plans import DOCUMENTATION, LOOPBACK, AddressPlan, using_plan
 from redislab.worlds.any_thread import any_thread
 from redislab.worlds.base import CLIENT
 
@@ -72,9 +73,11 @@ _MICROSECOND = 1e-6
 # Version 3 adds changes to the nodes and settings of a running lab, and `redis-cli --cluster`.
 # Version 4 adds the methods of `lab.faults`, and version 5 more of them, as their table says.
 # Version 6 adds a cluster writer's hash tag.
+# Version 7 has other addresses (`address_plans.py`), so only a replayed run is saved as less.
 _HASH_TAG_VERSION = 6
+_ADDRESSES_VERSION = 7
 FORMAT_VERSIONS = tuple(
-    range(1, max(_HASH_TAG_VERSION, *(row.scenario_format for row in FAULT_TYPES.values())) + 1)
+    range(1, max(_ADDRESSES_VERSION, *(row.scenario_format for row in FAULT_TYPES.values())) + 1)
 )
 _VERSION_2_ACTIONS = frozenset({"say", "cli", "write_for", "promote", "follow"})
 _VERSION_2_LABS = frozenset({SINGLE.name, REPLICATION.name})
@@ -100,6 +103,7 @@ class Scenario:
         setup: The lab's non-default constructor arguments, as plain data.
         actions: The actions, in time order.
         lab: The type of lab, such as "sentinel".
+        addresses: The addresses of the simulated hosts. A file's version determines them.
     """
 
     seed: int = 0
@@ -107,6 +111,7 @@ class Scenario:
     setup: Mapping[str, Any] = field(default_factory=dict)
     actions: tuple[Action, ...] = ()
     lab: str = SENTINEL.name
+    addresses: AddressPlan = field(default=DOCUMENTATION, repr=False)
 
     def until(self, time: float) -> Scenario:
         """Return the scenario up to and including a lab time, in seconds."""
@@ -160,7 +165,8 @@ class Scenario:
         arguments = {name: deserialize_argument(name, value) for name, value in self.setup.items()}
         if world is not None:
             arguments["world"] = world
-        lab: Lab = LAB_KIND_BY_NAME[self.lab].lab_class(seed=self.seed, **arguments)
+        with using_plan(self.addresses):
+            lab: Lab = LAB_KIND_BY_NAME[self.lab].lab_class(seed=self.seed, **arguments)
         return lab
 
     @any_thread()
@@ -281,6 +287,8 @@ class Scenario:
             needed.append(5)
         if any("hash_tag" in each.options for each in self.actions if each.do == "write"):
             needed.append(_HASH_TAG_VERSION)
+        if self.addresses != LOOPBACK:
+            needed.append(_ADDRESSES_VERSION)
         if needed:
             return max(needed)
         has_new_actions = not done.isdisjoint(_VERSION_3_ACTIONS_BY_LAB.get(self.lab, ()))
@@ -332,7 +340,8 @@ class Scenario:
         seconds = require_duration(document.get("seconds", last), "seconds")
         if version < 3:  # `--cluster` was only an error message then
             actions = [each for each in actions if not _manages_cluster(each)]
-        return cls(seed, max(seconds, last), setup, tuple(actions), lab)
+        addresses = LOOPBACK if version < _ADDRESSES_VERSION else DOCUMENTATION
+        return cls(seed, max(seconds, last), setup, tuple(actions), lab, addresses)
 
 
 def _manages_cluster(action: Action) -> bool:

@@ -14,17 +14,17 @@ from typing import Any
 
 from redislab.ring.vrrp import Event as Happening
 from redislab.ring.vrrp import Router, Settings, State
+from redislab.worlds.address_plans import current_plan
 from redislab.worlds.base import OBSERVER, Event, NodeHandle, World
 
 VIRTUAL_IP_NAME = "address"
 """The name that refers to the virtual IP in a lab."""
-VIRTUAL_ADDRESS = "192.168.200.100"
-"""The virtual IP as the routers see it. The lab's hosts really have only loopback addresses."""
 
 HEALTH_CHECK_SECONDS = 1.0
 FALL, RISE = 2, 2
 """The consecutive failed (FALL) or successful (RISE) checks that change a proxy's health."""
-_FIRST_HOST_OCTET = 11
+# The routers have addresses of their own, because the lab's hosts all share one.
+_FIRST_HOST_OCTET, _VIRTUAL_OCTET = 11, 100
 
 
 def priority_of(index: int) -> int:
@@ -104,11 +104,12 @@ class VirtualIp:
         self._crashed: dict[str, None] = {}
         self._tasks: list[asyncio.Task[None]] = []
         self._clients: dict[str, Any] = {}
+        network = current_plan().routers
         for index, name in enumerate(proxies):
-            source = self._sources[name] = f"192.168.200.{_FIRST_HOST_OCTET + index}"
+            source = self._sources[name] = f"{network}.{_FIRST_HOST_OCTET + index}"
             settings = Settings(
                 source,
-                VIRTUAL_ADDRESS,
+                f"{network}.{_VIRTUAL_OCTET}",
                 priority_of(index),
                 preempts=preempts,
                 refresh=refresh,

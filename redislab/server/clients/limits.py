@@ -66,7 +66,8 @@ class Limits:
                 return "ERR max number of clients + cluster connections reached"
             return "ERR max number of clients reached"
         default = node.acl.default
-        if node.config.protected_mode and default.no_password and not _is_local(transport):
+        is_protected = node.config.protected_mode and default.no_password
+        if is_protected and not _is_local(transport, node.environment.loopback):
             node.stats.rejected_connections += 1
             return PROTECTED_MODE_ERROR
         return None
@@ -171,9 +172,9 @@ class Limits:
         self.node.close(client)
 
 
-def _is_local(transport: asyncio.Transport) -> bool:
+def _is_local(transport: asyncio.Transport, loopback: str) -> bool:
     """Return whether a connection is local as Redis defines it: loopback or a Unix socket."""
     peer = transport.get_extra_info("peername")
     if not isinstance(peer, tuple):
         return True
-    return str(peer[0]).removeprefix("::ffff:").startswith("127.") or peer[0] == "::1"
+    return str(peer[0]).removeprefix("::ffff:").startswith("127.") or peer[0] in {"::1", loopback}

@@ -99,4 +99,5 @@ def config_help(c: Client, args: list[bytes]) -> bytes:
 
 def is_local(c: Client) -> bool:
     """Return whether a client counts as `local` for the `enable-*` protection directives."""
-    return c.session is None or c.address.startswith(("127.", "[::1]", "::1", "/"))
+    prefixes = ("127.", "[::1]", "::1", "/", f"{c.node.environment.loopback}:")
+    return c.session is None or c.address.startswith(prefixes)

@@ -39,7 +39,7 @@ def replicaof(c: Client, args: list[bytes]) -> Reply:
     if c.is_replica:
         raise CommandError("ERR Command is not valid when client is a replica.")
     port = parse_ranged(args[2], 0, _PORT_MAX, "ERR Invalid master port")
-    host = args[1].decode("utf-8", "surrogateescape")
+    host = c.node.environment.canonical_host(args[1].decode("utf-8", "surrogateescape"))
     current = replication.replicaside.master
     if current is not None and (current[0].lower(), current[1]) == (host.lower(), port):
         log.notice(

@@ -97,7 +97,8 @@ class Replica:
 
     def has_address(self, host: str, port: int) -> bool:
         """Return whether the replica listens on this host and port."""
-        return self.host.lower() == host.lower() and self.port == port
+        canonical = self.client.node.environment.canonical_host
+        return canonical(self.host).lower() == canonical(host).lower() and self.port == port
 
     @property
     def receives_stream(self) -> bool:

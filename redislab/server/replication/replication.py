@@ -65,6 +65,9 @@ class Replication:
     def apply_configured_role(self) -> None:
         """Become a replica if `replicaof` is set, before loading, so expired keys are kept."""
         node = self.node
+        if node.config.replicaof is not None:
+            host, port = node.config.replicaof
+            node.config.replicaof = node.environment.canonical_host(host), port
         self.replicaside.master = node.config.replicaof
         if self.is_replica:
             node.role, node.log.role = "replica", "S"

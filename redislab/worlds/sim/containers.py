@@ -15,7 +15,6 @@ from redislab.worlds.base import Address, WorldError
 if TYPE_CHECKING:
     from redislab.worlds.sim.network import Network
 
-CONTAINER_NETWORK = IPv4Address("10.0.0.0")
 # The machine whose ports lead to the containers. RFC 5737 reserves the address for examples.
 PUBLIC_IP = "203.0.113.7"
 
@@ -45,7 +44,7 @@ class Containers:
             raise WorldError(f"the address {ip} is in use")
         while ip is None or ip in taken:
             self._assigned += 1
-            ip = str(CONTAINER_NETWORK + self._assigned)
+            ip = str(IPv4Address(self._network.plan.containers) + self._assigned)
         self._network.host(name).ip = ip
         self._network.assign_address((ip, port), name)
         return ip

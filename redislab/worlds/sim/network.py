@@ -1,7 +1,7 @@
 """The simulated network: hosts, addresses, links, listeners and connection setup.
 
-Hosts are identified by name. By default they all have the address 127.0.0.1 and differ by port, as
-on a reader's own machine, so that a lesson shows the same addresses in every world. The network
+Hosts are identified by name. By default they share one address (`address_plans.py`) and differ by
+port, as on a reader's own machine, and loopback is another name for that address. The network
 remembers which host owns a port even while nothing listens on it, because cuts depend on that.
 Only a container has an address of its own (`containers.py`).
 
@@ -20,6 +20,7 @@ from math import isfinite
 from random import Random
 from typing import TYPE_CHECKING
 
+from redislab.worlds.address_plans import current_plan
 from redislab.worlds.base import OBSERVER
 from redislab.worlds.floating_ip import FloatingAddress
 from redislab.worlds.meter import Meter
@@ -36,12 +37,12 @@ if TYPE_CHECKING:
 
 Address = tuple[str, int]
 
-LOCALHOST = "127.0.0.1"
 # Linux's default ip_local_port_range.
 EPHEMERAL_PORTS = range(32768, 61000)
 # The latency from a host to itself.
 LOOPBACK_SECONDS = 0.000_02
 _ANY_ADDRESS = ("", "0.0.0.0", "*")
+_LOOPBACK = ("127.0.0.1", "localhost")
 _ANY_ADDRESS_6 = ("::", "::1", "::0")
 _FIRST_PROCESS_ID = 1000
 
@@ -53,6 +54,7 @@ class Network:
         self, loop: SimLoop, seed: int | str, faults: NetworkSettings, journal: Journal
     ) -> None:
         self.loop = loop
+        self.plan = current_plan()
         self.faults = faults
         self.journal = journal
         # A string seed is hashed with SHA-512, so it is the same in every interpreter.
@@ -76,11 +78,11 @@ class Network:
 
     # -- hosts and processes -------------------------------------------------------------------
 
-    def host(self, name: str, ip: str = LOCALHOST) -> Host:
+    def host(self, name: str, ip: str | None = None) -> Host:
         """Return the host with this name, creating it on first use."""
         host = self.hosts.get(name)
         if host is None:
-            host = self.hosts[name] = Host(name, ip)
+            host = self.hosts[name] = Host(name, ip or self.plan.host)
             if self.faults.clock_drift_max and name != OBSERVER:
                 drift = self.random.uniform(-1, 1) * self.faults.clock_drift_max
                 self.set_clock(name, rate=1.0 + drift)
@@ -223,8 +225,8 @@ class Network:
         """Return a host's IP address; raise socket.gaierror for an unknown name."""
         if name in self.hosts:
             return self.hosts[name].ip
-        if name is None or name == "localhost" or name in _ANY_ADDRESS:
-            return LOCALHOST
+        if name is None or name in _LOOPBACK or name in _ANY_ADDRESS:
+            return self.plan.host
         if name in _ANY_ADDRESS_6:
             return "::1"
         if name.replace(".", "").isdigit():
@@ -316,6 +318,8 @@ class Network:
         process = self._current_process()
         remote = (self.resolve(host), port)
         local_ip = local_addr[0] if local_addr else process.host.ip
+        if local_ip == "127.0.0.1":
+            local_ip = self.plan.host
         local = (local_ip, self._ephemeral_port(local_ip, local_addr))
         attempt = ConnectAttempt(self, process, local, remote)
         attempt.start()
@@ -331,13 +335,13 @@ class Network:
         if owner is not None:
             return owner
         for host in self.hosts.values():
-            if host.ip == address[0] and host.ip != LOCALHOST:
+            if host.ip == address[0] and host.ip != self.plan.host:
                 return host
         return process.host
 
     def _bind(self, host: Host, name: str | None, port: int) -> Address:
         ip = host.ip if name is None or name in _ANY_ADDRESS else self.resolve(name)
-        if ip not in {host.ip, "::1", LOCALHOST}:
+        if ip not in {host.ip, "::1", self.plan.host}:
             raise OSError(
                 errno.EADDRNOTAVAIL,
                 f"error while attempting to bind on address ({ip!r}, {port}): "

@@ -1,6 +1,7 @@
 """Refuse a redis-py connection of the application's own to the address of a simulated node.
 
-That address exists only in the simulation. On the machine, it may belong to the developer's Redis.
+That address exists only in the simulation, so the client would hang. Loopback with a node's port is
+refused too: it means the node inside the simulation, but may be the developer's Redis outside it.
 `blocking.py` installs these wrappers together with its own, for as long as a simulation is open.
 """
 
@@ -21,7 +22,6 @@ import redis.connection
 from redislab import redis_adapter
 from redislab.worlds.base import NeedsLiveError
 from redislab.worlds.sim.loop import SimLoop
-from redislab.worlds.sim.network import LOCALHOST
 from redislab.worlds.sim.transport import SimTransport
 
 # Sending is included for connections that were opened before the simulation.
@@ -69,7 +69,7 @@ def _check_address(connection: Any, simulations: Iterable[object]) -> None:
     def has_address(loop: SimLoop) -> bool:
         if (name, number) in loop.addresses:
             return True
-        return (LOCALHOST, number) in loop.addresses and _is_this_machine(name)
+        return (loop.network.plan.host, number) in loop.addresses and _is_this_machine(name)
 
     owners = [each for each in simulations if isinstance(each, SimLoop) and has_address(each)]
     if owners:

@@ -64,7 +64,6 @@ from redislab.worlds.sim.faults import NetworkSettings
 from redislab.worlds.sim.hosts import Process
 from redislab.worlds.sim.journal import BYTES_MAX, MESSAGES_MAX, Journal
 from redislab.worlds.sim.loop import MAX_WAIT_SECONDS, SimLoop
-from redislab.worlds.sim.network import LOCALHOST
 from redislab.worlds.sim.work import Work, Worker
 
 if TYPE_CHECKING:
@@ -322,8 +321,8 @@ class SimWorld(CommonWorld[_SimNode]):
 
     def _create_floating_address(self, name: str, handles: Sequence[NodeHandle]) -> FloatingAddress:
         port = FLOATING_PORT + len(self._floating)
-        floating = FloatingAddress(NodeHandle(name, LOCALHOST, port))
-        self.loop.addresses.add((LOCALHOST, port))
+        floating = FloatingAddress(NodeHandle(name, self.network.plan.host, port))
+        self.loop.addresses.add((floating.handle.host, port))
         backends = {each.name: (each.host, each.port) for each in handles}
         self.network.add_floating(floating, backends)
         return floating
@@ -479,6 +478,7 @@ class SimWorld(CommonWorld[_SimNode]):
             spend=metered.spend if metered else None,
             element_scale=scale,
             on_later_command=self.note_later_command,
+            loopback=self.network.plan.host,
         )
 
     def _watch(self, node: _SimNode, running: Runnable) -> None:
@@ -624,4 +624,4 @@ async def _run_with_timeout(coroutine: Coroutine[Any, Any, T], seconds: float) -
         return await coroutine
 
 
-__all__ = ["EPOCH", "LOCALHOST", "SimWorld"]
+__all__ = ["EPOCH", "SimWorld"]

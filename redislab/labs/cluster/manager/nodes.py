@@ -124,7 +124,7 @@ class Manager:
     def resolve(self, address: str) -> NodeHandle:
         """Return the lab's node with an address or a name; raise ManagerError if there is none."""
         for handle in self._handles.values():
-            hosts = (handle.host, handle.name, "localhost")
+            hosts = (handle.host, handle.name, "localhost", "127.0.0.1")
             if address in {handle.name, *(f"{host}:{handle.port}" for host in hosts)}:
                 return handle
         known = ", ".join(f"{address_of(each)} ({each})" for each in self._handles.values())
