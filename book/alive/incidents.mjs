@@ -58,7 +58,7 @@ function saveGame(name, link) {
 /** @type {(name: string) => import("./run.mjs").Run} */
 function newGame(name) {
   const made = { name, seed: Math.floor(Math.random() * SEEDS) };
-  return { kind: "incident", scenario: JSON.stringify({ version: 1, made, steps: [] }) };
+  return { kind: "incident", scenario: JSON.stringify({ version: 2, made, steps: [] }) };
 }
 
 /** Return whether a click opens another page in this tab, without the game. @param {MouseEvent} event */

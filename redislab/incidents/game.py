@@ -30,6 +30,7 @@ from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.lab import Lab
 from redislab.labs.prompt.line import error_line
 from redislab.labs.prompt.sessions import CliEntry, CliSessions
+from redislab.worlds.address_plans import LOOPBACK, current_plan, using_plan
 
 if TYPE_CHECKING:
     from redislab.labs.core.arguments import WorldName
@@ -96,7 +97,8 @@ class Game:
         self.debrief: Debrief | None = None
         self.listeners: list[Callable[[], object]] = []
         self._quiet_samples = QUIET_SECONDS
-        self.lab: Any = self.incident.build(world)
+        with using_plan(LOOPBACK if kind.file_format == 1 else current_plan()):
+            self.lab: Any = self.incident.build(world)
         if not isinstance(self.lab, Lab):
             raise TypeError(f"`build` must return the lab, not {self.lab!r}")
         try:

@@ -113,6 +113,8 @@ class Incident(ABC):
         reports: Public accounts of the same failure.
         losses_tolerated: How many lost orders are a cost rather than a failure. The default is a
             few seconds' worth.
+        file_format: Set it to 2. An incident of format 1 has its simulated nodes at 127.0.0.1,
+            which its clues may quote.
         seed: The seed, also for the lab.
         random: The source of what varies with the seed, besides `rotated`.
     """
@@ -123,6 +125,7 @@ class Incident(ABC):
     lesson: ClassVar[str] = ""
     reports: ClassVar[Sequence[Report]] = ()
     losses_tolerated: ClassVar[int] = 10
+    file_format: ClassVar[int] = 1
 
     def __init__(self, seed: int) -> None:
         self.seed = seed

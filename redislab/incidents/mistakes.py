@@ -58,6 +58,7 @@ _FIELDS: Mapping[str, tuple[str, Callable[[object], bool]]] = {
     "briefing": (_TEXT, _is_text),
     "lesson": (_TEXT, lambda value: value is None or _is_text(value)),
     "reports": ("a list of Report(title, url), with strings in them", _list_of(_is_report)),
+    "file_format": ("1 or 2", lambda value: value in (1, 2)),
     "losses_tolerated": ("a number", lambda value: isinstance(value, int | float)),
 }
 _RESULTS: Mapping[str, tuple[str, Callable[[object], bool]]] = {

@@ -31,9 +31,13 @@ from redislab.sheets.parsing.pasted_text import trailing_comment_advice
 from redislab.sheets.questions import Question, Solution, Verdict
 from redislab.sheets.seeds import SAMPLE, Draw
 from redislab.sheets.translation import available_language
+from redislab.worlds.address_plans import LOOPBACK, using_plan
 
 IS_GRADING = False
 """Whether the grader is running the notebook. If so, `check` skips judging to save time."""
+
+# Every edition was handed out with these addresses in its texts, logs and answers.
+_with_printed_addresses = using_plan(LOOPBACK)
 
 
 @contextmanager
@@ -161,6 +165,7 @@ class Sheet:
             raise KeyError(f"this sheet has no question {name!r}; its questions are {names}")
         return self.questions[name]
 
+    @_with_printed_addresses
     def numbers(self, name: str) -> dict[str, Any]:
         """Return the numbers of a question, including those that its text does not show."""
         if name not in self._numbers:
@@ -171,6 +176,7 @@ class Sheet:
             disclose("a question's hidden numbers")
         return self._numbers[name]
 
+    @_with_printed_addresses
     def solved(self, name: str) -> Solution:
         """Return the solution of a question, running its simulation on first use."""
         disclose("a solution")
@@ -186,6 +192,7 @@ class Sheet:
         return SimpleNamespace(**{k: v for k, v in values.items() if not k.startswith("_")})
 
     @undisclosed()
+    @_with_printed_addresses
     def stage(self, name: str) -> Any:
         """Create the interactive view for a hands-on question.
 
@@ -221,12 +228,14 @@ class Sheet:
         with use_language(self.language):
             return self.question(name).form.show(answer)
 
+    @_with_printed_addresses
     def judge(self, name: str, answer: Any) -> Verdict:
         """Return the score and feedback for an answer."""
         question = self.question(name)
         with _without_stderr(), use_language(self.language):
             return question.judge(self.numbers(name), lambda: self.solved(name), answer)
 
+    @_with_printed_addresses
     def audit(self, name: str, answer: Any) -> str:
         """Describe what a stricter test finds in an answer with full points, or return ""."""
         with use_language(self.language):

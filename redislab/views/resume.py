@@ -30,6 +30,7 @@ from redislab.views.core.recording import ROUNDING_SECONDS, Recording
 from redislab.views.core.registry import FIRST_OF_KIND, VIEW_TYPES, view_class
 from redislab.views.core.scenarios import first_poll
 from redislab.views.core.watch import SAMPLE_SECONDS, SAMPLES_MAX
+from redislab.worlds.address_plans import using_plan
 
 _POLL_SECONDS_MAX = 0.001  # from the start of a healthy lab's first poll to its frame
 
@@ -109,7 +110,8 @@ def resume_scenario(
             raise translated_refusal(ValueError, message, view=variant)
         # A step at the very moment belongs to it, even if a frame or a link rounded its time down.
         until = math.inf if time is None else time + ROUNDING_SECONDS
-        played: View = view_class(*SCRIPTED_VIEWS[variant]).from_script(script_data, until)
+        with using_plan(script.ADDRESSES_BY_VERSION[script_data["version"]]):
+            played: View = view_class(*SCRIPTED_VIEWS[variant]).from_script(script_data, until)
         return played
     if kind not in VIEWS:
         message = tr_noop("a recording of the kind {kind!r} cannot be resumed")

@@ -2,7 +2,8 @@
 
 They come from the blocks that RFC 5737 reserves for documentation, so a real client that is given
 one can't reach anyone's Redis. Addresses are part of a run's bytes, so what was stored with
-`LOOPBACK` is replayed with it: scenarios before format 7, and the sheets' editions 1 and 2.
+`LOOPBACK` is replayed with it: scenarios before format 7, view scripts and incident files of
+format 1, and the exercise sheets.
 """
 
 from __future__ import annotations

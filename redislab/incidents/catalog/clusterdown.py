@@ -24,6 +24,7 @@ BAN_SECONDS = 62  # CLUSTER FORGET bans a node for a minute
 class Clusterdown(Incident):
     """Only TAKEOVER promotes a replica without a majority, and it doesn't compare offsets."""
 
+    file_format = 2
     name = "clusterdown"
     title = tr_noop("CLUSTERDOWN after a zone is lost")
     briefing = tr_noop(

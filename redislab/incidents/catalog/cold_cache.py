@@ -31,6 +31,7 @@ READERS = ("analytics", "recommender", "fraud-check")
 class ColdCache(Incident):
     """Unread replies count toward `maxmemory`, so Redis evicts keys to make room for them."""
 
+    file_format = 2
     name = "cold-cache"
     title = tr_noop("The hit rate falls to zero, and Redis never restarted")
     briefing = tr_noop(

@@ -23,6 +23,7 @@ SETTINGS = {"keep": ("all", "30", "3"), "destination": ("local", "object-storage
 class Misconf(Incident):
     """A snapshot is written beside the previous one, so it fails before the disk is quite full."""
 
+    file_format = 2
     name = "misconf"
     title = tr_noop("Every write fails with MISCONF")
     briefing = tr_noop(

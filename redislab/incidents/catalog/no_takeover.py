@@ -24,6 +24,7 @@ TAKEOVER_SECONDS_MAX = 90
 class NoTakeover(Incident):
     """The master's machine dies, and the Sentinels that are left are no majority."""
 
+    file_format = 2
     name = "no-takeover"
     title = tr_noop("The master is dead, and nobody takes over")
     briefing = tr_noop(

@@ -38,6 +38,7 @@ BAD_RESTARTS = {  # by whether the master is empty, and whether it is a replica
 class Overloaded(Incident):
     """Each full sync stalls the master for so long that the replicas give up and ask again."""
 
+    file_format = 2
     name = "overloaded"
     title = tr_noop("The master is overloaded after a network blip")
     briefing = tr_noop(

@@ -19,6 +19,7 @@ SWITCH_SECONDS_MAX = 30
 class Readonly(Incident):
     """A planned switchover moves the DNS name, but not the shop's open connections."""
 
+    file_format = 2
     name = "readonly"
     title = tr_noop("READONLY after maintenance")
     briefing = tr_noop(

@@ -27,6 +27,7 @@ AGREEMENT_SECONDS = 20
 class SomeFail(Incident):
     """Single keys of an open slot are found through ASK, but a command on several gets TRYAGAIN."""
 
+    file_format = 2
     name = "some-fail"
     title = tr_noop("Some requests fail, and the cluster says ok")
     briefing = tr_noop(

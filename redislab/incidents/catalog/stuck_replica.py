@@ -35,6 +35,7 @@ SYNC_SECONDS_MAX = 45
 class StuckReplica(Incident):
     """A limit that is ample for a replica in sync is too low for one that needs a snapshot."""
 
+    file_format = 2
     name = "stuck-replica"
     title = tr_noop("The replica never finishes its sync")
     briefing = tr_noop(

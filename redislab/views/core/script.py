@@ -5,7 +5,7 @@ replaying a lab's actions alone. So each records its own steps: each call of a `
 one step. The same steps at the same times reproduce the same view.
 
 ```json
-{"version": 1, "made": {"nodes": 12, "timeout": 5.0}, "steps": [
+{"version": 2, "made": {"nodes": 12, "timeout": 5.0}, "steps": [
  {"at": 1.0, "do": "silence", "with": ["n4"]}]}
 ```
 
@@ -25,11 +25,14 @@ from typing import Any, ParamSpec, TypeVar
 from redislab.labs.lab import Lab
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.core.recording import ROUNDING_SECONDS, Json
+from redislab.worlds.address_plans import DOCUMENTATION, LOOPBACK, current_plan, using_plan
 
 P = ParamSpec("P")
 T = TypeVar("T")
 
-SCRIPT_FORMAT_VERSION = 1
+# The versions differ only in the addresses of the labs that a view makes.
+ADDRESSES_BY_VERSION = {1: LOOPBACK, 2: DOCUMENTATION}
+_VERSION_BY_ADDRESSES = {plan: version for version, plan in ADDRESSES_BY_VERSION.items()}
 
 
 class Script:
@@ -44,13 +47,13 @@ class Script:
         self.now = now
         self.init_args = dict(init_args)
         self.steps: list[dict[str, Any]] = []
+        self.addresses = current_plan()
         self.in_step = False  # nested steps are part of the outer step
 
     def to_json(self, **more: Any) -> str:
         """Serialize the script to JSON, with `more` as additional top-level entries."""
-        return json.dumps(
-            {"version": SCRIPT_FORMAT_VERSION, "made": self.init_args, **more, "steps": self.steps}
-        )
+        version = _VERSION_BY_ADDRESSES[self.addresses]
+        return json.dumps({"version": version, "made": self.init_args, **more, "steps": self.steps})
 
 
 def scripted(method: Callable[P, T]) -> Callable[P, T]:
@@ -66,7 +69,8 @@ def scripted(method: Callable[P, T]) -> Callable[P, T]:
         script.steps.append(step | ({"named": named} if named else {}))
         script.in_step = True
         try:
-            return method(*args, **kwargs)
+            with using_plan(script.addresses):
+                return method(*args, **kwargs)
         except Exception:
             script.steps.pop()
             raise
@@ -109,15 +113,15 @@ def read(text: str) -> dict[str, Any]:
     """Parse the output of `Script.to_json`.
 
     Raises:
-        ValueError: The text is not a script of this version.
+        ValueError: The text is not a script of a known version.
     """
     script_data = json.loads(text)
     if (
         not isinstance(script_data, dict)
-        or script_data.get("version") != SCRIPT_FORMAT_VERSION
+        or script_data.get("version") not in tuple(ADDRESSES_BY_VERSION)
         or "steps" not in script_data
     ):
-        raise ValueError(f"not a view script of version {SCRIPT_FORMAT_VERSION}")
+        raise ValueError(f"not a view script of version 1 to {max(ADDRESSES_BY_VERSION)}")
     return script_data
 
 
