@@ -54,6 +54,7 @@ def _update_address(membership: Membership) -> None:
         port = config.cluster_announce_port
     announced_bus_port = config.cluster_announce_bus_port or bus_port(config) & 0xFFFF
     host = (config.cluster_announce_ip or "")[:_MAX_HOST_BYTES]
+    host = membership.host.environment.canonical_host(host)
     membership.address = host, port, announced_bus_port, plain_port
 
 

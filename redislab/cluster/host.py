@@ -12,6 +12,7 @@ from redislab.server.host import Host
 if TYPE_CHECKING:
     from redislab.server.configuration.config import Config
     from redislab.server.cron import Cron
+    from redislab.server.environment import Environment
     from redislab.server.tls import Tls
 
 
@@ -21,6 +22,11 @@ class ClusterHost(Host, Protocol):
     @property
     def config(self) -> Config:
         """The node's configuration."""
+        ...
+
+    @property
+    def environment(self) -> Environment:
+        """The services that the outside world provides to the node."""
         ...
 
     @property

@@ -75,7 +75,8 @@ class Replica:
     @property
     def host(self) -> str:
         """The replica's announced host, or else the peer address of its connection."""
-        return self.announced_host or self.client.address.rpartition(":")[0].strip("[]")
+        announced = self.client.node.environment.canonical_host(self.announced_host)
+        return announced or self.client.address.rpartition(":")[0].strip("[]")
 
     @property
     def address(self) -> str:
@@ -97,8 +98,8 @@ class Replica:
 
     def has_address(self, host: str, port: int) -> bool:
         """Return whether the replica listens on this host and port."""
-        canonical = self.client.node.environment.canonical_host
-        return canonical(self.host).lower() == canonical(host).lower() and self.port == port
+        host = self.client.node.environment.canonical_host(host)
+        return self.host.lower() == host.lower() and self.port == port
 
     @property
     def receives_stream(self) -> bool:

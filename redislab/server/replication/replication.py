@@ -146,6 +146,7 @@ class Replication:
 
     def become_replica(self, host: str, port: int) -> None:
         """Start replicating from a master (REPLICAOF host port)."""
+        host = self.node.environment.canonical_host(host)
         was_master = not self.is_replica
         # Pending deletions belong to the current data, not to the data of a full sync.
         self.node.propagation.flush(together=False)

@@ -64,6 +64,7 @@ class Network:
         self.meter = Meter()
         self._links: dict[tuple[str, str], Link] = {}
         self._listeners: dict[Address, Listener] = {}
+        self._bound_as: dict[Address, str | None] = {}  # the name that each listener asked for
         # The host that owns each address, even while nothing listens there; cuts depend on it.
         self._owners: dict[Address, Host] = {}
         # Floating addresses, each with the address of the program behind it on each host.
@@ -246,7 +247,10 @@ class Network:
         server = SimServer(self, self.loop)
         names = [hosts] if isinstance(hosts, str) or hosts is None else list(hosts)
         for name in names:
+            if self._listens_under_alias(process, name, port):
+                continue
             address = self._bind(process.host, name, port)
+            self._bound_as[address] = name
             listener = Listener(address, process, factory, backlog, server)
             server.listeners.append(listener)
             process.listeners[listener] = None
@@ -338,6 +342,14 @@ class Network:
             if host.ip == address[0] and host.ip != self.plan.host:
                 return host
         return process.host
+
+    def _listens_under_alias(self, process: Process, name: str | None, port: int) -> bool:
+        """Return whether a process binds both loopback and the shared address, one socket here."""
+        listener = self._listeners.get((self.plan.host, port))
+        if listener is None or listener.process is not process:
+            return False
+        earlier = self._bound_as[listener.address]
+        return name != earlier and {name, earlier} == {"127.0.0.1", self.plan.host}
 
     def _bind(self, host: Host, name: str | None, port: int) -> Address:
         ip = host.ip if name is None or name in _ANY_ADDRESS else self.resolve(name)

@@ -1,7 +1,7 @@
 """Scenarios (recorded lab runs) that earlier releases saved still load completely and replay.
 
 The name of a file ends in its format. Never edit one. Formats 1 to 6 were first released in
-14dfb07, d71e71f, 142d87c4, 6f091b0c, c43cfcca and 76383d59.
+14dfb07, d71e71f, 142d87c4, 6f091b0c, c43cfcca and 76383d59, and format 7 in version 2.0.
 """
 
 import json
@@ -20,6 +20,22 @@ def play(name):
     scenario = Scenario.from_json(text)
     assert scenario.to_json() == text
     return scenario.play()
+
+
+@pytest.mark.parametrize("path", sorted(SAVED_SCENARIOS_FOLDER.iterdir()), ids=lambda p: p.stem)
+def test_scenario_keeps_the_addresses_of_its_format_also_when_it_is_saved_again(path):
+    version = json.loads(path.read_text())["version"]
+    with Scenario.from_json(path.read_text()).start() as lab:
+        hosts = {node.host for node in lab.nodes.values()}
+        saved_again = Scenario.from_json(lab.scenario().to_json())
+    assert hosts == {"127.0.0.1" if version < 7 else "192.0.2.1"}
+    assert {saved_again.addresses.host} == hosts
+
+
+def test_format_5_containers_keep_their_addresses():
+    text = '{"version": 5, "setup": {"containers": "ips", "replicas": 1}}'
+    with Scenario.from_json(text).start() as lab:
+        assert [node.host for node in lab.nodes.values()] == [f"10.0.0.{n}" for n in range(1, 6)]
 
 
 def test_every_format_has_a_saved_scenario():
@@ -97,3 +113,9 @@ def test_format_6_replays_a_writer_with_a_hash_tag():
     with play("cluster-6") as lab:
         keys = lab.client("redis-3").keys()
         assert set(keys) == {f"{{cart}}write-1:{number}".encode() for number in range(11)}
+
+
+def test_format_7_replays_a_command_with_a_documentation_address():
+    with play("replication-7") as lab:
+        info = lab.client("redis-6379").info()
+        assert (info["master_host"], info["master_link_status"]) == ("192.0.2.1", "up")

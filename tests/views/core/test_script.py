@@ -49,7 +49,7 @@ def test_run_of_steps_is_finished_once_it_has_begun(until, count):
     assert finish_steps(steps, until, "fill") == steps[:count]
 
 
-@pytest.mark.parametrize("text", ["[]", '{"version": 2, "steps": []}', '{"version": 1}'])
+@pytest.mark.parametrize("text", ["[]", '{"version": 3, "steps": []}', '{"version": 1}'])
 def test_text_that_is_not_a_script_of_this_version_is_rejected(text):
     with pytest.raises(ValueError, match="not a view script of version 1"):
         read(text)
