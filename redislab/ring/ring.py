@@ -40,6 +40,9 @@ class Point(NamedTuple):
 class Ring(Sharding):
     """Consistent hashing: a key belongs to the node whose point comes next on the circle.
 
+    The default hash is twemproxy's, `fnv1a_64`. It clumps keys that differ only at the end, such as
+    `user:0` to `user:99`, so a node may get none of them. `hash="murmur"` spreads them.
+
     Args:
         nodes: Names, or a mapping of names to weights.
         hash: The name of the hash function for keys. Points always use MD5, as in ketama.

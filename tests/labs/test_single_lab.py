@@ -5,6 +5,7 @@ import asyncio
 import pytest
 import redis
 
+import redislab
 from redislab import SingleLab
 from redislab.labs.core.snapshot import Snapshot
 from tests.waiting import until
@@ -242,6 +243,12 @@ def test_invalid_arguments_are_rejected_with_clear_messages(lab):
         with pytest.raises((TypeError, ValueError), match=error_pattern):
             call()
     assert [event.kind for event in lab.events] == ["start"]
+
+
+@pytest.mark.parametrize("name", [each for each in dir(redislab) if each.endswith("Lab")])
+def test_a_setting_of_redis_as_a_keyword_points_to_config(name):
+    with pytest.raises(TypeError, match=r"pass config=\{'min-replicas-to-write': 1\}"):
+        getattr(redislab, name)(min_replicas_to_write=1)
 
 
 def test_repr_and_html_work_for_open_and_closed_labs(lab):

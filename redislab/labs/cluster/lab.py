@@ -628,7 +628,13 @@ class ClusterLab(DirectLab[ClusterWriter]):
     def _send_request(self, request: migration.Request, timeout: float) -> Any:
         """Send a command of a slot migration, and return its reply."""
         if request.words[0] != "MIGRATE":
-            return self.cluster_command(request.node, *request.words[1:])
+            try:
+                return self.cluster_command(request.node, *request.words[1:])
+            except redis.TimeoutError as error:
+                raise redis.TimeoutError(
+                    f"{request.node} did not answer CLUSTER {request.words[1]} in time. It is"
+                    " frozen, or it is Valkey, which waits for its replicas before it moves a slot"
+                ) from error
         client: Any = self._migrate_client(request.node, timeout)
         return client.execute_command(*request.words)
 

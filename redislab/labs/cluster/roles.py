@@ -147,14 +147,27 @@ class ClusterRoles(Roles["ClusterLab"]):
         already_open = {slot for slot, _, _ in self.lab.topology().migrations()}
         # A failover may replace the target, so it's remembered by a slot that it keeps.
         anchors: dict[int, int] = {}
-        for slot in (each for each in slots if each not in already_open):
-            source = _owner(ranges, slot)
-            target = masters[(masters.index(source) + 1) % len(masters)]
+        sources = {slot: _owner(ranges, slot) for slot in slots if slot not in already_open}
+        targets = {x: masters[(masters.index(x) + 1) % len(masters)] for x in sources.values()}
+        self._require_replicas_of_valkey(sorted({*targets, *targets.values()}))
+        for slot, source in sources.items():
+            target = targets[source]
             owned = (x for a, b, name in ranges if name == target for x in range(a, b + 1))
             anchors[slot] = next((x for x in owned if x not in slots), slot)
             move = self._open(slot, source, target)
             self.wait(partial(self._move_half, move), f"{target} still answers CLUSTERDOWN")
         return partial(self._finish, anchors)
+
+    def _require_replicas_of_valkey(self, masters: list[str]) -> None:
+        """Raise RuntimeError if `CLUSTER SETSLOT` would wait for a replica, as since Valkey 8."""
+        for name in masters if self.lab.world == "redis" else ():
+            if any(self.is_cut(name, each) for each in self.replicas_of(name)):
+                version = str(self.send(name, "INFO", "server").get("valkey_version", 0))
+                if int(version.partition(".")[0]) >= 8:
+                    raise RuntimeError(
+                        f"{name} is cut off from a replica, and Valkey moves a slot only once the"
+                        " replicas know of it. Call reshard before the partition"
+                    )
 
     def _finish(self, anchors: dict[int, int]) -> bool:
         ranges = self._ranges()

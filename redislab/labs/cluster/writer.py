@@ -21,7 +21,7 @@ from redislab.labs.core.lost_writes import (
     explain_loss,
     restarts_of,
 )
-from redislab.labs.core.writer import NumberedWriter, Write
+from redislab.labs.core.writer import NumberedWriter, Write, reading_back
 from redislab.worlds.base import CLIENT, LogLine
 
 if TYPE_CHECKING:
@@ -142,7 +142,7 @@ class ClusterWriter(NumberedWriter):
             redis.RedisError: A slot is not served.
         """
         expected = self.acknowledged
-        with self._lab._recorder.before("find_lost", self.name):
+        with self._lab._recorder.before("find_lost", self.name), reading_back():
             values = self._lab.run(self._lab.read_all([write.key for write in expected]))
         pairs = zip(expected, values, strict=True)
         return [write for write, value in pairs if value != str(write.number)]

@@ -128,8 +128,20 @@ def check_arguments(lab: type[Any], world: object, options: Mapping[str, Any]) -
             where = " and ".join(map(repr, others))
             raise TypeError(f"option {option} applies only to {where}, not to {name!r}")
         known = [*lab_options, *world_options]
-        hint = did_you_mean(option, known) or f"; it takes {', '.join(known)}"
+        hint = _config_hint(option, options[option], known) or did_you_mean(option, known)
+        hint = hint or f"; it takes {', '.join(known)}"
         raise TypeError(f"{lab.__name__} takes no argument {option!r}{hint}")
+
+
+def _config_hint(option: str, value: object, known: Collection[str]) -> str:
+    """Return a suffix for an error message if an argument is a directive of redis.conf, or ""."""
+    from redislab.server.configuration.directives import DIRECTIVES  # only an error needs them
+
+    name = option if option in DIRECTIVES else option.lower().replace("_", "-")
+    if name not in DIRECTIVES or "config" not in known:
+        return ""
+    shown = "..." if name.endswith(("pass", "auth")) else repr(value)
+    return f"; it is a setting of Redis, so pass config={{{name!r}: {shown}}}"
 
 
 def relay_mode(directives: Mapping[str, object], *, relayed: bool) -> Relayed:

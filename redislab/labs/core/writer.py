@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import asyncio
 from abc import ABC, abstractmethod
-from collections.abc import Sequence
-from contextlib import nullcontext
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -64,7 +64,7 @@ class NumberedWriter(ABC):
     is_listed = True
 
     def __init__(self, lab: Lab, client: Any, *, name: str, rate: float) -> None:
-        self.name = name
+        self.name = lab._own_key(name)
         self.writes: list[Write] = []
         self._lab = lab
         self._client = client
@@ -148,12 +148,25 @@ class NumberedWriter(ABC):
         write.ended = self._lab.now
 
 
+@contextmanager
+def reading_back() -> Iterator[None]:
+    """Explain an outage that keeps this block from looking for lost writes."""
+    try:
+        yield
+    except (redis.ConnectionError, redis.TimeoutError, redis.exceptions.ClusterDownError) as error:
+        raise type(error)(
+            f"can't tell which writes were lost while a server is unavailable ({error})."
+            " End the fault and call `lab.wait_until_ready()` first"
+        ) from error
+
+
 def find_missing_writes(client: redis.Redis, writes: Sequence[Write]) -> list[Write]:
     """Return the writes that a server does not have. The client must decode responses."""
     found = mget_in_batches(client, [write.key for write in writes])
     return [write for write, value in zip(writes, found, strict=True) if value != str(write.number)]
 
 
+@reading_back()
 def mget_in_batches(client: redis.Redis, keys: Sequence[str]) -> list[Any]:
     """Return the values of many keys, read in batches so that no single MGET blocks for long."""
     reader: Any = client

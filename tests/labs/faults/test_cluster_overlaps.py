@@ -3,6 +3,7 @@
 from itertools import product
 
 import pytest
+import redis
 
 from redislab import ClusterLab
 from redislab.labs.cluster.roles import ClusterRoles
@@ -146,6 +147,11 @@ def test_the_end_of_a_resharding_repairs_its_target_and_a_replay_does_too(fault)
 )
 def test_a_replaced_master_with_open_imports_does_not_wipe_its_successor(fault):
     with cluster("redis") as lab:
+        if "valkey_version" in lab.roles.send(SOURCE, "INFO", "server"):
+            refused = pytest.raises(RuntimeError, match="Valkey moves a slot only once")
+            with lab.faults.partition("replicas", SOURCE), refused:
+                lab.faults.reshard()
+            assert lab.topology().migrations() == ()
         with lab.faults.reshard():  # the source imports the slot of "a", too
             assert lab.roles.let_replicas_catch_up(SOURCE, timeout=30)
             inject(lab, f"{fault}@{SOURCE}")
@@ -190,6 +196,15 @@ def test_a_takeover_is_no_error_in_a_cluster_that_stays_down(fault, short_timeou
             lab.cluster_command(node, "DELSLOTS", 16383)
         getattr(lab.faults, fault)(SOURCE)
         assert lab.owner("b").name == REPLICA
+
+
+def test_lost_writes_cannot_be_counted_while_a_master_is_down():
+    with cluster() as lab:
+        writer = lab.writer(rate=20)
+        lab.run_for(1)
+        lab.kill(SOURCE)
+        with pytest.raises(redis.ConnectionError, match=r"which writes were lost.*until_ready"):
+            writer.lost()
 
 
 def test_heal_says_what_it_cannot_repair(short_timeout):
