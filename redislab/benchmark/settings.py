@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field, fields, replace
 from typing import Any, Literal
@@ -43,8 +42,6 @@ class Tls:
         cert: The file of the client certificate. None presents no certificate.
         key: The file of its private key. None reads the key from `cert`.
         ciphers: The OpenSSL cipher list for TLS 1.2 and older. None uses Python's default.
-        ciphersuites: The cipher suites for TLS 1.3. Ignored with a RuntimeWarning, because
-            Python's ssl module cannot set them.
     """
 
     sni: str | None = None
@@ -54,19 +51,9 @@ class Tls:
     cert: str | None = None
     key: str | None = None
     ciphers: str | None = None
-    ciphersuites: str | None = None
     check_hostname: bool = False
     key_password: str | None = field(default=None, repr=False)
     min_version: int | None = None
-
-    def __post_init__(self) -> None:
-        """Warn if `ciphersuites` is set, since it has no effect."""
-        if self.ciphersuites:
-            warnings.warn(
-                "Tls.ciphersuites is ignored: Python's ssl module cannot set TLS 1.3 cipher suites",
-                RuntimeWarning,
-                stacklevel=3,  # skip the generated __init__
-            )
 
 
 @dataclass(frozen=True)
@@ -183,7 +170,8 @@ class Settings:
         values = {item.name: data[item.name] for item in fields(cls)}
         values["workload"] = Workload.from_dict(data["workload"])
         values["nodes"] = tuple(Node(**node) for node in data["nodes"])
-        values["tls"] = None if data["tls"] is None else Tls(**data["tls"])
+        if (tls := data["tls"]) is not None:  # a stored result may have more fields
+            values["tls"] = Tls(**{x.name: tls[x.name] for x in fields(Tls) if x.name in tls})
         return cls(**values)
 
 

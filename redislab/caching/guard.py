@@ -13,7 +13,6 @@ import reprlib
 import threading
 import time
 import traceback
-import warnings
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from dataclasses import dataclass
@@ -43,7 +42,7 @@ _SLEEP_MESSAGE = tr_noop(
 )
 _STORED_CLOCK_MESSAGE = (
     "your code keeps a function such as time.monotonic in a {}, where the lab can't replace it,"
-    " so it tells the real time. Store `lambda: time.monotonic()` instead."
+    " so it would tell the real time. Store `lambda: time.monotonic()` instead."
 )
 _STUCK_SPINS = 3  # a loop that isn't interrupted in this many `SPIN_SECONDS` is reported as stuck
 _STUCK_MESSAGE = tr_noop(
@@ -138,13 +137,16 @@ class Guard:
         self.add(functions)
 
     def add(self, functions: Iterable[object]) -> None:
-        """Treat more functions, and all that they refer to, as the reader's code."""
-        known = set(self._code.unreplaceable)
+        """Treat more functions, and all that they refer to, as the reader's code.
+
+        Raises:
+            ApplicationError: In a simulation, the code has a clock that would stay real.
+        """
         self._code.add(functions)
         self._has_searched_modules = False
-        if self._lab.world == "sim":
-            for kind in self._code.unreplaceable - known:
-                warnings.warn(_STORED_CLOCK_MESSAGE.format(kind.__name__), RuntimeWarning, 4)
+        if self._lab.world == "sim" and self._code.unreplaceable:
+            kind = min(each.__name__ for each in self._code.unreplaceable)
+            raise ApplicationError(_STORED_CLOCK_MESSAGE.format(kind))
 
     def search_again(self) -> None:
         """Find the objects that the code has acquired outside the guard, such as a new cache."""

@@ -60,7 +60,7 @@ class ReaderCode:
     def add(self, functions: Iterable[object]) -> None:
         """Add functions, and follow the current references of all that were ever added."""
         self._roots.update((id(each), each) for each in functions if each is not None)
-        self.holders = []
+        self.holders, self.unreplaceable = [], set()
         roots = self._roots.values()
         for root in roots:
             if (names := getattr(root, "__globals__", None)) is not None:

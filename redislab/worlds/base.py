@@ -377,7 +377,7 @@ class World(WorldRecord, Protocol):
         ...
 
     def check_thread(self) -> None:
-        """In a single-threaded world, warn or raise RuntimeError if called from another thread."""
+        """In a single-threaded world, raise RuntimeError if this thread would get a wrong reply."""
         ...
 
     def check_idle(self) -> None:

@@ -22,6 +22,13 @@ def test_serialized_result_has_no_passwords() -> None:
     assert settings.to_dict()["tls"]["key_password"] == "key-secret"  # the worker needs it
 
 
+def test_stored_settings_with_ciphersuites_open() -> None:
+    settings = settings_for("GET", tls=Tls(sni="cache"))
+    stored = settings.to_dict()
+    stored["tls"]["ciphersuites"] = None
+    assert benchmark.Settings.from_dict(stored).tls == settings.tls
+
+
 def test_hang_up_during_the_handshake_raises_connect_error() -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
 
@@ -34,9 +41,3 @@ def test_hang_up_during_the_handshake_raises_connect_error() -> None:
         with pytest.raises(benchmark.ConnectError, match="Server closed the connection"):
             benchmark.run("SET", port=listener.getsockname()[1], db=1, clients=1)
         server.join()
-
-
-def test_ignored_ciphersuites_cause_a_warning() -> None:
-    with pytest.warns(RuntimeWarning, match="ciphersuites is ignored") as caught:
-        Tls(ciphersuites="TLS_AES_256_GCM_SHA384")
-    assert caught[0].filename == __file__

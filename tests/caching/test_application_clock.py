@@ -16,7 +16,7 @@ from weakref import WeakValueDictionary
 import pytest
 
 from redislab import SingleLab
-from redislab.caching import Application, Workload
+from redislab.caching import Application, ApplicationError, Workload
 
 # A local cache whose entries live for one second, and a `get` that reaches it through `{local}`.
 PROGRAM = """
@@ -257,14 +257,13 @@ class Settings(NamedTuple):
 
 
 @pytest.mark.parametrize("kind", [tuple, frozenset, deque, Settings])
-def test_clock_that_cannot_be_replaced_gives_one_warning(kind):
+def test_clock_that_cannot_be_replaced_is_refused(kind):
     settings = getattr(kind, "_make", kind)([time.monotonic])
 
     async def get(cache, db, key):
         min(settings)()
         return await db.read(key)
 
-    with SingleLab(seed=1) as lab:
-        with pytest.warns(RuntimeWarning, match=f"in a {kind.__name__}, where") as caught:
-            Application(lab, get).run(0.1)
-        assert [each.filename for each in caught] == [__file__]
+    refused = pytest.raises(ApplicationError, match=f"in a {kind.__name__}, where")
+    with SingleLab(seed=1) as lab, refused:
+        Application(lab, get).run(0.1)

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import socket
 import time
-import warnings
 from abc import abstractmethod
 from collections.abc import Callable, Collection, Coroutine, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -532,8 +531,9 @@ class RealWorld(CommonWorld[RealNode]):
         if {a, b} <= self._nodes.keys() and {a, b} & set(anonymous):
             raise WorldError(f"a fault between {a} and {b} would have no effect, because {problem}")
         if self._routes.relayed is True and CLIENT in {a, b} and set(anonymous) - {a, b}:
-            message = f"a fault of the client also hits connections between nodes: {problem}"
-            warnings.warn(message, RuntimeWarning, stacklevel=1)
+            raise WorldError(
+                f"a fault of the client would also hit connections between nodes, because {problem}"
+            )
 
     def _processes(self) -> Iterator[tuple[str, int]]:
         """Yield the name and process ID of each node that has its own process."""

@@ -28,7 +28,7 @@ from redis.retry import Retry
 
 from redislab import redis_adapter
 from redislab.worlds import progress
-from redislab.worlds.base import CLIENT_RETRIES
+from redislab.worlds.base import CLIENT_RETRIES, OBSERVER
 from redislab.worlds.forks import ForkGuard
 from redislab.worlds.retries import set_async_retry
 from redislab.worlds.sim import blocking
@@ -36,6 +36,7 @@ from redislab.worlds.sim.errors import os_error
 from redislab.worlds.sim.hosts import CURRENT_PROCESS, Process
 from redislab.worlds.sim.loop import SimLoop
 from redislab.worlds.sim.nesting import Wait
+from redislab.worlds.sim.threads import WAIT_SECONDS
 
 T = TypeVar("T")
 
@@ -78,6 +79,7 @@ class Driver:
         self.loop = loop
         self.random = random
         self._process = process
+        self._is_users = process().host.name != OBSERVER
         self._fork_guard = ForkGuard()
         self._waiting = 0  # the number of `wait` calls in progress
         blocking.install(loop)
@@ -120,7 +122,9 @@ class Driver:
         wait = Wait(
             lambda: ready() or (timer is not None and timer.when() <= loop.now),
             is_sleep=is_sleep,
+            is_client=self._is_users,
         )
+        began = loop.now
         self._waiting += 1
         try:
             loop.run_during(wait)
@@ -129,6 +133,12 @@ class Driver:
             loop._horizon = horizon
             if timer is not None:
                 timer.cancel()
+        self.note_wait(began)
+
+    def note_wait(self, began: float) -> None:
+        """Tell the thread guard if a client of the user has waited since a moment of true time."""
+        if self.loop.now - began >= WAIT_SECONDS and self._is_users:
+            self.loop.one_thread.note_wait()
 
     def check_loop(self) -> None:
         """Raise NeedsLiveError unless the running event loop is a simulation."""
@@ -435,6 +445,12 @@ class _ConfinedConnection(redis_adapter.AsyncConnection):
     async def open_stream(self) -> None:
         self.sim_driver.check_loop()
         await super().open_stream()
+
+    async def read_response(self, *args: Any, **kwargs: Any) -> Any:
+        began = self.sim_driver.loop.now
+        response = await super().read_response(*args, **kwargs)
+        self.sim_driver.note_wait(began)
+        return response
 
 
 class _AsyncConnection(_ConfinedConnection):

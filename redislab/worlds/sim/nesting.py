@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 
 from redislab.worlds.sim.refusals import Refusals
-from redislab.worlds.sim.threads import SingleThreadGuard, warn_at_caller
+from redislab.worlds.sim.threads import SingleThreadGuard
 
 # How long an action may hold up another call by sleeping, and by waiting for replies. The second is
 # longer, so that two actions can each send a command over a slow link.
@@ -30,10 +30,12 @@ class Wait:
     Attributes:
         is_over: Returns whether the call could return.
         is_sleep: Whether it waits for time to pass, and not for a reply.
+        is_client: Whether it is a call of one of the user's clients, and not of the lab.
     """
 
     is_over: Callable[[], object]
     is_sleep: bool = False
+    is_client: bool = False
 
 
 @dataclass(slots=True)
@@ -59,8 +61,8 @@ class Nesting:
     def suspending(self, wait: Wait | None, now: float) -> Iterator[None]:
         """Count a call as suspended during this block.
 
-        If the program's own call is held up, it only gets a warning, and only inside `lab.clock()`,
-        because it may just be waiting for the action.
+        Raises:
+            NeedsLiveError: It is the program's own call, and was held up.
         """
         call = _Suspended(wait, now if wait and wait.is_over() else None)
         self.suspended.append(call)
@@ -68,8 +70,8 @@ class Nesting:
             yield
         finally:
             self.suspended.pop()
-        if call.is_late and not self.suspended and self._threads.is_reserved:
-            warn_at_caller(_MESSAGE.format("your program"))
+        if call.is_late and not self.suspended:
+            raise self._refusals.add(_MESSAGE.format("your program"))
 
     def check(self, wait: Wait | None, now: float) -> None:
         """Find the calls that `wait` has held up. The loop stops whenever any wait is over.
@@ -85,6 +87,7 @@ class Nesting:
                 each.over_at = now
             if now - each.over_at <= limit:
                 continue
-            each.is_late = True
+            # Outside `lab.clock()`, the program may wait for a slow method such as `lab.failover`.
+            each.is_late = bool(depth or self._threads.is_reserved or (wait and wait.is_client))
             if depth:
                 raise self._refusals.add(_MESSAGE.format("another one"))

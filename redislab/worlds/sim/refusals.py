@@ -33,11 +33,7 @@ class Refusals:
             caller: The function whose block is ending. It may handle an error on purpose.
             failure: The exception that ends the block, if any. It gets a note instead.
         """
-        swallowed = [
-            error
-            for error in list(self._errors)
-            if all(frame.f_code is not caller for frame, _ in walk_tb(error.__traceback__))
-        ]
+        swallowed = [error for error in list(self._errors) if not _has_reached(error, caller)]
         self._errors.clear()
         if not swallowed or isinstance(failure, NeedsLiveError):
             return
@@ -55,3 +51,12 @@ class Refusals:
             self.raise_swallowed(caller, failure)
             raise
         self.raise_swallowed(caller, None)
+
+
+def _has_reached(error: BaseException, caller: CodeType | None) -> bool:
+    """Return whether an error got to `caller`, or to the top of a script or of an earlier cell."""
+    return any(
+        frame.f_code is caller
+        or (frame.f_code.co_name, frame.f_globals.get("__name__")) == ("<module>", "__main__")
+        for frame, _ in walk_tb(error.__traceback__)
+    )

@@ -138,6 +138,7 @@ class SimWorld(CommonWorld[_SimNode]):
         self._make_node = make_node
         self._work = work
         self.loop = SimLoop(seed, faults, self._journal, max_wait_s)
+        self.loop.one_thread.expires_within = self._expires_within
         self.network = self.loop.network
         self.network.meter = self.meter
         self.containers = Containers(self.network, lambda name: self.state(name) == "running")
@@ -387,7 +388,7 @@ class SimWorld(CommonWorld[_SimNode]):
         return self.network.packets_from(self.network.hosts.keys() - {OBSERVER, *self._nodes})
 
     def check_thread(self) -> None:
-        """Warn or raise RuntimeError in a second thread; see `SingleThreadGuard.note_use`."""
+        """Raise RuntimeError if this thread would get a wrong reply; see `threads.py`."""
         self.loop.one_thread.note_use()
 
     def check_idle(self) -> None:
@@ -525,6 +526,16 @@ class SimWorld(CommonWorld[_SimNode]):
                 if not task.cancel() and not task.cancelled():
                     task.exception()  # retrieve it, or asyncio would log a warning
                 raise
+
+    def _expires_within(self, seconds: float) -> bool:
+        """Return whether a key of any server expires within the next `seconds`."""
+        servers: list[Any] = [node.running for node in self._nodes.values()]
+        for server in (each for each in servers if hasattr(each, "engine")):
+            now = server.now_ms()
+            for database in server.engine.databases:
+                if any(0 <= at - now < seconds * 1000 for at in database.expires.values()):
+                    return True
+        return False
 
     def _make_driver(self, at: str) -> Driver:
         """Return a `Driver` that runs the I/O of clients on the host `at`."""

@@ -4,6 +4,7 @@ import asyncio
 import inspect
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 
 import pytest
 import redis
@@ -240,8 +241,15 @@ def test_a_blocking_pool_waits_in_virtual_time(lab, timeout, error, seconds):
     pool.disconnect()
 
 
-@pytest.mark.filterwarnings("ignore:another thread")
-def test_concurrent_use_from_a_second_thread_raises_and_leaves_the_lab_usable(lab):
+@pytest.fixture
+def refusing_lab():
+    """Return a lab without the `with` block, which would raise a thread's error again."""
+    with closing(SingleLab(config={"hz": 1})) as lab:
+        yield lab
+
+
+def test_concurrent_use_from_a_second_thread_raises_and_leaves_the_lab_usable(refusing_lab):
+    lab = refusing_lab
     client, fresh, other = lab.client(), lab.client(), lab.async_client()
     client.ping()
     calls = [
@@ -267,9 +275,8 @@ def test_concurrent_use_from_a_second_thread_raises_and_leaves_the_lab_usable(la
     assert client.incr("n") == 1
 
 
-@pytest.mark.filterwarnings("ignore:another thread")
-def test_racing_threads_get_only_the_thread_error(lab):
-    client, start = lab.client(), threading.Barrier(4)
+def test_racing_threads_get_only_the_thread_error(refusing_lab):
+    client, start = refusing_lab.client(), threading.Barrier(4)
 
     def increment_repeatedly():
         start.wait()
@@ -282,12 +289,6 @@ def test_racing_threads_get_only_the_thread_error(lab):
         ]
     assert all("another thread" in str(error) for error in errors if error)
     assert client.ping()
-
-
-def test_sequential_use_from_another_thread_only_warns(lab):
-    client = lab.client()
-    with ThreadPoolExecutor(1) as pool, pytest.warns(RuntimeWarning, match="another thread"):
-        assert (client.incr("n"), pool.submit(client.incr, "n").result()) == (1, 2)
 
 
 @pytest.mark.end_to_end

@@ -179,9 +179,9 @@ def test_a_thread_holds_a_client_in_any_of_the_usual_ways():
                 timer.join()
 
 
-def test_such_a_thread_gets_a_warning_outside_a_clock_block():
-    warning = pytest.warns(RuntimeWarning, match=r"holds.*'live'")
-    with SingleLab() as lab, waiting_thread(lab.client()), warning:
+def test_such_a_thread_is_refused_outside_a_clock_block_too():
+    refused = pytest.raises(RuntimeError, match=r"holds.*'live'")
+    with SingleLab() as lab, waiting_thread(lab.client()), refused:
         lab.run_for(3)
 
 
@@ -210,11 +210,20 @@ def test_scheduled_calls_that_would_overlap_are_refused(gap):
             lab.run_for(5)
 
 
-def test_a_scheduled_call_that_holds_up_the_program_gets_a_warning():
+def test_a_scheduled_call_that_holds_up_the_program_is_refused():
     with SingleLab() as lab, lab.clock():
         lab.after(0.05, get_with_lock, lab.client(), [])
-        with pytest.warns(RuntimeWarning, match=r"holds up your program.*'live'"):
+        with pytest.raises(RuntimeError, match=r"holds up your program.*'live'"):
             get_with_lock(lab.client(), [])
+
+
+def test_outside_a_clock_block_only_a_client_may_not_hold_up_the_program():
+    with SingleLab() as lab:
+        lab.after(0.5, lab.run_for, 5)
+        lab.run_for(1)
+        lab.after(0.5, lab.client().blpop, "jobs", 5)  # the program would push in time
+        with pytest.raises(RuntimeError, match=r"holds up your program.*'live'"):
+            lab.run_for(1)
 
 
 def test_scheduled_calls_may_block_if_they_hold_up_nothing():
@@ -246,7 +255,7 @@ def test_another_loop_is_refused_inside_a_clock_block():
             asyncio.run(read())
 
 
-def test_a_lab_on_another_loop_warns_once_that_loop_has_waited():
+def test_a_lab_on_another_loop_is_refused_once_that_loop_has_waited():
     async def main():
         with SingleLab() as lab:
             client = lab.client()
@@ -255,10 +264,29 @@ def test_a_lab_on_another_loop_warns_once_that_loop_has_waited():
                 lab.run_for(0.01)
             for _ in range(6):  # in several steps, because a busy machine may sleep through one
                 await asyncio.sleep(0.025)
-            with pytest.warns(RuntimeWarning, match=r"another event loop.*'live'"):
+            with pytest.raises(RuntimeError, match=r"another event loop.*'live'"):
                 client.get("code")
 
     asyncio.run(main())
+
+
+@pytest.mark.parametrize("elsewhere", [in_thread, lambda call: asyncio.run(as_coroutine(call))])
+def test_a_key_that_has_expired_in_real_time_is_not_read_from_elsewhere(elsewhere):
+    def read_later():
+        time.sleep(0.11)
+        return client.get("code")
+
+    with closing(SingleLab()) as lab:
+        client = lab.client()
+        client.set("code", 1, ex=3600)
+        assert elsewhere(read_later) == b"1"
+        client.pexpire("code", 50)
+        with pytest.raises(RuntimeError, match=r"would have expired.*'live'"):
+            elsewhere(read_later)
+
+
+async def as_coroutine(call):
+    return call()
 
 
 def test_another_loop_that_got_no_cpu_time_is_not_told_that_it_waited():

@@ -1,9 +1,11 @@
-"""In `sim`, use from a second thread is always reported, but a lab can move between threads."""
+"""In `sim`, threads may take turns, but one that would get a wrong reply is refused."""
 
 import asyncio
+import threading
 import time
 import warnings
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 
 import pytest
 
@@ -50,29 +52,55 @@ def test_every_use_from_another_thread_raises_inside_a_clock_block():
         assert "INCR" not in lab.scenario().to_json()
 
 
-def test_every_use_from_another_thread_is_refused_if_warnings_are_errors():
-    with SingleLab() as lab, warnings.catch_warnings(action="error"):
-        for use in lab_operations(lab):
-            with pytest.raises(RuntimeWarning, match=SECOND_THREAD_PATTERN):
-                call_in_thread(use)
-        assert lab.client().get("n") is None
+def test_threads_that_take_turns_get_the_right_replies():
+    with SingleLab() as lab, ThreadPoolExecutor(1) as pool:
+        client = lab.client()
+        pool.submit(client.set, "code", 1, ex=60).result()
+        assert client.get("code") == b"1"
+        lab.run_for(61)
+        assert pool.submit(client.get, "code").result() is None
+        assert client.blpop("jobs", 2) is None
+        assert call_in_thread(lambda: client.incr("n")) == 1  # it began after the wait
 
 
-def test_each_lab_warns_once_at_the_callers_line():
-    with warnings.catch_warnings(record=True, action="default") as caught:
-        for _ in range(2):
-            with SingleLab() as lab:
-                client = lab.client()
-                with lab.clock():
-                    client.incr("n")
-                assert [call_in_thread(lambda c=client: c.incr("n")) for _ in range(2)] == [2, 3]
-    assert [(each.category, each.filename) for each in caught] == [(RuntimeWarning, __file__)] * 2
+def test_a_client_does_not_time_out_before_a_job_of_a_thread_pool_can_push():
+    def push():
+        started.set()
+        done.wait()
+        client.rpush("jobs", "a")
+
+    started, done = threading.Event(), threading.Event()
+    with closing(SingleLab()) as lab, ThreadPoolExecutor(1) as pool:
+        client = lab.client()
+        pool.submit(push)
+        started.wait()
+        try:
+            with pytest.raises(RuntimeError, match=SECOND_THREAD_PATTERN):
+                client.blpop("jobs", 2)
+        finally:
+            done.set()
 
 
-def test_warning_is_issued_even_if_the_first_thread_has_ended():
+@pytest.mark.parametrize(
+    "pop",
+    [
+        lambda lab: lab.client().blpop("jobs", 2),
+        lambda lab: lab.run(lab.async_client().blpop("jobs", 2)),
+    ],
+)
+def test_a_thread_that_comes_too_late_for_a_wait_fails_the_block(pop):
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(int).result()  # the thread is older than the lab, which doesn't inspect it
+        with pytest.raises(RuntimeError, match=r"caught.*too late"), SingleLab() as lab:  # noqa: PT012
+            client = lab.client()
+            pop(lab)
+            pool.submit(client.rpush, "jobs", "a").exception()
+
+
+def test_the_main_thread_can_come_too_late_too():
     with SingleLab() as lab:
-        assert call_in_thread(lambda: lab.client().blpop("jobs", 2)) is None
-        with pytest.warns(RuntimeWarning, match=SECOND_THREAD_PATTERN):
+        call_in_thread(lambda: lab.client().blpop("jobs", 2))
+        with pytest.raises(RuntimeError, match=SECOND_THREAD_PATTERN):
             lab.client().rpush("jobs", "too late")
 
 

@@ -106,9 +106,9 @@ def test_a_fault_that_cannot_take_effect_is_an_error(relayed, remedy):
 
 @pytest.mark.redis
 @pytest.mark.usefixtures("no_lookup")
-def test_a_client_fault_that_also_hits_nodes_is_a_warning():
+def test_a_client_fault_that_also_hits_nodes_is_an_error():
     with (
         two_real_servers(relayed=True, own_addresses=False) as world,
-        pytest.warns(RuntimeWarning, match="also hits connections between nodes"),
+        pytest.raises(WorldError, match="also hit connections between nodes"),
     ):
         world.cut(CLIENT, "a")
