@@ -140,7 +140,7 @@ class Attempt:
 class PublishedPorts:
     """A master, a replica and a Sentinel on one host, which publishes `PUBLISHED_PORTS`.
 
-    The master is at 10.0.0.1. Create one with `published_ports`.
+    The master is at 198.51.100.1. Create one with `published_ports`.
     """
 
     def __init__(self, world: SimWorld) -> None:
@@ -207,7 +207,8 @@ def published_ports(
     with closing(SimWorld()) as world:
         host = PublishedPorts(world)
         host.start("redis-1", {"repl-diskless-sync-delay": "0"})
-        host.start("redis-2", {"replicaof": "10.0.0.1 6379", **replica})
+        master = world.network.resolve("redis-1")
+        host.start("redis-2", {"replicaof": f"{master} 6379", **replica})
         host.start("sentinel-1", {"sentinel": tuple(sentinel)})
         yield host
 
@@ -218,7 +219,7 @@ def connect_from_outside(
     """Return how a client outside the host fares, before a failover and after it.
 
     Args:
-        monitor: The master's address in `sentinel monitor`, such as "10.0.0.1 6379".
+        monitor: The master's address in `sentinel monitor`, such as "198.51.100.1 6379".
         replica: Further directives for the replica.
     """
     lines = (f"monitor {_SERVICE} {monitor} 1", f"down-after-milliseconds {_SERVICE} 1000")

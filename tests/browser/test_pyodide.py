@@ -43,8 +43,8 @@ def test_the_first_chapters_lab_runs_in_pyodide(pyodide, wheels):
         "counted": [1, 2, 3],
         "hour": 3600,
         # Linux's message and errno, although the errno is different in a browser.
-        "killed": "ConnectionError: Error 111 connecting to 127.0.0.1:6379."
-        " Connect call failed ('127.0.0.1', 6379).",
+        "killed": "ConnectionError: Error 111 connecting to 192.0.2.1:6379."
+        " Connect call failed ('192.0.2.1', 6379).",
         "after": None,
         "info": "PONG",
         "stream": '"1-1"',

@@ -22,6 +22,8 @@ from tests.notebooks.answers import check_results, checks, expected_answers, sol
 
 LESSONS = lessons(ROOT)
 RELEASED = json.loads((ROOT / RELEASED_QUESTIONS).read_text(encoding="utf-8"))
+# The blocks that are reserved for documentation (RFC 5737).
+SIMULATED_ADDRESS = re.compile(r"\b(?:192\.0\.2|198\.51\.100|203\.0\.113)\.\d+")
 LESSON_WORLD_PARAMS = [
     pytest.param(
         *(lesson, world),
@@ -31,6 +33,15 @@ LESSON_WORLD_PARAMS = [
     for lesson in LESSONS
     for world in available_worlds(lesson)
 ]
+
+
+def addresses_only_in_prose(executed):
+    """Return the simulated addresses that a lesson's text quotes, but no code or output has."""
+    quoted, shown = set(), set()
+    for cell in nbformat.read(executed, as_version=4).cells:
+        found = quoted if cell.cell_type == "markdown" else shown
+        found.update(SIMULATED_ADDRESS.findall(f"{cell.source} {cell.get('outputs')}"))
+    return quoted - shown
 
 
 @pytest.mark.notebook
@@ -54,6 +65,7 @@ def test_runs_from_top_to_bottom_and_gives_the_right_answers(lesson, world):
             assert any(name in expected_answers(each.name) for each in halves), name
     if world == "sim":  # a simulation has no noise, so its runs must agree with the rules
         assert {name: check["run"] for name, check in results.items() if not check["agrees"]} == {}
+        assert addresses_only_in_prose(executed_path(ROOT, lesson.name, world)) == set()
 
 
 @pytest.mark.parametrize("lesson", LESSONS, ids=lambda lesson: lesson.name)

@@ -74,7 +74,8 @@ def check_password(directives: Mapping[str, str]) -> str:
     """Check directives that make clients log in and still let replicas sync."""
     with ClusterLab(masters=1, ready=False) as trial:
         trial.cli("CLUSTER ADDSLOTSRANGE 0 16383", "redis-1")
-        trial.cli("CLUSTER MEET 127.0.0.1 6379", "redis-2")
+        master = trial.nodes["redis-1"]
+        trial.cli(f"CLUSTER MEET {master.host} {master.port}", "redis-2")
         trial.run_for(3)
         for node in trial.nodes:
             admin = trial.client(node)

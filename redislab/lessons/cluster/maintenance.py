@@ -143,13 +143,14 @@ def check_hot_slot(steps: _Steps) -> str:
 def check_repair(steps: _Steps) -> str:
     """Check the commands that close a half-migrated slot without losing a key."""
     with ClusterLab(replicas=0) as trial:
+        target = trial.nodes["redis-2"]
         send_commands(
             trial,
             [
                 ("redis-1", "MSET {age}:ann 41 {age}:bob 42"),
                 ("redis-2", "CLUSTER SETSLOT 741 IMPORTING <redis-1>"),
                 ("redis-1", "CLUSTER SETSLOT 741 MIGRATING <redis-2>"),
-                ("redis-1", "MIGRATE 127.0.0.1 6380 {age}:ann 0 5000"),
+                ("redis-1", f"MIGRATE {target.host} {target.port} {{age}}:ann 0 5000"),
             ],
         )
         _send_while_counting(trial, steps, {"{age}:ann": 41, "{age}:bob": 42})

@@ -173,6 +173,7 @@ def check_split_read(to_source: Iterable[str], to_target: Iterable[str]) -> str:
     """Check the commands that read one key from each end of a migration."""
     with ClusterLab(masters=1, replicas=0) as trial:
         trial.add_master()
+        target = trial.nodes["redis-2"]
         slot = trial.cluster_command("redis-1", "KEYSLOT", "rome")
         send_commands(
             trial,
@@ -180,7 +181,7 @@ def check_split_read(to_source: Iterable[str], to_target: Iterable[str]) -> str:
                 ("redis-1", "MSET {rome}:hotels many {rome}:trains few"),
                 ("redis-2", f"CLUSTER SETSLOT {slot} IMPORTING <redis-1>"),
                 ("redis-1", f"CLUSTER SETSLOT {slot} MIGRATING <redis-2>"),
-                ("redis-1", "MIGRATE 127.0.0.1 6380 {rome}:hotels 0 5000"),
+                ("redis-1", f"MIGRATE {target.host} {target.port} {{rome}}:hotels 0 5000"),
             ],
         )
         for role, node, commands, value in (

@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from dataclasses import replace
 from functools import cache, partial
+from ipaddress import IPv4Address
 from itertools import product
 from typing import Literal
 
@@ -41,6 +42,7 @@ from redislab.views.topologies.sentinel_containers import (
     RESCHEDULE_MASTER_LABEL,
     ContainerControls,
 )
+from redislab.worlds.address_plans import DOCUMENTATION, LOOPBACK, AddressPlan
 from redislab.worlds.sim.containers import PUBLIC_IP
 
 __all__ = [
@@ -66,7 +68,6 @@ SAVED_ORDERS = 60
 DOWN_AFTER_SECONDS = 5
 SLOW_DNS_SECONDS = 10
 _SERVERS = ("redis-1", "redis-2", "redis-3")
-_CONTAINER_IPS = dict(zip(PUBLISHED_PORTS, ("10.0.0.1", "10.0.0.2", "10.0.0.3"), strict=True))
 # These name files in the container, which the parser would look for on the reader's machine.
 _FILE_DIRECTIVES = {"dir", "include", "logfile"}
 
@@ -319,7 +320,7 @@ def published_ports_figure() -> Figure:
     public = f"{PUBLIC_IP} 7001"
     announced = {"replica-announce-ip": PUBLIC_IP, "replica-announce-port": 7002}
     setups: dict[str, tuple[str, dict[str, object]]] = {
-        tr("nowhere"): ("10.0.0.1 6379", {}),
+        tr("nowhere"): (f"{_container_ip('redis-1')} 6379", {}),
         tr("for the master"): (public, {}),
         tr("for both servers"): (public, announced),
     }
@@ -332,9 +333,9 @@ def published_ports_figure() -> Figure:
         client = Node(tr("client"), "client", 0.5, 0)
         nodes, links = [client], []
         for name, x in (("redis-1", 0.16), ("sentinel-1", 0.5), ("redis-2", 0.84)):
-            inner, outer = PUBLISHED_PORTS[name]
+            _, outer = PUBLISHED_PORTS[name]
             port = Node(f":{outer}", "proxy", x, 1)
-            container = Node(name, "sentinel", x, 2.1, f"{_CONTAINER_IPS[name]}:{inner}")
+            container = Node(name, "sentinel", x, 2.1, _container_ip(name))
             if name in attempts:
                 container = replace(container, role="master" if name == "redis-1" else "replica")
             is_direct = name in attempts and attempts[name].error
@@ -497,6 +498,11 @@ def check_start_script(script: StartScript) -> str:
     return tr("None of the restarts loses an order, or leaves two masters.")
 
 
+def _container_ip(name: str, plan: AddressPlan = DOCUMENTATION) -> str:
+    """Return the address of a container of `published_ports`, which starts them in order."""
+    return str(IPv4Address(plan.containers) + 1 + list(PUBLISHED_PORTS).index(name))
+
+
 def _parse_sentinel_conf(text: str) -> SentinelConfig:
     """Read a configuration with the Sentinel's own parser, and require that it accepts it."""
     lines = []
@@ -521,7 +527,8 @@ def _require_published_port(config: SentinelConfig) -> None:
         config.port == DEFAULT_PORT,
         tr("The host forwards to port 26379, so the Sentinel has to keep listening there."),
     )
-    reachable = {"0.0.0.0", _CONTAINER_IPS["sentinel-1"]}
+    # A reader's stored answer may have the container's address from the other plan.
+    reachable = {"0.0.0.0", _container_ip("sentinel-1"), _container_ip("sentinel-1", LOOPBACK)}
     own = {*reachable, "::", "::1", "127.0.0.1", "localhost"}
     # Without the directive, Redis listens everywhere, unlike our own server.
     addresses = config.listen_addresses if "bind" in config.given else [("0.0.0.0", True)]

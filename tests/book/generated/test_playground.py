@@ -80,7 +80,7 @@ def has_effect(view, setting, value):
         return directive(view, setting.key) == {str(int(value[:-2]) * unit if unit else value)}
     return {
         "containers": lambda: (
-            {"": "127.0.0.1", "names": "redis-1", "ips": "10.0.0.1"}[value]
+            {"": "192.0.2.1", "names": "redis-1", "ips": "198.51.100.1"}[value]
             in view.lab.cli("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster", "sentinel-1")
         ),
         "seed": lambda: view.watch.lab.seed == value,

@@ -1,24 +1,26 @@
 1:
-  - code: check_handover("REPLICAOF 127.0.0.1 6381")
+  - code: check_handover("REPLICAOF 192.0.2.1 6381")
     says: no master at all
   - code: check_handover("REPLICAOF NO ONE")
     says: The master is redis-6379
   - code: check_handover("FAILOVER")
     says: The master is redis-6380
     exhaustive: true
-  - code: check_handover("FAILOVER TO 127.0.0.1 6381 FORCE TIMEOUT 5000")
+  - code: check_handover("FAILOVER TO 192.0.2.1 6381 FORCE TIMEOUT 5000")
     says: still stepped down
   - code: check_handover("SHUTDOWN")
     says: no master at all, because
     exhaustive: true
-  - code: check_handover("failover to 127.0.0.1 6381 timeout 5000")
+  - code: check_handover("failover to 192.0.2.1 6381 timeout 5000")
     right: true
     exhaustive: true
-  - code: check_handover("FAILOVER TO 127.0.0.1 6381")
+  - code: check_handover("FAILOVER TO 127.0.0.1 6381 TIMEOUT 5000")
+    right: true
+  - code: check_handover("FAILOVER TO 192.0.2.1 6381")
     says: writes were still paused
-  - code: check_handover("FAILOVER TO 127.0.0.1 6381 TIMEOUT 600000")
+  - code: check_handover("FAILOVER TO 192.0.2.1 6381 TIMEOUT 600000")
     says: writes were still paused
-  - code: check_handover("FAILOVER TIMEOUT 30000 TO 127.0.0.1 6381")
+  - code: check_handover("FAILOVER TIMEOUT 30000 TO 192.0.2.1 6381")
     right: true
     exhaustive: true
 2:

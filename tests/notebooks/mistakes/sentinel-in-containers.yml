@@ -16,11 +16,11 @@
     right: true
 2:
   - code: |
-      check_sentinel_conf("sentinel monitor mymaster 10.0.0.1 6379 2")
-    says: Clients are sent to 10.0.0.1:6379
+      check_sentinel_conf("sentinel monitor mymaster 198.51.100.1 6379 2")
+    says: Clients are sent to 198.51.100.1:6379
   - code: |
       check_sentinel_conf("sentinel monitor mymaster 203.0.113.7 7001 2")
-    says: looks for yours at 10.0.0.3:26379
+    says: looks for yours at 198.51.100.3:26379
   - code: |
       check_sentinel_conf("sentinel monitor mymaster 203.0.113.7 7001 2\nsentinel announce-ip 203.0.113.7")
     says: looks for yours at 203.0.113.7:26379
@@ -65,6 +65,13 @@
     misjudged: true
   - code: |
       check_sentinel_conf("bind * -::*\nsentinel monitor mymaster 203.0.113.7 7001 2\nsentinel announce-ip 203.0.113.7\nsentinel announce-port 7101")
+    right: true
+  - code: |
+      check_sentinel_conf("bind 198.51.100.3\nsentinel monitor mymaster 203.0.113.7 7001 2\nsentinel announce-ip 203.0.113.7\nsentinel announce-port 7101")
+    right: true
+    exhaustive: true
+  - code: |
+      check_sentinel_conf("bind 10.0.0.3\nsentinel monitor mymaster 203.0.113.7 7001 2\nsentinel announce-ip 203.0.113.7\nsentinel announce-port 7101")
     right: true
   - code: |
       check_sentinel_conf("bind 127.0.0.1\nsentinel monitor mymaster 203.0.113.7 7001 2")

@@ -160,7 +160,7 @@ def test_server_can_be_added_after_a_replica_has_replaced_a_dead_master():
         view.watch.kill("redis-1")
         view.watch.run_for(5)
         assert press(view, "add a server") == []
-        assert "127.0.0.1:6380" in lab.cli("CLUSTER NODES", "redis-7")
+        assert "192.0.2.1:6380" in lab.cli("CLUSTER NODES", "redis-7")
 
 
 @pytest.mark.end_to_end

@@ -29,8 +29,9 @@ def test_master_is_rescheduled_as_the_checkbox_says(keep_volume):
         lab.cli("SAVE")
         view = lab.view()
         view.panel["keep the volume"].value = keep_volume
+        before = lab.backend.network.resolve("redis-1")
         assert press(view, "reschedule the master") == ""
-        assert lab.backend.network.resolve("redis-1") != "10.0.0.1"
+        assert lab.backend.network.resolve("redis-1") != before
         assert lab.snapshot().master.keys == keep_volume
         assert ("emptied" in view.recorder.last.state) != keep_volume
 
