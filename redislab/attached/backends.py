@@ -9,8 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
-from secrets import token_hex
-from typing import Any, ClassVar, cast
+from typing import Any, ClassVar, TypeVar, cast
 
 import redis
 import redis.asyncio
@@ -42,8 +41,7 @@ from redislab.labs.sentinel.writer import SentinelWriter
 from redislab.labs.single import SingleLab
 from redislab.worlds.base import CLIENT, Address, NodeHandle, World
 
-# The TTL of the keys that an attached lab writes.
-KEYS_EXPIRE_SECONDS = 3600
+T = TypeVar("T")
 
 
 class _AttachedObserver(Observer):
@@ -70,12 +68,21 @@ class Backend(Lab):
     _observer_class: ClassVar[type[Observer]] = _AttachedObserver
 
     def __init__(self, watcher: Watcher) -> None:
-        self._keys_prefix = f"redislab:{token_hex(4)}:"
-        self._keys_expire_s = KEYS_EXPIRE_SECONDS
+        self.keyspace = watcher.world.keyspace
         self.watcher = watcher
         self.members = watcher.world.members
         self._make_world = cast("Callable[..., World]", lambda *_, **__: watcher.world)
         Lab.__init__(self, "redis", 0)  # the labs' own constructors would start nodes
+
+    @property
+    def _keys_expire_s(self) -> int:  # type: ignore[override]
+        return self.keyspace.expire_s
+
+    def _own_key(self, key: str) -> str:
+        return cast("str", self.keyspace.name(key))
+
+    def _confine(self, client: T) -> T:
+        return self.keyspace.confine(client)
 
     def name_of(self, node: NodeRef | None) -> str:
         """Return a node's name. None selects a reachable master, or else the first node."""

@@ -9,22 +9,19 @@ explanatory error.
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from html import escape
 from typing import TYPE_CHECKING, Any, ClassVar, NoReturn, Self, cast
 
 import redis
-from redis.backoff import NoBackoff
 from redis.exceptions import MovedError
-from redis.retry import Retry
 
 from redislab.attached import rules
 from redislab.attached.backends import (
     Backend,
 )
-from redislab.attached.connections import CONNECT_SECONDS, NodeCliSession
+from redislab.attached.connections import NodeCliSession
 from redislab.attached.delegation import Delegated, DelegatedMethod
 from redislab.attached.directory import Node
 from redislab.attached.discovery import ReplicationFinder
@@ -72,8 +69,6 @@ class AttachedLab:
 
     Attributes:
         drills: Whether disruptive operations, which users may notice, are allowed.
-        keys_prefix: The prefix of all keys that the lab writes.
-        keys_expire_s: The TTL of those keys, in seconds.
         seed: The seed for the lab's own random choices.
         nodes: The node handles by name.
         find: A method that returns the handle of a node.
@@ -92,7 +87,6 @@ class AttachedLab:
         actions: The actions that the lab has recorded.
         cuts, delays: Always empty, because an attached lab cannot inject network faults.
         client: A method that returns a blocking redis-py client.
-        async_client: A method that returns an asyncio redis-py client.
     """
 
     _is_attached = True
@@ -115,8 +109,6 @@ class AttachedLab:
     events = Delegated[EventTable]()
     journal = Delegated[Journal]()
     log = DelegatedMethod[str]()
-    keys_prefix = Delegated[str]("_keys_prefix", settable=True)
-    keys_expire_s = Delegated[int]("_keys_expire_s", settable=True)
 
     now = Delegated[float]()
     run = DelegatedMethod[Any]()
@@ -135,6 +127,9 @@ class AttachedLab:
     _adopt = DelegatedMethod[None]()
     _attachment = DelegatedMethod[Any]()
     _brief_snapshot = DelegatedMethod[Any]()
+    _confine = DelegatedMethod[Any]()
+    _keys_expire_s = Delegated[int]()
+    _own_key = DelegatedMethod[str]()
     _read_scenario = DelegatedMethod[Any]()
     _run_without_polling = DelegatedMethod[None]()
 
@@ -199,35 +194,78 @@ class AttachedLab:
         backend = cast("AttachedLab", self)._backend
         return cast("SnapshotT", backend.wait_until(condition, timeout, **options))
 
-    def needs(self, seconds: float = 5.0) -> dict[str, float]:
+    def needs(self, seconds: float = 5.0, *, replicas: bool = True) -> dict[str, float]:
         """Measure the inputs for `redislab.choosing` from server statistics, without writing.
 
             recommend(lab.needs(), outage_s=60, lost_writes=1000)
 
-        Warns if a server could not be sampled.
-
         Args:
             seconds: The duration for which to count reads and writes. Sample at peak load.
+            replicas: Whether to count the reads at replicas too.
+
+        Raises:
+            ConnectionError: A master is silent, or the lab can't reach a replica that is running.
+            WorldError: The servers hide their shards or what a command does, or one has restarted.
         """
         from redislab.attached.usage import measure_usage
 
-        nodes = [node for node in self._watcher.topology if not node.is_sentinel]
-        before = {node.name: self._statistics(node) for node in nodes}
+        finder = self._watcher.finder
+        if isinstance(finder, ReplicationFinder) and finder.is_sharded:
+            raise WorldError("needs() can't find all shards: allow this user to send CLUSTER NODES")
+        before = self._statistics(replicas=replicas)
         began = self.now
         self.run_for(seconds)
-        after = {node.name: self._statistics(node) for node in nodes}
-        if silent := [str(n.endpoint) for n in nodes if not (before[n.name] and after[n.name])]:
-            warnings.warn(f"results omit {', '.join(silent)}: no response", stacklevel=2)
-        return measure_usage(before, after, self.now - began)
+        after = self._statistics(replicas=replicas)
+        return measure_usage(before, after, self.now - began, self._world.describe)
 
-    def _statistics(self, node: Node) -> Mapping[str, Any]:
-        """Return a node's INFO ALL, or {} if the query fails."""
-        try:
-            return cast("Mapping[str, Any]", self._backend.observer(node.name).info("all"))
-        except redis.RedisError:
-            return {}
+    def _statistics(self, *, replicas: bool) -> dict[str, Mapping[str, Any]]:
+        """Return INFO ALL by address, or raise ConnectionError if a server would be missed."""
+        servers = {n: each for n, each in self._watcher.topology.items() if not n.is_sentinel}
+        found: dict[str, Mapping[str, Any]] = {}
+        for node, member in servers.items():
+            is_empty = self._world.members.is_cluster and not member.slots
+            try:
+                info = self._backend.observer(node.name).info("all")
+            except redis.RedisError as failure:
+                if member.role != "replica" and not is_empty:
+                    raise ConnectionError(
+                        f"needs() would miss the data and traffic of {node.endpoint}: {failure}"
+                    ) from failure
+            else:
+                if replicas or info.get("role") != "slave":
+                    found[str(node.endpoint)] = info
+        reasons = "".join(f"; {reason}" for reason in self.unreachable.values())
+        if all(info.get("role") == "slave" for info in found.values()):
+            raise ConnectionError(f"needs() can't reach a master{reasons}")
+        # A replica that is down or hung serves no reads, but one that only we can't reach may.
+        linked = sum(int(info.get("connected_slaves", 0)) for info in found.values())
+        known = sum(each.role == "replica" and not n.problem for n, each in servers.items())
+        if replicas and linked > known and reasons:
+            raise ConnectionError(
+                f"needs() would miss the reads at a replica{reasons}. Give its address to"
+                " attach(), or pass replicas=False if your clients read only from masters"
+            )
+        return found
 
     # -- writing and measuring, below the lab's prefix ---------------------------------------------
+
+    @property
+    def keys_prefix(self) -> str:
+        """The prefix of all keys that the lab writes. Set it to "" to let it write real keys."""
+        return self._world.keyspace.prefix
+
+    @keys_prefix.setter
+    def keys_prefix(self, prefix: str) -> None:
+        self._world.keyspace.prefix = prefix
+
+    @property
+    def keys_expire_s(self) -> int:
+        """The TTL of those keys, in seconds. One that has no TTL gets it when the lab closes."""
+        return self._world.keyspace.expire_s
+
+    @keys_expire_s.setter
+    def keys_expire_s(self, seconds: int) -> None:
+        self._world.keyspace.expire_s = seconds
 
     def measure(
         self,
@@ -287,24 +325,13 @@ class AttachedLab:
             redis.ConnectionError: If a different server answers. If none does, `error` is raised.
         """
         node.route()
-        connection_class = self._world.connector.blocking(
-            self._world.access_of(node), lambda _: node
-        )
-        connection = connection_class(
-            host=node.endpoint.host,
-            port=node.endpoint.port,
-            protocol=2,
-            socket_timeout=CONNECT_SECONDS,
-            retry=Retry(NoBackoff(), 0),
-        )
         try:
-            connection.connect()  # type: ignore[no-untyped-call]
+            with self._world.plain_client(node) as client:
+                client.connection_pool.get_connection()
         except UnverifiedError:
             raise
         except redis.RedisError as failure:
             raise error(str(failure)) from failure
-        finally:
-            connection.disconnect()  # type: ignore[no-untyped-call]
 
     def _benchmark_command(
         self, test: str | Sequence[str | bytes], node: str, payload: int
@@ -328,7 +355,7 @@ class AttachedLab:
 
     def _key_at(self, node: str, name: str) -> str:
         """Return a key under the lab's prefix that the node serves."""
-        key, finder = f"{self.keys_prefix}{name}", self._watcher.finder
+        key, finder = self._own_key(name), self._watcher.finder
         if not (isinstance(finder, ReplicationFinder) and finder.is_sharded):
             return key
         # Without CLUSTER there is no slot map, but a node redirects keys that are not its own.
@@ -356,7 +383,12 @@ class AttachedLab:
     # -- the caller's own commands, which are sent as they are -------------------------------------
 
     client = DelegatedMethod[Any]()
-    async_client = DelegatedMethod[Any]()
+
+    def async_client(self, node: NodeRef | None = None, **options: Any) -> Any:
+        """Return an asyncio redis-py client, for `node` only if you name one."""
+        client: Any = self._backend.async_client(node, **options)
+        client.attached_lab = self  # for `Application.trace`, which gets only the client
+        return client
 
     def cli(self, command: str, node: NodeRef | None = None, *, password: str | None = None) -> str:
         """Run a command and return redis-cli's output. It is authenticated, but not checked.

@@ -13,28 +13,18 @@ class Delegated(Generic[T]):
     """A descriptor that forwards to an attribute of `_backend`.
 
     It takes its docstring from that attribute of the owner's `_backend_class`.
-
-    Args:
-        name: The name of that attribute, if it differs.
-        settable: Whether assignment is allowed.
     """
 
-    def __init__(self, name: str = "", *, settable: bool = False) -> None:
-        self._name = name
-        self._settable = settable
-
     def __set_name__(self, owner: type, name: str) -> None:
-        self._name = self._name or name
-        source = getattr(getattr(owner, "_backend_class", None), self._name, None)
+        self._name = name
+        source = getattr(getattr(owner, "_backend_class", None), name, None)
         self.__doc__ = getdoc(source) if isinstance(source, property) or callable(source) else ""
 
     def __get__(self, instance: Any, owner: type | None = None) -> T:
         return cast("T", self if instance is None else getattr(instance._backend, self._name))
 
     def __set__(self, instance: Any, value: T) -> None:
-        if not self._settable:
-            raise AttributeError(f"{self._name} is read-only")
-        setattr(instance._backend, self._name, value)
+        raise AttributeError(f"{self._name} is read-only")
 
 
 DelegatedMethod = Delegated[Callable[..., T]]

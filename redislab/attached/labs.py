@@ -247,7 +247,7 @@ class AttachedCluster(_AttachedFailover):
         if not slots:
             message = tr_noop("{node} serves no slots: measure a master")
             raise translated_refusal(ValueError, message, node=node)
-        keys = (f"{self.keys_prefix}{name}:{{{number}}}" for number in range(1_000_000))
+        keys = (self._own_key(f"{name}:{{{number}}}") for number in range(1_000_000))
         for key in keys:
             if slots >> key_slot(key.encode()) & 1:
                 return key
@@ -275,7 +275,7 @@ def attach(
     It discovers the rest of the deployment: a master's replicas, a cluster's nodes, or the servers
     behind a Sentinel. **It logs in at the addresses that your servers announce**, unless you pass
     `follow=False`. It writes nothing unless you ask it to, and then only keys that begin with
-    `lab.keys_prefix` and expire within an hour.
+    `lab.keys_prefix` and expire.
 
     Args:
         addresses: One server is enough. A server is always reached at the address that you give for

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
+from redislab.attached.keyspace import CommandInfo
 from redislab.server.command_specs import COMMANDS
+from redislab.worlds.base import WorldError
 
 KEY_BYTES = 56
 """The memory overhead per key, excluding its name and value (lesson 1.1)."""
@@ -22,29 +24,33 @@ _OTHER_MEMORY = (
 
 
 def measure_usage(
-    before: Mapping[str, Mapping[str, Any]], after: Mapping[str, Mapping[str, Any]], seconds: float
+    before: Mapping[str, Mapping[str, Any]],
+    after: Mapping[str, Mapping[str, Any]],
+    seconds: float,
+    describe: Callable[[str], CommandInfo],
 ) -> dict[str, float]:
     """Compute data size, read rate and write rate from two INFO samples of each server.
 
     Args:
-        before: Each server's INFO fields, by name; empty if the server did not respond.
+        before: Each server's INFO fields, by address.
         after: A later sample, in the same format.
         seconds: The time between the samples.
+        describe: Asks the servers about a command that Redis 7.0 doesn't have.
 
     Returns:
         `reads` and `writes` per second and, if there are keys, `data_gb` and `value_bytes` (the
             average size of a key with its value). Replicated writes are not counted again.
+
+    Raises:
+        WorldError: A server's two samples can't be compared.
     """
     reads = writes = keys = used = 0.0
     for name, now in after.items():
-        then = before.get(name, {})
-        if not now or not then:
-            continue
-        calls = _call_counts(now)
-        counts = {word: count - _call_counts(then).get(word, 0) for word, count in calls.items()}
-        reads += _count_with_flag("readonly", counts)
-        if now.get("role", "master") == "master":
-            writes += _count_with_flag("write", counts)
+        for command, count in _calls_between(name, before.get(name), now).items():
+            flags = (COMMANDS.get(command.encode()) or describe(command)).flags
+            reads += count * ("readonly" in flags)
+            writes += count * ("write" in flags and now.get("role") != "slave")
+        if now.get("role") != "slave":
             keys += sum(
                 int(each["keys"])
                 for field, each in now.items()
@@ -68,21 +74,21 @@ def _keyspace_bytes(info: Mapping[str, Any]) -> float:
     return max(float(info.get("used_memory", 0)) - other, float(info.get("used_memory_dataset", 0)))
 
 
-def _count_with_flag(flag: str, counts: Mapping[str, int]) -> int:
-    """Return the total calls of the commands that have a flag, such as "readonly" or "write"."""
-    total = 0
-    for word, count in counts.items():
-        spec = COMMANDS.get(word.encode())
-        if spec is not None and flag in spec.flags:
-            total += max(0, count)
-    return total
+def _calls_between(
+    server: str, then: Mapping[str, Any] | None, now: Mapping[str, Any]
+) -> dict[str, int]:
+    """Return the number of calls of each command that was called between two samples."""
+    old, new = _call_counts(then or {}), _call_counts(now)
+    is_reset = any(count > new.get(command, 0) for command, count in old.items())
+    if then is None or is_reset or then.get("run_id") != now.get("run_id"):
+        raise WorldError(f"{server} has come back or reset its counters meanwhile: measure again")
+    return {name: count - old.get(name, 0) for name, count in new.items() if count != old.get(name)}
 
 
 def _call_counts(info: Mapping[str, Any]) -> dict[str, int]:
-    """Return the call count of each command; "cmdstat_config|get" counts as config."""
-    found: dict[str, int] = {}
-    for field, each in info.items():
-        if field.startswith("cmdstat_") and isinstance(each, Mapping):
-            word = field.removeprefix("cmdstat_").partition("|")[0].lower()
-            found[word] = found.get(word, 0) + int(each["calls"])
-    return found
+    """Return the call count of each command, by its full name, such as "xgroup|create"."""
+    return {
+        field.removeprefix("cmdstat_").lower(): int(each["calls"])
+        for field, each in info.items()
+        if field.startswith("cmdstat_") and isinstance(each, Mapping) and int(each["calls"])
+    }

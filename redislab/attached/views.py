@@ -129,6 +129,8 @@ def _as_faults(refusing: list[str], *sentences: str) -> dict[str, Json]:
 class _ObservingWatch(LabWatch):
     """A sampler whose frames say when writes fail or a failover is impossible."""
 
+    _may_be_attached = True
+
     def add(self, recorder: Recorder, frame: Frame) -> None:
         """Add a frame, with what its snapshot has shown."""
         # The Sentinel view has its own explanation of a failover that is stuck.
@@ -155,6 +157,7 @@ class _ObservingWatch(LabWatch):
 class _ServerWatch(ServerWatch):
     """A sampler of one attached server, with `write_keys` disabled."""
 
+    _may_be_attached = True
     write_keys = refuse  # it would write keys outside the lab's prefix
 
     def __init__(self, lab: AttachedServer) -> None:

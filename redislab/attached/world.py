@@ -12,11 +12,14 @@ from typing import Any, NoReturn
 
 import redis
 import redis.asyncio
+from redis.backoff import NoBackoff
+from redis.retry import Retry
 
 from redislab import redis_adapter
 from redislab.attached.addresses import Access
-from redislab.attached.connections import Connector
+from redislab.attached.connections import CONNECT_SECONDS, Connector
 from redislab.attached.directory import UNKNOWN_SERVER, Directory, Node
+from redislab.attached.keyspace import CommandInfo, Keyspace
 from redislab.worlds.base import CLIENT, LogLine, NodeHandle, NodeSpec, WorldError
 from redislab.worlds.common import stock_async_client, stock_client
 from redislab.worlds.programs import Server
@@ -91,6 +94,8 @@ class ExternalWorld(RealWorld):
         self.access = access
         self.sentinel_access = sentinel_access
         self.members = Directory()
+        self.keyspace = Keyspace(self.describe)
+        self._commands: dict[str, CommandInfo] = {}
 
     def register_node(self, node: Node) -> None:
         """Add a node, or update its address."""
@@ -116,12 +121,53 @@ class ExternalWorld(RealWorld):
         return next((each for each in known if each and each != UNKNOWN_SERVER), UNKNOWN_SERVER)
 
     def close(self) -> None:
-        """Disconnect; the servers keep running."""
+        """Disconnect, and let the lab's keys expire; the servers keep running."""
         if self._background is not None and self._closed_at is None:
             self._background.is_closing = True
             with suppress(RuntimeError, TimeoutError):  # it was closed at the same moment
                 self._background.call(self._disconnect(), timeout=CLOSE_SECONDS_MAX)
         super().close()
+        self._expire_keys()  # only now, because nothing writes any more
+
+    def _expire_keys(self) -> None:
+        """Give a TTL to the lab's keys that have none, or raise WorldError."""
+        keyspace, reasons = self.keyspace, []
+        for db, keys in keyspace.unexpiring.items():
+            for node in (each for each in self._servers() if keys):
+                try:
+                    with self.plain_client(node, db) as client:
+                        if client.info().get("role", "master") == "master":
+                            keyspace.expire(client, db)
+                except redis.RedisError as failure:
+                    reasons.append(f"{node.endpoint}: {failure}")
+        left, keyspace.unexpiring = sum(map(len, keyspace.unexpiring.values())), {}
+        if left:
+            raise WorldError(
+                f"the lab is closed, but up to {left:,} keys that begin with {keyspace.prefix} may"
+                f" never expire, so delete them ({'; '.join(reasons) or 'no master answers'})"
+            )
+
+    def _servers(self) -> list[Node]:
+        return [node for node in self.members.nodes if not (node.is_sentinel or node.problem)]
+
+    def describe(self, command: str) -> CommandInfo:
+        """Ask the servers about a command, once.
+
+        Raises:
+            WorldError: None of them describes it.
+        """
+        reason = "no server knows it"
+        for node in (each for each in self._servers() if command not in self._commands):
+            try:
+                with self.plain_client(node) as client:
+                    (row,) = client.execute_command("COMMAND INFO", command)
+            except redis.RedisError as failure:
+                reason = f"COMMAND INFO failed at {node.endpoint}: {failure}"
+            else:
+                self._commands |= {command: CommandInfo(*row[:6])} if row else {}
+        if command not in self._commands:
+            raise WorldError(f"can't tell what {command.upper()} does, because {reason}")
+        return self._commands[command]
 
     async def _disconnect(self) -> None:
         """Cancel all tasks, then abort their connections; TLS needs extra loop iterations."""
@@ -138,6 +184,20 @@ class ExternalWorld(RealWorld):
     def access_of(self, node: Node) -> Access:
         """Return the login for a node."""
         return self.sentinel_access if node.is_sentinel else self.access
+
+    def plain_client(self, node: Node, db: int = 0) -> Any:
+        """Return a blocking client without retries, for use in any thread and after `close`."""
+        pool = redis.ConnectionPool(
+            self.connector.blocking(self.access_of(node), lambda _: node),
+            host=node.endpoint.host,
+            port=node.endpoint.port,
+            db=db,
+            protocol=2,
+            decode_responses=True,
+            socket_timeout=CONNECT_SECONDS,
+            retry=Retry(NoBackoff(), 0),
+        )
+        return redis.Redis.from_pool(pool)
 
     def client(self, node: str, at: str = CLIENT, **options: Any) -> redis.Redis:
         """Return a blocking client for one node."""

@@ -56,6 +56,9 @@ class Application:
     A call that raises, times out or returns a wrong value is a failure in the report, with its
     function and line. An endless loop stops the traffic and raises `ApplicationError`.
 
+    On an attached lab, `cache` puts `lab.keys_prefix` before every key, so real keys stay as they
+    are. A command that writes without naming its keys, such as `FLUSHALL`, fails.
+
     Args:
         lab: Any lab, in any world.
         get: The coroutine function for reads.
@@ -97,7 +100,7 @@ class Application:
         if cache is None or isinstance(cache, Mapping):
             options: dict[str, Any] = {**_CLIENT_OPTIONS, **(cache or {})}
             cache = lab.async_client(at=at, **options)
-        self.cache = self.trace(cache, "cache")
+        self.cache = Internals(lab).confine(self.trace(cache, "cache"))
         if isinstance(cache, RedisCluster):
             # Without a slot map, concurrent first commands are misrouted and reset each other.
             lab.run(cache.initialize())
@@ -182,6 +185,8 @@ class Application:
         if not hasattr(client, "aclose"):
             raise TypeError(f"expected a client from `lab.async_client()`, not {client!r}")
         trace_client(client, name)
+        if lab := getattr(client, "attached_lab", None):  # it must see the same keys as `cache`
+            Internals(lab).confine(client)
         return client
 
     # -- running ---------------------------------------------------------------------------------

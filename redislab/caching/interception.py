@@ -35,14 +35,19 @@ def intercept_calls(client: Any, hook: CallHook) -> ExitStack:
     The client is blocking or asyncio, and one that has a hook already keeps that one. The result is
     a context manager that removes the new hook.
     """
-    make_pipeline = client.pipeline
+
+    def original(name: str) -> Callable[..., Any]:
+        # Looked up at each call, because an attached lab may confine the client later.
+        return lambda *args, **options: getattr(type(client), name)(client, *args, **options)
+
+    make_pipeline = original("pipeline")
     methods = {
-        "execute_command": _hooked(client.execute_command, hook),
+        "execute_command": _hooked(original("execute_command"), hook),
         "pipeline": lambda *args, **options: _hook_pipeline(make_pipeline(*args, **options), hook),
     }
     if isinstance(client, RedisCluster):
         for name, command in _SPLIT_COMMANDS.items():
-            methods[name] = _hooked(partial(_split, getattr(client, name)), hook, command)
+            methods[name] = _hooked(partial(_split, original(name)), hook, command)
     removal = ExitStack()
     for name in methods.keys() - vars(client).keys():
         setattr(client, name, methods[name])

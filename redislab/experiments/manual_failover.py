@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 
 from redislab.labs.core.writer import Write
+from redislab.labs.internals import Internals
 from redislab.labs.lab import NodeRef
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.labs.replication.writer import FixedWriter, count_failures
@@ -90,7 +91,7 @@ def wait_for_replication(lab: ReplicationLab, master: NodeRef) -> None:
     Raises:
         TimeoutError: Some server did not receive the key in time.
     """
-    with lab.client(master, at=OBSERVER) as client:
+    with Internals(lab).confine(lab.client(master, at=OBSERVER)) as client:
         client.set("settled", f"{lab.now:.3f}")
     lab.wait_until(
         lambda now: now.in_sync and all(each.master == str(master) for each in now.followers),

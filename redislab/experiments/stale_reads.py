@@ -19,6 +19,7 @@ from math import exp
 from random import Random
 from typing import Any, NamedTuple
 
+from redislab.labs.internals import Internals
 from redislab.labs.lab import NodeRef
 from redislab.labs.replication.lab import ReplicationLab
 from redislab.worlds.base import check_rate
@@ -114,8 +115,8 @@ def stale_reads(
     node = lab.replicas[0] if replica is None else lab.find(replica)
     reset_keys(lab, node, keys, RESET_SECONDS + settle)  # a replica that is cut off is read anyway
     experiment = _Experiment(lab.seed, keys, wait, on_window)
-    clients = (lab.async_client(lab.master), lab.async_client(node))
-    return lab.run(experiment.run(*clients, seconds, write_rate, read_rate, settle))
+    master, reader = _connect(lab, node)
+    return lab.run(experiment.run(master, reader, seconds, write_rate, read_rate, settle))
 
 
 def reset_keys(lab: ReplicationLab, replica: NodeRef, keys: int, timeout: float) -> bool:
@@ -130,7 +131,7 @@ def reset_keys(lab: ReplicationLab, replica: NodeRef, keys: int, timeout: float)
         keys: The number of keys.
         timeout: How many seconds a write may take to reach the replica.
     """
-    writer, reader = lab.async_client(lab.master), lab.async_client(replica)
+    writer, reader = _connect(lab, replica)
     marker = _key_name(0)
 
     async def arrives(value: bytes | None) -> bool:
@@ -153,6 +154,11 @@ def reset_keys(lab: ReplicationLab, replica: NodeRef, keys: int, timeout: float)
             await reader.aclose()
 
     return lab.run(reset())
+
+
+def _connect(lab: ReplicationLab, replica: NodeRef) -> list[Any]:
+    """Return clients for the master and for a replica."""
+    return [Internals(lab).confine(lab.async_client(node)) for node in (lab.master, replica)]
 
 
 class _Experiment:

@@ -45,7 +45,7 @@ class DirectLab(Lab, Generic[WriterT]):
         host = "" if at == CLIENT else at
         self._recorder.known_hosts.add(at)
         with self._recorder.before("write", host, rate=rate, options=options):
-            name = f"{self._keys_prefix}write-{len(self._writers) + 1}"
+            name = f"write-{len(self._writers) + 1}"
             writer = self._new_writer(name, rate=rate, at=at, **options)
         self._writers.append(writer)
         return writer

@@ -38,6 +38,13 @@ class Internals:
         """Raise DrillsOffError if the lab is attached, and may not disturb its servers' users."""
         self._lab._require_drills(action)
 
+    def confine(self, client: T) -> T:
+        """Keep a client's keys under the prefix of an attached lab, and return the client.
+
+        Every client with which redislab writes to a user's lab must pass through here.
+        """
+        return self._lab._confine(client)
+
     def brief_snapshot(self) -> Any:
         """Return a cheaper snapshot, with only the INFO fields that a view needs."""
         return self._lab._brief_snapshot()

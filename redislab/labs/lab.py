@@ -104,8 +104,7 @@ class Lab(ABC):
     _relayed: Relayed = True  # which connections go through a relay; see `worlds.real.routes`
     # What `client` logs in with. A password that is set only in `config` is left to the caller.
     _client_password: str | None = None
-    _keys_prefix: str = ""  # of the keys that the lab's writers create
-    _keys_expire_s: int | None = None  # the TTL of those keys
+    _keys_expire_s: int | None = None  # the TTL of the keys that the lab's writers create
     _make_world: Callable[..., World] = staticmethod(make_world)
     # Changing this changes when a simulated lab's constructor returns, and so every stored history.
     _ready_poll_seconds = POLL_SECONDS
@@ -841,6 +840,14 @@ class Lab(ABC):
 
     def _require_drills(self, action: str) -> None:  # noqa: B027 - no subclass needs to override it
         """Do nothing: only a lab that is attached to other people's servers refuses actions."""
+
+    def _own_key(self, key: str) -> str:
+        """Return the name under which redislab may write a key. Only an attached lab changes it."""
+        return key
+
+    def _confine(self, client: T) -> T:
+        """Return a client that applies `_own_key` to every key."""
+        return client
 
     def _check_node_limit(self, limit: int = MAX_NODES) -> None:
         """Raise ValueError if one more node would exceed the limit."""

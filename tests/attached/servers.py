@@ -19,7 +19,15 @@ SENTINEL_PASSWORD = "guard-Xw"
 class Server:
     """A redis-server process. `admin` is a client with all rights."""
 
-    def __init__(self, directory, *lines, password=PASSWORD, port=None, sentinel=False):
+    def __init__(
+        self,
+        directory,
+        *lines,
+        password=PASSWORD,
+        port=None,
+        sentinel=False,
+        program="redis-server",
+    ):
         self.port = port or free_port(with_bus=True)
         self.password = password
         self.directory = directory / str(self.port)
@@ -30,7 +38,7 @@ class Server:
         if not sentinel:
             config += ['save ""', "repl-diskless-sync-delay 0", f"masterauth {PASSWORD}"]
         (self.directory / "conf").write_text("\n".join([*config, *lines, ""]))
-        command = ["redis-server", "conf", *(["--sentinel"] if sentinel else [])]
+        command = [program, "conf", *(["--sentinel"] if sentinel else [])]
         self.process = subprocess.Popen(command, cwd=self.directory)
         self.admin = self.client()
         try:

@@ -17,7 +17,10 @@ from redislab.worlds.base import WorldError
 
 
 def mock_lab(lab_class, *, drills=False):
-    return lab_class(MagicMock(_keys_prefix="lab:", _keys_expire_s=60), drills=drills)
+    return lab_class(
+        MagicMock(**{"_own_key": "lab:{}".format, "watcher.world.keyspace.expire_s": 60}),
+        drills=drills,
+    )
 
 
 @pytest.mark.parametrize(
@@ -97,5 +100,5 @@ def test_internals_give_no_part_of_the_backend(part):
 
 def test_recorded_traffic_is_not_replayed():
     action = Action(0.0, "say", "redis-1", options={"line": 1, "said": "PING\r\n"})
-    with pytest.raises(WorldError, match="external servers"):
+    with pytest.raises(ValueError, match="attached servers"):
         action.apply(mock_lab(AttachedServer, drills=True))

@@ -290,7 +290,7 @@ def test_cluster_node_behind_a_mapped_port_is_unreachable_unless_its_url_is_give
         writer = write_some(lab, 40)
         assert writer.acknowledged
         assert {f"127.0.0.1:{port}" in write.error for write in writer.failed} == {True}
-        with pytest.warns(UserWarning, match=f"omit 127.0.0.1:{port}"):
+        with pytest.raises(ConnectionError, match=f"traffic of 127.0.0.1:{port}"):
             lab.needs(0.01)
     with attach(first.url, second.url) as lab:
         assert lab.unreachable == {}

@@ -2,7 +2,9 @@
 
 import pytest
 
+from redislab.attached.keyspace import CommandInfo
 from redislab.attached.usage import KEY_BYTES, measure_usage
+from redislab.worlds.base import WorldError
 
 
 def info(role, gets, sets, keys=0, used=0):
@@ -16,12 +18,21 @@ def test_a_replica_adds_its_reads_but_not_its_writes_or_keys():
     before = {"m": info("master", 100, 10), "r": info("slave", 50, 10)}
     after = {"m": info("master", 140, 30, 10, used), "r": info("slave", 70, 30, 10, used)}
     expected = {"reads": 30, "writes": 10, "value_bytes": 100, "data_gb": 1e-6}
-    assert measure_usage(before, after, 2) == pytest.approx(expected | {"data_year_gb": 1e-6})
+    assert measure_usage(before, after, 2, None) == pytest.approx(expected | {"data_year_gb": 1e-6})
+
+
+def test_subcommands_and_later_commands_are_counted():
+    calls = {"xgroup|create": 1, "xinfo|stream": 2, "json.set": 4}
+    after = {f"cmdstat_{name}": {"calls": count} for name, count in calls.items()}
+    described = {"json.set": CommandInfo("json.set", -4, ["write"], 1, 1, 1)}
+    assert measure_usage({"m": {}}, {"m": after}, 1, described.get) == {"reads": 2, "writes": 5}
 
 
 @pytest.mark.parametrize(
-    "before", [{}, info("master", 900, 900)], ids=["did not respond", "counters were reset"]
+    "before",
+    [{}, {"m": info("master", 900, 900)}, {"m": info("master", 1, 1) | {"run_id": "old"}}],
+    ids=["did not respond", "counters were reset", "restarted"],
 )
-def test_a_server_without_comparable_samples_adds_no_load(before):
-    usage = measure_usage({"m": before}, {"m": info("master", 40, 20)}, 1)
-    assert usage == {"reads": 0, "writes": 0}
+def test_samples_that_cannot_be_compared_are_an_error(before):
+    with pytest.raises(WorldError, match="measure again"):
+        measure_usage(before, {"m": info("master", 40, 20)}, 1, None)

@@ -108,7 +108,10 @@ class Action:
 
         Raises:
             redis.RedisError: A Sentinel returns an error, or the master does not respond.
+            ValueError: The lab is attached to existing servers.
         """
+        if lab._is_attached:
+            raise ValueError("scenarios are not available for attached servers")
         any_lab = cast("Any", lab)  # which methods it has depends on its kind
         match self.do:
             case "kill" | "pause" | "resume" if lab.backend.state(self.a) not in _ALIVE:

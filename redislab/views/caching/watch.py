@@ -86,6 +86,7 @@ class ApplicationWatch(ScriptedLabWatch):
 
     title: ClassVar[str] = tr_noop("An application and its cache")
     kind: ClassVar[str] = "application"
+    _may_be_attached = True
 
     def __init__(self, app: Application) -> None:
         super().__init__(app.lab)  # an attached lab refuses the faults itself

@@ -39,8 +39,11 @@ class LabWatch(ABC):
     recorder: Recorder
     menu_actions: ClassVar[tuple[str, ...]] = (*NODE_ACTIONS, *LINK_ACTIONS)
     _samples_max = SAMPLES_MAX
+    _may_be_attached = False  # most views have buttons that overwrite keys or stop servers
 
     def __init__(self, lab: Lab) -> None:
+        if Internals(lab).is_attached and not self._may_be_attached:
+            raise TypeError("this view could damage attached servers: use `lab.view()`")
         self.lab = lab
         self._is_playing = False
         self._lock = RLock()  # both the sampling thread and the cell thread record frames
