@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass, field, fields, replace
+from dataclasses import KW_ONLY, asdict, dataclass, field, fields, replace
 from typing import Any, Literal
 
 from redislab.benchmark.workload import TESTS, Payloads, Workload, default_tests, encode
@@ -51,6 +51,7 @@ class Tls:
     cert: str | None = None
     key: str | None = None
     ciphers: str | None = None
+    _: KW_ONLY
     check_hostname: bool = False
     key_password: str | None = field(default=None, repr=False)
     min_version: int | None = None

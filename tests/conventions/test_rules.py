@@ -19,6 +19,7 @@ DETERMINISTIC_PACKAGES = (
 
 ALLOWED_CLOCKS = {
     "redislab/server/main.py": "`redislab server` is a process; it hands its clock to the node",
+    "redislab/worlds/sim/threads.py": "real time decides whether to raise, but never a reply",
 }
 """Files that may use the system clock or a global random source, each with the reason."""
 

@@ -192,7 +192,7 @@ class SingleThreadGuard:
         self._used_at += pause
         if is_same_loop and self._heartbeat is not None:
             self._heartbeat.cancel()
-        self._heartbeat = loop and loop.call_later(_HEARTBEAT_SECONDS, self._beat, loop)
+        self._heartbeat = loop.call_later(_HEARTBEAT_SECONDS, self._beat, loop) if loop else None
         if loop is not None and (
             (is_same_loop and heartbeats >= _FOREIGN_HEARTBEATS)
             or (self._on_clock and loop is not self._host_loop)
