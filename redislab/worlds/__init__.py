@@ -7,6 +7,7 @@ sockets. Neither imports the other at run time.
 `nodes.py` and `proxies.py` turn a node's spec into a configuration file, and `programs.py` finds
 the real programs and detects their versions. `provided.py` lets Python functions stand in for the
 scripts that Sentinel runs, and `floating_ip.py` models a floating IP address.
+`address_plans.py` has the addresses that a simulation gives to its hosts.
 
 `cluster_client.py`, `retries.py` and `client_cleanup.py` create, configure and close redis-py
 clients. `clock.py` makes a user's `time` and `datetime` follow a lab's clock, and `progress.py`

@@ -7,6 +7,7 @@ import redis
 
 from redislab import ReplicationLab, SentinelLab, SingleLab, StackLab
 from redislab.labs.scenarios.scenario import Scenario
+from redislab.worlds.address_plans import LOOPBACK, using_plan
 
 WORLDS = ["sim", pytest.param("redis", marks=[pytest.mark.redis, pytest.mark.exhaustive])]
 FAST_FAILOVER = {"down_after_ms": 1000, "failover_timeout_ms": 5000}
@@ -95,7 +96,7 @@ def test_rejected_setting_is_not_remembered():
 
 
 def test_changes_replay_exactly_from_a_file_of_version_3():
-    with SentinelLab(replicas=1, **FAST_FAILOVER) as lab:
+    with using_plan(LOOPBACK), SentinelLab(replicas=1, **FAST_FAILOVER) as lab:
         assert json.loads(lab.scenario().to_json())["version"] == 1
         lab.configure({"min-replicas-to-write": 1}, quorum=3)
         lab.kill(lab.add_sentinel())

@@ -38,10 +38,10 @@ def _no_packets(monkeypatch):
 
 def everything_given_out(lab):
     """Return the text of a lab's handles, replies, files, logs, events and snapshot."""
-    parts = [lab.nodes, lab.snapshot()]
+    parts, service = [lab.nodes, lab.snapshot()], getattr(lab, "service", "shard-1")
     for name, node in lab.nodes.items():
-        for query in QUERIES.get(name.partition("-")[0].replace("cache", "redis"), ()):
-            parts.append(lab.cli(query.format(getattr(lab, "service", "shard-1")), node))
+        queries = QUERIES.get(name.partition("-")[0].replace("cache", "redis"), ())
+        parts += [lab.cli(each.format(service), node) for each in queries]
         parts += [
             lab.client(node),
             lab.backend.log(name),

@@ -148,7 +148,7 @@ def test_opening_crash_with_one_shard_loses_the_writes_of_the_gap():
     assert 13 <= still_and_last(view)[0]["result"]["lost"] == len(writer.lost()) <= 17
     with replayed(view) as lab:
         assert lab.writers[0].missing() == writer.missing()
-    assert '"version": 6' in view.recording.meta["scenario"]
+    assert '"version": 7' in view.recording.meta["scenario"]
 
 
 @pytest.mark.end_to_end

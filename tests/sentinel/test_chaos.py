@@ -360,13 +360,13 @@ def selects_ineligible_replica(monkeypatch):
             selects_worst_replica,
             2,
             [(1, "cut", "redis-1", "redis-2"), (4, "kill", "redis-1")],
-            "promotes 127.0.0.1:6380, but 127.0.0.1:6381 ranks higher",
+            "promotes 192.0.2.1:6380, but 192.0.2.1:6381 ranks higher",
         ),
         (
             selects_ineligible_replica,
             1,
             [(1, "pause", "redis-2"), (4, "kill", "redis-1")],
-            "promotes 127.0.0.1:6380, which is down",
+            "promotes 192.0.2.1:6380, which is down",
         ),
     ],
 )

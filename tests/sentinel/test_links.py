@@ -121,7 +121,7 @@ def test_failover_with_hostnames(announce):
             }
             deployment.add_sentinel(f"sentinel-{at}", config=directives)
         deployment.world.run_for(40)
-        host = MASTER_NODE_NAME if announce == "yes" else "127.0.0.1"
+        host = MASTER_NODE_NAME if announce == "yes" else "192.0.2.1"
         for each in deployment.sentinels:
             assert f"+monitor master mymaster {host} {PORT} quorum 2" in deployment.log(each)
             assert deployment.describe(each)["num-slaves"] == "2"
@@ -130,7 +130,7 @@ def test_failover_with_hostnames(announce):
             lambda: all("+switch-master" in deployment.log(each) for each in deployment.sentinels)
         )
         ((host, port),) = {deployment.master_address(each) for each in deployment.sentinels}
-        assert host == (f"redis-{port}" if announce == "yes" else "127.0.0.1")
+        assert host == (f"redis-{port}" if announce == "yes" else "192.0.2.1")
         deployment.world.restart(MASTER_NODE_NAME)
         deployment.wait(
             lambda: deployment.call(deployment.master, "ROLE")[1:3] == [host.encode(), port]

@@ -20,6 +20,7 @@ from redislab.server.configuration.value_types import to_bytes
 from redislab.server.files import FileSystem
 from redislab.server.main import environment
 from redislab.server.node import Node
+from redislab.worlds.address_plans import LOOPBACK
 
 REDIS_CONF = 'timeout 7\nrequirepass gehéim\nsave 900 1\nuser amy on ">pé" ~* +@all\n'
 SENTINEL_CONF = "port 7\nsentinel monitor m 127.0.0.1 1 2\nsentinel auth-pass m gehéim\n"
@@ -85,7 +86,7 @@ def test_every_parser_accepts_utf8_as_editors_save_it(
     (pool,) = read_conf(encode_text(NUTCRACKER_YML), "nutcracker.yml").pools
     assert (pool.redis_auth, pool.servers[0].name) == ("gehéim".encode(), "é")
 
-    scenario = Scenario(7, 0.0, {"config": {"requirepass": "gehéim"}})
+    scenario = Scenario(7, 0.0, {"config": {"requirepass": "gehéim"}}, addresses=LOOPBACK)
     assert Scenario.from_json(encode_text(SCENARIO_JSON)) == scenario
 
 

@@ -18,6 +18,8 @@ from redislab.sheets.catalog import SHEETS
 from redislab.sheets.handout import notebooks
 from redislab.sheets.parsing.forms import Choice, Program
 from redislab.sheets.submissions.submission import read
+from redislab.worlds.address_plans import LOOPBACK, current_plan
+from redislab.worlds.sim import network
 from tests.conventions.source_files import ROOT
 from tests.sheets.students import EDITIONS, sheet_of
 
@@ -30,7 +32,9 @@ def frozen_sheet_path(name, edition):
 
 @pytest.mark.end_to_end
 @pytest.mark.parametrize(("name", "edition"), EDITIONS)
-def test_frozen_sheet_still_earns_full_points(name, edition):
+def test_frozen_sheet_still_earns_full_points(name, edition, monkeypatch):
+    plans = []
+    monkeypatch.setattr(network, "current_plan", lambda: plans.append(current_plan()) or plans[-1])
     work = read(frozen_sheet_path(name, edition))
     assert (work.sheet, work.edition) == (name, edition)
     sheet = Sheet(work.sheet, student=work.student, seed=work.seed, edition=work.edition)
@@ -40,6 +44,16 @@ def test_frozen_sheet_still_earns_full_points(name, edition):
             exec(cell, names)
     shares = {each: sheet.judge(each, names[each]).share for each in sheet.questions}
     assert shares == dict.fromkeys(shares, 1.0)
+    assert set(plans) == {LOOPBACK}
+
+
+@pytest.mark.parametrize("edition", [1, 2])
+def test_lab_of_a_hands_on_question_has_the_address_that_was_handed_out(edition):
+    view = Sheet("3", edition=edition).stage("drill")
+    with view.watch.lab as lab:
+        assert {node.host for node in lab.nodes.values()} == {"127.0.0.1"}
+    view.close()
+    assert current_plan() != LOOPBACK
 
 
 @pytest.mark.parametrize(("name", "edition"), EDITIONS)

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from redislab.cli import main
+from redislab.incidents import Game
 from redislab.incidents.loading import load_incident
 from redislab.incidents.trials import trials
 from tests.sheets.students import COURSE_KEY
@@ -36,3 +37,11 @@ def test_incident_file_passes_its_trial(name, tmp_path):
     assert leak.title == "The shop can't connect after a deploy"
     (trial,) = (each for each in trials(leak) if each.name == name)
     assert trial.run(leak, 1) == ""
+
+
+@pytest.mark.parametrize(("file", "host"), [("leak", "127.0.0.1"), ("leak-2", "192.0.2.1")])
+@pytest.mark.end_to_end
+def test_incident_file_has_the_addresses_of_its_format(file, host, tmp_path):
+    leak = load_incident(str(shutil.copy(FILES / f"{file}.py.txt", tmp_path / "leak.py")))
+    with Game(leak, seed=1) as game:
+        assert game.lab.node.host == host

@@ -86,7 +86,7 @@ def test_cluster_node_remembers_its_members_slots_and_epoch():
         lab.kill()
         lab.put_files({"nodes.conf": stored})
         lab.restart()
-        *lines, _variables = stored.decode().splitlines()
+        *lines, _variables = stored.decode().replace("127.0.0.1", lab.node.host).splitlines()
         assert members(lab.cli("CLUSTER NODES").splitlines()) == members(lines)
         assert "cluster_current_epoch:6" in lab.cli("CLUSTER INFO").split()
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from redislab.views.core.recording import Recording
-from redislab.views.resume import resume_recording
+from redislab.views.resume import resume_recording, resume_scenario
 from tests.views.link_samples import lab_of
 
 RECORDINGS = sorted((Path(__file__).with_name("files") / "recordings").iterdir())
@@ -48,3 +48,14 @@ def test_recording_keeps_its_frames_and_repeats_its_steps(path):
         if lab := lab_of(view):
             lab.close()
         view.close()
+
+
+@pytest.mark.end_to_end
+@pytest.mark.parametrize(("version", "host"), [(1, "127.0.0.1"), (2, "192.0.2.1")])
+def test_view_script_keeps_the_addresses_of_its_version(version, host):
+    script = {"version": version, "made": {"name": "readonly", "seed": 1}, "steps": []}
+    view = resume_scenario("incident", json.dumps(script))
+    with lab_of(view) as lab:
+        assert {node.host for node in lab.nodes.values()} == {host}
+        assert json.loads(view.recording.meta["scenario"])["version"] == version
+    view.close()

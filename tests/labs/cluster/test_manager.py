@@ -1,5 +1,7 @@
 """`redis-cli --cluster` in a lab: what differs from redis-cli, faults, bad input and replay."""
 
+from dataclasses import replace
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -10,6 +12,7 @@ from redislab.labs.cluster.manager.main import SUBCOMMANDS
 from redislab.labs.cluster.manager.moves import reshard_shares
 from redislab.labs.cluster.manager.options import USAGE, ManagerError, Options, parse_options
 from redislab.labs.scenarios.scenario import Scenario
+from redislab.worlds.address_plans import LOOPBACK
 
 RESHARD = "--cluster reshard redis-1 --cluster-from redis-1 --cluster-to redis-2 --cluster-slots"
 
@@ -69,7 +72,7 @@ def test_an_address_outside_the_lab_is_refused_before_anything_is_sent(unchanged
 
 def test_a_peer_outside_the_lab_is_reported_and_not_contacted(lab):
     lab.cli("CLUSTER MEET 127.0.0.1 7000", "redis-1")
-    assert "127.0.0.1:7000 is not a node of this lab" in lab.cli("--cluster check redis-1")
+    assert "192.0.2.1:7000 is not a node of this lab" in lab.cli("--cluster check redis-1")
 
 
 def test_other_labs_refuse_it():
@@ -92,7 +95,7 @@ def test_create_gives_each_master_a_replica_and_del_node_reassigns_orphans():
         lab.wait_until(lambda now: now.settled, 30)
         assert [len(lab.replicas_of(each)) for each in lab.masters] == [1, 1, 1]
         lab.cli("--cluster del-node redis-1 redis-5")
-        assert "selected master 127.0.0.1:6380" in lab.cli(
+        assert "selected master 192.0.2.1:6380" in lab.cli(
             "--cluster add-node redis-5 redis-1 --cluster-slave"
         )
 
@@ -120,7 +123,7 @@ def test_fix_gathers_keys_that_a_canceled_migration_stranded(lab):
 
 def test_a_frozen_node_times_out(lab):
     lab.pause("redis-3")
-    assert "127.0.0.1:6381: Connection timed out" in lab.cli("--cluster info redis-1")
+    assert "192.0.2.1:6381: Connection timed out" in lab.cli("--cluster info redis-1")
 
 
 @pytest.mark.end_to_end
@@ -129,11 +132,11 @@ def test_ctrl_c_leaves_a_slot_open_and_a_replay_does_the_same(lab):
     entry = prompt.send("redis-1", f"{RESHARD} 100 --cluster-yes")
     lab.run_for(0.1)
     prompt.send("redis-1", "^C")
-    moved = entry.reply.count("to 127.0.0.1:6380: ")
+    moved = entry.reply.count("to 192.0.2.1:6380: ")
     assert 0 < moved < 100
     assert f"The following slots are open: {moved}." in lab.cli("--cluster check redis-1")
     text = lab.scenario().to_json()
-    assert text.startswith('{"version": 3')
+    assert replace(lab.scenario(), addresses=LOOPBACK).to_json().startswith('{"version": 3')
     with Scenario.from_json(text).play() as replayed:
         assert replayed.topology().migrations() == ((moved, "redis-1", "redis-2"),)
 

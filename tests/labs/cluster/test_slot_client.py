@@ -53,7 +53,7 @@ def test_a_writer_survives_a_slot_map_with_an_address_that_no_node_has():
         lab.cli("CONFIG SET cluster-announce-port 7000")
         writer = lab.writer()
         lab.run_for(1)
-        assert "no node is at 127.0.0.1:7000" in writer.failed[0].error
+        assert "no node is at 192.0.2.1:7000" in writer.failed[0].error
         lab.cli("CONFIG SET cluster-announce-port 0")
         lab.run_for(1)
         assert writer.acknowledged

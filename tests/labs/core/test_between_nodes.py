@@ -33,8 +33,9 @@ def redis_cli(node, *words, seconds=REPLY_TIMEOUT_SECONDS):
     ).stdout.strip()
 
 
-def test_nodes_use_127_0_0_1_and_reach_each_other(lab):
-    assert [handle.host for handle in lab.nodes.values()] == ["127.0.0.1", "127.0.0.1"]
+def test_nodes_share_an_address_and_reach_each_other(lab):
+    host = "192.0.2.1" if lab.world == "sim" else "127.0.0.1"
+    assert [handle.host for handle in lab.nodes.values()] == [host, host]
     assert all(lab.reaches(*ends) for ends in BOTH_DIRECTIONS)
     assert [node.up for node in lab.snapshot()] == [True, True]
 
@@ -225,9 +226,9 @@ def test_cli_sends_to_the_given_node(lab):
     assert lab.cli("GET key", "two") == '"value"'
     assert lab.cli("GET key", "one") == "(nil)"
     lab.kill("two")
-    port = lab.find("two").port
+    node = lab.find("two")
     assert lab.cli("PING", "two") == (
-        f"Could not connect to Redis at 127.0.0.1:{port}: Connection refused"
+        f"Could not connect to Redis at {node.host}:{node.port}: Connection refused"
     )
 
 

@@ -1,6 +1,7 @@
 """The lab alone knows its faults and its master, whether `lab.*` or `faults.*` was called."""
 
 import inspect
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -11,6 +12,7 @@ from redislab.deployment import Faults
 from redislab.deployment.topologies import TOPOLOGIES, with_defaults
 from redislab.labs.core.faults.table import COMMAND_FAULTS, FAULT_TYPES
 from redislab.labs.scenarios.scenario import Scenario
+from redislab.worlds.address_plans import LOOPBACK
 
 RECORDED = [each for each in COMMAND_FAULTS if not each.needs_url]
 
@@ -35,7 +37,8 @@ def test_every_fault_is_in_a_fork_and_in_the_scenarios_code(row):
         lab.cli("-c SET key value", first)
         getattr(lab.faults, row.method)(**row.example)
         scenario, program = Scenario.from_json(lab.scenario().to_json()), {}
-        assert f'"version": {row.scenario_format}' in scenario.to_json()
+        as_replayed = replace(scenario, addresses=LOOPBACK)
+        assert f'"version": {row.scenario_format}' in as_replayed.to_json()
         exec(scenario.code().replace("print(", "("), program)
         with scenario.play() as fork, program["lab"] as rerun:
             for other in (fork, rerun):

@@ -268,7 +268,7 @@ class TestInSim:
             for key in KEYS:
                 client.set(key, key)
             assert shards_holding(lab, KEYS) == {key: [lab.owner(key).name] for key in KEYS}
-            assert lab.explain(KEYS[0]).server.label.startswith(b"127.0.0.1:63")
+            assert lab.explain(KEYS[0]).server.label.startswith(b"192.0.2.1:63")
             assert lab.snapshot().shard("redis-2").requests > 0
 
     def test_random_distribution_spreads_one_key_over_all_shards(self):

@@ -40,7 +40,7 @@ def test_proxy_switches_to_a_new_master_without_dropping_clients():
         # These errors come from the proxy. A dropped client would see a ConnectionError.
         assert set(load.errors) <= {"Connection refused", "Connection reset by peer", "unknown"}
         # A failed script is retried with its old arguments, so it must not trust them.
-        before = ["script", "shard-1", "leader", "start", "127.0.0.1", "6381", "127.0.0.1", "6379"]
+        before = ["script", "shard-1", "leader", "start", "192.0.2.1", "6381", "192.0.2.1", "6379"]
         assert lab._reconfigure("sentinel-1", before) == 0
         reloads = [event.detail for event in lab.events if event.kind == "reload"]
         assert reloads == ["shard-1 is at redis-3"] * 2
