@@ -63,7 +63,7 @@ def test_both_servers_need_their_published_address():
     assert failures(figure) == {("nowhere",), ("for the master",)}
     network, *rows = figure.outcomes["nowhere",].marks
     unreached = [link.target.status for link in network.links if link.style == "broken"]
-    assert unreached == [row.boxes[0][0] for row in rows]
+    assert [f"{ip}:6379" for ip in unreached] == [row.boxes[0][0] for row in rows]
 
 
 def test_a_start_script_that_waits_forever_or_names_no_pod_is_reported():

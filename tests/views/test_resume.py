@@ -200,7 +200,7 @@ def test_client_traffic_is_replayed_byte_for_byte(make):
         text = lab.scenario().to_json()
         replayed = Scenario.from_json(text).play()
         assert len(text) < 8000
-        assert json.loads(text)["version"] == 2
+        assert json.loads(text)["version"] == 7
         assert network_traffic(replayed) == network_traffic(lab)
         assert len(network_traffic(lab)) > 20
         assert replayed.scenario().to_json() == text
