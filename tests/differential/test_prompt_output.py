@@ -19,7 +19,7 @@ pytestmark = pytest.mark.redis
 
 # Colors, and the time that a slow command took.
 DECORATION = re.compile(r"\x1b\[[0-9;]*m|\r|\(\d+\.\d+s\)\r\n")
-MONITOR_SOURCE = re.compile(r"^\d+\.\d{6} \[(\d+) 127\.0\.0\.1:\d+\]", re.MULTILINE)
+MONITOR_SOURCE = re.compile(r"^\d+\.\d{6} \[(\d+) (?:127\.0\.0|192\.0\.2)\.1:\d+\]", re.MULTILINE)
 PROMPT = re.compile(r"127\.0\.0\.1:\d+(\[\d+\])?> $")
 # For these, redis-cli 7.0.15 prints an older syntax than its own server reports in COMMAND DOCS.
 OLDER_SYNTAX = {"BITFIELD", "BITFIELD_RO", "REPLICAOF", "SLAVEOF"}

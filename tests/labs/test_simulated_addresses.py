@@ -148,7 +148,8 @@ def test_node_that_announces_loopback_is_given_out_as_the_simulated_host(make, d
 @pytest.mark.parametrize("bind", ["127.0.0.1 -::1", "localhost", "*", f"{HOST} 127.0.0.1"])
 def test_lab_clients_are_local_whatever_the_server_binds(bind):
     config = {"bind": bind, "protected-mode": "yes", "enable-protected-configs": "local"}
-    with SingleLab(config=config) as lab:
+    with SingleLab(config=config | {"enable-debug-command": "local"}) as lab:
+        assert str(lab.cli("DEBUG SET-ACTIVE-EXPIRE 1")) == "OK"
         assert lab.client().config_set("dbfilename", "other.rdb")
 
 

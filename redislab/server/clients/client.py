@@ -162,7 +162,8 @@ class Client(Caller):
     @property
     def local(self) -> bool:
         """Whether the client connected from this machine."""
-        return self.unix_socket or self.address.startswith(("127.", "[::1]"))
+        prefixes = ("127.", "[::1]", f"{self.node.environment.loopback}:")
+        return self.unix_socket or self.address.startswith(prefixes)
 
     def send(self, data: bytes) -> None:
         """Send out-of-band data: messages, invalidations, or the reply to a blocked command.

@@ -56,7 +56,7 @@ def measure_lab_takeover():
         return silence, after - resigned
 
 
-PROXY_IPS = {"proxy-1": FIRST_PROXY_IP, "proxy-2": SECOND_PROXY_IP}
+PROXY_IPS = {"proxy-1": "192.0.2.11", "proxy-2": "192.0.2.12"}  # in the simulation
 
 
 def test_failover_timing_matches_keepalived(tmp_path: Path):
