@@ -63,7 +63,8 @@ def run(
         options: Options for `redislab up`.
         limit: The seconds after which to give up on a program.
     """
-    up = [sys.executable, "-m", "redislab", "up", *_UP_ARGUMENTS[schedules[0].deployment], *options]
+    up = [sys.executable, "-m", "redislab", "up", *_UP_ARGUMENTS[schedules[0].deployment]]
+    up += ["--no-strict", *options]  # in a random schedule, one fault can hide another
     plan = json.dumps([list(map(str, schedules)), programs, str(Path.cwd()), limit])
     command = [*up, "--", sys.executable, "-m", "benchmarks.clients.trial", plan]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)

@@ -36,6 +36,7 @@ def test_the_fix_holds_when_a_failover_loses_writes(client, partition, failover)
     assert client.get("/fixed/1/rating").text == "5.0"
     with partition("replicas"):
         client.post("/fixed/1/rating", {"stars": 1})
+        assert client.get("/fixed/1/rating").text == "3.0"  # cached, but not on the replica
         failover()
     assert client.get("/fixed/1/rating").text == "3.0"
 

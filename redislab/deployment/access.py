@@ -16,8 +16,11 @@ from redislab.worlds.base import ProgramMissingError
 from redislab.worlds.real.ports import LOCALHOST
 
 ALL_RIGHTS = "~* &* +@all"
-# What Docker and Podman call the host inside a container, and Docker's default bridge.
-_CONTAINER_HOSTS = ("host.docker.internal", "host.containers.internal", "172.17.0.1")
+HOST_NAMES = (
+    *(LOCALHOST, "localhost"),
+    *("host.docker.internal", "host.containers.internal", "172.17.0.1"),
+)
+"""What clients call this machine, also inside Docker or Podman, or on Docker's default bridge."""
 
 
 @dataclass(frozen=True)
@@ -89,7 +92,7 @@ class Access:
         except ImportError:
             raise ProgramMissingError("TLS needs a package: pip install trustme") from None
         authority, context = trustme.CA(), ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
-        names = dict.fromkeys((LOCALHOST, "localhost", self.host, *_CONTAINER_HOSTS))
+        names = dict.fromkeys((*HOST_NAMES, self.host))
         authority.issue_cert(*names).configure_cert(context)
         ca_file.write_bytes(authority.cert_pem.bytes())
         return context

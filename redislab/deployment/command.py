@@ -51,6 +51,10 @@ _TOPOLOGY_OPTIONS = ("replicas", "sentinels", "service", "sentinel_password")
 _PORT_MAX = 65535
 _DESCRIPTORS_TO_RUN = 8  # the pipes of the command and its watchdog, or a first client
 _SIGNAL_POLL_SECONDS = 0.05
+_NO_EVIDENCE = (
+    "the command succeeded, but proves nothing, for the reasons above. A test that means to leave a"
+    " fault unmet can judge it with COUNTS. To accept any run, pass --no-strict."
+)
 _DESCRIPTION = """\
 Start Redis on loopback, with a URL that follows the master and a control port
 for faults. Run until Ctrl-C, or run COMMAND and return its exit code. COMMAND
@@ -58,8 +62,8 @@ gets the addresses in these environment variables:
 
 {variables}
 
-If no client uses the lab after a fault, COMMAND may use another server,
-so you get a warning, which --strict turns into a failure.
+A run that proves nothing exits with 1: no client met one of its faults, or the
+lab rejected a command because it follows Redis 7.0.
 """
 _EPILOG = """\
 The control port takes these commands from redis-cli or any other Redis client.
@@ -115,27 +119,28 @@ def main(argv: list[str]) -> int:
         report(control.controller.evidence)
         if code:
             sys.stderr.writelines(f"redislab up: note: {each}\n" for each in report.limitations)
-        return code or int(options.strict and report.has_warned)
+        elif options.strict and report.lacks_evidence:
+            return _fail(_NO_EVIDENCE, 1)
+        return code
 
 
 class _Report:
     """Prints what a test should know: at each `RESET`, and when the command has ended."""
 
     def __init__(self, options: argparse.Namespace) -> None:
-        self.has_warned = False
+        self.lacks_evidence = False
         self.limitations: dict[str, None] = {}  # of all tests, which may explain a failure
         self._options = options
 
     def __call__(self, evidence: Evidence) -> None:
         options = self._options
-        lines = [*evidence.lost_replies(), *evidence.later_commands("redislab up", "--server")]
-        if problem := evidence.unnoticed_faults(uses_nodes=True):
-            names = [VARIABLES["url"], *(name for name, _ in options.env)]
-            cause = likely_cause(names, "--env NAME", has_tls=bool(options.tls))
-            lines.append(f"warning: {problem} {cause}")
-            self.has_warned = True
-        else:
-            lines += [f"note: {each}" for each in evidence.unmet_faults()]
+        names = [VARIABLES["url"], *(name for name, _ in options.env)]
+        problems = [
+            *evidence.unmet_faults(likely_cause(names, "--env NAME", has_tls=bool(options.tls))),
+            *evidence.later_commands("redislab up", "--server"),
+        ]
+        self.lacks_evidence |= bool(problems)
+        lines = [*evidence.lost_replies(), *problems]
         self.limitations |= dict.fromkeys(evidence.limitations())
         sys.stderr.write("".join(f"redislab up: {line}\n" for line in lines))
 
@@ -317,7 +322,12 @@ def _parser() -> argparse.ArgumentParser:
             help=f"{what} (default: a free one)",
         )
     add_options(add)
-    add("--strict", action="store_true", help="exit with 1 if a fault never reached COMMAND")
+    add(
+        "--strict",
+        action=argparse.BooleanOptionalAction,
+        default=True,
+        help="whether to exit with 1 if COMMAND succeeds but proves nothing (default: yes)",
+    )
     add(
         "--env",
         type=_assignment,

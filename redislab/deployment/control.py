@@ -112,7 +112,7 @@ class Controller:
         return lines + self.evidence.lost_replies()
 
     def _counts(self) -> list[str]:
-        return self.evidence.all_counts()
+        return self.evidence.hand_over_counts()
 
     def _status(self) -> list[str]:
         lab, masters = self._deployment.lab, self._deployment.faults.masters()
@@ -185,7 +185,7 @@ COMMANDS = {
         ControlCommand("RESET", "start over, empty, at the same addresses", Controller._start_over),
         ControlCommand("STATUS", "list the nodes, and mark the masters", Controller._status),
         ControlCommand("FAULTS", "list the active faults and the lost replies", Controller._faults),
-        ControlCommand("COUNTS", "list what each fault did to the clients", Controller._counts),
+        ControlCommand("COUNTS", "list what each fault did, for you to judge", Controller._counts),
         ControlCommand("HELP", "list these commands", Controller._help),
     )
 }

@@ -1,28 +1,58 @@
 """Find out whether each of a test's faults reached the application, and what else to report.
 
-Nobody can know what a test intends. So evidence is only missing if no client can have met a fault.
-If clients were there and merely didn't meet it, as when they only read while memory is full, the
-test's author gets the counts.
+A fault needs a client that has met it, unless the test has read its counts and so judges it itself.
 """
 
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Iterable
+from collections import Counter
+from collections.abc import Collection
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from redislab.deployment.newer_servers import server_advice
-from redislab.labs.core.faults.table import FAULT_TYPES, LOST_REPLY_EVENT
+from redislab.labs.core.faults.counts import FaultCounts, Scope
+from redislab.labs.core.faults.table import FAULT_TYPES, LOST_REPLY_EVENT, FaultType
 from redislab.labs.internals import Internals
 
 if TYPE_CHECKING:
     from redislab.labs.core.faults.ledger import Injection
     from redislab.labs.lab import Lab
+    from redislab.worlds.meter import Item
 
-# A dead node refuses connections, which nobody can count.
-_KILLS = frozenset({"kill", "faults.crash", "faults.failover", "faults.restart_node"})
 _PARTITIONS = frozenset({"faults.partition", "faults.partition_sentinels"})
-_NOT_MET = "not met"
+# With these commands, a client asks where a master is now.
+_LOOKUPS = frozenset({"SENTINEL", "CLUSTER"})
+
+_UNUSED = "no client used the lab at all."
+_UNUSED_SINCE = "no client used the lab after it began. Call the application then, and wait for it."
+_NO_CONNECTION = (
+    "no connection to {node} was open before the {method}, so clients only saw the result. Let the"
+    " application send a request first."
+)
+_NO_RETURN = (
+    "it broke a connection to {node}, but no client came back there or to a replica. Let the"
+    " application use that server again."
+)
+_NO_WRITE = (
+    "no write was refused, and reads still work. Let the application write during the fault."
+)
+_NO_COMMAND = (
+    "no command for data went to {node} during the fault. Call the application then, and wait"
+    " for it."
+)
+_CAUSES = {
+    "lose_reply": (
+        "the write that it waits for never came. It has to come through the URL, which Sentinel"
+        " clients don't use."
+    ),
+    "reshard": "no client asked for a key that had moved. Pass it a key that the application uses.",
+    "partition_sentinels": (
+        "no client asked a Sentinel while it lasted. A client only asks when it connects, so let"
+        " it connect then."
+    ),
+}
 _NO_HANGING = (
     "{method}() couldn't make new connections hang, because {cause}. They open and get no reply, so"
     " a client's read timeout fires instead of its connect timeout."
@@ -41,43 +71,35 @@ class Evidence:
         self._later_commands.clear()
 
     @property
-    def has_traffic(self) -> bool:
-        """Whether any client has used the lab."""
-        return self._lab.closed or self._lab.faults.traffic != self._traffic
-
-    @property
     def faults(self) -> tuple[Injection, ...]:
         """The faults so far."""
         return self._lab.faults.history[self._first :]
 
-    def unnoticed_faults(self, *, uses_nodes: bool = False) -> str:
-        """Return a sentence for each fault that no client can have met; otherwise "".
+    def unmet_faults(self, why_unused: str) -> list[str]:
+        """Return the cause and the way out for each fault that no client met and no test judged.
 
         Args:
-            uses_nodes: Whether clients may connect to the nodes' own addresses.
+            why_unused: What to add if the application may not use the lab.
         """
         self._injector.settle()
-        if self._lab.closed or all(map(self._is_settled, self.faults)):
-            return ""
-        if not self.has_traffic:
-            names = ", ".join(dict.fromkeys(FAULT_TYPES[each.name].method for each in self.faults))
-            return f"No client used the lab at all, so {names} never reached the application."
-        problems = (self._problem(each, uses_nodes=uses_nodes) for each in self.faults)
-        return " ".join(dict.fromkeys(filter(None, problems)))
-
-    def unmet_faults(self) -> list[str]:
-        """Return the line of each fault that is "not met", unless the test has checked it."""
-        unchecked = (each for each in self._counted() if not each.is_checked)
-        return self._lines(each for each in unchecked if self._verdict(each) == _NOT_MET)
+        unmet = [each for each in self.faults if not (each.is_checked or self._was_met(each))]
+        lines = [f"No client met {_call(each)}: {self._cause(each)}" for each in unmet]
+        if why_unused and not all(self._is_used_since(each.traffic) for each in unmet):
+            lines.append(why_unused)
+        return list(dict.fromkeys(lines))
 
     def counts(self) -> list[str]:
         """Return a line for each fault, with what it did to the clients."""
-        return self._lines(self._counted())
+        return [
+            f"{_call(x)}: {'met' if self._was_met(x) else 'not met'}, {self._injector.counts(x)}"
+            for x in self._counted()
+        ]
 
-    def all_counts(self) -> list[str]:
-        """Return the same for programs: every count, as in "freeze node=redis-1 met=1 ..."."""
+    def hand_over_counts(self) -> list[str]:
+        """Return every count, as in "freeze node=redis-1 met=1 ...", for a test to judge."""
         lines = []
         for each in self._counted():
+            each.is_checked = True
             fields = {"node": each.node, "met": int(self._injector.was_met(each))}
             fields |= self._injector.counts(each).as_numbers()
             pairs = (f"{name}={value}" for name, value in fields.items())
@@ -117,43 +139,82 @@ class Evidence:
         """
         return server_advice(self._later_commands, program, option)
 
-    def _is_settled(self, fault: Injection) -> bool:
-        """Return whether a client has met a fault, or the test has judged that for itself."""
-        return fault.is_checked or (fault.scope is not None and self._injector.was_met(fault))
-
     def _counted(self) -> list[Injection]:
         self._injector.settle()
         return [each for each in self.faults if each.scope is not None]
 
-    def _lines(self, faults: Iterable[Injection]) -> list[str]:
-        lines = []
-        for each in faults:
-            call = f"{FAULT_TYPES[each.name].method}({each.node})"
-            lines.append(f"{call}: {self._verdict(each)}, {self._injector.counts(each)}")
-        return lines
+    def _is_used_since(self, traffic: int) -> bool:
+        return self._lab.closed or self._lab.faults.traffic != traffic
 
-    def _verdict(self, fault: Injection) -> str:
-        """Judge a fault. A client that loses a connection may fail without ever coming back."""
-        if self._injector.was_met(fault):
-            return "met"
-        return "broke a connection" if self._injector.counts(fault).broken_connections else _NOT_MET
+    def _was_met(self, fault: Injection) -> bool:
+        if fault.scope is None:  # the lab's own methods, such as `kill`, have no counts
+            return self._is_used_since(fault.traffic)
+        return self._injector.was_met(fault) or has_met_effects(
+            FAULT_TYPES[fault.name],
+            fault.scope,
+            self._injector.seen_during(fault),
+            self._injector.seen_during(replace(fault, ended=None)),
+            was_in_use=fault.traffic != self._traffic,
+        )
 
-    def _problem(self, fault: Injection, *, uses_nodes: bool) -> str:
+    def _cause(self, fault: Injection) -> str:
+        if not self._is_used_since(self._traffic):
+            return _UNUSED
+        if not self._is_used_since(fault.traffic):
+            return _UNUSED_SINCE
         row = FAULT_TYPES[fault.name]
-        if (uses_nodes and fault.name in _KILLS) or self._is_settled(fault):
-            return ""
-        if row.needs_url:
-            return (
-                "No reply was lost, because the write that lose_reply waits for never came."
-                " It has to come through the URL, which Sentinel clients don't use."
-            )
-        if fault.has_left_no_trace:
-            when = "during"
-        elif self._lab.faults.traffic == fault.traffic:
-            when = "after"
-        else:
-            return ""
-        return f"No client used the lab {when} {row.method}, so that never reached the application."
+        return _cause_despite_traffic(row, self._injector.counts(fault)).format(
+            method=row.method,
+            node=fault.node if fault.node in (fault.scope or Scope(())).nodes else "the servers",
+        )
+
+
+def has_met_effects(
+    row: FaultType, scope: Scope, during: Counter[Item], since: Counter[Item], *, was_in_use: bool
+) -> bool:
+    """Return whether a client has met a fault in a way that the fault's own counts can miss.
+
+    Timing decides whether they do, so a test's outcome must not depend on them alone.
+
+    Args:
+        row: The fault's type.
+        scope: Where it acts.
+        during: What clients did while it lasted.
+        since: What they have done since it began.
+        was_in_use: Whether a client had used the lab before it began.
+    """
+    if "ASK" in row.errors:  # the slots stay where they have moved
+        return any((x.kind, x.detail) == ("error", "MOVED") for x in since)
+    if "broken_connections" not in row.evidence:
+        return False
+    broken, closed, opened = (
+        sum(count for x, count in since.items() if x.kind == kind and x.node in scope.nodes)
+        for kind in ("broken", "closed", "connection")
+    )
+    # A client may come back after the fault, and one that follows Sentinel's events may close its
+    # old connection before the node does.
+    has_left = broken or closed > opened
+    shard = {*scope.nodes, *scope.replicas}
+    if has_left and any(x.kind == "connection" and x.node in shard for x in since):
+        return True
+    # Nobody can count what a dead node's own address refuses, but such a client asks for the
+    # master. Only after a crash does a new client get the dead node as the answer.
+    has_asked = any(x.kind == "command" and x.detail in _LOOKUPS for x in during)
+    return has_asked and (was_in_use or row.method == "crash")
+
+
+def _cause_despite_traffic(row: FaultType, counts: FaultCounts) -> str:
+    if row.method in _CAUSES:
+        return _CAUSES[row.method]
+    if "refused" in row.evidence and counts.commands:
+        return _NO_WRITE
+    if "broken_connections" in row.evidence:
+        return _NO_RETURN if counts.broken_connections else _NO_CONNECTION
+    return _NO_COMMAND
+
+
+def _call(fault: Injection) -> str:
+    return f"{FAULT_TYPES[fault.name].method}({fault.node})"
 
 
 def likely_cause(variables: Collection[str], option: str, *, has_tls: bool) -> str:
@@ -164,7 +225,7 @@ def likely_cause(variables: Collection[str], option: str, *, has_tls: bool) -> s
     ]
     such_as = f", such as {others[0]}" if others else ""
     return (
-        f"It may read another variable than {' or '.join(variables)}{such_as}, and use its usual"
-        f" server. Name that variable with {option}."
+        f"The application may read another variable than {' or '.join(variables)}{such_as}, and"
+        f" use its usual server. Name that variable with {option}."
         + (" It may also distrust the lab's CA." if has_tls else "")
     )

@@ -177,7 +177,9 @@ class Scheduler(Interceptor):
                     break
                 await self._take(self._choose(options, wanted), options)
             if len(self.trace) >= self._limits.max_steps and not self._is_over():
-                self.gaps.append(f"an order took more than max_steps={self._limits.max_steps}")
+                self.gaps.append(
+                    f"an order took more than max_steps={self._limits.max_steps}; raise it"
+                )
             await self._finish()
         finally:
             self._let_go()

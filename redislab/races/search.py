@@ -183,7 +183,7 @@ class _Search:
                 break
             if is_spent:
                 limit = "max_orders" if tried >= limits.max_orders else "max_seconds"
-                reasons.append(f"it reached {limit}={getattr(limits, limit):g}")
+                reasons.append(f"it reached {limit}={getattr(limits, limit):g}; raise it")
                 break
             order, scheduler = run([each.actor for each in branch.steps], not tried)
             tally.add(order, scheduler)
@@ -205,7 +205,8 @@ class _Search:
     def _run_order(
         self, actors: Sequence[Actor], caller: Caller, plan: Sequence[int], is_first: bool
     ) -> tuple[Order, Scheduler]:
-        self.deployment.faults.cold_cache()
+        # Reading the counts excuses this fault, which is ours and which no actor has to meet.
+        _ = self.deployment.faults.cold_cache().counts
         if self.setup is not None:
             caller.call(self.setup)
             if is_first:

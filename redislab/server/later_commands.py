@@ -93,6 +93,8 @@ ONLY_IN_REDIS = _VECTOR_SETS.union(
 """Those that need Redis 8."""
 
 _LATER = IN_VALKEY | ONLY_IN_REDIS
+# This waits for nothing. Redisson sends it to learn whether the server has the command.
+_PROBES = frozenset({"WAITAOF 0 0 0"})
 _MODULES = ("BF.", "CF.", "CMS.", "FT.", "JSON.", "TDIGEST.", "TOPK.", "TS.")
 _REFUSALS = (
     *("err unknown", "err syntax error", "err wrong number of arguments"),
@@ -110,8 +112,9 @@ def report_if_later(environment: Environment, args: Sequence[bytes], error: str)
     """Tell the environment if a command has failed because it's newer than this server."""
     if args and error.lower().startswith(_REFUSALS):
         words = [word[:_WORD_BYTES_MAX].decode("latin-1") for word in args[:_WORDS_MAX]]
-        for name in _later_parts(words):
-            environment.on_later_command(name)
+        if " ".join(words).upper() not in _PROBES:
+            for name in _later_parts(words):
+                environment.on_later_command(name)
 
 
 def explain_later_settings(config_file: bytes) -> str:

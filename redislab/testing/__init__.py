@@ -5,8 +5,9 @@ top-level `conftest.py`. There is no entry point, so installing redislab changes
 
 Begin with `fixtures.py`, whose faults are those of `redislab.deployment`. `session.py` gives each
 test its lab, and keeps the URL for the whole run. `options.py` adds the command-line options and
-reports the seed of a failure, with the command from `reproduce.py`. `report.py` warns of faults
-that never reached the application, and `environment.py` of a process in which no lab can run.
+reports the seed of a failure, with the command from `reproduce.py`. `report.py` fails a test that
+proves nothing. `variables.py` stops a run that could reach a real server, and `environment.py` one
+in whose process no lab can run.
 `notebook.py` runs pytest on functions that were defined in cells, and `mistakes.py` helps exercises
 name a wrong line.
 
@@ -28,6 +29,7 @@ pytest_plugins = [
     "redislab.testing.options",
     "redislab.testing.environment",
     "redislab.testing.report",
+    "redislab.testing.variables",
     "redislab.testing.session",
     "redislab.testing.fixtures",
     "redislab.testing.race_fixtures",
@@ -35,10 +37,15 @@ pytest_plugins = [
 
 
 class NoEvidenceWarning(UserWarning):
-    """A test has passed, but what it was meant to try probably never happened."""
+    """A test would pass, but what it was meant to try never happened, so the test fails.
+
+    That is a fault that no client met, a search that didn't finish, or a command that the lab
+    rejected because it follows Redis 7.0. Only a filter that names the warning lets the test pass,
+    such as `@pytest.mark.filterwarnings("ignore::redislab.testing.NoEvidenceWarning")`.
+    """
 
 
-class IncompleteSearchWarning(UserWarning):
+class IncompleteSearchWarning(NoEvidenceWarning):
     """No order failed, but there are orders that weren't tried."""
 
 

@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from redislab.testing import IncompleteSearchWarning, InconclusiveSearchWarning
+from redislab.testing.report import with_exception
 
 if TYPE_CHECKING:
     from redislab.deployment import Deployment
@@ -32,9 +33,9 @@ if TYPE_CHECKING:
 def find_race(redis_lab: object, _redislab_deployment: Deployment) -> Callable[..., RaceResult]:
     """Return `find_race(*actors, check, setup=None, order=None, raises=True, **limits)`.
 
-    It fails the test with the shortest failing order, and warns if it passes without having tried
-    every order or with a likely mistake. With `raises=False` it only returns the result. Redis is
-    emptied before each order, so write your data in `setup`.
+    It fails the test with the shortest failing order, and also if it hasn't tried every order or
+    sees a likely mistake. With `raises=False` it only returns the result, for you to judge. Redis
+    is emptied before each order, so write your data in `setup`.
     """
     from redislab import races
 
@@ -66,8 +67,10 @@ def find_race_async(
 def _enforced(result: RaceResult) -> RaceResult:
     __tracebackhide__ = True
     result.raise_if_failed()
-    if result.mistakes:
-        warnings.warn(repr(result), InconclusiveSearchWarning, stacklevel=3)
-    if not result.is_complete:
-        warnings.warn(repr(result), IncompleteSearchWarning, stacklevel=3)
+    for category, applies in (
+        (InconclusiveSearchWarning, result.mistakes),
+        (IncompleteSearchWarning, not result.is_complete),
+    ):
+        if applies:
+            warnings.warn(with_exception(repr(result), category), category, stacklevel=3)
     return result

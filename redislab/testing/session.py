@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from redislab.deployment.options import ACCESS_ARGUMENTS, deployment_arguments
-from redislab.testing import environment, options, report
+from redislab.testing import environment, options, report, variables
 
 if TYPE_CHECKING:
     from redislab.deployment import Deployment, Faults
@@ -138,14 +138,11 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> Generator[None
         from redislab.worlds.base import WorldError
 
         try:
-            fields = deployment_of(early_config, settings).addresses.as_text()
+            deployment = deployment_of(early_config, settings)
         except (WorldError, ValueError, OSError, ConfigError) as failure:
             lines = [str(failure), *getattr(failure, "__notes__", ())]
             raise pytest.UsageError("\n".join(lines)) from None
-        patch = pytest.MonkeyPatch()
-        early_config.add_cleanup(patch.undo)
-        for name, field in settings.redislab_env:
-            patch.setenv(name, fields[field])
+        variables.export(early_config, settings.redislab_env, deployment)
     return (yield)
 
 

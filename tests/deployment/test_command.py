@@ -146,17 +146,23 @@ def test_a_command_gets_the_addresses_and_has_stdout_to_itself(monkeypatch, capf
 
 
 @pytest.mark.redis
-def test_a_fault_without_traffic_is_reported_and_fails_with_strict(capfd):
+def test_a_fault_without_traffic_or_a_later_command_fails_the_run(capfd):
     script = """
         control="redis-cli -u $REDISLAB_CONTROL_URL"
         $control LOSE-REPLY '*' n; redis-cli -u $REDIS_URL INCR n; redis-cli -u $REDIS_URL WAITAOF
         $control RESET; $control FREEZE
     """
-    assert cli.main(["up", "single", "--", "sh", "-c", script]) == 0
+    assert cli.main(["up", "single", "--no-strict", "--", "sh", "-c", script]) == 0
     lines = [x for x in capfd.readouterr().err.splitlines() if x.startswith("redislab up: ")]
-    expected = ["INCR n", "has no WAITAOF", "--server=valkey", "freeze never reached"]
+    expected = ["INCR n", "has no WAITAOF", "--server=valkey", "met freeze", "another variable"]
     assert all(words in line for words, line in zip(expected, lines, strict=True)), lines
-    assert cli.main(["up", "single", "--strict", "--", "sh", "-c", script]) == 1
+    freeze = "redis-cli -u $REDISLAB_CONTROL_URL FREEZE"
+    for script, code in {
+        freeze: 1,
+        "redis-cli -u $REDIS_URL WAITAOF": 1,
+        f"{freeze}; redis-cli -u $REDISLAB_CONTROL_URL COUNTS": 0,
+    }.items():
+        assert cli.main(["up", "single", "--", "sh", "-c", script]) == code
 
 
 def test_pytest_and_redislab_up_have_the_same_options(capsys, pytester, monkeypatch):

@@ -242,14 +242,14 @@ def test_a_connection_to_any_address_hangs_in_a_partition_and_meets_it(deploymen
         evidence = Evidence(deployment.lab)
         with begin() as fault, pytest.raises(TimeoutError):
             socket.create_connection(address, 0.05)
-        assert evidence.unnoticed_faults() == ""
+        assert evidence.unmet_faults("") == []
         assert fault.was_met
         assert fault.counts.connections >= 1
         with redis.Redis(*address) as client:
             assert client.ping()
     evidence = Evidence(deployment.lab)
     faults.partition().close()
-    assert "No client used the lab" in evidence.unnoticed_faults()
+    assert "no client used the lab" in evidence.unmet_faults("")[0]
 
 
 @needs_syn_filter

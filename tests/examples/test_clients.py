@@ -43,7 +43,8 @@ def test_recommended_settings_recover(case, world):
     require(clients)
     names = [f"{client}/recommended" for client in clients]
     # The stored results are held to 15 seconds. A test can't be, because its machine may be busy.
-    [results] = trial.run([Schedule.parse(case)], names, f"--world={world}", "--strict", limit=120)
+    options = [f"--world={world}", *["--strict"] * (case in CASES)]
+    [results] = trial.run([Schedule.parse(case)], names, *options, limit=120)
     for name in names:
         result = results[name]
         assert None not in (result["recovery"], result["subscriber"]), (name, result)

@@ -117,4 +117,3 @@ def test_the_bug_shows_and_the_fix_holds(name, world, tmp_path):
     assert exit_code == 0, output
     assert re.search(failure + re.escape(readme_block(name, "text")), output), output
     assert re.search(summary, output), output
-    assert "SearchWarning" not in output

@@ -99,7 +99,7 @@ def folder(tmp_path, monkeypatch):
 
 def run_tests(folder, topology, world, *options, expected_exit_code=0):
     command = [*COMMANDS[topology], "--batch-mode", "--no-transfer-progress", *options]
-    command[3:3] = ["--strict", f"--world={world}"]
+    command[3:3] = [f"--world={world}"]
     exit_code, output = run(command, folder, sysconfig.get_path("scripts"), RUN_SECONDS_MAX)
     assert exit_code == expected_exit_code, output[-8000:]
     return output

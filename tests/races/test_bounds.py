@@ -19,9 +19,9 @@ def reasons(result):
 def test_a_limit_makes_the_search_incomplete(search, client):
     actors = client.dbsize, client.dbsize
     result = search(*actors, check=lambda: True, max_orders=2)
-    assert (result.orders_tried, reasons(result)) == (2, "it reached max_orders=2")
+    assert (result.orders_tried, reasons(result)) == (2, "it reached max_orders=2; raise it")
     result = search(*actors, check=lambda: True, max_seconds=1e-9)
-    assert (result.orders_tried, reasons(result)) == (1, "it reached max_seconds=1e-09")
+    assert (result.orders_tried, reasons(result)) == (1, "it reached max_seconds=1e-09; raise it")
 
 
 def test_a_spin_lock_has_finitely_many_orders(search, client):

@@ -47,11 +47,11 @@ def test_async_race(find_race_async, actors):
 """
 
 
-def test_a_failure_raises_and_an_incomplete_search_warns(pytester, monkeypatch):
+def test_a_failing_order_and_an_incomplete_search_fail_the_test(pytester, monkeypatch):
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
     pytester.makepyfile(TESTS)
     run = pytester.runpytest_subprocess("-p", "redislab.testing", "--redislab-topology=single")
-    run.assert_outcomes(failed=1, passed=4, warnings=2)
-    run.stdout.fnmatch_lines(['E*To replay it, pass order="b3-a3".', "*it reached max_orders=1"])
+    run.assert_outcomes(failed=3, passed=2)
+    run.stdout.fnmatch_lines(['E*To replay it, pass order="b3-a3".', "*it reached max_orders=1*"])
     run.stdout.fnmatch_lines(["*InconclusiveSearchWarning*", "*write them in `setup`."])

@@ -35,7 +35,10 @@ def test_atomic_command_passes_every_order_from_an_empty_cache(search, client):
 
 def test_limit_is_exact_and_makes_the_search_incomplete(search, increment):
     result = search(increment, increment, check=lambda: True, max_orders=3)
-    assert (result.orders_tried, result.incomplete_reasons) == (3, ("it reached max_orders=3",))
+    assert (result.orders_tried, result.incomplete_reasons) == (
+        3,
+        ("it reached max_orders=3; raise it",),
+    )
 
 
 def test_exception_fails_its_order_whatever_the_check_says(search, client):

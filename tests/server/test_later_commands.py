@@ -53,6 +53,7 @@ def test_every_later_command_is_named_and_no_typo_or_handshake_is():
             "HSET h f 1",
             "ZADD z 1 m",
             "CLIENT SETINFO lib-name x",
+            "WAITAOF 0 0 0",
             "GTE a",
             "SET a 1 XY",
             "SET a ifeq XY",

@@ -131,9 +131,9 @@ def test_markers_configure_the_lab_and_the_closest_wins(project):
 
         @pytest.mark.redislab(replicas=2)
         def test_two_failovers(redis_lab, lab_client, failover, cold_cache):
-            failover()
-            failover()
-            cold_cache()
+            for fault in (failover, failover, cold_cache):
+                lab_client.set("a", 1)
+                fault()
             assert lab_client.config_get("requirepass") == {"requirepass": "secret"}
     """)
     project.runpytest(*PLUGIN, "--strict-markers").assert_outcomes(passed=1)

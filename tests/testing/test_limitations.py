@@ -60,6 +60,7 @@ def test_up_has_the_note_if_its_command_fails_even_after_a_reset(monkeypatch, ca
         import os, redis
         control = redis.from_url(os.environ["REDISLAB_CONTROL_URL"])
         control.execute_command("PARTITION")
+        control.execute_command("COUNTS")
         control.execute_command("RESET")
         raise SystemExit({code})
     """

@@ -52,7 +52,7 @@ def test_a_module_level_client_gets_a_clean_lab_in_each_test(project, monkeypatc
         def test_with_a_fault(partition, lab_client, repeat):
             assert cache.incr("visits") == 1
             assert lab_client.get("visits") == "1"
-            partition()
+            assert not partition().was_met
     """)
     result = project.runpytest_subprocess(*PLUGIN, "--redislab-env=CACHE_URL", *workers)
     result.assert_outcomes(passed=6)
@@ -180,7 +180,9 @@ def test_a_users_own_redis_url_leaves_the_simulation_alone(project):
         def test_it(redis_url, redis_lab):
             assert (redis_url, redis_lab.world) == ("mine", "sim")
     """)
-    project.runpytest(*PLUGIN, "-W", "always").assert_outcomes(passed=1, warnings=1)
+    project.runpytest(*PLUGIN, "-Walways::redislab.testing.NoEvidenceWarning").assert_outcomes(
+        passed=1, warnings=1
+    )
 
 
 def test_asking_for_the_url_inside_a_simulation_names_the_fix(project):

@@ -1,6 +1,7 @@
-"""The cause that a warning names, and the notes in a test's report and in the summary."""
+"""What fails a test without evidence, what lets it pass, and the notes in its report."""
 
 import re
+import warnings
 
 import pytest
 
@@ -9,13 +10,12 @@ from redislab.races.result import Order, RaceResult
 SINGLE = "--redislab-topology=single"
 
 
-def warnings_in(result):
-    """Return the line number and the text of each test's warning."""
-    found = re.findall(r"::(\w+)\n.*:(\d+): \w+Warning: (.*)", result.stdout.str())
-    return {test: f"{line}: {text}" for test, line, text in found}
+def failures_in(result):
+    """Return the text of each test's failure."""
+    return {x.head_line: x.longreprtext for x in result.reprec.getfailures()}
 
 
-def test_a_warning_names_the_likely_cause(run, deployments):
+def test_a_failure_names_the_likely_cause(run, deployments):
     source = """
         def test_unused_url(redis_url, freeze):
             freeze()
@@ -29,51 +29,52 @@ def test_a_warning_names_the_likely_cause(run, deployments):
 
         def test_nothing_to_say(redis_url):
             pass
-
-        def test_a_kill(redis_url, lab_client, crash):
-            lab_client.ping()
-            lab_client.close()
-            crash()
-
-        def test_a_kill_that_only_the_client_can_see(redis_addresses, lab_client, crash):
-            lab_client.ping()
-            lab_client.close()
-            crash()
     """
-    found = warnings_in(run(source, f"{SINGLE} -W always"))
-    assert [*found] == ["test_unused_url", "test_no_url", "test_too_early", "test_a_kill"]
-    assert re.match(r"1: No client used the lab at all.* Check that", found["test_unused_url"])
-    assert re.match(r"4: No client used the lab at all.* never asked for", found["test_no_url"])
-    assert re.match(r"7: No client used the lab after.* Check that", found["test_too_early"])
+    found = failures_in(run(source, SINGLE))
+    assert [*found] == ["test_unused_url", "test_no_url", "test_too_early"]
+    assert re.search(r"at all.\nCheck that", found["test_unused_url"])
+    assert re.search(r"at all.\nThe test never asked for", found["test_no_url"])
+    assert re.search(r"after it began.*\n.*was_met.*\n.*filterwarnings", found["test_too_early"])
+    found = failures_in(run(source, "--redislab-env=MY_URL --redislab-env=NODES=nodes -k no_url"))
+    assert "may read another variable than MY_URL or NODES" in found["test_no_url"]
 
 
-def test_a_warning_blames_a_variable_only_after_a_fault(run, deployments):
+@pytest.mark.parametrize(
+    ("options", "passed"),
+    [
+        ("-Wignore", ["marked", "by_text", "judged"]),
+        ("-pno:warnings", ["judged"]),
+        (
+            "-Wignore::redislab.testing.NoEvidenceWarning",
+            ["plain", "blanket", "silenced", "marked", "by_text", "judged"],
+        ),
+    ],
+)
+def test_only_a_filter_that_names_the_warning_is_an_exception(run, options, passed):
     source = """
-        import pytest
+        import pytest, warnings
 
-        @pytest.fixture
-        def elsewhere(monkeypatch):
-            monkeypatch.setenv("MY_URL", "redis://usual:6379")
+        def test_plain(freeze): freeze()
 
-        def test_no_fault(elsewhere):
-            pass
+        @pytest.mark.filterwarnings("ignore::UserWarning", "ignore:.*")
+        def test_blanket(freeze): freeze()
 
-        def test_overwritten(elsewhere, freeze):
+        def test_silenced(freeze):
+            warnings.simplefilter("ignore")
             freeze()
 
-        def test_not_read(freeze):
-            freeze()
+        @pytest.mark.filterwarnings("ignore::redislab.testing.NoEvidenceWarning")
+        def test_marked(freeze): freeze()
 
-        def test_a_kill_that_only_the_client_can_see(lab_client, crash):
-            lab_client.ping()
-            lab_client.close()
-            crash()
+        @pytest.mark.filterwarnings("ignore:No client met freeze")
+        def test_by_text(freeze): freeze()
+
+        def test_judged(freeze): assert freeze().counts.waited == 0
     """
-    found = warnings_in(run(source, "--redislab-env=MY_URL --redislab-env=NODES=nodes -W always"))
-    assert [*found] == ["test_overwritten", "test_not_read"]
-    assert "MY_URL no longer leads to the lab" in found["test_overwritten"]
-    assert "may have used usual:6379" in found["test_overwritten"]
-    assert "It may read another variable than MY_URL or NODES" in found["test_not_read"]
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore")  # without its plugin, pytest doesn't know the mark
+        reports, _, _ = run(source, f"{SINGLE} {options}").reprec.listoutcomes()
+    assert [each.head_line.removeprefix("test_") for each in reports] == passed
 
 
 def test_a_users_own_url_may_lead_to_any_address_of_the_lab(run, deployments):
@@ -90,12 +91,12 @@ def test_a_users_own_url_may_lead_to_any_address_of_the_lab(run, deployments):
         def test_6379(redis_url, redis_lab): pass
         def test_without_faults_6379(redis_url): pass
     """
-    found = warnings_in(run(source, "-W always"))
+    found = failures_in(run(source))
     assert [*found] == ["test_6379"]
     assert "Your own fixture redis_url hides redislab's" in found["test_6379"]
 
 
-def test_reports_have_the_counts_and_the_summary_has_what_passing_tests_hide(run):
+def test_reports_have_the_counts_and_the_later_commands(run):
     source = """
         import pytest, redis
 
@@ -116,13 +117,15 @@ def test_reports_have_the_counts_and_the_summary_has_what_passing_tests_hide(run
             with full_memory():
                 lab_client.get("a")
 
-        @pytest.mark.parametrize("repeat", range(2))
-        def test_newer(lab_client, repeat):
+        def test_hidden(lab_client):
             with pytest.raises(redis.ResponseError):
                 lab_client.execute_command("HEXPIRE", "h", 1, "FIELDS", 1, "f")
+
+        def test_newer(lab_client):
+            lab_client.execute_command("HEXPIRE", "h", 1, "FIELDS", 1, "f")
     """
-    result = run(source, SINGLE)
-    result.assert_outcomes(passed=3, failed=1, errors=1)
+    result = run(source, f"{SINGLE} --tb=short")
+    result.assert_outcomes(failed=4, errors=1)
     with_counts = [
         (report.head_line, report.when)
         for report in result.reprec.getreports("pytest_runtest_logreport")
@@ -133,10 +136,8 @@ def test_reports_have_the_counts_and_the_summary_has_what_passing_tests_hide(run
         ("test_fails", "call"),
         ("test_only_reads", "call"),
     ]
-    summary = result.stdout.str().partition("passed, but no client met these faults")[2]
-    assert re.findall(r"::(\S+): full_memory\(\): not met", summary) == ["test_only_reads"]
-    assert re.findall(r"::(\S+): .* has no HEXPIRE", summary) == ["test_newer[0]"]
-    result.stdout.fnmatch_lines(["*= redislab: newer commands =*"])
+    advice = "redislab's servers are Redis 7.0, which has no HEXPIRE*"
+    result.stdout.fnmatch_lines(["*_ test_hidden _*", advice, "*_ test_newer _*", advice])
 
 
 def test_a_quiet_run_has_no_sections(run):
@@ -146,7 +147,7 @@ def test_a_quiet_run_has_no_sections(run):
 
 
 @pytest.mark.parametrize("call", ["find_race({})", "asyncio.run(find_race_async({}))"])
-def test_a_search_fails_or_warns_unless_it_is_told_not_to(run, deployments, monkeypatch, call):
+def test_a_search_fails_unless_it_is_told_not_to(run, deployments, monkeypatch, call):
     def search(_deployment, failed=0, reasons=(), mistakes=()):
         order = Order("a1-b1", ("a", "b"), (), (), "", None, False)
         return RaceResult(1, failed, order, reasons, (), 0.0, False, search, mistakes)
@@ -167,9 +168,10 @@ def test_a_search_fails_or_warns_unless_it_is_told_not_to(run, deployments, monk
         f"def test_{name}(find_race, find_race_async): assert {call.format(words)}.orders_tried"
         for name, words in cases.items()
     ]
-    result = run("\n".join(["import asyncio", *tests]), "-W always --tb=short")
-    result.assert_outcomes(passed=4, failed=1, warnings=2)
-    result.stdout.fnmatch_lines(["FAILED *::test_fails - AssertionError*"])
+    source = "\n".join(["import asyncio", *tests])
+    result = run(source, "--tb=short")
+    assert [*failures_in(result)] == ["test_fails", "test_incomplete", "test_inconclusive"]
+    result.stdout.fnmatch_lines(["E*AssertionError*", "E*.IncompleteSearch*", "E*.Inconclusive*"])
     result.stdout.no_fnmatch_line("*race_fixtures.py*")
-    found = re.findall(r"::test_(\w+)\n.*: (\w+)SearchWarning", result.stdout.str())
-    assert found == [("incomplete", "Incomplete"), ("inconclusive", "Inconclusive")]
+    result = run(source, "-k incomplete -Wignore::redislab.testing.IncompleteSearchWarning")
+    result.assert_outcomes(passed=1)

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from contextlib import suppress
 from itertools import count
 from types import FunctionType
 from typing import TYPE_CHECKING, Any
 from unittest.mock import patch
+
+from redis import RedisError
 
 from redislab import SentinelLab, SingleLab
 from redislab.caching import Application, Arrival, Database, Query, Request, Step, Workload
@@ -114,7 +117,9 @@ def check_test(test: FunctionType) -> str:
     """Check a test that fails because `redeem` accepts a coupon twice, and only then."""
     answers: list[tuple[str, bool]] = []
 
-    def correct(_cache: Any, db: dict[str, str], coupon: str) -> bool:
+    def correct(cache: Any, db: dict[str, str], coupon: str) -> bool:
+        with suppress(RedisError):  # it has to meet the test's faults, as the broken one does
+            cache.set(f"used:{coupon}", 1, nx=True)
         is_new = coupon not in db
         db[coupon] = "used"
         return is_new
@@ -182,8 +187,7 @@ def _run_test(test: FunctionType, options: str = "", **replacements: object) -> 
     from redislab.testing.notebook import run_pytest
 
     with patch.dict(getattr(test, "__globals__", {}), replacements):
-        # A replacement needn't use Redis, which is no fault of the test.
-        return run_pytest(test, options, "-W ignore::redislab.testing.NoEvidenceWarning")
+        return run_pytest(test, options)
 
 
 def _check_lock(app: Application) -> None:

@@ -117,7 +117,8 @@ def test_the_fault_takes_effect(call, redis_url, redis_lab, redis_faults):
             with begin(), pytest.raises(getattr(redis.exceptions, symptom)):
                 connect(redis_url, timeout=0.3 if symptom == "TimeoutError" else 30).incr("a")
         case _:
-            with begin():
+            with begin() as fault:
+                assert not fault.was_met
                 assert redis_faults.history[-1].name == row_of(call).name
 
 

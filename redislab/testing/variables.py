@@ -1,0 +1,173 @@
+"""Set the variables of `--redislab-env`, and stop the run if one no longer leads to the lab.
+
+Tests empty their server, so this is no warning that a filter could turn off. The variables are
+checked wherever pytest passes from one piece of the user's code to the next.
+
+PYTEST_DONT_REWRITE, as in the package.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Generator, Iterable
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+if TYPE_CHECKING:
+    from redislab.deployment import Addresses, Deployment
+
+_REDIRECTED = (
+    "{name} no longer leads to the lab, but to {elsewhere}, where tests could destroy real data."
+    " It changed {when}. Leave it as --redislab-env has set it: use os.environ.setdefault,"
+    " load_dotenv without override=True, pytest-env's prefix D:, and no"
+    " env_override_existing_values for pytest-dotenv. Another database number is fine."
+)
+_DEFAULT = "the application's default server"
+
+
+@dataclass
+class _Variables:
+    """The variables of a run.
+
+    Attributes:
+        fields: The field of the addresses that each one was given.
+        first: The addresses at that time. A test's marker can change those of the nodes.
+        problem: The first change. It stays, because a client may have kept that address.
+    """
+
+    fields: dict[str, str]
+    deployment: Deployment
+    first: Addresses
+    problem: str = ""
+
+
+_VARIABLES = pytest.StashKey[_Variables]()
+
+
+def export(
+    config: pytest.Config, fields: Iterable[tuple[str, str]], deployment: Deployment
+) -> None:
+    """Set each variable to its field of the deployment's addresses, for the whole run."""
+    variables = config.stash[_VARIABLES] = _Variables(
+        dict(fields), deployment, deployment.addresses
+    )
+    patch = pytest.MonkeyPatch()
+    config.add_cleanup(patch.undo)
+    for name, field in variables.fields.items():
+        patch.setenv(name, variables.first.as_text()[field])
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_sessionstart(session: pytest.Session) -> None:
+    """Refuse to start. An xdist worker can only report that once it collects."""
+    problem = _check(session.config, "in a conftest.py or a plugin, or in what they import")
+    if problem and not hasattr(session.config, "workerinput"):
+        raise pytest.UsageError(problem)
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_make_collect_report(collector: pytest.Collector) -> pytest.CollectReport | None:
+    """Import no further test module."""
+    if problem := _check(collector.config, "while pytest imported a test module or a conftest.py"):
+        collector.session.shouldfail = problem
+        return pytest.CollectReport(collector.nodeid, "failed", problem, [])
+    return None
+
+
+def pytest_collection_finish(session: pytest.Session) -> None:
+    """Notice what the last module has done, so that the first test doesn't start."""
+    _check(session.config, "while pytest imported a test module or a conftest.py")
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    """Set up no further test."""
+    _stop_if_changed(item.session, "between two tests")
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_fixture_setup(
+    fixturedef: pytest.FixtureDef[Any], request: pytest.FixtureRequest
+) -> Generator[None, object, object]:
+    """Stop before the next fixture, which may be the one that empties the server."""
+    result = yield
+    _stop_if_changed(request.session, f"in the fixture {fixturedef.argname}")
+    return result
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item: pytest.Item) -> Generator[None]:
+    """Fail the test that has changed a variable, even if monkeypatch is going to undo that."""
+    _stop_if_changed(item.session, f"during the setup of {item.name}")
+    result = yield
+    _stop_if_changed(item.session, f"in {item.name}")
+    return result
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_teardown(item: pytest.Item) -> None:
+    """Notice a change by a test that has failed, before its fixtures clean up."""
+    _check(item.config, f"in {item.name}")
+
+
+def pytest_fixture_post_finalizer(
+    fixturedef: pytest.FixtureDef[Any], request: pytest.FixtureRequest
+) -> None:
+    """Notice a change by a teardown, which only matters if another test follows."""
+    _check(request.config, f"in the teardown of the fixture {fixturedef.argname}")
+
+
+def _stop_if_changed(session: pytest.Session, when: str) -> None:
+    if problem := _check(session.config, when):
+        session.shouldfail = problem  # unlike `pytest.exit`, this also works in an xdist worker
+        pytest.fail(problem, pytrace=False)
+
+
+def _check(config: pytest.Config, when: str) -> str:
+    """Return the run's problem or "", and put changed variables back for the teardowns to come."""
+    if (variables := config.stash.get(_VARIABLES, None)) is None:
+        return ""
+    for name, field in variables.fields.items():
+        value = os.environ.get(name)
+        if other_address(value, field, variables.first) and (
+            elsewhere := other_address(value, field, variables.deployment.addresses)
+        ):
+            os.environ[name] = variables.first.as_text()[field]
+            problem = _REDIRECTED.format(name=name, elsewhere=elsewhere, when=when)
+            variables.problem = variables.problem or problem
+    return variables.problem
+
+
+def other_address(value: str | None, field: str, addresses: Addresses) -> str:
+    """Return where a variable leads, without any password, if that isn't the lab; otherwise "".
+
+    Args:
+        value: Its value. Another database, login or name for this machine is still the lab.
+        field: The field of the addresses that it was given.
+        addresses: The lab's.
+    """
+    from redislab.deployment.access import HOST_NAMES  # which imports `ssl`
+
+    is_address = field in {"url", "reader_url", "sentinels", "nodes", "host", "port"}
+    if not is_address or value == addresses.as_text()[field]:
+        return ""
+    if not value:
+        return _DEFAULT
+    hosts, ports = {addresses.host, *HOST_NAMES}, {str(each) for each in ports_of(addresses)}
+    if field in {"host", "port"}:
+        return "" if value.strip().lower() in (hosts if field == "host" else ports) else value
+    for each in re.split(r"[,;]", re.sub(r"(?<=://)(?:(?!://).)*@|\?.*", "", value)):
+        place = each.strip().rpartition("://")[2].partition("/")[0]
+        host, _, port = place.lower().partition(":")
+        if host not in hosts or port not in ports:
+            return place or "another server"
+    return ""
+
+
+def ports_of(addresses: Addresses) -> set[int]:
+    """Return every port that leads to the lab."""
+    nodes = (port for _, port in (*addresses.nodes, *addresses.sentinels))
+    return {addresses.port, int(addresses.reader_url.rpartition(":")[2]), *nodes}
