@@ -8,7 +8,7 @@ from __future__ import annotations
 import warnings
 from collections.abc import Generator
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
@@ -102,7 +102,7 @@ def _make_warning_an_error() -> None:
 
     Many projects ignore all warnings, or every UserWarning, without meaning this one.
     """
-    earlier = list(warnings.filters)
+    earlier: list[Any] = list(warnings.filters)
     warnings.simplefilter("error", NoEvidenceWarning)
     for action, text, category, module, line in reversed(earlier):
         has_text = text is not None and not text.match("")

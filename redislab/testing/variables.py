@@ -25,6 +25,7 @@ _REDIRECTED = (
     " load_dotenv without override=True, pytest-env's prefix D:, and no"
     " env_override_existing_values for pytest-dotenv. Another database number is fine."
 )
+_COLLECTING = "during collection, in a test module, a conftest.py or a plugin"
 _DEFAULT = "the application's default server"
 
 
@@ -71,7 +72,7 @@ def pytest_sessionstart(session: pytest.Session) -> None:
 @pytest.hookimpl(tryfirst=True)
 def pytest_make_collect_report(collector: pytest.Collector) -> pytest.CollectReport | None:
     """Import no further test module."""
-    if problem := _check(collector.config, "while pytest imported a test module or a conftest.py"):
+    if problem := _check(collector.config, _COLLECTING):
         collector.session.shouldfail = problem
         return pytest.CollectReport(collector.nodeid, "failed", problem, [])
     return None
@@ -79,7 +80,7 @@ def pytest_make_collect_report(collector: pytest.Collector) -> pytest.CollectRep
 
 def pytest_collection_finish(session: pytest.Session) -> None:
     """Notice what the last module has done, so that the first test doesn't start."""
-    _check(session.config, "while pytest imported a test module or a conftest.py")
+    _check(session.config, _COLLECTING)
 
 
 @pytest.hookimpl(tryfirst=True)
