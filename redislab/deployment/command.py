@@ -55,6 +55,9 @@ _NO_EVIDENCE = (
     "the command succeeded, but proves nothing, for the reasons above. A test that means to leave a"
     " fault unmet can judge it with COUNTS. To accept any run, pass --no-strict."
 )
+_NO_CLIENT = (
+    "the command succeeded, but no client used the lab. {} To accept any run, pass --no-strict."
+)
 _DESCRIPTION = """\
 Start Redis on loopback, with a URL that follows the master and a control port
 for faults. Run until Ctrl-C, or run COMMAND and return its exit code. COMMAND
@@ -62,8 +65,8 @@ gets the addresses in these environment variables:
 
 {variables}
 
-A run that proves nothing exits with 1: no client met one of its faults, or the
-lab rejected a command because it follows Redis 7.0.
+A run that proves nothing exits with 1: no client used the lab or met one of its
+faults, or the lab rejected a command because it follows Redis 7.0.
 """
 _EPILOG = """\
 The control port takes these commands from redis-cli or any other Redis client.
@@ -119,6 +122,8 @@ def main(argv: list[str]) -> int:
         report(control.controller.evidence)
         if code:
             sys.stderr.writelines(f"redislab up: note: {each}\n" for each in report.limitations)
+        elif options.strict and report.is_empty:
+            return _fail(_NO_CLIENT.format(report.why_unused), 1)
         elif options.strict and report.lacks_evidence:
             return _fail(_NO_EVIDENCE, 1)
         return code
@@ -129,14 +134,15 @@ class _Report:
 
     def __init__(self, options: argparse.Namespace) -> None:
         self.lacks_evidence = False
+        self.is_empty = True  # so far, in all tests
         self.limitations: dict[str, None] = {}  # of all tests, which may explain a failure
-        self._options = options
+        names = [VARIABLES["url"], *(name for name, _ in options.env)]
+        self.why_unused = likely_cause(names, "--env NAME", has_tls=bool(options.tls))
 
     def __call__(self, evidence: Evidence) -> None:
-        options = self._options
-        names = [VARIABLES["url"], *(name for name, _ in options.env)]
+        self.is_empty &= evidence.is_empty
         problems = [
-            *evidence.unmet_faults(likely_cause(names, "--env NAME", has_tls=bool(options.tls))),
+            *evidence.unmet_faults(self.why_unused),
             *evidence.later_commands("redislab up", "--server"),
         ]
         self.lacks_evidence |= bool(problems)

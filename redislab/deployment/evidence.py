@@ -29,7 +29,7 @@ _UNUSED = "no client used the lab at all."
 _UNUSED_SINCE = "no client used the lab after it began. Call the application then, and wait for it."
 _NO_CONNECTION = (
     "no connection to {node} was open before the {method}, so clients only saw the result. Let the"
-    " application send a request first."
+    " application send a request first and keep its connection, or send one during the fault."
 )
 _NO_RETURN = (
     "it broke a connection to {node}, but no client came back there or to a replica. Let the"
@@ -74,6 +74,11 @@ class Evidence:
     def faults(self) -> tuple[Injection, ...]:
         """The faults so far."""
         return self._lab.faults.history[self._first :]
+
+    @property
+    def is_empty(self) -> bool:
+        """Whether there has been neither a fault nor a client."""
+        return not (self.faults or self._is_used_since(self._traffic))
 
     def unmet_faults(self, why_unused: str) -> list[str]:
         """Return the cause and the way out for each fault that no client met and no test judged.

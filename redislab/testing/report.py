@@ -143,7 +143,8 @@ def _why_unused(item: pytest.Item, seen: _Watch) -> str:
 def _is_shadowed(item: pytest.Item) -> bool:
     """Return whether a test got the lab, and a `redis_url` that doesn't lead to it."""
     fixtures = _fixtures(item)
-    if not {"redis_url", "redis_lab"} <= fixtures.keys() or _WATCH not in item.stash:
+    has_lab = "redis_lab" in fixtures or item.config.getoption("redislab_env")
+    if not (has_lab and "redis_url" in fixtures and _WATCH in item.stash):
         return False
     addresses = item.stash[_WATCH].addresses
     ports = ports_of(addresses) if addresses else ()

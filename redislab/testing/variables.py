@@ -8,6 +8,7 @@ PYTEST_DONT_REWRITE, as in the package.
 
 from __future__ import annotations
 
+import atexit
 import os
 import re
 from collections.abc import Generator, Iterable
@@ -57,8 +58,12 @@ def export(
     )
     patch = pytest.MonkeyPatch()
     config.add_cleanup(patch.undo)
-    for name, field in variables.fields.items():
-        patch.setenv(name, variables.first.as_text()[field])
+    values = {name: variables.first.as_text()[field] for name, field in variables.fields.items()}
+    for name, value in values.items():
+        patch.setenv(name, value)
+    # The application's exit handlers must not find the real server either. The last to register
+    # runs first.
+    config.add_cleanup(lambda: atexit.register(os.environ.update, values))
 
 
 @pytest.hookimpl(tryfirst=True)

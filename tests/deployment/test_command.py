@@ -112,7 +112,8 @@ def test_exit_codes_are_those_of_a_shell(tmp_path):
         128 + signal.SIGKILL: ["sh", "-c", "kill -9 $$"],
     }
     handler = signal.getsignal(signal.SIGINT)
-    assert [cli.main(["up", "single", "--", *x]) for x in commands.values()] == list(commands)
+    codes = [cli.main(["up", "single", "--no-strict", "--", *x]) for x in commands.values()]
+    assert codes == list(commands)
     assert signal.getsignal(signal.SIGINT) is handler
 
 
@@ -132,8 +133,9 @@ def test_a_command_gets_the_addresses_and_has_stdout_to_itself(monkeypatch, capf
     port, control = free_port(), free_port()
     options = f"--port {port} --control-port {control} --env CACHE --env SEEDS=nodes --replicas 2"
     command = [sys.executable, "-c", "import json, os; print(json.dumps(dict(os.environ)))"]
-    assert cli.main(["up", "replication", *options.split(), "--password=a@b", "--", *command]) == 0
+    assert cli.main(["up", "replication", *options.split(), "--password=a@b", "--", *command]) == 1
     output = capfd.readouterr()
+    assert "the command succeeded, but no client used the lab" in output.err
     seen = json.loads(output.out)
     assert seen["CACHE"] == seen["REDIS_URL"] == f"redis://:a%40b@127.0.0.1:{port}"
     assert (seen["REDIS_HOST"], seen["REDIS_PORT"]) == ("127.0.0.1", str(port))
@@ -159,6 +161,7 @@ def test_a_fault_without_traffic_or_a_later_command_fails_the_run(capfd):
     freeze = "redis-cli -u $REDISLAB_CONTROL_URL FREEZE"
     for script, code in {
         freeze: 1,
+        "redis-cli -u $REDIS_URL GET a; redis-cli -u $REDISLAB_CONTROL_URL RESET": 0,
         "redis-cli -u $REDIS_URL WAITAOF": 1,
         f"{freeze}; redis-cli -u $REDISLAB_CONTROL_URL COUNTS": 0,
     }.items():
@@ -224,7 +227,8 @@ def test_at_a_terminal_the_command_reads_the_keyboard_and_gets_ctrl_c_once():
         os.close(os.open(name, os.O_RDWR))
 
     try:
-        with up("single", "--", *command, stdin=terminal, preexec_fn=take_terminal) as process:
+        words = ["single", "--no-strict", "--", *command]
+        with up(*words, stdin=terminal, preexec_fn=take_terminal) as process:
             os.write(keyboard, b"typed\n")
             assert process.stdout.readline() == "typed\n"
             os.write(keyboard, b"\x03")

@@ -96,6 +96,18 @@ def test_another_database_and_a_change_after_the_last_test_are_fine(run, deploym
 
 
 @pytest.mark.integration
+def test_an_exit_handler_does_not_get_the_real_server(project, monkeypatch):
+    monkeypatch.setenv("MY_URL", "redis://usual.invalid")
+    project.makepyfile("""
+        import atexit, os
+        atexit.register(lambda: print("AT EXIT", os.environ["MY_URL"]))
+        def test_it(): pass
+    """)
+    options = "-p redislab.testing --redislab-env=MY_URL --redislab-topology=single"
+    project.runpytest_subprocess(*options.split()).stdout.fnmatch_lines(["AT EXIT *//127.0.0.1:*"])
+
+
+@pytest.mark.integration
 def test_an_xdist_worker_stops_the_run(project):
     project.makeconftest(f"import os\nif 'PYTEST_XDIST_WORKER' in os.environ: {CHANGE}")
     project.makepyfile("def test_it(): open('ran', 'w').close()")

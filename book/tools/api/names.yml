@@ -93,5 +93,6 @@ received:
   redislab.views.diagrams.sequence: [OrderView, SequenceView]
   redislab.views.lessons.stale_reads: [Run]
   redislab.views.predictions: [Verdict]
+  redislab.worlds.address_plans: [AddressPlan]
   redislab.worlds.base: [Event, Journal, LogLine, NodeHandle, NodeSpec]
   redislab.worlds.programs: [Server]

@@ -48,7 +48,8 @@ def test_every_fault_is_met_by_a_call_and_not_by_idle_connections(row, world):
     with lab_and_client(row, world) as (lab, connect), connect() as idle, idle.pubsub() as pubsub:
         pubsub.subscribe("news")
         assert pubsub.get_message(timeout=30)
-        client = connect(socket_timeout=0.3 if row.is_transient else 30)
+        holds_replies = row.method in {"freeze", "partition", "latency", "partition_sentinels"}
+        client = connect(socket_timeout=0.3 if holds_replies else 30)
         connect().set(KEY, 1)
         with suppress(redis.TimeoutError):
             client.get(KEY)

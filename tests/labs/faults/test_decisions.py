@@ -7,7 +7,7 @@ import redis
 
 from redislab import ClusterLab, ReplicationLab, SentinelLab, SingleLab
 from redislab.deployment import FaultCounts
-from redislab.labs.core.faults.counts import Scope, count, has_client_given_up, is_met
+from redislab.labs.core.faults.counts import Scope, count, is_met
 from redislab.labs.core.faults.ledger import Ledger
 from redislab.worlds.meter import SUBSCRIBED, WAITING, Item
 
@@ -67,11 +67,6 @@ def test_counts_name_at_most_five_commands(counts, text):
 def test_what_shows_that_a_client_has_met_a_fault(evidence, items, expected):
     counts = count(seen(*items), SCOPE, [], 0)
     assert is_met(seen(*items), SCOPE, counts, evidence.split()) is expected
-
-
-def test_a_client_has_given_up_if_it_closed_a_connection_to_the_faults_node():
-    assert not has_client_given_up(seen("master:broken", "other:closed"), SCOPE)
-    assert has_client_given_up(seen("master:broken", "master:closed"), SCOPE)
 
 
 def test_a_delay_replaces_only_its_holders_earlier_one_in_either_direction():
@@ -205,34 +200,6 @@ def test_the_labs_own_faults_are_active_until_their_repair_which_is_not_in_the_h
             step()
             assert lab.faults.active == active
         assert [each.name for each in lab.faults.history] == ["drift", "pause", "kill", "pause"]
-
-
-def give_up(lab, client):
-    client.close()
-    lab.run_for(0.1)
-
-
-@pytest.mark.parametrize(
-    ("fault", "meanwhile", "expected"),
-    [
-        ("full_memory", lambda lab, _: lab.run_for(0.5), True),
-        ("full_memory", lambda lab, _: lab.run_for(1.5), False),
-        ("full_memory", lambda _, client: client.get("a"), False),
-        ("full_memory", lambda lab, _: lab.faults.freeze().close(), False),
-        ("full_memory", give_up, False),
-        ("crash", lambda *_: None, False),
-    ],
-)
-def test_only_a_brief_transient_fault_that_nobody_noticed_leaves_no_trace(
-    fault, meanwhile, expected
-):
-    with SingleLab() as lab:
-        lab.run_for(5)
-        client = lab.client()
-        client.ping()
-        with getattr(lab.faults, fault)():
-            meanwhile(lab, client)
-        assert lab.faults.history[0].has_left_no_trace is expected
 
 
 def test_a_fault_without_an_end_counts_until_the_next_one_hits_its_node():

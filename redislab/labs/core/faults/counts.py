@@ -126,8 +126,3 @@ def is_met(seen: Counter[Item], scope: Scope, counts: FaultCounts, evidence: Ite
         "commands": not _WITHOUT_DATA.issuperset(counts.names),
     }
     return any(shown[name] for name in evidence)
-
-
-def has_client_given_up(seen: Counter[Item], scope: Scope) -> bool:
-    """Return whether a client has closed a connection, as when an earlier command times out."""
-    return any(x.kind == "closed" and x.node in scope.nodes for x in seen)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, Self, TypeVar, ca
 import redis
 
 from redislab.labs.core.faults import servers
-from redislab.labs.core.faults.counts import URL, FaultCounts, Scope, has_client_given_up
+from redislab.labs.core.faults.counts import URL, FaultCounts, Scope
 from redislab.labs.core.faults.ledger import Entry, Injection, Undo
 from redislab.labs.core.faults.table import FAULT_TYPES, LOST_REPLY_EVENT, REPAIR_EVENT
 from redislab.worlds.base import CLIENT
@@ -27,7 +27,6 @@ T = TypeVar("T")
 
 SIDES = ("client", "replicas", "master")
 LATENCY_SECONDS_MAX = 60.0
-_BRIEF_SECONDS = 1.0  # too short for a failover
 
 
 class Fault(ExitStack):
@@ -661,7 +660,7 @@ class Faults:
         if (entry := entries.pop(number, None)) is None or self._lab.closed:
             return
         if entry.injection is not None:
-            self._stop_counting(entry.injection)
+            self._injector.finish(entry.injection)
         self._injector.release(number)
         if entry.undo is None or any(each.undo is entry.undo for each in entries.values()):
             return
@@ -673,14 +672,6 @@ class Faults:
     def _heirs(self, node: str) -> list[str]:
         """Return where a node's clients may go next. In a proxy's lab, the proxy goes there."""
         return self._roles.heirs_of(node) if node in self._roles.servers() else []
-
-    def _stop_counting(self, fault: Injection) -> None:
-        self._injector.finish(fault)
-        # A long fault can cause a failover, and any fault can change what a later one does.
-        is_brief = self._lab.now - fault.time < _BRIEF_SECONDS and self._ledger.history[-1] is fault
-        if is_brief and FAULT_TYPES[fault.name].is_transient and self.traffic == fault.traffic:
-            seen, scope = self._injector.seen_during(fault), fault.scope or Scope(())
-            fault.has_left_no_trace = not has_client_given_up(seen, scope)
 
     def _keeping_data(
         self, master: str, cuts: set[tuple[str, str]]

@@ -82,7 +82,6 @@ class Injection:
         name: Its name in the table.
         traffic: The lab's count of client traffic when it was injected.
         time: The lab time of that.
-        has_left_no_trace: Whether it has ended before any client or node could notice it.
         node: The node that it hit, or "".
         scope: Where it acts; None for the lab's own methods, which have no counts.
         began, ended: The world's meter at its start, and at its end once it is over.
@@ -94,7 +93,6 @@ class Injection:
     name: str
     traffic: int
     time: float
-    has_left_no_trace: bool = False
     node: str = ""
     scope: Scope | None = None
     began: Counter[Item] = field(default_factory=Counter, repr=False)

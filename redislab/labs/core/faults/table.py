@@ -43,7 +43,6 @@ class FaultType:
         fields: The field of a scenario's action that stores each argument. Other arguments go into
             the action's options.
         is_repair: Whether it injects nothing.
-        is_transient: Whether a brief one affects only the requests that are sent meanwhile.
         needs_sim: Whether only a simulation can do it.
         needs_url: Whether it acts at a deployment's URL, so that a scenario can't hold it.
         arguments: Its arguments on the control port, with the optional ones in brackets.
@@ -66,7 +65,6 @@ class FaultType:
     target: Literal["node", "host", "link", "lab"]
     fields: Mapping[str, str] = field(default_factory=dict)
     is_repair: bool = False
-    is_transient: bool = False
     needs_sim: bool = False
     needs_url: bool = False
     arguments: str = ""
@@ -183,7 +181,6 @@ FAULT_TYPES = {
         FaultType(
             "faults.freeze",
             "node",
-            is_transient=True,
             arguments="[node]",
             summary="suspend a node; its connections stay open",
             evidence=_SILENT,
@@ -192,7 +189,6 @@ FAULT_TYPES = {
         FaultType(
             "faults.partition",
             "node",
-            is_transient=True,
             arguments="[side] [node]",
             summary="cut off a side: client, replicas, master",
             evidence=("commands", *_SILENT),
@@ -201,7 +197,6 @@ FAULT_TYPES = {
         FaultType(
             "faults.latency",
             "lab",
-            is_transient=True,
             arguments="milliseconds",
             summary="slow every round trip down",
             evidence=_HELD,
@@ -220,7 +215,6 @@ FAULT_TYPES = {
         FaultType(
             "faults.full_memory",
             "lab",
-            is_transient=True,
             summary="refuse writes with OOM",
             evidence=("refused",),
             errors=("OOM",),
@@ -230,7 +224,6 @@ FAULT_TYPES = {
         FaultType(
             "faults.full_disk",
             "node",
-            is_transient=True,
             arguments="[node]",
             summary="fill a server's disk; writes get MISCONF",
             evidence=("refused",),
@@ -301,7 +294,6 @@ FAULT_TYPES = {
         FaultType(
             "faults.partition_sentinels",
             "lab",
-            is_transient=True,
             summary="cut the client off from the Sentinels only",
             evidence=_SILENT,
             topology="sentinel",
