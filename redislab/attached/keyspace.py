@@ -14,6 +14,7 @@ from typing import Any, NamedTuple, TypeVar
 import redis
 from redis.exceptions import MovedError
 
+from redislab.attached.scripts import guarded
 from redislab.server.command_specs import COMMANDS
 from redislab.server.command_specs.keys import find_keys
 from redislab.worlds.base import WorldError
@@ -22,7 +23,7 @@ T = TypeVar("T")
 
 KEYS_EXPIRE_SECONDS = 3600
 
-_SCRIPTS = (b"eval", b"evalsha", b"fcall")
+_STORED_SCRIPTS = (b"evalsha", b"evalsha_ro", b"fcall", b"fcall_ro")
 _BATCH_SIZE = 500
 # Cluster clients and their pipelines use the keys of these before `execute_command`, or without it.
 _METHODS_WITH_ONLY_KEYS = ("delete", "exists", "touch", "unlink", "watch")
@@ -83,8 +84,16 @@ class Keyspace:
         name, *arguments = command  # redis-py's name may have two words, as in "XGROUP CREATE"
         head = _encoded(name).lower().split()
         words = [*head, *map(_encoded, arguments)]
+        if words[0] in _STORED_SCRIPTS:
+            raise WorldError(
+                f"{words[0].decode().upper()} runs stored code, which could reach beyond"
+                " `lab.keys_prefix` on attached servers. Send the script with `eval`, not"
+                ' `register_script` or `lock`, or set `lab.keys_prefix = ""` to use real keys'
+            )
+        if words[0] in {b"eval", b"eval_ro"} and arguments:
+            arguments[0] = guarded(words[1])
         flags, positions = self._flags_and_keys(words)
-        may_write = "write" in flags or words[0] in _SCRIPTS
+        may_write = "write" in flags or words[0] == b"eval"
         is_foreign_channel = words[0] in {b"publish", b"spublish"} and not all(
             channel.startswith(self.prefix.encode()) for channel in words[1:2]
         )

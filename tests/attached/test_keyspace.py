@@ -6,10 +6,12 @@ import signal
 from contextlib import contextmanager, suppress
 
 import pytest
+import redis
 
 from book.tools.api import public
 from redislab import attach
 from redislab.attached.keyspace import CommandInfo, Keyspace
+from redislab.attached.scripts import guarded
 from redislab.caching import Application, Arrival, Workload
 from redislab.caching.strategies import STRATEGIES, strategy
 from redislab.experiments.stale_reads import stale_reads
@@ -172,7 +174,6 @@ def keyspace():
     ("command", "sent"),
     [
         ("MSET a a p:b b", "MSET p:a a p:b b"),
-        ("EVAL a 1 a a", "EVAL a 1 p:a a"),
         ("SORT a STORE b", "SORT p:a STORE p:b"),
         ("XGROUP CREATE a a 0", "XGROUP CREATE p:a a 0"),
         ("SCAN 0 COUNT 9 MATCH a*", "SCAN 0 COUNT 9 MATCH p:a*"),
@@ -182,6 +183,49 @@ def keyspace():
 )
 def test_only_keys_get_the_prefix(command, sent):
     assert " ".join(keyspace().rewrite(command.split())) == sent
+
+
+def test_a_script_gets_one_guard_and_its_keys_get_the_prefix():
+    once = keyspace().rewrite(["EVAL", "a", 1, "a", "a"])
+    assert once == keyspace().rewrite(once) == ("EVAL", guarded(b"a"), 1, "p:a", "a")
+
+
+@pytest.mark.redis
+@pytest.mark.parametrize("program", ["redis-server", "redis-8.8", "valkey-9.1.0"])
+def test_no_script_touches_foreign_keys(start, program):
+    server = start(program=needs(program))
+    server.admin.set("product:1", "real")
+    by_tag = "for _,k in ipairs(redis.call('smembers',KEYS[1])) do redis.call('del',k) end"
+    by_argument = "return redis.call('get',ARGV[1])"
+    refused = [
+        ("EVAL", by_tag),
+        ("EVAL", f"#!lua\n{by_tag}"),
+        ("EVAL", "redis.pcall('del',KEYS[1],ARGV[1])"),
+        ("EVAL", "server.call('del',ARGV[1])"),
+        ("EVAL", "table.insert(KEYS,ARGV[1]) redis.call('del',unpack(KEYS))"),
+        ("EVAL", "redis.call('set',KEYS[1]..':would-never-expire',1)"),
+        ("EVAL", "redis.call('flushall')"),
+        ("EVAL", "return redis.call('sort',KEYS[1],'by','nosort','get','*')"),
+        ("EVAL_RO", by_argument),
+        ("EVALSHA", server.admin.script_load(by_tag)),
+        ("EVALSHA_RO", server.admin.script_load(by_argument)),
+        ("FCALL", "f"),
+        ("FCALL_RO", "f"),
+    ]
+    with attach(server.url) as lab:
+        client = lab._confine(lab.client())
+        client.sadd("tag", "product:1")
+        for command in refused:
+            words = (*command, 1, "tag", "product:1")
+            with pytest.raises((WorldError, redis.ResponseError), match='keys_prefix = ""'):
+                client.execute_command(*words)
+            with pytest.raises((WorldError, redis.ResponseError), match='keys_prefix = ""'):
+                client.pipeline().execute_command(*words).execute()
+        allowed = "redis.call('time') redis.pcall('incr',KEYS[1]) redis.call('set',KEYS[2],7)"
+        assert client.eval(f"{allowed} return redis.status_reply('A')", 2, "tag", "n") == b"A"
+    assert server.admin.get("product:1") == "real"
+    assert server.admin.get(f"{lab.keys_prefix}n") == "7"
+    assert server.admin.dbsize() == 3
 
 
 def test_writes_without_keys_are_refused():
