@@ -40,6 +40,7 @@ from redislab.labs.prompt.resp_client import (
     exchange_over,
 )
 from redislab.labs.replication.writer import FixedWriter
+from redislab.redis_adapter import get_connection
 from redislab.worlds.base import Journal, NodeHandle, WorldError, check_rate
 from redislab.worlds.programs import Server
 
@@ -128,8 +129,6 @@ class AttachedLab:
     _attachment = DelegatedMethod[Any]()
     _brief_snapshot = DelegatedMethod[Any]()
     _confine = DelegatedMethod[Any]()
-    _keys_expire_s = Delegated[int]()
-    _own_key = DelegatedMethod[str]()
     _read_scenario = DelegatedMethod[Any]()
     _run_without_polling = DelegatedMethod[None]()
 
@@ -267,6 +266,12 @@ class AttachedLab:
     def keys_expire_s(self, seconds: int) -> None:
         self._world.keyspace.expire_s = seconds
 
+    # A writer asks any lab for these two.
+    _keys_expire_s = keys_expire_s
+
+    def _own_key(self, key: str) -> str:
+        return cast("str", self._world.keyspace.name(key))
+
     def measure(
         self,
         test: str | Sequence[str | bytes] = "GET",
@@ -327,7 +332,7 @@ class AttachedLab:
         node.route()
         try:
             with self._world.plain_client(node) as client:
-                client.connection_pool.get_connection()
+                get_connection(client.connection_pool)
         except UnverifiedError:
             raise
         except redis.RedisError as failure:

@@ -13,6 +13,7 @@ import os
 import re
 from collections.abc import Generator, Iterable
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -61,9 +62,12 @@ def export(
     values = {name: variables.first.as_text()[field] for name, field in variables.fields.items()}
     for name, value in values.items():
         patch.setenv(name, value)
-    # The application's exit handlers must not find the real server either. The last to register
-    # runs first.
-    config.add_cleanup(lambda: atexit.register(os.environ.update, values))
+    config.add_cleanup(partial(_set_at_exit, values))
+
+
+def _set_at_exit(values: dict[str, str]) -> None:
+    """Keep the real server from the application's exit handlers, which run after this later one."""
+    atexit.register(os.environ.update, values)
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -76,7 +76,6 @@ def harmless_calls(lab):
         "_adopt": lambda: lab._adopt(FakeClient),
         "_attachment": lambda: lab._attachment(repr, lab),
         "_confine": lambda: lab._confine(lab.client()).get("x"),
-        "_own_key": lambda: lab._own_key("x"),
         "after": lambda: lab.after(1000, print),
         "async_client": lambda: lab.run(read(lab.async_client())),
         "cli": lambda: lab.cli("PING"),

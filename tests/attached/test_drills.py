@@ -4,6 +4,7 @@ from unittest.mock import MagicMock, call
 
 import pytest
 
+from redislab.attached.keyspace import Keyspace
 from redislab.attached.labs import (
     AttachedCluster,
     AttachedReplicas,
@@ -17,8 +18,10 @@ from redislab.worlds.base import WorldError
 
 
 def mock_lab(lab_class, *, drills=False):
+    keyspace = Keyspace(MagicMock())
+    keyspace.prefix, keyspace.expire_s = "lab:", 60
     return lab_class(
-        MagicMock(**{"_own_key": "lab:{}".format, "watcher.world.keyspace.expire_s": 60}),
+        MagicMock(**{"watcher.world.keyspace": keyspace}),
         drills=drills,
     )
 

@@ -128,8 +128,12 @@ def check_arguments(lab: type[Any], world: object, options: Mapping[str, Any]) -
             where = " and ".join(map(repr, others))
             raise TypeError(f"option {option} applies only to {where}, not to {name!r}")
         known = [*lab_options, *world_options]
-        hint = _config_hint(option, options[option], known) or did_you_mean(option, known)
-        hint = hint or f"; it takes {', '.join(known)}"
+        hint = (
+            did_you_mean(option, [each for each in known if each.startswith(f"{option}_")])
+            or _config_hint(option, options[option], known)
+            or did_you_mean(option, known)
+            or f"; it takes {', '.join(known)}"
+        )
         raise TypeError(f"{lab.__name__} takes no argument {option!r}{hint}")
 
 

@@ -10,7 +10,6 @@ from contextlib import suppress
 from functools import partial
 from itertools import islice
 from threading import Thread
-from traceback import walk_stack
 from types import CellType, FunctionType, MemberDescriptorType, MethodType, ModuleType
 from typing import Any
 
@@ -22,8 +21,8 @@ _SKIPPED_PACKAGES = frozenset({"_pytest", "pluggy", "logging", "IPython", "ipyke
 
 
 def holds(thread: Thread, loop: object) -> bool:
-    """Return whether a thread's function, attributes or current job lead to a simulation's loop."""
-    queue = deque([*_attributes(thread), getattr(type(thread), "run", None), *_job_of(thread)])
+    """Return whether a thread's function, arguments or attributes lead to a simulation's loop."""
+    queue = deque([*_attributes(thread), getattr(type(thread), "run", None)])
     seen: dict[int, object] = {}  # keeps each object alive, so that its id isn't reused
     while queue and len(seen) < _OBJECTS_MAX:
         value = queue.popleft()
@@ -35,17 +34,6 @@ def holds(thread: Thread, loop: object) -> bool:
             with suppress(AttributeError, RuntimeError, ValueError):
                 queue.extend(_references(value))
     return False
-
-
-def _job_of(thread: Thread) -> list[object]:
-    """Return the variables of the functions that a thread is in, such as a job of a thread pool."""
-    innermost = sys._current_frames().get(thread.ident or 0)
-    found: list[object] = []
-    for frame, _ in walk_stack(innermost) if innermost else ():
-        package = str(frame.f_globals.get("__name__")).partition(".")[0]
-        if package not in sys.stdlib_module_names and package not in _SKIPPED_PACKAGES:
-            found += [*frame.f_locals.values(), *map(frame.f_globals.get, frame.f_code.co_names)]
-    return found
 
 
 def _references(value: Any) -> Iterable[object]:

@@ -1,11 +1,9 @@
 """In `sim`, threads may take turns, but one that would get a wrong reply is refused."""
 
 import asyncio
-import threading
 import time
 import warnings
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
 
 import pytest
 
@@ -61,24 +59,6 @@ def test_threads_that_take_turns_get_the_right_replies():
         assert pool.submit(client.get, "code").result() is None
         assert client.blpop("jobs", 2) is None
         assert call_in_thread(lambda: client.incr("n")) == 1  # it began after the wait
-
-
-def test_a_client_does_not_time_out_before_a_job_of_a_thread_pool_can_push():
-    def push():
-        started.set()
-        done.wait()
-        client.rpush("jobs", "a")
-
-    started, done = threading.Event(), threading.Event()
-    with closing(SingleLab()) as lab, ThreadPoolExecutor(1) as pool:
-        client = lab.client()
-        pool.submit(push)
-        started.wait()
-        try:
-            with pytest.raises(RuntimeError, match=SECOND_THREAD_PATTERN):
-                client.blpop("jobs", 2)
-        finally:
-            done.set()
 
 
 @pytest.mark.parametrize(

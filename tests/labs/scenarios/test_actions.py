@@ -27,14 +27,14 @@ from redislab.wire.resp import bulks
     ],
 )
 def test_action_passes_all_its_fields_to_the_lab(action, expected):
-    lab = MagicMock()
+    lab = MagicMock(_is_attached=False)
     action.apply(lab)
     assert lab.mock_calls == [expected]
 
 
 @pytest.mark.parametrize(("state", "kills"), [("running", 1), ("paused", 1), ("killed", 0)])
 def test_only_a_living_node_is_killed(state, kills):
-    lab = MagicMock(**{"backend.state.return_value": state})
+    lab = MagicMock(_is_attached=False, **{"backend.state.return_value": state})
     Action(0, "kill", "a").apply(lab)
     assert lab.kill.call_count == kills
 
