@@ -17,6 +17,7 @@ from link_previews import add_preview
 from search_page import set_up_search
 from shell_blocks import set_up_shell_blocks
 from sphinx.application import Sphinx
+from sphinx.config import Config
 from view_preloads import add_view_preloads
 
 OPTIONAL_FILES = {
@@ -33,6 +34,7 @@ def setup(app: Sphinx) -> dict[str, bool]:
     set_up_search(app)
     set_up_shell_blocks(app)
     app.add_transform(ImageNames)
+    app.connect("config-inited", order_scripts)
     app.connect("doctree-read", arrange)
     for handler in (add_titles, add_preview):
         app.connect("html-page-context", handler)
@@ -47,6 +49,11 @@ def setup(app: Sphinx) -> dict[str, bool]:
         block_renderers=(visit_math_block, None),
     )
     return {"parallel_read_safe": True, "parallel_write_safe": True}
+
+
+def order_scripts(_app: Sphinx, config: Config) -> None:
+    """Load `moves.js` before `progress.js`. Jupyter Book lists them in the file system's order."""
+    config.html_js_files.sort(key=lambda name: name != "moves.js")
 
 
 def add_titles(app: Sphinx, _page: str, _name: str, context: dict[str, Any], _tree: Any) -> None:
