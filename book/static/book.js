@@ -204,7 +204,8 @@ function questionOf(cell) {
 function coversFor(asking) {
   const question = questionOf(asking);
   const done = [window.redislabAnswers, window.redislabShown, window.redislabUncovered];
-  if (done.some((questions) => questions?.has(question))) return () => {};
+  const isDone = () => done.some((questions) => questions?.has(question));
+  if (isDone()) return () => {};
   const covered = [];
   const uncover = () => {
     for (const output of covered.splice(0)) {
@@ -217,6 +218,7 @@ function coversFor(asking) {
   };
   document.addEventListener("redislab:answer", heard);
   document.addEventListener("redislab:shown", heard);
+  document.addEventListener("redislab:stored", () => { if (isDone()) uncover(); });
   return (output) => {
     const { tr } = window.redislabI18n;
     const cover = document.createElement("div");

@@ -9,7 +9,9 @@
 {
   const { tr, trc, joinSentences } = window.redislabI18n;
   const root = new URL(document.documentElement.dataset.content_root ?? "./", location.href);
-  const PREFIX = `redislab:${new URL(window.redislabEdition.root, root).pathname}:`;
+  const SITE = new URL(window.redislabEdition.root, root).pathname;
+  const PREFIX = `redislab:${SITE}:`;
+  const SHEET_PREFIX = `redislab-sheet:${SITE}:`; // as in sheet-store.mjs
   const here = nameOf(location.href);
   const empty = () => ({ answers: {}, shown: [], uncovered: [], code: {}, solved: {}, read: false, at: 0 });
 
@@ -34,9 +36,12 @@
 
   // Parts of some lessons have moved to others (moves.js).
   const { newAddress, moveStoredWork, markRead } = window.redislabMoves;
-  try {
-    moveStoredWork(load, store);
-  } catch { /* storage is refused or full, so the work stays where it is */ }
+  function moveWork() {
+    try {
+      moveStoredWork(load, store);
+    } catch { /* storage is refused or full, so the work stays where it is */ }
+  }
+  moveWork();
   function followMovedAnchor() {
     const address = newAddress(here, location.hash);
     if (address) location.replace(Object.assign(new URL(address, root), { search: location.search }));
@@ -44,30 +49,42 @@
   followMovedAnchor();
   window.addEventListener("hashchange", followMovedAnchor);
 
-  const page = load(here);
-  let keeps = true;
+  let page = load(here); // as this tab displays it
+  const unsaved = []; // the changes that storage has refused
+
+  function latest() {
+    const entry = load(here);
+    for (const change of unsaved) change(entry);
+    return entry;
+  }
 
   // Another tab may have changed the entry since this page read it, so the change is applied to what is
   // stored now.
   function save(change) {
-    const stored = load(here);
-    for (const entry of [page, stored]) {
+    const at = Date.now();
+    unsaved.push((entry) => {
       change(entry);
-      entry.at = Date.now();
-    }
+      entry.at = at;
+    });
+    unsaved.at(-1)(page);
     try {
-      store(here, stored);
-    } catch {
-      keeps = false;
-    }
+      store(here, latest());
+      unsaved.length = 0;
+    } catch { /* the next change tries again */ }
     showProgress();
   }
 
-  function forget(names) {
+  function storedKeys(prefix) {
     try {
-      for (const key of names ?? Object.keys(localStorage)) {
-        if (key.startsWith(PREFIX)) localStorage.removeItem(key);
-      }
+      return Object.keys(localStorage).filter((key) => key.startsWith(prefix));
+    } catch {
+      return []; // storage is refused
+    }
+  }
+
+  function forget(keys) {
+    try {
+      for (const key of keys) localStorage.removeItem(key);
     } catch { /* nothing was kept */ }
     window.scrollTo({ top: 0, behavior: "instant" });
     location.reload();
@@ -96,7 +113,9 @@
   };
 
   // The stored answer to a question, in the words of this page.
-  const storedAnswer = (question) => (introduced.has(question) ? answerIn(page, introduced.get(question)) : page.answers[question]);
+  const storedAnswer = (question, entry = page) => (introduced.has(question) ? answerIn(entry, introduced.get(question)) : entry.answers[question]);
+  const isListed = (question, list) => list.includes(question)
+    || (introduced.has(question) && keysOf(introduced.get(question)).some((key) => list.includes(key)));
 
   function answerIn({ answers }, { name, question, choices, released }) {
     if (Object.hasOwn(answers, name)) return choices.length ? choices[answers[name]] : answers[name];
@@ -134,6 +153,26 @@
     if (code === null) delete entry.solved[place];
     else entry.solved[place] = code;
   }));
+
+  // Take over what another tab or a loaded file has changed. Only the differences count, because a review asks
+  // again what has a stored answer. The views, the covers and the cells then follow the event.
+  function followStorage() {
+    const before = page;
+    page = latest();
+    const stored = [before, page].flatMap(({ answers, shown, uncovered }) => [...Object.keys(answers), ...shown, ...uncovered]);
+    for (const question of new Set([...introduced.keys(), ...stored])) {
+      const answer = storedAnswer(question);
+      if (answer === undefined) window.redislabAnswers.delete(question);
+      else if (answer !== storedAnswer(question, before)) window.redislabAnswers.set(question, answer);
+      for (const [questions, list] of [[window.redislabShown, "shown"], [window.redislabUncovered, "uncovered"]]) {
+        if (!isListed(question, page[list])) questions.delete(question);
+        else if (!isListed(question, before[list])) questions.add(question);
+      }
+    }
+    window.redislabCode = page.code;
+    window.redislabSolved = page.solved;
+    document.dispatchEvent(new CustomEvent("redislab:stored"));
+  }
 
   // What a chapter's review asks about its lessons (review.js).
   window.redislabProgress = {
@@ -189,13 +228,63 @@
     return one;
   }
 
-  const startLessonOver = () => forget([PREFIX + here]);
-  const startBookOver = () => {
-    if (window.confirm(tr("Remove your answers and marks from all lessons?"))) forget();
-  };
+  function startLessonOver() {
+    if (window.confirm(tr("Remove your predictions, edits and answers from this lesson?"))) forget([PREFIX + here]);
+  }
 
-  const where = () => (keeps ? tr("Your answers are saved in this browser only.")
-    : tr("This browser blocks site storage, so your answers will be lost when you leave."));
+  // A sheet may be homework that hasn't been handed in, so it gets a question of its own.
+  function startBookOver() {
+    if (!window.confirm(tr("Remove your predictions, code and marks from all lessons, reviews and incidents?"))) return;
+    const count = storedKeys(SHEET_PREFIX).length;
+    const withSheets = count > 0
+      && window.confirm(tr("Also remove the exercise sheets in this browser ({count}), with their answers? Cancel keeps them.", { count }));
+    forget([...storedKeys(PREFIX), ...(withSheets ? storedKeys(SHEET_PREFIX) : [])]);
+  }
+
+  // ---- the file (progress-file.js) -----------------------------------------------------------
+
+  const PREFIXES = { pages: PREFIX, sheets: SHEET_PREFIX };
+  const outcome = document.createElement("p");
+  outcome.setAttribute("role", "status");
+
+  function saveFile() {
+    const { fileText, fromStorage } = window.redislabProgressFile;
+    const stored = Object.fromEntries(Object.values(PREFIXES).flatMap(storedKeys).map((key) => [key, localStorage.getItem(key)]));
+    if (unsaved.length) stored[PREFIX + here] = JSON.stringify(latest());
+    const file = new Blob([fileText(fromStorage(stored, PREFIXES))], { type: "application/json" });
+    const link = Object.assign(document.createElement("a"), { href: URL.createObjectURL(file), download: "redislab-progress.json" });
+    link.click();
+    setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
+  }
+
+  async function loadFile(file) {
+    const { LoadError, readFile, mergeIntoStorage } = window.redislabProgressFile;
+    outcome.textContent = "";
+    try {
+      const changed = mergeIntoStorage(await readFile(file), PREFIXES);
+      moveWork();
+      // A browser sends this event only to the other tabs.
+      for (const key of changed) window.dispatchEvent(new StorageEvent("storage", { key, newValue: localStorage.getItem(key) }));
+      outcome.textContent = changed.length ? tr("The work in {file} was added to yours.", { file: file.name })
+        : tr("{file} has nothing to add.", { file: file.name });
+    } catch (failure) {
+      if (!(failure instanceof LoadError)) throw failure;
+      outcome.textContent = joinSentences([failure.message, tr("Nothing was changed.")]);
+    }
+    outcome.scrollIntoView({ block: "nearest" });
+  }
+
+  const picker = Object.assign(document.createElement("input"), { type: "file", hidden: true });
+  picker.addEventListener("change", () => {
+    const [file] = picker.files;
+    picker.value = ""; // or choosing the same file again would do nothing
+    if (file) loadFile(file);
+  });
+
+  // ---- the navigation ------------------------------------------------------------------------
+
+  const where = () => (unsaved.length ? tr("This browser blocks site storage, so your answers will be lost when you leave.")
+    : tr("Your answers are saved in this browser only."));
 
   // The lesson to go on with: the last one that was worked on, or the next one that is still to be read.
   const isToBeRead = ({ name, about }) => !about.read && (about.at || !window.redislabEdition.optional?.includes(name));
@@ -213,7 +302,7 @@
       mark(chapter.querySelector(".caption"), own.some(({ about }) => about.at) ? state : "");
     }
     const begun = lessons.filter(({ about }) => about.at);
-    summary.hidden = !begun.length;
+    summary.querySelector("p").hidden = !begun.length;
     const read = lessons.filter(({ about }) => about.read).length;
     summary.querySelector("p").textContent = joinSentences([tr("{read} of {total} lessons read.", { read, total: lessons.length }), where()]);
 
@@ -231,13 +320,24 @@
     }
   }
 
-  summary.append(document.createElement("p"), button(tr("Start the book over"), startBookOver));
+  summary.append(
+    document.createElement("p"),
+    button(tr("Save progress"), saveFile),
+    button(tr("Load progress"), () => picker.click()),
+    button(tr("Start the book over"), startBookOver),
+    picker,
+    outcome,
+  );
   document.addEventListener("DOMContentLoaded", () => {
     document.querySelector(".bd-links")?.after(summary);
     noticeTheEnd();
     showProgress();
   });
   // Other tabs, and pages that the browser brings back as they were left.
-  window.addEventListener("storage", showProgress);
-  window.addEventListener("pageshow", ({ persisted }) => { if (persisted) showProgress(); });
+  function catchUp(key) {
+    if (!key || key === PREFIX + here) followStorage();
+    showProgress();
+  }
+  window.addEventListener("storage", ({ key }) => catchUp(key));
+  window.addEventListener("pageshow", ({ persisted }) => { if (persisted) catchUp(); });
 }

@@ -39,47 +39,77 @@
     : Math.abs(guess - meta.answer) <= Math.abs(meta.answer) * meta.tolerance);
 
   /**
-   * Whether the reader's guess was wrong, or they asked for the answer instead, and no later try was right.
+   * Whether the reader's guess in the lesson was wrong, or they asked for the answer instead.
    * @param {Prediction} prediction
    */
   function isMissed(prediction) {
+    const { guess, wasShown } = shared.redislabProgress.prediction(prediction.lesson, prediction.about);
+    return guess === undefined ? wasShown : !isRight(prediction, guess);
+  }
+
+  /** Whether a later try was right. @param {Prediction} prediction */
+  function isMadeUp(prediction) {
     const { lesson, about } = prediction;
-    const { guess, wasShown } = shared.redislabProgress.prediction(lesson, about);
-    if (guess === undefined ? !wasShown : isRight(prediction, guess)) return false;
     shared.redislabQuestion({ ...about, name: `${lesson} ${about.name}`, released: [] });
-    return !isRight(prediction, shared.redislabAnswers.get(about.question));
+    return isRight(prediction, shared.redislabAnswers.get(about.question));
+  }
+
+  /** Call a function now, and whenever the lessons' entries may have changed. @param {() => void} update */
+  function follow(update) {
+    update();
+    window.addEventListener("storage", update);
+    window.addEventListener("pageshow", ({ persisted }) => { if (persisted) update(); });
+  }
+
+  /** @param {Prediction} prediction */
+  function retryOf({ place, href, excerpt, about, predict, check }) {
+    shared.redislabAnswers.delete(about.question);
+    shared.redislabShown.delete(about.question);
+    const [setup, form, verdict] = [make("div", { innerHTML: excerpt }), make("div", {}), make("div", {})];
+    import(VIEWS_MODULE.href).then(async ({ mount }) => {
+      await mount(form, predict);
+      await mount(verdict, check);
+    });
+    return make("div", { className: "lab-review-retry" }, make("h3", {}, make("a", { href }, place)), setup, form, verdict);
   }
 
   /** @param {Element} box */
-  async function askAgain(box) {
-    const missed = /** @type {Prediction[]} */ (JSON.parse(box.querySelector("script")?.textContent ?? "[]")).filter(isMissed);
-    box.append(make("p", {}, missed.length
-      ? tr("You missed or skipped these predictions. Get one right, and it's gone on your next visit.")
-      : tr("Nothing to try again. Predictions that you miss in this chapter's lessons will appear here.")));
-    if (!missed.length) return;
-    const { mount } = await import(VIEWS_MODULE.href);
-    for (const { place, href, excerpt, about, predict, check } of missed) {
-      shared.redislabAnswers.delete(about.question);
-      shared.redislabShown.delete(about.question);
-      const [setup, form, verdict] = [make("div", { innerHTML: excerpt }), make("div", {}), make("div", {})];
-      box.append(make("div", { className: "lab-review-retry" }, make("h3", {}, make("a", { href }, place)), setup, form, verdict));
-      await mount(form, predict);
-      await mount(verdict, check);
-    }
+  function askAgain(box) {
+    const predictions = /** @type {Prediction[]} */ (JSON.parse(box.querySelector("script")?.textContent ?? "[]"));
+    const intro = box.appendChild(make("p", {}));
+    /** @type {Map<Prediction, HTMLElement>} Each is drawn once, so an update doesn't disturb a try. */
+    const retries = new Map();
+    follow(() => {
+      let previous = intro;
+      for (const prediction of predictions) {
+        if (!retries.has(prediction) && isMissed(prediction) && !isMadeUp(prediction)) {
+          retries.set(prediction, /** @type {HTMLElement} */ (previous.insertAdjacentElement("afterend", retryOf(prediction))));
+        }
+        const retry = retries.get(prediction);
+        if (retry) retry.hidden = !isMissed(prediction);
+        previous = retry ?? previous;
+      }
+      intro.textContent = [...retries.values()].some(({ hidden }) => !hidden)
+        ? tr("You missed or skipped these predictions. Get one right, and it's gone on your next visit.")
+        : tr("Nothing to try again. Predictions that you miss in this chapter's lessons will appear here.");
+    });
   }
 
   /** @param {Element} list */
-  function removeSolved(list) {
+  function hideSolved(list) {
     const exercises = /** @type {HTMLElement[]} */ ([...list.querySelectorAll("[data-anchors]")]);
-    for (const exercise of exercises) {
-      const lesson = /** @type {HTMLElement} */ (exercise.closest("[data-lesson]"));
-      const solved = shared.redislabProgress.solved(lesson.dataset.lesson);
-      if (exercise.dataset.anchors?.split(" ").some((anchor) => `answer ${anchor}` in solved)) exercise.remove();
-      if (!lesson.querySelector("li")) lesson.remove();
-    }
-    const total = exercises.length;
-    const solved = total - list.querySelectorAll("[data-anchors]").length;
-    list.before(make("p", { className: "lab-review-count" }, tr("You've solved {solved} of this chapter's {total} exercises.", { solved, total })));
+    const count = make("p", { className: "lab-review-count" });
+    list.before(count);
+    follow(() => {
+      for (const exercise of exercises) {
+        const lesson = /** @type {HTMLElement} */ (exercise.closest("[data-lesson]"));
+        const solved = shared.redislabProgress.solved(lesson.dataset.lesson);
+        exercise.hidden = Boolean(exercise.dataset.anchors?.split(" ").some((anchor) => `answer ${anchor}` in solved));
+        lesson.hidden = !lesson.querySelector("[data-anchors]:not([hidden])");
+      }
+      const solved = exercises.filter(({ hidden }) => hidden).length;
+      count.textContent = tr("You've solved {solved} of this chapter's {total} exercises.", { solved, total: exercises.length });
+    });
   }
 
   // The browser's own Print command prints the questions too (review.css).
@@ -94,7 +124,7 @@
     document.querySelector("#cheat-sheet > h2")?.after(
       make("button", { type: "button", className: "lab-review-print", onclick: printCheatSheet }, tr("Print the cheat sheet")),
     );
-    document.querySelectorAll(".lab-review-exercises").forEach(removeSolved);
+    document.querySelectorAll(".lab-review-exercises").forEach(hideSolved);
     document.querySelectorAll(".lab-review-predictions").forEach(askAgain);
   });
 }

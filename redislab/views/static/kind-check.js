@@ -80,6 +80,10 @@ export default {
         render();
       }, { signal });
     }
+    document.addEventListener("redislab:stored", () => { // by another tab (the book's progress.js)
+      isUncovered ||= window.redislabUncovered.has(meta.question);
+      render();
+    }, { signal });
     window.addEventListener("beforeprint", () => render({ isPrinting: true }), { signal });
     window.addEventListener("afterprint", () => render(), { signal });
     render();

@@ -52,7 +52,10 @@ export default {
       html("legend", { class: "rl-question" }, withCode(meta, meta.question)),
       choices.length ? choices : html("label", { class: "rl-form" }, number, html("span", {}, meta.unit)),
     );
+    // Running the lesson draws the form anew, which must not clear what is chosen but not locked in.
+    const drafts = (window.redislabDrafts ??= new Map());
     const form = html("form", {
+      oninput: ({ target }) => drafts.set(meta.question, target.value),
       onsubmit: (event) => {
         event.preventDefault();
         const guess = choices.length ? form.querySelector("input:checked")?.value : parseNumber(number.value);
@@ -65,13 +68,24 @@ export default {
       },
     }, fields, html("div", { class: "rl-form" }, commit, skip, note));
 
+    function fill(value) {
+      for (const input of form.querySelectorAll("input[type=radio]")) input.checked = input.value === value;
+      if (!choices.length) number.value = value ?? "";
+    }
+
+    let locked; // the guess that the form displays as locked in
+    function display(guess) {
+      locked = guess;
+      fields.disabled = commit.hidden = guess !== undefined;
+      skip.hidden = fields.disabled || context.live || shown.has(meta.question);
+      form.classList.toggle("rl-locked", fields.disabled);
+      fill(guess);
+      drafts.delete(meta.question);
+      note.textContent = fields.disabled ? tr("Locked in. Now see what happens.") : "";
+    }
+
     function lock(guess) {
-      fields.disabled = true;
-      form.classList.add("rl-locked");
-      commit.hidden = skip.hidden = true;
-      for (const input of form.querySelectorAll("input[type=radio]")) input.checked = input.value === guess;
-      if (!choices.length) number.value = guess;
-      note.textContent = tr("Locked in. Now see what happens.");
+      display(guess);
       answers.set(meta.question, guess);
       document.dispatchEvent(new CustomEvent("redislab:answer", { detail: meta.question }));
     }
@@ -81,13 +95,26 @@ export default {
       fields.disabled = commit.hidden = skip.hidden = true;
       return { show() {} };
     }
-    const kept = answers.get(meta.question); // from an earlier visit to the page (the book's progress.js)
-    const fits = choices.length ? meta.choices.includes(kept) : typeof kept === "number";
+    // An answer from an earlier visit to the page, or from another tab (the book's progress.js).
+    function stored() {
+      const kept = answers.get(meta.question);
+      if (choices.length ? meta.choices.includes(kept) : typeof kept === "number") return kept;
+      answers.delete(meta.question);
+      return undefined;
+    }
+    const listeners = new AbortController();
     if (meta.guess !== null) lock(meta.guess);
-    else if (!context.live && fits) lock(kept);
-    else if (!context.live) answers.delete(meta.question);
+    else if (!context.live) {
+      if (stored() === undefined) fill(drafts.get(meta.question));
+      else lock(stored());
+      document.addEventListener("redislab:stored", () => {
+        if (stored() !== locked) display(stored());
+        skip.hidden = fields.disabled || shown.has(meta.question);
+      }, { signal: listeners.signal });
+    }
     return {
       show() {},
+      destroy: () => listeners.abort(),
       receive: (message) => { if (message.type === "tell") note.textContent = message.text; },
     };
   },

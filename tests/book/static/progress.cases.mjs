@@ -103,7 +103,7 @@ cases("the navigation", {
 }, async (entries, lessons, chapters, read, next) => {
   await open(entries);
   assert.deepEqual([marks(), marks(".caption")], [lessons, chapters]);
-  assert.equal(texts(".lab-progress p")[0]?.split(".")[0], read === undefined ? read : `${read} of 4 lessons read`);
+  assert.equal(texts(".lab-progress p:not([role])")[0]?.split(".")[0], read === undefined ? read : `${read} of 4 lessons read`);
   assert.equal(one(".lab-start a").textContent, next === "Start" ? next : `Continue with “${next}”`);
 });
 
@@ -129,16 +129,61 @@ cases("there is no end to reach on", {
   assert.deepEqual(texts(".lab-end"), []);
 });
 
-cases("starting over removes", {
-  "this lesson": ["Start this lesson over", false, ["another book", PREFIX + FIRST], 1],
-  "this book": ["Start the book over", true, ["another book"], 1],
-  "nothing without consent": ["Start the book over", false, ["another book", PREFIX + LESSON, PREFIX + FIRST], 0],
-}, async (label, consent, left, reloads) => {
+const SHEET = "redislab-sheet:/redis/:5";
+const EVERYTHING = [SHEET, PREFIX + LESSON, PREFIX + FIRST];
+cases("starting over asks, and removes", {
+  "this lesson": ["Start this lesson over", [true], [SHEET, PREFIX + FIRST]],
+  "no lesson without consent": ["Start this lesson over", [false], EVERYTHING],
+  "this book": ["Start the book over", [true, false], [SHEET]],
+  "this book with its sheets": ["Start the book over", [true, true], []],
+  "nothing without consent": ["Start the book over", [false], EVERYTHING],
+}, async (label, replies, left) => {
   await open({ [LESSON]: BEGUN, [FIRST]: READ });
-  window.localStorage.setItem("another book", "1");
-  window.confirm = () => consent;
+  const foreign = ["another book", "redislab-sheet:/redis/other/:5"];
+  for (const key of [...foreign, SHEET]) window.localStorage.setItem(key, "1");
+  const unasked = [...replies];
+  window.confirm = () => unasked.shift() ?? assert.fail("one question too many");
   await press(label);
-  assert.deepEqual([Object.keys(window.localStorage).sort(), requested("reload").length], [left, reloads]);
+  assert.deepEqual([Object.keys(window.localStorage).sort(), requested("reload").length, unasked], [[...foreign, ...left].sort(), Number(replies[0]), []]);
+});
+
+/** Stores an entry as another tab does. @type {(name: string, entry: object) => void} */
+function storeElsewhere(name, entry) {
+  window.localStorage.setItem(PREFIX + name, JSON.stringify(entry));
+  fire(window, "storage", { key: PREFIX + name });
+}
+
+const THEIRS = { answers: { who: 1, "Mine?": "yes" }, shown: ["count"], uncovered: ["Who?"], code: { x: "new" }, solved: { x: "new" } };
+const FOLLOWED = ["B", "yes", true, true, { x: "new" }, { x: "new" }];
+cases("a page follows its entry", {
+  "when another tab changes it": [{}, THEIRS, "storage", { key: PREFIX + LESSON }, [FOLLOWED]],
+  "when it comes back from the browser's history": [{ answers: { who: 0 }, code: { x: "old" } }, THEIRS, "pageshow", { persisted: true }, [FOLLOWED]],
+  "when another tab starts over": [THEIRS, {}, "storage", { key: null }, [[undefined, undefined, false, false, {}, {}]]],
+  "and no other": [{}, THEIRS, "storage", { key: PREFIX + FIRST }, []],
+}, async (before, after, type, fields, expected) => {
+  await open({ [LESSON]: before });
+  [CHOICE, NUMBER].forEach(window.redislabQuestion);
+  /** @type {unknown[]} */
+  const seen = [];
+  window.document.addEventListener("redislab:stored", () => seen.push([
+    window.redislabAnswers.get(CHOICE.question), window.redislabAnswers.get("Mine?"), window.redislabShown.has(NUMBER.question),
+    window.redislabUncovered.has(CHOICE.question), window.redislabCode, window.redislabSolved,
+  ]));
+  window.localStorage.setItem(PREFIX + LESSON, JSON.stringify(after));
+  fire(window, type, fields);
+  assert.deepEqual([seen, stored()], [expected, after]);
+});
+
+test("work that didn't fit into storage outlasts another tab's change, and is stored with the next", async () => {
+  await open();
+  const storage = window.localStorage;
+  blockStorage("localStorage");
+  send("code", { place: "mine", code: "newer" });
+  window.localStorage = storage;
+  storeElsewhere(LESSON, { code: { mine: "older", theirs: "1" } });
+  assert.deepEqual(window.redislabCode, { mine: "newer", theirs: "1" });
+  send("shown", "Why?");
+  assert.deepEqual(stored().code, { mine: "newer", theirs: "1" });
 });
 
 const SPLIT = { from: LESSON, to: OPTIONAL, review: "book/review", anchors: ["moved"], questions: ["who"], places: ["x"] };
@@ -175,13 +220,21 @@ cases("a review asks again", {
   });
   assert.deepEqual(texts(".lab-review-retry > *"), isAsked ? ["Start", "", "predict", "check"] : []);
   assert.match(texts("p")[0], isAsked ? /^You missed/ : /^Nothing to try again/);
+  storeElsewhere("book/review", { ...review, at: 2 }); // an earlier try doesn't come back with it
   if (isAsked) assert.ok(!window.redislabAnswers.has(about.question) && !window.redislabShown.has(about.question));
+  for (const [entry, count] of /** @type {[object, number][]} */ ([[{}, 0], [{ shown: [about.name] }, review.answers?.[RETRY] === 100 ? 0 : 1]])) {
+    storeElsewhere(FIRST, entry);
+    assert.equal(texts(".lab-review-retry").length, count);
+  }
 });
 
 test("a review lists only the exercises that are left", async () => {
   await open({ [FIRST]: { solved: { "answer old-a": "" } }, [LAST]: { solved: { "answer c": "" } } }, { body: `<div class="lab-review-exercises">
     <ul data-lesson="${FIRST}"><li data-anchors="a old-a">a</li><li data-anchors="b">b</li></ul><ul data-lesson="${LAST}"><li data-anchors="c">c</li></ul></div>` });
-  assert.deepEqual([texts("ul"), texts(".lab-review-count")], [["b"], ["You've solved 2 of this chapter's 3 exercises."]]);
+  const left = () => [texts("li"), texts("ul").length, texts(".lab-review-count")];
+  assert.deepEqual(left(), [["b"], 1, ["You've solved 2 of this chapter's 3 exercises."]]);
+  storeElsewhere(LAST, {});
+  assert.deepEqual(left(), [["b", "c"], 2, ["You've solved 1 of this chapter's 3 exercises."]]);
 });
 
 test("the cheat sheet's button hides the rest for one printout", async () => {

@@ -3,6 +3,7 @@
 import json
 import shutil
 import threading
+from contextlib import contextmanager
 
 import nbformat
 import pytest
@@ -15,6 +16,7 @@ from redislab.views import check, predict
 from redislab.views.core.recording import Frame, Recording
 from redislab.views.core.static_html import recording_html
 from tests.book.conftest import PHONE_SIZE, ROOT, Reader
+from tests.waiting import until
 
 pytestmark = pytest.mark.browser
 
@@ -27,6 +29,7 @@ PAGE_TEMPLATE = """<!doctype html>
 <script src="{root}_static/redislab/i18n.js"></script>
 <script src="{root}_static/book.js"></script><script src="{root}_static/moves.js"></script>
 <script src="{root}_static/progress.js"></script>
+<script src="{root}_static/progress-file.js"></script>
 </head><body><nav class="bd-links">
 <a class="internal" href="{root}book/welcome.html">Welcome</a>
 <a class="internal" href="{root}notebooks/one.html">The First</a>
@@ -135,6 +138,25 @@ def visit(reader, page):
     )
 
 
+@contextmanager
+def another_tab(reader):
+    first = reader.browser.current_window_handle
+    reader.browser.switch_to.new_window("tab")
+    try:
+        yield
+    finally:
+        reader.browser.close()
+        reader.browser.switch_to.window(first)
+
+
+def press(reader, label):
+    reader.browser.find_element("xpath", f"//button[.='{label}']").click()
+
+
+def confirm(reader):
+    WebDriverWait(reader.browser, 20).until(alert_is_present()).accept()
+
+
 def answer_both_questions(reader):
     reader.run(
         "const [color, size] = document.querySelectorAll('.rl-kind-predict .rl-stage form');"
@@ -194,9 +216,15 @@ def test_answers_carry_over_between_editions(reader, tmp_path, first):
     chinese = {"color": predict("哪种颜色", ["红色", "蓝色"]), "size": predict("多少字节")}
     publish_lesson(reader, tmp_path, pages["en"], english)
     publish_lesson(reader, tmp_path, pages["zh"], chinese)
-    visit(reader, pages[first])
-    answer_both_questions(reader)
-    for language, color in {"en": "blue", "zh": "蓝色"}.items():
+    colors = {"en": "blue", "zh": "蓝色"}
+    (second,) = set(pages) - {first}
+    visit(reader, pages[second])
+    with another_tab(reader):
+        visit(reader, pages[first])
+        answer_both_questions(reader)
+    reader.wait("return document.querySelectorAll('.rl-locked').length === 2")
+    assert locked_answers(reader) == [colors[second], "14"]
+    for language, color in colors.items():
         visit(reader, pages[language])
         assert locked_answers(reader) == [color, "14"]
         assert "The First" in reader.run(
@@ -267,20 +295,30 @@ def test_navigation_marks_read_lessons_and_first_page_links_to_the_next_one(read
     )
 
 
-def test_a_lesson_or_the_book_can_be_started_over(reader):
+def test_a_lesson_or_the_book_can_be_started_over_and_loaded_from_a_file(reader, tmp_path):
     for page in ("notebooks/one", "notebooks/two"):
         visit(reader, page)
         answer_both_questions(reader)
-    reader.run("document.querySelector('.lab-end button').click()")
+    downloads = {"behavior": "allow", "downloadPath": str(tmp_path)}
+    reader.browser.execute_cdp_cmd("Browser.setDownloadBehavior", downloads)
+    press(reader, "Save progress")
+    file = tmp_path / "redislab-progress.json"
+    until(lambda: file.exists() and file.stat().st_size, "the saved file")
+    press(reader, "Start this lesson over")
+    confirm(reader)
     reader.wait("return document.querySelectorAll('.lab-cover').length === 2")
     assert navigation_labels(reader) == ["Welcome", "The First◐, begun", "The Second"]
     reader.run("localStorage.setItem('somebody', 'else')")
-    reader.run("setTimeout(() => document.querySelector('.lab-progress button').click())")
-    WebDriverWait(reader.browser, 20).until(alert_is_present()).accept()
+    press(reader, "Start the book over")
+    confirm(reader)
     reader.wait("return !document.querySelector('.bd-links').textContent.includes('begun')")
     assert reader.run("return localStorage.getItem('somebody')") == "else"
     visit(reader, "notebooks/one")
     assert count_hidden_outcomes(reader) == 2
+    reader.browser.find_element("css selector", "input[type=file]").send_keys(str(file))
+    reader.wait("return document.querySelector('.lab-progress').textContent.includes('was added')")
+    assert (locked_answers(reader), count_hidden_outcomes(reader)) == (["blue", "14"], 0)
+    assert navigation_labels(reader) == ["Welcome", "The First◐, begun", "The Second◐, begun"]
 
 
 @pytest.mark.parametrize("motion", ["no-preference", "reduce"])

@@ -7,7 +7,7 @@ import { assertLegible, assertNear, assertRising, boxOf, each, enter, fire, line
 /** @typedef {import("./stage.mjs").Helper} Helper */
 
 /** @type {Helper} A page on which the reader has given these answers. */
-const answered = (...answers) => Object.assign(globalThis, { redislabAnswers: new Map(answers), redislabShown: new Set() });
+const answered = (...answers) => Object.assign(globalThis, { redislabAnswers: new Map(answers), redislabShown: new Set(), redislabUncovered: new Set(), redislabDrafts: new Map() });
 const QUESTION = { question: "q", choices: [], unit: "keys", guess: null, answer: 4, shown: "4 keys", tolerance: 0.25 };
 /** @type {Helper} */
 const ask = (kind, meta, options) => mount(kind, [{}], { meta: { ...QUESTION, ...meta }, ...options });
@@ -38,6 +38,28 @@ test("an earlier answer comes back without a kernel, if it still fits the questi
   equal(view.one(".rl-locked") ? view.one("input:checked, input[type=text]").value : null, shown);
   equal(answers.get("q"), stored);
 }));
+
+test("a prediction that isn't locked in is still chosen when its form is drawn again", () => each([[[], "12"], [["a", "b"], "b"]], async (choices, chosen) => {
+  answered();
+  const first = await ask("predict", { choices });
+  if (choices.length) first.one(`input[value="${chosen}"]`).click();
+  else enter(first.one("input"), chosen);
+  const second = await ask("predict", { choices });
+  deepEqual([second.one("input:checked, input[type=text]").value, second.one("fieldset").disabled], [chosen, false]);
+}));
+
+test("a prediction and its check follow another tab, which leaves a draft alone", async () => {
+  const { redislabAnswers: answers } = answered();
+  const [form, check] = [await ask("predict", {}), await ask("check", {})];
+  enter(form.one("input"), "7");
+  await each([[undefined, "7"], [5, "5"], [6, "6"], [undefined, ""]], (guess, shown) => {
+    answers.set("q", guess);
+    fire(page.document, "redislab:stored");
+    const isLocked = guess !== undefined;
+    deepEqual([form.one("input").value, form.one("fieldset").disabled, form.one(".rl-commit").hidden], [shown, isLocked, isLocked]);
+    match(check.stage.textContent, isLocked ? new RegExp(`You said ${guess} keys`) : /haven't made/);
+  });
+});
 
 test("a saved notebook can't take a prediction, but shows one that was made", () => each([[null, ""], [2, "2"]], async (guess, shown) => {
   answered();
@@ -177,7 +199,7 @@ const RULES = {
 const planner = (needs, rules) => mount("choosing", [{}], { meta: { rules: { ...RULES, ...rules }, needs: { ...NEEDS, ...needs } } });
 
 test("the planner recommends the cheapest fit, or the smallest change that makes one", () => each([
-  [{}, {}, /^Recommended: Small\|The cheapest fit, with 2 servers for 200 a month.* 5 seconds and loses up to 3 /],
+  [{}, {}, /^Recommended: Small\|The cheapest fit, with 2 servers\. .* 5 seconds and loses up to 3 /],
   [{ budget: 10 }, {}, /^No mode .*\|Small would fit if “Budget” were 200\.$/], // as text, 1000 comes before 200
   [{ lost_writes: 0 }, {}, /Small would fit if “Lost_writes” were 3\. Only one failure exceeds your limit: a crash\.$/],
   [{ lost_writes: 0 }, { modes: [mode("M", { cost: 1, lost: 2, other: 1 })] }, /were 2\.$/],
@@ -204,6 +226,13 @@ test("the planner shows the best mode's files, and links a ruled-out one to its 
     deepEqual([other.one("a"), other.texts("tbody th")[0]], [undefined, "Worst case"]);
   });
   delete page.document.documentElement.dataset.content_root;
+});
+
+test("the planner names the folded inputs that its costs depend on", async () => {
+  const view = await planner();
+  match(view.texts(".rl-planner-assumptions")[0], /your own currency.* data_year_gb \(8 GB\)\.$/);
+  enter(view.one("[data-need=data_gb]"), "30");
+  match(view.texts(".rl-planner-assumptions")[0], /\(30 GB\)\.$/);
 });
 
 test("a field says how it was read, and a bad value isn't sent", () => each([

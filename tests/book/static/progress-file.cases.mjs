@@ -1,0 +1,318 @@
+// Saving all of a reader's work as a file, and loading it into another browser.
+
+import assert from "node:assert/strict";
+import { resolveObjectURL } from "node:buffer";
+import { readdirSync, readFileSync } from "node:fs";
+import { test } from "node:test";
+import {
+  blockStorage,
+  cases,
+  define,
+  fire,
+  LESSON,
+  load,
+  one,
+  press,
+  until,
+  visit,
+  window,
+} from "./site.mjs";
+
+const ROOT = new URL("../../../", import.meta.url);
+const read = (/** @type {string} */ name) => readFileSync(new URL(name, ROOT), "utf8");
+const SAVED = read("tests/stored/files/progress-1.json");
+const ADDED = "The work in my.json was added to yours.";
+
+/** @type {(fields?: object) => any} */
+const page = (fields) => ({
+  answers: {},
+  shown: [],
+  uncovered: [],
+  code: {},
+  solved: {},
+  read: false,
+  at: 1,
+  ...fields,
+});
+/** @type {(fields?: object) => any} */
+const progress = (fields) => ({ pages: {}, incidents: {}, sheets: {}, ...fields });
+/** @type {(answer: string) => object} */
+const sheet = (answer) => ({
+  name: "a.ipynb",
+  savedAt: 1,
+  notebook: { cells: [{ cell_type: "code", source: [answer] }] },
+});
+const storage = () =>
+  Object.fromEntries(
+    Object.keys(window.localStorage).map((key) => [
+      key,
+      JSON.parse(window.localStorage.getItem(key)),
+    ]),
+  );
+
+/** @param {Record<string, unknown>} stored */
+async function open(stored = {}, path = "/redis/") {
+  visit('<nav class="bd-links"></nav>', { site: `https://book.test${path}`, stored });
+  await load("moves.js", "progress.js", "progress-file.js");
+}
+
+async function saveFile() {
+  let address = "";
+  window.HTMLAnchorElement.prototype.click = function click() {
+    address = this.href;
+  };
+  await press("Save progress");
+  delete window.HTMLAnchorElement.prototype.click;
+  return /** @type {import("node:buffer").Blob} */ (resolveObjectURL(address)).text();
+}
+
+/** Returns what the page says. @param {string | Buffer} content */
+async function loadFile(content, name = "my.json") {
+  const [picker, status] = [one("input[type=file]"), one("[role=status]")];
+  define(picker, { files: [new File([/** @type {any} */ (content)], name)] });
+  fire(picker, "change");
+  await until(() => status.textContent);
+  return status.textContent;
+}
+
+// What is stored for longer than a visit, by the script that stores it. A new kind of work must join the file.
+const WORK = [
+  "progress.js PREFIX + name",
+  "progress-file.js key",
+  "incidents.mjs WINS_KEY",
+  "sheet-store.mjs key",
+];
+const NOT_WORK = [
+  "alive.js USED_KEY",
+  "revalidate.js STORAGE_KEY",
+  "search.js HIGHLIGHT_KEY",
+  "copy-link.js SITE_KEY",
+  "opening.js EXPLORED_KEY",
+];
+
+test("every storage key is known to be work or not", () => {
+  const found = ["book/static/", "book/alive/", "redislab/views/static/"].flatMap((folder) =>
+    readdirSync(new URL(folder, ROOT))
+      .filter((name) => /\.m?js$/.test(name))
+      .flatMap((name) =>
+        [
+          ...read(folder + name).matchAll(
+            /localStorage\.setItem\(([^,]+),|localStorage(?:\.\w+|\[.*\]) = |indexedDB|document\.cookie/g,
+          ),
+        ].map(([use, key]) => `${name} ${key ?? use}`),
+      ),
+  );
+  assert.deepEqual([...new Set(found)].sort(), [...WORK, ...NOT_WORK].sort());
+});
+
+test("all work that earlier releases stored moves to a site at another path", async () => {
+  const [[sheetKey, sheetText]] = Object.entries(
+    JSON.parse(read("tests/stored/files/sheets/browser-storage.json")),
+  );
+  const oldest = JSON.parse(read("tests/website/storage-c9c7d44.json"));
+  const work = {
+    ...JSON.parse(read("tests/website/storage-1bdae3a8.json")),
+    "redislab:/:incidents-won": { leak: "resolved" },
+    [sheetKey.replace("/course/", "/")]: JSON.parse(sheetText),
+  };
+  await open(
+    {
+      ...work,
+      "redislab:/:oldest": oldest,
+      "redislab:/other/:x": page(),
+      "redislab-explored": "yes",
+    },
+    "/",
+  );
+  const file = await saveFile();
+  await open({}, "/moved/");
+  assert.equal(await loadFile(file), ADDED);
+  const expected = Object.entries({ ...work, "redislab:/:oldest": page(oldest) });
+  assert.deepEqual(
+    storage(),
+    Object.fromEntries(expected.map(([key, value]) => [key.replace(":/:", ":/moved/:"), value])),
+  );
+});
+
+cases(
+  "a file of format 1 loads whole, and adds nothing the second time",
+  {
+    "as it was saved": [SAVED],
+    "with a BOM and CRLF": [`\uFEFF${SAVED.replaceAll("\n", "\r\n")}`],
+    "as UTF-16": [Buffer.from(`\uFEFF${SAVED}`, "utf16le")],
+  },
+  async (content) => {
+    await open();
+    assert.equal(await loadFile(content), ADDED);
+    assert.deepEqual(JSON.parse(await saveFile()), JSON.parse(SAVED));
+    assert.equal(await loadFile(content), "my.json has nothing to add.");
+  },
+);
+
+/** @type {(fields: object) => string} */
+const changed = (fields) => JSON.stringify({ ...JSON.parse(SAVED), ...fields });
+cases(
+  "a file is refused, and nothing changes",
+  {
+    "another JSON file": ['{"cells": []}', /is not a file from/],
+    null: ["null", /is not a file from/],
+    "a picture": [Buffer.from([0xff, 0xd8, 0xff]), /is not a file from/],
+    "an empty one": ["", /incomplete/],
+    "a truncated one": [SAVED.slice(0, -20), /incomplete/],
+    "one in another encoding": [
+      Buffer.from(changed({ pages: { x: page({ code: { x: "é" } }) }, sheets: {} }), "latin1"),
+      /damaged/,
+    ],
+    "a newer one": [changed({ format: 2, pages: [] }), /newer version/],
+    "one without a format": [changed({ format: undefined }), /damaged/],
+    "a large one": [Buffer.alloc(20e6 + 1), /too large: it has 21 MB/],
+    "one with a wrong sheet": [
+      changed({ sheets: { x: { ...sheet(""), notebook: {} } } }),
+      /damaged/,
+    ],
+    "one with wrong incidents": [changed({ incidents: [] }), /damaged/],
+    "one with a page in place of the incidents": [
+      changed({ pages: { "incidents-won": page() } }),
+      /damaged/,
+    ],
+    ...Object.fromEntries(
+      [...Object.keys(page()), "without"].map((field) => [
+        `one with a wrong "${field}"`,
+        [changed({ pages: { x: page({ [field]: [null] }) } }), /damaged/],
+      ]),
+    ),
+  },
+  async (content, reason) => {
+    const stored = { [`redislab:/redis/:${LESSON}`]: page({ code: { x: "1" } }) };
+    await open(stored);
+    const said = await loadFile(content, "<b>my</b>.json");
+    assert.match(said, reason);
+    assert.match(said, /^<b>my<\/b>\.json .* Nothing was changed\.$/);
+    assert.deepEqual(storage(), stored);
+  },
+);
+
+test("a file changes nothing if storage fills up at any of its entries", async () => {
+  const { pages, sheets } = JSON.parse(SAVED);
+  const stored = { [`redislab:/redis/:${Object.keys(pages)[0]}`]: page({ code: { x: "1" } }) };
+  for (let fitting = 0; fitting <= Object.keys({ ...pages, ...sheets }).length; fitting += 1) {
+    await open(stored);
+    const real = window.localStorage;
+    let writes = 0;
+    const setItem = (/** @type {string[]} */ ...values) => {
+      if (writes++ === fitting) throw new DOMException("full", "QuotaExceededError");
+      real.setItem(...values);
+    };
+    window.localStorage = new Proxy(real, {
+      get: (_, name) => (name === "setItem" ? setItem : real[name]),
+    });
+    assert.match(await loadFile(SAVED), /storage is full.* Nothing was changed/);
+    assert.deepEqual(storage(), stored);
+  }
+});
+
+test("work that storage has refused can still be saved", async () => {
+  await open();
+  blockStorage("localStorage");
+  fire(window.document, "redislab:code", { detail: { place: "x", code: "1" } });
+  assert.deepEqual(JSON.parse(await saveFile()).pages[LESSON].code, { x: "1" });
+});
+
+/** Merges, and checks that doing it again changes nothing. @type {(ours: object, theirs: object) => Promise<any>} */
+async function merged(ours, theirs) {
+  await open();
+  const { merge } = window.redislabProgressFile;
+  const once = merge(progress(ours), progress(theirs));
+  assert.deepEqual(merge(once, progress(theirs)), once);
+  return once;
+}
+
+/** @type {(text: string, at: number) => object} */
+const solved = (text, at) => ({ code: { x: text }, solved: { x: text }, at });
+cases(
+  "code from both sides is kept, whichever is the file",
+  {
+    "in different cells": [
+      { code: { x: "a" } },
+      { code: { y: "b" }, at: 2 },
+      { x: "a", y: "b" },
+      {},
+    ],
+    "once if it is the same": [solved("a", 1), solved("a", 2), { x: "a" }, { x: "a" }],
+    "with the newer in the cell": [
+      { code: { x: "a" } },
+      { code: { x: "b" }, at: 2 },
+      { x: "b", "1 x": "a" },
+      {},
+    ],
+    "with the solution in the cell": [
+      solved("a", 1),
+      { code: { x: "b" }, at: 2 },
+      { x: "a", "1 x": "b" },
+      { x: "a" },
+    ],
+    "with the newer of two solutions": [
+      solved("a", 1),
+      solved("b", 2),
+      { x: "b", "1 x": "a" },
+      { x: "b" },
+    ],
+    "with an edit that came after the solution": [
+      solved("a", 1),
+      { ...solved("a", 2), code: { x: "b" } },
+      { x: "b", "1 x": "a" },
+      { x: "a" },
+    ],
+    "after earlier merges": [
+      { code: { x: "a", "1 x": "b" } },
+      { code: { x: "b", "1 x": "c" }, at: 2 },
+      { x: "b", "1 x": "c", "2 x": "a" },
+      {},
+    ],
+  },
+  async (older, newer, code, passed) => {
+    for (const [ours, theirs] of [
+      [older, newer],
+      [newer, older],
+    ]) {
+      const {
+        pages: { p },
+      } = await merged({ pages: { p: page(ours) } }, { pages: { p: page(theirs) } });
+      assert.deepEqual([p.code, p.solved, p.at], [code, passed, 2]);
+    }
+  },
+);
+
+test("predictions and marks add up, and a prediction that is locked in stays", async () => {
+  const ours = page({ answers: { a: 0, b: 1 }, shown: ["a"], read: true, without: ["q", "r"] });
+  const theirs = page({
+    answers: { b: 2, c: 3 },
+    shown: ["a", "c"],
+    uncovered: ["b"],
+    read: true,
+    without: ["q"],
+    at: 2,
+  });
+  const { pages } = await merged(
+    { pages: { p: ours, q: page() } },
+    { pages: { p: theirs, q: page({ read: true }) } },
+  );
+  assert.deepEqual([pages.p, pages.q.read], [{ ...theirs, answers: { a: 0, b: 1, c: 3 } }, true]);
+});
+
+test("an incident keeps its best outcome", async () => {
+  const [best, costly] = ["resolved", "resolved at a cost"];
+  const { incidents } = await merged(
+    { incidents: { a: best, b: costly } },
+    { incidents: { a: costly, b: best, c: costly } },
+  );
+  assert.deepEqual(incidents, { a: best, b: best, c: costly });
+});
+
+test("a sheet with other answers is kept beside this browser's", async () => {
+  const { sheets } = await merged(
+    { sheets: { a: sheet("1"), b: sheet("2") } },
+    { sheets: { a: sheet("3"), b: sheet("2"), c: sheet("4") } },
+  );
+  assert.deepEqual(sheets, { a: sheet("1"), "a 2": sheet("3"), b: sheet("2"), c: sheet("4") });
+});
