@@ -183,10 +183,11 @@ class Choice:
         """Format the plans as a text table with aligned columns."""
         lines = [table_headings(), *self.rows]
         widths = [max(map(columns, cells)) for cells in zip(*lines, strict=True)]
-        return "\n".join(
+        table = "\n".join(
             "  ".join(_pad(cell, width) for cell, width in zip(line, widths, strict=True)).rstrip()
             for line in lines
         )
+        return f"{table}\n{note}" if (note := cost_note(self)) else table
 
     __repr__ = __str__
 
@@ -196,9 +197,10 @@ class Choice:
         rows = "".join(
             f"<tr>{''.join(f'<td>{escape(cell)}</td>' for cell in row)}</tr>" for row in self.rows
         )
+        note = f"<p>{escape(text)}</p>" if (text := cost_note(self)) else ""
         return (
             f'<div class="rl-scroll"><table><thead><tr>{head}</tr></thead>'
-            f"<tbody>{rows}</tbody></table></div>"
+            f"<tbody>{rows}</tbody></table></div>{note}"
         )
 
 
@@ -216,6 +218,18 @@ def table_headings() -> tuple[str, ...]:
         trc("planner", "cost a month"),
         trc("planner", "outage"),
         trc("planner", "verdict"),
+    )
+
+
+def cost_note(choice: Choice) -> str:
+    """Say what the costs of a table assume. The tables of the exercise sheets have no note."""
+    needs = choice.needs
+    if "failures" not in choice.rules.sheet or not {"server_price", "server_gb"} <= needs.keys():
+        return ""
+    return tr(
+        "Costs are in your own currency, at {price} a month for each server with {memory}.",
+        price=format_figure(needs["server_price"], "money"),
+        memory=format_figure(needs["server_gb"], "GB"),
     )
 
 

@@ -83,6 +83,7 @@ _COUNT_WORDS = {
     "people": ("person", "engineer", "engineers", "人", "个", "个人", "名", *_TIMES),
     "replicas": ("个", "个从节点", *_TIMES),
     "nodes": ("个", "个节点", *_TIMES),
+    "servers": ("台", "台服务器", *_TIMES),
     "writes": ("次", "条", "次写入"),
 }
 _ANY_WORDS = {"any", "all", "unlimited", "no limit", "任意", "全部", "不限", "无限制"}

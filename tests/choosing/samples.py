@@ -84,6 +84,7 @@ QUANTITIES = [
     ("0.50 元/小时", "money", 365),
     ("100 元/台/月", "money", 100),
     ("8 核", "cores", 8),
+    ("3000 台", "servers", 3000),
 ]
 # (text, the amount in GB if the base is 10 GB)
 GROWTH = [

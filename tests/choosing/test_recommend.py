@@ -4,7 +4,7 @@ import math
 
 import pytest
 
-from redislab.choosing import PRODUCTION_RULES, recommend
+from redislab.choosing import PRODUCTION_RULES, choose, recommend
 from tests.choosing.samples import random_needs
 
 ZHIHU = {
@@ -61,6 +61,25 @@ def test_zhihu_needs_proxies_and_as_a_store_sentinel_too():
     assert recommend(ZHIHU, lost_writes="1M").fits == ["proxy_sentinel"]
     assert recommend(ZHIHU, lost_writes="1M")["cluster"]["nodes"] == 4224
     assert recommend(ZHIHU, lost_writes="any").fits == ["proxy", "proxy_sentinel"]
+
+
+@pytest.mark.parametrize("lost_writes", [1000, "any"])
+def test_no_plan_has_more_servers_than_the_limit(lost_writes):
+    huge = recommend(data_gb="900 PB", lost_writes=lost_writes)
+    assert huge.best is None
+    assert "200 million servers. Your limit is 2,000 servers" in huge["proxy_sentinel"].ruled_out
+    large = {"data_gb": "100 TB", "lost_writes": lost_writes}
+    servers = recommend(large, max_servers=10**6).best["servers"]
+    assert recommend(large, max_servers=servers).fits
+    assert not recommend(large, max_servers=servers - 1).fits
+
+
+def test_a_table_says_what_its_costs_assume_except_on_a_sheet():
+    choice = recommend(server_price=250, server_gb=64)
+    note = "Costs are in your own currency, at 250 a month for each server with 64 GB."
+    assert str(choice).endswith(note)
+    assert note in choice._repr_html_()
+    assert "currency" not in str(choose()) + choose()._repr_html_()
 
 
 @pytest.mark.end_to_end

@@ -7,12 +7,13 @@ values are sent back and the result is available as `view.choice`.
 
 from __future__ import annotations
 
+import html
 import math
 from collections.abc import Mapping
 from typing import Any
 
 from redislab.choosing import PRODUCTION_RULES, Choice, Rules, recommend
-from redislab.choosing.plans import table_headings
+from redislab.choosing.plans import cost_note, table_headings
 from redislab.i18n import tr_label, tr_noop
 from redislab.views.core.display import View
 from redislab.views.core.fallback import fallback_for, table_html
@@ -77,13 +78,13 @@ class ChoosingView(View):
 
     def _table_meta(self) -> dict[str, Json]:
         """Return the plans as table rows, for a page without scripts."""
-        return {"table": [list(row) for row in self.choice.rows]}
+        return {"table": [list(row) for row in self.choice.rows], "note": cost_note(self.choice)}
 
 
 @fallback_for("choosing")
 def _choosing_fallback(recording: Recording) -> str:
     table = recording.meta["table"]
     rows = table if isinstance(table, list) else []
-    return table_html(
-        table_headings(), [list(map(str, row)) for row in rows if isinstance(row, list)]
-    )
+    cells = [list(map(str, row)) for row in rows if isinstance(row, list)]
+    note = html.escape(str(recording.meta.get("note", "")))
+    return table_html(table_headings(), cells) + (note and f"<p>{note}</p>")

@@ -32,6 +32,7 @@ const COUNT_WORDS = {
   people: ["person", "engineer", "engineers", "人", "个", "个人", "名", ...TIMES],
   replicas: ["个", "个从节点", ...TIMES],
   nodes: ["个", "个节点", ...TIMES],
+  servers: ["台", "台服务器", ...TIMES],
   writes: ["次", "条", "次写入"],
 };
 const ANY_WORDS = ["any", "all", "unlimited", "no limit", "任意", "全部", "不限", "无限制"];

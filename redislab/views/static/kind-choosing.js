@@ -8,11 +8,12 @@ import { inputText, parseQuantity } from "./choosing-input.js";
 import { modeCards } from "./choosing-modes.js";
 import { bestPlan, plans } from "./choosing-plans.js";
 import { html, useStyle } from "./dom.js";
-import { joinSentences, tr, trc } from "./translate.js";
+import { joinList, joinSentences, tr, trc } from "./translate.js";
 
 useStyle("choosing.css");
 
 const MAIN_NEEDS = ["data_gb", "writes", "outage_s", "lost_writes"]; // they decide most cases
+const SIZING_NEEDS = ["data_year_gb", "reads", "server_gb", "server_cores", "server_price"]; // folded, but every cost depends on them
 
 /**
  * @typedef {import("./choosing-plans.js").Plan} Plan
@@ -178,15 +179,25 @@ function compromiseText(all, rules, needs) {
 function verdictText(all, rules, needs) {
   const best = bestPlan(all);
   if (!best) return [tr("No mode meets all your limits"), compromiseText(all, rules, needs)];
-  const { servers, cost, down_s: outage } = best.formatted;
+  const { servers, down_s: outage } = best.formatted;
   const isCheapest = all.every((plan) => plan.ruled_out || plan.figures.cost >= best.figures.cost);
   const price = isCheapest
-    ? tr("The cheapest fit, with {servers} for {cost} a month.", { servers, cost })
-    : tr("The cheapest fit without twemproxy, with {servers} for {cost} a month.", { servers, cost });
+    ? tr("The cheapest fit, with {servers}.", { servers })
+    : tr("The cheapest fit without twemproxy, with {servers}.", { servers });
   const failure = best.figures.store === 0
     ? tr("A failure stops writes for up to {outage}.", { outage })
     : tr("A failure stops writes for up to {outage} and loses up to {lost} acknowledged writes.", { outage, lost: formatLost(best.figures.lost) });
   return [tr("Recommended: {mode}", { mode: best.name }), joinSentences([price, failure])];
+}
+
+/** @type {(rules: Rules, needs: Figures) => string} Say what the plans' sizes and costs assume. */
+function assumptionsText(rules, needs) {
+  // Like the plans, this never lets the data shrink.
+  /** @type {Figures} */
+  const planned = { ...needs, data_year_gb: Math.max(needs.data_gb, needs.data_year_gb) };
+  const values = rules.needs.filter(({ name }) => SIZING_NEEDS.includes(name))
+    .map(({ name, asks, unit }) => tr("{title} ({value})", { title: asks, value: formatFigure(planned[name], unit) }));
+  return tr("Costs are in your own currency. The plans also depend on “More inputs”, such as {values}.", { values: joinList(values) });
 }
 
 /** @type {(summary: string, ...parts: any[]) => HTMLDetailsElement} */
@@ -217,6 +228,7 @@ function createPlanner(stage, rules, onCommit) {
   /** @type {Figures} */
   let needs = {};
   const verdict = html("div", { class: "rl-planner-verdict", role: "status" });
+  const assumptions = html("p", { class: "rl-quiet rl-planner-assumptions" });
   const details = html("div", { class: "rl-planner-plan" });
   const modes = modeCards(rules.modes.length, (plan) => {
     details.dataset.mode = plan.mode;
@@ -238,6 +250,7 @@ function createPlanner(stage, rules, onCommit) {
       : verdictText(all, rules, needs);
     verdict.dataset.fits = String(Boolean(best) && !invalid);
     verdict.replaceChildren(html("b", {}, headline), " ", html("span", {}, explanation));
+    assumptions.textContent = assumptionsText(rules, needs);
     modes.show(all, best);
   }
 
@@ -245,7 +258,7 @@ function createPlanner(stage, rules, onCommit) {
   form.addEventListener("change", () => onCommit({ ...needs }));
   const planFold = fold(tr("Plan and settings"), details);
   modes.element.addEventListener("click", () => { planFold.open = true; });
-  stage.replaceChildren(verdict, form, modes.element, planFold);
+  stage.replaceChildren(verdict, form, assumptions, modes.element, planFold);
   return (/** @type {Figures} */ values) => {
     // Python's reply to one field may arrive while the reader is already typing in the next.
     const editing = fields.find(({ element }) => element.matches(":focus-within"))?.need.name;
