@@ -143,6 +143,9 @@ RESULTS = {
     "No replica has taken over yet": lambda f: not any(map(f.is_master, f.lab.nodes)),
     "No request has failed": lambda f: not f.app.report(last_fault_at(f)).failures,
     "# requests? failed in ([\\d.]+) s": is_run_of_failures,
+    "Meanwhile, # requests? failed": lambda f, count: any(
+        len(f.app.report(x["at"]).failures) >= count for x in f.watch.script.steps
+    ),
     "# updates? w\\w+ saved, but": lambda f, count: 0 < count <= failed_deletes(f),
     "The cache is back": lambda f: (
         not f.lab.cuts and all(f.state(name) == "running" for name in f.lab.nodes)
@@ -211,7 +214,9 @@ APPLICATION = {
         f.recent.success_rate > 0.98 and f.recent.percentile(100) > 2 * f.database.latency
     ),
     "cache answers most reads": lambda f: f.recent.hit_rate > 0.5,
-    "Many reads miss the cache": lambda f: f.recent.reads and f.recent.hit_rate <= 0.5005,
+    "Many reads miss the cache": lambda f: (
+        f.recent.reads and f.recent.hit_rate <= 0.5005 and f.watch.strategy != "no cache"
+    ),
     "database keeps up": lambda f: (
         f.database.queue_length <= f.database.capacity
         and len(f.recent.queries) <= f.database.capacity

@@ -59,9 +59,11 @@ STEPPER = {
 }
 
 EVICTION = {
-    "pushes out another one": lambda f: f.now.node.info["evicted_keys"],
-    "Nothing has been evicted": lambda f: not f.now.node.info["evicted_keys"],
-    "(?:Memory is full and) ([a-z-]+)": lambda f, name: f.now.node.info["maxmemory_policy"] == name,
+    "pushes out another one": lambda f: f.now.node.info["maxmemory_policy"].startswith("allkeys"),
+    "memory is full, ([a-z-]+) (?:frees|evicts)": lambda f, name: (
+        f.now.node.info["maxmemory_policy"] == name
+    ),
+    "too low even for an empty cache": lambda f: not f.lab.client().dbsize(),
     "reads # other keys": lambda f, count: 0 < f.view._scan_end - f.view._scanned <= count,
     "Under ([a-z-]+), keys that nobody": lambda f, policy: reference_dip(f, policy) > 0,
     "Under ([a-z-]+), the hit rate was": lambda f, policy: reference_dip(f, policy) < 25,

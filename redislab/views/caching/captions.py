@@ -46,6 +46,7 @@ def narrate(
     *,
     is_problem_new: bool = False,
     was_stale: bool = False,
+    uses_cache: bool = True,
 ) -> Caption:
     """Return the caption for a moment.
 
@@ -54,11 +55,12 @@ def narrate(
         cache_problem: A sentence about an outage or a second master, or "".
         is_problem_new: Whether some of the figures are from before that problem.
         was_stale: Whether a recent reading had stale reads.
+        uses_cache: Whether the reads ask the cache at all.
     """
     trouble = _failures(reading, cache_problem) or _strain(reading, was_stale=was_stale)
     if cache_problem and is_problem_new and not (trouble and trouble.verdict):
         return Caption(cache_problem)  # good news may be out of date
-    caption = trouble or _routine(reading)
+    caption = trouble or _routine(reading, uses_cache=uses_cache)
     if not cache_problem:
         return caption
     return Caption(join_sentences([cache_problem, caption.text]), caption.verdict)
@@ -245,7 +247,7 @@ def _is_overloaded(reading: Reading) -> bool:
     return reading.queries > capacity
 
 
-def _routine(reading: Reading) -> Caption:
+def _routine(reading: Reading, *, uses_cache: bool) -> Caption:
     if reading.hit_rate is None:
         if reading.rate:
             return Caption(tr("Users send {rate:,g} requests a second.", rate=reading.rate))
@@ -255,4 +257,4 @@ def _routine(reading: Reading) -> Caption:
     load = tr("The database keeps up with its queries.")
     if reading.queries > reading.database.capacity:
         load = tr("The database is at its limit.")
-    return Caption(join_sentences([cache, load]))
+    return Caption(join_sentences([cache if uses_cache else "", load]))

@@ -43,6 +43,18 @@ class Impact:
         """Whether the step's command has yet to finish."""
         return self.entry is not None and (self.entry.reply is None or self.entry.is_streaming)
 
+    def conclude(self, report: Report) -> Caption:
+        """Return the result. It counts the failed requests, since failing fast looks like speed."""
+        result = self.summarize(report, self.overlaps)
+        if self.kind == "fault" or not report.failures:  # a fault's summary has counted them
+            return result
+        failed = trn(
+            "Meanwhile, {count} request failed.",
+            "Meanwhile, {count} requests failed.",
+            len(report.failures),
+        )
+        return Caption(join_sentences([result.text, failed]), "bad")
+
 
 def summarize_flush(report: Report, overlaps: bool) -> Caption:
     """Say how many reads a flush sent to the database, and how long they took."""

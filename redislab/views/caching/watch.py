@@ -517,7 +517,10 @@ class ApplicationWatch(ScriptedLabWatch):
         was_stale = self.lab.now < self._stale_until
         if self._impact and self._impact.result:
             return with_result(self._impact.result, problem, was_stale=was_stale)
-        caption = narrate(reading, problem, is_problem_new=is_new, was_stale=was_stale)
+        uses_cache = self.strategy != "no cache"
+        caption = narrate(
+            reading, problem, is_problem_new=is_new, was_stale=was_stale, uses_cache=uses_cache
+        )
         # After a repair, the figures describe the outage until its last requests have timed out.
         is_lagging = self.lab.now - self._problem_since < WINDOW_SECONDS + reading.timeout
         is_repaired = self._open_fault and not (problem or self._faults())
@@ -537,7 +540,7 @@ class ApplicationWatch(ScriptedLabWatch):
             return
         is_early = now < max(impact.began + _ACTION_SECONDS, self._action_until)
         if not (impact.result or is_early or is_waiting or impact.is_running):
-            impact.result = impact.summarize(self.app.report(impact.began), impact.overlaps)
+            impact.result = impact.conclude(self.app.report(impact.began))
 
     def _unavailable(self, nodes: Sequence[Mapping[str, Any]]) -> list[str]:
         """Return the names of the buttons that would be refused now, or would show nothing."""

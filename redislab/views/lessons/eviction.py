@@ -52,6 +52,7 @@ _TRAFFIC_PERIOD = 20_000  # requests, after which the traffic repeats
 _ZIPF = 1.1
 _VALUE = b"x" * 4000  # large, so that connections and buffers displace few keys
 _BYTES_PER_KEY = 4170
+_FULL_MARGIN_BYTES = 2 * _BYTES_PER_KEY  # evictions keep a full cache just below its limit
 _TIMEOUT_SECONDS = 0.05
 _READ_PERCENTS = (50, 80, 95)  # for which a frame says how many keys they need
 # A key's letter in a frame, by whether it is cached and whether it has just missed.
@@ -64,11 +65,13 @@ class _ScanResult:
 
     Attributes:
         overlaps: Whether an earlier action was still affecting the hit rate when the scan began.
+        useful: The application's keys that were cached when the scan began.
     """
 
     before: float | None
     lowest: float | None
     overlaps: bool
+    useful: int
 
 
 class EvictionView(View):
@@ -98,7 +101,8 @@ class EvictionView(View):
         self._empty_bytes = self._client.info("memory")["used_memory"]
         self._policy, self._room = policy, room
         self._traffic = cycle(zipf_trace(_TRAFFIC_PERIOD, KEYS, _ZIPF, seed=seed))
-        self._steps = self._scanned = self._scan_end = self._rejected = 0
+        self._steps = self._scanned = self._scan_end = self._rejected = self._useful = 0
+        self._is_failing = False  # from an error other than OOM, until a SET gets through
         self._pending_seconds = 0.0
         self._recent_hits: deque[int] = deque(maxlen=_WINDOW_STEPS)
         self._missed: set[str] = set()
@@ -172,9 +176,9 @@ class EvictionView(View):
         if self._scanned < self._scan_end:
             raise translated_refusal(ValueError, tr_noop("A scan is already running."))
         self._scan_end += SCAN_KEYS
-        # Scans that follow each other closely are judged as one.
-        if self._result is None or self.now > self._scan_ended + _RECOVERY_SECONDS:
-            self._result = _ScanResult(self._percent, self._percent, self.now < self._recovers_at)
+        self._sample()  # the latest frame may be a step old
+        overlaps = self.now < self._recovers_at
+        self._result = _ScanResult(self._percent, self._percent, overlaps, self._useful)
         self.recorder.note(
             tr_record("job"), "scan", tr("reads {count} keys once each", count=SCAN_KEYS)
         )
@@ -201,6 +205,7 @@ class EvictionView(View):
             self.lab.kill()
         self.lab.restart(wipe=True)
         self._client.connection_pool.disconnect()
+        self._is_failing = False
         self.recorder.note(str(self.lab.node), "restart")
         self._disturb()
         self._configure(self._policy, self._room)
@@ -300,8 +305,8 @@ class EvictionView(View):
             missed = self._read(keys)
             if rows:
                 self._read([f"scan:{row}" for row in rows])
-        except redis.RedisError:  # the frame says why
-            missed = keys
+        except redis.RedisError:
+            missed, self._is_failing = keys, True
         self._missed.update(missed)
         self._recent_hits.append(len(keys) - len(missed))
         if rows:
@@ -319,6 +324,7 @@ class EvictionView(View):
                 self._client.set(key, _VALUE)
             except redis.OutOfMemoryError:
                 self._rejected += 1
+            self._is_failing = False
         return missed
 
     def _sample(self) -> dict[str, Json]:
@@ -332,10 +338,12 @@ class EvictionView(View):
             self._disturb()
         elif policy != self._policy:
             self._result = None
+        if (policy, limit) != (self._policy, self._limit):
+            self._rejected = 0  # the old settings refused those
         self._policy, self._limit = policy, limit
         names = [f"key:{rank}" for rank in range(1, KEYS + 1)]
         letters = (_KEY_LETTERS[key in cached, key in self._missed] for key in names)
-        useful = len(cached.intersection(names))
+        self._useful = useful = len(cached.intersection(names))
         if len(cached) > 2 * useful:  # mostly the keys of a scan
             self._recovers_at = self.now + _RECOVERY_SECONDS
         if (
@@ -346,14 +354,14 @@ class EvictionView(View):
             result.lowest = min(result.lowest, self._percent or 0)
         can_scan = self._scanned == self._scan_end and self.now >= _WARMUP_SECONDS
         return {
-            "up": bool(info),
+            "up": bool(info) and not self._is_failing,
             "keys": "".join(letters),
             "useful": useful,
             "other": len(cached) - useful,
             "fits": self._fits,
             "needed": _keys_needed([self._read_counts[key] for key in names]),
             "hit_rate": self._percent,
-            "evicted": info.get("evicted_keys", 0),
+            "is_full": 0 < limit < info.get("used_memory", 0) + _FULL_MARGIN_BYTES,
             "rejected": self._rejected,
             "scan_left": self._scan_end - self._scanned,
             "scan_result": asdict(result) if result else None,

@@ -128,13 +128,14 @@ function histogram(box, state, all, perDecade, width) {
 // It quotes the whole run, so that its numbers stand still while the curves grow.
 function captionOf(frames, { run }, meta) {
   const runs = byRun(frames, frames.length);
-  const { total } = runs.get(run).at(-1);
+  const { total, errors } = runs.get(run).at(-1);
   const first = runs.get(0)?.at(-1).total.rps;
   const values = { number: run + 1, load: meta.runs[run]?.label, rate: format.count(total.rps) };
   const speed = run && first
     ? tr("Run {number} ({load}) handles {rate} requests per second overall, {ratio} times as many as run 1.", { ...values, ratio: (total.rps / first).toFixed(1) })
     : tr("Run {number} ({load}) handles {rate} requests per second overall.", values);
-  return joinSentences([speed, total.p50 > 0 && tr("Median latency is {latency}.", { latency: ms(total.p50) })]);
+  const failed = errors > 0 && tr("Requests that failed: {count}.", { count: format.exact(errors) });
+  return joinSentences([speed, failed, total.p50 > 0 && tr("Median latency is {latency}.", { latency: ms(total.p50) })]);
 }
 
 // A run that is still to come has an invisible row, which keeps its room.

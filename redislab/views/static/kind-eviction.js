@@ -12,12 +12,12 @@ import { joinList, joinSentences, tr, trc, trn } from "./translate.js";
  * The frames of views/lessons/eviction.py. `keys` has a letter per key, the most popular first:
  * "c" if it is cached, "s" if it has just missed and is now stored, "m" if it has just missed and isn't, and otherwise ".".
  * `fits` is the number of keys that `maxmemory` has room for, if there is a limit. The first `count` keys got `percent` of the reads so far.
- * Older recordings have neither.
+ * Older recordings have neither, and count the keys `evicted` in place of `is_full`.
  *
- * @typedef {{up: boolean, keys: string, useful: number, other: number, hit_rate: number | null, evicted: number,
+ * @typedef {{up: boolean, keys: string, useful: number, other: number, hit_rate: number | null, is_full?: boolean, evicted?: number,
  *   rejected: number, scan_left: number, control_values: {policy: string, room: number | null},
  *   fits?: number | null, needed?: [percent: number, count: number][],
- *   scan_result?: {before: number | null, lowest: number, overlaps: boolean} | null}} State
+ *   scan_result?: {before: number | null, lowest: number, overlaps: boolean, useful?: number} | null}} State
  * @typedef {import("./run-chart.js").Recording} Recording
  */
 
@@ -48,17 +48,18 @@ function scanVerdict({ scan_result: result, control_values: { policy } }) {
 function narrate(state, scanKeys) {
   const { policy } = state.control_values;
   if (!state.up) return [tr("The server isn't serving the application, so every read goes to the database. Restart it under Explore."), "bad"];
-  if (state.rejected && state.scan_left) {
-    return [tr("A batch job reads {total} other keys, but nothing is evicted for them, so its SETs fail with an OOM error.", { total: exact(scanKeys) }), "bad"];
-  }
-  if (state.rejected) {
+  const canEvict = policy.startsWith("allkeys");
+  const isFull = state.is_full ?? Boolean(state.evicted);
+  if (canEvict && state.rejected) return [tr("maxmemory is too low even for an empty cache, so SET fails with an OOM error."), "bad"];
+  if (!canEvict && (isFull || state.rejected)) {
+    if (state.scan_left) return [tr("A batch job reads {total} other keys, but nothing is evicted for them, so its SETs fail with an OOM error.", { total: exact(scanKeys) }), "bad"];
     const caption = policy.startsWith("volatile")
-      ? tr("Memory is full and {policy} evicts only keys with a TTL, and these have none, so SET fails with an OOM error. Cached keys can still be read.", { policy })
-      : tr("Memory is full and {policy} frees nothing, so SET fails with an OOM error. Cached keys can still be read.", { policy });
+      ? tr("Once memory is full, {policy} evicts only keys with a TTL. The application sets none, so SET fails with an OOM error. Cached keys can still be read.", { policy })
+      : tr("Once memory is full, {policy} frees nothing, so SET fails with an OOM error. Cached keys can still be read.", { policy });
     return [caption, "bad"];
   }
   if (state.scan_left) return [tr("A batch job reads {total} other keys through the cache, once each.", { total: exact(scanKeys) }), ""];
-  const caption = state.evicted ? tr("Once memory is full, every new key pushes out another one.") : tr("Every miss stores its key, so the cache fills up. Nothing has been evicted yet.");
+  const caption = isFull ? tr("Once memory is full, every new key pushes out another one.") : tr("Every miss stores its key, so the cache fills up.");
   return scanVerdict(state) ?? [caption, ""];
 }
 
@@ -97,8 +98,9 @@ function keyGrid({ keys }, width) {
   };
 }
 
-/** @type {(state: State, before: number, y: number, width: number, rowHeight: number) => Panel} A tile for each percent. `before` is the useful keys before the others came. */
-function memoryTiles({ useful, other, fits, control_values: { room } }, before, y, width, rowHeight) {
+/** @type {(state: State, y: number, width: number, rowHeight: number) => Panel} A tile for each percent. */
+function memoryTiles({ useful, other, fits, scan_result: scan, control_values: { room } }, y, width, rowHeight) {
+  const before = scan?.useful ?? 0;
   const count = MEMORY_COLUMNS * MEMORY_ROWS;
   const tilesOf = scale(0, Math.max(fits ?? room ?? 0, useful + other), 0, count);
   const [pitch, height] = [width / MEMORY_COLUMNS, 48 + MEMORY_ROWS * rowHeight];
@@ -110,7 +112,7 @@ function memoryTiles({ useful, other, fits, control_values: { room } }, before, 
     parts: [
       svg("text", { y: y + 12, class: "rl-chart-title" }, tr("What the memory holds")),
       svg("g", {}, tiles),
-      note(0, y + height - 15, before > useful ? tr("{keys}, down from {before}", { keys: kept, before }) : kept, "teal"),
+      note(0, y + height - 15, other && before > useful ? tr("{keys}, down from {before}", { keys: kept, before }) : kept, "teal"),
       note(width, y + height - 15, other ? tr("{count} never read again", { count: exact(other) }) : "", "violet", "end"),
     ],
   };
@@ -177,8 +179,7 @@ export default {
         const [caption, verdict] = narrate(state, meta.scan_keys);
         setCaption(caption, verdict);
         const grid = isSimple ? NOTHING : keyGrid(state, width);
-        const before = frames.findLast((frame, at) => at <= index && !frame.state.other)?.state.useful;
-        const memory = memoryTiles(state, before, grid.height, width, isSimple ? width / MEMORY_COLUMNS : 8);
+        const memory = memoryTiles(state, grid.height, width, isSimple ? width / MEMORY_COLUMNS : 8);
         const needs = isSimple ? NOTHING : neededBars(state, meta.key_bytes, grid.height + memory.height, width);
         const y = grid.height + memory.height + needs.height;
         const title = state.hit_rate === null

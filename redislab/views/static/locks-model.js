@@ -19,6 +19,7 @@ import { joinList, joinSentences, tr, trc } from "./translate.js";
  */
 
 const TABLE_GLYPH = "M-10,-9h20v18h-20zM-10,-3h20M-10,3h20M-3,-3v12";
+const NEW_TRIAL = ["freeze", "fencing"]; // the kinds of event that outdate a result
 const NEWS_SECONDS = 2; // for which a failover, or a damaging or refused write, comes before other trouble
 const OVERWRITE_SECONDS = 1; // for which the picture shows a write that has lost an update
 const POLL_LAG_SECONDS = 0.15; // a frame can show a new holder before it shows the key
@@ -175,9 +176,9 @@ export function lockCaption(state, events, now, frames) {
   const isMaster = (/** @type {string} */ node) =>
     node === state.master && state.servers.some((each) => each.name === node && each.is_master && each.state === "running");
   const problem = trouble(state, past, now);
-  const latest = past.findLast(({ node, kind }) => ["overwrite", "refused", "freeze"].includes(kind) || (kind === "failover" && isMaster(node)));
-  // A write's outcome stays, as the result.
-  const news = latest && latest.kind !== "freeze" && (latest.time > now - NEWS_SECONDS || (!problem && latest.kind !== "failover")) && latest;
+  const latest = past.findLast(({ node, kind }) => ["overwrite", "refused", ...NEW_TRIAL].includes(kind) || (kind === "failover" && isMaster(node)));
+  // A write's outcome stays, as the result, until the next trial.
+  const news = latest && !NEW_TRIAL.includes(latest.kind) && (latest.time > now - NEWS_SECONDS || (!problem && latest.kind !== "failover")) && latest;
   const failover = past.findLast(({ time, kind }) => kind === "failover" && time > now - POLL_LAG_SECONDS);
   if (failover && !isMaster(failover.node) && !problem) return { caption: tr("The replica is taking over.") };
   if (!news) return { caption: problem || tr("The workers take turns. Whoever gets the lock with SET NX adds one to the counter, and releases it.") };

@@ -43,6 +43,19 @@ def test_an_expiry_ends_with_its_queries_and_their_reason(strategy, words):
         assert caption_after(view, 3).startswith("The cache answers most reads.")
 
 
+@pytest.mark.parametrize("step", ["expire", "flush"])
+def test_a_result_counts_the_requests_that_a_queue_limit_refused(step):
+    with SingleLab(seed=1) as lab:
+        view = start(lab)
+        view.watch.change(workers=1, queue_limit=0)
+        getattr(view.watch, step)()
+        caption_after(view, 6)
+        frame = next(x for x in view.recording.frames if x.state["caption"].startswith("In the"))
+        failed = sum(each.ended <= frame.time for each in view.app.report().failures)
+        assert frame.state["caption"].endswith(f"Meanwhile, {failed} requests failed.")
+        assert frame.state["verdict"] == "bad"
+
+
 def test_an_expiry_during_a_stampede_says_so_and_the_result_covers_all_of_it():
     with SingleLab(seed=1) as lab:
         view = start(lab)
@@ -60,6 +73,7 @@ def test_a_flush_is_unavailable_and_changes_nothing_while_the_cache_is_unused():
         view.watch.flush()
         assert "flush the cache" in last(view)["unavailable"]
         assert last(view)["caption"].startswith("That changes nothing")
+        assert "cache" not in caption_after(view, 3)
         view.watch.deploy("cache-aside")
         view.watch.flush()
         assert not last(view)["unavailable"]

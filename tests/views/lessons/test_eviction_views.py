@@ -9,7 +9,9 @@ import pytest
 from redislab.caching import zipf_trace
 from redislab.views import CacheSizeView, EvictionView
 from redislab.views.core.channel import Channel
+from redislab.views.lessons.eviction import POLICIES
 from redislab.views.resume import resume_recording
+from tests.tiers import sweep
 
 
 def state_of(view):
@@ -42,13 +44,38 @@ def test_prompt_changes_the_controls_and_a_recording_resumes_with_the_same_frame
             assert resumed.recording.frames == view.recording.frames
 
 
-def test_restart_recovers_from_a_shutdown_at_the_prompt():
+@pytest.mark.end_to_end
+@pytest.mark.node
+@pytest.mark.parametrize("old", sweep(POLICIES, always=["allkeys-lru"]))
+def test_after_a_switch_the_caption_says_what_the_new_policy_does(captions, old):
+    with closing(EvictionView(old, 25)) as view:
+        view.run_for(1.4)
+        for new in POLICIES:
+            view.configure(old, None)
+            view.run_for(0.3)  # so that some switches fall between two frames
+            view.configure(new, None)
+            at_once = captions.read(view)
+            view.run_for(0.2)
+            evicted = view.lab.snapshot().node.info["evicted_keys"]
+            view.run_for(0.3)
+            evicts = view.lab.snapshot().node.info["evicted_keys"] > evicted
+            caption, verdict = captions.read(view)
+            assert (caption, verdict) == at_once
+            assert ("pushes out" if evicts else f"full, {new} ") in caption
+            assert verdict == ("" if evicts else "bad")
+        view.configure(old, 400)
+        assert captions.read(view) == ("Every miss stores its key, so the cache fills up.", "")
+
+
+@pytest.mark.parametrize("line", ["SHUTDOWN NOSAVE", "CONFIG SET min-replicas-to-write 1"])
+def test_restart_recovers_from_a_command_that_stops_the_service(line):
     with closing(EvictionView()) as view:
-        view.cli(str(view.lab.node), "SHUTDOWN NOSAVE")
+        view.cli(str(view.lab.node), line)
         view.run_for(0.4)
         assert not state_of(view)["up"]
         view.restart()
         view.run_for(0.4)
+        assert state_of(view)["up"]
         assert state_of(view)["useful"] > 0
 
 
@@ -147,7 +174,11 @@ def test_a_scan_knows_whether_the_cache_had_recovered_from_earlier_actions():
         view.run_for(7)
         first = scan()
         assert not first["overlaps"]
-        assert scan()["before"] == first["before"]
+        before = state_of(view)
+        second = scan()
+        assert (second["before"], second["useful"]) == (before["hit_rate"], before["useful"])
+        assert second["useful"] < first["useful"] / 2
+        assert second["overlaps"]
         view.configure("allkeys-random", 100)
         assert state_of(view)["scan_result"] is None
         assert scan()["overlaps"]

@@ -302,6 +302,7 @@ test("a lock's caption names the worst trouble, or else the latest news", () => 
   [{ w1: { state: "killed" }, w2: { state: "killed" }, w3: { state: "paused" } }, [], /^No worker is running/], [{ w1: { state: "killed" } }, [], /take turns/],
   [{}, [event(1, "w1", "refused", "tried")], /^w1 tried\. There were two/], [{ m: OWNED, w1: FROZEN }, [event(8, "w1", "refused")], /TTL keeps/], [{ m: OWNED, w1: FROZEN }, [event(9, "w1", "refused")], /turned the old one/],
   [{}, [event(9, "w2", "write"), event(9, "w1", "overwrite", "wrote")], /^w1 wrote\. The lock didn't/], [{}, [event(9, "w1", "overwrite"), event(9.5, "w2", "write")], /carry on/], [{}, [event(9.2, "w1", "overwrite"), event(9.5, "w2", "write")], /didn't protect/],
+  [{}, [event(9, "w1", "refused"), event(9.5, "database", "fencing", "off")], /take turns/],
   [{}, [event(9, "w1", "overwrite"), event(9.5, "w2", "freeze")], /take turns/], [{}, [event(10, "r", "failover")], /taking over/], [{}, [event(9, "r", "failover")], /take turns/], [{}, [event(9, "m", "failover")], /^m is the new master\.$/], [{}, [event(8, "m", "failover")], /take turns/],
 ], (changes, events, caption) => match(lockCaption(lock(changes), events, 10, [{ time: 9 }, { time: 10 }]).caption, caption)));
 

@@ -19,7 +19,7 @@ test("a benchmark's table fills in run by run, with the current one in bold", as
   const view = await mount("benchmark", REPORTS, { meta: LOADS });
   deepEqual(view.texts("tbody tr:last-child td"), ["2", "piped", "4,000", "1 ms", "2 ms", "10 ms", "20 ms", "1"]);
   deepEqual([view.values("tbody tr", "style"), view.texts("th:not(.rl-number)"), view.one(".rl-quiet")], [[null, "font-weight: 600"], ["run", "load"], undefined]);
-  match(view.caption, /4\.0 times as many as run 1\. Median latency is 1 ms\.$/);
+  match(view.caption, /4\.0 times as many as run 1\. Requests that failed: 1\. Median latency is 1 ms\.$/);
   deepEqual([view.seek(0).values("tbody tr", "style"), view.texts("td")[2]], [["font-weight: 600", "visibility: hidden"], "0"]);
   deepEqual((await mount("benchmark", [], { meta: LOADS })).texts(".rl-quiet"), ["No run yet."]);
   equal((await mount("benchmark", REPORTS.slice(0, 1), { meta: LOADS })).caption, "Run 1 (plain) handles 0 requests per second overall.");
@@ -82,14 +82,14 @@ test("durability's bars show what is not there yet, and then what was lost", asy
   });
 });
 
-const CACHE = { up: true, keys: "cm." + ".".repeat(97), useful: 50, other: 25, hit_rate: 80, evicted: 0, rejected: 0, control_values: { policy: "allkeys-lru", room: 100 } };
+const CACHE = { up: true, keys: "cm." + ".".repeat(97), useful: 50, other: 25, hit_rate: 80, is_full: false, rejected: 0, control_values: { policy: "allkeys-lru", room: 100 } };
 /** @type {Helper} */
 const cache = (state, options) => mount("eviction", [CACHE, { ...CACHE, ...state }], { meta: { window: 2, scan_keys: 800 }, ...options });
 
 test("eviction says why the cache does what it does", () => each([
-  [{}, /Nothing has been evicted/, ""], [{ evicted: 1 }, /^Once memory is full/, ""], [{ up: false }, /isn't serving/, "bad"], [{ scan_left: 5 }, /once each\.$/, ""],
-  [{ rejected: 1 }, /frees nothing/, "bad"], [{ rejected: 1, control_values: { policy: "volatile-lru", room: 100 } }, /only keys with a TTL/, "bad"],
-  [{ scan_result: { before: null } }, /empty cache/, ""], [{ evicted: 1, scan_result: { before: 80, lowest: 65 } }, /fell from 80% to 65%/, "bad"], [{ scan_result: { before: 80, lowest: 66 } }, /never fell/, "good"],
+  [{}, /fills up\.$/, ""], [{ is_full: true }, /pushes out/, ""], [{ is_full: undefined, evicted: 1 }, /pushes out/, ""], [{ up: false }, /isn't serving/, "bad"], [{ scan_left: 5 }, /once each\.$/, ""],
+  [{ rejected: 1 }, /too low/, "bad"], [{ is_full: true, control_values: { policy: "noeviction" } }, /frees nothing/, "bad"], [{ rejected: 1, control_values: { policy: "volatile-lru", room: 100 } }, /only keys with a TTL/, "bad"],
+  [{ scan_result: { before: null } }, /empty cache/, ""], [{ is_full: true, scan_result: { before: 80, lowest: 65 } }, /fell from 80% to 65%/, "bad"], [{ scan_result: { before: 80, lowest: 66 } }, /never fell/, "good"],
 ], async (state, caption, verdict) => {
   const view = await cache(state);
   match(view.caption, caption);
@@ -115,9 +115,9 @@ test("eviction draws each key, and the reader's actions", () => each(WIDTHS, asy
 test("a simple opening shows only what fills the memory, and the hit rate", () => each(WIDTHS, async (width) => {
   const opening = { isSimple: true };
   const full = { ...CACHE, fits: 200, useful: 200, other: 0, needed: [[50, 10]] };
-  const view = await mount("eviction", [full, { ...full, useful: 40, other: 100 }], { width, opening, meta: { window: 2, key_bytes: 1024 } });
+  const view = await mount("eviction", [full, { ...full, useful: 40, other: 100, scan_result: { before: 80, lowest: 30, useful: 193 } }], { width, opening, meta: { window: 2, key_bytes: 1024 } });
   deepEqual(tonesOf(view.one(".rl-chart > g")), [...Array(20).fill("teal"), ...Array(30).fill(""), ...Array(50).fill("violet")]);
-  deepEqual([view.texts().slice(0, 4), view.one(".rl-net-legend").hidden], [["What the memory holds", "40 useful keys, down from 200", "100 never read again", "Hit rate over 2 s: 80%"], true]);
+  deepEqual([view.texts().slice(0, 4), view.one(".rl-net-legend").hidden], [["What the memory holds", "40 useful keys, down from 193", "100 never read again", "Hit rate over 2 s: 80%"], true]);
   assertLegible(view.one(".rl-chart"));
   ok(view.seek(0).find("200 useful keys"));
   opening.isSimple = false;

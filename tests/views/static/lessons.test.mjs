@@ -34,7 +34,7 @@ test("a scan is judged by the hit rate's lowest point, unless it overlaps an ear
   const old = await draw("eviction", { frames: framesOf(cache, { ...cache, scan_left: 9 }, cache) });
   assert.match(old.caption, /^Once memory is full/);
   const events = [event(0, "m", "config", "noeviction"), event(0, "job", "scan")];
-  const full = await draw("eviction", { frames: framesOf({ ...cache, scan_left: 9, rejected: 1 }), events, meta: { scan_keys: 800 } });
+  const full = await draw("eviction", { frames: framesOf({ ...cache, scan_left: 9, rejected: 1, control_values: { policy: "noeviction", room: 3 } }), events, meta: { scan_keys: 800 } });
   assert.match(full.caption, /^A batch job reads 800 .* OOM/);
   assert.deepEqual(["noeviction", "scan"].map((label) => textsIn(full.stage, "text").includes(label)), [false, true]);
 });
@@ -46,7 +46,7 @@ test("a benchmark run is compared with the end of the first", async () => {
   };
   const meta = { runs: [{ label: "plain" }, { label: "pipelined" }], buckets_a_decade: 10 };
   const { caption, stage } = await draw("benchmark", { frames: framesOf(report(0, 1), report(0, 8000), report(1, 20_000)), meta });
-  assert.equal(caption, "Run 2 (pipelined) handles 20 k requests per second overall, 2.5 times as many as run 1. Median latency is 500 µs.");
+  assert.equal(caption, "Run 2 (pipelined) handles 20 k requests per second overall, 2.5 times as many as run 1. Requests that failed: 3. Median latency is 500 µs.");
   assert.deepEqual(textsIn(stage, "td").slice(8), ["2", "pipelined", "20,000", "500 µs", "2 ms", "4 ms", "1.5 s", "3"]);
   assert.deepEqual(textsIn(stage, "title"), ["7 requests from 1 ms"]);
 });
