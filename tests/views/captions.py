@@ -22,9 +22,14 @@ KINDS_WITH_CAPTION = {
 
 
 class CaptionReader:
-    """A Node.js process that turns recordings into captions."""
+    """A Node.js process that turns recordings into captions.
+
+    Attributes:
+        shown: All that show_caption.mjs has reported about the last view.
+    """
 
     def __init__(self):
+        self.shown = {}
         script = Path(__file__).with_name("show_caption.mjs")
         self.process = subprocess.Popen(
             ["node", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE, encoding="utf-8"
@@ -32,7 +37,7 @@ class CaptionReader:
 
     def read(self, view):
         """Return the caption and the verdict ("good", "bad" or "") of a view's last frame."""
-        recording = view.recording
+        recording, self.shown = view.recording, {}
         if not recording.frames or recording.kind not in KINDS_WITH_CAPTION:
             return "", ""
         if recording.kind == "on-call":  # the game shows the alert, and its replay the caption
@@ -47,7 +52,7 @@ class CaptionReader:
         print(json.dumps(plain), file=self.process.stdin, flush=True)
         answer = self.process.stdout.readline()
         assert answer, f"kind-{recording.kind}.js has failed"
-        shown = json.loads(answer)
+        shown = self.shown = json.loads(answer)
         return shown.get("caption", ""), shown.get("verdict", "")
 
     def close(self):

@@ -30,6 +30,7 @@ from redislab.views.lessons.partition_rules import QUESTIONS, SIDE_CHOICES
 from redislab.views.resume import resume_recording
 from tests.views.caption_claims import false_claims
 from tests.views.captions import CaptionReader
+from tests.views.client_claims import false_clients
 from tests.views.followed_claims import false_followed_keys
 from tests.views.holding_claims import false_histories, false_holdings
 from tests.views.lab_facts import Facts
@@ -134,7 +135,8 @@ class Monkey(logging.Handler):
         self.check_lost_writes()
         caption, verdict = self.captions.read(self.view)
         self.has_caption |= bool(caption)
-        problems = false_claims(self.view, caption, verdict)
+        problems = false_clients(self.view, self.captions.shown)
+        problems += false_claims(self.view, caption, verdict)
         self.check(not problems, f"{problems} in: {caption}")
         return caption
 

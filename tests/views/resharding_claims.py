@@ -1,19 +1,17 @@
 """The claims that the cluster's captions make about resharding; see `caption_claims.py`."""
 
-import re
-
 RESHARDING = {
-    "@ has received #": lambda f, name, _: any(
-        (each.do in {"reshard", "start_reshard"} and each.a == name)
-        or re.search("--cluster (reshard|rebalance|fix)", each.options.get("command", ""))
-        for each in f.lab.scenario().actions
-    ),
+    "@ now has # slots?": lambda f, name, count: f.is_out(name) or f.members[name].count == count,
     "Resharding is moving # slots? to @": lambda f, total, name: (
         (total, name) == (len(f.lab.resharding.slots), f.lab.resharding.target)
         and 0 <= f.slots_resharded - f.lab.resharding.moved <= 1  # a slot may be finishing
     ),
     "Resharding (was stopped|broke off) after # of # slots?": lambda f, how, moved, total: (
-        (f.lab.resharding.state, f.lab.resharding.moved, len(f.lab.resharding.slots))
+        (
+            f.lab.resharding.state,
+            max(f.lab.resharding.moved, f.slots_resharded),
+            len(f.lab.resharding.slots),
+        )
         == ("stopped" if how == "was stopped" else "failed", moved, total)
     ),
     "when redis-cli couldn't reach @": lambda f, name: f.lab.resharding.error.startswith(

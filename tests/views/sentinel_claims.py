@@ -108,6 +108,9 @@ SENTINEL = {
         len(f.peers(name)) == n < votes and total == len(f.lab.sentinels)
     ),
     "@ stays the master": lambda f, name: name == f.now.master_name and not f.is_out(name),
+    "a Sentinel considers it down": lambda f: any(x.s_down for x in f.sentinels),
+    "can't reach a replica": lambda f: f.lab.cuts and f.now.followers,
+    "no working replica to promote": lambda f: not f.now.followers,
     "@ didn't get enough votes": lambda f, name: f.has_logged(name, "-failover-abort-not-elected"),
     "@ found no replica": lambda f, name: f.has_logged(name, "-failover-abort-no-good-slave"),
     "@ couldn't promote": lambda f, name: f.has_logged(name, "-failover-abort-slave-timeout"),

@@ -1,7 +1,8 @@
 // Prints the caption that a view's JavaScript shows for the last frame of a recording.
 //
-// Each line of the input is a recording, and each line of the output {caption, verdict}. The kinds'
-// own code runs, but on a document that ignores everything except the caption.
+// Each line of the input is a recording, and each line of the output {caption, verdict, clients, green}: also
+// each client's label, and the green bars of the writes' strips. The kinds' own code runs, but on a
+// document that ignores everything except the caption.
 
 import { createInterface } from "node:readline";
 
@@ -18,7 +19,7 @@ const anything = new Proxy(function ignore() {}, {
 });
 Object.assign(globalThis, { Option: anything, ResizeObserver: anything, matchMedia: anything, localStorage: anything });
 
-/** @type {{caption?: string, verdict?: string}} */
+/** @type {{caption?: string, verdict?: string, clients?: Record<string, string>}} */
 let shown = {};
 /** @type {(own: object) => any} */
 const partly = (own) => new Proxy(own, { get: (target, key) => (key in target ? Reflect.get(target, key) : anything) });
@@ -29,12 +30,27 @@ const captionElement = partly({
   dataset: { set verdict(/** @type {string} */ verdict) { shown.verdict = verdict; } },
 });
 const networkPicture = () => partly({
-  show(/** @type {typeof shown} */ { caption, verdict }) { shown = { caption, verdict }; },
+  show(/** @type {typeof shown & {nodes: {name: string, role: string, status: string}[]}} */ { caption, verdict, nodes }) {
+    shown = { caption, verdict, clients: Object.fromEntries(nodes.filter(({ role }) => role === "client").map(({ name, status }) => [name, status])) };
+  },
 });
 
 const html = (/** @type {string} */ _, /** @type {any} */ attributes) => (/rl-caption/.test(attributes?.class) ? captionElement : anything);
 Object.assign(globalThis, { stubs: { networkPicture, html, svg: () => anything } });
 const load = scriptLoader({ "dom.js": "({ html, svg } = stubs);", "network.js": "({ networkPicture } = stubs);" });
+
+const { barsOf, layersOf } = await load("timeline.js");
+const WIDTH = 900;
+
+/** @type {(recording: any) => {writer: string, since: number, until: number}[]} */
+function greenBars({ frames, meta }) {
+  /** @type {{writer: string}[]} */
+  const spans = Array.isArray(meta.writes) ? meta.writes : [];
+  const xOf = (/** @type {number} */ time) => (WIDTH * time) / (frames.at(-1).time - frames[0].time || 1);
+  return [...new Set(spans.map(({ writer }) => writer))]
+    .flatMap((writer) => barsOf(spans.filter((span) => span.writer === writer), xOf).flatMap(layersOf))
+    .filter(({ outcome }) => outcome === "acknowledged");
+}
 
 for await (const line of createInterface({ input: process.stdin })) {
   const recording = JSON.parse(line);
@@ -43,7 +59,7 @@ for await (const line of createInterface({ input: process.stdin })) {
   const player = partly({ now: recording.frames[index].time, playing: false, index, recording });
   shown = {};
   const view = kind.mount(anything, recording, { live: true, player });
-  view.resize?.(900);
+  view.resize?.(WIDTH);
   view.show(recording.frames[index], index, player);
-  console.log(JSON.stringify(shown));
+  console.log(JSON.stringify({ ...shown, green: greenBars(recording) }));
 }

@@ -9,10 +9,12 @@ import pytest
 
 from redislab import ClusterLab, ReplicationLab, SentinelLab, StackLab
 from redislab.views import ManualFailoverView, ManualFailoverWatch
+from redislab.views.core.fallback import fallback_html
 from redislab.views.lessons.failover_demo import RESTART_BUTTON_LABEL, FailoverView
 from redislab.views.resume import resume_recording
 from tests.tiers import sweep
 from tests.views.caption_claims import false_claims
+from tests.views.client_claims import false_clients
 from tests.views.core.test_javascript_parity import run
 
 pytestmark = pytest.mark.node
@@ -32,7 +34,8 @@ class Reader:
     def caption(self):
         self.watch.sample()
         caption, self.verdict = self.captions.read(self.view)
-        problems = false_claims(self.view, caption, self.verdict)
+        problems = false_clients(self.view, self.captions.shown)  # first: it takes no lab time
+        problems += false_claims(self.view, caption, self.verdict)
         assert not problems, f"{problems} in: {caption}\nafter {self.done}"
         return caption
 
@@ -109,7 +112,7 @@ STUCK_LABS = [
     ("welcome", {}, "kill sentinel-1,kill sentinel-2,kill redis-1", "It takes 2 Sentinels"),
     ("cluster", {}, "kill redis-1,kill redis-2", "Only 1 of the 3 masters"),
     ("sentinel", {"quorum": 1}, "kill sentinel-1,pause sentinel-2,kill redis-1", "votes"),
-    ("sentinel", {}, "kill redis-2,kill redis-3,kill redis-1", "a replica to promote"),
+    ("sentinel", {}, "kill redis-2,kill redis-3,kill redis-1", "No server answers"),
     ("sentinel", {"config": {"replica-priority": 0}}, "kill redis-1", "fit for promotion"),
     ("cluster", {}, "kill redis-4,kill redis-1", "has no working replica"),
     ("cluster", {}, "kill redis-1,restart redis-4", "hasn't synced since its start"),
@@ -130,6 +133,26 @@ def test_stuck_lab_says_why(open_lab, kind, options, steps, reason):
     assert reason in caption
     assert not reader.lab.snapshot().settled
     assert not [each for each in reader.lab.events if each.kind in {"+switch-master", "elected"}]
+
+
+@pytest.mark.end_to_end
+def test_client_is_not_shown_as_writing_while_it_waits_and_fails(open_lab):
+    reader = open_lab("cluster")
+    reader.do(1, "pause redis-1", "kill redis-2", 4, 4)
+    assert re.match("waits|writes fail", reader.captions.shown["clients"]["client"])
+    reader.lab.writers[0].stop()
+    reader.caption()
+    assert reader.captions.shown["clients"] == {"client": "stopped"}
+
+
+@pytest.mark.end_to_end
+def test_three_kills_are_three_outages_and_no_fault_of_the_network(open_lab):
+    reader = open_lab("welcome")
+    for _ in range(3):
+        reader.do(1, "kill_master", 3.5)
+    reader.view.take({"type": "press", "control": RESTART_BUTTON_LABEL})
+    assert "There is no working replica" in reader.do(0.1)
+    assert re.match(r"Writes failed 3 times, for \S+ s, \S+ s and \S+ s\.", reader.do(1, 22))
 
 
 @pytest.mark.end_to_end
@@ -215,6 +238,8 @@ def test_manual_failover_says_whether_the_run_was_won(captions):
             return reader.do("finish"), reader.verdict
 
         outcomes = [play(1), play(0.2), play(2), play(0.2, picks_lagging=True)]
+        acknowledged = len(watch.incident.writer.acknowledged)  # the lost writes too
+        assert f"Writes: {acknowledged} acknowledged" in fallback_html(reader.view.recording)
         outcomes.append(play(0.2, promotes=False))
     expected = ["That's a win", "You win", "run 1 took only", "without losses", "still couldn't"]
     assert all(part in caption for part, (caption, _) in zip(expected, outcomes, strict=True))

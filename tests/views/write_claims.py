@@ -1,5 +1,8 @@
 """What captions say about lost writes and their causes."""
 
+import re
+from itertools import groupby
+
 NODE = r"((?:redis|cache|sentinel|proxy|worker)-[\w-]+)"
 
 
@@ -7,10 +10,25 @@ def is_close(value, shown, tolerance=0.06):
     return abs(value - float(shown)) <= tolerance
 
 
+def lasted(failed, seconds):
+    return failed and is_close(
+        max(x.ended for x in failed) - min(x.sent for x in failed), seconds, 0.11
+    )
+
+
+def had_outages(f, count, lengths):
+    """Whether the episode's failures came in runs of these lengths, with a success between two."""
+    ended = [x for x in f.writes if x.ended and f.result["since"] < x.ended <= f.shown_at]
+    runs = groupby(sorted(ended, key=lambda x: x.sent), lambda x: bool(x.error))
+    failed = [list(run) for has_failed, run in runs if has_failed]
+    return len(failed) == count and all(map(lasted, failed, re.findall(r"[\d.]+", lengths)))
+
+
 WRITES = {
-    "(?:Writes failed for|Some writes failed, over) ([\\d.]+) s": lambda f, seconds: (
-        (failed := f.episode_failures)
-        and is_close(max(x.ended for x in failed) - min(x.sent for x in failed), seconds, 0.11)
+    "Writes failed for ([\\d.]+) s": lambda f, seconds: lasted(f.episode_failures, seconds),
+    "Writes failed # times, for (.*? and \\S+ s)": had_outages,
+    "Within ([\\d.]+) s, # of # writes failed": lambda f, seconds, count, total: (
+        lasted(f.episode_failures, seconds) and len(f.episode_failures) == count < total
     ),
     "[Nn]o write failed": lambda f: not f.episode_failures,
     "but one waited ([\\d.]+) s": lambda f, seconds: any(

@@ -8,11 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
+from itertools import groupby
+from operator import itemgetter
 from typing import Protocol
 
-from redislab.i18n import join_sentences, tr, trn
+from redislab.i18n import join_list, join_sentences, tr, trn
 
 STALL_SECONDS = 1.0  # a write that takes longer has stalled
+PERIODS_MAX = 3  # a verdict lists so many separate outages
 
 
 class AnyWrite(Protocol):
@@ -61,36 +64,67 @@ class Outage:
 
     Attributes:
         errors: The number of writes that failed.
+        attempts: The number of writes that were sent from the first of them to the last.
         seconds: The time from the first of them to the last.
-        is_total: Whether no write succeeded in between.
+        periods: The seconds of each period in which every write failed; empty if failures and
+            successes were too mixed for that.
         longest_wait: The time that the slowest successful write took, in seconds.
     """
 
     errors: int
+    attempts: int
     seconds: float
-    is_total: bool
+    periods: tuple[float, ...]
     longest_wait: float
 
 
 def outage_of(writes: Iterable[AnyWrite], since: float) -> Outage:
     """Return the outage of the writes that ended after a time."""
-    ended = [(x.sent, x.ended, x.error) for x in writes if x.ended is not None and x.ended > since]
-    failed = [(sent, end) for sent, end, error in ended if error]
-    succeeded = [(sent, end) for sent, end, error in ended if not error]
-    first = min((sent for sent, _ in failed), default=0.0)
-    last = max((end for _, end in failed), default=0.0)
-    is_total = not any(first < sent and end < last for sent, end in succeeded)
+    ended = sorted(
+        (x.sent, x.ended, bool(x.error)) for x in writes if x.ended is not None and x.ended > since
+    )
+    failed = [each for each in ended if each[2]]
+    succeeded = [(sent, end) for sent, end, has_failed in ended if not has_failed]
     wait = max((end - sent for sent, end in succeeded), default=0.0)
-    return Outage(len(failed), last - first, is_total, wait)
+    if not failed:
+        return Outage(0, 0, 0.0, (), wait)
+
+    def bounds(failures: Iterable[tuple[float, float, bool]]) -> tuple[float, float]:
+        starts, ends, _ = zip(*failures, strict=True)
+        return min(starts), max(ends)
+
+    def is_total(first: float, last: float) -> bool:
+        return not any(first < sent and end < last for sent, end in succeeded)
+
+    first, last = bounds(failed)
+    runs = [bounds(run) for has_failed, run in groupby(ended, itemgetter(2)) if has_failed]
+    if is_total(first, last):
+        runs = [(first, last)]
+    elif len(runs) > PERIODS_MAX or not all(is_total(*each) for each in runs):
+        runs = []
+    attempts = len(failed) + sum(first <= sent < last for sent, _ in succeeded)
+    return Outage(len(failed), attempts, last - first, tuple(b - a for a, b in runs), wait)
 
 
 def verdict(outage: Outage, lost: int, lost_before: int, causes: str) -> str:
     """Say how long writes failed in an episode, how many it lost, and why."""
     seconds = max(outage.seconds, 0.1)
-    if outage.errors and outage.is_total:
+    if len(outage.periods) == 1:
         noticed = tr("Writes failed for {seconds:.1f} s.", seconds=seconds)
+    elif outage.periods:
+        lengths = [tr("{seconds:.1f} s", seconds=max(each, 0.1)) for each in outage.periods]
+        noticed = tr(
+            "Writes failed {count} times, for {lengths}.",
+            count=len(lengths),
+            lengths=join_list(lengths),
+        )
     elif outage.errors:
-        noticed = tr("Some writes failed, over {seconds:.1f} s.", seconds=seconds)
+        noticed = tr(
+            "Within {seconds:.1f} s, {count:,} of {total:,} writes failed.",
+            seconds=seconds,
+            count=outage.errors,
+            total=outage.attempts,
+        )
     elif outage.longest_wait > STALL_SECONDS:
         noticed = tr(
             "No write failed, but one waited {seconds:.1f} s.", seconds=outage.longest_wait

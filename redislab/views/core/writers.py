@@ -20,6 +20,7 @@ from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.core.audit import WriteAudit
 from redislab.views.core.controls import Control
 from redislab.views.core.errors import without_class_name
+from redislab.views.core.fallback import cell_text
 from redislab.views.core.prompt import owns_its_servers
 from redislab.views.core.recording import TIME_DIGITS, Json, Recording
 from redislab.views.core.scenarios import ScenarioWatch
@@ -175,6 +176,22 @@ def waiting_since(writes: Sequence[Write], now: float) -> float | None:
     return round(writes[-1].sent, TIME_DIGITS) if is_overdue else None
 
 
+def write_totals(state: Mapping[str, Any], counts: Mapping[str, Any]) -> str:
+    """Return the counts under a picture as a sentence, for its text alternative.
+
+    Args:
+        state: A frame's state.
+        counts: The "acknowledged" writes including the lost ones, and the "failed" ones. Its "lost"
+            counts only for a stored frame that lacks a result.
+    """
+    lost = state.get("result", counts).get("lost")
+    texts = {name: cell_text(counts[name]) for name in ("acknowledged", "failed")}
+    if lost is None:
+        return tr("Writes: {acknowledged} acknowledged, {failed} failed.", **texts)
+    texts["lost"] = cell_text(lost)
+    return tr("Writes: {acknowledged} acknowledged, {failed} failed, {lost} found lost.", **texts)
+
+
 def write_refusal(error: str) -> str:
     """Return a sentence that quotes and explains a write's error reply; "" for other failures."""
     if not error.startswith(_ERROR_REPLIES):
@@ -262,6 +279,10 @@ class WriterWatch(ScenarioWatch[DirectLabT]):
         self._spans[writer.name] = spans, count
         self._add_refused_writes(writer.name, fresh)
         return spans
+
+    def _waiting(self, now: float) -> Json:
+        """Return for each client that is running since when its write is overdue, or None."""
+        return {x.name: waiting_since(x.writes, now) for x in self.lab.writers if x.is_running}
 
     def _update_hosts(self) -> None:
         """Look up the hosts of new writers in the lab's history."""

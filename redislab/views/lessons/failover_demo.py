@@ -12,7 +12,7 @@ from __future__ import annotations
 import html
 from collections.abc import Callable, Mapping, Sequence
 
-from redislab.i18n import join_list, join_sentences, tr, tr_label, tr_noop
+from redislab.i18n import join_sentences, tr, tr_label, tr_noop
 from redislab.labs.core.refusals import translated_refusal
 from redislab.labs.internals import Internals
 from redislab.labs.scenarios.actions import Action
@@ -20,10 +20,11 @@ from redislab.labs.scenarios.scenario import Scenario
 from redislab.labs.sentinel.lab import SentinelLab
 from redislab.labs.sentinel.snapshot import SentinelSnapshot
 from redislab.views.core.controls import Control
-from redislab.views.core.fallback import cell_text, fallback_for, table_html
+from redislab.views.core.fallback import fallback_for, table_html
 from redislab.views.core.lab_view import LabView
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
 from redislab.views.core.watch import LabWatch
+from redislab.views.core.writers import write_totals
 from redislab.views.lessons.failover_captions import INTRODUCTION, Moment, caption
 from redislab.views.topologies.placements import sentinel_placement
 from redislab.views.topologies.sentinel import (
@@ -340,13 +341,5 @@ def _failover_fallback(recording: Recording) -> str:
         first_shown.setdefault(str(frame.state["words"]), frame.time - recording.frames[0].time)
     last = recording.frames[-1].state
     rows = [[f"{seconds:.1f} s", words] for words, seconds in first_shown.items()]
-    labels = {
-        "acknowledged": tr_noop("{writes} acknowledged"),
-        "failed": tr_noop("{writes} refused"),
-        "lost": tr_noop("{writes} lost"),
-    }
-    counts = [
-        tr(label, writes=cell_text(last[key])) for key, label in labels.items() if key in last
-    ]
-    summary = tr("Writes: {counts}.", counts=join_list(counts, conjunction=False))
+    summary = write_totals(last, last)
     return table_html((tr("time"), tr("what happens")), rows) + f"<p>{html.escape(summary)}</p>"

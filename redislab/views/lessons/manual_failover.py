@@ -257,7 +257,8 @@ class ManualFailoverView(LabView[ReplicationLab]):
 def _manual_failover_fallback(recording: Recording) -> str:
     if not recording.frames:
         return f"<p>{tr('Nothing was recorded.')}</p>"
-    state = dict(recording.frames[-1].state)
+    state: dict[str, Any] = dict(recording.frames[-1].state)
+    state["acknowledged"] += state["lost"]  # as the picture counts them
     if not state["over"]:
         missing = state.get("missing")
         state["lost"] = "?" if missing is None else missing

@@ -132,7 +132,7 @@ class ManualFailoverWatch(ScriptedLabWatch):
             tr("A manual failover"),
             now=lambda: self.lab.now,
             sample=dict,
-            meta={"writes": [], "runs": [], "boot_seconds": boot_seconds, "speed": 1},
+            meta={"writes": [], "runs": [], "speed": 1},
             late_meta=lambda: script_meta(self.script, lab, began),
             frames_max=FRAMES_MAX,
         )

@@ -30,9 +30,6 @@ const REDIRECTS = ["redirect"];
 const REFUSALS = ["error"];
 const COPIES = [...WRITES, "replication"];
 
-/** @type {(event: LabEvent) => number} The detail of a "resharded" event is a log record that begins with the number. */
-const slotsMovedIn = ({ detail }) => parseInt(detail, 10);
-
 /** @type {(nodes: {name: string}[]) => string} */
 const listed = (nodes) => (nodes.length > 3 ? trn("{count} node", "{count} nodes", nodes.length) : joinList(nodes.map(({ name }) => name)));
 
@@ -269,11 +266,10 @@ function newsCaption(state, past) {
   const node = nodes.find(({ name }) => name === change?.node);
   if (!change || !node) return "";
   const own = past.filter((event) => event.node === node.name);
-  const count = own.filter(({ kind }) => kind === "resharded").reduce((sum, event) => sum + slotsMovedIn(event), 0);
   const redirects = client && !client.failed && !staleSlots(state) ? client.moved + client.asked : 0;
   const map = redirects ? tr("The client's slot map is up to date, after {redirects}.", { redirects: trn("{count} redirect", "{count} redirects", redirects) }) : "";
   if (change.kind === "elected") return joinSentences([tr("{node} has replaced its master.", { node: node.name }), map]);
-  if (change.kind === "resharded") return joinSentences([tr("{node} has received {slots}.", { node: node.name, slots: slotCount(count) }), map]);
+  if (change.kind === "resharded") return joinSentences([tr("{node} now has {slots}.", { node: node.name, slots: slotCount(node.slots) }), map]);
   if (isOut(node)) return node.master ? tr("{replica} doesn't answer, but it's only a replica.", { replica: node.name }) : tr("{node} doesn't answer.", { node: node.name });
   if (!/^(start|resume)$/.test(change.kind) || !own.some(({ kind }) => FAULT.test(kind))) return "";
   return node.master ? tr("{node} is back as a replica.", { node: node.name }) : tr("{node} is back as a master.", { node: node.name });

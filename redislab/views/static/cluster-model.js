@@ -1,11 +1,11 @@
 // Turns a frame of a cluster lab into the nodes and links of a network picture (network.js).
 
+import { clientStatus } from "./client-status.js";
 import { clusterLayout, columnsOf } from "./cluster-layout.js";
 import { followedTags } from "./key-tag.js";
 import { sidesOf } from "./network-layout.js";
 import { linkSet } from "./network-links.js";
 import { joinPhrases, keyCount, outageLabel, slotCount, stateLabel } from "./node-labels.js";
-import { OUTCOMES } from "./signs.js";
 import { columns, joinList, tr, trc } from "./translate.js";
 
 /**
@@ -16,7 +16,9 @@ import { columns, joinList, tr, trc } from "./translate.js";
  *   keys: number | null, ok: boolean, suspected_by: string[], failed_by: string[], on_their_way: number,
  *   election?: string}} Member the last is "election", "vote" or "elected", and added from the log by kind-cluster.js
  * @typedef {{table: Range[], acknowledged: number, failed: number, moved: number, asked: number, hosts?: string[], stopped?: string[],
- *   lost?: number | null, checked?: number | null}} Client `stopped` are the hosts that no longer write; a `result` has replaced the last two
+ *   writers?: Record<string, string>, waiting?: Record<string, number | null>, lost?: number | null, checked?: number | null}} Client
+ *   `stopped` are the hosts that no longer write, `writers` has each writer's host, and `waiting` since when the write of a running one is overdue;
+ *   a `result` has replaced the last two
  * @typedef {{target: string, moved: number, total: number, state: "running" | "stopped" | "failed" | "done", node: string,
  *   code: string, ended: number | null}} Resharding after a failure, the node at fault and the first word of its error reply
  * @typedef {object} State
@@ -47,6 +49,7 @@ import { columns, joinList, tr, trc } from "./translate.js";
  */
 
 const CLIENT_BEND = 14;
+const FAILURE_SECONDS = 0.3; // or the label would flicker while only one shard is down
 const TAG_COLUMNS_MAX = 10; // on a phone, a longer tag would cut the key's name to show its value
 const MESH_NODES_MAX = 8; // with more, only neighbors are linked
 
@@ -118,19 +121,33 @@ function memberNode(node, state) {
   return { name: node.name, role: node.role === "replica" ? "replica" : "master", state: "running", status: "", detail, keys: keysAt(state, node.name), ...statusOf(node, state) };
 }
 
+/** @type {(state: State, spans: import("./timeline.js").Span[], now: number) => Record<string, ReturnType<typeof clientStatus>>} By host. */
+export function clientStatuses({ client }, spans, now) {
+  if (!client) return {};
+  const { hosts = ["client"], stopped = [], writers, waiting } = client;
+  // A stored frame names no writers, so the first one's spans stand for its client.
+  const running = waiting ? Object.keys(waiting) : [spans[0]?.writer ?? ""];
+  return Object.fromEntries(hosts.map((host) => {
+    const own = running.filter((name) => !stopped.includes(host) && (writers?.[name] ?? host) === host);
+    return [host, clientStatus(own.map((name) => ({ name, waitingSince: waiting?.[name] })), spans, now, FAILURE_SECONDS)];
+  }));
+}
+
 /**
  * @param {State} state
- * @param {{isFailing: boolean, hasPrompt: boolean, departed?: Member[]}} activity whether writes fail, whether redis-cli is used, and who was just removed
+ * @param {{statuses?: ReturnType<typeof clientStatuses>, hasPrompt: boolean, departed?: Member[]}} activity what the clients do, whether redis-cli is used, and who was just removed
  * @param {import("./cluster-layout.js").Room & {toneOf: (name: string) => string}} look `toneOf` gives the color of a master's slots
  */
-export function clusterNetwork(state, { isFailing, hasPrompt, departed = [] }, { toneOf, ...room }) {
+export function clusterNetwork(state, { statuses = {}, hasPrompt, departed = [] }, { toneOf, ...room }) {
   const shardTone = (/** @type {Member} */ { name, master, slots }) => (master || slots ? toneOf(master || name) : "muted");
   const isForming = state.nodes.some((node) => node.role === "master" && !node.slots && !isOut(node));
   const clients = state.client ? state.client.hosts ?? ["client"] : hasPrompt && !isForming ? ["client"] : [];
-  const activityOf = (/** @type {string} */ name) => (state.client?.stopped?.includes(name) ? { status: stateLabel("stopped") }
-    : isFailing ? { status: tr("writes fail"), tone: OUTCOMES.failed.tone }
-      : state.cross_slot && name === "client" ? { status: `${tr("keys in different slots")} · ${tr("{command} fails", state.cross_slot)}`, tone: "red" }
-        : state.client ? { status: tr("writing") } : state.served ? { status: tr("{key} hashes to slot {slot}", state.served), tone: "teal" } : { status: "redis-cli" });
+  const activityOf = (/** @type {string} */ name) => {
+    const { status, tone = "muted" } = statuses[name] ?? {};
+    if (state.cross_slot && name === "client" && tone === "muted") return { status: `${tr("keys in different slots")} · ${tr("{command} fails", state.cross_slot)}`, tone: "red" };
+    if (status) return { status, tone };
+    return state.served ? { status: tr("{key} hashes to slot {slot}", state.served), tone: "teal" } : { status: "redis-cli" };
+  };
   /** @type {NetworkNode[]} */
   const nodes = [
     ...clients.map((name) => /** @type {NetworkNode} */ ({ name, role: "client", state: "running", tone: "muted", ...activityOf(name) })),

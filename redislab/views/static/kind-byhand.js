@@ -102,16 +102,12 @@ function describeInfo({ at, offset, keys, link }, origin) {
     : tr("INFO at {time}: offset {offset}, {keys} keys", values);
 }
 
-/** @type {(server: Server, state: State, now: number, boot: {name?: string, seconds: number}, origin: number) => NetworkNode} */
-function serverNode(server, state, now, boot, origin) {
+/** @type {(server: Server, state: State, victim: string | undefined, origin: number) => NetworkNode} */
+function serverNode(server, state, victim, origin) {
   const { name } = server;
   const role = server.role === "master" ? "master" : "replica";
   const outage = processOutage(server.state);
-  if (outage?.state === "down" && name === boot.name) {
-    const since = state.fault ?? -Infinity;
-    const isBooting = !state.over && now < since + boot.seconds;
-    return { name, role: "master", ...outage, timer: isBooting ? { since, seconds: boot.seconds, label: tr("down, rebooting") } : undefined };
-  }
+  if (outage?.state === "down" && name === victim) return { name, role: "master", ...outage };
   if (outage) return { name, role, ...outage };
   const info = infoOf(server, state);
   const isCompared = info && state.silent !== null;
@@ -235,16 +231,15 @@ export default {
       show(frame, index) {
         const { state } = frame;
         const { now, origin } = context.player;
-        const { events, frames, meta } = recording;
+        const { events, frames } = recording;
         const victim = events.find(({ kind, time }) => kind === "kill" && time >= (state.fault ?? Infinity) - 1e-6);
-        const boot = { name: victim?.node, seconds: meta.boot_seconds ?? 0 };
         // The first master keeps the place beside the client, so that no server moves in a failover.
         const home = frames[0].state.client || frames[0].state.nodes.find(isMaster)?.name;
         const status = state.silent !== null ? tr("failing {duration}", { duration: seconds(now - state.silent) }) : state.over ? tr("idle") : tr("writing");
         /** @type {NetworkNode[]} */
         const nodes = [
           { name: "client", role: "client", state: "running", status, tone: state.silent === null ? "muted" : OUTCOMES.failed.tone },
-          ...state.nodes.map((server) => ({ ...serverNode(server, state, now, boot, origin), tier: server.name === home ? /** @type {const} */ ("master") : /** @type {const} */ ("replica") })),
+          ...state.nodes.map((server) => ({ ...serverNode(server, state, victim?.node, origin), tier: server.name === home ? /** @type {const} */ ("master") : /** @type {const} */ ("replica") })),
         ];
         const { cuts = [] } = state;
         const results = resultsAt(now);

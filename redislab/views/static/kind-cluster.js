@@ -3,7 +3,7 @@
 
 import { narrateCluster } from "./cluster-captions.js";
 import { departuresIn, growthChart, isRemoval, justDeparted } from "./cluster-growth.js";
-import { clusterNetwork, keysAt } from "./cluster-model.js";
+import { clientStatuses, clusterNetwork, keysAt } from "./cluster-model.js";
 import { drawingSize, useStyle } from "./dom.js";
 import { eventTitle, faultTone, isTableFault, plainLabel } from "./event-text.js";
 import { networkPicture } from "./network.js";
@@ -153,12 +153,11 @@ export default {
     function momentOf(frame, now) {
       const past = recording.events.filter(({ time }) => time <= now + 1e-6);
       const state = stateAt(frame, past, now);
-      /** @type {import("./timeline.js").Span | undefined} */
-      const failure = recording.meta.writes?.findLast((/** @type {any} */ { since, outcome }) => since <= now && outcome === "failed");
-      const isFailing = failure !== undefined && now - failure.until < ELECTION_SECONDS;
+      const statuses = clientStatuses(state, recording.meta.writes ?? [], now);
+      const isFailing = Object.values(statuses).some((each) => each.isFailing);
       const isNew = !recording.frames[0].state.shares.length;
       const narration = withFaults(state, narrateCluster(state, { past, isNew, isFailing }));
-      return { state, isFailing, hasPrompt: hasPrompt && !isNew, narration, departed: justDeparted(departures, frame) };
+      return { state, statuses, hasPrompt: hasPrompt && !isNew, narration, departed: justDeparted(departures, frame) };
     }
 
     /** @param {ReturnType<typeof momentOf>} moment */

@@ -225,12 +225,14 @@ function addressTrouble({ state: { proxies, timers, cuts } }) {
 /** @type {(shard: Shard) => boolean} A shard also counts as down while no Sentinel names its master. */
 const isMasterDown = (shard) => shard.state !== "running" && !shard.servers?.some(({ name, state }) => name === masterOf(shard) && state === "running");
 
-/** @type {Table<{quorum: number, sentinels: number, needed: number, total: number, canElect: boolean, canPromote: boolean, attempt?: import("./proxy-model.js").LabEvent}, string>} */
+/** @type {Table<{quorum: number, sentinels: number, needed: number, total: number, canElect: boolean, hasReplica: boolean, canPromote: boolean, attempt?: import("./proxy-model.js").LabEvent}, string>} */
 const OBSTACLE = [
   ({ quorum, sentinels }) => quorum > sentinels
     && tr("The quorum is {quorum}, which is more than there are Sentinels.", { quorum }),
   ({ canElect, needed, total }) => !canElect
     && tr("A leader needs the votes of {needed} of the {total} Sentinels, and too few are running and connected.", { needed, total }),
+  ({ hasReplica }) => !hasReplica
+    && tr("There is no working replica to promote."),
   ({ canPromote }) => !canPromote
     && tr("The Sentinels can't reach a replica to promote."),
   ({ attempt }) => attempt?.kind.startsWith("-")
@@ -249,6 +251,7 @@ function stuckFailover({ state: { shards, sentinels = [], cuts, quorum = 0 }, ev
       quorum, needed, total,
       sentinels: sentinels.length,
       canElect: electable.length > 0,
+      hasReplica: replicas.length > 0,
       canPromote: replicas.some(({ name }) => electable.some((sentinel) => !isCut(cuts, sentinel.name, name))),
       attempt: events.findLast(({ kind, detail }) => ATTEMPT.test(kind) && detail.split(" ").includes(shard.name)),
     });

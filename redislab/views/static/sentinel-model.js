@@ -6,9 +6,9 @@
 //   stateAt(frame, events, now) -> the state between two frames
 //   writeCounts(state) -> the counts for timeline.js
 
+import { clientStatus } from "./client-status.js";
 import { linkSet } from "./network-links.js";
 import { joinPhrases, keyCount, linkLabel, processOutage, stateLabel } from "./node-labels.js";
-import { OUTCOMES } from "./signs.js";
 import { joinSentences, tr } from "./translate.js";
 import { lostCount } from "./write-result.js";
 
@@ -29,7 +29,8 @@ import { lostCount } from "./write-result.js";
  * @property {{acknowledged: number, failed: number, lost: number}} writes
  * @property {import("./holdings.js").Holdings} [holdings]
  * @property {Record<string, string>} [clients] the host of each writer
- * @property {Record<string, [sentinel: string, server: string, waitingSince: number | null]>} [connections] each writer's last lookup
+ * @property {Record<string, number | null>} [waiting] for each writer that runs, since when its write is overdue
+ * @property {Record<string, [sentinel: string, server: string, waitingSince?: number | null]>} [connections] each writer's last lookup; `waiting` has replaced the last item
  * @property {Record<string, [number, number]>} [timers] each waiting Sentinel's [since, seconds]
  * @property {import("./write-result.js").WriteResult} [result]
  * @property {number | null} [checked] when the writes were last looked up, in a frame without `result`
@@ -141,14 +142,12 @@ function clientsOf(state, spans, now) {
   return [...new Set(Object.values(hosts))].map((name) => {
     const writers = Object.keys(hosts).filter((writer) => hosts[writer] === name);
     const latest = writers.map((writer) => past.findLast((span) => span.writer === writer));
-    const connections = writers.map((writer) => state.connections?.[writer]).filter((each) => each !== undefined);
-    const waiting = connections.find(([, , since]) => since !== null);
-    // A span begins when its first write is sent, which may be long before that write fails.
-    const isFailing = !waiting && latest.some((span) => span?.outcome === "failed" && !(span.count === 1 && span.until > now));
-    const activity = isFailing ? tr("writes fail") : writers.length > 1 ? tr("{count} writers", { count: writers.length }) : tr("writing");
-    const status = waiting ? tr("waits {seconds} s", { seconds: (now - Number(waiting[2])).toFixed(1) }) : activity;
-    const server = (waiting ?? connections[0])?.[1] ?? latest.find((span) => span?.node)?.node ?? state.master;
-    return { node: { name, role: "client", state: "running", status, tone: isFailing || waiting ? OUTCOMES.failed.tone : "muted" }, server, isFailing };
+    const running = writers.filter((writer) => !state.waiting || writer in state.waiting)
+      .map((writer) => ({ name: writer, waitingSince: state.waiting?.[writer] ?? state.connections?.[writer]?.[2] }));
+    const { isFailing, ...label } = clientStatus(running, spans, now);
+    const linked = running.find(({ waitingSince }) => waitingSince)?.name ?? writers[0];
+    const server = state.connections?.[linked]?.[1] ?? latest.find((span) => span?.node)?.node ?? state.master;
+    return { node: { name, role: "client", state: "running", ...label }, server, isFailing };
   });
 }
 

@@ -141,7 +141,7 @@ const describeSpan = ({ outcome, count, node, detail }) =>
 export function barsOf(spans, xOf) {
   /** @type {Span[][]} */
   const groups = [];
-  const isNarrow = (/** @type {Span} */ { since, until, count }) => xOf(until) - xOf(since) < NARROW_SPAN || count < NARROW_SPAN;
+  const isNarrow = (/** @type {Span} */ { since, until, count }) => xOf(until) - xOf(since) < NARROW_SPAN || (count < NARROW_SPAN && until - since <= OUTAGE_GAP_SECONDS);
   // Failures in a row are an outage, even if their errors alternate, so they share no bar with a success.
   /** @type {Span[][]} */
   const runs = [[]];
@@ -286,7 +286,7 @@ export function writesTimeline(stage) {
     const strips = writers.flatMap((writer, row) => barsOf(run.spans.filter((span) => span.writer === writer), xOf).flatMap(layersOf).map((span) => {
       const bar = svg("rect", { x: xOf(span.since), y: stripsY + row * STRIP_PITCH + span.y, height: span.height }, svg("title", {}, describeSpan(span)));
       // Each write stands for the time until the next one, so that a steady stream has no gaps.
-      const until = span.until + (span.height < STRIP_HEIGHT ? 0 : (span.until - span.since) / Math.max(span.count - 1, 1));
+      const until = span.until + (span.height < STRIP_HEIGHT || span.count === 1 ? 0 : (span.until - span.since) / (span.count - 1));
       parts.push((now) => {
         bar.setAttribute("width", String(span.since > now ? 0 : Math.max(xOf(Math.min(until, now)) - xOf(span.since), 2)));
         paint(bar, span.found !== null && span.found > now ? "acknowledged" : span.outcome);

@@ -41,7 +41,7 @@ from redislab.views.core.holdings import Holdings
 from redislab.views.core.lab_view import LabView
 from redislab.views.core.prompt import REPLY_WAIT_SECONDS, owns_its_servers
 from redislab.views.core.recording import Frame, Json, Recording
-from redislab.views.core.writers import WriterWatch, WriteSpan, count_outcomes
+from redislab.views.core.writers import WriterWatch, WriteSpan, count_outcomes, write_totals
 from redislab.views.topologies import cluster_actions as actions
 from redislab.views.topologies import cluster_maintenance as maintenance
 from redislab.views.topologies.cluster_changes import CHANGE_KINDS, SLOTS, changes_between
@@ -204,13 +204,16 @@ class ClusterWatch(WriterWatch[ClusterLab]):
             result = self._audit.update(cluster_placement(self.lab, snapshot))
             spans = self._record_writes()
             self.traffic.record(self.recorder)
-            state: dict[str, Json] = {
-                "nodes": [asdict(each) for each in nodes],
+            slots = {
                 "shares": _slot_ranges_to_json(snapshot.slot_ranges()),
                 **ownership(snapshot, self.recorder.last.state if self.recorder.last else {}),
+            }
+            state: dict[str, Json] = {
+                "nodes": [asdict(each) for each in nodes],
+                **slots,
                 "moving": [list(move) for move in snapshot.migrations()],
-                "resharding": maintenance.resharding_state(self._resharding),
-                "client": self._client(spans),
+                "resharding": maintenance.resharding_state(self._resharding, slots),
+                "client": self._client(spans, snapshot.time),
                 "cuts": [list(pair) for pair in snapshot.cuts],
                 "delays": [list(delay) for delay in snapshot.delays],
                 "peers": _known_peers(snapshot),
@@ -322,7 +325,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
         self._old_run_ids = frame_state.get("old_run_ids", {})
         self._changes = [each for each in self.recorder.events if each.kind in CHANGE_KINDS]
 
-    def _client(self, spans: Sequence[WriteSpan]) -> Json:
+    def _client(self, spans: Sequence[WriteSpan], now: float) -> Json:
         """Return the first writer's slot map, and the write and redirect totals of all writers."""
         if not self.lab.writers:
             return None
@@ -338,6 +341,8 @@ class ClusterWatch(WriterWatch[ClusterLab]):
             "checked": self._audit.lost.checked_at,
             "hosts": [*hosts],
             "stopped": [host for host in hosts if host not in busy],
+            "writers": {**self._hosts},
+            "waiting": self._waiting(now),
             "moved": sum(each.moved for each in redirects),
             "asked": sum(each.asked for each in redirects),
         }
@@ -647,16 +652,7 @@ def _cluster_fallback(recording: Recording) -> str:
     rows = node_rows(state["nodes"], ("name", "state", "role", "master", "slots", "epoch", "keys"))
     summary = ""
     if isinstance(client := state["client"], dict):
-        result: Any = state.get("result", client)  # a stored recording may lack the result
-        counts = {name: cell_text(client[name]) for name in ("acknowledged", "failed")}
-        counts["lost"] = cell_text(result.get("lost"))
-        writes = (
-            tr("Writes: {acknowledged} acknowledged, {failed} failed.", **counts)
-            if result.get("lost") is None
-            else tr(
-                "Writes: {acknowledged} acknowledged, {failed} failed, {lost} found lost.", **counts
-            )
-        )
+        writes = write_totals(state, client)
         redirects = tr("MOVED redirects: {count}.", count=cell_text(client["moved"]))
         summary = f"<p>{join_sentences([writes, redirects])}</p>"
     head = (

@@ -56,7 +56,7 @@ def changes_between(before: State, after: State, time: float, owners: list[str])
 
 
 def _slot_gains(before: State, after: State, owners: list[str]) -> list[tuple[str, str, str]]:
-    """Describe the slots that went to another master. The drawing reads the leading number."""
+    """Describe the slots that went to another master."""
     if before["shares"] == after["shares"]:
         return []
     _remember_owners(before, owners)

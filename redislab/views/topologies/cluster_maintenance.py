@@ -8,6 +8,7 @@ refusal.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from itertools import chain
 from typing import Any, Literal
 
 from redislab.i18n import tr_noop
@@ -30,13 +31,18 @@ STEP_CAPTIONS: dict[Step, str] = {
 }
 
 
-def resharding_state(job: Resharding | None) -> Json:
-    """Return the progress of a resharding for a frame."""
+def resharding_state(job: Resharding | None, state: State) -> Json:
+    """Return the progress of a resharding for a frame, given who owns the slots in it."""
     if job is None:
         return None
+    moved = job.moved
+    if job.state in {"stopped", "failed"}:  # the operator may have closed its open slot since
+        ranges = state.get("owners", state["shares"])
+        owned = [range(first, last + 1) for first, last, owner in ranges if owner == job.target]
+        moved = max(moved, len(set(job.slots).intersection(chain.from_iterable(owned))))
     return {
         "target": job.target,
-        "moved": job.moved,
+        "moved": moved,
         "total": len(job.slots),
         "state": job.state,
         "node": job.failed_node,

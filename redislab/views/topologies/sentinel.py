@@ -24,11 +24,11 @@ from redislab.labs.sentinel.lab import SentinelLab
 from redislab.labs.sentinel.snapshot import SentinelSnapshot, SentinelStatus
 from redislab.labs.sentinel.writer import SentinelWriter
 from redislab.views.core.controls import Control
-from redislab.views.core.fallback import cell_text, fallback_for, table_html
+from redislab.views.core.fallback import fallback_for, table_html
 from redislab.views.core.holdings import Holdings
 from redislab.views.core.lab_view import LabView
 from redislab.views.core.recording import Frame, Json, Recorder, Recording
-from redislab.views.core.writers import WriterWatch, count_outcomes, waiting_since, write_refusal
+from redislab.views.core.writers import WriterWatch, count_outcomes, write_refusal, write_totals
 from redislab.views.topologies.node_rows import node_rows
 from redislab.views.topologies.placements import sentinel_placement
 from redislab.views.topologies.replication import NodeState, node_states
@@ -107,13 +107,9 @@ def _sentinel_state(status: SentinelStatus, before: SentinelState | None) -> Sen
     return replace(before or SentinelState(status.name, state), state=state)
 
 
-def _connections(writers: Sequence[SentinelWriter], now: float) -> Json:
-    """Return for each client who named its server, that server, and since when a write waits."""
-    return {
-        each.name: [*lookup, waiting_since(each.writes, now) if each.is_running else None]
-        for each in writers
-        if (lookup := each.last_lookup)
-    }
+def _connections(writers: Sequence[SentinelWriter]) -> Json:
+    """Return for each client who named its server, and that server."""
+    return {each.name: [*lookup] for each in writers if (lookup := each.last_lookup)}
 
 
 def _unavailable(now: SentinelSnapshot) -> Json:
@@ -185,7 +181,8 @@ class SentinelWatch(WriterWatch[SentinelLab]):
             "writes": {**count_outcomes(spans)},
             **self._holdings.read(snapshot.nodes, snapshot.master_name),
             "clients": {**self._hosts},
-            "connections": _connections(self.lab.writers, snapshot.time),
+            "connections": _connections(self.lab.writers),
+            "waiting": self._waiting(snapshot.time),
             "timers": {name: list(timer) for name, timer in self._timers.items()},
             **({"emptied": emptied} if emptied else {}),
             "checked": self._audit.lost.checked_at,
@@ -311,16 +308,15 @@ def _sentinel_fallback(recording: Recording) -> str:
     if not recording.frames:
         return f"<p>{tr('Nothing was recorded.')}</p>"
     state = recording.frames[-1].state
-    writes = state["writes"]
-    counts = {key: cell_text(n) for key, n in writes.items()} if isinstance(writes, dict) else {}
+    writes: Any = state["writes"]
     master = html.escape(str(state["master"]))
     naming = (
         tr("The Sentinels name {master} as the master.", master=master)
         if master
         else tr("The Sentinels name nobody as the master.")
     )
-    totals = tr(
-        "Writes: {acknowledged} acknowledged, {failed} failed, {lost} found lost.", **counts
+    totals = write_totals(
+        state, {**writes, "acknowledged": writes["acknowledged"] + writes["lost"]}
     )
     shown = ("name", "state", "master", "s_down", "o_down", "config_epoch", "leader", "failover")
     head = (

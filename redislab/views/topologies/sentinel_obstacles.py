@@ -47,7 +47,7 @@ def failover_obstacle(now: SentinelSnapshot, log_events: Callable[[], Sequence[E
         return ""
     if now.master.up:
         summary = tr(
-            "{master} stays the master, although not every Sentinel can reach it.", master=master
+            "{master} stays the master, although a Sentinel considers it down.", master=master
         )
     elif now.master.state not in {"killed", "stopped", "crashed"}:
         summary = tr("{master} doesn't answer, and the failover is stuck.", master=master)
@@ -130,6 +130,8 @@ def _obstacle_for(sentinel: SentinelStatus, now: SentinelSnapshot) -> tuple[int,
             " {sentinel} can count on only {count}.",
             **values,
         )
+    if not now.followers:
+        return 1, tr("There is no working replica to promote.")
     if all(is_cut(now, sentinel.name, each.name) for each in now.followers):
         return 1, tr("The Sentinels that could elect a leader can't reach a replica to promote.")
     return 0, ""

@@ -28,23 +28,34 @@ def lose_writes(view):
     view.watch.run_for(8)
 
 
-@pytest.mark.parametrize(("between", "is_total"), [("", False), ("x", True)])
-def test_an_outage_is_total_only_if_no_write_got_through(between, is_total):
+@pytest.mark.parametrize(("between", "errors", "periods"), [("", 2, (1, 1)), ("x", 3, (9,))])
+def test_a_write_that_gets_through_ends_an_outage(between, errors, periods):
     times = [(0, 0.5, "old"), (1, 2, "x"), (3, 4, between), (9, 10, "x"), (10, 12, "")]
     writes = [Write("k", 0, sent, ended, error=error) for sent, ended, error in times]
     outage = outage_of([*writes, Write("pending", 0, 12)], since=0.5)
-    assert outage == Outage(2 + is_total, seconds=9, is_total=is_total, longest_wait=2)
+    assert outage == Outage(errors, attempts=3, seconds=9, periods=periods, longest_wait=2)
+
+
+def test_mixed_failures_and_successes_have_no_periods():
+    alternating = [Write("k", 0, at, at + 0.5, error="x" * (at % 2)) for at in range(9)]
+    assert outage_of(alternating, since=0) == Outage(4, 7, 6.5, (), 0.5)
+    overlapping = [Write("k", 0, 1, 5, error="x"), Write("k", 0, 2, 3)]
+    assert outage_of(overlapping, since=0) == Outage(1, 2, 4, (), 1)
+
+
+CALM = Outage(0, 0, 0, (), 0.1)
 
 
 @pytest.mark.parametrize(
     ("outage", "lost", "before", "text"),
     [
-        (Outage(0, 0, True, 0.1), 0, 0, "The client noticed nothing: no write failed or was lost."),
-        (Outage(0, 0, True, 0.1), 5, 5, "No write failed. No further write was lost."),
-        (Outage(0, 0, True, 0.1), 5, 0, "No write failed. 5 acknowledged writes were lost. Why."),
-        (Outage(0, 0, True, 4), 0, 0, "No write failed, but one waited 4.0 s. Every acknowledged"),
-        (Outage(9, 2, True, 0), 7, 5, "Writes failed for 2.0 s. Another 2 acknowledged"),
-        (Outage(9, 2, False, 0), 0, 0, "Some writes failed, over 2.0 s. Every acknowledged"),
+        (CALM, 0, 0, "The client noticed nothing: no write failed or was lost."),
+        (CALM, 5, 5, "No write failed. No further write was lost."),
+        (CALM, 5, 0, "No write failed. 5 acknowledged writes were lost. Why."),
+        (Outage(0, 0, 0, (), 4), 0, 0, "No write failed, but one waited 4.0 s. Every acknowledged"),
+        (Outage(9, 9, 2, (2,), 0), 7, 5, "Writes failed for 2.0 s. Another 2 acknowledged"),
+        (Outage(9, 30, 8.3, (3.2, 3.9), 0), 0, 0, "Writes failed 2 times, for 3.2 s and 3.9 s. "),
+        (Outage(9, 30, 2, (), 0), 0, 0, "Within 2.0 s, 9 of 30 writes failed. Every acknowledged"),
     ],
 )
 def test_verdict(outage, lost, before, text):

@@ -181,12 +181,12 @@ def test_a_client_numbers_its_keys_if_the_first_has_its_name(keys, expected):
 @pytest.mark.parametrize(("sent", "ended"), [(1, 3), (3, 5)])
 def test_a_success_that_only_touches_an_end_of_an_outage_leaves_it_total(sent, ended):
     failed = [Write("k", 0, 1, 2, error="x"), Write("k", 0, 4, 5, error="x")]
-    assert outage_of([*failed, Write("k", 0, sent, ended)], since=0) == Outage(2, 4, True, 2)
+    assert outage_of([*failed, Write("k", 0, sent, ended)], since=0).periods == (4,)
 
 
 def test_the_wording_at_the_limits():
-    assert verdict(Outage(0, 0, True, 1), 0, 0, "") == NOTHING_NOTICED
-    assert verdict(Outage(1, 0.01, True, 0), 0, 0, "").startswith("Writes failed for 0.1 s.")
+    assert verdict(Outage(0, 0, 0, (), 1), 0, 0, "") == NOTHING_NOTICED
+    assert verdict(Outage(1, 1, 0.01, (0.01,), 0), 0, 0, "").startswith("Writes failed for 0.1 s.")
     assert losses(1, 0, "Why.") == "1 acknowledged write was lost. Why."
     assert requested_check(0, "Why.") == "The last check found every acknowledged write."
     assert requested_check(2, "Why.").endswith("2 acknowledged writes were missing. Why.")

@@ -349,7 +349,7 @@ def test_replay_describes_the_incident_and_fits_phone_and_desktop_widths(show, p
     assert text_of(driver, ".rl-caption").startswith("The client writes to redis-6379")
     seek(driver, 3.5)
     assert text_of(driver, ".rl-caption").startswith("redis-6379 is down and every write fails")
-    assert "down, rebooting" in text_of(driver, "[data-name=redis-6379] .rl-net-status")
+    assert text_of(driver, "[data-name=redis-6379] .rl-net-status") == "killed"
     assert text_of(driver, "[data-name=redis-6380] .rl-net-status") == "replica"
     assert driver.find_elements("css selector", ".rl-stage tbody tr") == []
     seek(driver, 4.7)

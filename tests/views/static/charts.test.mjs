@@ -107,8 +107,9 @@ test("a mixed bar has the failures below the successes, and both stay visible", 
   const { bars, tracks: [track] } = timelineOf({ spans: alternating(1, 2) });
   const [good, bad] = bars.map(boxOf);
   assert.deepEqual([good.top, good.bottom, bad.bottom, bars.map((/** @type {any} */ bar) => bar.textContent)], [track.top, bad.top, track.bottom, ["2 acknowledged", "4 refused"]]);
-  const sizes = (/** @type {number[]} */ [pitch, width, count]) => barsOf([1, 2, 3, 4].map((at) => spanOf({ since: at * pitch, until: at * pitch + width, count })), identity).length;
-  assert.deepEqual([[10, 5, 99], [35, 30, 2], [35, 30, 99], [60, 5, 1]].map(sizes), [1, 1, 4, 4]);
+  const sizes = (/** @type {number[]} */ [pitch, width, count, perSecond = 100]) =>
+    barsOf([1, 2, 3, 4].map((at) => spanOf({ since: (at * pitch) / perSecond, until: (at * pitch + width) / perSecond, count })), (/** @type {number} */ time) => time * perSecond).length;
+  assert.deepEqual([[10, 5, 99], [35, 30, 2], [35, 30, 99], [60, 5, 1], [35, 30, 2, 10]].map(sizes), [1, 1, 4, 4, 4]);
 });
 
 const HOLDINGS = { master: "m", lanes: { m: [[10, 12, 5, "held", 0]], "long-name": [[10, 12, 5, "held", 0]] } };

@@ -74,7 +74,7 @@ const STAGES = [
   [{ served: SERVED, events: [event(0.6, "a2", "elected")] }, /^a2 has replaced/],
   [{ resharding: { state: "running", moved: 3, total: 10, target: "b" } }, /is moving 10 slots to b/],
   [{ resharding: { state: "failed", moved: 3, total: 10, node: "a", code: "OOM" } }, /after 3 of 10 slots, when a replied .*OOM.* No slot is open/],
-  [{ events: [event(0.1, "b", "resharded", "5 slots"), event(0.2, "a", "resharded", "1 slot"), event(0.3, "b", "resharded", "7 slots")] }, /^b has received 12 slots/],
+  [{ events: [event(0.1, "b", "resharded", "5 slots"), event(0.2, "a", "resharded", "1 slot"), event(0.3, "b", "resharded", "7 slots")] }, /^b now has [\d,]+ slots/],
   [{ client: CLIENT, cuts: [["client", "b"]] }, /^The client is cut off from b/],
   [{ client: { ...CLIENT, failed: 4 }, result: { lost: null, is_open: true } }, /^Once the lab has settled/],
   [{ client: { ...CLIENT, table: [[0, 109, "a"]] } }, /slot map is stale/],
@@ -211,11 +211,15 @@ test("a new cluster isn't up until every node says so", async () => {
   assert.match((await show({ nodes: { c2: { ok: false } } }, { shares: [] })).caption, /^Every node has its role/);
 });
 
-test("the client links to the owners in its map, and fails only just after a failed write", async () => {
-  const pictureAfter = async (/** @type {number} */ until, outcome = "failed") =>
-    (await draw("cluster", { frames: framesOf(stateOf(), stateOf({ client: { ...CLIENT, table: SHARES.slice(1) } })), meta: { writes: [{ writer: "w", since: 0, until, outcome }] } })).picture;
-  const pictures = [await pictureAfter(0.8), await pictureAfter(0.6), await pictureAfter(1, "acknowledged")];
-  assert.deepEqual(pictures.map((picture) => statuses(picture).client), ["writes fail", "writing", "writing"]);
+test("the client links to the owners in its map, and fails until a write succeeds", async () => {
+  const pictureAfter = async (/** @type {number} */ until, hasRecovered = false, client = {}) => {
+    const writes = [{ writer: "w", since: 0, until, outcome: "failed" }, ...(hasRecovered ? [{ writer: "w", since: until, until: 1, outcome: "acknowledged" }] : [])];
+    return (await draw("cluster", { frames: framesOf(stateOf(), stateOf({ client: { ...CLIENT, table: SHARES.slice(1), ...client } })), meta: { writes } })).picture;
+  };
+  const pictures = [await pictureAfter(0.1), await pictureAfter(0.8, true), await pictureAfter(0.6, true), await pictureAfter(0.1, false, { waiting: { w: 0.2 } })];
+  assert.deepEqual(pictures.map((picture) => statuses(picture).client), ["writes fail", "writes fail", "writing", "waits 0.8 s"]);
+  const two = statuses(await pictureAfter(0.1, false, { hosts: ["left", "right"], writers: { w: "left", v: "right" }, waiting: { w: null, v: null } }));
+  assert.deepEqual([two.left, two.right], ["writes fail", "writing"]);
   assert.deepEqual(linksOf(pictures[0]).slice(-2), ["client b up", "client c up"]);
 });
 

@@ -92,14 +92,14 @@ test("a failover by hand says what stands between the client and a master", () =
   [{ m: KILLED, r1: PROMOTED, r2: { follows: "r1" } }, { fault: 1, failed: 3, client: "r1" }, /after 2\.0 s\. Replicas that follow r1: 1 of 1\.$/], [{ r1: PROMOTED }, { fault: 1, failed: 3, client: "r1" }, /^m is a master too/],
 ], async (changes, rest, caption) => match((await mount("byhand", [byHand(changes, rest)])).caption, caption)));
 
-test("a failover by hand shows the reboot, and the offsets that the reader has looked up", () => each([
+test("a failover by hand shows who is down, and the offsets that the reader has looked up", () => each([
   [{}, {}, 3, "writing muted|master blue|replica muted|replica muted", "Follows m"],
-  [{ m: KILLED, r1: SEEN, r2: { state: "paused" } }, OUTAGE, 3, "failing 2.0 s amber|down, rebooting red|replica · offset 1,500 muted|frozen amber", "Follows m. INFO at 2.0 s: offset 1,500, 4 keys, link down"],
+  [{ m: KILLED, r1: SEEN, r2: { state: "paused" } }, OUTAGE, 3, "failing 2.0 s amber|killed red|replica · offset 1,500 muted|frozen amber", "Follows m. INFO at 2.0 s: offset 1,500, 4 keys, link down"],
   [{ m: { ...KILLED, role: "" }, r1: { ...PROMOTED, seen: { ...SEEN.seen, link: "" } }, r2: KILLED }, { fault: 1, client: "r1" }, 6, "writing muted|killed red|master blue|killed red", "INFO at 2.0 s: offset 1,500, 4 keys"],
   [{ m: KILLED }, { fault: 1, over: true }, 3, "idle muted|killed red|replica muted|replica muted", "Follows m"],
 ], async (changes, rest, now, statuses, detail) => {
   const events = [event(0.5, "r2", "kill"), event(1, "r1", "cut"), event(1, "r2", "cut"), event(1, "m", "kill"), event(1.5, "m", "other"), event(2, "r1", "look"), event(3, "r2", "look")];
-  const view = await mount("byhand", [byHand(), byHand(changes, rest)], { times: [0, now], events, meta: { boot_seconds: 5 } });
+  const view = await mount("byhand", [byHand(), byHand(changes, rest)], { times: [0, now], events });
   equal(view.picture.nodes.map(({ timer, status, tone }) => `${timer?.label ?? status} ${tone}`).join("|"), statuses);
   deepEqual([view.node("r1").detail, view.node("m").role, view.node("r2").role, lines(view.picture.nodes, "tier")], [detail, "master", "replica", ["", "master", "replica", "replica"]]);
   deepEqual(lines(view.run.marks, "label"), ["kill", "cut", "kill", "investigate", "investigate"]);

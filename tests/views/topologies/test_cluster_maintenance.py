@@ -13,6 +13,7 @@ from redislab.views.topologies.cluster import STEP_BUTTON
 from redislab.worlds.base import OBSERVER
 from tests.tiers import sweep
 from tests.views.captions import CaptionReader
+from tests.views.lab_facts import Facts
 from tests.views.monkey import Monkey
 
 
@@ -134,10 +135,11 @@ def test_captions_are_true_through_an_interruption(view, victim):
             press(view, STEP_BUTTON)
         assert "is open between redis-1 and redis-4" in reader.check_caption()
         assert press(view, STEP_BUTTON) == []
-        reader.check_caption()
+        view.watch.run_for(0.25)
+        assert f"after {Facts(view).members['redis-4'].count} of 150" in reader.check_caption()
         assert press(view, STEP_BUTTON) == []
         view.watch.run_for(2)
-        assert "redis-4 has received 150 slots" in reader.check_caption()
+        assert "redis-4 now has 150 slots" in reader.check_caption()
 
 
 @pytest.mark.end_to_end

@@ -297,7 +297,7 @@ def test_nodes_keep_their_positions_through_a_failover(show):
 def test_caption_ends_with_the_verdict_on_the_run(show, run):
     ending = run["recording"].frames[-1].state["result"]["text"]
     assert re.fullmatch(
-        r"Some writes failed, over \S+ s. Every acknowledged write is still there.", ending
+        r"Within \S+ s, \d+ of \d+ writes failed. Every acknowledged write is still there.", ending
     )
     assert caption_of(opened_at(show, run["recording"], -1)).endswith(ending)
 

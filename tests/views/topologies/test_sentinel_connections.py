@@ -22,7 +22,9 @@ def test_each_frame_names_the_sentinel_and_the_server_that_the_client_last_used(
         seen = []
         for _ in range(24):
             watch.run_for(0.3)
-            sentinel, server, since = watch.recorder.last.state["connections"][writer.name]
+            state = watch.recorder.last.state
+            sentinel, server = state["connections"][writer.name]
+            since = state["waiting"][writer.name]
             seen.append((sentinel, server, since is not None))
             assert server == last_target(lab, writer.name.encode() + b":")
             assert since is None or since == pytest.approx(writer.writes[-1].sent, abs=0.001)
