@@ -117,6 +117,16 @@ def translate_code(source: str, translate: Translate) -> str:
     return source
 
 
+def literals(tree: ast.AST) -> Iterator[tuple[ast.Constant | ast.JoinedStr, str]]:
+    """Yield the string literals of a cell that get translated, each with its context."""
+    for node, context in _literals(tree, ""):
+        template = Template.of(node)
+        if _is_prose(template.text) or _is_padded_row(template):
+            yield node, context
+        for field in template.fields.values():
+            yield from literals(field.value)
+
+
 def _literals(node: ast.AST, context: str) -> Iterator[tuple[ast.Constant | ast.JoinedStr, str]]:
     """Yield the string literals under a node that may be prose, each with its context."""
     match node:

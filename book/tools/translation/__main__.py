@@ -12,7 +12,7 @@ from pathlib import Path
 
 from babel import Locale, UnknownLocaleError
 
-from book.tools.translation import catalogs
+from book.tools.translation import catalogs, shared_strings
 from book.tools.translation.sources import Message, catalog_sources
 from redislab import paths
 from redislab.i18n.catalog import CatalogError
@@ -59,6 +59,10 @@ def _run(command: str, root: Path, language: str) -> bool:
             for message, problem in catalogs.problems(catalog, messages):
                 wrong += 1
                 print(f"{name}: {_excerpt(message)}\n    The translation {problem}.")
+    if command == "check":
+        for path, text, reason in shared_strings.problems(root, language):
+            wrong += 1
+            print(f"{path.relative_to(root).as_posix()}: {text}\n    The string {reason}.")
     checked = f", and {wrong:,} disagree with the English" if command == "check" else ""
     print(f"{language}: {total - missing:,} of {total:,} texts are translated{checked}.")
     return wrong > 0

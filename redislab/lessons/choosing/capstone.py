@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 from redislab import StackLab
-from redislab.i18n import join_list, tr, trc
+from redislab.i18n import join_list, tr, tr_noop, trc
 from redislab.labs.core.arguments import WorldName
 from redislab.labs.proxy.load import OutageImpact
 from redislab.ring import Placement, Server
@@ -26,6 +26,16 @@ __all__ = [
 ]
 
 _Bill = dict[str, OutageImpact]
+# The lesson's cells look results up by these titles, so they are translated only for display.
+_TITLES = (
+    tr_noop("a proxy, without a health check"),
+    tr_noop("a proxy, with a health check"),
+    tr_noop("a proxy's host"),
+    tr_noop("a master"),
+    tr_noop("a master whose replica lags"),
+    tr_noop("a Sentinel, then a master"),
+    tr_noop("the link between racks"),
+)
 _FRAME_SECONDS = 0.5  # frames of a stack are large, and the drawing moves smoothly between them
 
 
@@ -82,6 +92,8 @@ def run_experiment(
             once the old masters resync.
         **options: Further arguments for `StackLab`.
     """
+    # A reader's stored edit may have the title as it is displayed.
+    title = {tr(each): each for each in _TITLES}.get(title, title)
     with _stack(where, seed, **options) as lab:
         writer = lab.writer(rate=40, clients=4)
         lab.run_for(1)
@@ -94,7 +106,7 @@ def run_experiment(
     print(
         tr(
             "{title}: {errors} errors, {seconds:g} s of outage, {lost} writes lost",
-            title=title,
+            title=tr(title),
             errors=impact.errors,
             seconds=_outage_seconds(impact),
             lost=impact.lost,
@@ -137,7 +149,7 @@ def bill_table(bill: _Bill) -> Table:
             trc("bill", "writes lost"),
         ),
         tuple(
-            (title, impact.errors, _outage_seconds(impact), impact.lost)
+            (tr(title), impact.errors, _outage_seconds(impact), impact.lost)
             for title, impact in bill.items()
         ),
         caption=tr("With 40 writes a second"),

@@ -14,12 +14,12 @@ import nbformat
 import pytest
 from babel.messages.pofile import read_po
 from bs4 import BeautifulSoup
-from nbformat.v4 import new_markdown_cell
+from nbformat.v4 import new_code_cell, new_markdown_cell
 
 from book.tools.editions import Edition, translated_files, write_for_reader
 from book.tools.lessons import lessons
 from book.tools.solutions import read_notebook
-from book.tools.translation import catalogs
+from book.tools.translation import catalogs, shared_strings
 from book.tools.translation.__main__ import main
 from book.tools.translation.agreement import disagreements
 from book.tools.translation.sources import Message, catalog_sources
@@ -134,6 +134,43 @@ def test_translated_code_differs_only_in_its_strings(lesson, language):
         if cell["cell_type"] == "code":
             source = cell["source"].partition("\n\nfrom redislab import set_language")[0]
             assert logic(source) == logic("".join(original["source"]))
+
+
+@pytest.mark.parametrize("language", LANGUAGES)
+def test_no_lesson_translates_a_string_that_other_code_depends_on(language):
+    assert list(shared_strings.problems(ROOT, language)) == []
+
+
+@pytest.mark.parametrize(
+    ("editable", "hidden", "module", "is_found"),
+    [
+        ('row = {"found": 1}', 'row["found"]', "", True),
+        ('row["found"]', 'row = {"found": 1}', "", True),
+        ('experiment("found")', 'bill.get("found")', "", True),
+        ("", 'bill = {"found": 1}; bill.get("found")', "", True),
+        ('client.incr("found")', 'client.incr("found")', "", True),
+        ('client.incr("found")', "%redis GET found", "", True),
+        ("""print(f"{row['found']}")""", 'row = {"found": 1}', "", True),
+        ('state = "not found"', '"found" in state', "", True),
+        ('reply == "found"', "", "", True),
+        ('draw({"found": 1})', "", 'row[tr("found")]', True),
+        ('draw({"found": 1})', "", 'row["found"]', True),
+        ('row.get("found")', "", 'row = {tr("found"): 1}', True),
+        ('print("found")', 'row["found"]', "", False),
+        ('row = {"found": 1}; row["found"]', "row.values()", "", False),
+        ("", 'row["found"]', 'row = {tr("found"): 1}', False),
+    ],
+)
+def test_string_that_other_code_depends_on_is_found(editable, hidden, module, is_found):
+    def translate(text, _context):
+        return text.replace("found", "gefunden")
+
+    cells = [new_code_cell(editable), new_code_cell(hidden, metadata={"tags": ["hide-input"]})]
+    uses = [
+        *shared_strings.cell_uses(cells, translate),
+        *shared_strings.module_uses("lesson", module, translate),
+    ]
+    assert bool(shared_strings.conflicts(uses)) == is_found
 
 
 def write_lesson(root, text):
