@@ -55,7 +55,7 @@ def test_crash_tells_its_story_in_order(crash):
         f"{new} is the new master", "Every acknowledged write is still there",
     ]  # fmt: skip
     assert all(part in words for part, words in zip(expected, captions_of(crash), strict=True))
-    assert "0 lost" in fallback_html(crash)
+    assert " 0 found lost" in fallback_html(crash)
     assert all(html.escape(words) in fallback_html(crash) for words in captions_of(crash))
 
 
