@@ -1,7 +1,8 @@
 // Runs the cells of an exercise sheet with the lessons' machinery (`cells.mjs`), but in a different order.
 //
 // A lesson's cell runs after all cells above it. Questions are independent of each other, so an error or an
-// endless loop in one must not hold up the rest: here a cell only waits for those that define names it lacks.
+// endless loop in one must not hold up the rest: here a cell only waits for those that it depends on.
+// `sheet_plan.py` finds them, and gives each cell a version that changes with their code and its own.
 
 import { addOutput, begin, change, question, run, stop } from "./cells.mjs";
 
@@ -14,12 +15,17 @@ import { addOutput, begin, change, question, run, stop } from "./cells.mjs";
  * @property {string} original
  * @property {import("./sheet-file.mjs").Role} role
  * @property {() => void} refresh
+ * @property {string} [version] The version that produced its output.
  * @property {import("./outputs.mjs").OutputArea} [output]
  */
 
 /** @typedef {(text: string) => void} Report */
+/** @typedef {{focus: () => void, follow: (code: string) => void}} Editor */
 
 const { tr } = window.redislabI18n;
+
+/** Return a cell as sheet_plan.py takes it. @param {Cell} cell */
+const describe = ({ code, role: { kind }, output }) => ({ code, kind, hasFailed: Boolean(output?.hasFailed) });
 
 export class Runner {
   /** The code cells of the open sheet, in order. @type {Cell[]} */
@@ -52,7 +58,7 @@ export class Runner {
 
   /** @param {Cell} cell @param {HTMLElement} place @param {(code: string) => void} changed @param {() => void} runs */
   edit(cell, place, changed, runs) {
-    return /** @type {Promise<{focus: () => void}>} */ (change(cell, place, changed, runs));
+    return /** @type {Promise<Editor>} */ (change(cell, place, changed, runs));
   }
 
   /**
@@ -78,23 +84,54 @@ export class Runner {
     return reply;
   }
 
+  /** The cells as the grader takes them: it looks at the answers only after all other cells have run. */
+  get inGradingOrder() {
+    const rank = (/** @type {Cell} */ { role: { kind } }) => Number(kind === "check") - Number(kind === "setup");
+    return [...this.cells].sort((a, b) => rank(a) - rank(b));
+  }
+
   /**
    * Run a cell, after the cells that it needs. Resolves to the cell that failed, or null.
    * @param {Cell} cell
    * @param {Report} report
    * @returns {Promise<Cell | null>}
    */
-  run(cell, report) {
-    return run(cell, report, async () => {
-      const setup = this.cells.filter(({ role }) => role.kind === "setup");
-      const above = this.cells.slice(0, this.cells.indexOf(cell)).filter((one) => !setup.includes(one));
-      const answer = cell.role.kind === "answer" ? cell.role.question : "";
-      /** @type {{cells: number[], setup: boolean}} */
-      const needs = await this.ask({ do: "prepare cell", source: cell.code, before: above.map(({ code }) => code), answer }, report);
-      const before = [...(needs.setup ? setup : []), ...needs.cells.map((at) => above[at])];
-      for (const one of [...before, cell]) one.output?.reset(); // or a failure would bring an old verdict back
-      return { restart: false, before };
-    });
+  async run(cell, report) {
+    while (!this.isStopped) {
+      const order = this.inGradingOrder;
+      const cells = order.map(describe);
+      const { next } = await this.ask({ do: "prepare cell", cells, target: order.indexOf(cell) }, report);
+      if (JSON.stringify(cells) !== JSON.stringify(this.inGradingOrder.map(describe))) continue; // edited while Python loaded
+      const failed = await this.runAlone(order[next], report);
+      if (failed || order[next] === cell) return failed;
+    }
+    return null;
+  }
+
+  /**
+   * Run a cell on the variables that Python has. Resolves to the cell if it failed, or to null.
+   * @param {Cell} cell
+   * @param {Report} report
+   * @returns {Promise<Cell | null>}
+   */
+  async runAlone(cell, report) {
+    if (this.isStopped) return null;
+    const order = this.inGradingOrder;
+    const [cells, target] = [order.map(describe), order.indexOf(cell)];
+    cell.output?.reset(); // or a failure would bring an old verdict back
+    cell.version = undefined;
+    const failed = await run(cell, report, async () => ({ restart: false, before: [] }));
+    if (this.isStopped) return null;
+    cells[target].hasFailed = Boolean(failed);
+    cell.version = (await this.ask({ do: "finish cell", cells, target }, report)).version;
+    return failed;
+  }
+
+  /** Return the cells whose output isn't known to be what a run from the top gives. @returns {Promise<Cell[]>} */
+  async staleCells() {
+    const order = this.inGradingOrder;
+    const { versions } = await question({ do: "cell versions", cells: order.map(describe) });
+    return order.filter(({ version }, at) => !version || version !== versions?.[at]);
   }
 
   resume() {

@@ -28,6 +28,15 @@ export function load(key) {
   }
 }
 
+/** Return an entry as it is stored, to tell whether it has changed. @param {string} key */
+export function entryOf(key) {
+  try {
+    return localStorage.getItem(key);
+  } catch {
+    return undefined; // the browser refuses storage
+  }
+}
+
 /** Return whether the work was saved. @param {string} key @param {Work} work */
 export function save(key, work) {
   try {

@@ -20,6 +20,8 @@ const TO_HAND_IN = tr("**To hand in,** press **Download**, and upload that file 
 const OTHER_LANGUAGE = tr("This sheet's questions stay in the language that it was made in. For a practice sheet in this page's language, close it and make a new one.");
 const SAVED = tr("Your answers are saved in this browser.");
 const NOT_SAVED = tr("This browser could not save your work. Download the notebook before you leave this page.");
+const STALE_OUTPUT = tr("Stale: code that this output depends on has changed. Run the cell again.");
+const STALE_VERDICT = tr("Stale: code that this answer depends on has changed. Check it again.");
 const STOPPED = tr("Stopped. Your answers are still here.");
 /** The name of each `Note.state` in redislab/sheets/sheet.py. */
 const STATES = new Map([
@@ -29,6 +31,17 @@ const STATES = new Map([
 const BUTTON_PLACE = "\0";
 
 let cellCount = 0;
+
+/** @param {Cell} cell */
+const hasOutput = ({ element }) => Boolean(element.querySelector(".cell_output > *, .lab-report > *"));
+
+/** @param {Cell} cell @param {boolean} isStale */
+function markStale({ element, role }, isStale) {
+  const note = /** @type {HTMLElement} */ (element.querySelector(".lab-stale"));
+  note.hidden = !isStale;
+  setText(note, role.kind === "check" ? STALE_VERDICT : STALE_OUTPUT);
+  element.classList.toggle("lab-has-stale-output", isStale);
+}
 
 export class SheetView {
   element = make("div", { className: "sheet" });
@@ -47,6 +60,9 @@ export class SheetView {
   #job = null;
   /** The cell on the page for each code cell of the notebook. @type {Map<NotebookCell, Cell>} */
   #cells = new Map();
+  /** The editor of each cell that has one. @type {Map<Cell, Promise<import("./sheet-runner.mjs").Editor | void>>} */
+  #editors = new Map();
+  #staleQuestions = 0;
 
   /**
    * @param {import("./sheet-store.mjs").Work} work It is edited in place.
@@ -84,6 +100,24 @@ export class SheetView {
     if (this.isAtRisk) this.#savedNote.remove();
   }
 
+  /**
+   * Take over the code of another tab. Returns false, and changes nothing, if more than code differs.
+   * @param {import("./sheet-store.mjs").Work} work
+   */
+  follow({ name, notebook }) {
+    const own = this.#work.notebook.cells;
+    const fixedPart = (/** @type {NotebookCell[]} */ cells) =>
+      JSON.stringify(cells.map((source, at) => (this.#isEditable(own[at]) ? { ...source, source: [] } : source)));
+    if (name !== this.#work.name || fixedPart(own) !== fixedPart(notebook.cells)) return false;
+    for (const [at, source] of own.entries()) {
+      const [cell, code] = [this.#cells.get(source), textOf(notebook.cells[at])];
+      if (!cell || cell.code === code) continue;
+      this.#setCode(source, cell, code);
+      this.#editors.get(cell)?.then((editor) => editor?.follow(cell.code));
+    }
+    return true;
+  }
+
   /** Stop what is running, and leave the page. */
   async dispose() {
     this.element.remove();
@@ -93,6 +127,12 @@ export class SheetView {
   }
 
   // ---- cells -----------------------------------------------------------------------------------
+
+  /** @param {NotebookCell} source */
+  #isEditable(source) {
+    const cell = this.#cells.get(source);
+    return Boolean(cell && this.#editors.has(cell));
+  }
 
   /** @param {NotebookCell} source */
   #textCell(source) {
@@ -107,7 +147,7 @@ export class SheetView {
     const code = textOf(source);
     const input = make("div", { className: "sheet-input" }, make("pre", { tabIndex: 0 }, code));
     const element = make("div", { className: `cell sheet-cell sheet-${role.kind}` },
-      input, make("p", { className: "lab-stale", hidden: true })); // an OutputArea puts errors before this
+      input, make("p", { className: "lab-note lab-stale", hidden: true })); // an OutputArea puts errors before this
     element.dataset.question = role.question;
     const label = role.kind === "answer" ? tr("Your answer to {question}", { question: role.question }) : tr("Python code");
     /** @type {Cell} */
@@ -156,16 +196,40 @@ export class SheetView {
     input.append(box, bar);
     /** @param {string} code */
     const changed = (code) => {
-      cell.code = code;
-      source.source = linesOf(code);
-      this.#checkOf(cell)?.output?.reset();
-      this.#summary.replaceChildren();
+      this.#setCode(source, cell, code);
       this.save();
     };
-    this.#runner.edit(cell, box, changed, start).then((editor) => {
+    this.#editors.set(cell, this.#runner.edit(cell, box, changed, start).then((editor) => {
       input.querySelector(":scope > pre")?.remove();
       if (cell.element.contains(document.activeElement)) editor.focus();
-    }, () => setText(status, tr("The editor could not be loaded. Check your connection and reload the page.")));
+      return editor;
+    }, () => setText(status, tr("The editor could not be loaded. Check your connection and reload the page."))));
+  }
+
+  /** @param {NotebookCell} source @param {Cell} cell @param {string} code */
+  #setCode(source, cell, code) {
+    cell.code = code;
+    source.source = linesOf(code);
+    this.#checkOf(cell)?.output?.reset();
+    this.#codeChanged();
+  }
+
+  #codeChanged() {
+    this.#summary.replaceChildren();
+    // Python can't tell what is stale while it is busy or starting.
+    if (this.#job || this.#runner.isStopped) this.#showStale(this.#runner.cells);
+    if (this.#runner.cells.some(hasOutput)) this.#findStale();
+  }
+
+  async #findStale() {
+    const number = this.#staleQuestions += 1;
+    const stale = await this.#runner.staleCells();
+    if (number === this.#staleQuestions) this.#showStale(stale);
+  }
+
+  /** @param {Cell[]} stale */
+  #showStale(stale) {
+    for (const cell of this.#cells.values()) markStale(cell, stale.includes(cell) && hasOutput(cell));
   }
 
   /** @param {Cell} answer */
@@ -197,9 +261,11 @@ export class SheetView {
     cells.splice(cells.indexOf(source), 1);
     const next = this.#runner.cells[this.#runner.cells.indexOf(cell) + 1];
     this.#cells.delete(source);
+    this.#editors.delete(cell);
     this.#runner.remove(cell);
     cell.element.remove();
     next?.element.querySelector("button")?.focus();
+    this.#codeChanged();
     this.save();
   }
 
@@ -239,7 +305,8 @@ export class SheetView {
     this.#runner.resume();
     this.#stop.hidden = false;
     report(tr("Running"));
-    this.#job = job(report).catch((failure) => this.#explain(failure)).then((result) => {
+    this.#job = job(report).catch((failure) => this.#explain(failure)).then(async (result) => {
+      if (!this.#runner.isStopped && this.#runner.cells.some(hasOutput)) await this.#findStale();
       this.#job = null;
       this.#stop.hidden = true;
       for (const other of this.element.querySelectorAll(".lab-cell-bar > span")) setText(other, "");
@@ -253,6 +320,7 @@ export class SheetView {
     const check = this.#checkOf(cell);
     const { code } = cell;
     check?.output?.reset();
+    if (check) markStale(check, false);
     let failed = await this.#runner.run(cell, report);
     if (check && !failed && !this.#runner.isStopped) failed = await this.#runner.run(check, report);
     if (check && cell.code !== code) {
@@ -261,7 +329,7 @@ export class SheetView {
     }
     if (!failed || failed === cell || failed === check || this.#runner.isStopped) return "";
     failed.element.scrollIntoView({ block: "center" });
-    return tr("A cell above failed, so this one did not run.");
+    return tr("This depends on another cell, which failed.");
   }
 
   /** Do as the grader does: run all cells from the top with no variables, and only then look at the answers. */
@@ -269,11 +337,13 @@ export class SheetView {
     this.#exclusively(this.#status, async (report) => {
       this.#summary.replaceChildren();
       await this.#runner.ask({ do: "open sheet" }, report);
-      const cells = this.#runner.cells.filter(({ role }) => role.kind !== "setup");
-      const checks = cells.filter(({ role }) => role.kind === "check");
-      const queue = [...cells.filter((cell) => !checks.includes(cell)), ...checks];
+      const queue = this.#runner.inGradingOrder;
+      const checks = queue.filter(({ role }) => role.kind === "check");
+      const allCode = () => JSON.stringify(this.#runner.cells.map(({ code }) => code));
+      const codeAtStart = allCode();
       for (const [at, cell] of queue.entries()) {
-        const failed = await this.#runner.run(cell, () => report(tr("Running cell {number} of {total}", { number: at + 1, total: queue.length })));
+        const failed = await this.#runner.runAlone(cell, () => report(tr("Running cell {number} of {total}", { number: at + 1, total: queue.length })));
+        if (allCode() !== codeAtStart) return tr("You changed the code while it ran. Check it again.");
         if (this.#runner.isStopped) cell.element.scrollIntoView({ block: "center" });
         if (this.#runner.isStopped) return "";
         if (failed?.role.kind === "setup") {

@@ -4,7 +4,7 @@
 import { button, make, setText } from "./sheet-dom.mjs";
 import { asSheet, download, FileError, readSheet, textOf } from "./sheet-file.mjs";
 import { Runner } from "./sheet-runner.mjs";
-import { keyOf, list, load, openKey, remove, save, setOpenKey } from "./sheet-store.mjs";
+import { entryOf, keyOf, list, load, openKey, remove, save, setOpenKey } from "./sheet-store.mjs";
 import { SheetView } from "./sheet-view.mjs";
 
 /** @typedef {import("./sheet-store.mjs").Work} Work */
@@ -41,7 +41,7 @@ class SheetPage {
   #start = make("div", { className: "sheet-start" });
   #saved = make("div", { className: "sheet-saved" });
   #notice = make("div", { className: "sheet-notice", role: "alert", tabIndex: -1 });
-  /** @type {{key: string, view: SheetView} | null} */
+  /** The open sheet, and the stored entry that it last read or wrote. @type {{key: string, view: SheetView, entry?: string | null} | null} */
   #current = null;
   /** Settles when the previous sheet's cells have stopped. @type {Promise<void> | undefined} */
   #closed;
@@ -65,19 +65,36 @@ class SheetPage {
     addEventListener("beforeunload", (event) => {
       if (this.#current?.view.isAtRisk) event.preventDefault();
     });
-    // Two tabs with one sheet would overwrite each other's answers, so the one that is not in use gives way.
-    addEventListener("storage", ({ key, newValue }) => {
-      if (key !== this.#current?.key) this.#listSaved();
-      else if (newValue === null) this.#current.view.save();
-      else {
-        this.#close();
-        this.#notify(tr("This sheet was changed in another tab, so it was closed here. Press Continue to get the latest answers."));
-      }
-    });
+    // A page that the browser has put to sleep misses the storage's events.
+    for (const type of ["pageshow", "focus"]) addEventListener(type, () => this.#follow());
+    addEventListener("storage", () => (this.#current ? this.#follow() : this.#listSaved()));
+  }
+
+  /** Display what another tab has saved or removed. */
+  #follow() {
+    const current = this.#current;
+    // Answers that could not be saved exist only here. They stay, with the advice to download them.
+    if (!current || current.entry === entryOf(current.key) || current.view.isAtRisk) return;
+    const work = load(current.key);
+    if (!work) {
+      this.#close();
+      this.#notify(tr("This sheet was removed in another tab."));
+    } else if (current.view.follow(work)) current.entry = entryOf(current.key);
+    else this.open(work, current.key);
+  }
+
+  /** Save the open sheet, unless that would replace what another tab has saved. @param {string} key @param {Work} work */
+  #save(key, work) {
+    const current = this.#current;
+    if (current?.key !== key || current.entry !== entryOf(current.key)) return false;
+    const isSaved = save(current.key, work);
+    current.entry = entryOf(current.key);
+    return isSaved;
   }
 
   /** @param {Work} work @param {string} key */
   async open(work, key) {
+    const entry = entryOf(key);
     do {
       this.#close();
       await this.#closed;
@@ -87,12 +104,13 @@ class SheetPage {
       this.#close();
       this.#start.querySelector("input")?.focus();
     };
-    const view = new SheetView(work, this.#runner, { save: () => save(key, work), close });
-    this.#current = { key, view };
+    const view = new SheetView(work, this.#runner, { save: () => this.#save(key, work), close });
+    this.#current = { key, view, entry };
     setOpenKey(key);
     this.#start.hidden = true;
     this.#place.append(view.element);
     view.element.querySelector(/** @type {"button"} */ ("button:not([hidden])"))?.focus({ preventScroll: true });
+    this.#follow(); // another tab may have gone on meanwhile
     return view;
   }
 
@@ -160,7 +178,7 @@ class SheetPage {
     this.#notify(
       tr("This browser has other answers to this sheet than {file}. They were saved on {date}.", { file: file.name, date: dateOf(saved.savedAt) }),
       button(tr("Keep the saved answers"), () => this.open(load(key) ?? saved, key), "sheet-primary"),
-      button(tr("Replace them with the file"), useFile),
+      button(tr("Replace them with the file"), () => confirm(tr("Delete the saved answers, and open {file}?", { file: file.name })) && useFile()),
       button(tr("Download the saved answers"), () => download(saved.notebook, saved.name)),
     );
   }

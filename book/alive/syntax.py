@@ -6,7 +6,6 @@ import ast
 import builtins
 import codeop
 from collections.abc import Mapping, Sequence
-from collections.abc import Set as AbstractSet
 
 from redislab.i18n import tr
 from redislab.labs.cells.names import NameUsage, name_usage
@@ -83,24 +82,6 @@ def _with_captured(names: set[str], captured: Mapping[str, set[str]]) -> set[str
     """Return the names, and the globals of the functions among them, transitively."""
     more = names.union(*(captured.get(name, ()) for name in names))
     return names if more == names else _with_captured(more, captured)
-
-
-def defining_cells(source: str, before: Sequence[str], defined: AbstractSet[str]) -> list[int]:
-    """Return the indexes of the earlier cells that must run to define the names `source` reads.
-
-    For each name that is not yet defined, this is the nearest cell that binds it, plus the cells
-    that this cell depends on.
-    """
-    defined = defined | vars(builtins).keys()
-    names = _name_usage(source)
-    missing = names.read - names.bound - defined
-    chosen = []
-    for index in reversed(range(len(before))):
-        names = _name_usage(before[index])
-        if missing & names.bound:
-            chosen.append(index)
-            missing = (missing | names.read) - names.bound - defined
-    return chosen[::-1]
 
 
 def _name_usage(source: str) -> NameUsage:

@@ -189,6 +189,7 @@ def test_answers_survive_a_reload_and_opening_the_file_again(page, tmp_path):
     page.press("Keep the saved answers")
     assert page.code(page.answer_cell("received")) == "received = 2 * half"
     page.drop(given)
+    page.run("window.confirm = () => true")
     page.press("Replace them with the file")
     assert page.code(page.answer_cell("received")).startswith("received = None")
     page.press("Close")
@@ -211,9 +212,7 @@ def check_second_tab_does_not_overwrite_newer_answers(page):
         storage.setItem(key, storage.getItem(key).replace('received = None', 'received = 12'));
         frame.remove();
     """)
-    page.wait_for_text("changed in another tab", ".sheet-notice")
-    page.press("Continue")
-    assert page.code(page.answer_cell("received")).startswith("received = 12")
+    page.wait_for_text("received = 12", ".sheet-answer[data-question=received] .cm-content")
 
 
 def check_full_storage_is_reported_and_the_download_still_works(page, given, tmp_path):
@@ -251,6 +250,11 @@ def check_no_verdict_rests_on_values_that_the_notebook_no_longer_has(page):
     scratch = page.add_scratch("received")
     page.write(scratch, "total = 1")
     assert page.answer("received", "received = total").startswith("received: ")
+    verdict = page.find(".sheet-check[data-question=received] .cell_output")
+    page.write(scratch, "total = [1]")
+    until(lambda: not verdict.is_displayed(), "the stale verdict is displayed")
+    page.execute(page.answer_cell("received"))
+    assert verdict.text.startswith("received: wrong form")
     assert page.answer("received", "recieved = total").startswith("NameError")
     page.write(page.answer_cell("received"), "received = total")
     assert page.verdict("received") == ""

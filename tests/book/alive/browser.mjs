@@ -10,7 +10,7 @@ await import(new URL("../../../redislab/views/static/i18n.js", import.meta.url).
 
 export const ABOUT = {
   worker: "worker.mjs", files: { extra: "extra.zip" }, optional: [{ file: "extra" }], sheetStyle: "sheet.css", sheetTemplates: "templates.json",
-  editor: `data:text/javascript,${encodeURIComponent("export const edit = (place, options) => { place.editor = options; return { focus() { place.hasFocus = true; } }; };")}`,
+  editor: `data:text/javascript,${encodeURIComponent("export const edit = (place, options) => { place.editor = options; return { focus() { place.hasFocus = true; }, follow(text) { options.text = text; } }; };")}`,
 };
 
 /** @type {{requests: any[], workers: any[], answer: (request: any) => unknown, send: (message: object) => Promise<void>}} */

@@ -28,10 +28,18 @@ web.Option = function (/** @type {string} */ textContent) { return Object.assign
 
 /** @type {Record<string, string>} What each answer was when it last ran. A check reports that as its state. */
 const values = {};
-/** @param {any} request */
-function answer({ do: action, view, number, source, before }) {
-  const needed = before?.flatMap((/** @type {string} */ code, /** @type {number} */ at) => (code.includes("needed") ? [at] : []));
-  if (number) python.send({ view, number, setup: source?.includes("setup"), cells: needed, text: "It is 7.", notebook: notebook({ seed: "practice-1" }) });
+/** @type {Set<string>} The code that has run since the sheet was opened. */
+const finished = new Set();
+/** In place of sheet_plan.py: a cell needs those above it that say "needed", and an answer may ask for the setup. @param {any} request */
+function answer({ do: action, view, number, source, cells = [], target }) {
+  const needs = (/** @type {number} */ at) => cells.slice(0, at).filter((/** @type {any} */ { code, kind }) =>
+    code.includes("needed") || (kind === "setup" && cells[at].code.includes("setup")));
+  const versions = cells.map((/** @type {any} */ one, /** @type {number} */ at) => [...needs(at), one].map(({ code }) => code).join());
+  if (action === "open sheet") finished.clear();
+  if (action === "finish cell" && !cells[target].hasFailed) finished.add(cells[target].code);
+  const missing = action === "prepare cell" && needs(target).find((/** @type {any} */ { code }) => !finished.has(code));
+  const plan = { next: missing ? cells.indexOf(missing) : target, versions, version: versions[target] };
+  if (number) python.send({ view, number, ...plan, text: "It is 7.", notebook: notebook({ seed: "practice-1" }) });
   if (action !== "run" || source.includes("loops")) return;
   const [name, value] = source.split(" = ");
   values[name] = value;
@@ -143,15 +151,14 @@ test("the instructions for Jupyter give way to this page's, and another language
 test("an answer runs after what it needs and before its check, whose verdict an edit removes", async () => {
   await open({ a: "needed", b: "setup" });
   await finish("Run and check", answerTo("b"));
-  assert.deepEqual(asked("prepare cell").map((each) => each.answer), ["b", ""]);
-  assert.deepEqual([ran(), verdicts(), status(answerTo("b")), status()], ["student sheet a b a check", ["", "setup"], "", "Your answers are saved in this browser."]);
+  assert.deepEqual([ran(), verdicts(), status(answerTo("b")), status()], ["student sheet a b check", ["", "setup"], "", "Your answers are saved in this browser."]);
   type(answerTo("b"), "b = fails");
   assert.deepEqual([verdicts(), saved()[2]], [["", ""], "b = fails"]);
   await finish("Run and check", answerTo("b"));
-  assert.deepEqual([ran(), status(answerTo("b"))], ["a b", ""]);
+  assert.deepEqual([ran(), status(answerTo("b"))], ["b", ""]);
   type(answerTo(), "a = needed fails");
   await finish("Run and check", answerTo("b"));
-  assert.deepEqual([ran(), status(answerTo("b")), web.scrolledTo.dataset.question], ["a", "A cell above failed, so this one did not run.", "a"]);
+  assert.deepEqual([ran(), status(answerTo("b")), web.scrolledTo.dataset.question], ["a", "This depends on another cell, which failed.", "a"]);
 });
 
 test("one cell runs at a time, and can be stopped or changed meanwhile", async () => {
@@ -172,7 +179,7 @@ test("one cell runs at a time, and can be stopped or changed meanwhile", async (
   await press("Check all");
   await settle();
   await finish("Stop");
-  assert.deepEqual([ran(), texts(".sheet-summary li"), web.scrolledTo === answerTo()], ["a", [], true]);
+  assert.deepEqual([ran(), texts(".sheet-summary li"), web.scrolledTo === answerTo()], ["student sheet a", [], true]);
   await press("Run and check");
   await press("Close");
   assert.ok(python.workers.at(-1).isEnded);
@@ -184,7 +191,7 @@ test("Check all runs the checks last, and the download says whether anything is 
     await press("Download");
     assert.match(status(), /unfinished or unchecked/);
     await finish("Check all");
-    assert.deepEqual([ran(), texts(".sheet-summary li"), texts(".sheet-unfinished")], ["a b check check", [summary, "b: noted"], unfinished]);
+    assert.deepEqual([ran(), texts(".sheet-summary li"), texts(".sheet-unfinished")], ["student sheet a b check check", [summary, "b: noted"], unfinished]);
     await press("b");
     assert.ok(web.scrolledTo === answerTo("b"));
     await press("Download");
@@ -203,13 +210,31 @@ test("a scratch cell goes above an answer and below any other cell, and its code
   await press("Add a scratch cell", find(".sheet-scratch"));
   assert.deepEqual([saved().slice(2, 5), all(".cell").slice(4, 7).map((each) => find(".lab-editor", each).hasFocus)], [["needed", "", "b = noted"], [true, true, undefined]]);
   await finish("Run and check", answerTo("b"));
-  assert.equal(ran(), "needed b needed check");
+  assert.equal(ran(), "needed b check");
   reader.agrees = false;
   for (const scratch of all(".sheet-scratch")) await press("Delete", scratch);
   assert.deepEqual([saved().slice(2, 4), reader.questions.length, answerTo("b").contains(web.document.activeElement)], [["needed", "b = noted"], 1, true]);
   reader.agrees = true;
   await press("Delete");
   assert.equal(saved().length, 4);
+});
+
+test("a verdict is stale while the code that it depends on differs from what ran", async () => {
+  await open();
+  await press("Add a scratch cell");
+  const stale = () => all(".sheet-check").map((each) => !find(".lab-stale", each).hidden);
+  type(find(".sheet-scratch"), "needed = 1");
+  await finish("Run and check");
+  for (const [code, isStale] of /** @type {[string, boolean][]} */ ([["needed = 2", true], ["needed = 1", false]])) {
+    type(find(".sheet-scratch"), code);
+    await settle();
+    assert.deepEqual(stale(), [isStale, false]);
+  }
+  await press("Delete");
+  await settle();
+  assert.deepEqual(stale(), [true, false]);
+  await finish("Run and check");
+  assert.deepEqual(stale(), [false, false]);
 });
 
 test("a practice sheet shows its progress, and remembers a solution that was shown", async () => {
@@ -261,6 +286,10 @@ test("a file never replaces other saved answers unasked", async () => {
     type(answerTo(), "a = mine");
     await drop(fileOf(notebook()));
     assert.deepEqual([texts(".sheet-name"), saved()[0]], [[], "a = mine"]);
+    reader.agrees = false;
+    await press("Replace them with the file");
+    assert.equal(saved()[0], "a = mine");
+    reader.agrees = true;
     await press(choice);
     assert.deepEqual([saved()[0], find(".lab-editor").editor.text], [kept, kept]);
   }
@@ -280,16 +309,38 @@ test("saved sheets are listed newest first, and removed only after a question", 
   assert.deepEqual(texts(".sheet-saved h2"), []);
 });
 
-test("a sheet closes when another tab changes it, and is saved again when another tab removes it", async () => {
+test("a sheet follows another tab's code, cells and removal", async () => {
   await open();
   const [{ key }] = store.list();
-  web.localStorage.clear();
-  await fire(web, "storage", { key: "other", newValue: "x" });
-  await fire(web, "storage", { key, newValue: null });
-  assert.deepEqual([store.list().length, all(".sheet").length], [1, 1]);
-  await fire(web, "storage", { key, newValue: "x" });
-  assert.deepEqual([texts(".sheet-name"), store.openKey()], [[], ""]);
-  assert.match(notice(), /changed in another tab/);
+  const elsewhere = async (/** @type {object} */ options, event = "storage") => {
+    store.save(key, { name: "shard.ipynb", notebook: notebook(options) });
+    await fire(web, event, { key });
+    await settle();
+  };
+  const editor = find(".lab-editor");
+  await elsewhere({ a: "theirs" });
+  assert.deepEqual([find(".lab-editor") === editor, editor.editor.text], [true, "a = theirs"]);
+  type(answerTo("b"), "b = mine");
+  assert.deepEqual([saved()[0], saved()[2]], ["a = theirs", "b = mine"]);
+  await elsewhere({ more: [cell("new")] }, "pageshow");
+  assert.equal(find(".sheet-scratch .lab-editor").editor.text, "new");
+  store.remove(key);
+  await fire(web, "storage", { key });
+  assert.deepEqual([store.list(), texts(".sheet-name"), notice()], [[], [], "This sheet was removed in another tab."]);
+});
+
+test("a tab that has missed a change keeps its own work, and doesn't save it over the newer one", async () => {
+  await open();
+  const [{ key }] = store.list();
+  store.save(key, { name: "shard.ipynb", notebook: notebook({ a: "theirs" }) });
+  type(answerTo(), "a = mine");
+  await fire(web, "storage", { key });
+  assert.deepEqual([saved()[0], find(".lab-editor").editor.text === "a = theirs"], ["a = theirs", false]);
+  assert.match(texts(".sheet-warning")[0], /could not save/);
+  await press("Download");
+  await fire(web, "focus");
+  await settle();
+  assert.equal(find(".lab-editor").editor.text, "a = theirs");
 });
 
 test("without storage, the student is warned until they download their work", async () => {
