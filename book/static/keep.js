@@ -17,6 +17,7 @@
   const KEPT_PREFIX = `redislab-kept ${EDITION} `;
   const PARALLEL_DOWNLOADS = 4;
   const FAILURES_SHOWN = 3;
+  const SAVE_MS_MAX = 10_000; // for the browser to begin saving a file
   /** The failures that this script tells apart. */
   const REASONS = {
     offline: tr("no connection"),
@@ -157,6 +158,33 @@
 
   /** Run one change to the caches at a time, across tabs. @template T @param {() => Promise<T>} change */
   const exclusively = (change) => navigator.locks.request(KEPT_PREFIX, change);
+
+  // ---- the files that pages offer --------------------------------------------------------------
+
+  /** Save a link's file. Chromium's own downloads bypass the service worker, so they fail offline. @param {HTMLAnchorElement} link */
+  async function save({ href, pathname, download: givenName }) {
+    const name = givenName || decodeURIComponent(pathname.slice(pathname.lastIndexOf("/") + 1));
+    const disconnected = () => { throw knownError("offline"); };
+    try {
+      const response = await fetch(href).catch(disconnected);
+      if (!response.ok) throw new Error(`HTTP ${response.status}`);
+      // With the server's type, a browser may add an ending such as .txt.
+      const file = new Blob([await response.arrayBuffer().catch(disconnected)], { type: "application/octet-stream" });
+      const copy = Object.assign(document.createElement("a"), { href: URL.createObjectURL(file), download: name });
+      copy.click();
+      setTimeout(() => URL.revokeObjectURL(copy.href), SAVE_MS_MAX);
+    } catch (failure) {
+      alert(tr("{file} could not be downloaded: {reason}.", { file: name, reason: explain(failure).reason }));
+    }
+  }
+
+  document.addEventListener("click", (event) => {
+    const link = event.target instanceof Element && event.target.closest("a[download]");
+    // A page that was opened from a folder can't fetch.
+    if (!(link instanceof HTMLAnchorElement) || !link.href.startsWith(ROOT) || link.protocol === "file:") return;
+    event.preventDefault();
+    save(link);
+  });
 
   // ---- the buttons -----------------------------------------------------------------------------
 

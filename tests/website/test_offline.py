@@ -1,6 +1,8 @@
 """Offline use: the saved book works without the server, or the page reports what is missing."""
 
 import json
+import re
+from urllib.parse import unquote
 
 import pytest
 from selenium.webdriver.common.action_chains import ActionChains
@@ -22,6 +24,10 @@ pytestmark = [pytest.mark.site, pytest.mark.browser]
 
 CHART_LESSON = "notebooks/05-sharding/consistent-hashing"
 CLUSTER_LESSON = "notebooks/04-cluster/slots-and-redirection"
+
+DOWNLOAD_LINK = re.compile(
+    r'<a (?=[^>]*(?:download=|btn-download-source-button))[^>]*href="([^"]+)"'
+)
 
 STORED_BYTES_SCRIPT = """
 return (async () => {
@@ -60,6 +66,21 @@ def test_the_manifest_lists_every_file_of_the_labs(site, labs):
     assert "alive/alive.json" in listed
 
 
+@pytest.mark.parametrize("edition", ["", "zh"])
+def test_the_manifest_lists_every_file_that_a_page_offers(site, edition):
+    folder = site / edition
+    listed = json.loads((folder / "book.json").read_text(encoding="utf-8"))["files"]
+    kept = {(folder / name).resolve() for name in listed}
+    offered = {
+        (page.parent / unquote(address)).resolve()
+        for page in kept
+        if page.suffix == ".html"
+        for address in DOWNLOAD_LINK.findall(page.read_text(encoding="utf-8"))
+    }
+    assert {".ipynb", ".md", ".yml"} <= {file.suffix for file in offered}
+    assert offered - kept == set()
+
+
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize(
     "names", sweep([[CHART_LESSON], list(pages(ROOT))], always=[[CHART_LESSON]])
@@ -73,7 +94,7 @@ def test_saved_book_works_without_the_server(visitor, nginx, tmp_path, names):
     disconnect(visitor, nginx)
 
     check_folder_urls_redirect(visitor)
-    check_pages_open(visitor, names)
+    check_pages_open(visitor, names, nginx.folder, tmp_path / "offered")
     check_search(visitor)
     check_labs(visitor, names)
     check_chart(visitor)
@@ -93,11 +114,27 @@ def check_folder_urls_redirect(visitor):
         visitor.wait(f"return location.href === '{visitor.address}/{page}'")
 
 
-def check_pages_open(visitor, names):
+def check_pages_open(visitor, names, site, downloads):
     for page in names:
         visitor.open(f"{page}.html")  # waits for its charts and recordings
         assert visitor.text("article h1"), page
+        check_downloads(visitor, site, downloads)
         assert visitor.browser_errors() == [], page
+
+
+def check_downloads(visitor, site, downloads):
+    """Click each download link of the open page, and compare the saved file with the site's."""
+    behavior = {"behavior": "allow", "downloadPath": str(downloads)}
+    visitor.browser.execute_cdp_cmd("Browser.setDownloadBehavior", behavior)
+    for link in visitor.browser.find_elements("css selector", "a[download]"):
+        original = site / unquote(link.get_property("href").removeprefix(f"{visitor.address}/"))
+        saved = downloads / original.name
+        visitor.run("arguments[0].click()", link)
+        until(
+            lambda a=saved, b=original: a.exists() and a.read_bytes() == b.read_bytes(),
+            f"{original.name} was not saved",
+        )
+        saved.unlink()
 
 
 def check_search(visitor):

@@ -239,3 +239,22 @@ async function loadWithCache(entries, stored, controller) {
   await settle();
   notify("performance", null);
 }
+
+cases("a file that a page offers is fetched, so that the service worker can answer", {
+  "under its own name": ["", undefined, ["a b.yml"], []],
+  "under the link's name": ["c.yml", undefined, ["c.yml"], []],
+  "or there is no copy": ["", offline, [], ["a b.yml could not be downloaded: no connection."]],
+  "or the server lacks it": ["", missing, [], ["a b.yml could not be downloaded: HTTP 404."]],
+}, async (name, fault, files, messages) => {
+  const device = await Object.assign(new Device(), { faults: { "files/a%20b.yml": fault } })
+    .open({ body: `<a download="${name}" href="${SITE}files/a%20b.yml"><b></b></a>` });
+  /** @type {string[][]} */
+  const [saved, shown] = [[], []];
+  window.alert = (/** @type {string} */ text) => shown.push(text);
+  const { click } = window.HTMLAnchorElement.prototype;
+  window.HTMLAnchorElement.prototype.click = function save() { saved.push(this.download); };
+  assert.equal(fire(one("b"), "click").defaultPrevented, true);
+  await until(() => saved.length + shown.length);
+  window.HTMLAnchorElement.prototype.click = click;
+  assert.deepEqual([device.fetched, saved, shown], [["files/a%20b.yml"], files, messages]);
+});
