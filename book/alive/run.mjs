@@ -12,6 +12,7 @@ export const STALL_SECONDS_MAX = 90;
 
 const { tr, joinSentences } = window.redislabI18n;
 const STOPPED = tr("You stopped it. Reload the page to try again.");
+const DISCARD = `${tr("This ends your current game.")}\n\n${tr("To keep it, cancel and press Copy link first.")}`;
 const SAVE_MS = 1000;
 
 let opened = 0;
@@ -145,10 +146,17 @@ export function start(place) {
   };
   let shownLink = "";
   let close = () => {};
+  let isUsed = false; // whether the reader has touched the run, so that the address no longer has all of it
+  const hasGameToLose = () => isUsed && place.querySelector("[data-game-on]") !== null;
 
   async function showCurrentLink() {
     const link = currentLink();
     if (!link || link === shownLink) return;
+    if (hasGameToLose() && !confirm(DISCARD)) {
+      history.replaceState(null, "", `#${shownLink}`);
+      return;
+    }
+    isUsed = false;
     close();
     close = () => {};
     shownLink = link;
@@ -165,7 +173,11 @@ export function start(place) {
     }
   }
 
-  carryOnSwitch(place, (fragment, link) => { link.hash = fragment; });
+  carryOnSwitch(place, (fragment, link) => { link.hash = fragment; }, () => { isUsed = false; });
+  for (const type of ["pointerdown", "keydown"]) place.addEventListener(type, () => { isUsed = true; }, { capture: true });
+  addEventListener("beforeunload", (event) => {
+    if (hasGameToLose()) event.preventDefault();
+  });
   place.dataset.state = "empty";
   status.textContent = tr("This address has no run in it. Copy link, under any lab, makes one that has.");
   // One at a time, so that a slow link can't replace a later one.

@@ -80,7 +80,8 @@ def resume_link(text: str) -> View:
     link = Link.parse(text)
     try:
         view = resume_scenario(link.kind, json.dumps(link.run), link.time, _before_fork(link))
-        view.restore_controls({"controls": link.controls})
+        view.restore_controls({"controls": link.controls, **link.look()})
+        view.recorder.set_meta(drawing=dict(link.drawing))
     except Exception as error:  # most arguments are checked only by the methods that take them
         reason = explain(error) or tr("A setting or an action does not fit its lab.")
         raise LinkError(tr("The run can't be replayed. {reason}", reason=reason)) from error

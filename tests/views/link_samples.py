@@ -15,7 +15,7 @@ import pytest
 
 from redislab.labs.scenarios.kinds import LAB_KIND_BY_NAME
 from redislab.views import resume
-from redislab.views.core.links import LINK_FORMAT_VERSION, Link
+from redislab.views.core.links import Link
 from redislab.views.core.registry import VIEW_TYPES
 from redislab.views.core.watch import SAMPLE_SECONDS
 from tests.views.monkey import Monkey
@@ -100,9 +100,8 @@ def facts(view):
 
 
 def main():
-    """Store links for the kinds that have none of the current version."""
-    current = [each for each in STORED if each["link"].startswith(f"v{LINK_FORMAT_VERSION}-")]
-    covered = {kind for each in current for kind in kinds_of(each["link"])}
+    """Store links for the kinds that have none."""
+    covered = {kind for each in STORED for kind in kinds_of(each["link"])}
     for name, make in LINKABLE_VIEWS.items():
         with ExitStack() as labs:
             view = make(labs.enter_context, 2)

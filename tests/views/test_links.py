@@ -229,14 +229,24 @@ def test_recording_with_a_broken_scenario_still_renders():
 # -- links that can't be opened ------------------------------------------------------------------
 
 GOOD = packed(scenario())
+DRAWN = replace(Link.parse(GOOD), drawing={"seconds": 5, "rate": 1000}).fragment()
 WRITE = {"do": "write", "rate": 1e6}
 RESP_SCRIPT_LOAD = b"*3\r\n$6\r\nscript\r\n$4\r\nload\r\n$8\r\nreturn 1\r\n"
 BUTTON = {"label": "x", "do": "command", "with": ["EVAL 1 0"], "named": {}, "hint": ""}
 BAD_LINKS = {
     "not a link": ["", "limits", GOOD[1:]],
-    "format 2": [f"v2{GOOD[2:]}"],
-    "incomplete": ["v1-", "v1-14.5", GOOD[:20], GOOD[:-1], f"{GOOD[:-1]}。"],
+    "format 3": [f"v3{GOOD[2:]}"],
+    "incomplete": [
+        "v1-",
+        "v1-14.5",
+        GOOD[:20],
+        GOOD[:-1],
+        f"{GOOD[:-1]}。",
+        DRAWN[:12],
+        DRAWN[:-1],
+    ],
     "damaged": [
+        f"{DRAWN[:10]}{DRAWN[11:]}",
         f"{GOOD[:30]}{GOOD[31:]}",
         f"{GOOD[:30]}<b>{GOOD[30:]}",
         packed({"kind": "../shell", "run": {}}),

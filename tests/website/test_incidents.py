@@ -107,6 +107,7 @@ def test_every_incident_opens_and_has_a_debrief(reader):
         reader.run("location.hash = arguments[0]", name)
         wait_for_game(reader, name)
         click(reader, '[data-control="give up"]')
+        click(reader, ".rl-confirm button")
         wait_for_text(reader, ".rl-call-headline", "You handed over the pager.")
         assert reader.run("return document.querySelectorAll('.redislab-view').length") == 1
         assert reader.run("return document.querySelector('.rl-incident-evidence li')"), name

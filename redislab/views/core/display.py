@@ -157,6 +157,8 @@ class View:
         featured: list[Json] = [*self._featured_names()]
         self._sent_state = self._control_state()
         plain = {**self.panel.to_plain(), "featured": featured, **self._abilities(live=True)}
+        if buttons := self._buttons_that_end_game():
+            plain["ends_game"] = [*buttons]
         return plain | ({"next_step": step} if (step := self.next_step()) else {})
 
     def next_step(self) -> str:
@@ -173,7 +175,11 @@ class View:
 
     def _control_state(self) -> object:
         """Return a value that changes whenever a frame calls for other controls or suggestions."""
-        return self.next_step()
+        return self.next_step(), self._buttons_that_end_game()
+
+    def _buttons_that_end_game(self) -> tuple[str, ...]:
+        """While a game is running, return the buttons that throw it away, and so ask first."""
+        return ()
 
     def restore_controls(self, meta: Mapping[str, Any]) -> None:
         """Apply the choices that a recording's metadata holds, such as those of `feature`."""
@@ -326,7 +332,15 @@ class View:
             return []
         from redislab.views.core.widget import panel_widgets
 
-        return panel_widgets(self.panel, self.take)
+        def take_if_confirmed(command: dict[str, Any]) -> None:
+            name = command["control"]
+            question = (name, tr("This ends your current game. Press again to confirm."))
+            if name in self._buttons_that_end_game() and self.panel.last_error != question:
+                self.panel.set_error(*question)
+            else:
+                self.take(command)
+
+        return panel_widgets(self.panel, take_if_confirmed)
 
     def dispatch_call(self, call: Callable[[], object]) -> None:
         """Run a call in the current thread, or in the cell thread if the view requires that."""
@@ -378,6 +392,7 @@ class View:
         self._displayed_revision = -1
         for channel in list(self.channels):
             channel.replace()
+        self._send_controls_if_changed()
 
     def text(self) -> str:
         """Return a one-line summary for a terminal."""
@@ -438,6 +453,9 @@ class View:
             channel.grow(frame)
         if self._prompt:
             self._prompt.note_frame()
+        self._send_controls_if_changed()
+
+    def _send_controls_if_changed(self) -> None:
         if self.channels and (state := self._control_state()) != self._sent_state:
             self._sent_state = state
             self._controls_changed()

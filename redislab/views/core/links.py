@@ -10,6 +10,11 @@ featured controls and suggested commands, "begins": the time of the first frame}
 zlib reveals a damaged link. The moment stands outside, so that the page of a recording can fill it
 in without Python.
 
+Version 2 adds what the reader changed in the drawing alone, such as a dragged point or the time
+that they have "rewound" to, and under "look" a lesson's choice of picture. That is packed like the
+run, and comes before it with a period between them: `v2-14.5-DRAWING.RUN`. Python never sees the
+reader's changes, so `static/copy-link.js` adds this part. A link that needs none has version 1.
+
 People store links, so a change needs a new version, and `Link.parse` has to read the old ones.
 """
 
@@ -29,12 +34,18 @@ from redislab.labs.scenarios.validation import read_json
 from redislab.views.core.link_limits import SECONDS_MAX, LinkError, check_run
 from redislab.views.core.recording import TIME_DIGITS, Json, Recording
 
-LINK_FORMAT_VERSION = 1
+LINK_FORMAT_VERSION = 2
 LINK_CHARACTERS_MAX = 64_000  # Safari, the strictest browser, takes about 80,000
 INFLATED_BYTES_MAX = 2_000_000
 
 _VERSION = re.compile(r"v([0-9]{1,6})-")
-_FRAGMENT = re.compile(r"v1-([0-9]{1,12}(?:\.[0-9]{1,12})?)-([A-Za-z0-9_-]+)")
+_MOMENT = r"(?P<time>[0-9]{1,12}(?:\.[0-9]{1,12})?)"
+_PACKED = r"[A-Za-z0-9_-]+"
+_FRAGMENTS = {
+    1: re.compile(rf"v1-{_MOMENT}-(?P<run>{_PACKED})"),
+    2: re.compile(rf"v2-{_MOMENT}-(?P<drawing>{_PACKED})\.(?P<run>{_PACKED})"),
+}
+_BEFORE_THE_RUN = re.compile(rf"v[12]-[0-9.]*-?|v2-{_MOMENT}-{_PACKED}\.?")
 _KIND = re.compile(r"[a-z][a-z-]{0,39}")
 _FOREIGN = re.compile(r"[^A-Za-z0-9_.-]")
 _LIST_ITEMS_MAX = 50
@@ -56,6 +67,7 @@ class Link:
         time: The moment, in seconds of the lab's clock.
         controls: The input of `View.restore_controls`, as in a recording's `meta["controls"]`.
         begins: The time at which the timeline begins, in seconds of the lab's clock.
+        drawing: The reader's changes to the drawing, which only the kind's JavaScript understands.
 
     Raises:
         LinkError: The run is invalid or exceeds a limit.
@@ -66,6 +78,7 @@ class Link:
     time: float
     controls: Mapping[str, Any] = field(default_factory=dict)
     begins: float = 0.0
+    drawing: Mapping[str, Any] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         check_run(self.run, self.time)
@@ -106,36 +119,50 @@ class Link:
         version = _VERSION.match(fragment)
         if version is None:
             raise LinkError(tr("This is not a link to a run, or its beginning is damaged."))
-        if int(version[1]) != LINK_FORMAT_VERSION:
+        if int(version[1]) not in _FRAGMENTS:
             raise LinkError(
                 tr(
                     "The link has format {found}, and this edition of the book reads only"
-                    " format {supported}. Open it in the edition that made it.",
+                    " up to format {supported}. Open it in the edition that made it.",
                     found=int(version[1]),
                     supported=LINK_FORMAT_VERSION,
                 )
             )
-        parts = _FRAGMENT.match(fragment)
+        parts = _FRAGMENTS[int(version[1])].match(fragment)
         if parts is None:
-            is_truncated = re.fullmatch(r"v1-[0-9.]*-?", fragment)
-            raise LinkError(tr(_TRUNCATED if is_truncated else _DAMAGED))
-        content = _read_object(_inflate(parts[2]))
+            raise LinkError(tr(_TRUNCATED if _BEFORE_THE_RUN.fullmatch(fragment) else _DAMAGED))
+        content = _read_object(_inflate(parts["run"]))
+        packed_drawing = parts.groupdict().get("drawing")
+        drawing = _read_drawing(packed_drawing) if packed_drawing else {}
         kind, run = content.get("kind"), content.get("run")
         if not (isinstance(kind, str) and _KIND.fullmatch(kind) and isinstance(run, dict)):
             raise LinkError(tr(_DAMAGED))
         controls = _stored_controls(content.get("controls", {}))
-        return cls(kind, run, float(parts[1]), controls, content.get("begins", 0.0))
+        return cls(kind, run, float(parts["time"]), controls, content.get("begins", 0.0), drawing)
+
+    def look(self) -> dict[str, Any]:
+        """Return what a lesson had chosen to draw, as a recording's metadata."""
+        given = self.drawing.get("look", {})
+        if not isinstance(given, dict) or not all(
+            isinstance(x, int | float) for x in given.values()
+        ):
+            raise LinkError(tr(_DAMAGED))
+        meta = {name: given[name] for name in ("log_names", "link_alert_seconds") if name in given}
+        opening = {name: given[name] for name in ("ring", "growth") if name in given}
+        return meta | ({"opening": opening} if opening else {})
 
     def fragment(self) -> str:
         """Return the part of the address after "#"; raise LinkError if it would be too long."""
-        content = {name: each for name, each in vars(self).items() if name != "time"}
+        content = {name: getattr(self, name) for name in ("kind", "run", "controls", "begins")}
         plain = json.dumps(content, separators=(",", ":")).encode()
         _check_inflated(plain)
         # Chat programs take a final "-" or "_" for punctuation, and leave it out of the link.
         while (packed := _deflate(plain)).endswith(("-", "_")):
             plain += b" "
         moment = f"{self.time:.{TIME_DIGITS}f}".rstrip("0").rstrip(".")
-        fragment = f"v{LINK_FORMAT_VERSION}-{moment}-{packed}"
+        fragment = f"v1-{moment}-{packed}"
+        if self.drawing:
+            fragment = f"v2-{moment}-{_deflate(json.dumps(self.drawing).encode())}.{packed}"
         _check_length(fragment)
         return fragment
 
@@ -193,6 +220,15 @@ def _read_object(text: str | bytes) -> dict[str, Any]:
     if not isinstance(content, dict):
         raise LinkError(tr("The run is invalid: it is not a JSON object."))
     return content
+
+
+def _read_drawing(packed: str) -> dict[str, Any]:
+    drawing = _read_object(_inflate(packed))
+    try:
+        json.dumps(drawing, allow_nan=False)  # or the page could not read the view's messages
+    except ValueError:
+        raise LinkError(tr(_DAMAGED)) from None
+    return drawing
 
 
 def _stored_controls(controls: Any) -> dict[str, Any]:

@@ -250,6 +250,9 @@ class IncidentView(LabView[Lab]):
     def _actions(self) -> tuple[str, ...]:
         return ()
 
+    def _buttons_that_end_game(self) -> tuple[str, ...]:
+        return () if self._has_outcome else ("give up", "same game again", "new game")
+
     def _node_choices(self) -> list[str]:
         return [OPS, *self.game.hosts.nodes]
 

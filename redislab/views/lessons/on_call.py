@@ -270,6 +270,10 @@ class OnCallView(LabView[SingleLab]):
     def _actions(self) -> tuple[str, ...]:
         return ()
 
+    def _buttons_that_end_game(self) -> tuple[str, ...]:
+        has_begun = self.watch.script.steps or self.watch.lab.now != self.watch.paged_at
+        return ("give up", "try again") if has_begun and not self._has_outcome else ()
+
     def _node_choices(self) -> list[str]:
         return [OPERATOR, *self.watch.lab.nodes]
 

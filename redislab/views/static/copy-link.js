@@ -1,5 +1,6 @@
 // The "Copy link" button. Python makes the link (`views/core/links.py`): a live lab on request, and a recording
-// in advance, as an attribute of its element. Then only the moment is filled in here.
+// in advance, as an attribute of its element. Then only the moment is filled in here. So is what the reader has
+// changed in the drawing alone.
 
 import { html } from "./dom.js";
 import { copy } from "./scenario-tools.js";
@@ -35,12 +36,26 @@ function rememberedSite(address) {
 }
 
 /**
+ * Add the changes of a drawing to a link of version 1, which makes it one of version 2.
+ * @param {Offer} offer
+ * @param {object} changes
+ * @returns {Promise<Offer>}
+ */
+async function withChanges({ fragment = "" }, changes) {
+  const deflated = new Response(JSON.stringify(changes)).body?.pipeThrough(new CompressionStream("deflate"));
+  const bytes = new Uint8Array(await new Response(deflated).arrayBuffer());
+  const packed = btoa(String.fromCharCode(...bytes)).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+  return { fragment: fragment.replace(/^v1(-[\d.]+-)/, `v2$1${packed}.`) };
+}
+
+/**
  * @param {HTMLElement} view
  * @param {any} player
  * @param {((command: import("./shell.js").Message) => void) | null} send null for a recording
  * @param {(text: string) => void} say shows a message in the status line
+ * @param {() => object | null | undefined} [changesOfDrawing]
  */
-export function copyLink(view, player, send, say) {
+export function copyLink(view, player, send, say, changesOfDrawing = () => null) {
   const pageRoot = document.documentElement.dataset.content_root; // only the website has one
   const site = html("input", { type: "url", required: true, placeholder: "http://localhost:8000/" });
   const siteForm = html(
@@ -52,6 +67,13 @@ export function copyLink(view, player, send, say) {
   const fields = html("div", { class: "rl-link" }); // holds those two only once they are needed
   /** @type {((offer: Offer) => void)[]} Who has asked here. Python answers all drawings of a view. */
   const waiting = [];
+
+  /** @type {(offer: Offer, receiver: (offer: Offer) => void) => void} */
+  function complete(offer, receiver) {
+    const changes = offer.fragment && changesOfDrawing();
+    if (changes) withChanges(offer, changes).then(receiver);
+    else receiver(offer); // at once, because some browsers let a page copy only during the click
+  }
 
   /** @type {(time: number | null, receiver: (offer: Offer) => void) => void} */
   function ask(time, receiver) {
@@ -71,7 +93,7 @@ export function copyLink(view, player, send, say) {
       return;
     }
     const { fragment, problem } = JSON.parse(view.dataset.link ?? "{}");
-    deliver({ problem, fragment: fragment?.replace(/-[\d.]+-/, `-${Number(time.toFixed(6))}-`) });
+    complete({ problem, fragment: fragment?.replace(/-[\d.]+-/, `-${Number(time.toFixed(6))}-`) }, deliver);
   }
 
   /** Return the root of the website. Outside of it, ask the reader, and return "" until there is an answer. */
@@ -112,7 +134,7 @@ export function copyLink(view, player, send, say) {
     fields,
     /** @param {Offer} offer */
     receive(offer) {
-      for (const receiver of new Set(waiting.splice(0))) receiver(offer);
+      for (const receiver of new Set(waiting.splice(0))) complete(offer, receiver);
     },
   };
 }

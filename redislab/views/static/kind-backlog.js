@@ -219,6 +219,13 @@ function outageForm(onChange) {
     html("label", {}, html("span", {}, tr("Clients write")), rate), answer));
   return {
     element,
+    changes: () => (element.open ? { seconds: seconds.valueAsNumber, rate: RATES[rate.valueAsNumber] } : null),
+    /** @param {{seconds?: any, rate?: any}} outage */
+    restore(outage) {
+      if (!RATES.includes(outage.rate) || !Number.isInteger(outage.seconds)) return;
+      [seconds.value, rate.value, element.open] = [String(outage.seconds), String(RATES.indexOf(outage.rate)), true];
+      onChange();
+    },
     /** @type {(state: Backlog) => Backlog} Returns the backlog to draw: the real one while the form is closed. */
     apply(state) {
       element.hidden = !state.active || !state.replicas.length;
@@ -297,6 +304,8 @@ export default {
     return {
       captionAt,
       update,
+      changes: form.changes,
+      restore: form.restore,
       destroy: picture.destroy,
       resize: size.resize,
       /** @param {{time: number, state: Backlog}} frame */

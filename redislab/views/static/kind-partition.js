@@ -77,10 +77,9 @@ const evidence = ({ said, lost, total }) => [
 /**
  * Buttons that move hosts between the sides. The rules answer at once, without running a lab.
  *
- * @type {(meta: Recording["meta"], round: Round, hosts: State["hosts"]) => HTMLElement[]}
+ * @type {(meta: Recording["meta"], round: Round, hosts: State["hosts"], sides: Round["sides"]) => HTMLElement[]}
  */
-function explorer(meta, round, hosts) {
-  const sides = { ...round.sides };
+function explorer(meta, round, hosts, sides) {
   const result = html("ul", { "aria-live": "polite" });
   const buttons = hosts.map(({ name }) => html("button", {
     type: "button",
@@ -123,6 +122,8 @@ export default {
     let shown = 0; // the number of the round, from 1
     let stoppedAfter = 0; // the round at whose end playback has stopped
     let drawnPanel = "";
+    /** @type {Map<number, Round["sides"]>} the sides that the reader is trying, by round */
+    const tried = new Map();
     /** @type {boolean | null} */
     let drawsTraffic = null;
 
@@ -174,7 +175,9 @@ export default {
       [...tabs.children].forEach((tab, index) => tab.setAttribute("aria-pressed", String(index + 1 === shown)));
       form.replaceChildren(...questionCells(meta, round, answers, isOpen, hasEnded));
       details.hidden = !hasEnded;
-      details.replaceChildren(summary, ...(hasEnded ? [...evidence(round), ...explorer(meta, round, state.hosts)] : []));
+      const sides = tried.get(shown) ?? { ...round.sides };
+      if (hasEnded) tried.set(shown, sides);
+      details.replaceChildren(summary, ...(hasEnded ? [...evidence(round), ...explorer(meta, round, state.hosts, sides)] : []));
     }
 
     /** @type {(number: number) => number} The frame at which playback must stop, or -1. */
@@ -237,6 +240,30 @@ export default {
     return {
       /** @type {import("./player.js").Narrator} */
       captionAt: (frame, index, now) => momentOf(frame, index, now).narration,
+      changes() {
+        const rounds = recording.meta.rounds.map((/** @type {Round} */ _, /** @type {number} */ at) => ({
+          answers: answersOf(at + 1), isWatched: watched.has(at + 1), sides: tried.get(at + 1),
+        }));
+        const isOpen = details.hasAttribute("open");
+        return isOpen || rounds.some((/** @type {any} */ each) => each.answers || each.isWatched) ? { rounds, isOpen } : null;
+      },
+      /** @param {any} changes */
+      restore({ rounds, isOpen }) {
+        recording.meta.rounds.forEach((/** @type {Round} */ round, /** @type {number} */ at) => {
+          const { answers, isWatched, sides } = rounds?.[at] ?? {};
+          if (answers && Object.values(answers).every((each) => recording.meta.choices.includes(each))) pageAnswers.set(keyOf(at + 1), answers);
+          else pageAnswers.delete(keyOf(at + 1));
+          // Python has to know the answers about a round that is still to run.
+          const isPending = at + 1 === shown && !round.outcome && !round.answers && !recording.frames.at(-1)?.state.cut;
+          if (isPending && answersOf(shown)) context.send?.({ type: "commit", answers });
+          if (isWatched) watched.add(at + 1);
+          if (Object.keys(round.sides).every((name) => SIDES.includes(sides?.[name]))) tried.set(at + 1, sides);
+        });
+        details.toggleAttribute("open", isOpen === true);
+        drawnPanel = "";
+        player.retell();
+        player.seek(player.index);
+      },
       destroy: picture.destroy,
       resize: drawingSize(picture, ...(timeline ? [timeline] : [])).resize,
       update,

@@ -79,6 +79,13 @@ function changed(before, now) {
   return arcs(ends.map((at) => [at, ownerOf(before, at) !== ownerOf(now, at)])).filter(([, , hasChanged]) => hasChanged && before.length);
 }
 
+/** @type {(entries: unknown) => [string, number[]][]} The lists of points in a link's changes, without any malformed one. */
+function pointLists(entries) {
+  const isHash = (hash) => Number.isInteger(hash) && hash >= 0 && hash < WHOLE;
+  const isList = (entry) => Array.isArray(entry) && typeof entry[0] === "string" && Array.isArray(entry[1]) && entry[1].length > 0 && entry[1].every(isHash);
+  return Array.isArray(entries) ? entries.filter(isList) : [];
+}
+
 const anchor = (x, cx) => (Math.abs(x - cx) < 14 ? "middle" : x > cx ? "start" : "end");
 
 /** @type {(state: {before: string[][], nodes: {name: string}[]}) => string[][]} The [name, points] of the nodes that this step removed. */
@@ -458,12 +465,21 @@ export default {
         // Each node adds rows to the picture, which would push "Add a node" from under the pointer.
         const pressed = frame === last ? null : stage.parentElement?.querySelector("button[data-control]:is(:hover, :focus)");
         const top = pressed?.getBoundingClientRect().top;
-        if (frame !== last) own.points = null;
+        if (frame.time !== last?.time) own.points = null; // a live lab may send the same step again
         last = frame;
         reset.hidden = !own.points && !dragged.size;
         tools.hidden = frame.state.nodes.reduce((sum, node) => sum + (meta.points[node.points]?.length ?? 0), 0) > NAMED_POINTS;
         drawing.show(frame, index);
         if (pressed && top > 0 && top < innerHeight) scrollBy({ top: pressed.getBoundingClientRect().top - top, behavior: "instant" });
+      },
+      changes: () => (own.points || dragged.size ? { dragged: [...dragged], own: [...own.points ?? []] } : null),
+      restore(changes) {
+        dragged.clear();
+        for (const [list, points] of pointLists(changes.dragged)) dragged.set(list, points);
+        const nodes = pointLists(changes.own);
+        own.points = nodes.length ? new Map(nodes) : null;
+        reset.hidden = !own.points && !dragged.size;
+        drawing.show(last);
       },
       resize: drawing.resize,
       update(grown) { ({ meta } = grown); },

@@ -22,6 +22,8 @@
 //         resize(width),                     // optional: the stage is now so wide (CSS px)
 //         update(recording),                 // optional: frames or meta were added
 //         receive(message),                  // optional: Python sent something (live only)
+//         changes(),                         // optional: what the reader has changed here alone, as JSON, or null
+//         restore(changes),                  // with `changes`: show those of a link, which may be a stranger's, or {}
 //         destroy(),                         // optional
 //       };
 //     },
@@ -137,6 +139,18 @@ function watchClicks(stage) {
   return () => performance.now() - pressedAt < CLICK_MS_MAX;
 }
 
+// The frame that shows a link's moment. A replay may go on past it, as an experiment or a long step does.
+function linkedFrame({ frames }, moment) {
+  const distances = frames.map(({ time }) => Math.abs(time - moment));
+  return distances.lastIndexOf(Math.min(...distances));
+}
+
+// What a lesson has chosen to draw instead of the kind's usual picture. `Link.look` in links.py reads it.
+function lessonLook({ opening: { ring, growth } = {}, log_names, link_alert_seconds }) {
+  const look = Object.entries({ ring, growth, log_names, link_alert_seconds }).filter(([, value]) => value !== undefined);
+  return look.length ? { look: Object.fromEntries(look) } : {};
+}
+
 /**
  * Draw a recording on an element. For a live lab, `context` has `live: true` and `send(message)`. For a
  * recording whose page can start its lab, it has `resumable: true`. A live lab opens at its present,
@@ -184,6 +198,13 @@ export async function mount(element, recording, context = {}) {
   const opensAtEnd = !kind.player || kind.still === "last" || RESULT_KINDS.includes(recording.kind) || meta.plays;
   const still = live && !context.opensRewound ? player.last : meta.open ?? (opensAtEnd ? player.last : 0);
   player.seek(still);
+  if (Number.isFinite(meta.drawing?.rewound)) player.seek(linkedFrame(recording, meta.drawing.rewound));
+  if (meta.drawing) drawing.restore?.(meta.drawing);
+  shell.changesOfDrawing = () => {
+    const changes = { ...drawing.changes?.(), ...lessonLook(meta) };
+    if (player.index < player.last && !player.following) changes.rewound = player.recording.frames[player.index].time;
+    return Object.keys(changes).length ? changes : null;
+  };
   const plays = !live && (meta.plays || meta.introduction || (opening && playsByItself(player)));
   if (plays && !matchMedia("(prefers-reduced-motion: reduce)").matches) playOnce(element, stage, player);
   // A lesson's first paragraph describes the still frame.

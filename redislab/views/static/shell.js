@@ -40,6 +40,7 @@ const SKIP_CONTROL = /^run \d+ s$/; // these pass time themselves, so they leave
  * @property {import("./cli-prompt.js").PromptState} [cli]
  * @property {string} [hint] replaces the default hint under the controls
  * @property {string} [next_step] the featured button to offer while the main one can't be pressed, or "repair"
+ * @property {string[]} [ends_game] while a game is running, the buttons that throw it away
  * @property {boolean} [forks]
  * @property {boolean} [real_time]
  * @property {Complaint} [complaint]
@@ -62,6 +63,8 @@ export class Shell {
   named = new Set();
   /** The last complaint, and the wording of the caption that it was true for. */
   complaint = { text: "", wording: "" };
+  /** @type {() => object | null | undefined} What a link needs besides the run. */
+  changesOfDrawing = () => null;
 
   /**
    * @param {HTMLElement} view with the stage as its last child
@@ -82,7 +85,7 @@ export class Shell {
     this.events = kind.events ? eventList(player) : null;
     this.tools = kind.scenario ? scenarioTools(player, send, (/** @type {string} */ message) => this.status.set({ message })) : null;
     this.view = view;
-    this.link = copyLink(view, player, send, (/** @type {string} */ message) => this.status.set({ message, complaint: "" }));
+    this.link = copyLink(view, player, send, (/** @type {string} */ message) => this.status.set({ message, complaint: "" }), () => this.changesOfDrawing());
     this.prompt = cliPrompt(this.perform);
     this.menu = actionMenu(view, (/** @type {string} */ target, /** @type {string} */ action) => {
       if (action === "cli" || action === "log") this.revealPrompt();
@@ -100,9 +103,10 @@ export class Shell {
     this.more = html("div", { class: "rl-more", hidden: true }, this.tray, this.link.fields, this.others, this.events?.box, this.story?.element);
     this.moreButton = html("button", { type: "button", class: "rl-more-button", onclick: () => this.setExplored(Boolean(this.more.hidden)) }, tr("Explore"));
     this.footer = html("div", { class: "rl-footer" }, this.status.element);
+    this.question = html("div", { class: "rl-confirm", role: "alertdialog", "aria-label": tr("This ends your current game."), hidden: true });
     this.element = html(
       "div", { class: "rl-controls", role: "group", "aria-label": tr("Lab controls") },
-      html("div", { class: "rl-actions" }, this.featured, this.moreButton), this.footer, this.more,
+      html("div", { class: "rl-actions" }, this.featured, this.moreButton), this.question, this.footer, this.more,
     );
     if (this.bar) {
       view.append(this.bar.slider.element, this.bar.bar);
@@ -149,6 +153,37 @@ export class Shell {
    * @param {Message} command
    */
   perform = (command) => {
+    const control = this.panel.ends_game?.includes(command.control) && this.controls.get(command.control)?.control;
+    if (control) this.confirmEnd(captionOf(control), () => this.dispatch(command));
+    else this.dispatch(command);
+  };
+
+  /**
+   * Do something that throws the run away, after asking if it is a running game. The question is part of the view,
+   * because `confirm` answers no without asking in the sandboxed frames of some notebooks.
+   * @param {string} label of the button that agrees
+   * @param {() => void} action
+   */
+  confirmEnd(label, action) {
+    if (!this.panel.ends_game) {
+      action();
+      return;
+    }
+    const asker = /** @type {HTMLElement | null} */ (document.activeElement);
+    const close = () => {
+      this.question.hidden = true;
+      asker?.focus();
+    };
+    const onkeydown = (/** @type {KeyboardEvent} */ { key }) => { if (key === "Escape") close(); };
+    const keep = html("button", { type: "button", onclick: close, onkeydown }, tr("Keep playing"));
+    const agree = html("button", { type: "button", onclick() { close(); action(); }, onkeydown }, label);
+    this.question.replaceChildren(html("b", {}, tr("This ends your current game.")), agree, keep);
+    this.question.hidden = false;
+    keep.focus();
+  }
+
+  /** @param {Message} command */
+  dispatch(command) {
     const { player, send } = this;
     if (!send) {
       this.host.takeOver?.([command]);
@@ -169,7 +204,7 @@ export class Shell {
     if (command.control !== PLAY_CONTROL) send(command);
     if (!SKIP_CONTROL.test(command.control ?? "")) player.simulation?.start();
     if (command.type === "cli" && !this.prompt.element.contains(document.activeElement)) this.prompt.focus(command.node);
-  };
+  }
 
   /**
    * Handle a click on a node ("redis-1") or a link ("redis-1 - redis-2") of the picture.
@@ -215,6 +250,8 @@ export class Shell {
     const layout = (/** @type {Panel} */ { rows, featured }) => JSON.stringify([rows.flat().map(({ name }) => name), featured]);
     const isSame = this.controls.size > 0 && layout(panel) === layout(this.panel);
     this.panel = panel;
+    this.view.toggleAttribute("data-game-on", Boolean(panel.ends_game)); // for pages that can replace the view
+    if (!panel.ends_game) this.question.hidden = true;
     // Redrawing would take the focus away.
     if (isSame) for (const control of panel.rows.flat()) this.changeControl(control.name, control);
     else this.drawControls();
@@ -319,6 +356,8 @@ export class Shell {
   /** The lab is gone for good, so only its recording can still be played. */
   disable() {
     this.panel = { rows: [] };
+    this.view.removeAttribute("data-game-on");
+    this.question.hidden = true;
     this.player.simulation = null;
     this.status.set({ hint: "" });
     this.link.button.disabled = true;

@@ -503,7 +503,7 @@ def test_copy_link_asks_for_the_website_in_a_notebook(open_view):
     page.type("https://example.org/course/book/welcome.html", ENTER)
     page.wait("window.copied")
     link = page.run("return copied")
-    assert link.startswith("https://example.org/course/book/run.html#v1-")
+    assert link.startswith("https://example.org/course/book/run.html#v2-")
     assert Link.parse(link).time == pytest.approx(page.view.recording.frames[-3].time)
 
 

@@ -9,6 +9,7 @@ from redislab.incidents import Game, Report, incidents
 from redislab.incidents.catalog.readonly import Readonly
 from redislab.incidents.game import TIME_LIMIT_SECONDS
 from redislab.views import IncidentView, Recording, page_html
+from redislab.views.core.channel import Channel
 from redislab.views.core.fallback import fallback_html
 from redislab.views.core.link_limits import LinkError
 from redislab.views.core.links import link_offer
@@ -162,15 +163,32 @@ def test_a_game_with_own_code_has_no_link(view):
 @pytest.mark.end_to_end
 def test_another_game_closes_the_last_one(view):
     first, opening = view.game, view.recording.frames
+    messages = []
+    Channel(view, messages.append)
+
+    def buttons_that_ask():
+        return [x["controls"] for x in messages if x["type"] == "controls"][-1].get("ends_game")
+
     press(view, "give up")
+    assert buttons_that_ask() is None
     press(view, "hint")
     assert view.panel.last_error[1].startswith("The game is over.")
     press(view, "same game again")
+    assert buttons_that_ask() == ["give up", "same game again", "new game"]
     assert first.lab.closed
     assert view.recording.frames == opening
     assert "debrief" not in view.recording.meta
     press(view, "new game")
     assert view.game.incident.seed != first.incident.seed
+
+
+def test_giving_up_in_a_layout_of_your_own_takes_a_second_press(view):
+    (button,) = (x for x in view.controls()[0].children if x.description == "give up")
+    button.click()
+    assert view.game.debrief is None
+    assert "Press again" in view.panel.last_error[1]
+    button.click()
+    assert view.game.debrief is not None
 
 
 def test_a_game_that_is_passed_in_stays_open():

@@ -49,13 +49,16 @@ def test_a_won_game_is_debriefed_and_can_be_replayed(game):
 @pytest.mark.end_to_end
 def test_the_clock_ends_the_game_and_another_attempt_starts_afresh(game, monkeypatch):
     monkeypatch.setattr(on_call, "TIME_LIMIT_SECONDS", 2)
+    assert "ends_game" not in game.describe_controls()  # nobody has taken the call
     game.play(10.0)
     for _ in range(20):
         game.take({"type": "step", "turn": game.greeting()["turn"]})
     assert game.recording.meta["debrief"]["outcome"] == "out of time"
     assert game.greeting()["turn"] is None
+    assert "ends_game" not in game.describe_controls()
     game.take({"type": "press", "control": "try again"})
     assert "debrief" not in game.recording.meta
+    assert game.describe_controls()["ends_game"] == ["give up", "try again"]
     game.take({"type": "press", "control": "give up"})
     assert game.recording.meta["debrief"]["outcome"] == "gave up"
 

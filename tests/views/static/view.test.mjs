@@ -465,3 +465,24 @@ test("a reader who scrolls to a picture before the page has placed it doesn't st
   const playsInSight = () => notify("sight", stage, { isIntersecting: true }) ?? player.playing;
   assert.deepEqual([playsInSight(), fire(document, "redislab:placed") && playsInSight()], [false, true]);
 });
+
+test("a button that throws a running game away asks first", async () => {
+  const rows = [buttons("give up", "hint")];
+  const { element, sent, receive } = await viewOf({ panel: { rows, ends_game: ["give up"] } });
+  const question = element.querySelector(".rl-confirm");
+  const giveUp = () => element.querySelector("[data-control='give up']").click();
+  button(element, "Hint").click();
+  for (const refuse of [() => document.activeElement.click(), () => press(document.activeElement, "Escape")]) {
+    giveUp();
+    assert.deepEqual(texts(question, "*"), ["This ends your current game.", "Give up", "Keep playing"]);
+    refuse();
+    assert.deepEqual([isShown(question), sent], [false, ["press hint"]]);
+  }
+  giveUp();
+  button(question, "Give up").click();
+  assert.deepEqual([sent.at(-1), element.hasAttribute("data-game-on")], ["press give up", true]);
+  giveUp();
+  receive({ type: "controls", controls: { rows } }); // the game has ended
+  giveUp();
+  assert.deepEqual([isShown(question), sent.length, element.hasAttribute("data-game-on")], [false, 3, false]);
+});

@@ -74,6 +74,20 @@ test("a new link replaces the old one, and interrupts it only while it loads", a
   assert.deepEqual([links(), asked("close").length, python.workers.map(({ isEnded }) => isEnded)], [["one", "two", "three"], 1, [true, false]]);
 });
 
+test("a game that the reader has touched is neither replaced nor left without a question", async () => {
+  await follow();
+  await opens();
+  find(".redislab-view").setAttribute("data-game-on", "");
+  assert.equal(await fire(web, "beforeunload"), false);
+  await fire(find(".redislab-view"), "keydown");
+  reader.agrees = false;
+  await goTo("#two");
+  assert.deepEqual([links(), web.location.hash, reader.questions.length, await fire(web, "beforeunload")], [["one"], "#one", 1, true]);
+  reader.agrees = true;
+  await goTo("#two");
+  assert.deepEqual(links(), ["one", "two"]);
+});
+
 test("the language switch takes the run along, or asks", async () => {
   /** @type {(fragment?: string) => Promise<unknown[]>} */
   async function switchLanguage(fragment) {

@@ -16,7 +16,11 @@ export function connect({ el, model }) {
   const heard = [];
   const recorders = (/** @type {string[]} */ ...names) =>
     Object.fromEntries(names.map((name) => [name, (/** @type {unknown[]} */ ...given) => calls.push([name, ...given])]));
-  const shell = { ...recorders("perform", "update", "disable"), offer: (/** @type {any} */ { button }) => el.append(button) };
+  const shell = {
+    ...recorders("perform", "update", "disable"),
+    offer: (/** @type {any} */ { button }) => el.append(button),
+    confirmEnd: (/** @type {string} */ _, /** @type {Function} */ action) => action(),
+  };
   const player = recorders("seekTime", "play", "setSpeed");
   el.innerHTML = `<div class="redislab-view">${stage.html}</div>`;
   model.on("msg:custom", (/** @type {unknown} */ message) => heard.push(message));
