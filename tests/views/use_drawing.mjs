@@ -24,8 +24,7 @@ import {
 
 /** @type {Gesture} */
 function chooseAnother(element) {
-  if (element.type === "range")
-    element.value = element.value === element.max ? "0" : element.max;
+  if (element.type === "range") element.value = element.value === element.max ? "0" : element.max;
   fire(element, "input");
   fire(element, "change");
 }
@@ -35,10 +34,7 @@ const GESTURES = {
   click: [(element) => fire(element, "click")],
   input: [chooseAnother],
   change: [chooseAnother],
-  toggle: [
-    (element) =>
-      fire(Object.assign(element, { open: !element.open }), "toggle"),
-  ],
+  toggle: [(element) => fire(Object.assign(element, { open: !element.open }), "toggle")],
   keydown: ["ArrowRight", "Delete", "Enter"].map(
     (key) => (element) => fire(element, "keydown", { key }),
   ),
@@ -52,9 +48,7 @@ const GESTURES = {
     (element) => {
       fire(element, "pointerdown");
       for (const type of ["pointermove", "pointerup"])
-        page.dispatchEvent(
-          new page.MouseEvent(type, { clientX: 40, clientY: 200 }),
-        );
+        page.dispatchEvent(new page.MouseEvent(type, { clientX: 40, clientY: 200 }));
     },
   ],
   // These last only while the pointer is there.
@@ -65,8 +59,7 @@ const GESTURES = {
 };
 
 /** @type {(element: any) => Set<string>} The events that an element listens for. A form is a proxy here, so no map can hold them. */
-const eventsOf = (element) =>
-  new Set(element.getAttribute("data-listens")?.split(" "));
+const eventsOf = (element) => new Set(element.getAttribute("data-listens")?.split(" "));
 const { addEventListener: listen } = page.Element.prototype;
 page.Element.prototype.addEventListener = function addEventListener(
   /** @type {string} */ type,
@@ -100,11 +93,7 @@ async function draw(recording, link) {
   /** @type {object[]} */
   const commands = [];
   const send = (/** @type {object} */ command) => commands.push(command);
-  const view = await mount(
-    element,
-    fresh,
-    link ? { resumable: true } : { live: true, send },
-  );
+  const view = await mount(element, fresh, link ? { resumable: true } : { live: true, send });
   if (link)
     view.shell.offer({
       takeOver: (/** @type {object[]} */ given) => commands.push(...given),
@@ -115,8 +104,7 @@ async function draw(recording, link) {
     [...eventsOf(target)].flatMap((type) => {
       if (!GESTURES[type]) throw new Error(`no gesture for ${type}`);
       const label =
-        target.getAttribute("aria-label") ??
-        (target.closest("label") ?? target).textContent;
+        target.getAttribute("aria-label") ?? (target.closest("label") ?? target).textContent;
       return GESTURES[type].map((make, index) => ({
         name: `${type} ${index} ${target.localName} ${label.slice(0, 40)}`,
         target,
