@@ -3,7 +3,7 @@
 // the cells of an exercise sheet.
 
 import { OutputArea } from "./outputs.mjs";
-import { outdatedBy, plan } from "./plan.mjs";
+import { plan } from "./plan.mjs";
 
 const { tr } = window.redislabI18n;
 
@@ -12,7 +12,8 @@ let about; // what alive.json has
 let base;
 let lesson; // {cells, folder}, from cells.js
 let worker = null; // the one that is set up for cells
-const history = new Map(); // see plan.mjs
+const emptyHistory = () => ({ runs: new Map(), isLabChanged: false });
+let history = emptyHistory(); // see plan.mjs
 let heard = null; // what hears the messages of the cell that runs
 let report = () => {}; // shows the progress of the run that is under way
 let isStopped = false;
@@ -24,7 +25,8 @@ const asked = new Map(); // questions about code whose answers are on their way
  * Say where the files are, and which lesson this is: its cells and its folder.
  *
  * A cell is {element, number, original, code, role, parameters, needsMachine, isHidden, refresh()}, and gets its
- * `output` here. `isHidden` means that the page shows only its output.
+ * `output` here. `isHidden` means that the page shows only its output. It may have `followers`, the hidden cells that
+ * display its results, and `isStale`.
  */
 export function begin(found, address, module, page) {
   [about, base, labs, lesson] = [found, address, module, page];
@@ -33,13 +35,19 @@ export function begin(found, address, module, page) {
 
 /** Give a cell its `output`. A cell that joins the page after `begin` needs this. */
 export function addOutput(cell) {
-  cell.output = new OutputArea(cell.element, cell.original, labs.show, cell.isHidden, hideOutdated);
+  cell.output = new OutputArea(cell.element, cell.original, showView, cell.isHidden);
 }
 
-// Below an error, an old figure or tick would pass for the result of this run.
-function hideOutdated() {
-  const outdated = outdatedBy(lesson.cells.filter((cell) => cell.output?.hasFailed));
-  for (const cell of lesson.cells) cell.element.classList.toggle("lab-outdated", outdated.has(cell));
+function showView(anchor, name, opening, takenOver) {
+  const own = history; // after a restart, no cell can reach this lab anymore
+  return labs.show(anchor, name, opening, (command) => {
+    own.isLabChanged = true;
+    if (command.type !== "step") takenOver();
+  });
+}
+
+function refreshAll() {
+  for (const cell of lesson.cells) cell.refresh();
 }
 
 // ---- talking to Python -----------------------------------------------------------------------
@@ -78,11 +86,9 @@ export const question = (request) => new Promise((resolve) => {
 });
 
 function forget() {
-  history.clear();
-  for (const cell of lesson.cells) {
-    cell.output.release();
-    cell.refresh();
-  }
+  history = emptyHistory();
+  for (const cell of lesson.cells) cell.output.release();
+  refreshAll();
 }
 
 // ---- running ---------------------------------------------------------------------------------
@@ -95,66 +101,59 @@ function forget() {
 export async function run(cell, say, choose = inLessonOrder) {
   isStopped = false;
   report = say;
+  const releaseLabs = labs.hold();
   try {
     const { restart, before } = await choose(cell);
     if (isStopped) return null;
     if (restart) {
-      history.clear();
+      history = emptyHistory();
       send({ do: "restart" });
     }
-    // The figures below a cell have no Run button of their own, so they follow the reader's edit.
     const followers = cell.followers ?? [];
-    const after = cell.code !== cell.original || followers.some((one) => one.output.hasFailed) ? followers : [];
-    const isRerun = cell.role === "lesson" && history.has(cell);
-    const queue = [...before, cell, ...after];
+    const queue = [...before, cell, ...(followers.some((one) => one.isStale) ? followers : [])];
+    const pageCode = new Map([...lesson.cells, ...queue].map((one) => [one, one.code])); // the reader may go on typing
     for (const [at, one] of queue.entries()) {
       const words = queue.length > 1 ? tr("Running cell {number} of {total}", { number: at + 1, total: queue.length }) : tr("Running");
       say(words, at / queue.length);
-      const outcome = await runOne(one, one === cell, () => say(words));
+      // A lab that the reader has taken over is their work, and running another cell must not replace it. An answer
+      // skips cells, so those that it runs may not give what they give in a run from the top.
+      const quietly = one !== cell && (one.output.isTakenOver || cell.role === "answer");
+      const outcome = await runOne(one, { quietly, pageCode }, () => say(words));
       if (isStopped) return null;
-      if (outcome !== "failed") continue;
-      if (isRerun && cell.startOver) one.output.offerToStartOver(cell.startOver);
-      return one;
+      if (outcome === "failed") return one;
     }
     return null;
   } finally {
     report = () => {};
+    releaseLabs();
   }
 }
 
-/** A choice for `run` that leaves nothing of earlier runs. */
-export async function fromTheTop(cell) {
-  return { restart: true, before: await prerequisites(cell) };
-}
-
-async function inLessonOrder(cell) {
-  return plan(cell, await prerequisites(cell), history);
-}
-
 // The book's cells build on all above them, as in the notebook. A reader's answer only waits for those it uses.
-async function prerequisites(cell) {
+async function inLessonOrder(cell) {
   const above = lesson.cells.filter((one) => one.number < cell.number && one.role !== "answer");
-  if (cell.role !== "answer") return above;
+  if (cell.role !== "answer") return plan(cell, above, history);
   const candidates = above.filter((one) => one.role === "lesson");
   const needs = await question({ do: "needs", source: cell.code, before: candidates.map(({ code }) => code) });
-  return needs.cells?.map((at) => candidates[at]) ?? candidates;
+  return plan(cell, needs.cells?.map((at) => candidates[at]) ?? candidates, history, needs.isolated);
 }
 
-async function runOne(cell, isTarget, resumed) {
-  const { code, output } = cell;
-  // A lab that the reader has taken over is their work, and running some cell below it must not replace it.
-  output.begin(code, { quietly: !isTarget && output.isTakenOver });
-  const outcome = cell.needsMachine && code === cell.original ? "needs-machine" : await execute(cell, resumed);
+async function runOne(cell, { quietly, pageCode }, resumed) {
+  const { output } = cell;
+  const code = pageCode.get(cell);
+  output.begin(code, { quietly, pageCode });
+  const request = { source: code, quiet: quietly, temporary: cell.role === "answer" };
+  const outcome = cell.needsMachine && code === cell.original ? "needs-machine" : await execute(cell, request, resumed);
   if (outcome === "ok") output.accept();
   else output.reject();
   if (outcome === "needs-machine") output.showNeedsMachine();
-  if (outcome !== "ended") history.set(cell, outcome === "failed" ? null : code);
-  cell.refresh();
+  if (outcome !== "ended") history.runs.set(cell, outcome === "failed" ? null : code);
+  refreshAll();
   return outcome === "ended" ? "failed" : outcome;
 }
 
 // Resolves to an outcome of cells.py, or to "ended" if Python has, when all of the output is drawn.
-function execute(cell, resumed) {
+function execute(cell, request, resumed) {
   let drawn = Promise.resolve();
   const draw = (step) => {
     drawn = drawn.then(step).then(cell.refresh).catch((failure) => console.error(failure));
@@ -176,7 +175,7 @@ function execute(cell, resumed) {
         done(message.view ? "failed" : "ended");
       }
     };
-    send({ do: "run", cell: cell.number, source: cell.code, parameters: cell.parameters });
+    send({ do: "run", cell: cell.number, parameters: cell.parameters, ...request });
   });
 }
 

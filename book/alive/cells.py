@@ -22,15 +22,18 @@ import contextlib
 import inspect
 import linecache
 import pprint
+import random
 import sys
 from collections.abc import Callable, Coroutine
 from itertools import chain, count
+from types import ModuleType
 from typing import TYPE_CHECKING, Any, Literal
 
 from book.alive.failures import format_error, needs_machine
 from book.alive.output import Output, Stream
 from book.alive.syntax import to_python
 from redislab.i18n import tr, tr_noop
+from redislab.labs.cells.names import name_usage
 
 if TYPE_CHECKING:
     from redislab.views.core.display import View
@@ -42,6 +45,7 @@ Outcome = Literal["ok", "failed", "needs-machine"]
 SIM_WORLD_NOTE = tr_noop(
     "A browser can't open ports or start processes, so the labs here are simulated."
 )
+_STATELESS_TYPES = (str, bytes, int, float, type(None), ModuleType)
 _TOP_LEVEL_AWAIT = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
 
 
@@ -60,16 +64,48 @@ class Cells:
         self._register_view = register_view
         self._views: dict[int, list[View]] = {}  # what each cell's last successful run displayed
         self._new_views: list[View] = []
+        self._quiet_views: list[View] = []  # what quiet runs would have displayed
+        self._is_quiet = False
+        self._saved_names: dict[str, Any] | None = None  # the variables before a temporary run
         self._view_numbers = count(1)
         self._cell = 0
         self._output = Output(self._send_output)
         self.restart()
 
     def restart(self) -> None:
-        """Clear all variables. A view keeps its lab and works until its cell replaces it."""
-        self.names = {"__name__": "__main__", "display": self.display}
+        """Clear all variables, and undo a cell's `random.seed`.
 
-    async def run(self, cell: int, source: str, *, parameters: bool = False) -> Outcome:
+        A displayed view keeps its lab and works until its cell replaces it.
+        """
+        self.names = {"__name__": "__main__", "display": self.display}
+        self._saved_names = None
+        displayed = list(chain.from_iterable(self._views.values()))
+        while self._quiet_views:
+            if (view := self._quiet_views.pop()) not in displayed:
+                view.close()
+        random.seed()
+
+    def is_isolated(self, source: str) -> bool:
+        """Whether code reads none of the variables whose value an earlier run may have mutated."""
+        if "%redis" in source:  # it finds a lab by itself
+            return False
+        try:
+            read = name_usage(ast.parse(to_python(source))).read
+        except (SyntaxError, RecursionError):
+            return True
+        names = self.names if self._saved_names is None else self._saved_names
+        values = [names[name] for name in read if name in names]
+        return all(callable(value) or isinstance(value, _STATELESS_TYPES) for value in values)
+
+    async def run(
+        self,
+        cell: int,
+        source: str,
+        *,
+        parameters: bool = False,
+        quiet: bool = False,
+        temporary: bool = False,
+    ) -> Outcome:
         """Run a cell and send its output to the page.
 
         Args:
@@ -77,7 +113,15 @@ class Cells:
             source: The cell's code.
             parameters: Whether this is the lesson's parameters cell. If so, `world` is forced to
                 "sim" afterward.
+            quiet: Whether the page keeps the cell's previous output, whose views must stay open.
+            temporary: Whether the next run undoes this one's assignments. Until then they stay,
+                for completion.
         """
+        if self._saved_names is not None:
+            self.names.clear()  # in place, because the cells' functions refer to this dict
+            self.names.update(self._saved_names)
+        self._saved_names = dict(self.names) if temporary else None
+        self._is_quiet = quiet
         self._cell, self._new_views, self._output = cell, [], Output(self._send_output)
         file = f"<cell {cell}>"
         linecache.cache[file] = len(source), None, source.splitlines(keepends=True), file
@@ -97,10 +141,11 @@ class Cells:
             if parameters and self.names.get("world", "sim") != "sim":
                 self.names["world"] = "sim"
                 self._send_output("note", text=tr(SIM_WORLD_NOTE))
-            self._replace_views()
+            if not quiet:
+                self._replace_views()
             return "ok"
         finally:
-            for view in chain.from_iterable(self._views.values()):
+            for view in chain(*self._views.values(), self._quiet_views):
                 view.refresh()
 
     def _replace_views(self) -> None:
@@ -168,6 +213,8 @@ class Cells:
         if isinstance(value, Prediction):  # the page stores the answers itself
             if output.begin_block():
                 output.put("html", html=recording_html(value.recording, inline=False))
+        elif isinstance(value, View) and self._is_quiet:
+            self._quiet_views.append(value)
         elif isinstance(value, View):
             if output.begin_block():
                 name = f"cell-view-{next(self._view_numbers)}"

@@ -4,7 +4,7 @@ import { autocompletion, closeBrackets, closeBracketsKeymap, completionKeymap, c
 import { defaultKeymap, history, historyKeymap, indentLess, indentMore } from "@codemirror/commands";
 import { python } from "@codemirror/lang-python";
 import { bracketMatching, indentOnInput, indentUnit, syntaxHighlighting, syntaxTree } from "@codemirror/language";
-import { EditorState } from "@codemirror/state";
+import { EditorState, Transaction } from "@codemirror/state";
 import { drawSelection, EditorView, keymap } from "@codemirror/view";
 import { classHighlighter } from "@lezer/highlight";
 
@@ -47,11 +47,24 @@ function firstBlank(text) {
 }
 
 /**
+ * The smallest single change from one text to another, so that the cursor keeps its place.
+ * @type {(before: string, after: string) => {from: number, to: number, insert: string}}
+ */
+function difference(before, after) {
+  const shorter = Math.min(before.length, after.length);
+  let [from, kept] = [0, 0];
+  while (from < shorter && before[from] === after[from]) from += 1;
+  while (from + kept < shorter && before.at(-1 - kept) === after.at(-1 - kept)) kept += 1;
+  return { from, to: before.length - kept, insert: after.slice(from, after.length - kept) };
+}
+
+/**
  * Put an editor into an element.
  *
  * text: the code. label: for readers who cannot see it. changed(text): is told of each change. run: what
  * Ctrl+Enter does. names(before): a promise of what could follow, {start, names: [{label, info, type}]}.
- * isStarter: whether to select the first blank, so that typing fills it. Returns {focus()}.
+ * isStarter: whether to select the first blank, so that typing fills it. Returns {focus(), follow(text)},
+ * where `follow` shows code that was changed elsewhere, without calling `changed`.
  */
 export function edit(element, { text, isStarter, label, changed, run, names }) {
   const complete = async (context) => {
@@ -76,7 +89,7 @@ export function edit(element, { text, isStarter, label, changed, run, names }) {
         EditorView.contentAttributes.of({ "aria-label": label }),
         EditorState.phrases.of({ Completions: tr("Completions"), "Selection deleted": tr("Selection deleted") }),
         EditorView.updateListener.of((update) => {
-          if (!update.docChanged) return;
+          if (!update.docChanged || update.transactions.every((each) => each.annotation(Transaction.remote))) return;
           changed(update.state.doc.toString());
           if (update.transactions.some((each) => each.isUserEvent("input"))) narrowNumbers(update.view);
         }),
@@ -85,5 +98,9 @@ export function edit(element, { text, isStarter, label, changed, run, names }) {
   });
   view.dom.addEventListener("keydown", leaveKeysToInputMethod, { capture: true });
   view.dom.addEventListener("compositionend", () => setTimeout(narrowNumbers, 0, view)); // when the editor has the text
-  return { focus: () => view.focus() };
+  const follow = (code) => view.dispatch({
+    changes: difference(view.state.doc.toString(), code),
+    annotations: [Transaction.remote.of(true), Transaction.addToHistory.of(false)],
+  });
+  return { focus: () => view.focus(), follow };
 }

@@ -275,10 +275,9 @@ def restart_cells(_message: Message) -> None:
 
 @request("run")
 async def run_cell(message: Message) -> None:
-    """Run a cell: {"cell": number, "source", "parameters": whether it is the parameters cell}."""
-    outcome = await notebook().run(
-        message["cell"], _as_graded(message["source"]), parameters=message.get("parameters", False)
-    )
+    """Run a cell: {"cell": number, "source"}, and the options of `Cells.run`."""
+    options = {name: message.get(name, False) for name in ("parameters", "quiet", "temporary")}
+    outcome = await notebook().run(message["cell"], _as_graded(message["source"]), **options)
     send(type="done", view="cells", cell=message["cell"], outcome=outcome)
 
 
@@ -295,15 +294,21 @@ def complete_name(message: Message) -> None:
 def list_required_cells(message: Message) -> None:
     """Reply with the cells that an answer depends on: {"source", "before", "number"}.
 
-    "before" holds the source code of the cells above the answer.
+    "before" holds the source code of the cells above the answer. The reply has "cells", and
+    "isolated" as `plan.mjs` needs it.
     """
     from book.alive.syntax import required_cells
 
     found = required_cells(message["source"], message["before"])
-    send(type="needs", view="cells", number=message["number"], cells=found)
+    isolated = notebook().is_isolated(message["source"])
+    send(type="needs", view="cells", number=message["number"], cells=found, isolated=isolated)
 
 
 # -- exercise sheets -----------------------------------------------------------------------------
+
+
+# Which run each of a sheet's variables comes from.
+_sheet_variables: dict[str, str | None] = {}
 
 
 def _reply(message: Message, **fields: Any) -> None:
@@ -328,22 +333,43 @@ def open_sheet(message: Message) -> None:
     import redislab.sheets  # noqa: F401 - import it early, while the student reads
 
     notebook().restart()
+    _sheet_variables.clear()
     _reply(message)
 
 
 @request("prepare cell")
 def prepare_sheet_cell(message: Message) -> None:
-    """Reply with the cells to run before a sheet's cell: {"source", "before", "answer", "number"}.
+    """Reply with the "next" cell to run on the way to a target: {"cells", "target", "number"}.
 
-    "answer" names the variable that the cell has to set. Its old value is dropped, so that a check
-    cannot pass on an answer that is no longer in the notebook.
+    Variables that this cell would not find in a run from the top are dropped.
     """
-    from book.alive.syntax import defining_cells
+    from book.alive.sheet_plan import cells_to_run, leftovers, steps_of
 
-    names = notebook().names
-    names.pop(message["answer"], None)
-    cells = defining_cells(message["source"], message["before"], names.keys())
-    _reply(message, cells=cells, setup="sheet" not in names)
+    steps = steps_of(message["cells"])
+    first = cells_to_run(steps, message["target"], _sheet_variables)[0]
+    for name in leftovers(steps[first], _sheet_variables):
+        notebook().names.pop(name, None)
+    _reply(message, next=first)
+
+
+@request("finish cell")
+def finish_sheet_cell(message: Message) -> None:
+    """Note that a cell has run, and reply with its "version": {"cells", "target", "number"}."""
+    from book.alive.sheet_plan import after, steps_of
+
+    cells, target = message["cells"], message["target"]
+    steps = steps_of(cells)
+    ok = not cells[target]["hasFailed"]
+    _sheet_variables.update(after(steps, target, _sheet_variables, ok=ok))
+    _reply(message, version=steps[target].version)
+
+
+@request("cell versions")
+def list_cell_versions(message: Message) -> None:
+    """Reply with the "versions" that a sheet's cells have now: {"cells", "number"}."""
+    from book.alive.sheet_plan import steps_of
+
+    _reply(message, versions=[step.version for step in steps_of(message["cells"])])
 
 
 @request("practice sheet")

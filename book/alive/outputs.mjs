@@ -1,5 +1,5 @@
 // The output area of a cell. It holds the book's own output, or that of the last successful run, and
-// nothing that fails discards that. An error only hides the output of hidden code (cells.mjs).
+// nothing that fails discards that. It remembers the code behind its output and its error, for cell-staleness.js.
 
 /**
  * @typedef {object} Piece One piece of output, as `cells.py` describes it.
@@ -18,9 +18,13 @@
  * @property {Element[]} nodes
  * @property {(() => void)[]} views Functions that end its live views.
  * @property {string} code The code that produced it.
+ * @property {PageCode} [pageCode] The book's own output has none.
+ * @property {boolean} [isTakenOver] Whether the reader has used the controls of one of its live views.
  */
 
-/** @typedef {(anchor: Element, name: string, opening: object) => Promise<() => void>} ShowView */
+/** @typedef {Map<object, string>} PageCode The code of every cell at the start of a run. */
+
+/** @typedef {(anchor: Element, name: string, opening: object, takenOver: () => void) => Promise<() => void>} ShowView */
 
 const { tr, joinSentences } = window.redislabI18n;
 const EDITION = new URL(document.documentElement.dataset.content_root ?? "./", location.href);
@@ -67,17 +71,16 @@ export class OutputArea {
   #attempt = null;
   #isQuiet = false;
   #isCodeHidden;
-  #onErrorChange;
+  /** @type {PageCode | undefined} That of the latest run, whatever its outcome. */
+  #triedWith;
 
   /**
    * @param {Element} cell
    * @param {string} original The code that produced the output on the page.
    * @param {ShowView} showView
    * @param {boolean} isCodeHidden Whether the reader sees only the cell's output.
-   * @param {() => void} onErrorChange Is called when an error may have appeared or gone.
    */
-  constructor(cell, original, showView, isCodeHidden = false, onErrorChange = () => {}) {
-    this.#onErrorChange = onErrorChange;
+  constructor(cell, original, showView, isCodeHidden = false) {
     this.#isCodeHidden = isCodeHidden;
     this.#showView = showView;
     let area = cell.querySelector(".cell_output");
@@ -92,7 +95,21 @@ export class OutputArea {
 
   /** The code that produced what is displayed. */
   get code() {
-    return (this.#attempt?.nodes.length ? this.#attempt : this.#current).code;
+    return this.#visible.code;
+  }
+
+  /** The page's code when the displayed output was produced. */
+  get ranWith() {
+    return this.#visible.pageCode;
+  }
+
+  /** The page's code when the displayed error was raised. */
+  get failedWith() {
+    return this.hasFailed ? this.#triedWith : undefined;
+  }
+
+  get #visible() {
+    return this.#attempt?.nodes.length ? this.#attempt : this.#current;
   }
 
   /** Whether a run has changed what the book displays here. */
@@ -105,22 +122,23 @@ export class OutputArea {
     return Boolean(this.#report.querySelector(".lab-error"));
   }
 
-  /** Whether the reader has taken over one of the book's recordings here. */
+  /** Whether the reader has taken over a lab here: one of the book's recordings, or a live view from a run. */
   get isTakenOver() {
-    return this.#current === this.#published && Boolean(this.#area.querySelector(".lab-living"));
+    if (this.#current !== this.#published) return Boolean(this.#current.isTakenOver);
+    return Boolean(this.#area.querySelector(".lab-living"));
   }
 
   /**
    * Begin a run. The previous output stays until the first new piece arrives.
    * @param {string} code
-   * @param {{quietly: boolean}} options A quiet run displays nothing but an error.
+   * @param {{quietly: boolean, pageCode?: PageCode}} options A quiet run displays nothing but an error.
    */
-  begin(code, { quietly }) {
+  begin(code, { quietly, pageCode }) {
+    this.#triedWith = pageCode;
     this.#isQuiet = quietly;
     this.#report.replaceChildren();
-    this.#onErrorChange();
     this.#current.nodes = this.#displayed(); // a recording may have been taken over since
-    this.#attempt = { nodes: [], views: [], code };
+    this.#attempt = { nodes: [], views: [], code, pageCode };
   }
 
   /** @param {Piece} piece */
@@ -169,7 +187,6 @@ export class OutputArea {
     endViews(this.#attempt);
     this.#attempt = null;
     this.#report.replaceChildren();
-    this.#onErrorChange();
     this.#showPublished();
   }
 
@@ -188,17 +205,6 @@ export class OutputArea {
     if (this.#isCodeHidden) box.prepend(make("p", { className: "lab-error-context" }, HIDDEN_CODE_FAILED));
     box.setAttribute("role", "alert");
     this.#report.append(box);
-    this.#onErrorChange();
-  }
-
-  /**
-   * Say that an error may come from what an earlier run left behind.
-   * @param {() => void} startOver
-   */
-  offerToStartOver(startOver) {
-    this.#report.append(make("p", { className: "lab-note lab-start-over" },
-      tr("The edited cell has run before, and what that run changed may be the cause."), " ",
-      make("button", { type: "button", onclick: startOver }, tr("Start over with my edit"))));
   }
 
   /** Say why the cell did not run. */
@@ -256,7 +262,7 @@ export class OutputArea {
       const anchor = make("div");
       place.append(anchor);
       place.classList.add("lab-cell-view");
-      result.views.push(await this.#showView(anchor, piece.name, piece.opening));
+      result.views.push(await this.#showView(anchor, piece.name, piece.opening, () => { result.isTakenOver = true; }));
     } else {
       place.classList.add("text_html");
       place.innerHTML = piece.html;

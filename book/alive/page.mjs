@@ -14,6 +14,9 @@ let names = 0;
 // While a cell runs, Python hears nothing else. Then this holds the labs that display DELAYED.
 let delayed = null;
 const DELAYED = tr("A cell is running. The lab will do this when the cell has finished.");
+// While several cells run, the commands for their labs wait here, or they would change a lab between two cells.
+/** @type {(() => void)[] | null} */
+let held = null;
 const BUSY_POLL_MS = 100;
 
 /** Say where the files are; `found` is what alive.json has. */
@@ -37,6 +40,16 @@ export function ask(request, heard) {
   if (heard) views.set(request.view, heard);
   if (request.do === "run") delayed = new Set();
   prepare().postMessage(JSON.stringify(request));
+}
+
+/** Keep the reader's commands from the labs that cells display, until the returned function is called. */
+export function hold() {
+  const commands = [];
+  held = commands;
+  return () => {
+    held = null;
+    for (const send of commands) send();
+  };
 }
 
 /** End Python with everything that runs in it; the next request starts it anew. */
@@ -207,18 +220,26 @@ function carryOver(recording, drawing, focused) {
 // Draws the view that Python knows by this name, in place of an element. Its messages go to `hear`.
 // It stays out of sight until `replaceRecording` is called. A view that a cell shows has no recording to go back
 // to: it appears at once, and leaves the focus alone.
-async function live(element, view, { recording, controls }, { replacesRecording = true } = {}) {
+async function live(element, view, { recording, controls }, { replacesRecording = true, onCommand = () => {} } = {}) {
   let running = true;
   const listeners = new Set();
   const hear = (message) => { for (const listener of listeners) listener(message); };
   const fail = (text) => hear({ type: "failure", text });
   const tell = (command) => {
     if (!running) return;
+    if (command.type !== "hello") onCommand(command);
+    const mustWait = held && !replacesRecording && command.type !== "hello";
     if (!["step", "hello", "play"].includes(command.type) || delayed && command.type === "play") {
-      fail(delayed ? DELAYED : "");
-      delayed?.add(fail);
+      fail(delayed || mustWait ? DELAYED : "");
+      if (!mustWait) delayed?.add(fail);
     }
-    ask({ do: "tell", view, message: command });
+    if (mustWait) {
+      held.push(() => {
+        if (!running || !views.has(view)) return;
+        fail("");
+        tell(command);
+      });
+    } else ask({ do: "tell", view, message: command });
   };
   const { connect, style } = await import(VIEWS.href);
   await style(); // a page without recordings lacks it
@@ -243,7 +264,7 @@ async function live(element, view, { recording, controls }, { replacesRecording 
   function replaceRecording(replay, commands) {
     const keepPlace = notePlace(element);
     const focused = document.activeElement;
-    const back = make("button", { type: "button", textContent: tr("Back to the recording"), onclick: end });
+    const back = make("button", { type: "button", textContent: tr("Back to the recording"), onclick: () => shell.confirmEnd(tr("Back to the recording"), end) });
     shell.offer({ button: make("span", { className: "lab-alive" }, back) });
     // The lab's run may end before the recording's tallest step, and the buttons must not jump up.
     drawing.style.setProperty("--rl-picture-height", element.style.getPropertyValue("--rl-picture-height"));
@@ -318,14 +339,17 @@ function gate(drawing, tell) {
   };
 }
 
-/** Draw a view that a cell shows, and let it hear what comes for it. Returns what ends it. */
-export async function show(element, view, opening) {
+/**
+ * Draw a view that a cell shows, and let it hear what comes for it. Returns what ends it.
+ * onCommand(command) is called with each command that may change its lab.
+ */
+export async function show(element, view, opening, onCommand) {
   let living = null;
   views.set(view, (news) => {
     if (news.type === "view") living?.hear(news.message);
     else if (news.type === "failed" && news.view) living?.fail(news.text);
     else if (news.type === "failed") living?.disable();
   });
-  living = await live(element, view, opening, { replacesRecording: false });
+  living = await live(element, view, opening, { replacesRecording: false, onCommand });
   return living.end;
 }

@@ -54,6 +54,7 @@
         needsMachine: element.classList.contains("tag_needs-machine"),
         say() {},
         refresh() {},
+        follow() {},
       };
     });
     for (const cell of cells) cell.followers = followersOf(cell, cells);
@@ -86,32 +87,15 @@
   const store = (place, code) => document.dispatchEvent(new CustomEvent("redislab:code", { detail: { place, code } }));
   const storeSolution = (place, code) => document.dispatchEvent(new CustomEvent("redislab:solved", { detail: { place, code } }));
 
-  // A remark between code and output, for when the one has not produced the other.
-  // outputs.mjs puts errors before it, so a cell with hidden code has one too.
-  function addStaleNote({ element }) {
-    const note = make("p", { className: "lab-note lab-stale", hidden: true });
-    element.querySelector(".cell_input, .lab-source").after(note);
-    return note;
-  }
-
   // The function that an exercise's starter code calls last.
   const checkerOf = (starter) => [...starter.matchAll(/^(\w+)\(/gm)].at(-1)?.[1] ?? "";
-
-  function staleText({ role, original, code }, source) {
-    if (role === "answer") return tr("You have changed your answer since this result. Check it again.");
-    if (source === code) return tr("The output below comes from an earlier run, not from the one that failed.");
-    return source === original
-      ? tr("The output below comes from the original code, not from your current code.")
-      : tr("The output below comes from an earlier edit, not from your current code.");
-  }
 
   const NOT_LOADED = tr("This could not be loaded. Check your connection and reload the page.");
   let running = null;
 
-  function addBar(cells, cell) {
-    const { element, input, original, place } = cell;
-    const isAnswer = cell.role === "answer";
-    const runLabel = isAnswer ? trc("cell", "Check") : trc("cell", "Run");
+  // A cell's button for running and stopping, and what shows the progress.
+  function runControls(cells, cell, label) {
+    const { element } = cell;
     const said = make("span");
     said.setAttribute("role", "status");
     const bar = make("progress", { max: 1, hidden: true });
@@ -121,7 +105,7 @@
       if (share !== undefined) bar.value = share;
     };
 
-    async function runIt({ isFromTheTop = false } = {}) {
+    async function runIt() {
       if (running) {
         if (running !== cell) say(tr("Another cell is still running."));
         return;
@@ -132,9 +116,9 @@
       say(tr("Starting Python"), 0);
       let result = "";
       try {
-        const module = await begin(cells);
-        const failed = await module.run(cell, say, isFromTheTop ? module.fromTheTop : undefined);
-        if (isAnswer && element.querySelector('.cell_output .lab-feedback[data-outcome="right"]')) storeSolution(place, cell.output.code);
+        const failed = await (await begin(cells)).run(cell, say);
+        const isSolved = cell.role === "answer" && element.querySelector('.cell_output .lab-feedback[data-outcome="right"]');
+        if (isSolved) storeSolution(cell.place, cell.output.code);
         if (failed && failed !== cell) {
           if (failed.number < cell.number) result = tr("An earlier step failed, so this cell did not run.");
           failed.element.closest("details")?.setAttribute("open", "");
@@ -145,25 +129,82 @@
         result = NOT_LOADED;
       }
       running = null;
-      run.textContent = runLabel;
+      run.textContent = label;
       bar.hidden = true;
       for (const other of cells) other.say("");
       say(result);
+      cell.refresh();
     }
-    const run = press(runLabel, async () => (running === cell ? (await begin(cells)).stop() : runIt()));
+    const run = press(label, async () => (running === cell ? (await begin(cells)).stop() : runIt()));
     run.className = "lab-run";
+    cell.say = say;
+    return { run, bar, said, say, runIt };
+  }
+
+  function staleText({ role, original, output }, reason) {
+    if (reason === "edited above") return tr("Stale: the code above has changed since this output.");
+    if (reason === "failed above") return tr("Stale: a cell above has failed since this output.");
+    if (role === "answer") return tr("You have changed your answer since this result. Check it again.");
+    if (reason === "failed") return tr("The output below comes from an earlier run, not from the one that failed.");
+    return (output?.code ?? original) === original
+      ? tr("The output below comes from the original code, not from your current code.")
+      : tr("The output below comes from an earlier edit, not from your current code.");
+  }
+
+  // The remarks on a stale error and a stale output. outputs.mjs puts errors between the two.
+  function addStaleNotes(cells, cell) {
+    const { element } = cell;
+    const errorNote = make("p", { className: "lab-note lab-stale-error", hidden: true }, tr("Stale: the code has changed since this error."));
+    const note = make("p", { className: "lab-note lab-stale", hidden: true });
+    element.querySelector(".cell_input, .lab-source").after(errorNote, note);
+    function mark() {
+      const { reason, isErrorStale } = window.redislabStaleness(cell, cells);
+      // An answer's output from the book only says "Your turn", and an error takes the place of its result (cells.css).
+      const isUnchecked = cell.role === "answer" && (!cell.output?.ranWith || cell.output.failedWith);
+      const hasResult = Boolean(element.querySelector(".cell_output > :not(.lab-cover)")) && !isUnchecked;
+      cell.isStale = Boolean(reason);
+      errorNote.hidden = !isErrorStale;
+      note.hidden = !(reason && hasResult);
+      note.textContent = note.hidden ? "" : staleText(cell, reason);
+      element.classList.toggle("lab-has-stale-output", !note.hidden);
+    }
+    return { note, mark };
+  }
+
+  // Hidden code has no buttons, except for one that brings its stale output up to date.
+  function addUpdateButton(cells, cell) {
+    const { note, mark } = addStaleNotes(cells, cell);
+    const { run, bar, said } = runControls(cells, cell, tr("Update"));
+    const box = make("div", { className: "lab-update" }, run, bar, said);
+    note.after(box);
+    cell.refresh = () => {
+      mark();
+      const hadFocus = document.activeElement === run;
+      box.hidden = cell.needsMachine || (note.hidden && !cell.output?.hasFailed && running !== cell);
+      if (hadFocus && box.hidden) Object.assign(cell.element, { tabIndex: -1 }).focus({ preventScroll: true });
+    };
+  }
+
+  const refreshAll = (cells) => cells.forEach((cell) => cell.refresh());
+
+  function addBar(cells, cell) {
+    const { element, input, original } = cell;
+    const isAnswer = cell.role === "answer";
+    const { run, bar, said, say, runIt } = runControls(cells, cell, isAnswer ? trc("cell", "Check") : trc("cell", "Run"));
 
     // The book's code keeps its colors, so an edit from an earlier visit is displayed in a copy.
     const printed = input.querySelector(".highlight");
     const changed = (code) => {
       cell.code = code;
-      store(place, code === original ? null : code);
-      cell.refresh();
+      store(cell.place, code === original ? null : code);
+      refreshAll(cells);
     };
+    let editor = null; // the one that is open
     let draft = null; // what is displayed instead of `printed`
     const display = (replacement) => {
       draft?.remove();
       draft = replacement;
+      if (!draft?.matches(".lab-editor")) editor = null;
       if (draft) printed.after(draft);
       printed.hidden = Boolean(draft);
       edit.hidden = Boolean(draft?.matches(".lab-editor"));
@@ -175,7 +216,7 @@
       try {
         const box = make("div", { className: "lab-editor" });
         box.addEventListener("keydown", (event) => event.stopPropagation()); // the page has keys of its own, such as /
-        const editor = await (await begin(cells)).change(cell, box, changed, () => runIt());
+        editor = await (await begin(cells)).change(cell, box, changed, runIt);
         element.querySelectorAll("details").forEach((one) => { one.open = true; });
         display(box);
         editor.focus();
@@ -192,6 +233,7 @@
       });
     }
     const showDraft = () => display(make("div", { className: "highlight lab-draft" }, make("pre", { tabIndex: 0 }, cell.code)));
+    const showCode = () => (cell.code === original ? display(null) : showDraft());
     // An answer from an edition without checks lacks the call, and so does one from which the reader deleted it.
     const unchecked = make("p", { className: "lab-note lab-unchecked" },
       tr("Your code doesn't call {checker}(), so it runs but isn't checked.", { checker: checkerOf(original) }), " ",
@@ -201,53 +243,57 @@
         edit.focus({ preventScroll: true });
       }));
     const reset = press(tr("Reset"), async () => {
+      if (cell.code !== original && !window.confirm(tr("Delete your code in this cell and restore the original?"))) return;
       if (running === cell) (await begin(cells)).stop();
-      const failedSteps = cells.filter((one) => one.isHidden && one.element.querySelector(".lab-error"));
+      const failedSteps = cells.filter((one) => one.isHidden && one.output?.hasFailed);
       for (const one of [cell, ...cell.followers, ...failedSteps]) one.output?.reset();
-      if (isAnswer) storeSolution(place, null);
+      if (isAnswer) storeSolution(cell.place, null);
       changed(original);
       display(null);
       say("");
       edit.focus({ preventScroll: true });
     });
     const take = press(tr("Download as notebook"), () => download(cells));
-    const note = addStaleNote(cell);
+    const { note, mark } = addStaleNotes(cells, cell);
     // The checker's own reply isn't stored, because it is in the language of one edition.
     const solved = make("p", { className: "lab-note lab-solved" },
       make("b", {}, tr("Solved.")), " ", tr("This answer passed its check on an earlier visit."));
     if (isAnswer) note.after(solved);
 
-    cell.say = say;
-    cell.startOver = () => runIt({ isFromTheTop: true });
+    cell.follow = () => {
+      if (isAnswer) cell.place = placeOfAnswer(element);
+      const code = kept()[cell.place] ?? original;
+      if (code === cell.code) return;
+      cell.code = code;
+      if (editor) editor.follow(code);
+      else showCode();
+    };
     cell.refresh = () => {
       const isEdited = cell.code !== original;
-      const source = cell.output?.code ?? original;
-      const hasResult = Boolean(element.querySelector(".cell_output > :not(.lab-cover)")) && !(isAnswer && source === original);
-      const isStale = hasResult && (source !== cell.code || (!isAnswer && Boolean(cell.output?.hasFailed)));
-      note.hidden = !isStale;
-      note.textContent = staleText(cell, source);
+      mark();
       unchecked.hidden = cell.code.includes(checkerOf(original));
-      element.classList.toggle("lab-has-stale-output", isStale);
-      solved.hidden = source !== original || window.redislabSolved?.[place] !== cell.code;
+      solved.hidden = (cell.output?.code ?? original) !== original || window.redislabSolved?.[cell.place] !== cell.code;
       take.hidden = !isEdited;
       reset.hidden = !isEdited && !draft && !cell.output?.isChanged;
     };
     input.style.setProperty("--lab-last-line", String(columns(original.trimEnd().split("\n").at(-1)))); // for cells.css
     input.append(make("div", { className: "lab-cell-bar" }, run, edit, reset, take, bar, said));
     if (isAnswer) input.append(unchecked);
-    if (cell.code === original) display(null);
-    else showDraft();
+    showCode();
   }
 
   // An edit is stored under the code that it replaces. When a new edition of the lesson changes or hides that
   // code, the edit has no cell anymore, but it is still the reader's work.
   function showOrphans(cells) {
+    const old = document.querySelector(".lab-orphans");
+    old?.remove();
     const orphans = Object.entries(kept()).filter(([place]) => !cells.some((cell) => cell.place === place));
     if (!orphans.length) return;
-    const box = make("details", { className: "lab-orphans" },
+    const box = make("details", { className: "lab-orphans", open: Boolean(old?.open) },
       make("summary", {}, tr("Your edits to code that this lesson no longer shows")));
     for (const [place, code] of orphans) {
       const entry = make("div", { className: "lab-cell-bar" }, make("pre", { tabIndex: 0 }, code), press(tr("Discard"), () => {
+        if (!window.confirm(tr("Delete this code?"))) return;
         store(place, null);
         entry.remove();
         if (!box.querySelector("pre")) box.remove();
@@ -284,9 +330,16 @@
     if (!about?.cells) return;
     const cells = findCells();
     for (const cell of cells) {
-      if (cell.isHidden) addStaleNote(cell);
+      if (cell.isHidden) addUpdateButton(cells, cell);
       else addBar(cells, cell);
     }
+    refreshAll(cells);
     showOrphans(cells);
+    // Another tab or a loaded file has changed what is stored for this page (progress.js).
+    document.addEventListener("redislab:stored", () => {
+      for (const cell of cells) cell.follow();
+      refreshAll(cells);
+      showOrphans(cells);
+    });
   });
 }

@@ -72,7 +72,9 @@ class LessonPage:
         return "Check" if is_answer else "Run"
 
     def press(self, cell, label):
+        """Press a cell's button, and agree if it asks."""
         self.run(
+            "window.confirm = () => true;"
             "const found = button(cells[arguments[0]], arguments[1]);"
             "found.scrollIntoView({block: 'center', behavior: 'instant'}); found.click()",
             cell,
@@ -90,10 +92,14 @@ class LessonPage:
         self.wait(script, cell, self.run_label(cell), seconds=RUN_SECONDS)
         return self.cells()[cell]
 
+    def add_comment(self, cell):
+        self.edit(cell, f"{self.cells()[cell]['code']}\n# a comment")
+
     def edit(self, cell, code):
         """Replace the code of a cell in its editor, as pasting does."""
         self.run(
             "const cell = cells[arguments[0]];"
+            "cell.closest('details')?.setAttribute('open', '');"
             "(button(cell, 'Edit') ?? button(cell, 'Write your answer'))?.click()",
             cell,
         )

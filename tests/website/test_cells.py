@@ -135,7 +135,6 @@ def check_failing_cell_keeps_its_output_or_its_live_view(page):
     assert not page.run_cell(cell)["report"]
     assert count_elements(page, cell, live) == 1
 
-    page.run_cell(page.find("MSET {"))  # so that the next run starts from the top
     page.edit(cell, failing)
     assert "ZeroDivisionError" in page.run_cell(cell)["error"]
     clock = "cells[arguments[0]].querySelector('.lab-living .rl-clock').textContent"
@@ -164,23 +163,20 @@ def check_hidden_cell_follows_an_edit_above_it_and_explains_its_failure(page):
     assert page.browser.find_element("css selector", ".lab-error").is_displayed()
     assert failed["html"] == published[cell + 1]["html"]
     assert "line " not in failed["error"]
-    is_shown = "return cells[arguments[0]].querySelector('.cell_output').checkVisibility()"
-    assert not page.run(is_shown, cell + 1)
-
-    page.edit(cell, "print(left_behind)")
-    assert "Start over" not in page.run_cell(cell)["report"]  # this run began at the top
-    assert not page.run(is_shown, cell + 1)
-    assert "Start over" in page.run_cell(cell)["report"]
-    page.run("cells[arguments[0]].querySelector('.lab-start-over button').click()", cell)
-    assert "Start over" not in page.finish(cell)["report"]
+    assert failed["stale"]
     page.press(cell, "Reset")
-    assert page.cells()[cell + 1]["error"] == ""
-    assert page.run(is_shown, cell + 1)
+    assert (page.cells()[cell + 1]["error"], page.cells()[cell + 1]["stale"]) == ("", "")
 
+    page.run("cells[arguments[0]].querySelector('.rl-verdict button').click()", cell + 1)  # give up
+    has_tick = "return cells[arguments[0]].innerText.includes('✓')"
+    assert page.run(has_tick, cell + 1)
     page.edit(cell, published[cell]["code"].replace("{user7}:name", "{user8}:name", 1))
+    stale = page.cells()[cell + 1]
+    assert stale["stale"]
+    assert not page.run(has_tick, cell + 1)
     page.run_cell(cell)
-    assert page.cells()[cell + 1]["error"] == ""
-    assert page.cells()[cell + 1]["html"] != published[cell + 1]["html"]
+    assert (page.cells()[cell + 1]["error"], page.cells()[cell + 1]["stale"]) == ("", "")
+    assert page.cells()[cell + 1]["html"] != stale["html"]
 
 
 def test_cells_and_answers_run_with_what_an_earlier_edition_has_stored(page, reader):
@@ -278,8 +274,8 @@ def check_cell_that_runs_again_leaves_no_view_behind(page):
     page.run_cell(cell)
     others = int(page.cells()[cell]["text"].split()[3])  # views of the answer's dependencies
     # The previous run's view is closed once the next run has succeeded.
-    for run in (2, 3):
-        assert page.run_cell(cell)["text"].startswith(f"run {run} finds {others + 1}")
+    for _ in range(2):
+        assert page.run_cell(cell)["text"].startswith(f"run 1 finds {others + 1}")
         assert count_elements(page, cell, ".lab-living .rl-stage svg")
 
 
@@ -329,7 +325,9 @@ def test_edit_of_a_removed_cell_is_shown_until_discarded_and_two_tabs_keep_their
     page = open_with_storage(reader, stored)
     shown = page.run("return document.querySelector('.lab-orphans pre').textContent")
     assert shown == "<b>my work</b>"
-    page.run("document.querySelector('.lab-orphans button').click()")
+    page.browser.find_element("css selector", ".lab-orphans summary").send_keys(Keys.ENTER)
+    page.browser.find_element("css selector", ".lab-orphans button").send_keys(Keys.ENTER)
+    page.browser.switch_to.alert.accept()
 
     browser, address = page.browser, page.browser.current_url
     first_tab = browser.current_window_handle
@@ -338,6 +336,7 @@ def test_edit_of_a_removed_cell_is_shown_until_discarded_and_two_tabs_keep_their
     LessonPage(browser).edit(page.first_answer_index(), "from_the_second_tab")
     browser.close()
     browser.switch_to.window(first_tab)
+    page.wait("return document.querySelector('.lab-draft')?.textContent === 'from_the_second_tab'")
     page.edit(page.find(GET_CELL_CODE), "from_the_first_tab")
     codes = [cell["code"] for cell in page.reload().cells()]
     assert {"from_the_first_tab", "from_the_second_tab"} <= set(codes)

@@ -25,7 +25,12 @@ from tests.website.other_browsers import start_firefox
 LESSONS = lessons(ROOT)
 # One lesson of each kind: published from `live`, with the planner's form, and with pytest.
 IN_CI = {"first-server", "which-mode", "test-your-code"}
-LESSON_PARAMS = sweep(LESSONS, always=[each for each in LESSONS if each.path.stem in IN_CI])
+RERUN_IN_CI = "first-server"
+# A lesson, and whether it runs a second time.
+CI_CASES = [(each, each.path.stem == RERUN_IN_CI) for each in LESSONS if each.path.stem in IN_CI]
+CASES = [(each, True) for each in LESSONS] + [
+    (each, False) for each, reruns in CI_CASES if not reruns
+]
 MISTAKES_FOLDER = ROOT / "tests" / "notebooks" / "mistakes"
 NEEDS_MACHINE_TAG = "needs-machine"
 
@@ -163,12 +168,18 @@ def test_the_site_has_every_lesson_of_the_table_of_contents(site):
 
 
 def test_lessons_that_ci_runs_exist():
-    assert {lesson.path.stem for lesson in LESSONS} >= IN_CI
+    assert {lesson.path.stem for lesson in LESSONS} >= IN_CI >= {RERUN_IN_CI}
 
 
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("lesson", LESSON_PARAMS, ids=lambda lesson: lesson.name)
-def test_every_cell_runs_and_prints_what_cpython_prints(lesson, site, open_lesson, tmp_path):
+@pytest.mark.parametrize(
+    ("lesson", "reruns"),
+    sweep(CASES, always=CI_CASES),
+    ids=lambda value: getattr(value, "name", "twice" if value else "once"),
+)
+def test_every_cell_runs_and_prints_what_cpython_prints(
+    lesson, reruns, site, open_lesson, tmp_path
+):
     page, errors = open_lesson(lesson.name)
     before = page.cells()
     # Nothing can run a hidden cell at the very end, so it must have no output to update.
@@ -203,8 +214,31 @@ def test_every_cell_runs_and_prints_what_cpython_prints(lesson, site, open_lesso
         if in_page != in_jupyter:
             differences.append(f"{cell['code']}\npage:    {in_page}\nJupyter: {in_jupyter}")
     assert not differences, "\n\n".join(differences)
+    if reruns:
+        check_added_comments_change_no_output(page, last)
     check_exercises(page, lesson)
     assert errors() == []
+
+
+def check_added_comments_change_no_output(page, last):
+    """Edit the first cell and the last, which has just run, and run the last again."""
+    outputs = [comparable(each) for each in page.run(READ_OUTPUTS_SCRIPT)]
+    cells = page.cells()
+    first = next(
+        at for at, cell in enumerate(cells) if not (cell["hidden"] or cell["needs_machine"])
+    )
+    for index in (first, last):
+        page.add_comment(index)
+    expected = [
+        at >= first and bool(cell["html"]) and not cell["answer"] for at, cell in enumerate(cells)
+    ]
+    assert [bool(cell["stale"]) for cell in page.cells()] == expected
+
+    page.run(OBSERVE_SCRIPT, last)
+    page.run_cell(last)
+    assert [comparable(each) for each in page.run(READ_OUTPUTS_SCRIPT)] == outputs
+    rerun = [cell for cell in page.cells() if not cell["needs_machine"]]
+    assert [cell["code"] for cell in rerun if cell["stale"] or cell["error"]] == []
 
 
 def check_exercises(page, lesson):

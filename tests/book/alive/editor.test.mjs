@@ -14,8 +14,9 @@ const { EditorView } = await import(new URL("@codemirror/view/dist/index.js", PA
 let view;
 function open(text = "", options = {}) {
   view?.destroy();
-  edit(find("main"), { text, changed() {}, names: async () => ({ names: [] }), ...options });
+  const editor = edit(find("main"), { text, changed() {}, names: async () => ({ names: [] }), ...options });
   view = EditorView.findFromDOM(find(".cm-editor"));
+  return editor;
 }
 const code = () => view.state.doc.toString();
 const type = (insert = "", userEvent = "input.type") =>
@@ -40,6 +41,19 @@ test("full-width numbers are narrowed when they are typed into code", () => {
   open();
   type("１", "undo");
   assert.equal(code(), "１");
+});
+
+test("code from elsewhere keeps the cursor's place, and is not reported as an edit", () => {
+  const changed = mock.fn();
+  const { follow } = open("a = 1\nb = 2", { changed });
+  view.dispatch({ selection: { anchor: 7 } });
+  follow("a = 111\nb = 2");
+  assert.deepEqual([code(), view.state.selection.main.head], ["a = 111\nb = 2", 9]);
+  for (const text of ["aa", "a", "aba", ""]) {
+    follow(text);
+    assert.equal(code(), text);
+  }
+  assert.deepEqual([changed.mock.callCount(), view.hasFocus], [0, false]);
 });
 
 test("Shift+Enter runs the cell, unless an input method has the key", async () => {

@@ -222,6 +222,9 @@ def test_a_failing_cell_leaves_the_lab_and_view_of_its_last_good_run_open():
     (first,) = page.shared.values()
     page.run(f"{source}\n1 / 0")
     assert not first.is_over
+    assert page.run(source, quiet=True) == (True, [])
+    page.cells.restart()
+    assert not first.is_over
     page.run(source)
     assert first.is_over
 
@@ -231,6 +234,38 @@ def test_restart_clears_the_variables():
     page.run("x = 1")
     page.cells.restart()
     assert not page.run("x").ok
+
+
+def test_restart_undoes_a_seed():
+    page, drawn = FakePage(), []
+    for _ in range(2):
+        page.run("import random\nrandom.seed(1)")
+        page.cells.restart()
+        drawn.append(page.run("import random\nrandom.getrandbits(128)").shown)
+    assert drawn[0] != drawn[1]
+
+
+def test_next_run_undoes_the_assignments_of_a_temporary_one():
+    page = FakePage()
+    page.run("x = 1\ndef get(): return x")
+    assert page.run("x = y = 2\nget()", temporary=True).shown == [("text", "2\n")]
+    assert page.run("get(), 'y' in globals()").shown == [("text", "(1, False)\n")]
+
+
+def test_code_is_isolated_unless_it_reads_a_mutable_variable_of_the_lesson():
+    page = FakePage()
+    page.run("import re\nseed, keys = 1, []\ndef check(x): pass")
+    page.run("keys = 1\nmine = []", temporary=True)
+    expected = {
+        "check(re.escape(str(seed)))": True,
+        "mine.append(1)": True,
+        "def f(keys): keys.pop()": True,
+        "not Python!": True,
+        "keys.append(1)": False,
+        "def f(): keys.pop()": False,
+        "%redis INCR n": False,
+    }
+    assert {source: page.cells.is_isolated(source) for source in expected} == expected
 
 
 USES_REAL_PROGRAMS = re.compile(

@@ -24,31 +24,38 @@ const status = (id = "a") => texts(`#${id} .lab-cell-bar [role=status]`)[0];
 async function open(body, { code = {}, solved = {}, path, about = { cells: "cells.mjs" } } = {}) {
   /** @type {any} */
   const python = {
-    runs: [], editors: [], stops: 0, fromTheTop: "from the top", isBroken: false,
+    runs: [], editors: [], stops: 0, isBroken: false, questions: [], agrees: true,
     begin: (/** @type {any[]} */ ...values) => Object.assign(python, values[3]),
-    run(/** @type {any[]} */ ...[target, say, plan]) {
-      python.runs.push({ target, say, plan, ...deferred() });
+    run(/** @type {any[]} */ ...[target, say]) {
+      python.runs.push({ target, say, ...deferred() });
       return python.runs.at(-1).promise;
     },
     stop() { python.stops += 1; },
     change(/** @type {any[]} */ ...[, , write, submit]) {
-      python.editors.push({ write, submit });
-      return { focus() {} };
+      /** @type {string[]} */
+      const calls = [];
+      python.editors.push({ write, submit, calls });
+      return { focus: () => calls.push("focus"), follow: (/** @type {string} */ text) => calls.push(text) };
     },
     /** Ends the latest run with a cell that failed, or with none. */
     async finish(/** @type {any} */ failed) {
       const { target, resolve } = python.runs.at(-1);
-      target.output = { code: target.code, hasFailed: failed === target, isChanged: true, reset() { delete target.output; } };
-      target.refresh();
+      const ranWith = new Map(python.cells.map((/** @type {any} */ each) => [each, each.code]));
+      const failedWith = failed === target ? ranWith : undefined;
+      target.output = { code: target.code, ranWith, failedWith, isChanged: true, reset() { delete target.output; } };
+      for (const each of python.cells) each.refresh();
       resolve(failed);
       await settle();
     },
   };
   visit(`<article class="bd-article"><section>${body}</section></article>`, {
     path, stored: { [STORED]: { code, solved } }, modules: () => (python.isBroken ? Promise.reject(new Error("offline")) : python),
-    globals: { redislabLabs: { address: new URL(`${SITE}alive/`), whatThereIs: async () => about, load: async () => ({}) } },
+    globals: {
+      redislabLabs: { address: new URL(`${SITE}alive/`), whatThereIs: async () => about, load: async () => ({}) },
+      confirm: (/** @type {string} */ question) => python.questions.push(question) && python.agrees,
+    },
   });
-  await load("moves.js", "progress.js", "cells.js");
+  await load("moves.js", "progress.js", "cell-staleness.js", "cells.js");
   return python;
 }
 
@@ -83,15 +90,11 @@ test("one cell runs at a time, shows its progress and can be stopped", async () 
   assert.deepEqual([buttons()[0], status(), one("progress").hidden], ["Stop", "Starting Python", false]);
   python.runs[0].say("Running", 0.5);
   python.runs[0].say("Still running");
-  python.cells[0].startOver();
   await press("Run", one("#b"));
   assert.deepEqual([status(), one("progress").value, status("b"), python.stops], ["Still running", 0.5, "Another cell is still running.", 0]);
   await press("Stop");
   await python.finish();
   assert.deepEqual([python.stops, buttons(), status(), status("b"), one("progress").hidden], [1, ["Run", "Edit", "Reset"], "", "", true]);
-  python.cells[0].startOver();
-  await settle();
-  assert.deepEqual(python.runs.map((/** @type {any} */ each) => each.plan), [undefined, "from the top"]);
 });
 
 cases("a failure of", {
@@ -145,9 +148,74 @@ test("Reset stops the cell, and restores its code, its output and the hidden ste
   await press("Run");
   /** @type {string[]} */
   const restored = [];
-  for (const each of python.cells) each.output = { reset: () => restored.push(each.element.id) };
+  for (const each of python.cells) each.output = { hasFailed: Boolean(one(".lab-error", each.element)), reset: () => restored.push(each.element.id) };
   await press("Reset");
   assert.deepEqual([python.stops, restored.sort(), texts("#a .highlight"), stored().code], [1, ["a", "failed", "follower"], ["a = 1\n"], {}]);
+});
+
+const CHAIN = cell("a", "a = 1") + hidden("h", OUTPUT) + cell("b", "b = 2") + hidden("i", OUTPUT) + EXERCISE + cell("s", "s = 3", "tag_hide-cell") + cell("z", "z = 4");
+const stale = () => ids(".lab-has-stale-output").join("");
+
+cases("a page opens with stale outputs from a stored edit", {
+  "of the first cell": ["a = 1", "ahbisz"], "of a later cell": ["b = 2", "bisz"], "of a solution": ["s = 3", "sz"], "but not of an answer": ["answer task", ""],
+}, async (place, expected) => {
+  await open(CHAIN, { code: { [place]: "edit" } });
+  assert.equal(stale(), expected);
+});
+
+test("an output is stale whenever the code above differs from what it ran with", async () => {
+  const python = await open(CHAIN);
+  await press("Edit");
+  const [{ write }] = python.editors;
+  write("a = 2");
+  assert.deepEqual([stale(), texts(".lab-update button")], ["ahbisz", ["Update", "Update"]]);
+  write("a = 1");
+  assert.deepEqual([stale(), texts(".lab-update button")], ["", []]);
+  write("a = 2");
+  for (const [label, id] of [["Run", "a"], ["Update", "h"], ["Check", "x"]]) {
+    await press(label, one(`#${id}`));
+    await python.finish();
+  }
+  assert.deepEqual([stale(), texts(".lab-update button")], ["bisz", ["Update"]]);
+  await press("Run", one("#b"));
+  await python.finish();
+  await press("Reset");
+  assert.deepEqual([stale(), texts("#b .lab-stale")], ["bx", ["Stale: the code above has changed since this output."]]);
+});
+
+test("a failure makes later outputs stale, and an edit makes its error stale", async () => {
+  const python = await open(CHAIN);
+  await press("Check");
+  await python.finish();
+  await press("Run", one("#b"));
+  await python.finish(python.cells[2]);
+  assert.deepEqual([stale(), texts(".lab-stale-error")], ["bisz", []]);
+  await press("Edit");
+  python.editors[0].write("a = 2");
+  assert.equal(texts("#b .lab-stale-error").length, 1);
+});
+
+test("Reset and Discard ask first if there is code to lose", async () => {
+  const code = { "a = 1": "mine", gone: "old" };
+  const python = await open(PAIR, { code });
+  python.agrees = false;
+  await press("Reset");
+  await press("Discard");
+  assert.deepEqual([python.questions.length, stored().code, texts("#a .highlight, .lab-orphans pre")], [2, code, ["mine", "old"]]);
+  await press("Edit", one("#b"));
+  await press("Reset", one("#b"));
+  assert.deepEqual([python.questions.length, buttons("b")], [2, ["Run", "Edit"]]);
+});
+
+test("cells and open editors follow what another tab has stored, and store nothing back", async () => {
+  const python = await open(PAIR + EXERCISE, { code: { "a = 1": "mine", gone: "old" } });
+  await press("Edit", one("#b"));
+  const before = stored();
+  window.redislabCode = { "b = 2": "theirs", "answer old-task": "check_x(1)", lost: "new" };
+  window.redislabSolved = { "answer old-task": "check_x(1)" };
+  fire(window.document, "redislab:stored");
+  assert.deepEqual([texts(".highlight"), python.editors[0].calls], [["a = 1\n", "check_x(1)"], ["focus", "theirs"]]);
+  assert.deepEqual([stale(), texts(".lab-solved").length, texts(".lab-orphans pre"), stored()], ["b", 1, ["new"], before]);
 });
 
 test("a cell without output has no stale note", async () => {
@@ -175,7 +243,7 @@ cases("a checked answer is stored as solved", { "if it is right": ["right", { "a
   python.editors[0].write("check_x(1)");
   await press("Check");
   one("#x .cell_output").innerHTML = `<p class="lab-feedback" data-outcome="${outcome}"></p>`;
-  await python.finish(outcome === "wrong" ? python.cells[0] : undefined);
+  await python.finish();
   assert.deepEqual([stored().solved, texts(".lab-note")], [solved, []]);
   python.editors[0].write("check_x(2)");
   assert.deepEqual(texts(".lab-note"), ["You have changed your answer since this result. Check it again."]);

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ABOUT, all, asked, find, press, python, stage, texts, visit } from "../browser.mjs";
+import { ABOUT, all, asked, find, python, stage, texts, visit } from "../browser.mjs";
 import { fresh, settle, until, web } from "../modules.mjs";
 
 const CELL = '<div class="cell"><p class="lab-stale"></p><div class="cell_output"><p>book</p><div class="lab-cover"></div></div></div>';
@@ -25,7 +25,7 @@ async function lesson(...given) {
   cells = all(".cell").map((element, number) => ({ element, number, role: "lesson", code: "abcdef"[number], refresh() {}, ...given[number] }))
     .map((cell) => ({ original: cell.code, ...cell }));
   python.answer = ({ do: action, view, source, number }) => {
-    if (action === "needs" && source !== "unknown") python.send({ view, number, cells: [1] });
+    if (action === "needs" && source !== "unknown") python.send({ view, number, cells: [1], isolated: source === "mine" });
     else if (number) python.send({ view, number, type: "failed" });
     if (action !== "run" || source === "loops") return;
     const [outcome, ...pieces] = PROGRAMS[source] ?? ["ok", text(source)];
@@ -54,37 +54,50 @@ test("a cell runs after those above it that have not run, but never after an ans
   assert.deepEqual([said[0], asked("set up"), ran()], ["Running", [], "d"]);
   await run(2);
   assert.equal(ran(), "restart a c");
-  await run(3, "d", runner.fromTheTop);
-  assert.equal(ran(), "restart a c d");
+  await run(2, "edit");
+  assert.equal(ran(), "restart a edit");
 });
 
 test("an answer waits only for the cells that it uses, or for all if Python can't tell", async () => {
-  for (const [code, order] of [["mine", "c mine"], ["unknown", "a c unknown"]]) {
+  for (const [code, order, again] of [["mine", "c mine", "mine"], ["unknown", "a c unknown", "restart a c unknown"]]) {
     await lesson({}, { role: "solution" }, {}, { role: "answer" });
     await run(3, code);
-    assert.equal(ran(), order);
+    assert.deepEqual(asked("run").slice(-2).map(({ quiet, temporary }) => [quiet, temporary]), [[true, false], [false, true]]);
+    assert.deepEqual([ran(), shown(2)], [order, ["book"]]);
+    await run(3);
+    assert.equal(ran(), again);
   }
 });
 
-test("figures follow an edit, are outdated by an error, and return after it", async () => {
+test("a cell's figures run after it if they are stale", async () => {
   await lesson({}, { isHidden: true });
   cells[0].followers = [cells[1]];
-  for (const [code, order, outdated] of [["a", "a", 0], ["edit", "edit b", 0], ["fails", "restart fails", 1], ["a", "restart a", 0]]) {
-    await run(0, String(code));
-    assert.deepEqual([ran(), all(".lab-outdated").length], [order, outdated]);
+  for (const [code, isStale, order] of /** @type {const} */ ([["a", false, "a"], ["a", true, "restart a b"], ["fails", true, "restart fails"]])) {
+    cells[1].isStale = isStale;
+    await run(0, code);
+    assert.equal(ran(), order);
   }
   cells[1].code = "fails";
   assert.ok(await run(0, "edit") === cells[1]);
   assert.match(report(1)[1], /^The code that this page runs behind the scenes failed.*NameError$/);
-  ran();
-  cells[1].code = "b";
-  await run(0, "a");
-  assert.deepEqual([ran(), report(1)], ["restart a b", []]);
 });
 
-test("a failure keeps the last good output, and a repeated edit offers to start over", async () => {
-  let restarts = 0;
-  await lesson({ startOver: () => { restarts += 1; } }, {}, { role: "answer", startOver() {} });
+test("a run uses and remembers the code from its start, whatever the reader types meanwhile", async () => {
+  await lesson({}, {});
+  const { answer } = python;
+  python.answer = (request) => {
+    for (const cell of cells) cell.code = "typed";
+    answer(request);
+  };
+  await run(1);
+  const { output } = cells[1];
+  assert.deepEqual([ran(), [...output.ranWith.values()], output.failedWith], ["a b", ["a", "b"], undefined]);
+  await run(1, "fails");
+  assert.deepEqual([[...output.ranWith.values()], [...output.failedWith.values()]], [["a", "b"], ["typed", "fails"]]);
+});
+
+test("a failure keeps the last good output", async () => {
+  await lesson({}, {});
   const { output } = cells[0];
   assert.deepEqual([output.isChanged, output.code], [false, "a"]);
   await run(0, "fails");
@@ -92,15 +105,12 @@ test("a failure keeps the last good output, and a repeated edit offers to start 
   await run(0, "edit");
   assert.deepEqual([shown(), report(), output.isChanged, output.code], [["edit"], [], true, "edit"]);
   await run(0, "fails");
-  await press("Start over with my edit");
-  assert.deepEqual([shown(), restarts], [["edit"], 1]);
+  assert.deepEqual(shown(), ["edit"]);
   ran();
   assert.ok(await run(1) === cells[0]);
   assert.equal(ran(), "restart fails");
   await run(0, "silent");
   assert.deepEqual(shown(), []);
-  for (const at of [1, 1, 2, 2]) await run(at, "fails");
-  assert.deepEqual(texts(".lab-start-over"), []);
   output.reset();
   assert.deepEqual([shown(), output.isChanged], [["book"], false]);
 });
@@ -121,6 +131,27 @@ test("a lab that the reader has taken over is replaced only by running its own c
   assert.deepEqual([ran(), shown()], ["a b", ["book"]]);
   await run(0, "view");
   assert.deepEqual([shown(), cells[0].output.isTakenOver], [[""], false]);
+});
+
+test("a command for a cell's lab waits for the run, restarts the next one, and keeps the lab", async () => {
+  await lesson({ code: "view" }, { code: "loops" }, {});
+  const running = run(1);
+  await until(() => asked("run").length === 2);
+  stage.views[0].model.send({ type: "kill" });
+  assert.deepEqual(asked("tell"), []);
+  await python.send({ view: "cells", type: "done", outcome: "ok" });
+  await running;
+  assert.deepEqual([asked("tell").map(({ message }) => message.type), ran()], [["kill"], "view loops"]);
+  await run(1, "b");
+  assert.deepEqual([asked("run")[0].quiet, ran(), stage.views.length, stage.views[0].calls], [true, "restart view b", 1, []]);
+  stage.views[0].model.send({ type: "kill" }); // no cell can reach this lab anymore
+  await run(2);
+  assert.equal(ran(), "c");
+  await run(0);
+  stage.views[1].model.send({ type: "step" });
+  ran();
+  await run(1);
+  assert.deepEqual([ran(), stage.views.length], ["restart view b", 3]);
 });
 
 test("a cell's labs end with its next successful run, and a failed run's at once", async () => {
