@@ -16,7 +16,7 @@ from benchmarks.clusterlab import cluster_sim_rows, clusterlab_rows
 from benchmarks.eviction import eviction_rows
 from benchmarks.fixtures import fixture_rows
 from benchmarks.grading import grading_rows
-from benchmarks.lessons import lesson_rows
+from benchmarks.lessons import lesson_rows, rerun_rows
 from benchmarks.page import page_rows, returning_rows
 from benchmarks.persistence import persistence_rows
 from benchmarks.proxy import proxy_rows
@@ -49,6 +49,7 @@ BENCHMARKS = {
     "page": page_rows,
     "returning": returning_rows,
     "lessons": lesson_rows,
+    "reruns": rerun_rows,
     "grading": grading_rows,
     "build": build_rows,
 }
