@@ -211,6 +211,10 @@ export function start(page) {
   });
   find(".incident-list").addEventListener("pointerover", () => preparePython().catch(() => {}), { once: true });
   addEventListener("hashchange", followAddress);
+  addEventListener("storage", () => {
+    loadWins();
+    showList();
+  });
   loadWins();
   showList();
   followAddress();

@@ -1,5 +1,5 @@
 // Keeps a student's work in the browser: one entry for each sheet, edition, student and seed.
-// The keys do not begin like those of `progress.js`, so starting the lessons over leaves the sheets alone.
+// The keys do not begin like those of `progress.js`, because starting the book over asks about the sheets separately.
 // All of the book's languages share the entries.
 
 import { asSheet, identityOf } from "./sheet-file.mjs";

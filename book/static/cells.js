@@ -290,7 +290,7 @@
     const orphans = Object.entries(kept()).filter(([place]) => !cells.some((cell) => cell.place === place));
     if (!orphans.length) return;
     const box = make("details", { className: "lab-orphans", open: Boolean(old?.open) },
-      make("summary", {}, tr("Your edits to code that this lesson no longer shows")));
+      make("summary", {}, tr("Other versions of your code")));
     for (const [place, code] of orphans) {
       const entry = make("div", { className: "lab-cell-bar" }, make("pre", { tabIndex: 0 }, code), press(tr("Discard"), () => {
         if (!window.confirm(tr("Delete this code?"))) return;
