@@ -60,7 +60,7 @@ def test_readers_own_texts_are_shown_as_written():
 def test_chinese_text_is_aligned_and_wrapped():
     with use_language("zh"):
         choice = recommend()
-        lines, rows = str(choice).splitlines()[1:], choice.rows
+        (_, *lines, _costs), rows = str(choice).splitlines(), choice.rows
         description = choice.best.describe()
     starts = {columns(line.removesuffix(row[-1])) for line, row in zip(lines, rows, strict=True)}
     assert len(starts) == 1

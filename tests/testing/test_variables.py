@@ -104,7 +104,9 @@ def test_an_exit_handler_does_not_get_the_real_server(project, monkeypatch):
         def test_it(): pass
     """)
     options = "-p redislab.testing --redislab-env=MY_URL --redislab-topology=single"
-    project.runpytest_subprocess(*options.split()).stdout.fnmatch_lines(["AT EXIT *//127.0.0.1:*"])
+    assert (
+        "AT EXIT redis://127.0.0.1:" in project.runpytest_subprocess(*options.split()).stdout.str()
+    )
 
 
 @pytest.mark.integration

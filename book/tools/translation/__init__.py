@@ -2,5 +2,6 @@
 
 Start with `__main__.py`. `sources.py` finds the English texts, those of the planner with
 `planner_rules.py`. `catalogs.py` keeps the .po files in step with them, and `agreement.py` checks a
-translation against its English. `written_in.py` recognizes a text that needs no translation.
+translation against its English. `shared_strings.py` finds translated strings that another cell
+depends on, and `written_in.py` recognizes a text that needs no translation.
 """
