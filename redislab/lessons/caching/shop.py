@@ -1,0 +1,22 @@
+"""The database of the small shop in the lessons on invalidating pages and on deploying."""
+
+import sqlite3
+
+# Each row is (id, name, category, price in whole dollars).
+PRODUCTS = (
+    (1, "Kettle", "kitchen", 40),
+    (2, "Toaster", "kitchen", 30),
+    (3, "Mug", "kitchen", 8),
+    (4, "Lamp", "office", 25),
+    (5, "Chair", "office", 90),
+    (6, "Pen", "office", 2),
+)
+
+
+def open_shop() -> sqlite3.Connection:
+    """Return a new in-memory SQLite database with the table ``products(id, name, category, price)``."""
+    db = sqlite3.connect(":memory:")
+    db.execute("CREATE TABLE products (id INTEGER PRIMARY KEY, name TEXT, category TEXT, price INTEGER)")
+    db.executemany("INSERT INTO products VALUES (?, ?, ?, ?)", PRODUCTS)
+    db.commit()
+    return db
