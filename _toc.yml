@@ -56,6 +56,8 @@ parts:
       - file: notebooks/07-caching/on-call
       - file: notebooks/07-caching/two-level-caches
       - file: notebooks/07-caching/queues
+      - file: notebooks/07-caching/invalidating-pages
+      - file: notebooks/07-caching/deploying
       - file: book/review-cache
   - caption: 8 · On call
     chapters:

@@ -36,6 +36,16 @@ STEPPER = {
     "The order of the commands: (.*?)\\.": lambda f, order: (
         order.split(", ") == [each.actor for each in f.view.run.steps if each.target]
     ),
+    "sets the price to \\$#": lambda f, price: f.view.price == price,
+    "The (old|new) worker still shows \\$#": lambda f, age, price: (
+        int(f.lab.client().get("v1:price:1" if age == "old" else "v2:price:1"))
+        == price
+        != f.view.price
+    ),
+    "Every customer sees \\$#": lambda f, price: all(
+        int(f.lab.client().get(key)) == price == f.view.price
+        for key in ("v1:price:1", "v2:price:1")[: 1 + f.view.is_deployed]
+    ),
     "Oversold: the stock was #": lambda f, stock: len(f.view.run.data["orders"]) > stock,
     "The cache agrees": lambda f: f.view.stepper.cached().value == f.view.stepper.stored,
     "(?:caches|finds) (\\S+)(?:\\.| in the cache)": lambda f, value: (

@@ -21,6 +21,7 @@ from redislab.views.diagrams.state_machines import StatesView, handshake
 from redislab.views.lessons.benchmark import BenchmarkDashboard
 from redislab.views.lessons.cache_size import CacheSizeView
 from redislab.views.lessons.choosing import ChoosingView
+from redislab.views.lessons.deploy import DeployView
 from redislab.views.lessons.durability import DurabilityView
 from redislab.views.lessons.eviction import EvictionView
 from redislab.views.lessons.failover_demo import FailoverView
@@ -184,6 +185,7 @@ VIEW_FACTORIES = {
     LockView: lock_view,
     TwoLevelView: two_level_view,
     SaleView: sale_view,
+    DeployView: lambda _, seed: DeployView(seed),
     SaleOrdersView: lambda _, seed: SaleOrdersView(seed),
     EvictionView: lambda _, seed: EvictionView(room=25, seed=seed),
     CacheSizeView: lambda *_: with_facts(CacheSizeView([1, 2, 1]), given_keys=[1, 2, 1]),

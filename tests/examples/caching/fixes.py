@@ -21,6 +21,7 @@ SHOWS_A_BUG = {
     "failed-delete": ["def write_then_delete", "def write_both"],
     "sold-twice": ["def buy(", "def allow("],
     "queues": ["def price"],
+    "deploying": ["failed = []", "def show_both", "update(cache, db, 1, 50,"],
 }
 DRIVES_A_LAB = {
     "eviction": ['"3mb"', "Keys were evicted", "'freq'"],
@@ -35,6 +36,14 @@ DRIVES_A_LAB = {
     ],
     "sold-twice": ["left = {}"],
     "queues": ["queue.xgroup_create"],
+    "deploying": ["def query(", "hasty ="],
+}
+# These also need SQLite, so their lesson's file in tests/book/claims or its checker tries them.
+HAS_OWN_TESTS = {
+    "deploying": [
+        *("def cached(", "def read_v2_warm", "RELEASES = "),
+        *("def raise_price", "def read_v3_warm"),
+    ],
 }
 
 

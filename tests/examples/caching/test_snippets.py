@@ -2,7 +2,7 @@
 
 from collections import Counter
 
-from tests.examples.caching.fixes import DRIVES_A_LAB, SHOWS_A_BUG
+from tests.examples.caching.fixes import DRIVES_A_LAB, HAS_OWN_TESTS, SHOWS_A_BUG
 from tests.examples.caching.promises import FIXES
 from tests.examples.caching.snippets import all_snippets, find
 from tests.examples.caching.trials import FAULTS, KINDS, UNTAGGED
@@ -11,7 +11,8 @@ from tests.examples.caching.trials import FAULTS, KINDS, UNTAGGED
 def test_every_snippet_has_either_a_check_or_a_reason_for_none():
     exempt = [
         find(lesson, fragment)
-        for lesson, fragments in (*SHOWS_A_BUG.items(), *DRIVES_A_LAB.items())
+        for reason in (SHOWS_A_BUG, DRIVES_A_LAB, HAS_OWN_TESTS)
+        for lesson, fragments in reason.items()
         for fragment in fragments
     ]
     assert Counter(all_snippets()) == Counter([*exempt, *(fix.snippet for fix in FIXES)])
