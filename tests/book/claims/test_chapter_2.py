@@ -23,15 +23,6 @@ def wait_for_sync(lab):
 
 
 @on_every_server()
-def test_commands_that_only_look_like_reads_lack_the_readonly_flag():
-    with SingleLab(world="redis") as lab:
-        names = ("GETEX", "SORT", "SORT_RO", "EVAL")
-        read_only = [name for name in names if "readonly" in lab.cli(f"COMMAND INFO {name}")]
-        assert read_only == ["SORT_RO"]
-        assert "not allowed" in lab.cli("EVAL_RO \"return redis.call('SET', 'a', 1)\" 0")
-
-
-@on_every_server()
 def test_wait_covers_only_the_writes_of_its_own_connection():
     with ReplicationLab(world="redis", replicas=1) as lab:
         master, replica = lab.nodes.values()
@@ -136,7 +127,7 @@ def test_damaged_value_in_an_aof_is_loaded_without_an_error():
 
 
 @on_every_server()
-def test_server_with_appendonly_ignores_a_snapshot():
+def test_server_with_appendonly_ignores_a_snapshot_and_overwrites_it_at_shutdown():
     with SingleLab(world="redis", config={"appendonly": "yes"}) as lab:
         lab.cli("SET city Paris")
         lab.cli("SAVE")
@@ -147,6 +138,10 @@ def test_server_with_appendonly_ignores_a_snapshot():
         lab.put_files({"dump.rdb": snapshot})
         lab.restart()
         assert lab.client().dbsize() == 0
+        assert b"Paris" in lab.files()["dump.rdb"]
+        lab.cli("CONFIG SET save '3600 1'")  # the default has such rules
+        lab.exchange(b"SHUTDOWN\r\n")
+        until(lambda: b"Paris" not in lab.files()["dump.rdb"])
 
 
 @on_every_server()

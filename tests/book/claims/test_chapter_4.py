@@ -201,7 +201,7 @@ def test_the_source_deletes_keys_that_are_left_behind_in_a_migrated_slot():
 
 
 @on_every_server()
-def test_a_failover_of_the_source_hides_the_moved_keys_except_on_valkey(advice_server):
+def test_a_replica_hides_moved_keys_before_and_after_a_failover_except_on_valkey(advice_server):
     with ClusterLab(world="redis", replicas=0, node_timeout_ms=2000) as lab:
         replica, target = lab.add_replica("redis-1").name, lab.find("redis-2")
         send(lab, "redis-1", "MSET {age}:ann 41 {age}:bob 42")
@@ -210,6 +210,10 @@ def test_a_failover_of_the_source_hides_the_moved_keys_except_on_valkey(advice_s
         send(lab, "redis-1", "CLUSTER SETSLOT 741 MIGRATING <redis-2>")
         send(lab, "redis-1", f"MIGRATE {target.host} {target.port} {{age}}:ann 0 5000")
         wait_for_keys(lab, replica, 1)
+        assert "ASK 741" in lab.cli("GET {age}:ann", "redis-1")
+        reads = b"READONLY\r\nGET {age}:bob\r\nGET {age}:ann\r\n"
+        moved = b"-ASK 741" if advice_server == VALKEY else b"$-1"
+        assert lab.exchange(reads, replica).startswith(b"+OK\r\n$2\r\n42\r\n" + moved)
         lab.kill("redis-1")
         wait_for_role(lab, replica, "master")
         reply = "ASK 741" if advice_server == VALKEY else "(nil)"
