@@ -33,6 +33,16 @@ standard_terms:
     nodejs: your-client
     golang: your-client
     keys are gone after a restart: persistence
+    observability: what-to-watch alerts
+    encryption: your-own-servers deploy-on-three-hosts
+    quickstart: how-to-run
+    quick start: how-to-run
+    tutorial: meet-redis
+    data loss: persistence
+    horizontal scaling: maintenance
+    cap theorem: failure-and-consistency
+    eventual consistency: read-write-split
+    high availability: automatic-failover manual-failover
     failback: &sentinel manual-failover automatic-failover how-sentinels-agree clients-and-passwords passwords
   zh:
     重启后数据丢失: persistence
