@@ -8,6 +8,7 @@ questions:
   why did i lose writes after a failover: how-sentinels-agree manual-failover automatic-failover failure-and-consistency review-sentinel
   can i read from a replica: read-write-split review-replicate
   how do i add a node to the cluster: maintenance runbooks-cluster
+  how do i invalidate every page that contains a row: invalidating-pages review-cache
   should i delete or update the cache: cache-aside review-cache
   what happens when redis runs out of memory: eviction review-cache
   how to back up redis: persistence runbooks runbooks-replication runbooks-sentinel runbooks-cluster
@@ -89,6 +90,7 @@ en:
     delayed queue, message queue, 'message queue: list or stream?', delayed jobs]
   sold-twice: [transaction, rollback, optimistic locking, rate limiter, flash sale, idempotency key, evalsha, token
       bucket]
+  invalidating-pages: [cache tags, delete keys by pattern, versioned key, what belongs in a cache key]
   what-to-watch: [alert, alerts, prometheus, promtool, redis_exporter, errorstats]
   changing-a-running-system: [upgrade, rdb version, nat, announce-ip, managed service]
   sentinel-in-containers: [kubernetes, docker, statefulset, resolve-hostnames]
@@ -124,6 +126,7 @@ zh:
   on-call: [亚稳态故障, 过载保护]
   two-level-caches: [两级缓存, 本地缓存, 多级缓存, 二级缓存]
   sold-twice: [事务, 乐观锁, 秒杀, 超卖, 幂等, 令牌桶, 如何防止超卖]
+  invalidating-pages: [缓存标签, 按模式删除]
   what-to-watch: [监控, 告警]
   changing-a-running-system: [滚动升级]
   sentinel-in-containers: [容器, 编排]

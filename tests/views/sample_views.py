@@ -20,6 +20,7 @@ from redislab.views.diagrams.spacetime import SpaceTimeView, spacetime
 from redislab.views.diagrams.state_machines import StatesView, handshake
 from redislab.views.lessons.benchmark import BenchmarkDashboard
 from redislab.views.lessons.cache_size import CacheSizeView
+from redislab.views.lessons.cached_pages import CachedPagesView
 from redislab.views.lessons.choosing import ChoosingView
 from redislab.views.lessons.deploy import DeployView
 from redislab.views.lessons.durability import DurabilityView
@@ -185,7 +186,8 @@ VIEW_FACTORIES = {
     LockView: lock_view,
     TwoLevelView: two_level_view,
     SaleView: sale_view,
-    DeployView: lambda _, seed: DeployView(seed),
+    CachedPagesView: lambda _, seed: CachedPagesView(seed),
+    DeployView: lambda *_: DeployView(),
     SaleOrdersView: lambda _, seed: SaleOrdersView(seed),
     EvictionView: lambda _, seed: EvictionView(room=25, seed=seed),
     CacheSizeView: lambda *_: with_facts(CacheSizeView([1, 2, 1]), given_keys=[1, 2, 1]),

@@ -8,6 +8,7 @@ from redislab import ReplicationLab, SingleLab, views
 from redislab.experiments.durability import persistence_modes
 from redislab.views.core.recording import Recording
 from redislab.views.diagrams.sequence import OrderView, SequenceView
+from redislab.views.lessons.cached_pages import CachedPagesView
 from redislab.views.lessons.deploy import DeployView
 from redislab.views.lessons.logins import LoginsView
 from redislab.views.lessons.rates import RatesView
@@ -27,7 +28,8 @@ FIGURES = {
     OrderView: "It draws the steps of requests that have ended.",
     SequenceView: "It draws the steps of requests that have ended.",
     views.CacheSizeView: "It computes hit rates from a trace, and starts nothing.",
-    DeployView: "Its picture already shows both of the cache's keys.",
+    CachedPagesView: "It draws a change that has ended.",
+    DeployView: "It models two keys, and starts nothing.",
     RatesView: "It charts runs that are over.",
     LoginsView: "It replays a run that is over.",
     views.StatesView: "It draws a state machine.",

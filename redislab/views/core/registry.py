@@ -70,6 +70,7 @@ VIEW_TYPES = (
     ViewType("ring", "lessons.hash_ring", "RingView", "script"),
     ViewType("sequence", "lessons.flash_sale", "SaleView"),
     ViewType("sequence", "lessons.flash_sale", "SaleOrdersView", "script", name="sale"),
+    ViewType("sequence", "lessons.cached_pages", "CachedPagesView", "script", name="pages"),
     ViewType("sequence", "lessons.deploy", "DeployView", "script", name="deploy"),
     ViewType("sequence", "lessons.stepper", "StepperView", "script"),
     ViewType("stale", "lessons.stale_reads", "StaleReadMeter", "script"),

@@ -21,6 +21,10 @@ SHOWS_A_BUG = {
     "failed-delete": ["def write_then_delete", "def write_both"],
     "sold-twice": ["def buy(", "def allow("],
     "queues": ["def price"],
+    "invalidating-pages": [
+        *("def careless_page", "cache.mget(", "cache.scan(", "def store_tagged", "cache.scard("),
+        *('cache.delete("tag:kitchen")', "def counted_page", "for moment in", "served = "),
+    ],
     "deploying": ["failed = []", "def show_both", "update(cache, db, 1, 50,"],
 }
 DRIVES_A_LAB = {
@@ -36,10 +40,12 @@ DRIVES_A_LAB = {
     ],
     "sold-twice": ["left = {}"],
     "queues": ["queue.xgroup_create"],
+    "invalidating-pages": ["def new_shop", 'move_product(cache, db, 3, "office")'],
     "deploying": ["def query(", "hasty ="],
 }
 # These also need SQLite, so their lesson's file in tests/book/claims or its checker tries them.
 HAS_OWN_TESTS = {
+    "invalidating-pages": ["def current_version", "def comparison_page", "def start_sale"],
     "deploying": [
         *("def cached(", "def read_v2_warm", "RELEASES = "),
         *("def raise_price", "def read_v3_warm"),
