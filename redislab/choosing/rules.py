@@ -185,20 +185,30 @@ class Rules:
             "lessons": self.sheet.get("lessons", {}),
         }
 
+    def rows(self) -> Iterator[tuple[str, str, str, str]]:
+        """Yield the name, formula, reason and lesson of every rule except the needs."""
+        for name, rule in _named_rules(self.sheet):
+            if "most" in rule:
+                formula = f"{rule['figure']} <= {rule['most']}"
+                # Not "says", which is a template that only a plan can fill in.
+                yield name, formula, rule.get("why") or rule.get("name", ""), rule["lesson"]
+            elif "asks" not in rule:
+                yield name, str(rule["is"]), rule.get("why", ""), rule.get("lesson", "")
+
     def __repr__(self) -> str:
         """Return a summary with the modes and the number of rules."""
         return f"<Rules for {', '.join(self.modes)}: {len(dict(_named_rules(self.sheet)))} in all>"
 
     def __str__(self) -> str:
         """List the name and formula of every rule except the needs, one per line."""
-        return "\n".join(f"{name:26} {formula}" for name, formula, _, _ in self._rows())
+        return "\n".join(f"{name:26} {formula}" for name, formula, _, _ in self.rows())
 
     def _repr_html_(self) -> str:
         """Format the rules as an HTML table for Jupyter."""
         rows = "".join(
             f"<tr><td><code>{escape(name)}</code></td><td><code>{escape(formula)}</code></td>"
             f"<td>{escape(tr_label(explanation))}</td><td>{escape(lesson)}</td></tr>"
-            for name, formula, explanation, lesson in self._rows()
+            for name, formula, explanation, lesson in self.rows()
         )
         headings = (
             trc("planner", "rule"),
@@ -211,16 +221,6 @@ class Rules:
             f'<div class="rl-scroll"><table><thead><tr>{head}</tr></thead>'
             f"<tbody>{rows}</tbody></table></div>"
         )
-
-    def _rows(self) -> Iterator[tuple[str, str, str, str]]:
-        """Yield the name, formula, reason and lesson of every rule except the needs."""
-        for name, rule in _named_rules(self.sheet):
-            if "most" in rule:
-                formula = f"{rule['figure']} <= {rule['most']}"
-                # Not "says", which is a template that only a plan can fill in.
-                yield name, formula, rule.get("why") or rule.get("name", ""), rule["lesson"]
-            elif "asks" not in rule:
-                yield name, str(rule["is"]), rule.get("why", ""), rule.get("lesson", "")
 
     def _parse_steps(self) -> dict[str, list[tuple[str, Tree]]]:
         """Parse every mode's formulas, and order them so that each follows those that it uses."""

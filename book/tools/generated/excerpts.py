@@ -42,7 +42,7 @@ EARLIER_SECTIONS = {
         "host_guess": ["who-replaces-whom"],
         "master_guess": ["who-replaces-whom"],
         "racks_guess": ["who-replaces-whom"],
-        "brain_guess": ["who-replaces-whom"],
+        "brain_guess": ["who-replaces-whom", "its-host-dies"],
     },
     "cache-aside": {
         "order_guess": ["cache-aside"],

@@ -13,6 +13,7 @@ A line `<!-- expand_insert: NAME -->` is replaced with one of these:
 - `lessons`: a table of the lessons with their reading times and prerequisites, which each lesson
   states in its first lines.
 - `playground`: the playground's form (`playground.py`).
+- `sheet-rules`: a table of the planner's simplified rules, which exercise sheet 6 needs.
 - `sheets`: the exercise sheets, with one worked example each.
 
 Outside the build, such a line is an invisible Markdown comment.
@@ -36,7 +37,8 @@ from book.tools.generated.incidents import incident_list
 from book.tools.generated.playground import playground_form
 from book.tools.lessons import Lesson, LessonError
 from book.tools.notebooks.downloads import colab_cell
-from redislab.i18n import current_language, tr, trc
+from redislab.choosing import RULES
+from redislab.i18n import current_language, tr, tr_label, trc
 from redislab.i18n.messages import read_catalog
 from redislab.sheets.handout.repository import repository_url
 from redislab.views.core.recording import Recording
@@ -146,6 +148,13 @@ def _sheet_examples(_lessons: Sequence[Lesson], _folder: Path) -> str:
     return examples()
 
 
+def _sheet_rules(_lessons: Sequence[Lesson], _folder: Path) -> str:
+    rows = [tr("| rule | is | why | lesson |"), "| --- | --- | --- | --- |"]
+    for name, formula, reason, lesson in RULES.rows():
+        rows.append(f"| `{name}` | `{formula}` | {tr_label(reason)} | {lesson} |")
+    return "\n".join(rows)
+
+
 _INSERT_GENERATORS: dict[str, Callable[[Sequence[Lesson], Path], str]] = {
     "clients": lambda _lessons, _folder: client_results.overview(),
     "clients-batches": lambda _lessons, _folder: client_results.batches(),
@@ -156,5 +165,6 @@ _INSERT_GENERATORS: dict[str, Callable[[Sequence[Lesson], Path], str]] = {
     "incidents": lambda _lessons, _folder: incident_list(),
     "lessons": _lessons_table,
     "playground": lambda _lessons, _folder: playground_form(),
+    "sheet-rules": _sheet_rules,
     "sheets": _sheet_examples,
 }

@@ -5,6 +5,7 @@ import pytest
 from book.tools.generated import inserts
 from book.tools.generated.inserts import expand_inserts
 from book.tools.lessons import LessonError, lessons, pages
+from redislab.choosing import RULES
 from redislab.views.core.recording import Frame, Recording
 from tests.book.conftest import ROOT
 
@@ -71,3 +72,10 @@ def test_first_page_recording_is_cached_until_the_package_changes(tmp_path, monk
         "failover-another.json",
         "partition-another.json",
     }
+
+
+def test_the_page_of_the_sheets_has_every_rule_of_sheet_6(tmp_path):
+    table = expand_inserts("<!-- insert: sheet-rules -->", "exercise-sheets", [], tmp_path)
+    rows = [line.strip("| ").split(" | ") for line in table.splitlines()[2:]]
+    assert [row[:2] for row in rows] == [[f"`{x[0]}`", f"`{x[1]}`"] for x in RULES.rows()]
+    assert {line.count("|") for line in table.splitlines()} == {5}
