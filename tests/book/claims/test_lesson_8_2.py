@@ -18,6 +18,7 @@ from tests.prerequisites import needs
 from tests.procedures.changing import AOF, info, is_up, move, shut_down, slots_of, wait
 from tests.servers import HOST, started
 from tests.tiers import sweep
+from tests.versions.packages import ADVICE_SERVERS
 from tests.waiting import until
 
 pytestmark = pytest.mark.redis
@@ -198,24 +199,25 @@ def test_a_replica_that_hears_of_its_masters_move_by_gossip_keeps_the_old_addres
 
 
 @contextmanager
-def cluster_node(folder, port, *options):
+def cluster_node(folder, port, *options, server="redis-7.0"):
     """Run a cluster node on the files in a folder, and yield a function for CLUSTER commands."""
-    argv = [needs("redis-7.0"), "--bind", HOST, "--port", str(port)]
+    argv = [needs(server), "--bind", HOST, "--port", str(port)]
     argv += ["--dir", str(folder), "--save", "", "--cluster-enabled", "yes", *options]
     with started(argv, port), redis.Redis(HOST, port, decode_responses=True) as client:
         yield lambda *words: client.execute_command("CLUSTER", *words)
 
 
-def test_a_moved_node_gives_clients_its_old_ip_unless_it_announces_another(tmp_path):
+@pytest.mark.parametrize("server", ADVICE_SERVERS)
+def test_a_moved_node_gives_clients_its_old_ip_unless_it_announces_another(server, tmp_path):
     port = free_port(with_bus=True)
     (tmp_path / "nodes.conf").write_text(
         f"{'a' * 40} 127.0.0.9:{port}@{port + 10_000} myself,master - 0 0 1 connected 0-16383\n"
         "vars currentEpoch 1 lastVoteEpoch 0\n",
         encoding="utf-8",
     )
-    with cluster_node(tmp_path, port) as cluster:
+    with cluster_node(tmp_path, port, server=server) as cluster:
         assert cluster("SLOTS")[0][2][0] == "127.0.0.9"
-    with cluster_node(tmp_path, port, "--cluster-announce-ip", HOST) as cluster:
+    with cluster_node(tmp_path, port, "--cluster-announce-ip", HOST, server=server) as cluster:
         until(lambda: cluster("SLOTS")[0][2][0] == HOST)
 
 
