@@ -73,6 +73,10 @@ EARLIER_SECTIONS = {
         "bound_guess": ["a-hung-master"],
     },
     "queues": {"queue_guess": ["a-stream-remembers-unfinished-jobs"]},
+    "invalidating-pages": {
+        "counter_guess": ["put-a-version-in-the-key"],
+        "move_guess": ["the-code-to-copy"],
+    },
     "sentinel-in-containers": {"ips_guess": ["back-before-anyone-notices"]},
 }
 """The anchors of other sections that a prediction builds on, by its lesson's stem and its name.
