@@ -132,7 +132,12 @@ def test_only_wide_jitter_fits_the_database():
 
 
 def test_locks_open_with_an_overwritten_counter():
-    watch = locks.opening_view(1).watch
+    view = locks.opening_view(1)
+    watch, recording = view.watch, view.recording
+    assert recording.frames[recording.meta["open"]].state["writes"] == [
+        ["worker-1", 0],
+        ["worker-2", 0],
+    ]
     with watch.lab:
         kinds = [event.kind for event in watch.workers.events]
         assert kinds[: kinds.index("overwrite")].count("acquire") == 2  # one turn each

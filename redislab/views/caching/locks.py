@@ -199,6 +199,8 @@ class LockWatch(ScriptedLabWatch):
 
     def _frame_state(self) -> dict[str, Json]:
         outcomes = [each.outcome for each in self.workers.holds]
+        written = (each for each in self.workers.holds if each.outcome == "written")
+        writes = sorted(written, key=lambda hold: hold.end or 0)[-2:]
         can_freeze = self.lab.backend.state(self.workers.servers[0]) == "running" and any(
             each.state == "running" for each in self.workers.members.values()
         )
@@ -215,6 +217,7 @@ class LockWatch(ScriptedLabWatch):
             ],
             "master": self.workers.servers[0],
             "value": self.workers.row.value,
+            "writes": [[each.worker, each.read] for each in writes],
             "token": self.workers.row.token if self.is_fenced else None,
             "acknowledged": outcomes.count("written"),
             "refused": outcomes.count("refused"),

@@ -28,6 +28,7 @@ export default {
   mount(stage, first, context) {
     const picture = networkPicture(stage, context);
     const timeline = writesTimeline(stage);
+    const size = drawingSize(picture, timeline);
     const totals = html("div", {});
     const sharedKey = outcomeKey("stale", tr("two holders"));
     timeline.footer.append(outcomeKey("acknowledged", tr("one holder")), sharedKey, totals);
@@ -91,7 +92,7 @@ export default {
       captionAt,
       update,
       destroy: picture.destroy,
-      resize: drawingSize(picture, timeline).resize,
+      resize: size.resize,
       /** @param {{time: number, state: State}} frame */
       show({ time, state }) {
         const { now } = context.player;
@@ -99,7 +100,7 @@ export default {
         // The replica matters only for a failover, which waits behind "Explore".
         const shown = { ...state, servers: state.servers.filter(({ name }) => !context.opening?.isSimple || name === state.master) };
         picture.show({
-          ...lockNetwork(withNewestKey({ time, state: shown }, ttl), ttl, now, overwriterAt(recording.events, time)),
+          ...lockNetwork(withNewestKey({ time, state: shown }, ttl), ttl, now, overwriterAt(recording.events, time), size.width),
           ...captionAt({ time, state }),
           layout: (width) => lockLayout(shown, width),
         });

@@ -7,11 +7,12 @@ import { OUTCOMES } from "./signs.js";
 import { joinList, joinSentences, tr, trc } from "./translate.js";
 
 /**
- * The frames of views/caching/locks.py. `token` is null while the database checks no fencing tokens.
+ * The frames of views/caching/locks.py. `token` is null while the database checks no fencing tokens. `writes` has the
+ * last two, each with the value that its worker had read; a stored recording may lack it.
  *
  * @typedef {{name: string, state: string, holds: boolean, since?: number, token?: number, read?: number | null}} Worker
  * @typedef {{name: string, state: string, is_master?: boolean, owner?: string | null, expires?: number | null}} Server
- * @typedef {{workers: Worker[], servers: Server[], master: string, value: number, token: number | null,
+ * @typedef {{workers: Worker[], servers: Server[], master: string, value: number, token: number | null, writes?: [string, number][],
  *   acknowledged: number, refused: number, cuts: string[][], delays: any[][], failover?: {holder: string, has_copy: boolean}}} State
  * @typedef {{time: number, state: State}} Frame
  * @typedef {{time: number, node: string, kind: string, detail: string}} LabEvent
@@ -26,6 +27,7 @@ const POLL_LAG_SECONDS = 0.15; // a frame can show a new holder before it shows 
 const POLL_SECONDS = 0.052; // as in locks.py, plus a round trip
 const TIME_ROUNDING = 0.0015;
 const ROW_PITCH = 90;
+const NOTES_WIDTH_MIN = 660; // of a picture whose database has room for a word beside each write
 
 /** @type {(state: string) => NetworkNode["state"]} */
 const processState = (state) => (state === "running" || state === "paused" ? state : "down");
@@ -70,7 +72,8 @@ export function lockLayout({ workers, servers }, width) {
     const y = 62 + (bottom - 62) * (members.length > 1 ? row / (members.length - 1) : 0.5);
     places.set(name, { x: xOf(column), y, label: y < bottom ? "above" : "below", room: span / 3 });
   }));
-  return { places, panels: [], height: bottom + 64 };
+  Object.assign(places.get("database") ?? {}, { label: "below" }); // its writes need the room
+  return { places, panels: [], height: bottom + 68 };
 }
 
 /** @type {(worker: Worker, state: State, holderTone: string) => NetworkNode} */
@@ -110,8 +113,18 @@ export function lossMark(losses, time) {
 export const overwriterAt = (events, now) =>
   events.findLast(({ time, kind }) => kind === "overwrite" && time <= now && time > now - OVERWRITE_SECONDS)?.node ?? "";
 
-/** @type {(state: State, ttl: number, now: number, overwriter?: string) => Pick<import("./network.js").Model, "nodes" | "links" | "cuts">} */
-export function lockNetwork(state, ttl, now, overwriter = "") {
+/** @type {(state: State, hasRoom: boolean) => import("./key-tag.js").KeyTag[]} The latest write, under the one that it has overwritten. */
+export function writeTags({ writes = [] }, hasRoom) {
+  const names = writes.map(([worker, read]) => `${worker} ${read}→${read + 1}`);
+  if (writes.length < 2 || writes[1][1] === writes[0][1] + 1) return names.slice(-1).map((name) => ({ name, state: "held" }));
+  return [
+    { name: names[0], state: "missing", note: hasRoom ? trc("write", "overwritten") : "" },
+    { name: names[1], state: "stale", note: hasRoom ? trc("write", "outdated") : "" },
+  ];
+}
+
+/** @type {(state: State, ttl: number, now: number, overwriter?: string, width?: number) => Pick<import("./network.js").Model, "nodes" | "links" | "cuts">} */
+export function lockNetwork(state, ttl, now, overwriter = "", width = Infinity) {
   const { workers, servers, master, value, token, acknowledged, cuts } = state;
   const owner = ownerOn(servers.find(({ name }) => name === master), now);
   const toneOf = (/** @type {Worker} */ worker) => OUTCOMES[isStale(worker, owner, now) ? "stale" : "acknowledged"].tone;
@@ -120,6 +133,7 @@ export function lockNetwork(state, ttl, now, overwriter = "") {
     name: "database", title: tr("database"), role: "client", glyph: TABLE_GLYPH, state: "running", tone: OUTCOMES[value < acknowledged ? "lost" : "acknowledged"].tone,
     status: overwriter && value < acknowledged ? tr("counter {value}, not {expected}", { value, expected: acknowledged })
       : token === null ? tr("counter {value}", { value }) : tr("counter {value} · token {token}", { value, token }),
+    keys: writeTags(state, width >= NOTES_WIDTH_MIN),
   };
   const culprit = workers.find(({ name, holds, state: process }) => name === overwriter && !holds && process === "running");
   const blame = { status: trc("worker", "outdated write"), tone: OUTCOMES.lost.tone };
