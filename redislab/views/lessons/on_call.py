@@ -121,6 +121,7 @@ class OnCallWatch(ApplicationWatch):
             state["verdict"] = ""
         hit_rate = self.site.hit_rate(WINDOW_SECONDS)
         button = tr("list your commands") if self._elapsed() else tr("take the call")
+        served = self._served(self.lab.now)
         return state | {
             "control_labels": {"take the call": button},
             # A request that the load balancer turns away says nothing about the cache.
@@ -131,7 +132,9 @@ class OnCallWatch(ApplicationWatch):
             "nodes": [node | {"keys": self._key_count(node)} for node in state["nodes"]],
             "alert": self._alert(),
             "left": round(max(TIME_LIMIT_SECONDS - self._elapsed(), 0), 1),
-            "is_firing": self._served(self.lab.now) < RECOVERED_SHARE,
+            "served": round(served, 3),
+            "goal": RECOVERED_SHARE,
+            "is_firing": served < RECOVERED_SHARE,
         }
 
     def control_values(self) -> dict[str, Any]:

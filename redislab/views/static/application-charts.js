@@ -43,10 +43,10 @@ const dotted = (d) => svg("path", { class: "rl-chart-mark", "data-tone": "muted"
 /**
  * Return the start and baseline of a limit's label: next to the limit, where the line crosses it least.
  *
- * @type {(points: number[][], width: number, limitY: number, area: {left: number, right: number, floor: number}) => {x: number, y: number}}
+ * @type {(points: number[][], width: number, limitY: number, area: {left: number, right: number, ceiling: number, floor: number}) => {x: number, y: number}}
  */
-function labelSpot(points, width, limitY, { left, right, floor }) {
-  const baselines = [limitY - 4, limitY + LETTER_HEIGHT + 2].filter((y) => y <= floor);
+function labelSpot(points, width, limitY, { left, right, ceiling, floor }) {
+  const baselines = [limitY - 4, limitY + LETTER_HEIGHT + 2].filter((y) => ceiling <= y && y <= floor);
   const spots = baselines.flatMap((y) => [1, 0, 0.75, 0.5, 0.25].map((share) => ({ x: left + share * (right - left - width), y })));
   const crossings = spots.map(({ x, y }) => points.slice(1).filter(([toX, toY], index) => {
     const [fromX, fromY] = points[index];
@@ -132,7 +132,7 @@ function chart({ title, shortTitle = title, field, tone, text, top: topMin, limi
     else if (point) lines.push([point]);
   });
   const latest = frames[index].state[field];
-  const spot = limit && labelSpot(points.filter((point) => point !== null), textWidth(limit.label), yOf(limit.value), { left, right, floor });
+  const spot = limit && labelSpot(points.filter((point) => point !== null), textWidth(limit.label), yOf(limit.value), { left, right, ceiling, floor });
   return svg(
     "g", { "data-tone": tone },
     svg("rect", { class: "rl-app-card", rx: 8, ...box }),
@@ -157,7 +157,7 @@ function chart({ title, shortTitle = title, field, tone, text, top: topMin, limi
 export function dashboard(frames, index, marks, width, { ownGauges, height = HEIGHT } = {}) {
   const { state } = frames[index];
   const gauges = ownGauges ?? gaugesOf(state, frames.some((frame) => frame.state.queries > state.database.capacity / 2));
-  const columns = width < 640 ? 2 : gauges.length;
+  const columns = width < 640 ? Math.min(2, gauges.length) : gauges.length;
   const size = (width - GAP * (columns - 1)) / columns;
   // Failures come last, and their place stays empty until there is one.
   const shown = gauges.filter(({ field }) => field !== "failure_rate" || frames.some((frame, at) => at <= index && frame.state[field]));

@@ -222,8 +222,9 @@ export default {
    * @param {Recording} _first
    * @param {import("./network.js").Context} context
    * @param {() => boolean} [showsMonitoring] whether to draw only what an operator could see, in less room
+   * @param {(recording: Recording, index: number, width: number) => ReturnType<typeof dashboard> | null} [simpleChart] replaces the dashboard until "Explore"
    */
-  mount(stage, _first, context, showsMonitoring = () => false) {
+  mount(stage, _first, context, showsMonitoring = () => false, simpleChart = () => null) {
     stage.classList.add("rl-app");
     const picture = networkPicture(stage, context, { isExact: true });
     const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
@@ -251,8 +252,9 @@ export default {
         const { frames, meta } = recording;
         const isIntroduction = Boolean(context.opening?.isIntroduction);
         const last = frames[frames.length - 1].state;
-        const showsOnlyTests = Boolean(last.tests && context.opening?.isSimple);
-        if (canvas.isOutdated(state, frames.at(-1), width, isIntroduction, showsOnlyTests, isMonitoring, context.player.playing && context.player.isSlowed)) {
+        const isSimple = Boolean(context.opening?.isSimple);
+        const showsOnlyTests = Boolean(last.tests) && isSimple;
+        if (canvas.isOutdated(state, frames.at(-1), width, isIntroduction, isSimple, showsOnlyTests, isMonitoring, context.player.playing && context.player.isSlowed)) {
           const showsQueue = hasQueue(frames, index);
           const isCompact = isMonitoring && width >= NARROW_WIDTH;
           const scene = showsOnlyTests ? failoverScene(state, last, width)
@@ -271,7 +273,8 @@ export default {
           row.replaceChildren(...rowParts({ time, state }, scene.layout, width, !isIntroduction));
           const marks = marksOf(recording);
           const tests = last.tests ? testStrips(frames, index, marks, width, context.player.origin) : null;
-          const { parts, height, description } = tests ?? dashboard(frames, index, marks, width, { height: isCompact ? COMPACT.chartHeight : scene.layout.chartHeight });
+          const { parts, height, description } = tests ?? (isSimple ? simpleChart(recording, index, width) : null)
+            ?? dashboard(frames, index, marks, width, { height: isCompact ? COMPACT.chartHeight : scene.layout.chartHeight });
           canvas.draw(width, height, description, parts);
           if (tests) sliderOf(stage)?.moveTo(/** @type {Element} */ (parts[0].parentNode), tests.axis, true);
         }

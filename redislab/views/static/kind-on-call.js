@@ -1,6 +1,7 @@
 // The on-call game: an alert, a clock, and what monitoring could show of the picture in kind-application.js.
 // Once the recording has a debrief, a replay adds the captions, and marks the queries whose users have left.
 
+import { dashboard, marksOf, percent } from "./application-charts.js";
 import { html, setText, useStyle } from "./dom.js";
 import { format } from "./format.js";
 import application from "./kind-application.js";
@@ -23,6 +24,7 @@ useStyle("on-call.css");
  */
 
 const URGENT_SECONDS = 30;
+const CHART_HEIGHT = 104;
 /** @type {Record<string, string>} A recording only names its sources, so it can't plant a link. */
 const SOURCES = {
   slack: "https://slack.engineering/slacks-incident-on-2-22-22/",
@@ -31,6 +33,20 @@ const SOURCES = {
 
 /** @type {(sentence: string) => string} Add the space, if the script has one, for a sentence in the next element. */
 const spaced = (sentence) => joinSentences([sentence, "x"]).slice(0, -1);
+
+/** @type {(recording: Recording, index: number, width: number) => ReturnType<typeof dashboard> | null} The share that the alert judges; null in a recording without it. */
+function servedChart(recording, index, width) {
+  const { frames, events } = recording;
+  const { goal } = frames[index].state;
+  if (frames[0].state.served === undefined) return null;
+  /** @type {Record<string, string>} */
+  const labels = { kill: tr("Redis crashes"), start: tr("Redis is back") };
+  const marks = marksOf(recording).map(({ time, label }) =>
+    ({ time, label: labels[events.findLast((event) => Math.abs(event.time - time) < 0.001)?.kind ?? ""] ?? label }));
+  const limit = { value: goal, label: tr("goal {share}", { share: percent(goal) }) };
+  const gauge = { title: tr("Users served"), field: "served", tone: "teal", text: percent, top: 1, limit };
+  return dashboard(frames, index, marks, width, { ownGauges: [gauge], height: CHART_HEIGHT });
+}
 
 /** @type {(debrief: Debrief, player: any) => HTMLElement[]} */
 function debriefParts({ outcome, headline, cause, steps, parallel, incidents }, player) {
@@ -70,7 +86,7 @@ export default {
     const site = html("div", { class: "rl-stage" });
     stage.append(banner, summary, site);
     let recording = first;
-    const picture = application.mount(site, first, { ...context, pick: null }, () => !recording.meta.debrief);
+    const picture = application.mount(site, first, { ...context, pick: null }, () => !recording.meta.debrief, servedChart);
     /** @type {string | undefined} */
     let drawnDebrief;
 

@@ -8,7 +8,7 @@ import { assertLegible, assertNear, assertRising, boxOf, browser, changed, each,
 const { applicationLayout } = await load("application-layout.js");
 const { marksOf, placeMarks } = await load("application-charts.js");
 const { textWidth } = await load("kit.js");
-const { holdSpans, lockCaption, lockLayout, lockNetwork, lossMark, overwriterAt, withNewestKey } = await load("locks-model.js");
+const { holdSpans, lockCaption, lockLayout, lockNetwork, lossMark, overwriterAt, withNewestKey, writeTags } = await load("locks-model.js");
 
 const CACHE = { name: "m", role: "master", state: "running", keys: 3, hits: 0, misses: 0, follows: "" };
 const REPLICA = { ...CACHE, name: "r", role: "replica", follows: "m" };
@@ -209,6 +209,19 @@ test("the on-call banner turns red with the alert, and its clock near the end", 
   deepEqual([view.caption, view.mounted.captionAt(view.recording.frames[0]).caption, view.find(/who left/)], ["", "", undefined]);
 }));
 
+test("until Explore, the game's only chart is the share that its alert judges", () => each([[340], [900]], async (width) => {
+  const states = [1, 1, 0.3, 0.37].map((served) => site({ served, goal: 0.95, failure_rate: 1 - served, alert: "Down.", left: 180 }));
+  const options = { width, times: [0, 4, 6, 10], index: 3, events: [event(4, "m", "kill"), event(6, "m", "start")], meta: { marks: [4, 6] } };
+  const view = await mount("on-call", states, { ...options, opening: { isSimple: true } });
+  deepEqual(view.texts(".rl-chart text").toSorted(), ["37%", "Redis crashes", "Redis is back", "Users served", "goal 95%"]);
+  equal(boxOf(view.one(".rl-app-card")).width, width);
+  assertLegible(view.one(".rl-chart"));
+  const stored = states.map((state) => ({ ...state, served: undefined }));
+  await each([[states, false], [stored, true]], async (frames, isSimple) => {
+    equal((await mount("on-call", frames, { ...options, opening: { isSimple } })).all(".rl-app-card").length, 4);
+  });
+}));
+
 test("the on-call debrief credits the cures, and replays from just before a step", () => each([
   [{}, "teal", /at the ops prompt\.It has/], [{ outcome: "failed" }, "red", /doesn't end by itself/],
   [{ steps: [STEP, { ...STEP, is_cure: true }] }, "teal", /up\. 0:04 flushServed: up\. This refilled/], [{ steps: Array(2).fill({ ...STEP, is_cure: true }) }, "teal", /helped refill/],
@@ -317,6 +330,11 @@ test("a lock's nodes show who holds it, for how long, and the counter", () => ea
   deepEqual(lines(links.filter((/** @type {any} */ { b }) => b === "database"), "a", "tone", "note"), writers);
   deepEqual([lines(nodes.slice(3, 5), "role", "detail"), nodes[3].timer, nodes[4].timer], [["master master", "replica replica"], changes.m === OWNED ? { since: 9, seconds: 3, label: "w1," } : undefined, undefined]);
 }));
+
+test("the database shows its latest write, and strikes out the one that it overwrote", () => each([
+  [undefined, true, []], [[["w1", 0]], true, ["w1 0→1 held"]], [[["w1", 0], ["w2", 1]], true, ["w2 1→2 held"]],
+  [[["w1", 0], ["w2", 0]], true, ["w1 0→1 missing overwritten", "w2 0→1 stale outdated"]], [[["w1", 4], ["w2", 2]], false, ["w1 4→5 missing", "w2 2→3 stale"]],
+], (writes, hasRoom, tags) => deepEqual(lines(writeTags(lock({}, { writes }), hasRoom), "name", "state", "note").map((line) => line.trim()), tags)));
 
 test("losses, overwrites and new keys belong to their own moment", () => {
   deepEqual([1, 2, 3, 4].map((time) => lossMark([[1, 2], [2, -1], [3, 0]], time)?.label), ["2 lost", "1 restored", undefined, undefined]);
