@@ -61,8 +61,6 @@ def test_fields_of_the_animation_are_those_of_the_servers_after_a_takeover():
             shown = live.recorder.last.state["info"]
             infos = [each.info for each in lab.snapshot().nodes]
             assert shown["rdb_last_bgsave_status"] == infos[0]["rdb_last_bgsave_status"] == status
-            for field in ("connected_clients", "instantaneous_ops_per_sec"):
-                assert shown[field] == max(each[field] for each in infos)
             lab.faults.end_all()
 
 

@@ -67,7 +67,7 @@ def opening_view(seed: int) -> TopologyView | BacklogView:
     break_link()
     write_for(20)
     view.watch.heal()
-    write_for(20)
+    write_for(50)
     break_link()
     write_for(150)
     lab.faults.full_disk(master)

@@ -10,7 +10,7 @@ import { isCut } from "./network-layout.js";
 import { networkPicture } from "./network.js";
 import { faultLabel, joinPhrases, linkLabel, stateLabel } from "./node-labels.js";
 import { simpleNeeds } from "./opening.js";
-import { alertBoard, alertCaption, alertFields } from "./replication-alerts.js";
+import { alertBoard, alertCaption, alertFields, withFullDisks } from "./replication-alerts.js";
 import { LOAD_PITCH, LOAD_TOP, loadLanes, loadPeriods } from "./replication-load.js";
 import { narrate, outagesOf, replicationNetwork, replicationTraffic, withDamage } from "./replication-model.js";
 import { readerTraffic, withFollowedKey } from "./replication-readers.js";
@@ -133,7 +133,7 @@ export default {
     }
 
     const networkAt = (/** @type {{time: number, state: State}} */ frame) =>
-      withFollowedKey(replicationNetwork(frame.state, recording.frames[0].state), frame, context.player.now);
+      withFollowedKey(withFullDisks(replicationNetwork(frame.state, recording.frames[0].state), frame.state), frame, context.player.now);
     update(first);
     return {
       captionAt,

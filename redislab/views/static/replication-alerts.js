@@ -1,13 +1,14 @@
-// A few INFO fields on one time axis, each with what the book's alert rules (redis-alerts.yml) make of it.
+// A lane for each INFO field that the book's alert rules (redis-alerts.yml) watch: healthy, pending, or firing.
 // A row shows the worst value on any server (views/topologies/replication_info.py). While a server doesn't
 // answer, a healthy value is not known, and a row of its own shows the rule for a server that is down.
 //
 //   alertFields(limit, frames) -> the fields, where a link may be down for `limit` seconds
 //   alertCaption(fields, state) -> a sentence on the most urgent alert, or ""
 //   alertBoard(fields, frames, index, width) -> {parts, area, description}
+//   withFullDisks(network, state) -> the picture, with the cause of a failed save at its server
 
 import { svg } from "./dom.js";
-import { BOLD, note, scale, textWidth } from "./kit.js";
+import { BOLD, PLAIN, note, scale, textWidth } from "./kit.js";
 import { joinPhrases } from "./node-labels.js";
 import { tr } from "./translate.js";
 
@@ -23,13 +24,14 @@ import { tr } from "./translate.js";
  * @property {string} caption
  * @property {(state: State) => number} [levelOf] what it compares with its limit, if not the field's value
  * @property {{verdict: (seconds: number) => string, caption: string}} [pending] its warning before it fires
- * @typedef {{name: string, height: number, valueOf: (state: State) => number | undefined, words?: string[], rule?: Rule}} Field
+ * @typedef {{title: string, name: string, valueOf: (state: State) => number | undefined, words?: string[], rule: Rule}} Field
  */
 
 const WIDE_WIDTH_MIN = 700;
 const [NAME_WIDTH, VERDICT_WIDTH] = [252, 170];
 const LINE_HEIGHT = 16;
-const ROW_GAP = 6;
+const LANE_HEIGHT = 18;
+const ROW_GAP = 10;
 // RedisDown and RedisReplicaDown: a server has answered under 60% of the scrapes of two minutes, for 30 seconds.
 const DOWN_RULE = { window: 120, share: 0.6, wait: 30 };
 const MISSED_SECONDS_MAX = DOWN_RULE.window * (1 - DOWN_RULE.share);
@@ -59,12 +61,12 @@ function downLevels(frames, role) {
   }));
 }
 
-/** @type {(frames: Frame[], role: string, name: string, rule: (seconds: number) => Omit<Rule, "limit">) => Field[]} A row, if such a server is ever down. */
-function downField(frames, role, name, rule) {
+/** @type {(frames: Frame[], role: string, title: string, rule: (seconds: number) => Omit<Rule, "limit">) => Field[]} A row, if such a server is ever down. */
+function downField(frames, role, title, rule) {
   if (!frames.some(({ state }) => silentIn(state, role).length)) return [];
   const [levels, limit] = [downLevels(frames, role), MISSED_SECONDS_MAX + DOWN_RULE.wait];
   return [{
-    name, height: 34, words: ["0", "1"], valueOf: (state) => Number(!silentIn(state, role).length),
+    title, name: "redis_up", words: ["0", "1"], valueOf: (state) => Number(!silentIn(state, role).length),
     rule: { ...rule(limit), limit, levelOf: (state) => levels.get(state) ?? 0 },
   }];
 }
@@ -78,34 +80,33 @@ const page = (delay) => ({ tone: "red", verdict: tr("wakes you up"), delay, capt
 
 /** @type {(limit: number, frames: Frame[]) => Field[]} The most urgent come last. */
 export const alertFields = (limit, frames) => [
-  ...["connected_clients", "instantaneous_ops_per_sec"].map((name) => ({ name, height: 18, valueOf: (/** @type {State} */ state) => unlessSilent(state.info?.[name], state) })),
   {
-    name: "master_link_down_since_seconds", height: 62, rule: { ...ticket(limit), limit, isTimer: true },
+    title: tr("The replica loses its link"), name: "master_link_down_since_seconds", rule: { ...ticket(limit), limit, isTimer: true },
     valueOf: (state) => Math.max(0, ...Object.values(state.link_down ?? {})) || unlessSilent(0, state, "replica"),
   },
-  ...downField(frames, "replica", `redis_up (${tr("replica")})`, ticket),
+  ...downField(frames, "replica", tr("A replica doesn't answer"), ticket),
   {
-    name: "rdb_last_bgsave_status", height: 34, words: ["ok", "err"], rule: { ...page(tr("page at once")), limit: 1 },
+    title: tr("Redis can't save to disk"), name: "rdb_last_bgsave_status", words: ["ok", "err"], rule: { ...page(tr("page at once")), limit: 1 },
     valueOf: (state) => state.info?.rdb_last_bgsave_status && (Number(state.info.rdb_last_bgsave_status !== "ok") || unlessSilent(0, state)),
   },
-  ...downField(frames, "master", `redis_up (${tr("master")})`, (limit) => ({
+  ...downField(frames, "master", tr("The master doesn't answer"), (limit) => ({
     ...page(tr("page after {seconds} s", { seconds: limit })),
     pending: { verdict: (seconds) => tr("wakes you up in {seconds} s", { seconds }), caption: tr("An alert that pages you is pending.") },
   })),
 ];
 
-const levelOf = (/** @type {Field} */ { valueOf, rule }, /** @type {State} */ state) => (rule?.levelOf ?? valueOf)(state);
-const isFiring = (/** @type {Field} */ field, /** @type {State} */ state) => (levelOf(field, state) ?? 0) >= (field.rule?.limit ?? Infinity);
+const levelOf = (/** @type {Field} */ { valueOf, rule }, /** @type {State} */ state) => (rule.levelOf ?? valueOf)(state);
+const isFiring = (/** @type {Field} */ field, /** @type {State} */ state) => (levelOf(field, state) ?? 0) >= field.rule.limit;
 
 /** @type {(fields: Field[], state: State) => string} */
 export const alertCaption = (fields, state) => fields
-  .map((field) => (isFiring(field, state) ? field.rule : levelOf(field, state) ? field.rule?.pending : undefined)?.caption).findLast(Boolean) ?? "";
+  .map((field) => (isFiring(field, state) ? field.rule : levelOf(field, state) ? field.rule.pending : undefined)?.caption).findLast(Boolean) ?? "";
 
 /** @type {(field: Field, state: State) => {verdict: string, tone?: string}} */
 function verdictOf(field, state) {
   const [{ rule }, level] = [field, levelOf(field, state)];
   if (level === undefined) return { verdict: tr("not known") };
-  if (!rule || !level) return { verdict: tr("no alert") };
+  if (!level) return { verdict: tr("no alert") };
   if (isFiring(field, state)) return rule;
   return rule.pending ? { verdict: rule.pending.verdict(Math.ceil(rule.limit - level)), tone: rule.tone } : { verdict: tr("alert pending") };
 }
@@ -117,43 +118,53 @@ function episodesOf(field, frames) {
   for (const { time, state } of frames) {
     const value = levelOf(field, state) ?? 0;
     let last = episodes.at(-1);
-    if (value && (!last || last.isOver)) episodes.push(last = { since: field.rule?.isTimer ? time - value : time, until: time, isOver: false });
+    if (value && (!last || last.isOver)) episodes.push(last = { since: field.rule.isTimer ? time - value : time, until: time, isOver: false });
     if (!last || last.isOver) continue;
     Object.assign(last, { until: time, isOver: !value, hasRecovered: levelOf(field, state) === 0 });
-    if (field.rule && isFiring(field, state)) last.fired ??= time - (value - field.rule.limit);
+    if (isFiring(field, state)) last.fired ??= time - (value - field.rule.limit);
   }
   return episodes;
 }
 
 /** @type {(field: Field, frames: Frame[], index: number, track: {left: number, right: number, top: number, xOf: (time: number) => number}) => SVGElement[]} */
 function drawTrack(field, frames, index, { left, right, top, xOf }) {
-  const { height, valueOf, rule, words } = field;
+  const { rule } = field;
   const past = frames.slice(0, index + 1);
-  const most = Math.max(rule?.isTimer ? rule.limit * 1.5 : 1, ...frames.map(({ state }) => (valueOf(state) ?? 0) * (rule ? 1 : 1.5)));
-  const yOf = scale(0, most, top + height - 3, top + 3);
-  const d = past.map(({ time, state }, at) => {
-    const [value, x] = [valueOf(state), xOf(time).toFixed(1)];
-    if (value === undefined) return "";
-    if (!at || valueOf(past[at - 1].state) === undefined) return `M${x},${yOf(value)}`;
-    return words ? `H${x}V${yOf(value)}` : `L${x},${yOf(value)}`;
-  }).join("");
-  const parts = [svg("rect", { class: "rl-chart-track", x: left, y: top, width: right - left, height })];
-  const labels = [];
-  const labelStarts = [Infinity, Infinity]; // of labels that would overlap, the newest stays
-  for (const { since, until, fired, hasRecovered } of rule ? episodesOf(field, past).reverse() : []) {
-    if (!rule || (fired === undefined && !hasRecovered)) continue;
-    const [text, row] = fired === undefined ? [tr("too short: no alert"), rule.isTimer ? 1 : 0] : [rule.delay, 0];
-    const size = textWidth(text, BOLD);
-    const from = Math.max(left + 4, fired === undefined ? Math.min((xOf(since) + xOf(until) - size) / 2, right - size) : xOf(fired) - size - 6);
-    if (fired !== undefined) {
-      parts.push(svg("rect", { class: "rl-firing", "data-tone": rule.tone, x: xOf(fired), y: top, width: Math.max(xOf(until) - xOf(fired), 2), height }));
-    }
-    if (from + size > labelStarts[row]) continue;
-    labelStarts[row] = from;
-    labels.push(fired === undefined ? note(from, row ? top + height - 24 : top + 20, text) : svg("text", { class: "rl-chart-title", "data-tone": rule.tone, x: from + size, y: top + 15, "text-anchor": "end" }, text));
+  const y = top + LINE_HEIGHT;
+  /** @type {(look: string, since: number, until: number) => SVGElement} */
+  const bar = (look, since, until) => {
+    const x = Math.max(xOf(since), left);
+    return svg("rect", { class: look, "data-tone": rule.tone, x, y, width: Math.max(xOf(until) - x, 2), height: LANE_HEIGHT });
+  };
+  const healthy = past.slice(1).map(({ time, state }, at) => {
+    const until = time - (rule.isTimer ? levelOf(field, state) ?? 0 : 0); // a timer knows when the trouble began
+    return levelOf(field, past[at].state) === 0 && until > past[at].time ? `M${xOf(past[at].time).toFixed(1)},${y + LANE_HEIGHT / 2}H${xOf(until).toFixed(1)}` : "";
+  });
+  const parts = [
+    svg("rect", { class: "rl-chart-track", x: left, y, width: right - left, height: LANE_HEIGHT }),
+    svg("path", { class: "rl-chart-line", "data-tone": "teal", d: healthy.join("") }),
+  ];
+  let labelsStart = Infinity; // of labels that would overlap, the newest stays
+  for (const { since, until, fired, hasRecovered } of episodesOf(field, past).reverse()) {
+    if (fired !== since) parts.push(bar("rl-pending", since, fired ?? until));
+    if (fired !== undefined) parts.push(bar("rl-firing", fired, until));
+    else if (!hasRecovered) continue;
+    const text = fired === undefined ? tr("too short: no alert") : rule.delay;
+    const size = textWidth(text, fired === undefined ? PLAIN : BOLD);
+    const from = Math.max(left, Math.min(xOf(fired ?? since), right - size));
+    if (from + size > labelsStart) continue;
+    labelsStart = from - 6;
+    parts.push(fired === undefined ? note(from, y - 4, text) : svg("text", { class: "rl-chart-title", "data-tone": rule.tone, x: from, y: y - 4 }, text));
   }
-  if (rule?.isTimer) parts.push(svg("path", { class: "rl-chart-mark", "data-tone": rule.tone, d: `M${left},${yOf(rule.limit)}H${right}` }));
-  return [...parts, svg("path", { class: "rl-chart-line", d, "data-tone": rule?.tone ?? "muted" }), ...labels];
+  return parts;
+}
+
+/** @type {<Network extends {nodes: import("./network-nodes.js").NetworkNode[]}>(network: Network, state: any) => Network} */
+export function withFullDisks(network, { faults = [] }) {
+  const isFull = (/** @type {string} */ server) => faults.some((/** @type {any} */ { name, node }) => name === "faults.full_disk" && node === server);
+  const nodes = network.nodes.map((node) => (node.role === "master" && node.state === "running" && isFull(node.name)
+    ? { ...node, status: `${tr("master")} · ${tr("disk full")}`, tone: "red" } : node));
+  return { ...network, nodes };
 }
 
 /** @type {(fields: Field[], frames: Frame[], index: number, width: number) => {parts: SVGElement[], area: {left: number, right: number, top: number, bottom: number}, description: string}} */
@@ -162,26 +173,26 @@ export function alertBoard(fields, frames, index, width) {
   const [left, right] = isWide ? [NAME_WIDTH, width - VERDICT_WIDTH] : [6, width - 6];
   const { state } = frames[index];
   const xOf = scale(frames[0].time, frames[frames.length - 1].time, left, right);
-  const title = tr("INFO, worst value on any server");
-  const parts = [svg("text", { y: 12, class: "rl-chart-title" }, title)];
-  const phrases = [title];
-  let top = LINE_HEIGHT + 4;
+  const parts = [];
+  const phrases = [];
+  let top = 4;
   for (const field of fields.filter(({ valueOf }) => frames.some((frame) => valueOf(frame.state) !== undefined))) {
-    const { name, height, words, rule } = field;
+    const { title, name, words, rule } = field;
     const value = field.valueOf(state);
     const label = `${name}: ${value === undefined ? "?" : words?.[value] ?? value}`;
     const { verdict, tone } = verdictOf(field, state);
-    // A narrow row has its words above its track, and a long verdict on a line of its own.
-    const lines = isWide ? 0 : 1 + Number(textWidth(`${name}: 000`) + textWidth(rule?.pending?.verdict(rule.limit) ?? rule?.verdict ?? tr("not known"), BOLD) + 12 > width);
-    const [nameY, verdictY] = isWide ? Array(2).fill(top + height / 2 + 4) : [top + 11, top + lines * LINE_HEIGHT - 5];
     const look = { class: tone ? "rl-chart-title" : null, "data-tone": tone ?? "muted" };
-    top += lines * LINE_HEIGHT;
+    // A narrow row has its lane under its name, and its verdict under that.
+    const laneTop = top + (isWide ? 0 : 2 * LINE_HEIGHT);
+    const laneBottom = laneTop + LINE_HEIGHT + LANE_HEIGHT;
+    const verdictAt = isWide ? { x: right + 14, y: laneBottom - 5 } : { x: right, y: laneBottom + 14, "text-anchor": "end" };
     parts.push(svg("g", { class: "rl-field" },
-      svg("text", { y: nameY, "data-tone": tone ?? null }, label),
-      svg("text", { ...look, x: isWide ? right + 14 : right, y: verdictY, "text-anchor": isWide ? "start" : "end" }, verdict),
-      drawTrack(field, frames, index, { left, right, top, xOf })));
-    phrases.push(label, verdict, rule && isFiring(field, state) ? rule.delay : "");
-    top += height + ROW_GAP;
+      svg("text", { class: "rl-chart-title", y: top + 12 }, title),
+      note(0, top + 12 + LINE_HEIGHT, label),
+      svg("text", { ...look, ...verdictAt }, verdict),
+      drawTrack(field, frames, index, { left, right, top: laneTop, xOf })));
+    phrases.push(title, label, verdict, isFiring(field, state) ? rule.delay : "");
+    top = laneBottom + ROW_GAP + (isWide ? 0 : LINE_HEIGHT);
   }
   return { parts, area: { left, right, top, bottom: top + 2 }, description: joinPhrases(phrases) };
 }

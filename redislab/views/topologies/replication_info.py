@@ -13,17 +13,15 @@ from redislab.server.info import report
 from redislab.views.core.recording import Json
 from redislab.wire.info import parse_info
 
-_GAUGES = ("connected_clients", "instantaneous_ops_per_sec")
 _SAVE_STATUS = "rdb_last_bgsave_status"
 
 
 def watched_fields(lab: Lab, servers: Iterable[str]) -> dict[str, Json]:
     """Return the worst value on any server of each field that `replication-alerts.js` draws."""
-    infos = _read_info(lab, servers, "clients", "persistence", "stats").values()
+    infos = _read_info(lab, servers, "persistence").values()
     if not infos:
         return {}
-    fields: dict[str, Json] = {name: max(int(x[name]) for x in infos) for name in _GAUGES}
-    return fields | {_SAVE_STATUS: "ok" if all(x[_SAVE_STATUS] == "ok" for x in infos) else "err"}
+    return {_SAVE_STATUS: "ok" if all(x[_SAVE_STATUS] == "ok" for x in infos) else "err"}
 
 
 def command_counts(lab: Lab, servers: Iterable[str]) -> dict[str, Json]:
