@@ -26,8 +26,11 @@ const REPLICA_PITCH = 50;
 const NARROW_ROW = 92;
 const KEY_ROW = 24; // what a row of keys adds to a label
 const LABEL_WIDTH_MIN = 96;
-const CLEARANCE = 32; // px between a link and the center of a node that it passes
-const DETOUR_MAX = 60;
+const TOUCHING = 26; // px between a link and the center of a node that it touches
+const CLEARANCE = 54; // the same if it passes, so that its messages don't seem to visit that node
+const NEAR = 40; // a straight link that keeps this distance needs no detour
+const EDGE_GAP = 12; // between a link and the top of the picture
+const DETOUR_MAX = 80;
 const LAPTOP_WIDTH = 640;
 const STRETCH = 1.2;
 const STRETCHED_HEIGHT_MAX = 370;
@@ -237,9 +240,10 @@ export function detourOf(a, b, places) {
   for (const { x, y, label } of places.values()) {
     const share = (x - from.x) / (to.x - from.x);
     const below = from.y + share * (to.y - from.y) - y; // how far the straight link passes below this node
-    if (share <= 0.05 || share >= 0.95 || Math.abs(below) >= CLEARANCE - 6) continue;
     // Above the top row, a link would leave the picture, so it passes between the node and its label.
-    const offset = y < CLEARANCE + 6 ? CLEARANCE - 6 : (label === "above" ? CLEARANCE : -CLEARANCE);
+    const offset = y < TOUCHING + EDGE_GAP ? TOUCHING : label === "above" ? CLEARANCE : -Math.min(CLEARANCE, y - EDGE_GAP);
+    const distance = below * Math.sign(offset); // negative on the side that it should avoid
+    if (share <= 0.05 || share >= 0.95 || distance <= -NEAR || distance >= Math.min(Math.abs(offset), NEAR)) continue;
     const bend = (offset - below) / (4 * share * (1 - share));
     return Math.min(Math.max(bend, -DETOUR_MAX), DETOUR_MAX);
   }

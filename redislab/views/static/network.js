@@ -265,7 +265,7 @@ export function networkPicture(stage, { pick = null, player, opening }, { isExac
     const isOvertaken = model.nodes.some(({ name, state }) => name === source && state === "down")
       || (!fate && model.cuts.some(([a, b]) => a === source && b === target));
     if (isOvertaken) return null;
-    const route = routeBetween(from, to, bendBetween(source, target, link?.bend), LANE);
+    const route = routeBetween(from, to, bendBetween(source, target, link ? link.bend : detourOf(source, target, layout.places)), LANE);
     return Object.assign(route, { cutAt: crackShare(route) });
   }
 

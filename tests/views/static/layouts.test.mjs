@@ -153,6 +153,22 @@ test("a link passes a node on the side without its label, and only if it runs mo
   assert.deepEqual([bend([300, 300], [500, 500]), detourOf("a", "b", new Map([["a", {}]]))], [0, 0]);
 });
 
+test("a client's messages to a promoted replica keep clear of the old master", async () => {
+  const [{ routeBetween }, { compactLayout }] = [await load("network-nodes.js"), await load("replication-model.js")];
+  const nodes = [["client", "client"], ["old", "master"], ["upper", "replica"], ["lower", "replica"]].map(([name, role]) => ({ name, role }));
+  for (const width of [600, 740, 1000]) {
+    const tall = tiers(nodes, sidesOf(nodes, []), width);
+    for (const { places } of [tall, stretched(tall, width), compactLayout(nodes, [])(width)]) {
+      for (const heir of ["upper", "lower"]) {
+        const route = routeBetween(places.get("client"), places.get(heir), detourOf("client", heir, places), 5);
+        const { x, y } = places.get("old");
+        const nearest = Math.min(...Array.from({ length: 101 }, (_, step) => Math.hypot(route(step / 100).x - x, route(step / 100).y - y)));
+        assert.ok(nearest > 40, `${nearest} px on the way to ${heir}, at a width of ${width}`);
+      }
+    }
+  }
+});
+
 test("without Sentinels, the replication picture drops their row, except where sides are stacked", () => {
   const compact = (/** @type {string} */ names, width = 800, changes = {}, cuts = /** @type {string[][]} */ ([])) => readable(compactLayout(nodesOf(names, changes), cuts)(width));
   const keyed = { m: { keys: KEYS } };
