@@ -2,7 +2,7 @@
 // byte of the stream lies at its offset modulo the size. An arrow marks where the master writes
 // next, a dot the next byte that a replica needs, and an arc what that replica is missing.
 // Beside the ring, the backlog is unrolled for each replica, with the writes that it missed at the end.
-// With `meta.opening.ring` false, only the missed writes are drawn against the backlog, with the master's answer after a resync.
+// With `meta.opening.ring` false, each replica's missed writes pile up over time against the backlog's size, and the master's answer follows.
 
 import { drawingSize, html, setText, svg } from "./dom.js";
 import { format } from "./format.js";
@@ -11,6 +11,7 @@ import { networkPicture } from "./network.js";
 import { joinPhrases } from "./node-labels.js";
 import { narrate, outagesOf, replicationNetwork, replicationTraffic, rowsOf, stuckCaption, withDamage } from "./replication-model.js";
 import { chartCanvas } from "./run-chart.js";
+import { axisTicks, sliderOf } from "./time-axis.js";
 import { joinSentences, tr, trc, trn } from "./translate.js";
 
 /**
@@ -20,8 +21,7 @@ import { joinSentences, tr, trc, trn } from "./translate.js";
  * @typedef {{name: string, offset: number, connected: boolean, cut: boolean, room: number}} Position
  * @typedef {{master: string, active: boolean, size: number, first: number, length: number, offset: number,
  *   replicas: Position[]}} Backlog
- * @typedef {{name: string, time: number, request: string, isFull: boolean, before: Backlog & Partial<State>}} Resync
- *   a PSYNC and its answer, with the last frame before them
+ * @typedef {{name: string, time: number, isFull: boolean}} Resync the answer to a PSYNC
  * @typedef {import("./replication-model.js").State} State
  * @typedef {import("./run-chart.js").Recording} Recording
  */
@@ -31,8 +31,10 @@ const RADIUS = 76;
 const THICKNESS = 20;
 const RING_BOX = 2 * RADIUS + THICKNESS + 20;
 const BAR_HEIGHT = 20;
-const ROW_HEIGHT = 70;
-const BACKLOG_SHARE = 2 / 3; // of the width, without the ring
+const ROW_HEIGHT = 104;
+const PILE_HEIGHT = 72;
+const PILE_MAX = 1.5; // times the backlog's size
+const AXIS_HEIGHT = 24;
 const RATES = [1e3, 1e4, 3e4, 1e5, 3e5, 1e6, 3e6, 1e7, 3e7, 1e8]; // bytes per second
 const OUTAGE_SECONDS_MAX = 300;
 const RESYNC_SHOWN_SECONDS = 15;
@@ -71,15 +73,9 @@ function topologyOf(state) {
 
 const { exact } = format;
 
-/** @type {(frames: Recording["frames"], meta: Record<string, any>) => Resync[]} */
-function resyncsOf(frames, meta) {
-  const rows = rowsOf(meta);
-  return rows.filter((row) => /^(CONTINUE|FULLRESYNC)$/.test(row[5]) && !row[6]).flatMap(([time, , name, , , answer]) => {
-    const request = rows.findLast((row) => row[5] === "PSYNC" && row[1] === name && row[0] <= time);
-    const before = request && frames.findLast((frame) => frame.time < request[0])?.state;
-    return before ? [{ name, time, request: request[4], isFull: answer === "FULLRESYNC", before }] : [];
-  });
-}
+/** @type {(meta: Record<string, any>) => Resync[]} */
+const resyncsOf = (meta) => rowsOf(meta).filter((row) => /^(CONTINUE|FULLRESYNC)$/.test(row[5]) && !row[6])
+  .map(([time, , name, , , answer]) => ({ name, time, isFull: answer === "FULLRESYNC" }));
 
 /** @type {(resync: Resync) => {text: string, tone: string}} */
 const outcomeOf = ({ isFull }) => (isFull ? { text: tr("It had to copy all the data again"), tone: "red" } : { text: tr("It got only what it missed"), tone: "teal" });
@@ -126,11 +122,11 @@ function ring({ size, first, length, offset, replicas }, cx, cy) {
 
 /**
  * Draw the newest `span` bytes of the stream: the backlog, and over it what a replica has missed.
- * What has been overwritten sticks out on the left. Without words for it, the rest of the backlog stays empty.
+ * What has been overwritten sticks out on the left.
  *
- * @type {(state: Backlog, missed: number, box: {x: number, y: number, width: number, span: number}, rest?: string) => (SVGElement | null)[]}
+ * @type {(state: Backlog, missed: number, box: {x: number, y: number, width: number, span: number}) => (SVGElement | null)[]}
  */
-function unrolled({ size, length }, missed, { x, y, width, span }, rest) {
+function unrolled({ size, length }, missed, { x, y, width, span }) {
   const xOf = scale(0, span, x + width, x);
   /** @type {(from: number, to: number, attributes: object, color?: string, ...labels: string[]) => (SVGElement | null)[]} From and to so many bytes ago, with the first label that fits. */
   function bar(from, to, attributes, color, ...labels) {
@@ -145,7 +141,7 @@ function unrolled({ size, length }, missed, { x, y, width, span }, rest) {
   return [
     ...bar(size, 0, { class: "rl-chart-track" }),
     ...bar(missed, kept, { class: "rl-chart-mark", "data-tone": "red", "stroke-width": 2 }, "red", trc("writes", "overwritten"), "✕"),
-    ...rest ? bar(length, kept, { "data-tone": "teal", opacity: 0.4 }, "ink", rest) : [],
+    ...bar(length, kept, { "data-tone": "teal", opacity: 0.4 }, "ink", tr("already received")),
     ...bar(kept, 0, { "data-tone": "amber" }, "surface", tr("missed, still in the backlog"), trc("writes", "missed")),
   ];
 }
@@ -153,25 +149,60 @@ function unrolled({ size, length }, missed, { x, y, width, span }, rest) {
 /** @type {(x: number, y: number, text: string, tone?: string) => SVGElement} */
 const title = (x, y, text, tone) => svg("text", { x, y, class: "rl-chart-title", "data-tone": tone }, text);
 
-/** @type {(state: Backlog, width: number, resyncs: Resync[]) => (SVGElement | null)[]} The backlog, and under it what each replica has missed and what follows from that. */
-function comparison(state, width, resyncs) {
-  const box = { x: 0, y: 2, width, span: state.size / BACKLOG_SHARE };
-  const rows = state.replicas.flatMap((position, row) => {
+/**
+ * Draw how much a replica has been missing over time, against the size of the backlog. What rises above that is overwritten.
+ *
+ * @type {(past: {time: number, state: Backlog}[], name: string, axis: import("./time-axis.js").Axis) => (SVGElement | null)[]}
+ */
+function pile(past, name, { left, right, y: floor, start, end }) {
+  const samples = past.map(({ time, state: { size, offset, replicas } }) => {
+    const away = replicas.find((each) => each.name === name && (each.cut || !each.connected));
+    const missed = away ? Math.max(offset - away.offset, 0) : 0;
+    return { time, size, missed, kept: Math.max(missed + Math.min(away?.room ?? 0, 0), 0) };
+  });
+  const latest = samples[samples.length - 1];
+  const xOf = scale(start, end, left, right);
+  const yOf = scale(0, PILE_MAX * Math.max(...samples.map(({ size }) => size)), floor, floor - PILE_HEIGHT);
+  /** @type {(points: typeof samples, key: "size" | "missed" | "kept", tone: string, opacity?: number) => SVGElement} */
+  function area(points, key, tone, opacity) {
+    // Bytes pile up gradually, but a resync or a new size takes effect at once.
+    const outline = points.map((each, at) => {
+      const [x, y] = [xOf(each.time).toFixed(1), yOf(each[key]).toFixed(1)];
+      return key !== "size" && at && each[key] > points[at - 1][key] ? `L${x},${y}` : `H${x}V${y}`;
+    });
+    return svg("path", { d: `M${left},${floor}${outline.join("")}V${floor}z`, "data-tone": tone, opacity });
+  }
+  /** @type {(words: string, isInside: (sample: typeof latest) => boolean, y: number, color: string) => SVGElement | null} At the end of the latest such stretch, if it fits. */
+  function label(words, isInside, y, color) {
+    const last = samples.findLastIndex(isInside);
+    const first = samples.findLastIndex((each, at) => at < last && !isInside(each)) + 1;
+    const x = last < 0 ? 0 : xOf(samples[last].time) - 5;
+    return last >= 0 && x - textWidth(words) > xOf(samples[first].time) ? svg("text", { x, y, "text-anchor": "end", style: `fill: var(--rl-${color})` }, words) : null;
+  }
+  const overflow = samples.findLastIndex(({ missed, kept }) => missed > kept);
+  const overflowX = xOf(samples[samples.findLastIndex(({ missed, kept }, at) => at < overflow && missed === kept) + 1].time);
+  const overwritten = trc("writes", "overwritten");
+  return [
+    area([...samples, { ...latest, time: end }], "size", "teal", 0.2), area(samples, "missed", "red"), area(samples, "kept", "amber"),
+    note(left + 5, yOf(latest.size) + 14, tr("backlog: {size}", { size: format.bytes(latest.size) }), "teal"),
+    label(tr("missed writes"), ({ kept }) => yOf(kept) < floor - 12, floor - 4, "surface"),
+    overflow < 0 ? null : note(Math.max(overflowX, left + textWidth(overwritten)), yOf(samples[overflow].size) - 7, overwritten, "red", "end"),
+  ];
+}
+
+/** @type {(past: {time: number, state: Backlog}[], axis: import("./time-axis.js").Axis, resyncs: Resync[]) => (SVGElement | null)[]} A row for each replica: what it has missed, and what follows from that. */
+function comparison(past, axis, resyncs) {
+  return past[past.length - 1].state.replicas.flatMap((position, row) => {
     const { name } = position;
-    const y = ROW_HEIGHT * row + 46;
+    const y = ROW_HEIGHT * (row + 1);
     const resync = resyncs.find((each) => each.name === name);
     const { text, tone } = resync ? outcomeOf(resync) : statusOf(position);
-    const then = resync?.before ?? state;
-    const seconds = resync?.before.link_down?.[name];
-    // After a restart or a change of master, something else than the backlog has decided.
-    const asked = resync ? then.replicas.find((each) => each.name === name && resync.request.endsWith(` ${each.offset + 1}`) && resync.isFull === each.room < 0) : position;
+    const titleY = y - PILE_HEIGHT - 6;
     return [
-      title(0, y, seconds ? tr("{replica} was away for {seconds} s", { replica: name, seconds }) : name),
-      ...asked ? unrolled(then, Math.max(then.offset - asked.offset, 0), { ...box, y: y + 6 }) : [],
-      title(0, y + 42, text, tone),
+      ...pile(past, name, { ...axis, y }),
+      title(axis.left, titleY, name), svg("text", { x: axis.right, y: titleY, class: "rl-chart-title", "data-tone": tone, "text-anchor": "end" }, text),
     ];
   });
-  return [...unrolled(state, 0, box, tr("backlog: the last {size} of writes", { size: format.bytes(state.length) })), ...rows];
 }
 
 /** @type {(state: Backlog, x: number, top: number, width: number) => {parts: (SVGElement | null)[], bottom: number}} */
@@ -193,7 +224,7 @@ function facts(state, x, top, width) {
     const room = position.room < 0 ? tr("{size} too late", { size }) : tr("{size} to spare", { size });
     parts.push(title(x, y, position.name), note(x + width, y, text, tone, "end"),
       ...row(y + 17, tr("Needs byte {offset}", { offset: exact(position.offset + 1) }), room, "muted"),
-      ...unrolled(state, Math.max(offset - position.offset, 0), { x, y: y + 23, width, span }, tr("already received")));
+      ...unrolled(state, Math.max(offset - position.offset, 0), { x, y: y + 23, width, span }));
     y += 60;
   }
   return { parts, bottom: y - 16 };
@@ -261,7 +292,8 @@ export default {
     /** @type {Backlog | null} */
     let shown = null;
     let now = 0;
-    let resyncs = resyncsOf([], {});
+    let recorded = first.frames;
+    let resyncs = resyncsOf({});
 
     function drawRing() {
       if (!shown) return;
@@ -276,7 +308,10 @@ export default {
         const recent = state.replicas.filter(({ connected, cut }) => connected && !cut)
           .flatMap((each) => resyncs.findLast(({ name, time }) => name === each.name && time <= now && now - time < RESYNC_SHOWN_SECONDS) ?? []);
         const description = joinPhrases([describe(state), ...recent.flatMap((each) => [each.name, outcomeOf(each).text])]);
-        canvas.draw(width, ROW_HEIGHT * state.replicas.length + 26, description, comparison(state, width, recent));
+        const axis = { left: 4, right: width - 4, y: ROW_HEIGHT * state.replicas.length, start: recorded[0].time, end: recorded[recorded.length - 1].time };
+        const past = [...recorded.filter(({ time }) => time < now), { time: now, state }];
+        canvas.draw(width, axis.y + AXIS_HEIGHT, description, [...comparison(past, axis, recent), ...axisTicks(axis, context.player.origin)]);
+        sliderOf(stage)?.moveTo(/** @type {Element} */ (stage.querySelector(".rl-chart")), axis);
         return;
       }
       const isWide = width >= 520;
@@ -289,7 +324,8 @@ export default {
     /** @param {Recording} grown */
     function update({ frames, meta }) {
       outages = outagesOf(frames.map(({ time, state }) => ({ time, state: topologyOf(state) })), meta);
-      resyncs = resyncsOf(frames, meta);
+      resyncs = resyncsOf(meta);
+      recorded = frames;
       picture.update(replicationTraffic(meta));
     }
 
@@ -312,7 +348,7 @@ export default {
       show({ time, state }) {
         picture.show({ ...replicationNetwork(topologyOf(state), topologyOf(context.player.recording.frames[0].state)), ...captionAt({ time, state }) });
         [shown, now] = [state, time];
-        if (canvas.isOutdated(state, size.width)) drawRing();
+        if (canvas.isOutdated(state, size.width, recorded.at(-1)?.time)) drawRing();
       },
     };
   },

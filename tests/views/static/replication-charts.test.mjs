@@ -41,20 +41,20 @@ test("a lane is filled as high as its share, beside what the master carried alon
 }));
 
 const NIGHT = [[0], [4], [0], [3], [8], [13], [18, "err"], [23, "ok"]].map(([seconds, status = "ok"]) => ({
-  ...BASE, link_down: { r: seconds }, info: { connected_clients: 2, instantaneous_ops_per_sec: 7, rdb_last_bgsave_status: status },
+  ...BASE, link_down: { r: seconds }, info: { rdb_last_bgsave_status: status },
 }));
 /** @type {Helper} */
 const mountNight = (states, options) => mount("replication", states, { meta: { link_alert_seconds: 10 }, times: states.map((/** @type {any} */ _, /** @type {number} */ at) => 5 * at), ...options });
 /** @type {Helper} */
-const rowsOf = (view) => view.all(".rl-field").map((/** @type {any} */ row) => within(row, "text").map(({ textContent }) => textContent).join(" | "));
+const rowsOf = (view) => view.all(".rl-field").map((/** @type {any} */ row) => within(row, "text").slice(1).map(({ textContent }) => textContent).join(" | "));
 
 test("each field says whether it calls you, and how soon", () => each(WIDTHS, async (width) => {
   const view = await mountNight(NIGHT, { width, index: 6 });
   deepEqual(rowsOf(view), [
-    "connected_clients: 2 | no alert", "instantaneous_ops_per_sec: 7 | no alert",
     "master_link_down_since_seconds: 18 | can wait until morning | ticket after 10 s | too short: no alert",
     "rdb_last_bgsave_status: err | wakes you up | page at once",
   ]);
+  deepEqual(view.all(".rl-field").map((/** @type {any} */ row) => within(row, "text")[0].textContent), ["The replica loses its link", "Redis can't save to disk"]);
   match(view.caption, /^An alert pages you/);
   match(view.description, /rdb_last_bgsave_status: err.*wakes you up.*page at once/);
   assertLegible(view.one(".rl-chart"));
@@ -62,15 +62,22 @@ test("each field says whether it calls you, and how soon", () => each(WIDTHS, as
 
 test("an alert is pending until its limit, and is shaded for as long as it fires", async () => {
   const view = await mountNight(NIGHT, { index: 1 });
-  deepEqual([rowsOf(view)[2], view.all(".rl-firing").length], ["master_link_down_since_seconds: 4 | alert pending", 0]);
+  deepEqual([rowsOf(view)[0], view.all(".rl-firing").length], ["master_link_down_since_seconds: 4 | alert pending", 0]);
   const track = boxOf(view.seek(7).one(".rl-chart-track"));
   const timeOf = (/** @type {number} */ x) => Math.round((35 * (x - track.left)) / track.width);
   deepEqual(view.all(".rl-firing").map((/** @type {any} */ box) => [timeOf(boxOf(box).left), timeOf(boxOf(box).right)]), [[22, 35], [30, 35]]);
-  equal(rowsOf(view)[3], "rdb_last_bgsave_status: ok | no alert | page at once");
+  equal(rowsOf(view)[1], "rdb_last_bgsave_status: ok | no alert | page at once");
+  deepEqual(view.all(".rl-pending").map((/** @type {any} */ box) => [timeOf(boxOf(box).left), timeOf(boxOf(box).right)]), [[12, 22], [1, 10]]);
+  deepEqual(numbersIn(view.one(".rl-chart-line")).filter((_, at) => at % 3 !== 1).map(timeOf), [0, 1, 10, 12]); // healthy only between them
 });
 
+test("a master whose disk is full says so", () => each([["faults.full_disk", "master · disk full"], ["faults.slow_disk", "master · 9 keys"]], async (name, status) => {
+  const view = await mountNight([{ ...NIGHT[6], faults: [{ name, node: "m", caption: "Trouble." }] }]);
+  equal(view.picture.nodes.find((/** @type {any} */ node) => node.name === "m").status, status);
+}));
+
 test("nothing is claimed about fields that no server reported, or that a recording lacks", async () => {
-  equal(rowsOf(await mountNight([NIGHT[0], { ...BASE, info: {} }]))[3], "rdb_last_bgsave_status: ? | not known");
+  equal(rowsOf(await mountNight([NIGHT[0], { ...BASE, info: {} }]))[1], "rdb_last_bgsave_status: ? | not known");
   deepEqual(rowsOf(await mountNight([BASE])), ["master_link_down_since_seconds: 0 | no alert"]);
 });
 
@@ -80,13 +87,13 @@ const without = (name, state = "killed") => ({ ...NIGHT[0], nodes: BASE.nodes.ma
 test("a server that stops answering doesn't look like a recovery", () => each([["killed", 340], ["paused", 900]], async (state, width) => {
   const master = await mountNight([NIGHT[6], { ...without("m", state), link_down: { r: 23 } }], { width, index: 1 });
   deepEqual(rowsOf(master), [
-    "connected_clients: ? | not known", "instantaneous_ops_per_sec: ? | not known", "master_link_down_since_seconds: 23 | can wait until morning | ticket after 10 s",
-    "rdb_last_bgsave_status: ? | not known | page at once", "redis_up (master): 0 | wakes you up in 78 s",
+    "master_link_down_since_seconds: 23 | can wait until morning | ticket after 10 s",
+    "rdb_last_bgsave_status: ? | not known | page at once", "redis_up: 0 | wakes you up in 78 s",
   ]);
   match(master.caption, /^An alert that pages you is pending/);
   const replica = await mountNight([NIGHT[1], without("r", state), { ...without("r", state), info: NIGHT[6].info }], { width, index: 2 });
-  deepEqual(rowsOf(replica).slice(2), [
-    "master_link_down_since_seconds: ? | not known", "redis_up (replica): 0 | alert pending", "rdb_last_bgsave_status: err | wakes you up | page at once",
+  deepEqual(rowsOf(replica), [
+    "master_link_down_since_seconds: ? | not known", "redis_up: 0 | alert pending", "rdb_last_bgsave_status: err | wakes you up | page at once",
   ]);
   assertLegible(replica.one(".rl-chart"));
 }));
@@ -109,26 +116,34 @@ test("a server that is down alerts when and how the book's rules do, even if it'
   equal(await rowAt(missed - 1, 3), "no alert | too short: no alert");
 }));
 
-test("after a resync, the backlog shows what was missed, on the backlog's scale, and what followed from it", () => each(WIDTHS, async (width) => {
+test("missed writes pile up on the time axis against the backlog's size, and the master's answer follows", () => each(WIDTHS, async (width) => {
   /** @type {Helper} */
   const backlog = (offset, connected) => ({
     ...BASE, active: true, size: 1000, length: 1000, first: 1501, offset: 2500, link_down: connected ? {} : { r: 120 },
     replicas: [{ name: "r", offset, room: offset - 1500, cut: false, connected }],
   });
   /** @type {Helper} */
-  async function textsAt(index, offset, request, answer) {
-    const traffic0 = [[1, "r", "m", "control", request, "PSYNC", "", 0], [1, "m", "r", "replication", `${answer} A`, answer, "", 1]];
-    const view = await mount("backlog", [backlog(offset, false), backlog(2500, true), backlog(2500, true)], { width, index, times: [0, 2, 30], meta: { opening: { ring: false }, traffic0 } });
+  async function textsAt(index, offset, answer) {
+    const traffic0 = [[21, "m", "r", "replication", `${answer} A`, answer, "", 1]];
+    const states = [backlog(2500, true), backlog(2100, false), backlog(offset, false), backlog(2500, true), backlog(2500, true)];
+    const view = await mount("backlog", states, { width, index, times: [0, 5, 20, 22, 40], meta: { opening: { ring: false }, traffic0 } });
     assertLegible(view.one(".rl-chart"));
-    equal(/It (got|had)/.test(view.description), index === 1);
-    const [whole, kept] = ["teal", "amber"].map((tone) => view.one(`.rl-chart rect[data-tone=${tone}]`));
-    if (kept) assertNear(boxOf(kept).width, (boxOf(whole).width * Math.min(2500 - offset, 1000)) / 1000);
-    if (kept) assertNear(boxOf(kept).right, boxOf(whole).right);
-    return view.texts(".rl-chart text").slice(view.find(/^backlog/) ? 1 : 0).join(" | ");
+    equal(/It (got|had)/.test(view.description), index === 3);
+    const [whole, kept, missed] = ["teal", "amber", "red"].map((tone) => {
+      const path = view.one(`.rl-chart path[data-tone=${tone}]`);
+      const [left, floor, ...rest] = numbersIn(path);
+      const ys = rest.filter((/** @type {number} */ _, /** @type {number} */ at) => at % 2);
+      const top = Math.min(...ys);
+      return { height: floor - top, peakAt: (40 * (rest[2 * ys.indexOf(top)] - left)) / (width - 2 * left) };
+    });
+    assertNear(missed.height, (whole.height * (2500 - offset)) / 1000, 0.2);
+    assertNear(kept.height, Math.min(missed.height, whole.height), 0.2);
+    assertNear(missed.peakAt, 20, 0.1);
+    return view.texts(".rl-chart text:not(.rl-tick)").join(" | ");
   }
-  match(await textsAt(1, 1600, "PSYNC A 1601", "CONTINUE"), /^r was away for 120 s \| missed.* \| It got only what it missed$/);
-  match(await textsAt(1, 1000, "PSYNC A 1001", "FULLRESYNC"), /120 s \| overwritten \| missed.* \| It had to copy all the data again$/);
-  match(await textsAt(1, 1600, "PSYNC ? -1", "FULLRESYNC"), /120 s \| It had to copy all the data again$/);
-  match(await textsAt(0, 1600, "PSYNC A 1601", "CONTINUE"), /^r \| missed.* \| partial resync possible$/);
-  equal(await textsAt(2, 1600, "PSYNC A 1601", "CONTINUE"), "r | connected");
+  match(await textsAt(3, 1600, "CONTINUE"), /^backlog: .* \| missed writes \| r \| It got only what it missed$/);
+  match(await textsAt(3, 1100, "FULLRESYNC"), /missed writes \| overwritten \| r \| It had to copy all the data again$/);
+  match(await textsAt(3, 1600, "FULLRESYNC"), /missed writes \| r \| It had to copy all the data again$/);
+  match(await textsAt(2, 1600, "CONTINUE"), /r \| partial resync possible$/);
+  match(await textsAt(4, 1600, "CONTINUE"), /r \| connected$/);
 }));
