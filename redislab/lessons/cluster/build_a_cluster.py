@@ -19,7 +19,7 @@ def opening_view(seed: int) -> ClusterView:
     """Record six servers that meet, split the slots and pair up."""
     with ClusterLab(ready=False, seed=seed, node_timeout_ms=3000) as stage:
         view = stage.view()
-        view.watch.run_for(1.5)
+        view.watch.run_for(4)
         nodes = list(stage.nodes.values())
         masters, replicas = nodes[:3], nodes[3:]
         for node in nodes[1:]:

@@ -4,6 +4,7 @@
 import { narrateCluster } from "./cluster-captions.js";
 import { departuresIn, growthChart, isRemoval, justDeparted } from "./cluster-growth.js";
 import { clientStatuses, clusterNetwork, keysAt } from "./cluster-model.js";
+import { beginsUnbuilt, stagesChart } from "./cluster-stages.js";
 import { drawingSize, useStyle } from "./dom.js";
 import { eventTitle, faultTone, isTableFault, plainLabel } from "./event-text.js";
 import { networkPicture } from "./network.js";
@@ -143,9 +144,10 @@ export default {
       mostKeys = frames.flatMap(({ state }) => (state.followed ? state.nodes.map(({ name }) => keysAt(state, name)) : []))
         .reduce((most, keys) => (keys.length > most.length ? keys : most), []);
       hasPrompt ||= Object.entries(meta).some(([key, rows]) => /^traffic\d+$/.test(key) && rows.some((/** @type {unknown[]} */ row) => row[1] === "client"));
-      const chart = meta.opening?.growth ? growth.chart(frames, bars.toneOf) : undefined;
-      departures = chart ? departuresIn(frames) : [];
-      if (chart && !growth.summary.parentNode) timeline.footer.before(growth.summary);
+      const isGrowing = Boolean(meta.opening?.growth);
+      const chart = isGrowing ? growth.chart(frames, bars.toneOf) : beginsUnbuilt(frames) ? stagesChart(frames, bars.toneOf) : undefined;
+      departures = isGrowing ? departuresIn(frames) : [];
+      if (isGrowing && !growth.summary.parentNode) timeline.footer.before(growth.summary);
       if (frames.length) timeline.update({ start: frames[0].time, end: frames[frames.length - 1].time, marks: marksOf(grown, departures), spans: meta.writes ?? [], frames, chart });
     }
 

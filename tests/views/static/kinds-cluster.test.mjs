@@ -353,3 +353,41 @@ test("a gauge fills as slots move, with its words where there is room", () =>
       equal((await barsFor({}, width, { resharding: {} })).height, height);
     },
   ));
+
+test("a cluster that is built keeps a picture of each stage that it has completed", () =>
+  each([[340], [900]], async (width) => {
+    /** @type {Helper} */
+    const spare = (name) => ({ [name]: { master: "", slots: 0, role: "master" } });
+    const empty = {
+      nodes: changed(MEMBERS, { ...spare("a"), ...spare("b"), ...spare("a2") }),
+      shares: [],
+    };
+    const states = [
+      cluster({ ...empty, peers: { a: [], b: [], a2: [] } }),
+      cluster({ ...empty, peers: { a: ["b"], b: ["a"], a2: [] } }),
+      cluster(empty),
+      cluster({ nodes: changed(MEMBERS, spare("a2")) }),
+      cluster(),
+    ];
+    const view = await mount("cluster", states, { width, times: [0, 1, 2, 3, 600] });
+    const shown = () =>
+      view.all(".rl-stage-sketch").filter(({ style }) => style.display !== "none");
+    const counted = ["path", "circle:not([data-tone=muted])"];
+    deepEqual(
+      shown().map((sketch) => [
+        sketch.textContent,
+        ...counted.map((part) => sketch.querySelectorAll(part).length),
+      ]),
+      [
+        ["strangers", 0, 0],
+        ["introduced", 3, 0],
+        ["slots split", 3, 2],
+        ["with replicas", 1, 3],
+      ],
+    );
+    const xs = shown().map((sketch) => numbersIn(sketch, "transform")[0]);
+    assertRising(0, ...xs.flatMap((x) => [x - 35, x + 35]), width);
+    view.seek(1);
+    equal(shown().length, 1);
+    equal((await mount("cluster", [cluster(), cluster()])).run.chart, undefined);
+  }));
