@@ -1,12 +1,12 @@
 // The five kinds of connections of a Sentinel deployment, and who notices a wrong password (views/lessons/logins.py).
-// An arrow points from the side that sends a password to the side that checks it. A lane below shows when it is refused.
+// An arrow points from the side that sends a password to the side that checks it. The time axis marks the mistake, and when it shows.
 
 import { drawingSize, redraw, setSize, svg, useStyle } from "./dom.js";
 import { note, scale } from "./kit.js";
 import { networkPicture } from "./network.js";
 import { routeBetween } from "./network-nodes.js";
 import { axisTicks, sliderOf } from "./time-axis.js";
-import { tr, trc, trn } from "./translate.js";
+import { tr, trc } from "./translate.js";
 
 useStyle("logins.css");
 
@@ -17,24 +17,24 @@ useStyle("logins.css");
  */
 
 /**
- * In the order of `up`. The tone stands for the password: the servers' or the Sentinels'.
- * @type {[a: string, b: string, tone: string, dx: number, dy: number, anchor: string][]} the last three place its label
+ * In the order of `up`.
+ * @type {[a: string, b: string, dx: number, dy: number, anchor: string][]} the last three place its label
  */
 const CONNECTIONS = [
-  ["client", "master", "blue", 4, 30, "end"],
-  ["replica", "master", "blue", 0, -17, "middle"],
-  ["sentinel", "master", "blue", 15, 4, "start"],
-  ["sentinel", "peer", "violet", 0, -17, "middle"],
-  ["client", "sentinel", "violet", -12, -14, "end"],
+  ["client", "master", 0, 28, "end"],
+  ["replica", "master", 0, 28, "middle"],
+  ["sentinel", "master", 15, 4, "start"],
+  ["sentinel", "peer", 0, -17, "middle"],
+  ["client", "sentinel", -8, -16, "end"],
 ];
 const HEIGHT = 290;
-const LANE_HEIGHT = 86;
+const LANE_HEIGHT = 60;
 const NARROW_WIDTH = 560;
 
 /** @type {(state: State) => import("./network.js").Caption} */
 function captionOf({ up, typo, refused }) {
-  if (!typo) return { caption: tr("Five kinds of connections have logged in: three with the servers' password, and two with the Sentinels'.") };
-  if (up[1]) return { caption: tr("The replica gets a wrong masterauth. Nobody notices, because its connection is already logged in.") };
+  if (!typo) return { caption: tr("Five kinds of connections have each logged in with a password.") };
+  if (up[1]) return { caption: tr("The replica gets a wrong password. Nobody notices, because its connection is already logged in.") };
   if (refused < 2) return { caption: tr("The connection drops, so the replica has to log in again. Only now does the master refuse it."), verdict: "bad" };
   return { caption: tr("The replica keeps trying, and keeps being refused. The client and the Sentinels report no error."), verdict: "bad" };
 }
@@ -57,7 +57,7 @@ function layout(width) {
 }
 
 /** @type {(state: State) => import("./network-nodes.js").NetworkNode[]} */
-function nodesOf({ up, refused }) {
+function nodesOf({ up }) {
   /** @type {(name: string, role: import("./network-layout.js").Role, title: string, status: string, isBad?: boolean) => import("./network-nodes.js").NetworkNode} */
   const node = (name, role, title, status, isBad) => ({ name, role, title, status, state: "running", tone: isBad ? "red" : undefined });
   /** @type {(...works: boolean[]) => [string, boolean]} */
@@ -66,7 +66,7 @@ function nodesOf({ up, refused }) {
     node("client", "client", trc("node", "client"), ...noticed(up[0], up[4])),
     node("sentinel", "sentinel", trc("node", "Sentinel"), ...noticed(up[2], up[3])),
     node("peer", "sentinel", trc("node", "Sentinel"), ""),
-    node("master", "master", trc("node", "master"), refused ? trn("refused {count} login", "refused {count} logins", refused) : "", refused > 0),
+    node("master", "master", trc("node", "master"), ""),
     node("replica", "replica", trc("node", "replica"), up[1] ? tr("no errors") : tr("link down"), !up[1]),
   ];
 }
@@ -77,43 +77,38 @@ const verdictMark = (x, y, isGood) => svg(
   svg("circle", { r: 8.5 }), svg("path", { d: isGood ? "M-3.5,0l2.5,3l4.5,-6" : "M-3,-3l6,6M3,-3l-6,6" }),
 );
 
-/** @type {(state: State, width: number) => Element[]} The head, the number, the setting and the verdict of each link. */
-function linkMarks({ up, typo, refused }, width) {
+/** @type {(state: State, width: number) => Element[]} The head and the verdict of each link. */
+function linkMarks({ up, typo }, width) {
   const { places } = layout(width);
   const placeOf = (/** @type {string} */ name) => /** @type {import("./network-layout.js").Place} */ (places.get(name));
-  const settings = [tr("server password"), "masterauth", "auth-pass", "sentinel-pass", tr("Sentinel password")];
-  return CONNECTIONS.map(([a, b, tone, dx, dy, anchor], at) => {
+  return CONNECTIONS.map(([a, b, dx, dy, anchor], at) => {
     const route = routeBetween(placeOf(a), placeOf(b));
     const [start, middle, end] = [route(0), route(0.5), route(1)];
     const angle = (Math.atan2(end.y - start.y, end.x - start.x) * 180) / Math.PI;
+    const isMistyped = a === "replica" && typo;
     // A phone has no room for words beside the client's short links.
-    const label = a === "client" && width < NARROW_WIDTH ? `${at + 1}` : `${at + 1}. ${settings[at]}`;
+    const hasLabel = a !== "client" || width >= NARROW_WIDTH;
+    const label = !up[at] ? trc("login", "refused") : isMistyped ? tr("still logged in") : tr("logged in");
     return svg(
-      "g", { class: "rl-logins-link", "data-tone": up[at] ? tone : "red" },
+      "g", { class: "rl-logins-link", "data-tone": up[at] ? "teal" : "red" },
       svg("path", { class: "rl-logins-head", d: "M1,0l-11,-5.5v11z", transform: `translate(${end.x},${end.y}) rotate(${angle})` }),
       verdictMark(middle.x, middle.y, up[at]),
-      svg("text", { x: middle.x + dx, y: middle.y + dy, "text-anchor": anchor }, label),
-      a === "replica" && typo ? note(middle.x, middle.y + 26, refused ? "WRONGPASS" : tr("now wrong"), "red", "middle") : null,
+      hasLabel ? svg("text", { x: middle.x + dx, y: middle.y + dy, "text-anchor": anchor }, label) : null,
+      isMistyped ? note(middle.x, middle.y - 26, tr("wrong password"), "red", "middle") : null,
     );
   });
 }
 
-/** @type {(frames: Frame[], index: number, now: number, axis: import("./time-axis.js").Axis) => Element[]} */
-function lane(frames, index, now, { left, right, y, start, end }) {
+/** @type {(frames: Frame[], index: number, axis: import("./time-axis.js").Axis) => Element[]} */
+function flags(frames, index, { left, right, y, start, end }) {
   const toX = scale(start, end, left, right);
   const past = frames.slice(0, index + 1);
   const [typo, drop] = [past.find(({ state }) => state.typo), past.find(({ state }) => !state.up[1])];
-  const refusals = past.filter(({ state }, at) => state.refused > (past[at - 1]?.state.refused ?? 0));
   /** @type {(frame: Frame | undefined, words: string) => Element[]} */
   const flag = (frame, words) => (frame ? [
-    svg("path", { class: "rl-logins-flag", d: `M${toX(frame.time)},4V${y - 34}` }), svg("text", { x: toX(frame.time) + 5, y: 15 }, words),
+    svg("path", { class: "rl-logins-flag", d: `M${toX(frame.time)},4V${y}` }), svg("text", { x: toX(frame.time) + 5, y: 15 }, words),
   ] : []);
-  return [
-    svg("rect", { class: "rl-logins-session", x: left, y: y - 34, width: toX(drop?.time ?? now) - left, height: 22, rx: 3 }),
-    ...flag(typo, tr("wrong password")), ...flag(drop, tr("reconnect")),
-    svg("text", { x: left + 6, y: y - 19 }, tr("replica is logged in")),
-    ...refusals.map(({ time }) => verdictMark(toX(time), y - 23, false)),
-  ];
+  return [...flag(typo, tr("wrong password")), ...flag(drop, tr("reconnect"))];
 }
 
 export default {
@@ -132,13 +127,13 @@ export default {
       /** @type {(frame: Frame, index: number) => void} */
       show({ state }, index) {
         const { width } = size;
-        const links = CONNECTIONS.map(([a, b, tone], at) => /** @type {const} */ ({
-          a, b, kind: "data", bend: 0, state: state.up[at] ? "up" : "down", tone: state.up[at] ? tone : "red",
+        const links = CONNECTIONS.map(([a, b], at) => /** @type {const} */ ({
+          a, b, kind: "data", bend: 0, state: state.up[at] ? "up" : "down", tone: state.up[at] ? "teal" : "red",
         }));
         picture.show({ ...captionOf(state), nodes: nodesOf(state), links, cuts: [], layout });
         redraw(marks, linkMarks(state, width));
         const axis = { left: 12, right: width - 12, y: LANE_HEIGHT - 26, start: frames[0].time, end: frames[frames.length - 1].time };
-        redraw(strip, [...lane(frames, index, context.player.now, axis), ...axisTicks(axis, axis.start)]);
+        redraw(strip, [...flags(frames, index, axis), ...axisTicks(axis, axis.start)]);
         setSize(strip, width, LANE_HEIGHT, { "aria-label": tr("The replica's connection over time") });
         sliderOf(stage)?.moveTo(strip, axis, true);
       },

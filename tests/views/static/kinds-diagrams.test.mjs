@@ -334,29 +334,27 @@ test("a simple opening has only the mesh, and its connections beside those of la
   assertLegible(view.one("svg"));
 }));
 
-test("a wrong password shows only once the replica has to log in again", () => each([[340, "1"], [900, "1. server password"]], async (width, label) => {
+test("a wrong password shows only once the replica has to log in again", () => each([[340, 3, 0], [900, 5, 1]], async (width, labelCount, replicaAt) => {
   const [up, down] = [[true, true, true, true, true], [true, false, true, true, true]];
   const states = [{ up, typo: false, refused: 0 }, { up, typo: true, refused: 0 }, { up: down, typo: true, refused: 1 }, { up: down, typo: true, refused: 2 }, { up: [false, false, true, false, true], typo: true, refused: 2 }];
   const view = await mount("logins", states, { width });
   await each([
-    [0, /^Five kinds/, "", "no errors|no errors|||no errors", [], []], [1, /Nobody notices/, "", "no errors|no errors|||no errors", ["now wrong"], [1]],
-    [2, /Only now/, "bad", "no errors|no errors||refused 1 login red|link down red", ["WRONGPASS"], [1, 2]],
-    [3, /keeps trying/, "bad", "no errors|no errors||refused 2 logins red|link down red", ["WRONGPASS"], [1, 2]],
-    [4, /keeps trying/, "bad", "sees errors red|sees errors red||refused 2 logins red|link down red", ["WRONGPASS"], [1, 2]],
+    [0, /^Five kinds/, "", "no errors|no errors|||no errors", [], []], [1, /Nobody notices/, "", "no errors|no errors|||no errors", ["wrong password"], [1]],
+    [2, /Only now/, "bad", "no errors|no errors|||link down red", ["wrong password"], [1, 2]],
+    [3, /keeps trying/, "bad", "no errors|no errors|||link down red", ["wrong password"], [1, 2]],
+    [4, /keeps trying/, "bad", "sees errors red|sees errors red|||link down red", ["wrong password"], [1, 2]],
   ], (index, caption, verdict, statuses, warning, flags) => {
     match(view.seek(index).caption, caption);
     deepEqual([view.verdict, lines(view.picture.nodes, "status", "tone").join("|"), view.texts(".rl-logins-link text[data-tone]")], [verdict, statuses, warning]);
     const timeOf = (/** @type {number} */ x) => Math.round((4 * x) / width);
-    deepEqual([view.all(".rl-logins-flag").map((flag) => timeOf(numbersIn(flag)[0])), timeOf(boxOf(view.one(".rl-logins-session")).right)], [flags, Math.min(index, 2)]);
-    equal(within(view.stage.lastChild, ".rl-net-badge").length, states[index].refused);
+    deepEqual(view.all(".rl-logins-flag").map((flag) => timeOf(numbersIn(flag)[0])), flags);
+    const labels = view.texts(".rl-logins-link text:not([data-tone])");
+    deepEqual([labels.length, labels[replicaAt]], [labelCount, ["logged in", "still logged in"][index] ?? "refused"]);
     for (const tones of [view.values(".rl-logins-link", "data-tone"), view.values(".rl-logins-link g", "data-tone"), lines(view.picture.links, "tone")]) deepEqual(tones.map((tone) => tone !== "red"), states[index].up);
     deepEqual(view.picture.links.map(({ state }) => state === "up"), states[index].up);
   });
   const places = [...view.picture.layout(width).places.values()];
   ok(places.every(({ x, room }) => x >= room / 2 && x + room / 2 <= width && room > width / 8));
-  const marks = view.all(".rl-logins-link").map((link) => [boxOf(link.querySelector("text")).y, numbersIn(link.querySelector("g"), "transform")[1]]);
-  deepEqual(marks.map(([text, mark]) => Math.sign(text - mark)), [1, -1, 0, -1, -1]); // below, above or beside its link
-  deepEqual([view.texts(".rl-logins-link text").slice(0, 2), view.values(".rl-logins-link text:not([data-tone])", "text-anchor")], [[label, "2. masterauth"], ["end", "middle", "start", "middle", "end"]]);
 }));
 
 test("a looked-up key leads clockwise to the next point, past zero if it has to", () => each([[EIGHTH, 3 * EIGHTH, "1-1-2-3-3"], [3 * EIGHTH, EIGHTH, "3-3-6-1-1"], [EIGHTH, EIGHTH, "1-1-1-1-1"]], async (hash, point, route) => {
