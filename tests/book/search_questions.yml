@@ -20,6 +20,8 @@ questions:
   can i run this on windows: how-to-run
   got Future attached to a different loop: your-client cache-code use-the-package errors
   database overloaded when a key expires: stampede review-cache
+  stale cache after a deploy: deploying review-cache
+  how to change the format of a cached value: deploying review-cache
   how do i grade a class: instructors
   which metrics should i alert on: what-to-watch alerts review-on-call
 
@@ -91,6 +93,7 @@ en:
   sold-twice: [transaction, rollback, optimistic locking, rate limiter, flash sale, idempotency key, evalsha, token
       bucket]
   invalidating-pages: [cache tags, delete keys by pattern, versioned key, what belongs in a cache key]
+  deploying: [rolling deploy, expand and contract, pickle, key prefix, serialization]
   what-to-watch: [alert, alerts, prometheus, promtool, redis_exporter, errorstats]
   changing-a-running-system: [upgrade, rdb version, nat, announce-ip, managed service]
   sentinel-in-containers: [kubernetes, docker, statefulset, resolve-hostnames]
@@ -127,6 +130,7 @@ zh:
   two-level-caches: [两级缓存, 本地缓存, 多级缓存, 二级缓存]
   sold-twice: [事务, 乐观锁, 秒杀, 超卖, 幂等, 令牌桶, 如何防止超卖]
   invalidating-pages: [缓存标签, 按模式删除]
+  deploying: [滚动部署, 序列化, 先扩展后收缩]
   what-to-watch: [监控, 告警]
   changing-a-running-system: [滚动升级]
   sentinel-in-containers: [容器, 编排]

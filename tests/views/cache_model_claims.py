@@ -38,13 +38,11 @@ STEPPER = {
     ),
     "sets the price to \\$#": lambda f, price: f.view.price == price,
     "The (old|new) worker still shows \\$#": lambda f, age, price: (
-        int(f.lab.client().get("v1:price:1" if age == "old" else "v2:price:1"))
-        == price
-        != f.view.price
+        f.view.copies["v1 key" if age == "old" else "v2 key"] == price != f.view.price
     ),
     "Every customer sees \\$#": lambda f, price: all(
-        int(f.lab.client().get(key)) == price == f.view.price
-        for key in ("v1:price:1", "v2:price:1")[: 1 + f.view.is_deployed]
+        f.view.copies[key] == price == f.view.price
+        for key in ("v1 key", "v2 key")[: 1 + f.view.is_deployed]
     ),
     "Oversold: the stock was #": lambda f, stock: len(f.view.run.data["orders"]) > stock,
     "The cache agrees": lambda f: f.view.stepper.cached().value == f.view.stepper.stored,

@@ -30,9 +30,9 @@ _PRODUCTS, _READS_PER_SECOND, _CAPACITY = 10_000, 2_000, 500
 _UNORDERED = ("pipeline", "keys", "scan", "scan_iter")
 
 
-def opening_view(seed: int) -> DeployView:
+def opening_view() -> DeployView:
     """Show a deploy, a price change that misses the old worker's key, and a rollback."""
-    view = DeployView(seed)
+    view = DeployView()
     view.deploy()
     view.change_price()
     view.roll_back()

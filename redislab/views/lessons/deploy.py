@@ -11,27 +11,22 @@ from typing import Any
 
 from redislab.caching.requests import DATABASE
 from redislab.i18n import join_sentences, tr, tr_noop, trc
-from redislab.labs.single import SingleLab
 from redislab.views.core.controls import Control
 from redislab.views.core.display import View
-from redislab.views.core.errors import require_open
 from redislab.views.core.recording import Frame, Json, Recorder
 from redislab.views.core.script import Script, replay_script, scripted
 from redislab.views.diagrams import sequence  # noqa: F401  (registers the fallback)
 
-OLD_KEY, NEW_KEY = "v1:price:1", "v2:price:1"
+OLD_KEY, NEW_KEY = "v1 key", "v2 key"
 _ROWS = 7  # an update, two deletes and two misses
 _WORKER_BY_KEY = {OLD_KEY: tr_noop("old worker"), NEW_KEY: tr_noop("new worker")}
 
 
 class DeployView(View):
-    """Two versions of a shop that cache one price under different prefixes.
-
-    Args:
-        seed: The lab's seed.
+    """A model of two versions of a shop that cache one price under different prefixes.
 
     Attributes:
-        lab: The lab with the cache.
+        copies: The cached prices, by key.
         price: The price in the database, in dollars.
         is_deployed: Whether the new worker is running.
         script: The log of the reader's actions.
@@ -39,14 +34,12 @@ class DeployView(View):
 
     featured = ("change the price", "deploy", "roll back")
 
-    def __init__(self, seed: int = 1) -> None:
-        self.cell_thread_only = True
-        self.lab = SingleLab("sim", seed=seed)
+    def __init__(self) -> None:
+        self.copies: dict[str, int] = {}
         self.price = 40
         self.is_deployed = False
-        self._cache: Any = self.lab.client(decode_responses=True)
         self._frame_count = 0
-        self.script = Script(lambda: float(self._frame_count), {"seed": seed})
+        self.script = Script(lambda: float(self._frame_count), {})
         recorder = Recorder(
             "sequence",
             tr("Two workers, and two copies of one price"),
@@ -61,12 +54,8 @@ class DeployView(View):
     @classmethod
     def from_script(cls, script_data: Mapping[str, Any], time: float) -> DeployView:
         """Return the view that results from replaying a script up to a frame."""
-        view = cls(script_data["made"]["seed"])
-        try:
-            replay_script(view, script_data, time)
-        except BaseException:
-            view.close()
-            raise
+        view = cls()
+        replay_script(view, script_data, time)
         return view
 
     @scripted
@@ -89,7 +78,7 @@ class DeployView(View):
         worker = tr(_WORKER_BY_KEY[own])
         rows: list[Json] = [[worker, DATABASE, f"UPDATE ${self.price}"]]
         for key in (OLD_KEY, NEW_KEY) if deletes_both else (own,):
-            self._cache.delete(key)
+            self.copies.pop(key, None)
             rows.append([worker, key, "DEL"])
         what = (
             tr_noop("The {worker} sets the price to ${price}, and deletes both keys.")
@@ -116,15 +105,6 @@ class DeployView(View):
             ]
         ]
 
-    def before_action(self) -> None:
-        """Refuse if the lab is closed."""
-        require_open(self.lab)
-
-    def close(self) -> None:
-        """Stop updating the output, and close the lab."""
-        super().close()
-        self.lab.close()
-
     @property
     def _keys_in_use(self) -> tuple[str, ...]:
         return (OLD_KEY, NEW_KEY) if self.is_deployed else (OLD_KEY,)
@@ -138,13 +118,12 @@ class DeployView(View):
             is_running = key in self._keys_in_use
             if is_running:
                 rows = [*rows, *self._read(worker, key)]
-            copy = self._cache.get(key)
-            is_stale = copy not in (None, str(self.price))
+            copy = self.copies.get(key)
+            is_stale = copy not in (None, self.price)
             tone = "red" if is_stale else "teal"
             empty: Json = [trc("cached value", "empty"), "muted"]
             holds[key] = [f"${copy}{' ✗' * is_stale}", tone] if copy else empty
-            shows = tr("shows ${price}", price=copy)
-            holds[worker] = [shows, tone] if is_running else [tr("stopped"), "muted"]
+            holds[worker] = holds[key] if is_running else [tr("stopped"), "muted"]
             if is_running and is_stale:
                 complaints.append(
                     tr("The {worker} still shows ${price}.", worker=worker, price=copy)
@@ -164,11 +143,11 @@ class DeployView(View):
 
     def _read(self, worker: str, key: str) -> list[Json]:
         """Read the price with cache-aside, and return the diagram's rows."""
-        copy = self._cache.get(key)
+        copy = self.copies.get(key)
         if copy is None:
-            self._cache.set(key, self.price)
+            self.copies[key] = self.price
             return [
                 [worker, DATABASE, f"SELECT -> ${self.price}"],
                 [worker, key, f"SET ${self.price}"],
             ]
-        return [[worker, key, f"GET -> ${copy}", *(["stale"] if int(copy) != self.price else [])]]
+        return [[worker, key, f"GET -> ${copy}", *(["stale"] if copy != self.price else [])]]

@@ -60,7 +60,7 @@ function shortLabelOf(lane) {
   if (lane === "database") return trc("short for database", "db");
   if (lane === "cache replica") return trc("actor", "replica");
   if (lane === "other writer") return trc("short for other writer", "other");
-  return labelOf(lane).replace(/^(\S)\S+ (\d+)$/, "$1$2");
+  return labelOf(lane).replace(/^(\S)\S+ (\d+)$/, "$1$2").replace(/^(old|new) worker$/, "$1");
 }
 
 /** @type {(state: State, shown: Row[]) => string} The text alternative. */

@@ -162,6 +162,7 @@ def hold_all_cases(shop, *, evicts):
     print(f"{len(cases())} cases, {runs} runs")  # noqa: T201
 
 
+@pytest.mark.timeout(900)  # the evictions multiply the runs by 21
 @on_every_server(in_ci=[REDIS_8])
 @pytest.mark.parametrize(
     ("make_lab", "evicts"), sweep(product((SingleLab, ClusterLab), (False, True)))
