@@ -7,7 +7,6 @@ from itertools import count
 from typing import Any
 
 from redislab import SingleLab
-from redislab.caching.handler import Function
 from redislab.i18n import tr, tr_noop
 from redislab.labs.core.arguments import WorldName
 from redislab.lessons.caching.shop import open_shop
@@ -84,7 +83,9 @@ class _SlowDatabase:
         return snapshot.execute(*args)
 
 
-def slow_reader_table(world: WorldName, category_page: Function, set_price: Function) -> Table:
+def slow_reader_table(
+    world: WorldName, category_page: Callable[..., Any], set_price: Callable[..., Any]
+) -> Table:
     """Let an update overtake a reader, then evict the version, and show what readers get."""
     with SingleLab(world) as lab:
         server, cache, db = lab.server, lab.client(decode_responses=True), open_shop()
@@ -100,7 +101,7 @@ def slow_reader_table(world: WorldName, category_page: Function, set_price: Func
 
 
 @exercise
-def check_key(page_key: Function) -> str:
+def check_key(page_key: Callable[..., Any]) -> str:
     """Check that two requests share a key exactly if they get the same page."""
     key = page_key(dict(_REQUEST))
     require(isinstance(key, str), tr("Return the key as a string."))
@@ -143,7 +144,7 @@ def check_key(page_key: Function) -> str:
 
 
 @exercise
-def check_comparison(comparison_page: Function) -> str:
+def check_comparison(comparison_page: Callable[..., Any]) -> str:
     """Check that a page of two categories is cached, and is fresh after either one changes."""
     with SingleLab() as lab:
         cache: Any = lab.client(decode_responses=True)
@@ -194,7 +195,7 @@ def check_comparison(comparison_page: Function) -> str:
 
 
 @exercise
-def check_sale(start_sale: Function) -> str:
+def check_sale(start_sale: Callable[..., Any]) -> str:
     """Check that a bulk update invalidates exactly the categories that it changes."""
     with SingleLab() as lab:
         for minimum in (25, 40, 50, 500):
@@ -202,7 +203,7 @@ def check_sale(start_sale: Function) -> str:
     return tr("Every category that changed got a new version after the commit, and no other did.")
 
 
-def _try_sale(cache: Any, start_sale: Function, minimum: int) -> None:
+def _try_sale(cache: Any, start_sale: Callable[..., Any], minimum: int) -> None:
     db, tokens = open_shop(), count()
 
     def prices() -> dict[str, list[int]]:

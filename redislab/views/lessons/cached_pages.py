@@ -24,10 +24,10 @@ _PRICES = (40, 35, 45, 30)  # of the kettle, in turn
 _LAMP_PRICE = 25
 # Each page's label, category and name.
 _PAGES = (
-    (tr_noop("Kettle page"), "kitchen", "kettle"),
-    (tr_noop("Kitchen list"), "kitchen", "list"),
-    (tr_noop("Kitchen sale"), "kitchen", "sale"),
-    (tr_noop("Office list"), "office", "list"),
+    (tr_noop("Item page"), "kitchen", "kettle"),
+    (tr_noop("List page"), "kitchen", "list"),
+    (tr_noop("Sale page"), "kitchen", "sale"),
+    (tr_noop("Lamp page"), "office", "lamp"),
 )
 
 
@@ -163,7 +163,7 @@ def _run(remedy: str, old: int, new: int, seed: int) -> list[dict[str, Json]]:
         item = _item(category, shown)
         outcome: Json = [tr("✓ shows {item}", item=item), "teal"]
         if shown != after[category]:
-            outcome = [tr("✗ still shows {item}", item=item), "red"]
+            outcome = [tr("✗ still {item}", item=item), "red"]
             stale += 1
         lookup = trc("cached page", "a miss") if cached is None else trc("cached page", "kept")
         places: list[Json] = [[_item(category, before[category]), "ink"], [lookup, "ink"], outcome]
@@ -182,7 +182,7 @@ def _run(remedy: str, old: int, new: int, seed: int) -> list[dict[str, Json]]:
             "verdict": "",
         }
 
-    result = tr("No page is stale, and the office list is still cached.")
+    result = tr("No page is stale, and the lamp's page is still cached.")
     if stale:
         result = tr("{count} other pages contain the kettle, and show its old price.", count=stale)
     return [

@@ -8,6 +8,7 @@ import ast
 import sqlite3
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
+from functools import partial
 from queue import SimpleQueue
 from types import SimpleNamespace
 
@@ -60,9 +61,10 @@ class Request:
         self.future.add_done_callback(lambda _: self._steps.put(None))
         self.next = self._steps.get()
 
-    def _stepwise(self, function, *, writes=False):
+    def _stepwise(self, function, *, writes=False, commits=False):
         def call(*args, **kwargs):
-            self._steps.put(SimpleNamespace(run=lambda: function(*args, **kwargs), writes=writes))
+            run = partial(function, *args, **kwargs)
+            self._steps.put(SimpleNamespace(run=run, writes=writes, commits=commits))
             reply = self._replies.get(timeout=30)  # a failed test takes no more steps
             if isinstance(reply, Exception):
                 raise reply
@@ -80,7 +82,7 @@ class Request:
         return self
 
     def __exit__(self, *error):
-        self._stepwise(lambda: self.db.__exit__(*error))()
+        self._stepwise(lambda: self.db.__exit__(*error), commits=True)()
 
     def step(self):
         try:
@@ -136,6 +138,11 @@ class Shop:
             Request(self.pool, self.code[name], arguments, self.cache, db)
             for (name, *arguments), db in zip(calls, self.connections, strict=False)
         ]
+        # Nobody sees a lone writer's steps before its commit. The races without an event try
+        # their orders anyway, and the others skip them, or they would take minutes.
+        if event and calls[0] in (READ, READ_OFFICE):
+            while not requests[1].next.commits:
+                requests[1].step()
         history = [self.render(category)]  # of the page, as committed
         oldest = 0  # the first entry that a read may return if it begins now
         wrote, began, stale, choices = {}, {}, [], []
