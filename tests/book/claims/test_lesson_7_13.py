@@ -174,10 +174,12 @@ def test_no_order_leaves_a_stale_price_while_neighboring_releases_run(shop_on, m
         hold_all_cases(shop_on(lab), evicts=evicts)
 
 
-def test_the_switch_survives_an_eviction_of_each_key_at_each_step_of_a_read_that_overlaps(shop_on):
+@on_every_server(in_ci=[REDIS_8])
+@pytest.mark.parametrize("make_lab", sweep((SingleLab, ClusterLab)))
+def test_an_overtaken_copy_survives_an_eviction_of_each_key_at_each_step(shop_on, make_lab):
     names = lesson()
     reads = (names["read_v2_warm"], names["read_v1"])
-    with SingleLab("redis") as lab:
+    with make_lab("redis") as lab:
         shop = shop_on(lab)
         for eviction in product(range(STEPS_MAX), KEYS):
             shop.reset([V1])
