@@ -27,7 +27,23 @@ def has_earlier_action(f):
     return len(steps) > 1 or steps[0]["at"] < 4  # the cache is still filling
 
 
+def kettle_prices(f):
+    """Return the price that the last frame's pages started with, and the database's price."""
+    state = f.view.recording.frames[-1].state
+    texts = (state["trails"][0][1][0][0], state["holds"]["database"][0])
+    return tuple(int(text.rpartition("$")[2]) for text in texts)
+
+
+def stale_pages(f):
+    trails = f.view.recording.frames[-1].state["trails"]
+    old, _ = kettle_prices(f)
+    return sum(places[-1][0].endswith(f"Kettle ${old}") for _, places in trails)
+
+
 STEPPER = {
+    "price changes from \\$# to \\$#": lambda f, old, new: kettle_prices(f) == (old, new),
+    "# other pages contain the kettle": lambda f, count: stale_pages(f) == count,
+    "No page is stale": lambda f: stale_pages(f) == 0,
     "The database has a price of (\\S+),": lambda f, price: f.view.stepper.stored == price,
     "writes (\\S+) to the database": lambda f, price: f.view.stepper.stored == price,
     "The cache says (.*) and the database (\\S+),": lambda f, cached, stored: (
