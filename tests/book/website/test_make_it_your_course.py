@@ -31,7 +31,7 @@ ENGLISH_LESSON, CHINESE_LESSON = f"{FOLDER}/stock", f"{FOLDER}/库存 练习"
 PICTURE = png_picture()
 REPOSITORY = "https://github.example.org/you/redis-course"
 WEBSITE = "https://example.org/redis"
-RUN_BUTTON = "document.querySelector('.lab-run')"
+RUN_BUTTON = "document.querySelector('.lab-cell-bar .lab-run')"
 # What a build needs from the caches of an earlier one, which saves a minute here.
 CACHES = ("alive/node_modules", "alive/python-*", "*-*.json", "editions/*/_build/*-*.json")
 
