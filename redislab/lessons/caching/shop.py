@@ -14,9 +14,11 @@ PRODUCTS = (
 
 
 def open_shop() -> sqlite3.Connection:
-    """Return a new in-memory SQLite database with the table ``products(id, name, category, price)``."""
+    """Return a new in-memory database with the table ``products(id, name, category, price)``."""
     db = sqlite3.connect(":memory:")
-    db.execute("CREATE TABLE products (id INTEGER PRIMARY KEY, name TEXT, category TEXT, price INTEGER)")
+    db.execute(
+        "CREATE TABLE products (id INTEGER PRIMARY KEY, name TEXT, category TEXT, price INTEGER)"
+    )
     db.executemany("INSERT INTO products VALUES (?, ?, ?, ?)", PRODUCTS)
     db.commit()
     return db
