@@ -138,6 +138,7 @@ def test_locks_open_with_an_overwritten_counter():
         ["worker-1", 0],
         ["worker-2", 0],
     ]
+    assert recording.frames[-1].state["writes"] == [["worker-1", 0], ["worker-2", 0]]
     with watch.lab:
         kinds = [event.kind for event in watch.workers.events]
         assert kinds[: kinds.index("overwrite")].count("acquire") == 2  # one turn each

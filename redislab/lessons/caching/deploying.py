@@ -31,11 +31,10 @@ _UNORDERED = ("pipeline", "keys", "scan", "scan_iter")
 
 
 def opening_view() -> DeployView:
-    """Show a deploy, a price change that misses the old worker's key, and a rollback."""
+    """Show a deploy, and a price change that misses the old worker's key."""
     view = DeployView()
     view.deploy()
     view.change_price()
-    view.roll_back()
     view.open_at(2)
     view.recorder.set_meta(opening={"plays": True})
     return view

@@ -44,7 +44,7 @@ def opening_view(seed: int) -> LockView:
     while not view.watch.workers.row.value:
         view.watch.advance_time(0.1)
     view.watch.signal(frozen.name, "resume")  # before the other worker's second turn
-    view.watch.advance_time(1.5)
+    view.watch.advance_time(0.8)  # the next write would replace the struck-out one
     # The lesson's text says that an increment vanishes.
     overwrites = [event.time for event in view.watch.workers.events if event.kind == "overwrite"]
     expect(overwrites)

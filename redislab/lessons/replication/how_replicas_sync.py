@@ -67,7 +67,7 @@ def opening_view(seed: int) -> TopologyView | BacklogView:
     while not lab.snapshot().in_sync:
         lab.run_for(1.0)
     view.watch.sample()
-    lab.run_for(9.0)
+    lab.run_for(8.5)  # any later, and the label of FULLRESYNC runs into the replica
     view.watch.sample()
     view.open_at(lab.now)  # with the master's answers on their way
     view.feature("cut off a replica", "heal all", "writes")

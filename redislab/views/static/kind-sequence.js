@@ -126,13 +126,16 @@ const drawCrash = (text, x, y) => [
 /** @type {(trails: Trail[], top: number, width: number) => {parts: Element[], height: number}} A row of boxes for each trail. */
 function drawTrails(trails, top, width) {
   const margin = Math.max(width - TRAIL_WIDTH, 0) / 2;
-  const [left, drop, gap] = width < TRAIL_WIDTH ? [1, 20, 15] : [margin + 84, 0, 32];
+  const labelRoom = Math.max(84, ...trails.map(([label]) => textWidth(label, BOLD.replace("12px", "13px")) + 12));
+  const [left, drop, gap] = width < TRAIL_WIDTH ? [1, 20, 15] : [margin + labelRoom, 0, 32];
   const pitch = 34 + drop;
   const unit = (width - margin - 1 - left - gap * (TRAIL_PLACES - 1)) / (TRAIL_PLACES - 1 + OUTCOME_SIZE);
   const parts = trails.flatMap(([label, places], row) => {
     const y = top + 16 + row * pitch + drop;
     const boxes = places.slice(-TRAIL_PLACES).flatMap(([text, color], at, shown) => {
-      const [x, size, isNow] = [left + at * (unit + gap), at === TRAIL_PLACES - 1 ? OUTCOME_SIZE * unit : unit, at === shown.length - 1];
+      const [x, isNow] = [left + at * (unit + gap), at === shown.length - 1];
+      // The present place is bold, and can grow because nothing follows it.
+      const size = at === TRAIL_PLACES - 1 ? OUTCOME_SIZE * unit : Math.max(unit, isNow ? textWidth(text, BOLD) + 18 : 0);
       const tone = `var(--rl-${isNow ? color : "muted"})`;
       return [
         ...(at ? [stroke(`M${x - gap + 3},${y + 13}H${x - 3}m-5,-4l5,4l-5,4`, "muted", 1.5)] : []),
