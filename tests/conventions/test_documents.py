@@ -32,6 +32,7 @@ EXTERNAL_NAMES_BY_DOCUMENT = {
     "deploy-the-stack.md": {"authorized_keys", "ssh_host_ed25519_key"},
     "make-it-your-course.md": {"stock.ipynb", "book/credits", "book/run"},
     "write-an-incident.md": {"leak.py"},
+    "runbooks-cluster.md": {"OnDelete"},
     "how-to-run.md": {"random.py", "redis.py", "yaml.py"},
     "instructors.md": {
         "sheet-3-4711.ipynb",
