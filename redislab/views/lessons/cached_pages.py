@@ -125,7 +125,7 @@ class CachedPagesView(View):
             lambda: self.change_price(str(self.panel["invalidate"].value)),
             tr("Start with four correct pages, and change the kettle's price"),
         )
-        return [[Control("toggle", tr_noop("invalidate"), options=_REMEDIES), button]]
+        return [[Control("choice", tr_noop("invalidate"), options=_REMEDIES), button]]
 
 
 def _describe_change(old: int, new: int) -> str:
