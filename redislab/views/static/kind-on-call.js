@@ -5,6 +5,7 @@ import { dashboard, marksOf, percent } from "./application-charts.js";
 import { html, setText, useStyle } from "./dom.js";
 import { format } from "./format.js";
 import application from "./kind-application.js";
+import { OUTCOMES } from "./signs.js";
 import { joinSentences, tr } from "./translate.js";
 
 useStyle("on-call.css");
@@ -44,7 +45,7 @@ function servedChart(recording, index, width) {
   const marks = marksOf(recording).map(({ time, label }) =>
     ({ time, label: labels[events.findLast((event) => Math.abs(event.time - time) < 0.001)?.kind ?? ""] ?? label }));
   const limit = { value: goal, label: tr("goal {share}", { share: percent(goal) }) };
-  const gauge = { title: tr("Users served"), field: "served", tone: "teal", text: percent, top: 1, limit };
+  const gauge = { title: tr("Users served"), field: "served", tone: OUTCOMES.acknowledged.tone, text: percent, top: 1, limit };
   return dashboard(frames, index, marks, width, { ownGauges: [gauge], height: CHART_HEIGHT });
 }
 

@@ -42,9 +42,13 @@ class Worker {
   }
 }
 
+/** @type {ReturnType<typeof openPage> | undefined} */
+let page;
+
 /** @type {(body: string, hash?: string) => Promise<any>} Opens a new page, and returns its page.mjs. */
 export async function visit(body, hash = "") {
-  openPage(body, `http://localhost/page.html${hash}`);
+  page?.happyDOM.abort(); // or its late hashchange event would make its scripts act on the new page
+  page = openPage(body, `http://localhost/page.html${hash}`);
   mock.timers.reset(); // or the last page's timers would still fire
   mock.timers.enable({ apis: ["setTimeout", "Date"] });
   web.document.documentElement.lang = "en";
