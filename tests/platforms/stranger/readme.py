@@ -33,7 +33,8 @@ SHORTER = {"-n 100000": "-n 1000", "--seeds 1..10": "--seeds 1..1"}
 PORTS = {"server": 6380, "sentinel": 26379, "proxy": 22121}
 FILES = {
     "test_readme.py": "\n".join(each for each in PROGRAMS if "def test_" in each),
-    "package.json": json.dumps({"scripts": {"test": "echo $REDIS_URL | grep redis://"}}),
+    "package.json": json.dumps({"scripts": {"test": "python use_url.py"}}),
+    "use_url.py": "import os, redis\nassert redis.from_url(os.environ['REDIS_URL']).set('a', 1)\n",
     "sentinel.conf": "sentinel monitor mymaster 127.0.0.1 6380 1\n",
     "nutcracker.yml": "alpha:\n  listen: 127.0.0.1:22121\n  redis: true\n"
     "  servers:\n    - 127.0.0.1:6380:1\n",
