@@ -278,18 +278,20 @@ def test_a_lost_delete_leaves_the_old_page_for_five_minutes(open_with):
 
 
 @pytest.mark.redis
-@on_every_server(in_ci=[])
+@on_every_server(in_ci=[REDIS_7])
 def test_lru_evicts_the_tag_of_a_page_that_is_being_read():
     with SingleLab("redis") as lab:
         cache = lab.client(decode_responses=True)
         load_code()["store_tagged"](cache, "page", "Kettle 40", "tag")
-        cache.config_set("maxmemory-policy", "allkeys-lru")
-        cache.config_set("maxmemory", cache.info("memory")["used_memory"] + 500_000)
-        lab.wait_until(lambda _: cache.object("idletime", "tag") >= 2, 10)
-        cache.get("page")
-        for number in range(600):
-            cache.set(f"other:{number}", "x" * 1000)
+        cache.config_set("maxmemory-policy", "allkeys-lru", "maxmemory-samples", 64)
+        # LRU counts whole seconds, and picks at random among keys of the same age.
+        lab.wait_until(lambda _: cache.object("idletime", "tag") >= 1, 30)
+        cache.mset({f"other:{number}": "x" * 1000 for number in range(500)})
+        lab.wait_until(lambda _: cache.object("idletime", "other:0") >= 1, 30)
+        cache.config_set("maxmemory", cache.info("memory")["used_memory"])
+        for number in range(2000):
             cache.get("page")
+            cache.set(f"new:{number}", "x" * 1000)
             if not cache.exists("tag"):
                 break
         assert (cache.exists("tag"), cache.exists("page")) == (0, 1)
