@@ -133,6 +133,7 @@ def _add_make_arguments(parser: argparse.ArgumentParser) -> None:
         help="the output folder (default: .)",
     )
     add("--print", action="store_true", help="also write HTML to print, and PDF with Chromium")
+    _add_moodle_argument(parser, "notebook and PDF")
     _add_force_argument(parser)
 
 
@@ -182,6 +183,7 @@ def _add_grade_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="DIR",
         help="the folder for the students' feedback pages (default: 'feedback' beside the table)",
     )
+    _add_moodle_argument(parser, "feedback page, unless it needs review,")
     add(
         "--jobs",
         type=int,
@@ -230,6 +232,16 @@ def _add_encoding_argument(parser: argparse.ArgumentParser) -> None:
         type=encoding_name,
         metavar="NAME",
         help="the encoding of the files that aren't UTF-8, such as gbk (default: guessed)",
+    )
+
+
+def _add_moodle_argument(parser: argparse.ArgumentParser, content: str) -> None:
+    parser.add_argument(
+        "--moodle-zip",
+        type=paths.expand,
+        metavar="FILE",
+        help=f"also pack each student's {content} into a zip of feedback files for Moodle"
+        " (--students must be the assignment's grading worksheet)",
     )
 
 

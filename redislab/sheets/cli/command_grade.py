@@ -17,7 +17,13 @@ from redislab.sheets.grader.grading import grade
 from redislab.sheets.grader.regrading import Outcome
 from redislab.sheets.handout import notebooks, privacy
 from redislab.sheets.handout.course_key import key_files, key_fingerprint, load_key
-from redislab.sheets.handout.outputs import LEDGER_FILE, handed_out_edition, is_blank_handout
+from redislab.sheets.handout.moodle_zip import MoodleZip, find_moodle_zips
+from redislab.sheets.handout.outputs import (
+    JOURNAL_FILE,
+    LEDGER_FILE,
+    are_blank_handouts,
+    handed_out_edition,
+)
 from redislab.sheets.parsing.forms import Program
 from redislab.sheets.runner.sandbox import Limits
 from redislab.sheets.submissions.matching import match_submissions
@@ -53,9 +59,16 @@ def grade_class(options: argparse.Namespace) -> int:
     files = GradeFiles(options, roster, key_fingerprint(key))
     inputs = [*key_files(options.key), overrides_file, *filter(None, [options.students])]
     _check_outputs(files.tables, [options.folder, *inputs])
-    own_files = [*inputs, *files.paths]
+    own_files = [*inputs, *files.paths, *find_moodle_zips(options.folder)]
+    if not options.folder.is_dir() and find_moodle_zips(options.folder):
+        raise ValueError(f"{options.folder} has the files for the students: name the hand-ins")
+    if options.moodle_zip:
+        taken = [options.folder, *inputs, *files.paths]
+        files.moodle = MoodleZip(options.moodle_zip, roster, taken)
+        own_files.append(options.moodle_zip)
     folders = {options.folder, *(path.parent for path in own_files)}
-    own_files += [each / name for each in folders for name in (LEDGER_FILE, privacy.IGNORE_FILE)]
+    hidden = (LEDGER_FILE, JOURNAL_FILE, privacy.IGNORE_FILE)
+    own_files += [each / name for each in folders for name in hidden]
     if overrides is not None:
         overrides.earlier_files = {sheet: each.files for sheet, each in files.records.items()}
 
@@ -83,7 +96,7 @@ def grade_class(options: argparse.Namespace) -> int:
     if not batch.tasks and not batch.strays:
         raise ValueError(f"no notebooks found in {options.folder}")
     paths = [options.folder / task.name for task in batch.tasks]
-    if paths and all(path.is_file() and is_blank_handout(path) for path in paths):
+    if paths and are_blank_handouts(paths):
         raise ValueError(
             f"{options.folder} has only the blank sheets that `make` wrote: name the hand-ins"
         )

@@ -12,8 +12,14 @@ from redislab.sheets.cli.console import Progress, plural, print_line
 from redislab.sheets.grader.grades import safe_filename
 from redislab.sheets.handout import notebooks, printing
 from redislab.sheets.handout.course_key import KEY_FILE, key_file, key_fingerprint, load_key
+from redislab.sheets.handout.moodle_zip import MoodleZip
 from redislab.sheets.handout.outputs import LEDGER_FILE, Outputs, record_edition
-from redislab.sheets.handout.privacy import keep_private, make_private_folder, require_ignored
+from redislab.sheets.handout.privacy import (
+    keep_private,
+    list_paths,
+    make_private_folder,
+    require_ignored,
+)
 from redislab.sheets.handout.unedited import is_unedited
 from redislab.sheets.roster.classlist import Roster, Student, read_roster
 from redislab.sheets.seeds import SAMPLE, normalize_id, seed_of
@@ -60,6 +66,11 @@ def make(options: argparse.Namespace) -> int:
     if options.print:
         suffixes += _PAGE_SUFFIXES if printing.find_browser() else [".html"]
     paths = [options.out / f"{stem}{suffix}" for stem in stems for suffix in suffixes]
+    moodle = None
+    if options.moodle_zip:
+        taken = filter(None, [options.students, key_file(options.key), options.out])
+        moodle = MoodleZip(options.moodle_zip, roster, taken)
+        paths.append(moodle.path)
     key = _key_for_make(options, paths)
     edition = options.edition or chosen.edition
 
@@ -71,17 +82,30 @@ def make(options: argparse.Namespace) -> int:
 
     about = f"sheet {chosen.name}, edition {edition}, key {key_fingerprint(key)}"
     outputs = Outputs("make", about, force=options.force, recognize=is_blank)
-    outputs.check(paths)
+    pages = [options.out / f"{stem}{x}" for stem in stems for x in _PAGE_SUFFIXES]
+    unwritten = [path for path in pages if path.suffix not in suffixes and path.is_file()]
+    outputs.check([*paths, *filter(outputs.is_outdated, unwritten)])
     make_private_folder(options.out)
+    if options.force:
+        _remove_outdated_pages(outputs, unwritten)
     progress = Progress("made", len(students))
     for stem, student in stems.items():
         sheet = _student_sheet(chosen, key, student.id, options)
         notebook = notebooks.with_owner(notebooks.for_student(chosen, sheet), student.name)
         _write(outputs, [options.out / f"{stem}{each}" for each in suffixes], sheet, notebook)
         progress.step()
+    if moodle:
+        sent = [
+            (x, f"{stem}{end}") for stem, x in stems.items() for end in suffixes if end != ".html"
+        ]
+        files = ((student, name, (options.out / name).read_bytes()) for student, name in sent)
+        outputs.write(moodle.path, moodle.pack(files))
+    outputs.close()
     where = paths[0] if len(students) == 1 else options.out
     what = f"sheet {chosen.name} ({chosen.title}, edition {edition})"
     print_line(f"Made {plural(len(students), 'notebook')} of {what}: {where}")
+    if moodle:
+        print_line(f"Feedback files to upload to Moodle: {moodle.path}")
     if options.print and ".pdf" not in suffixes:
         print_line("Chromium is not installed, so there are no PDFs. Print the HTML pages instead.")
     if roster is not None:
@@ -121,6 +145,7 @@ def answers(options: argparse.Namespace) -> int:
     )
     outputs.check(paths)
     _write(outputs, paths, sheet, notebooks.for_instructor(chosen, sheet))
+    outputs.close()
     print_line(f"The instructor's edition: {options.out}")
     return 0
 
@@ -146,6 +171,19 @@ def _key_for_make(options: argparse.Namespace, paths: list[Path]) -> str:
         Outputs("make", "no key", force=options.force).check(paths)
         require_ignored([Path(LEDGER_FILE)])
     return _load_course_key(options, may_create=True)
+
+
+def _remove_outdated_pages(outputs: Outputs, pages: list[Path]) -> None:
+    """Delete the printable pages for another key or edition, so that nobody hands them out."""
+    if outdated := list(filter(outputs.is_outdated, pages)):
+        for path in outdated:
+            path.unlink()
+        print_line(f"Deleted the pages for another key or edition: {list_paths(outdated)}")
+    if unknown := [path for path in pages if path.exists() and not outputs.is_own(path)]:
+        print_line(
+            f"Kept {list_paths(unknown)}: edited, or made by something else. Don't hand these out,"
+            " because their numbers may differ from the new notebooks'."
+        )
 
 
 def _write(outputs: Outputs, paths: list[Path], sheet: Sheet, notebook: notebooks.Notebook) -> None:

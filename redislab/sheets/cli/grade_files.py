@@ -7,14 +7,16 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from redislab.sheets.catalog import find_sheet
-from redislab.sheets.cli.console import print_line
+from redislab.sheets.cli.console import plural, print_line
 from redislab.sheets.grader import feedback, gradebook, grades
 from redislab.sheets.grader.record import RECORD_FILE, SheetRecord, dump_record, read_record
 from redislab.sheets.grader.regrading import Action, SheetRun
+from redislab.sheets.handout.moodle_zip import MoodleZip
 from redislab.sheets.handout.outputs import Outputs
 from redislab.sheets.handout.privacy import make_private_folder
 from redislab.sheets.roster.classlist import ClassListError, Roster, Student
 from redislab.sheets.seeds import normalize_id
+from redislab.sheets.submissions.matching import full_name
 from redislab.sheets.submissions.overrides import Overrides
 from redislab.sheets.submissions.records import Grade, SubmissionBatch
 
@@ -26,6 +28,7 @@ class GradeFiles:
         tables: The paths of the tables and the gradebook.
         paths: These, the feedback folder and the record.
         records: What is on record for this course key, by sheet.
+        moodle: The zip file for Moodle, if the caller sets one.
     """
 
     def __init__(self, options: argparse.Namespace, roster: Roster | None, key_id: str) -> None:
@@ -34,20 +37,23 @@ class GradeFiles:
         self._grade_tables = [out, out.parent / f"{out.stem}-questions.csv"] if out else []
         self.tables: list[Path] = [*self._grade_tables, *filter(None, [options.gradebook])]
         folder = self.tables[0].parent if self.tables else options.feedback
+        folder = folder or (options.moodle_zip and options.moodle_zip.parent)
         self._feedback: Path | None = options.feedback or (folder and folder / "feedback")
         self._record_file: Path | None = folder and folder / RECORD_FILE
         self._record = read_record(self._record_file) if self._record_file else {}
         self.records = self._record.setdefault(key_id, {})
         self.paths = [*self.tables, *filter(None, [self._feedback, self._record_file])]
+        self.moodle: MoodleZip | None = None
         self._outputs: dict[str, Outputs] = {}
         self._pages: dict[tuple[str, Student], Path] = {}
         self._table_sheets: list[str] = []
 
     def start(self, sheet: str, batch: SubmissionBatch, overrides: Overrides | None) -> SheetRun:
         """Return the run for a sheet, which knows the record, the export and the feedback pages."""
-        if self._options.gradebook and len(batch.editions) > 1:
+        if (self._options.gradebook or self.moodle) and len(batch.editions) > 1:
+            option = "--gradebook" if self._options.gradebook else "--moodle-zip"
             raise ValueError(
-                f"the hand-ins have sheets {', '.join(batch.editions)}, but --gradebook takes one:"
+                f"the hand-ins have sheets {', '.join(batch.editions)}, but {option} takes one:"
                 " choose it with --sheet"
             )
 
@@ -75,6 +81,8 @@ class GradeFiles:
         if self._options.gradebook:
             self._export(runs[0])
             self._for(runs[0].sheet).check([self._options.gradebook])
+        if self.moodle:
+            self._for(runs[0].sheet).check([self.moodle.path])
         for run in runs:
             pages = {
                 (run.sheet, student): path
@@ -102,9 +110,32 @@ class GradeFiles:
         for grade in settled:
             if path := self._pages.get((grade.sheet, grade.student)):
                 self._for(grade.sheet).write(path, feedback.page(grade).encode())
+        if self.moodle:
+            self._write_moodle_zip(self.moodle, runs[0], settled)
+        for outputs in self._outputs.values():
+            outputs.close()
         if self._feedback:
             print_line(f"A feedback page for each student: {self._feedback}")
             print_line()
+
+    def _write_moodle_zip(self, moodle: MoodleZip, run: SheetRun, settled: Iterable[Grade]) -> None:
+        """Pack the pages of all final grades, also earlier ones, which may not be uploaded yet."""
+        outputs, files, left_out = self._for(run.sheet), [], []
+        for grade in settled:
+            action, path = run.actions[grade.student], self._page(run.sheet, grade.student)
+            assert path is not None
+            if grade.held:  # the page may show solutions to a student who has to hand in again
+                left_out.append(f"{full_name(grade.student)}, whose grade needs review")
+            elif action is Action.LEAVE:
+                left_out.append(f"{full_name(grade.student)}, who was graded elsewhere")
+            elif action is Action.KEEP and path.is_file() and not outputs.is_own(path):
+                files.append((grade.student, path.name, path.read_bytes()))  # with the edits
+            else:
+                files.append((grade.student, path.name, feedback.page(grade).encode()))
+        outputs.write(moodle.path, moodle.pack(files))
+        print_line(f"{plural(len(files), 'feedback page')} to upload to Moodle: {moodle.path}")
+        for each in left_out:
+            print_line(f"  Left out: {each}")
 
     def _for(self, *sheets: str) -> Outputs:
         about = f"{','.join(sorted(sheets))}/{self._key_id}"

@@ -2,6 +2,10 @@
 
 A ledger in each folder has the checksum of every file that a command wrote there, and what the
 file was for. A command may replace only a file that still matches its own entry.
+
+Rewriting the ledger for each file would take quadratic time. So a run appends a file's entry to a
+journal before it writes the file, and moves the journal into the ledger when it ends. An entry in
+the journal counts only if the file matches it, so a run may be interrupted at any point.
 """
 
 from __future__ import annotations
@@ -9,6 +13,8 @@ from __future__ import annotations
 import hashlib
 import json
 from collections.abc import Callable, Iterable
+from contextlib import suppress
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -16,12 +22,13 @@ from redislab.sheets.handout import privacy
 from redislab.sheets.handout.course_key import key_file, key_fingerprint, load_key
 
 LEDGER_FILE = ".redislab-outputs.json"
+JOURNAL_FILE = ".redislab-outputs.log"
 FORMAT_VERSION = 1
 """The format version of a ledger."""
 
 
 class Outputs:
-    """The files that one run of a command writes.
+    """The files that one run of a command writes. Call `close` after the last one.
 
     Args:
         command: The command's name, such as "make".
@@ -45,6 +52,8 @@ class Outputs:
         self._recognize = recognize
         self._ledgers: dict[Path, dict[str, Any]] = {}
         self._ignored: set[Path] = set()
+        self._written: set[Path] = set()
+        self._writer = privacy.PrivateWriter()
 
     def check(self, paths: Iterable[Path]) -> None:
         """Raise ValueError unless all these files may be written. Call it before the first write.
@@ -75,18 +84,32 @@ class Outputs:
         # Jupyter rewrites a notebook that was only looked at. Any other change is an edit.
         return (recorded is None or path.suffix == ".ipynb") and self._recognize(path)
 
+    def is_outdated(self, path: Path) -> bool:
+        """Return whether a file is this command's unedited output, made for another purpose."""
+        path = path.resolve()
+        recorded = _matching_entry(self._ledger(path.parent), path)
+        return recorded.get("command") == self._command and recorded.get("about") != self._about
+
     def write(self, path: Path, data: bytes) -> None:
-        """Write a file atomically, for its owner only, and record it in the folder's ledger."""
+        """Write a file atomically, for its owner only, and record it in the folder's journal."""
         path = path.resolve()
         self._require_ignored([path])
-        ledger = self._ledgers[path.parent] = _read_ledger(path.parent)
-        privacy.write_private(path, data)
-        ledger["files"][path.name] = self._entry(data)
-        _write_ledger(path.parent, ledger)
+        entry = self._entry(data)
+        # The line break comes first, to end a line that an interrupted run left incomplete.
+        line = "\n" + json.dumps([path.name, entry])
+        self._writer.append(path.with_name(JOURNAL_FILE), line.encode())
+        self._written.add(path.parent)
+        self._writer.write(path, data)
+        self._ledger(path.parent)["files"][path.name] = entry
+
+    def close(self) -> None:
+        """Move the journal into the ledger, in each folder that this run wrote to."""
+        while self._written:
+            folder = self._written.pop()
+            _write_ledger(folder, _read_ledger(folder))
 
     def _entry(self, data: bytes) -> dict[str, str]:
-        checksum = hashlib.sha256(data).hexdigest()
-        return {"command": self._command, "about": self._about, "sha256": checksum}
+        return {"command": self._command, "about": self._about, "sha256": _checksum(data)}
 
     def _ledger(self, folder: Path) -> dict[str, Any]:
         if folder not in self._ledgers:
@@ -98,17 +121,17 @@ class Outputs:
             folders = dict.fromkeys(path.parent for path in new)
             for folder in folders:
                 self._ledger(folder)  # refuses a ledger from a later release
-            privacy.require_ignored([*new, *(folder / LEDGER_FILE for folder in folders)])
+            own = [folder / name for folder in folders for name in (LEDGER_FILE, JOURNAL_FILE)]
+            privacy.require_ignored([*new, *own])
             self._ignored.update(new)
 
 
-def is_blank_handout(path: Path) -> bool:
-    """Return whether a file is a sheet as `make` wrote it, in the folder that it was written to."""
-    recorded = _read_ledger(path.parent)["files"].get(path.name)
-    return (
-        isinstance(recorded, dict)
-        and recorded.get("command") == "make"
-        and recorded.get("sha256") == hashlib.sha256(path.read_bytes()).hexdigest()
+def are_blank_handouts(paths: Iterable[Path]) -> bool:
+    """Return whether all files are sheets as `make` wrote them, in the folders that it wrote to."""
+    ledger = cache(_read_ledger)
+    return all(
+        path.is_file() and _matching_entry(ledger(path.parent), path).get("command") == "make"
+        for path in paths
     )
 
 
@@ -137,8 +160,38 @@ def _edition_entry(key_option: str | None, sheet: str) -> str:
     return f"{sheet}/{key_fingerprint(load_key(key_option, may_create=False)[0])}"
 
 
+def _checksum(data: bytes) -> str:
+    return hashlib.sha256(data).hexdigest()
+
+
+def _matches(entry: object, path: Path) -> bool:
+    """Return whether a file has the content that an entry was made for."""
+    return (
+        isinstance(entry, dict)
+        and path.is_file()
+        and entry.get("sha256") == _checksum(path.read_bytes())
+    )
+
+
+def _matching_entry(ledger: dict[str, Any], path: Path) -> dict[str, str]:
+    """Return a file's entry, or an empty one if the file isn't listed or has changed."""
+    entry: dict[str, str] = ledger["files"].get(path.name)
+    return entry if _matches(entry, path) else {}
+
+
 def _read_ledger(folder: Path) -> dict[str, Any]:
-    """Read a folder's ledger. A missing or damaged one vouches for nothing."""
+    """Read a folder's ledger, with the entries of its journal whose files were written."""
+    ledger, journal = _read_ledger_file(folder), folder / JOURNAL_FILE
+    for line in journal.read_bytes().splitlines() if journal.exists() else ():
+        with suppress(ValueError, TypeError):  # an empty or incomplete line
+            name, entry = json.loads(line)
+            if _matches(entry, folder / name):
+                ledger["files"][name] = entry
+    return ledger
+
+
+def _read_ledger_file(folder: Path) -> dict[str, Any]:
+    """Read a folder's ledger alone. A missing or damaged one vouches for nothing."""
     empty = {"format": FORMAT_VERSION, "files": {}, "editions": {}}
     try:
         stored = json.loads((folder / LEDGER_FILE).read_bytes())
@@ -154,3 +207,4 @@ def _read_ledger(folder: Path) -> dict[str, Any]:
 
 def _write_ledger(folder: Path, ledger: dict[str, Any]) -> None:
     privacy.write_private(folder / LEDGER_FILE, json.dumps(ledger).encode() + b"\n")
+    (folder / JOURNAL_FILE).unlink(missing_ok=True)

@@ -49,22 +49,46 @@ def require_ignored(paths: Iterable[Path]) -> None:
         )
 
 
-def write_private(path: Path, data: bytes) -> None:
-    """Replace a file atomically with one that only its owner can read, creating its folders.
+class PrivateWriter:
+    """Writes files that only their owner can read. Call `require_ignored` on them first.
 
-    Call `require_ignored` first.
+    It creates missing folders, and asks Git about each folder only once.
     """
-    path = path.resolve()
-    _make_folders(path.parent)
-    # Outside a repository the list may get committed, so it has no student's ID.
-    rule = re.sub(r"^(sheet-\w+-).*(\.\w+)$", r"\1*\2", _escape(path.name))
-    if _git(path.parent, "rev-parse") is None:
-        _add_rules(path.parent / IGNORE_FILE, [f"/{rule}"])
-    with tempfile.TemporaryDirectory(prefix=".redislab-", dir=path.parent) as scratch:
-        new = Path(scratch) / path.name
-        new.write_bytes(data)
-        new.chmod(0o600)
-        new.replace(path)
+
+    def __init__(self) -> None:
+        self._in_repository: dict[Path, bool] = {}
+
+    def write(self, path: Path, data: bytes) -> None:
+        """Replace a file atomically."""
+        path = self._prepare(path)
+        with tempfile.TemporaryDirectory(prefix=".redislab-", dir=path.parent) as scratch:
+            new = Path(scratch) / path.name
+            new.write_bytes(data)
+            new.chmod(0o600)
+            new.replace(path)
+
+    def append(self, path: Path, data: bytes) -> None:
+        """Add to the end of a file, which may be new."""
+        path = self._prepare(path)
+        path.touch(mode=0o600)
+        with path.open("ab") as file:
+            file.write(data)
+
+    def _prepare(self, path: Path) -> Path:
+        path = path.resolve()
+        if path.parent not in self._in_repository:
+            _make_folders(path.parent)
+            self._in_repository[path.parent] = _git(path.parent, "rev-parse") is not None
+        if not self._in_repository[path.parent]:
+            # Outside a repository the list may get committed, so it has no student's ID.
+            rule = re.sub(r"^(sheet-\w+-).*(\.\w+)$", r"\1*\2", _escape(path.name))
+            _add_rules(path.parent / IGNORE_FILE, [f"/{rule}"])
+        return path
+
+
+def write_private(path: Path, data: bytes) -> None:
+    """Write a single file with a `PrivateWriter`."""
+    PrivateWriter().write(path, data)
 
 
 def restrict_to_owner(path: Path) -> None:
