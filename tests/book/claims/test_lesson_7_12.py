@@ -8,15 +8,13 @@ import ast
 import sqlite3
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
-from functools import partial
-from queue import SimpleQueue
-from types import SimpleNamespace
 
 import pytest
 
 from book.tools.solutions import read_notebook
 from redislab import ClusterLab, SingleLab
 from redislab.lessons.caching.shop import PRODUCTS, open_shop
+from tests.book.claims.stepwise import Request
 from tests.book.conftest import ROOT
 from tests.tiers import sweep
 from tests.versions.advice import REDIS_7, REDIS_8, VALKEY, on_every_server
@@ -46,58 +44,6 @@ def load_code(old="", new=""):
     names = {}
     exec(compile(module, "lesson", "exec"), names)
     return names
-
-
-class Request:
-    """Runs a function in a thread, and hands each of its steps to the test's thread."""
-
-    def __init__(self, pool, function, arguments, cache, db):
-        self.db = db
-        self._steps, self._replies = SimpleQueue(), SimpleQueue()
-        client = SimpleNamespace(
-            **{name: self._stepwise(getattr(cache, name)) for name in ("get", "set", "delete")}
-        )
-        self.future = pool.submit(function, client, self, *arguments)
-        self.future.add_done_callback(lambda _: self._steps.put(None))
-        self.next = self._steps.get()
-
-    def _stepwise(self, function, *, writes=False, commits=False):
-        def call(*args, **kwargs):
-            run = partial(function, *args, **kwargs)
-            self._steps.put(SimpleNamespace(run=run, writes=writes, commits=commits))
-            reply = self._replies.get(timeout=30)  # a failed test takes no more steps
-            if isinstance(reply, Exception):
-                raise reply
-            return reply
-
-        return call
-
-    def execute(self, sql, values=()):
-        query = self._stepwise(
-            lambda: Rows(self.db.execute(sql, values)), writes=not sql.startswith("SELECT")
-        )
-        return query()
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *error):
-        self._stepwise(lambda: self.db.__exit__(*error), commits=True)()
-
-    def step(self):
-        try:
-            self._replies.put(self.next.run())
-        except Exception as error:  # the request raises it, and so does its future
-            self._replies.put(error)
-        self.next = self._steps.get()
-
-
-class Rows(list):
-    def fetchall(self):
-        return self
-
-    def fetchone(self):
-        return self[0]
 
 
 class Shop:
@@ -135,7 +81,7 @@ class Shop:
         """Follow an order, and then always the first choice. Return the choices and stale pages."""
         self.reset(start, category)
         requests = [
-            Request(self.pool, self.code[name], arguments, self.cache, db)
+            Request(self.pool, self.code[name], self.cache, db, *arguments)
             for (name, *arguments), db in zip(calls, self.connections, strict=False)
         ]
         # Nobody sees a lone writer's steps before its commit. The races without an event try

@@ -9,13 +9,13 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from functools import cache
 from itertools import pairwise, product
-from queue import SimpleQueue
 
 import pytest
 
 from book.tools.solutions import read_notebook
 from redislab import ClusterLab, SingleLab
 from redislab.lessons.caching.shop import open_shop
+from tests.book.claims.stepwise import Request
 from tests.conventions.source_files import ROOT
 from tests.tiers import sweep
 from tests.versions.advice import REDIS_8, on_every_server
@@ -25,7 +25,6 @@ pytestmark = pytest.mark.redis
 V1, V2 = KEYS = ("v1:price:1", "v2:price:1")
 OLD_PRICE, NEW_PRICE = 40, 45
 STEPS_MAX = 10
-STEP_SECONDS_MAX = 30
 
 
 @cache
@@ -42,39 +41,6 @@ def lesson():
             ]
             exec(compile(ast.Module(body, []), "lesson", "exec"), names)
     return names
-
-
-class Request:
-    """A function in a thread, whose calls to Redis and SQLite the test makes, one per `step`."""
-
-    def __init__(self, pool, function, client, db, *args):
-        self._calls, self._replies = SimpleQueue(), SimpleQueue()
-        self.future = pool.submit(function, Remote(self, client), Remote(self, db), *args)
-        self.future.add_done_callback(lambda _: self._calls.put(None))
-        self.next_call = self._calls.get(timeout=STEP_SECONDS_MAX)
-
-    def call(self, function):
-        self._calls.put(function)
-        return self._replies.get(timeout=STEP_SECONDS_MAX)
-
-    def step(self):
-        reply = self.next_call()
-        self._replies.put(Rows(reply.fetchall()) if isinstance(reply, sqlite3.Cursor) else reply)
-        self.next_call = self._calls.get(timeout=STEP_SECONDS_MAX)
-
-
-class Remote:
-    def __init__(self, request, target):
-        self._request, self._target = request, target
-
-    def __getattr__(self, name):
-        method = getattr(self._target, name)
-        return lambda *args, **kwargs: self._request.call(lambda: method(*args, **kwargs))
-
-
-class Rows(list):
-    def fetchone(self):
-        return self[0]
 
 
 class Shop:
@@ -100,7 +66,7 @@ class Shop:
         for step in range(STEPS_MAX):
             if eviction and eviction[0] == step:
                 self.client.delete(eviction[1])
-            ready = [each for each in (reader, writer) if each.next_call]
+            ready = [each for each in (reader, writer) if each.next]
             if not ready:
                 writer.future.result()
                 assert reader.future.result() in (OLD_PRICE, NEW_PRICE)
