@@ -1,7 +1,8 @@
-"""Sheets that students handed in, and incidents that instructors wrote, with earlier releases."""
+"""Hand-ins, grades and incidents that students and instructors stored with earlier releases."""
 
 import csv
 import shutil
+import tarfile
 from pathlib import Path
 
 import pytest
@@ -27,6 +28,32 @@ def test_solved_sheet_is_graded_with_full_points(language, tmp_path, monkeypatch
     assert main([*command, *(["--edition", "1"] if language == "english" else [])]) == 0
     (row,) = csv.DictReader(Path("grades.csv").read_text(encoding="utf-8-sig").splitlines())
     assert (row["student"], row["points"], row["of"], row["notes"]) == ("4711", "15", "15", "")
+
+
+def test_late_hand_in_joins_the_grades_of_a_stored_course(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    with tarfile.open(FILES / "course-1.tar.xz") as archive:
+        for each in filter(tarfile.TarInfo.isfile, archive):
+            Path(each.name).parent.mkdir(exist_ok=True)
+            Path(each.name).write_bytes(archive.extractfile(each).read())
+    page = Path("feedback/sheet-5-4712.html")
+    feedback = page.read_bytes()
+    options = ["--students", "class.csv", "--out", "grades.csv", "--gradebook", "import.csv"]
+    assert main(["sheets", "grade", "sheets", *options]) != 0
+    assert "only the blank sheets" in capsys.readouterr().err
+
+    # The ledgers vouch for the files and the edition, and the record has the other grades.
+    shutil.copy(FILES / "sheets" / "english.json", "sheet-5-4711.ipynb")
+    assert main(["sheets", "grade", "sheet-5-4711.ipynb", *options]) == 0
+    rows = list(csv.DictReader(Path("grades.csv").read_text(encoding="utf-8-sig").splitlines()))
+    assert [(row["name"], row["points"], row["question 1"]) for row in rows] == [
+        ("Ada Lovelace", "15", "2"),
+        ("Ben Miller", "1.5", "1.5"),
+        ("王芳", "12", ""),
+    ]
+    assert rows[0]["notes"] == ""
+    assert "Right idea" in rows[1]["notes"]
+    assert page.read_bytes() == feedback
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""Recordings of the first release that could save them are read whole, and become live again."""
+"""Recordings of earlier releases are read whole, and become live again."""
 
 import json
 import lzma
@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from redislab.views.core.recording import Recording
+from redislab.views.core.script import ADDRESSES_BY_VERSION
 from redislab.views.resume import resume_recording, resume_scenario
 from tests.views.link_samples import lab_of
 
@@ -44,10 +45,18 @@ def test_recording_keeps_its_frames_and_repeats_its_steps(path):
         assert (resumed.kind, steps(resumed)) == (stored.kind, steps(stored))
         assert moments(stored) <= moments(resumed)
         assert view.html
+        # Saved again, a script keeps its version, and so its addresses.
+        before, after = (json.loads(each.meta["scenario"]) for each in (stored, resumed))
+        assert "steps" not in before or after["version"] == before["version"]
     finally:
         if lab := lab_of(view):
             lab.close()
         view.close()
+
+
+def test_every_version_of_view_scripts_has_a_recording():
+    runs = [json.loads(json.loads(read(path))["meta"]["scenario"]) for path in RECORDINGS]
+    assert {run["version"] for run in runs if "steps" in run} == set(ADDRESSES_BY_VERSION)
 
 
 @pytest.mark.end_to_end

@@ -10,8 +10,9 @@ import pytest
 from book.tools.jslint import install_packages
 from redislab.views.core import fault_menu, watch
 from redislab.views.core.experiment_view import ExperimentView
-from redislab.views.core.links import link_offer
+from redislab.views.core.links import Link, link_offer
 from redislab.views.core.registry import VIEW_TYPES
+from tests.conventions.source_files import ROOT
 from tests.tiers import sweep
 from tests.views.link_samples import LINKABLE_VIEWS, assert_same_state, facts, opened
 from tests.views.monkey import Monkey
@@ -20,6 +21,7 @@ pytestmark = pytest.mark.node
 
 SEED = 1
 STEPS = 3  # of playback after each use, because most effects need time to show
+STORED = json.loads((ROOT / "tests/stored/files/links-2.json").read_bytes())
 
 
 @pytest.fixture(scope="module")
@@ -166,3 +168,12 @@ def test_link_has_the_picture_that_a_lesson_chose(name, look, draw):
         fragment = draw(view, link=link_offer(view.recording))["fragment"]
     with opened(fragment) as linked:
         assert {key: linked.recording.meta.get(key) for key in look} == look
+
+
+@pytest.mark.parametrize("stored", STORED, ids=lambda each: each["change"])
+def test_stored_link_of_format_2_restores_its_drawing(stored, draw):
+    with opened(stored["link"]) as view:
+        assert (type(view).__name__, facts(view)) == (stored["name"], stored["facts"])
+        # The new link has only what the drawing has taken over from the stored one.
+        copied = draw(view, offer=link_offer(view.recording))["fragment"]
+    assert Link.parse(copied).drawing == stored["drawing"]

@@ -2,7 +2,8 @@
 //
 // Each line of the input is {recording, link}, and gets a line of output. Without `link`, that is {picture, commands}
 // of the live view. With it, it is {picture, fragment, gestures}. Each gesture has its name, the commands that it has sent,
-// and the picture and the fragment of "Copy link" afterward. A picture is a list of its texts.
+// and the picture and the fragment of "Copy link" afterward. A picture is a list of its texts. With `offer`, which is
+// Python's answer to "Copy link", the output is the live view's {fragment}.
 
 import { createInterface } from "node:readline";
 import { mock } from "node:test";
@@ -167,8 +168,14 @@ async function useEach(recording, link) {
 }
 
 for await (const line of createInterface({ input: process.stdin })) {
-  const { recording, link } = JSON.parse(line);
-  if (link) console.log(JSON.stringify(await useEach(recording, link)));
+  const { recording, link, offer } = JSON.parse(line);
+  if (offer) {
+    const { view, element } = await draw(recording);
+    const fragment = copyLink(element);
+    view.shell.link.receive(offer);
+    console.log(JSON.stringify({ fragment: await fragment }));
+    view.destroy();
+  } else if (link) console.log(JSON.stringify(await useEach(recording, link)));
   else {
     const { view, picture, commands } = await draw(recording);
     console.log(JSON.stringify({ picture: picture(), commands }));
