@@ -114,6 +114,7 @@ def test_the_package_citation_and_changelog_have_the_same_version():
     number, date = re.findall(r"(?m)^## ([\d.]+) \((.*)\)", changelog)[0]
     newest = f"{number}.dev0" if date == "unreleased" else number
     assert {citation["version"], newest, redislab.__version__} == {read_pyproject()["version"]}
+    assert str(citation.get("date-released", "unreleased")) == date
 
 
 def test_the_nightly_workflow_covers_the_supported_range():
