@@ -103,10 +103,18 @@
     const content = await file.arrayBuffer().catch(() => {
       throw new LoadError(tr("{file} could not be read. It may be a folder.", values));
     });
-    const bytes = new Uint8Array(content);
-    // Some editors save text as UTF-16, which they mark with its first byte. The decoder drops the mark.
-    const encoding = { 0xff: "utf-16le", 0xfe: "utf-16be" }[bytes[0]] ?? "utf-8";
-    const text = new TextDecoder(encoding).decode(bytes);
+    let text;
+    try {
+      // As a stream, so that a file that ends in the middle of a character counts as incomplete.
+      text = new TextDecoder("utf-8", { fatal: true }).decode(content, { stream: true });
+    } catch {
+      throw new LoadError(
+        tr(
+          "{file} is not UTF-8 text. If it is from “Save progress”, save it with UTF-8 encoding, and try again.",
+          values,
+        ),
+      );
+    }
     const parsed = parse(text);
     const isOurs =
       parsed === undefined ? text.includes(`"${KIND}"`) || !text : parsed?.kind === KIND;
@@ -114,12 +122,8 @@
     if (Number.isInteger(parsed?.format) && parsed.format > FORMAT) {
       throw new LoadError(tr("{file} was saved by a newer version of this book.", values));
     }
-    const damaged = new LoadError(tr("{file} is damaged or incomplete. Save it again.", values));
-    if (!isProgress(parsed)) throw damaged;
-    try {
-      new TextDecoder(encoding, { fatal: true }).decode(bytes);
-    } catch {
-      throw damaged; // some of its characters are lost
+    if (!isProgress(parsed)) {
+      throw new LoadError(tr("{file} is damaged or incomplete. Save it again.", values));
     }
     return parsed;
   }
@@ -229,18 +233,10 @@
         .filter(([key]) => key.startsWith(prefix))
         .map(([key, text]) => [key.slice(prefix.length), parse(text)]);
     // Earlier releases stored fewer fields.
-    const empty = {
-      answers: {},
-      shown: [],
-      uncovered: [],
-      code: {},
-      solved: {},
-      read: false,
-      at: 0,
-    };
+    const { empty } = /** @type {any} */ (window).redislabProgress;
     const pages = under(prefixes.pages)
       .filter(([name]) => name !== WINS)
-      .map(([name, page]) => [name, { ...empty, ...page }]);
+      .map(([name, page]) => [name, { ...empty(), ...page }]);
     const wins = parse(stored[prefixes.pages + WINS]);
     return {
       pages: Object.fromEntries(pages.filter(([, page]) => isPage(page))),

@@ -174,8 +174,9 @@
     document.dispatchEvent(new CustomEvent("redislab:stored"));
   }
 
-  // What a chapter's review asks about its lessons (review.js).
+  // What a chapter's review asks about its lessons (review.js), and a new entry (progress-file.js).
   window.redislabProgress = {
+    empty,
     solved: (lesson) => load(lesson).solved,
     prediction(lesson, about) {
       const entry = load(lesson);

@@ -139,7 +139,6 @@ cases(
   {
     "as it was saved": [SAVED],
     "with a BOM and CRLF": [`\uFEFF${SAVED.replaceAll("\n", "\r\n")}`],
-    "as UTF-16": [Buffer.from(`\uFEFF${SAVED}`, "utf16le")],
   },
   async (content) => {
     await open();
@@ -156,12 +155,17 @@ cases(
   {
     "another JSON file": ['{"cells": []}', /is not a file from/],
     null: ["null", /is not a file from/],
-    "a picture": [Buffer.from([0xff, 0xd8, 0xff]), /is not a file from/],
+    "a picture": [Buffer.from([0xff, 0xd8, 0xff]), /is not UTF-8/],
     "an empty one": ["", /incomplete/],
     "a truncated one": [SAVED.slice(0, -20), /incomplete/],
-    "one in another encoding": [
+    "one that ends within a character": [
+      Buffer.from(`${SAVED.slice(0, -20)}中`).subarray(0, -1),
+      /incomplete/,
+    ],
+    "one in UTF-16": [Buffer.from(`\uFEFF${SAVED}`, "utf16le"), /is not UTF-8/],
+    "one in Latin-1": [
       Buffer.from(changed({ pages: { x: page({ code: { x: "é" } }) }, sheets: {} }), "latin1"),
-      /damaged/,
+      /is not UTF-8/,
     ],
     "a newer one": [changed({ format: 2, pages: [] }), /newer version/],
     "one without a format": [changed({ format: undefined }), /damaged/],
