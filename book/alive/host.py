@@ -354,14 +354,17 @@ def prepare_sheet_cell(message: Message) -> None:
 
 @request("finish cell")
 def finish_sheet_cell(message: Message) -> None:
-    """Note that a cell has run, and reply with its "version": {"cells", "target", "number"}."""
-    from book.alive.sheet_plan import after, steps_of
+    """Note a cell's run, and reply with its "version": {"cells", "target", "hasFailed", "number"}.
 
-    cells, target = message["cells"], message["target"]
-    steps = steps_of(cells)
-    ok = not cells[target]["hasFailed"]
-    _sheet_variables.update(after(steps, target, _sheet_variables, ok=ok))
-    _reply(message, version=steps[target].version)
+    "cells" are as they were before that run.
+    """
+    from book.alive.sheet_plan import finish
+
+    version, variables = finish(
+        message["cells"], message["target"], _sheet_variables, has_failed=message["hasFailed"]
+    )
+    _sheet_variables.update(variables)
+    _reply(message, version=version)
 
 
 @request("cell versions")

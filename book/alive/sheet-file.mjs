@@ -19,7 +19,7 @@ const { tr, trNoop, joinSentences } = window.redislabI18n;
 
 const MEGABYTES_MAX = 20;
 const CELLS_MAX = 500;
-const CELL_CHARACTERS_MAX = 200_000;
+export const CELL_CHARACTERS_MAX = 200_000;
 const WANTED = tr("Open the .ipynb file that your instructor gave you.");
 const DOWNLOAD_AGAIN = tr("Download it again.");
 const NOT_A_NOTEBOOK = trNoop("{file} is not a notebook.");
@@ -58,6 +58,16 @@ export const textOf = (cell) => cell.source.join("");
 
 /** @param {NotebookCell} cell @param {string} tag */
 export const hasTag = ({ metadata: { tags } }, tag) => Array.isArray(tags) && tags.includes(tag);
+
+/**
+ * Return the role of a cell that an instructor wrote, or undefined for any other.
+ * @param {{metadata: Record<string, any>}} cell
+ * @returns {Role | undefined}
+ */
+export function ownRoleOf({ metadata: { redislab: about } }) {
+  if (!["given", "answer", "test", "words"].includes(about?.role)) return undefined;
+  return { kind: about.role, question: typeof about.question === "string" ? about.question : "", isOwn: true };
+}
 
 /** @param {Identity} identity */
 export const isPractice = ({ seed }) => seed.startsWith("practice-"); // as in practice.py
@@ -133,7 +143,8 @@ function asCell(cell, at) {
   }
   const metadata = isObject(cell.metadata) ? cell.metadata : {};
   // One wrong key in Jupyter turns an answer into Markdown, which this page could not edit.
-  if (cell.cell_type !== "code" && !metadata.nbgrader?.solution) return { ...cell, metadata, source: linesOf(text) };
+  const mustBeCode = metadata.nbgrader?.solution || ownRoleOf({ metadata })?.kind === "answer";
+  if (cell.cell_type !== "code" && !mustBeCode) return { ...cell, metadata, source: linesOf(text) };
   return { ...codeCell(text), ...("id" in cell && { id: cell.id }), metadata };
 }
 
@@ -170,14 +181,26 @@ export function identityOf(notebook) {
 }
 
 /**
- * @typedef {object} Role What a code cell is for.
- * @property {"setup" | "answer" | "check" | "provided" | "scratch"} kind A provided cell came with the sheet.
- * @property {string} question The name of the question that it answers or checks, or "".
+ * @typedef {object} Role What a cell is for.
+ * @property {"setup" | "answer" | "check" | "provided" | "scratch" | "given" | "test" | "words"} kind
+ *   A provided cell came with one of our questions, and a given one with an instructor's. The grader runs its own copy
+ *   of a given cell or a test, where it stands. An answer in words is graded by hand, and may be text or code.
+ * @property {string} question The name of the question that it belongs to, or "".
+ * @property {boolean} [isOwn] Whether it is one of an instructor's own cells.
  */
 
-/** Return the role of each code cell. @param {Notebook} notebook @returns {Map<NotebookCell, Role>} */
+/** @param {Role} role */
+export const isAnswer = ({ kind }) => kind === "answer" || kind === "words";
+
+/** @param {Role} role */
+export const isCheck = ({ kind }) => kind === "check" || kind === "test";
+
+/** @param {Role} one @param {Role} other */
+export const isSameQuestion = (one, other) => one.question === other.question && one.isOwn === other.isOwn;
+
+/** Return the role of each code cell and each answer in words. @param {Notebook} notebook @returns {Map<NotebookCell, Role>} */
 export function rolesOf(notebook) {
-  const cells = notebook.cells.filter((cell) => cell.cell_type === "code");
+  const cells = notebook.cells.filter((cell) => cell.cell_type === "code" || ownRoleOf(cell)?.kind === "words");
   const sheet = cells.find(makesSheet);
   const parameters = cells.find((cell) => hasTag(cell, "parameters")) ?? cells.find((cell) => /^student\s*=/m.test(textOf(cell)));
   /** @type {Map<NotebookCell, Role>} */
@@ -185,7 +208,9 @@ export function rolesOf(notebook) {
   for (const cell of cells) {
     const { nbgrader } = cell.metadata;
     const checked = /^sheet\.check\("(\w+)", \1\)$/.exec(textOf(cell).trim())?.[1];
-    if (cell === sheet || cell === parameters) roles.set(cell, { kind: "setup", question: "" });
+    const own = ownRoleOf(cell);
+    if (own) roles.set(cell, own);
+    else if (cell === sheet || cell === parameters) roles.set(cell, { kind: "setup", question: "" });
     else if (nbgrader?.solution) roles.set(cell, { kind: "answer", question: String(nbgrader.grade_id) });
     else if (checked) roles.set(cell, { kind: "check", question: checked });
     else {
@@ -196,7 +221,7 @@ export function rolesOf(notebook) {
   const ordered = [...roles.values()];
   for (const [at, check] of ordered.entries()) {
     if (check.kind !== "check") continue;
-    if (ordered.some(({ kind, question }) => kind === "answer" && question === check.question)) continue;
+    if (ordered.some((role) => isAnswer(role) && isSameQuestion(role, check))) continue;
     // Without metadata, the answer is the cell above its check. If that is gone, the student needs a cell to write in.
     if (ordered[at - 1]?.kind === "scratch") Object.assign(ordered[at - 1], { kind: "answer", question: check.question });
     else Object.assign(check, { kind: "provided", question: "" });

@@ -3,6 +3,9 @@
 // A lesson's cell runs after all cells above it. Questions are independent of each other, so an error or an
 // endless loop in one must not hold up the rest: here a cell only waits for those that it depends on.
 // `sheet_plan.py` finds them, and gives each cell a version that changes with their code and its own.
+//
+// An instructor's questions may share a lab or a list, so one depends on the tests of those above it. As in the
+// grader, a failure there holds up nothing either.
 
 import { addOutput, begin, change, question, run, stop } from "./cells.mjs";
 
@@ -25,7 +28,7 @@ import { addOutput, begin, change, question, run, stop } from "./cells.mjs";
 const { tr } = window.redislabI18n;
 
 /** Return a cell as sheet_plan.py takes it. @param {Cell} cell */
-const describe = ({ code, role: { kind }, output }) => ({ code, kind, hasFailed: Boolean(output?.hasFailed) });
+const describe = ({ code, role: { kind, isOwn = false }, output }) => ({ code, kind, isOwn, hasFailed: Boolean(output?.hasFailed) });
 
 export class Runner {
   /** The code cells of the open sheet, in order. @type {Cell[]} */
@@ -84,7 +87,7 @@ export class Runner {
     return reply;
   }
 
-  /** The cells as the grader takes them: it looks at the answers only after all other cells have run. */
+  /** The cells as the grader takes them: our checks come after all other cells, but a test stays in its place. */
   get inGradingOrder() {
     const rank = (/** @type {Cell} */ { role: { kind } }) => Number(kind === "check") - Number(kind === "setup");
     return [...this.cells].sort((a, b) => rank(a) - rank(b));
@@ -98,12 +101,14 @@ export class Runner {
    */
   async run(cell, report) {
     while (!this.isStopped) {
+      const python = this.#labs.prepare();
       const order = this.inGradingOrder;
       const cells = order.map(describe);
       const { next } = await this.ask({ do: "prepare cell", cells, target: order.indexOf(cell) }, report);
       if (JSON.stringify(cells) !== JSON.stringify(this.inGradingOrder.map(describe))) continue; // edited while Python loaded
       const failed = await this.runAlone(order[next], report);
-      if (failed || order[next] === cell) return failed;
+      const goesOn = !failed || (failed.role.isOwn && this.#labs.prepare() === python); // unless it has ended Python
+      if (!goesOn || order[next] === cell) return failed;
     }
     return null;
   }
@@ -118,13 +123,19 @@ export class Runner {
     if (this.isStopped) return null;
     const order = this.inGradingOrder;
     const [cells, target] = [order.map(describe), order.indexOf(cell)];
-    cell.output?.reset(); // or a failure would bring an old verdict back
-    cell.version = undefined;
+    this.clear(cell); // or a failure would bring an old verdict back
     const failed = await run(cell, report, async () => ({ restart: false, before: [] }));
     if (this.isStopped) return null;
-    cells[target].hasFailed = Boolean(failed);
-    cell.version = (await this.ask({ do: "finish cell", cells, target }, report)).version;
+    cell.version = (await this.ask({ do: "finish cell", cells, target, hasFailed: Boolean(failed) }, report)).version;
+    cell.refresh();
     return failed;
+  }
+
+  /** Remove the result of a cell's last run. @param {Cell} cell */
+  clear(cell) {
+    cell.output?.reset();
+    cell.version = undefined;
+    cell.refresh();
   }
 
   /** Return the cells whose output isn't known to be what a run from the top gives. @returns {Promise<Cell[]>} */

@@ -1,21 +1,19 @@
 // Displays an open exercise sheet: its text, its cells with their buttons, and the toolbar.
 
 import { button, make, markdown, setText } from "./sheet-dom.mjs";
-import { download, hasTag, identityOf, isPractice, linesOf, rolesOf, scratchCell, textOf } from "./sheet-file.mjs";
+import {
+  CELL_CHARACTERS_MAX, download, hasTag, identityOf, isAnswer, isCheck, isPractice, isSameQuestion, linesOf, ownRoleOf, rolesOf, scratchCell, textOf,
+} from "./sheet-file.mjs";
+import { instructionsFor, isUnanswered, stateOf } from "./sheet-questions.mjs";
 import { setShownSolution, shownSolution } from "./sheet-store.mjs";
 
 /** @typedef {import("./sheet-file.mjs").NotebookCell} NotebookCell */
+/** @typedef {import("./sheet-file.mjs").Role} Role */
 /** @typedef {import("./sheet-runner.mjs").Cell} Cell */
 /** @typedef {import("./sheet-runner.mjs").Report} Report */
 
 const { tr, trc, joinSentences } = window.redislabI18n;
 
-const IN_THE_BROWSER = joinSentences([
-  tr("The numbers on this sheet are yours alone. Put each answer in the cell below its question, and press **Run and check**."),
-  tr("The check tells you whether your answer has the right form, and for some questions also whether it's right."),
-  tr("The grader takes the last value that each answer variable gets, so use other names in your experiments."),
-  tr("Answers are Python, so put letters and words in quotes."),
-]);
 const TO_HAND_IN = tr("**To hand in,** press **Download**, and upload that file to your course. This page sends it nowhere.");
 const OTHER_LANGUAGE = tr("This sheet's questions stay in the language that it was made in. For a practice sheet in this page's language, close it and make a new one.");
 const SAVED = tr("Your answers are saved in this browser.");
@@ -33,13 +31,19 @@ const BUTTON_PLACE = "\0";
 let cellCount = 0;
 
 /** @param {Cell} cell */
-const hasOutput = ({ element }) => Boolean(element.querySelector(".cell_output > *, .lab-report > *"));
+const hasOutput = ({ element }) => Boolean(element.querySelector(".cell_output > *, .lab-report > *, .sheet-passed:not([hidden])"));
+
+/** Whether a cell's last run ended early. @param {{element: HTMLElement}} cell */
+const hasFailed = ({ element }) => Boolean(element.querySelector(".lab-error, .lab-needs-machine"));
+
+/** The page has keys of its own, such as /. @param {HTMLElement} editor */
+const keepKeys = (editor) => editor.addEventListener("keydown", (event) => event.stopPropagation());
 
 /** @param {Cell} cell @param {boolean} isStale */
 function markStale({ element, role }, isStale) {
   const note = /** @type {HTMLElement} */ (element.querySelector(".lab-stale"));
   note.hidden = !isStale;
-  setText(note, role.kind === "check" ? STALE_VERDICT : STALE_OUTPUT);
+  setText(note, isCheck(role) ? STALE_VERDICT : STALE_OUTPUT);
   element.classList.toggle("lab-has-stale-output", isStale);
 }
 
@@ -62,6 +66,8 @@ export class SheetView {
   #cells = new Map();
   /** The editor of each cell that has one. @type {Map<Cell, Promise<import("./sheet-runner.mjs").Editor | void>>} */
   #editors = new Map();
+  /** The text box of each answer in words that isn't code. @type {Map<NotebookCell, {element: HTMLElement, role: Role, box: HTMLTextAreaElement}>} */
+  #words = new Map();
   #staleQuestions = 0;
 
   /**
@@ -88,7 +94,8 @@ export class SheetView {
     const roles = rolesOf(work.notebook);
     for (const source of work.notebook.cells) {
       const role = roles.get(source);
-      this.element.append(role ? this.#codeCell(source, role).element : this.#textCell(source));
+      if (!role) this.element.append(this.#textCell(source, [...roles.values()]));
+      else this.element.append(source.cell_type === "code" ? this.#codeCell(source, role).element : this.#wordsCell(source, role));
     }
     this.#loadPython();
   }
@@ -101,7 +108,7 @@ export class SheetView {
   }
 
   /**
-   * Take over the code of another tab. Returns false, and changes nothing, if more than code differs.
+   * Take over the edits of another tab. Returns false, and changes nothing, if anything else differs.
    * @param {import("./sheet-store.mjs").Work} work
    */
   follow({ name, notebook }) {
@@ -111,7 +118,10 @@ export class SheetView {
     if (name !== this.#work.name || fixedPart(own) !== fixedPart(notebook.cells)) return false;
     for (const [at, source] of own.entries()) {
       const [cell, code] = [this.#cells.get(source), textOf(notebook.cells[at])];
-      if (!cell || cell.code === code) continue;
+      if (textOf(source) === code) continue;
+      const words = this.#words.get(source);
+      if (words) this.#setWords(source, words.box.value = code);
+      if (!cell) continue;
       this.#setCode(source, cell, code);
       this.#editors.get(cell)?.then((editor) => editor?.follow(cell.code));
     }
@@ -131,37 +141,71 @@ export class SheetView {
   /** @param {NotebookCell} source */
   #isEditable(source) {
     const cell = this.#cells.get(source);
-    return Boolean(cell && this.#editors.has(cell));
+    return cell ? this.#editors.has(cell) : this.#words.has(source);
   }
 
-  /** @param {NotebookCell} source */
-  #textCell(source) {
+  /** @param {NotebookCell} source @param {Role[]} roles Those of the whole sheet. */
+  #textCell(source, roles) {
     const text = textOf(source);
     if (source.cell_type === "raw") return make("pre", {}, text);
-    if (!hasTag(source, "screen-only") || !text.includes("pip install")) return markdown(text);
-    return markdown(isPractice(this.#identity) ? IN_THE_BROWSER : `${IN_THE_BROWSER}\n\n${TO_HAND_IN}`);
+    if (ownRoleOf(source) || !hasTag(source, "screen-only") || !text.includes("pip install")) return markdown(text, source.attachments);
+    return markdown(`${instructionsFor(roles)}\n\n${isPractice(this.#identity) ? "" : TO_HAND_IN}`);
   }
 
-  /** @param {NotebookCell} source @param {Cell["role"]} role */
+  /** @param {NotebookCell} source @param {Role} role */
+  #wordsCell(source, role) {
+    const box = make("textarea", { value: textOf(source), rows: 5, maxLength: CELL_CHARACTERS_MAX });
+    keepKeys(box);
+    box.addEventListener("input", () => {
+      this.#setWords(source, box.value);
+      this.save();
+    });
+    const label = tr("Your answer to {question}, in place of “YOUR ANSWER HERE”", { question: role.question });
+    const bar = make("div", { className: "lab-cell-bar" }, button(tr("Add a scratch cell"), () => this.#addScratch(source, { element, role })));
+    /** @type {HTMLElement} */
+    const element = make("div", { className: "cell sheet-cell sheet-words" },
+      make("div", { className: "sheet-input" }, make("label", {}, make("span", { className: "sheet-caption" }, label), box), bar));
+    element.dataset.question = role.question;
+    this.#words.set(source, { element, role, box });
+    return element;
+  }
+
+  /** @param {NotebookCell} source @param {string} text */
+  #setWords(source, text) {
+    source.source = linesOf(text);
+    this.#summary.replaceChildren();
+  }
+
+  /** @param {NotebookCell} source @param {Role} role */
   #codeCell(source, role) {
     const code = textOf(source);
     const input = make("div", { className: "sheet-input" }, make("pre", { tabIndex: 0 }, code));
     const element = make("div", { className: `cell sheet-cell sheet-${role.kind}` },
       input, make("p", { className: "lab-note lab-stale", hidden: true })); // an OutputArea puts errors before this
     element.dataset.question = role.question;
-    const label = role.kind === "answer" ? tr("Your answer to {question}", { question: role.question }) : tr("Python code");
+    const label = isAnswer(role) ? tr("Your answer to {question}", { question: role.question }) : tr("Python code");
     /** @type {Cell} */
     const cell = { element, number: cellCount += 1, label, code, original: code, role, refresh() {} };
     const above = this.#work.notebook.cells.slice(0, this.#work.notebook.cells.indexOf(source));
     this.#runner.add(cell, above.filter((one) => this.#cells.has(one)).length);
     this.#cells.set(source, cell);
-    if (role.kind !== "setup" && role.kind !== "check") this.#makeEditable(source, cell, input);
+    if (role.kind === "test") this.#makeTest(cell, input);
+    else if (role.kind !== "setup" && role.kind !== "check") this.#makeRunnable(source, cell, input);
     return cell;
   }
 
+  /** A test that passes prints nothing, so the page says that it has. @param {Cell} cell @param {HTMLElement} input */
+  #makeTest(cell, input) {
+    const values = { number: this.#checksOf(cell.role).length };
+    const passed = make("p", { className: "sheet-passed", hidden: true }, tr("Visible test {number} passes.", values));
+    input.prepend(make("span", { className: "sheet-caption" }, tr("Visible test {number}", values)));
+    cell.element.append(passed);
+    cell.refresh = () => { passed.hidden = !cell.version || hasFailed(cell); };
+  }
+
   /** @param {NotebookCell} source @param {Cell} cell @param {HTMLElement} input */
-  #makeEditable(source, cell, input) {
-    const { kind, question } = cell.role;
+  #makeRunnable(source, cell, input) {
+    const { kind, question, isOwn } = cell.role;
     const status = make("span", { role: "status" });
     const label = kind === "answer" ? tr("Run and check") : trc("cell", "Run");
     let isRunning = false;
@@ -178,7 +222,7 @@ export class SheetView {
     const run = button(label, () => (isRunning ? this.#runner.stop() : start()), "sheet-run");
     const bar = make("div", { className: "lab-cell-bar" }, run, button(tr("Add a scratch cell"), () => this.#addScratch(source, cell)));
     if (kind === "scratch") bar.append(button(tr("Delete"), () => this.#delete(source, cell, status)));
-    if (kind === "answer" && isPractice(this.#identity)) {
+    if (kind === "answer" && !isOwn && isPractice(this.#identity)) {
       const solution = make("div", { className: "sheet-solution" });
       const shown = shownSolution(this.#work, question);
       if (shown) solution.append(markdown(shown));
@@ -191,9 +235,11 @@ export class SheetView {
       })));
     }
     bar.append(status);
+    input.append(bar);
+    if (kind === "given") return; // the grader runs its own copy
     const box = make("div", { className: "lab-editor" });
-    box.addEventListener("keydown", (event) => event.stopPropagation()); // the page has keys of its own, such as /
-    input.append(box, bar);
+    keepKeys(box);
+    bar.before(box);
     /** @param {string} code */
     const changed = (code) => {
       this.#setCode(source, cell, code);
@@ -210,12 +256,25 @@ export class SheetView {
   #setCode(source, cell, code) {
     cell.code = code;
     source.source = linesOf(code);
-    this.#checkOf(cell)?.output?.reset();
+    if (cell.role.kind === "answer") this.#clear(this.#checksOf(cell.role));
     this.#codeChanged();
+  }
+
+  /** @param {Cell[]} checks */
+  #clear(checks) {
+    for (const check of checks) {
+      this.#runner.clear(check);
+      markStale(check, false);
+    }
+  }
+
+  #clearStatuses() {
+    for (const status of this.element.querySelectorAll(".lab-cell-bar > span")) setText(status, "");
   }
 
   #codeChanged() {
     this.#summary.replaceChildren();
+    if (!this.#job) this.#clearStatuses(); // one may say that the tests pass
     // Python can't tell what is stale while it is busy or starting.
     if (this.#job || this.#runner.isStopped) this.#showStale(this.#runner.cells);
     if (this.#runner.cells.some(hasOutput)) this.#findStale();
@@ -232,16 +291,15 @@ export class SheetView {
     for (const cell of this.#cells.values()) markStale(cell, stale.includes(cell) && hasOutput(cell));
   }
 
-  /** @param {Cell} answer */
-  #checkOf({ role: { kind, question } }) {
-    if (kind !== "answer") return undefined;
-    return this.#runner.cells.find(({ role }) => role.kind === "check" && role.question === question);
+  /** Return a question's check, or its visible tests. @param {Role} question That of any of its cells. */
+  #checksOf(question) {
+    return this.#runner.cells.filter(({ role }) => isCheck(role) && isSameQuestion(role, question));
   }
 
   /** Insert above an answer, so that the answer can use the result, and below any other cell. */
-  #addScratch(/** @type {NotebookCell} */ beside, /** @type {Cell} */ neighbor) {
+  #addScratch(/** @type {NotebookCell} */ beside, /** @type {{element: HTMLElement, role: Role}} */ neighbor) {
     const { notebook } = this.#work;
-    const isAbove = neighbor.role.kind === "answer";
+    const isAbove = isAnswer(neighbor.role);
     const source = scratchCell(notebook);
     notebook.cells.splice(notebook.cells.indexOf(beside) + (isAbove ? 0 : 1), 0, source);
     const { element } = this.#codeCell(source, { kind: "scratch", question: "" });
@@ -309,7 +367,7 @@ export class SheetView {
       if (!this.#runner.isStopped && this.#runner.cells.some(hasOutput)) await this.#findStale();
       this.#job = null;
       this.#stop.hidden = true;
-      for (const other of this.element.querySelectorAll(".lab-cell-bar > span")) setText(other, "");
+      this.#clearStatuses();
       this.#status.replaceChildren(this.#warning.textContent ? "" : this.#savedNote);
       report(this.#runner.isStopped ? STOPPED : result);
     });
@@ -317,28 +375,46 @@ export class SheetView {
 
   /** @param {Cell} cell @param {Report} report */
   async #runAndCheck(cell, report) {
-    const check = this.#checkOf(cell);
-    const { code } = cell;
-    check?.output?.reset();
-    if (check) markStale(check, false);
+    const { code, role } = cell;
+    const checks = role.kind === "answer" ? this.#checksOf(role) : [];
+    this.#clear(checks);
     let failed = await this.#runner.run(cell, report);
-    if (check && !failed && !this.#runner.isStopped) failed = await this.#runner.run(check, report);
-    if (check && cell.code !== code) {
-      check.output?.reset();
+    for (const check of checks) failed ??= await this.#runner.run(check, report);
+    if (role.kind === "answer" && cell.code !== code) {
+      this.#clear(checks);
       return tr("You changed the answer while it ran. Run it again.");
     }
-    if (!failed || failed === cell || failed === check || this.#runner.isStopped) return "";
-    failed.element.scrollIntoView({ block: "center" });
-    return tr("This depends on another cell, which failed.");
+    if (this.#runner.isStopped) return "";
+    if (failed && failed !== cell && !checks.includes(failed)) {
+      failed.element.scrollIntoView({ block: "center" });
+      return tr("This depends on another cell, which failed.");
+    }
+    return role.isOwn && role.kind === "answer" ? this.#testResult(cell, checks) : "";
   }
 
-  /** Do as the grader does: run all cells from the top with no variables, and only then look at the answers. */
+  /** Say what the run of an answer to an instructor's question has shown. @param {Cell} answer @param {Cell[]} tests */
+  async #testResult(answer, tests) {
+    const advice = isUnanswered(answer.code) && tr("Replace “# YOUR CODE HERE” and the line below it with your code.");
+    const failed = [answer, ...tests].find(hasFailed);
+    if (failed) {
+      const { cells } = this.#runner;
+      const cause = cells.slice(0, cells.indexOf(failed)).some((cell) => cell.role.kind === "given" && hasFailed(cell));
+      return joinSentences([
+        failed !== answer && tr("Visible test {number} failed.", { number: tests.indexOf(failed) + 1 }),
+        advice || (cause && tr("One of the sheet's own cells above has failed, which may be the cause.")),
+      ]);
+    }
+    const stale = await this.#runner.staleCells();
+    if (tests.some((test) => stale.includes(test))) return tr("You changed the code while it ran. Check it again.");
+    return advice || (tests.length ? tr("The visible tests pass, but hidden ones may still fail.") : tr("It ran without an error. This question has no visible tests."));
+  }
+
+  /** Do as the grader does: run all cells from the top with no variables, and our checks last. */
   #checkAll() {
     this.#exclusively(this.#status, async (report) => {
       this.#summary.replaceChildren();
       await this.#runner.ask({ do: "open sheet" }, report);
       const queue = this.#runner.inGradingOrder;
-      const checks = queue.filter(({ role }) => role.kind === "check");
       const allCode = () => JSON.stringify(this.#runner.cells.map(({ code }) => code));
       const codeAtStart = allCode();
       for (const [at, cell] of queue.entries()) {
@@ -351,20 +427,34 @@ export class SheetView {
           return tr("The sheet's first cells failed, so nothing was checked.");
         }
       }
-      this.#summary.append(make("ol", {}, ...checks.map((check) => this.#summaryOf(check))));
+      this.#summary.append(make("ol", {}, ...this.#questions().map((parts) => this.#summaryOf(parts))));
       this.#summary.focus();
-      return tr("Checked all answers. “Noted” means that an answer has the right form, but may still be wrong.");
+      return tr("Checked all answers. “Noted” means that no check found a mistake, but the answer may still be wrong.");
     });
   }
 
-  /** @param {Cell} check */
-  #summaryOf({ element, role: { question } }) {
-    const answer = this.#runner.cells.find(({ role }) => role.kind === "answer" && role.question === question);
-    const note = element.querySelector(".cell_output > :last-child [data-sheet-state]");
-    const state = answer?.element.querySelector(".lab-error") ? "" : note?.getAttribute("data-sheet-state") ?? "";
-    const jump = button(question, () => {
-      answer?.element.scrollIntoView({ block: "center" });
-      answer?.element.querySelector("button")?.focus({ preventScroll: true });
+  /** Return the answers, checks and tests of each question, in the page's order. */
+  #questions() {
+    const parts = this.#work.notebook.cells.flatMap((source) => {
+      const cell = this.#cells.get(source) ?? this.#words.get(source);
+      if (!cell || !(isAnswer(cell.role) || isCheck(cell.role))) return [];
+      const { element, role } = cell;
+      const state = element.querySelector(".cell_output > :last-child [data-sheet-state]")?.getAttribute("data-sheet-state") ?? "";
+      return [{ element, role, state, text: textOf(source), hasFailed: hasFailed(cell) }];
+    });
+    return parts
+      .map(({ role }) => parts.filter((other) => isSameQuestion(role, other.role)))
+      .filter(([first], at) => first === parts[at])
+      .filter((question) => question.some(({ role }) => role.isOwn || isCheck(role))); // ours may have lost its check
+  }
+
+  /** @param {(import("./sheet-questions.mjs").Part & {element: HTMLElement})[]} parts */
+  #summaryOf(parts) {
+    const { element, role } = parts.find((part) => isAnswer(part.role)) ?? parts[0];
+    const state = stateOf(parts);
+    const jump = button(role.question, () => {
+      element.scrollIntoView({ block: "center" });
+      element.querySelector(/** @type {"button"} */ ("textarea, button"))?.focus({ preventScroll: true });
     });
     const line = tr("{question}: {state}", { question: BUTTON_PLACE, state: STATES.get(state) ?? trc("check", "error") });
     const [before, after] = line.split(BUTTON_PLACE);

@@ -15,7 +15,7 @@ import ast
 import hashlib
 import re
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import TypedDict
@@ -32,10 +32,11 @@ Variables = Mapping[str, str | None]
 
 
 class Cell(TypedDict):
-    """A code cell as the page sends it. `kind` is that of `Role` in sheet-file.mjs."""
+    """A code cell as the page sends it. `kind` and `isOwn` are as in sheet-file.mjs."""
 
     code: str
     kind: str
+    isOwn: bool
     hasFailed: bool
 
 
@@ -122,8 +123,25 @@ def leftovers(step: Step, variables: Variables) -> list[str]:
     return [name for name, source in step.needs.items() if source is None and name in variables]
 
 
-def after(steps: Sequence[Step], index: int, variables: Variables, *, ok: bool = True) -> Variables:
-    """Return the variables after a cell has run."""
+def finish(
+    cells: Sequence[Cell], index: int, variables: Variables, *, has_failed: bool
+) -> tuple[str, Variables]:
+    """Return a cell's version and the variables after its run, which was planned with `cells`."""
+    ran = list(cells)
+    ran[index] = {**cells[index], "hasFailed": has_failed}
+    steps = steps_of(ran)
+    lost = steps[index].changes if has_failed else set()
+    if has_failed and cells[index]["isOwn"]:
+        # Later cells go on with what it has left. That is what a run from the top leaves only in
+        # the variables that were prepared for it: any other may still have an older value.
+        lost = lost - steps_of(cells)[index].needs.keys()
+    return steps[index].version, _after(steps, index, variables, lost)
+
+
+def _after(
+    steps: Sequence[Step], index: int, variables: Variables, lost: Collection[str] = ()
+) -> Variables:
+    """Return the variables after a cell has run. Those that are `lost` are of no use."""
     step = steps[index]
     # What was made from the cell's earlier run still refers to that run's objects.
     outdated = {each.version for each in steps if step.changes and step.version in each.ancestors}
@@ -132,7 +150,7 @@ def after(steps: Sequence[Step], index: int, variables: Variables, *, ok: bool =
         name: None if version in outdated or name in dropped else version
         for name, version in variables.items()
     }
-    return kept | dict.fromkeys(step.changes, step.version if ok else None)
+    return kept | dict.fromkeys(step.changes, step.version) | dict.fromkeys(lost)
 
 
 def _first_missing(steps: Sequence[Step], queue: list[int], variables: Variables) -> int | None:
@@ -141,7 +159,7 @@ def _first_missing(steps: Sequence[Step], queue: list[int], variables: Variables
         for name, source in steps[index].needs.items():
             if source is not None and variables.get(name) != steps[source].version:
                 return source
-        variables = after(steps, index, variables)
+        variables = _after(steps, index, variables)
     return None
 
 

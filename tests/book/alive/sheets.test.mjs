@@ -13,12 +13,16 @@ const question = (/** @type {string} */ name, /** @type {string} */ value) =>
 const notebook = ({ seed = "s1", a = "right", b = "noted", more = /** @type {object[]} */ ([]), ...rest } = {}) => ({
   nbformat: 4, cells: [cell(`student = "Zoë"\nseed = "${seed}"`), cell('sheet = Sheet("shard")'), ...question("a", a), ...question("b", b), ...more], ...rest,
 });
+const own = (/** @type {string} */ role, /** @type {string} */ name, /** @type {string} */ source, type = "code") =>
+  cell(source, { redislab: { cell: "id", question: name, role } }, type);
+const STUB = "# YOUR CODE HERE\nraise NotImplementedError()";
 const fileOf = (/** @type {object} */ content, name = "shard.ipynb") => new File([JSON.stringify(content)], name);
 
 /** @type {any} One page for all tests, because the modules that it imports keep their state. */
 const labs = await visit("<main></main>");
 const { markdown } = await import(new URL("sheet-dom.mjs", ALIVE).href);
 const { asSheet, readSheet, rolesOf, scratchCell } = await import(new URL("sheet-file.mjs", ALIVE).href);
+const { instructionsFor } = await import(new URL("sheet-questions.mjs", ALIVE).href);
 const store = await import(new URL("sheet-store.mjs", ALIVE).href);
 /** @type {{name: string, url: string}[]} */
 const downloads = [];
@@ -31,12 +35,12 @@ const values = {};
 /** @type {Set<string>} The code that has run since the sheet was opened. */
 const finished = new Set();
 /** In place of sheet_plan.py: a cell needs those above it that say "needed", and an answer may ask for the setup. @param {any} request */
-function answer({ do: action, view, number, source, cells = [], target }) {
+function answer({ do: action, view, number, source, cells = [], target, hasFailed }) {
   const needs = (/** @type {number} */ at) => cells.slice(0, at).filter((/** @type {any} */ { code, kind }) =>
     code.includes("needed") || (kind === "setup" && cells[at].code.includes("setup")));
   const versions = cells.map((/** @type {any} */ one, /** @type {number} */ at) => [...needs(at), one].map(({ code }) => code).join());
   if (action === "open sheet") finished.clear();
-  if (action === "finish cell" && !cells[target].hasFailed) finished.add(cells[target].code);
+  if (action === "finish cell" && (!hasFailed || cells[target].isOwn)) finished.add(cells[target].code);
   const missing = action === "prepare cell" && needs(target).find((/** @type {any} */ { code }) => !finished.has(code));
   const plan = { next: missing ? cells.indexOf(missing) : target, versions, version: versions[target] };
   if (number) python.send({ view, number, ...plan, text: "It is 7.", notebook: notebook({ seed: "practice-1" }) });
@@ -46,7 +50,8 @@ function answer({ do: action, view, number, source, cells = [], target }) {
   const checked = /check\("(\w)/.exec(source)?.[1];
   if (checked) python.send({ view, type: "output", kind: "html", html: `<p data-sheet-state="${values[checked]}">${values[checked]}</p>` });
   if (source.includes("fails")) python.send({ view, type: "output", kind: "error", title: "Error" });
-  python.send({ view, type: "done", outcome: source.includes("fails") ? "failed" : "ok" });
+  if (source.includes("crashes")) labs.stop("no memory.");
+  else python.send({ view, type: "done", outcome: source.includes("fails") ? "failed" : source.includes("port") ? "needs-machine" : "ok" });
 }
 python.answer = answer;
 store.save("last", { name: "reloaded.ipynb", notebook: notebook() });
@@ -135,6 +140,20 @@ test("Markdown shows HTML and images as text, and opens links in another tab", (
   const box = markdown("Text\n\n# Title\n\n###### Small\n\n<b>bold</b> ![photo](http://localhost/p.png) [web](http://localhost/)");
   assert.deepEqual([texts("h2, h6", box), texts("p", box).at(-1), all("a", box).map((link) => [link.text, link.target])], [["Title", "Small"], "<b>bold</b> photo web", [["web", "_blank"]]]);
   assert.deepEqual([10_000, 10_001].map((length) => all("pre", markdown("x ".repeat(length).slice(0, length))).length), [0, 1]);
+});
+
+test("Markdown keeps formulas as they were written, and shows attached pictures", () => {
+  assert.deepEqual(texts("code", markdown("Text\n\n$a*b*c$ for $5 and $10, or `$4` and\n$$\n\\{x_1\\}\n$$")), ["$a*b*c$", "$4", "$$\n\\{x_1\\}\n$$"]);
+  const attachments = { "a 图.png": { "image/png": ["AA", "BB"] }, "b.html": { "text/html": "AA" }, c: null };
+  const box = markdown("Text\n\n![ring](attachment:a%20图.png) ![page](attachment:b.html) ![none](attachment:c) ![lost](attachment:d)", attachments);
+  assert.deepEqual([all("img, a", box).map(({ alt, src }) => [alt, src]), texts("p", box).at(-1)], [[["ring", "data:image/png;base64,AABB"]], "page none lost"]);
+});
+
+test("the instructions cover the kinds of questions that a sheet has", () => {
+  const [ours, code, words] = [{ kind: "answer" }, { kind: "answer", isOwn: true }, { kind: "words", isOwn: true }];
+  const topics = (/** @type {object[]} */ ...roles) => instructionsFor(roles).match(/yours alone|hidden tests|by hand/g);
+  assert.deepEqual([topics(ours), topics(code), topics(words)], [["yours alone"], ["hidden tests"], ["by hand"]]);
+  assert.deepEqual(topics(words, code, ours), ["yours alone", "hidden tests", "by hand"]);
 });
 
 test("the instructions for Jupyter give way to this page's, and another language is pointed out", async () => {
@@ -235,6 +254,84 @@ test("a verdict is stale while the code that it depends on differs from what ran
   assert.deepEqual(stale(), [true, false]);
   await finish("Run and check");
   assert.deepEqual(stale(), [false, false]);
+});
+
+test("of an instructor's cells, a student edits the answers and runs the given code", async () => {
+  await open({ more: [
+    own("given", "", "g = 1"), own("answer", "a", STUB, "markdown"), own("test", "a", "t = 1"), own("words", "why", "w = 1"),
+    own("words", "为什么", "YOUR ANSWER HERE", "markdown"), own("unknown", "", "u = 1"),
+  ] });
+  const scratch = "Add a scratch cell";
+  assert.deepEqual(all(".cell").slice(6).map((each) => [all(".lab-editor, textarea", each).length, ...texts("button", each)]), [
+    [0, "Run", scratch], [1, "Run and check", scratch], [0], [1, "Run", scratch], [1, scratch], [1, "Run", scratch, "Delete"],
+  ]);
+  await finish("Run and check", answerTo());
+  assert.equal(ran(), "a check"); // not the test of the question with the same name
+  await press(scratch, all(".sheet-words")[1]);
+  assert.deepEqual(saved().slice(7, 10), ["w = 1", "", "YOUR ANSWER"]);
+});
+
+test("an answer to an instructor's question runs with its visible tests, and says what they show", async () => {
+  const passed = () => texts(".sheet-test:not(.lab-has-stale-output) .sheet-passed:not([hidden])").length;
+  for (const [code, tests, runs, result, passing, state] of /** @type {[string, string[], string, RegExp, number, string][]} */ ([
+    ["q = 1", ["t = 1", "u = 1"], "q t u", /^The visible tests pass, but hidden/, 2, "noted"],
+    ["q = 1", ["t = 1", "u = fails", "v = 1"], "q t u", /^Visible test 2 failed\.$/, 1, "wrong"],
+    ["q = 1", ["t = port"], "q t", /^Visible test 1 failed\.$/, 0, "wrong"],
+    ["q = 1", [], "q", /no visible tests/, 0, "noted"],
+    ["q = fails", ["t = 1"], "q", /^$/, 0, "error"],
+    [`q = 1\n${STUB}`, ["t = fails"], "q t", /^Visible test 1 failed\. Replace “# YOUR CODE HERE”/, 0, "not answered"],
+    ["q = 1\n# YOUR CODE HERE\nq += 1", ["t = 1"], "q t", /^The visible tests pass/, 1, "noted"],
+  ])) {
+    await open({ more: [own("answer", "q-1", code), ...tests.map((each) => own("test", "q-1", each))] });
+    await finish("Run and check", answerTo("q-1"));
+    assert.deepEqual([ran(), passed()], [runs, passing]);
+    assert.match(status(answerTo("q-1")), result);
+    await finish("Check all");
+    assert.equal(texts(".sheet-summary li")[2], `q-1: ${state}`);
+  }
+  await press("Add a scratch cell", answerTo("q-1"));
+  await finish("Run and check", answerTo("q-1"));
+  for (const [code, passing] of /** @type {[string, number][]} */ ([["needed = 1", 0], ["other = 1", 1]])) {
+    type(find(".sheet-scratch"), code);
+    await settle();
+    assert.deepEqual([passed(), status(answerTo("q-1"))], [passing, ""]);
+  }
+  type(answerTo("q-1"), "q = 2");
+  assert.equal(passed(), 0);
+});
+
+test("a failure in an instructor's cell holds up no later question, unless it ends Python", async () => {
+  for (const [role, code, check, runs, result] of /** @type {[string, string, string, string, RegExp][]} */ ([
+    ["test", "p = needed fails", "t = 1", "p q t", /^The visible tests pass/],
+    ["given", "p = needed fails", "t = fails", "p q t", /above has failed, which may be the cause/],
+    ["test", "p = needed crashes", "t = 1", "p", /^This depends on another cell/],
+  ])) {
+    await open({ more: [own(role, "p", code), own("answer", "q", "q = 1"), own("test", "q", check)] });
+    await finish("Run and check", answerTo("q"));
+    assert.equal(ran(), runs);
+    assert.match(status(answerTo("q")), result);
+  }
+});
+
+test("Check all runs tests in place, and an answer in words is listed, saved and followed like any other", async () => {
+  const more = (/** @type {string} */ text) => [
+    own("answer", "p", "p = 1"), own("test", "p", "t = 1"), own("words", "why", text, "markdown"), own("answer", "q", "q = 1"), own("answer", "q", "r = 1"),
+  ];
+  await open({ more: more("Why?\n\nYOUR ANSWER HERE") });
+  for (const [text, state] of [["", "not answered"], ["Why?\n\nYOUR ANSWER HERE", "not answered"], ["It *moves*.", "noted"]]) {
+    await fire(Object.assign(find("textarea"), { value: text }), "input");
+    assert.deepEqual(texts(".sheet-summary li"), []);
+    await finish("Check all");
+    assert.deepEqual([ran(), texts(".sheet-summary li").slice(2)], ["student sheet a b p t q r check check", ["p: noted", `why: ${state}`, "q: noted"]]);
+    await press("Download");
+    assert.equal(/unfinished/.test(status()), state !== "noted");
+  }
+  await press("why");
+  const [box, [{ key, work }]] = [web.document.activeElement, store.list()];
+  assert.deepEqual(work.notebook.cells[8], { ...more("")[2], source: ["It *moves*."] });
+  store.save(key, { name: "shard.ipynb", notebook: notebook({ more: more("Theirs") }) });
+  await fire(web, "storage", { key });
+  assert.deepEqual([box === find("textarea"), box.value, texts(".sheet-summary li")], [true, "Theirs", []]);
 });
 
 test("a practice sheet shows its progress, and remembers a solution that was shown", async () => {

@@ -14,11 +14,11 @@ CHECK = "print('verdict', a)"
 class Sheet:
     """Sends the requests that sheet-runner.mjs sends, to the real handlers."""
 
-    def __init__(self, messages, *codes):
+    def __init__(self, messages, *codes, kind="scratch"):
         self._messages = messages
-        kinds = ["setup", *["scratch"] * len(codes), "check"]
+        kinds = ["setup", *[kind] * len(codes), "check"]
         self.cells = [
-            {"code": code, "kind": kind, "hasFailed": False}
+            {"code": code, "kind": kind, "isOwn": kind == "test", "hasFailed": False}
             for code, kind in zip(["sheet = object()", *codes, CHECK], kinds, strict=True)
         ]
         self.check = len(self.cells) - 1
@@ -32,15 +32,17 @@ class Sheet:
         while True:
             index = self._ask("prepare cell", target=target)["next"]
             output = self.run_alone(index)
-            if output is None or index == target:
+            if (output is None and not self.cells[index]["isOwn"]) or index == target:
                 return output
+            assert len(self.ran) < 100, self.cells
 
     def run_alone(self, index):
         self.ran.append(index)
         done = self._ask("run", cell=index, source=self.cells[index]["code"])
         output = "".join(each["text"] for each in self._messages if each.get("kind") == "text")
-        self.cells[index]["hasFailed"] = failed = done["outcome"] != "ok"
-        version = self._ask("finish cell", target=index)["version"]
+        failed = done["outcome"] != "ok"
+        version = self._ask("finish cell", target=index, hasFailed=failed)["version"]
+        self.cells[index]["hasFailed"] = failed
         self.shown[index] = version, None if failed else output
         return self.shown[index][1]
 
@@ -64,7 +66,7 @@ def open_sheet(monkeypatch):
     monkeypatch.setattr(host, "post", lambda text: messages.append(json.loads(text)))
     monkeypatch.setattr(host, "_notebook", None)
     monkeypatch.setattr(host, "_sheet_variables", {})
-    return lambda *codes: Sheet(messages, *codes)
+    return lambda *codes, **options: Sheet(messages, *codes, **options)
 
 
 @pytest.mark.parametrize(
@@ -112,17 +114,31 @@ def test_reading_a_drill_does_not_replace_its_board(open_sheet):
     assert sheet.ran == [2]
 
 
-def test_no_order_of_edits_and_runs_shows_what_a_run_from_the_top_does_not(open_sheet):
+def test_a_failing_test_holds_up_no_question_that_shares_its_variables(open_sheet):
+    sheet = open_sheet("keys = [1, 2]", "assert keys.pop() == 0", "print(keys)", kind="test")
+    assert (sheet.run(3), sheet.ran) == ("[1]\n", [0, 1, 2, 3])
+
+
+def test_a_failing_answer_leaves_the_value_of_the_question_above(open_sheet):
+    sheet = open_sheet("a = 1", "a = 2", "print(a)", kind="test")
+    assert sheet.run(3) == "2\n"
+    sheet.cells[2]["code"] = "a = 1 / 0"
+    assert sheet.run(3) == "1\n"
+
+
+@pytest.mark.parametrize(("kind", "seeds"), [("scratch", 60), ("test", 15)])
+def test_no_order_of_edits_and_runs_shows_what_a_run_from_the_top_does_not(open_sheet, kind, seeds):
     lines = [
         "x = [1]", "x = [2]", "x.append(3)", "a = x", "a = [len(x)]", "a += [4]", "y = x",
         "y.append(5)", "print(x)", "print(a)", "f = lambda: x", "a = f()", "del x", "pass",
         "def f():\n    return y", "if x[0] > 1:\n    a = [6]", "y = [x]", "y[0] = 7",
+        "a = [x.pop() / 0]", "assert y.pop() == 5",
     ]  # fmt: skip
     compared = 0
-    for seed in range(60):
+    for seed in range(seeds):
         choices = random.Random(seed)
         start = "x = [1]; y = [0]; a = [9]; f = list"
-        sheet = open_sheet(start, *choices.choices(lines, k=4))
+        sheet = open_sheet(start, *choices.choices(lines, k=4), kind=kind)
         for _ in range(8):
             if choices.random() < 0.4:
                 sheet.cells[choices.randrange(2, sheet.check)]["code"] = choices.choice(lines)
@@ -133,4 +149,4 @@ def test_no_order_of_edits_and_runs_shows_what_a_run_from_the_top_does_not(open_
         expected = [fresh.run_alone(index) for index in range(len(fresh.cells))]
         assert current == {index: expected[index] for index in current}, (seed, sheet.cells)
         compared += sum(map(bool, current.values()))
-    assert compared > 30
+    assert compared > seeds / 2
