@@ -6,6 +6,7 @@ import json
 import re
 import subprocess
 import sys
+from pathlib import Path
 
 import nbformat
 import pytest
@@ -25,6 +26,7 @@ pytestmark = [pytest.mark.browser, pytest.mark.timeout(600)]
 
 COURSE_KEY = "5f0c1e7a9b3d4c62a8e4d7f1b09c36e5"
 STUDENT_ID = "4711"
+OWN_SHEET = ROOT / "examples/own-questions/week-5.ipynb"
 
 
 @pytest.fixture
@@ -41,7 +43,7 @@ def make_sheet(folder, name, *options):
     key.write_text(COURSE_KEY, encoding="utf-8")
     arguments = [
         "make",
-        name,
+        str(name),
         "--student",
         STUDENT_ID,
         "--key",
@@ -51,13 +53,13 @@ def make_sheet(folder, name, *options):
         *options,
     ]
     assert command.main(arguments) == 0
-    return folder / f"sheet-{name}-{STUDENT_ID}.ipynb"
+    return folder / f"sheet-{Path(name).stem}-{STUDENT_ID}.ipynb"
 
 
-def grade(folder):
+def grade(folder, *options):
     """Grade a folder with the real command, and return the rows of its table by sheet."""
     table = folder.with_name("grades.csv")
-    arguments = ["sheets", "grade", folder, "--key", COURSE_KEY, "--out", table]
+    arguments = ["sheets", "grade", folder, "--key", COURSE_KEY, "--out", table, *options]
     subprocess.run([sys.executable, "-m", "redislab", *arguments], cwd=folder.parent, check=True)
     rows = csv.DictReader(table.read_text(encoding="utf-8-sig").splitlines())
     return {row["sheet"]: row for row in rows}
@@ -162,8 +164,39 @@ def test_a_practice_sheet_is_marked_and_shows_solutions_for_its_own_numbers(page
     assert solution in page.text("[data-question=received] .sheet-solution")
 
     page.press("Close")
-    page.open_sheet(make_sheet(tmp_path, "1"))
+    given = make_sheet(tmp_path, OWN_SHEET)
+    page.open_sheet(given)
     assert "Show the solution" not in page.text()
+    check_instructors_own_sheet_is_solved_and_graded(page, given, tmp_path)
+
+
+def check_instructors_own_sheet_is_solved_and_graded(page, given, tmp_path):
+    assert "pip install" not in page.text()
+    ours = Sheet("5", seed=read_notebook(given)["metadata"]["redislab"]["seed"])
+    for name in ("remapped", "joined"):
+        page.write(page.answer_cell(name), f"{name} = {ours.solved(name).answer}")
+    cell, touch = page.answer_cell("expire"), "def touch(client, key):\n    return client."
+    for call, result in [
+        ("get(key)", "Visible test 1 failed."),
+        ("getex(key, ex=idle_seconds)", "The visible tests pass"),
+    ]:
+        page.write(cell, touch + call)
+        page.execute(cell)
+        assert result in cell.text
+    box = page.find(".sheet-words textarea")
+    box.send_keys(Keys.CONTROL, "a")
+    box.send_keys("Some/all log in again.")  # elsewhere, / opens the search
+    states = page.check_all()
+    assert list(states) == ["remapped", "joined", "expire", "sessions"]
+    assert {*states.values()} <= {"noted", "right"}
+    handed_in = page.download(given.name, tmp_path / "handed-in")
+
+    nbformat.validate(read_notebook(handed_in))
+    words = read_notebook(given)["cells"][-1] | {"source": ["Some/all log in again."]}
+    assert read_notebook(handed_in)["cells"][-1] == words
+    row = grade(handed_in.parent, "--sheet", OWN_SHEET)["week-5"]
+    assert [row[f"question {number}"] for number in (1, 2, 3)] == ["2", "2", "3"], row
+    assert "Question 4 (sessions): It is graded by hand" in row["notes"]
 
 
 def test_answers_survive_a_reload_and_opening_the_file_again(page, tmp_path):
@@ -357,6 +390,7 @@ def test_invalid_file_is_rejected_with_the_reason(page, tmp_path):
 def test_opening_a_file_runs_none_of_its_markup_or_code(page, tmp_path):
     script = "window.hasRun=1"
     image = f'<img src="{page.address}/missing.png" onerror="{script}">'
+    pixel = "R0lGODlhAQABAIAAAAAAAP///ywAAAAAAQABAAACAUwAOw=="
     texts = [
         f"<script>{script}</script>",
         image,
@@ -380,10 +414,17 @@ def test_opening_a_file_runs_none_of_its_markup_or_code(page, tmp_path):
             for kind in ("markdown", "raw")
             for text in texts
         ]
+        source = "![attached](attachment:a.gif) ![page](attachment:b.html)"
+        attachments = {"a.gif": {"image/gif": pixel}, "b.html": {"text/html": image}}
+        notebook["cells"] += [
+            {"cell_type": "markdown", "source": source, "attachments": attachments}
+        ]
 
     page.open_sheet(edit_notebook(make_sheet(tmp_path, "1"), inject_payloads))
     page.wait_for_text("Python is ready", ".sheet-toolbar", seconds=120)
-    assert page.count(".sheet :is(script, img, svg, style, iframe), .sheet-text [id]") == 0
+    assert page.count(".sheet :is(script, svg, style, iframe), .sheet-text [id]") == 0
+    images = "[...document.querySelectorAll('.sheet img')].map((one) => [one.src, one.width])"
+    assert page.run(f"return {images}") == [[f"data:image/gif;base64,{pixel}", 1]]
     links = page.run("return [...document.querySelectorAll('.sheet a')].map((one) => one.href)")
     assert links
     assert all(link.startswith(page.address) for link in links)
